@@ -75,6 +75,8 @@ export class Registry implements SchemaRegistry {
       return {
         id: first.id,
         versions,
+        isLarge: examined.isLarge,
+        numbered: examined.numbered,
         get parsed() {
           return examined.parsed;
         },

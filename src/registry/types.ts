@@ -2,6 +2,7 @@
 import type { FlotillaError } from '../base/errors.ts';
 import type { SchemaName } from '../schema/framing.ts';
 import type { ParsedSchema } from '../schema/types.ts';
+import type { NumberedSource } from '../schema/worker-requests.ts';
 
 export interface LogRecord {
   readonly key: Uint8Array | null;
@@ -82,10 +83,16 @@ export interface RegistryAccess {
   refusal(right: SubjectPermission, subject: string | undefined): FlotillaError | undefined;
 }
 
-export interface FoundSchema {
-  readonly id: number;
+export interface UsableSchema {
+  /** If so, send `numbered` to a worker thread instead of reading `parsed`. */
+  readonly isLarge: boolean;
+  readonly numbered: NumberedSource;
   /** A large schema is parsed on the event loop when this is first read. */
   readonly parsed: ParsedSchema;
+}
+
+export interface FoundSchema extends UsableSchema {
+  readonly id: number;
   /** Its versions in the context of the subject that was given, without soft-deleted ones. */
   readonly versions: readonly { readonly subject: string; readonly version: number }[];
 }

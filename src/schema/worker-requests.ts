@@ -1,16 +1,22 @@
 /** What a registry asks about a schema, as plain data, so that another thread can answer. */
 import type { CompareOptions, Difference, ParsedSchema, SchemaSource, SchemaType } from './types.ts';
 
+/** In UTF-16 code units, with all references. Parsing this much takes about 20 ms. */
+export const MAX_LENGTH_ON_LOOP = 20_000;
+
 export interface NumberedSource {
-  /** Equal numbers mean equal schemas, so the answering side can keep what it has parsed. */
-  readonly serial: number;
+  /** Equal serials mean equal schemas, so the answering side can keep what it has parsed. */
+  readonly serial: number | string;
   readonly type: SchemaType;
   readonly source: SchemaSource;
+  /** With all references. Default: the length of its own text. */
+  readonly length?: number;
 }
 
 export type SchemaRequest = { readonly schema: NumberedSource } & (
   | { readonly kind: 'canonical' | 'normalized' }
   | { readonly kind: 'formatted'; readonly format: string }
+  | { readonly kind: 'mismatches'; readonly bodies: readonly Uint8Array[] }
   | { readonly kind: 'differences'; readonly writer: NumberedSource; readonly options: CompareOptions }
 );
 
@@ -19,11 +25,18 @@ export interface SchemaResponse {
   /** With the canonical text. See {@link ParsedSchema.flaw}. */
   readonly flaw?: string | undefined;
   readonly differences?: readonly Difference[];
+  /** One for each body. See `SchemaCodec.mismatch`. */
+  readonly mismatches?: readonly (string | undefined)[];
 }
 
 export interface SchemaWorker {
   /** Errors: INVALID_SCHEMA, THROTTLING_QUOTA_EXCEEDED if too many questions wait, BROKER_NOT_AVAILABLE if the worker failed. */
   request(request: SchemaRequest): Promise<SchemaResponse>;
+  /**
+   * Checks records in a thread of its own, where topics take turns. Only a topic's own requests count against its limit. Errors: as above,
+   * and ABORTED. Without this method, the event loop checks all records.
+   */
+  check?(topic: string, schema: NumberedSource, bodies: readonly Uint8Array[], signal: AbortSignal): Promise<SchemaResponse>;
   close(): Promise<void>;
 }
 
@@ -31,6 +44,7 @@ export interface SchemaWorker {
 export function handleSchemaRequest(request: SchemaRequest, parsed: (schema: NumberedSource) => ParsedSchema): SchemaResponse {
   const schema = parsed(request.schema);
   if (request.kind === 'differences') return { differences: schema.differences(parsed(request.writer), request.options) };
+  if (request.kind === 'mismatches') return { mismatches: request.bodies.map((body) => schema.codec().mismatch(body)) };
   if (request.kind === 'formatted') return { text: schema.formatted(request.format) };
   return { text: schema[request.kind], flaw: schema.flaw };
 }

@@ -2,8 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { MAX_WAITING_REQUESTS, SchemaThread } from '../../src/platform/threads/schema-thread.ts';
 import { MAX_TOTAL_LENGTH } from '../../src/registry/schemas/references.ts';
-import { MAX_LENGTH_ON_LOOP } from '../../src/registry/schemas/validated.ts';
-import type { SchemaWorker } from '../../src/schema/worker-requests.ts';
+import { MAX_LENGTH_ON_LOOP, type SchemaWorker } from '../../src/schema/worker-requests.ts';
 import { times } from '../schema/written.ts';
 import { Caller, holder, order } from './caller.ts';
 import { MemoryLog } from './memory-log.ts';

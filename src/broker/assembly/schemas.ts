@@ -49,7 +49,8 @@ export function assembleSchemas(assemblyContext: AssemblyContext, hosted: Hosted
     loaded = await opened;
     return loaded;
   };
-  const checks = new RecordChecks({ environment, compression, crc32c, subjects: new TopicSubjects(registry, environment) });
+  const subjects = new TopicSubjects(registry, environment);
+  const checks = new RecordChecks({ environment, compression, crc32c, subjects, worker: options.schemaWorker });
   const stop = async () => void (await Promise.all([topic.stop(), options.schemaWorker?.close()]));
   return { registry, leader, checks, start: () => topic.start(), stop };
 }

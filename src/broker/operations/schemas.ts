@@ -56,7 +56,12 @@ export class SchemaOperations {
     if (found === undefined || !this.#context.authorizer.isEnforced) return found;
     const access = this.#accessOf(call.caller);
     const versions = found.versions.filter((version) => access.allows('read', version.subject));
-    const shown = { id: found.id, parsed: found.parsed, versions };
+    const shown = {
+      ...{ id: found.id, isLarge: found.isLarge, numbered: found.numbered, versions },
+      get parsed() {
+        return found.parsed;
+      },
+    };
     if (versions.length > 0) return shown;
     // Records outlive their subject, and the registry knows who may read a soft-deleted version.
     const url = 'id' in name ? `/schemas/ids/${name.id}?subject=${encodeURIComponent(subject)}` : `/schemas/guids/${name.guid}`;

@@ -8,6 +8,7 @@ import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c, Record } from '../../record/types.ts';
 import type { FoundSchema } from '../../registry/types.ts';
 import { type RecordPart, type SchemaName, subjectOf, unframe } from '../../schema/framing.ts';
+import type { SchemaWorker } from '../../schema/worker-requests.ts';
 import type { Partition } from '../partition/partition.ts';
 import { RefusedRecordsError } from '../partition/refused-records.ts';
 import { within } from '../time/deadline.ts';
@@ -17,12 +18,25 @@ import type { TopicSubjects } from './topic-subjects.ts';
 const SLICE_MS = 5;
 /** A check stops after this many refused records, because each unknown id costs a read of the registry's log. */
 const MAX_REFUSED = 20;
+/** Checking this much takes a few ms. A larger body goes to the worker, which gets about this much at a time. */
+const MAX_BYTES_ON_LOOP = 128 * 1024;
+const MAX_BODIES_AT_A_TIME = 1_000;
 
 export interface RecordChecksOptions {
   readonly environment: Environment;
   readonly compression: CompressionTable;
   readonly crc32c: Crc32c;
   readonly subjects: TopicSubjects;
+  /** Checks large records, and those of large schemas. Default: the event loop does. */
+  readonly worker?: Pick<SchemaWorker, 'check'> | undefined;
+}
+
+interface Body {
+  /** The record's position in its batch. */
+  readonly at: number;
+  readonly part: RecordPart;
+  readonly schema: FoundSchema;
+  readonly bytes: Uint8Array;
 }
 
 type Checked = Pick<Partition, 'topic' | 'schemaValidation' | 'maxMessageBytes' | 'checkReader'>;
@@ -61,6 +75,7 @@ export class RecordChecks {
       value: new Map<number | string, FoundSchema | undefined>(),
     };
     const refused = new Map<number, string>();
+    const forWorker: Body[] = [];
     let sliceEndMs = environment.monotonicMs() + SLICE_MS;
     for (const [at, record] of records.entries()) {
       for (const part of parts) {
@@ -71,9 +86,8 @@ export class RecordChecks {
         if (framed && id !== undefined && !schemas[part].has(id))
           schemas[part].set(id, await subjects.find(framed.name, subjectOf(topic, part), signal));
         const schema = id === undefined ? undefined : schemas[part].get(id);
-        const mismatch = framed && schema && schemaValidation === 'payload' ? schema.parsed.codec().mismatch(framed.body) : undefined;
-        if (schema === undefined) refused.set(at, withoutSchema(topic, part, id));
-        else if (mismatch !== undefined) refused.set(at, `its ${part} does not fit schema ${schema.id}: ${mismatch}`);
+        if (framed === undefined || schema === undefined) refused.set(at, withoutSchema(topic, part, id));
+        else if (schemaValidation === 'payload') this.#checkOrKeep({ at, part, schema, bytes: framed.body }, refused, forWorker);
       }
       if (refused.size >= MAX_REFUSED) break;
       if (environment.monotonicMs() < sliceEndMs) continue;
@@ -81,8 +95,38 @@ export class RecordChecks {
       signal.throwIfAborted();
       sliceEndMs = environment.monotonicMs() + SLICE_MS;
     }
-    return refused.size === 0 ? undefined : refusal(topic, refused);
+    for (const some of Map.groupBy(forWorker, ({ part, schema }) => `${part} ${schema.numbered.serial}`).values())
+      await this.#checkInWorker(topic, some, refused, signal);
+    return refused.size === 0 ? undefined : refusal(topic, new Map([...refused].sort(([a], [b]) => a - b).slice(0, MAX_REFUSED)));
   }
+
+  #checkOrKeep(body: Body, refused: Map<number, string>, forWorker: Body[]): void {
+    const { schema, bytes } = body;
+    if ((schema.isLarge || bytes.length > MAX_BYTES_ON_LOOP) && this.#options.worker?.check !== undefined) forWorker.push(body);
+    else noteMismatch(refused, body, schema.parsed.codec().mismatch(bytes));
+  }
+
+  /** The bodies have the same schema. */
+  async #checkInWorker(topic: string, bodies: readonly Body[], refused: Map<number, string>, signal: AbortSignal): Promise<void> {
+    let [start, size, count] = [0, 0, 0];
+    for (const [at, { schema, bytes }] of bodies.entries()) {
+      size += bytes.length;
+      if (size < MAX_BYTES_ON_LOOP && at + 1 - start < MAX_BODIES_AT_A_TIME && at + 1 < bodies.length) continue;
+      const some = bodies.slice(start, at + 1);
+      const sent = some.map((body) => body.bytes);
+      const { mismatches = [] } = (await this.#options.worker?.check?.(topic, schema.numbered, sent, signal)) ?? {};
+      for (const [index, body] of some.entries()) noteMismatch(refused, body, mismatches[index]);
+      count += mismatches.filter((mismatch) => mismatch !== undefined).length;
+      if (count >= MAX_REFUSED) return;
+      [start, size] = [at + 1, 0];
+    }
+  }
+}
+
+/** If both parts of a record are wrong, the key's reason is given. */
+function noteMismatch(refused: Map<number, string>, { at, part, schema }: Body, mismatch: string | undefined): void {
+  if (mismatch !== undefined && (part === 'key' || !refused.has(at)))
+    refused.set(at, `its ${part} does not fit schema ${schema.id}: ${mismatch}`);
 }
 
 function idOf(name: SchemaName): number | string {

@@ -88,7 +88,7 @@ export class RecordReader {
   async #encode(name: RecordPart, { data = null, ...choice }: Part) {
     if (data === null && Object.values(choice).every((field) => field === null)) return { bytes: null, report: undefined };
     const { encoder, report } = await this.#encoding(name, choice);
-    const bytes = data === null ? null : encoder.encode(data);
+    const bytes = data === null ? null : await encoder.encode(data);
     return { bytes, report: { ...report, size: bytes?.length ?? 0 } };
   }
 
@@ -123,8 +123,8 @@ export class RecordReader {
   async #findSchema(subject: string, { type, schema_id: id = null, schema_version, schema = null }: Part) {
     const { client, asCaller, signal } = this.#gateway;
     if (id !== null) {
-      const { parsed, versions } = found(await asCaller.findSchema({ id }, subject, signal), `schema with the id ${id}`);
-      return { id, type: parsed.type, version: versions.find((each) => each.subject === subject)?.version };
+      const { numbered, versions } = found(await asCaller.findSchema({ id }, subject, signal), `schema with the id ${id}`);
+      return { id, type: numbered.type, version: versions.find((each) => each.subject === subject)?.version };
     }
     if (schema === null) return client.admin.schemas.get(subject, { version: schema_version ?? undefined, signal });
     const format = schemaTypes.find((each) => typeNames[each] === type);

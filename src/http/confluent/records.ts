@@ -5,8 +5,9 @@ import { FlotillaError } from '../../base/errors.ts';
 import { listOf } from '../api/admin/shapes.ts';
 import { Content } from '../api/endpoint.ts';
 import { checked } from '../api/input.ts';
+import { after, type Eventual, parseInTurns } from '../api/records/conversion-thread.ts';
 import { type Gateway, nextTurn, TimeSlice } from '../api/records/gateway.ts';
-import { MAX_JSON_BYTES, parseBody } from '../api/records/json-body.ts';
+import { MAX_JSON_BYTES } from '../api/records/json-body.ts';
 import { inRounds, isRefusal, type Outcome, senderOf, sizeOf } from '../api/records/sender.ts';
 import { confluentErrorBody, HttpError } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
@@ -45,8 +46,13 @@ class Delivery {
     this.#reader = new RecordReader(gateway, topic);
   }
 
+  readonly requestOf = (bytes: Buffer): Eventual<ProduceRequest> => {
+    if (!isUtf8(bytes)) throw badRequest('The record is not valid UTF-8.');
+    return after(parseInTurns(this.#gateway, bytes.toString(), 'The record'), (json) => checked(produceRequest, json, 'The record'));
+  };
+
   /** One report for each item, in their order. */
-  async *reports<Item>(items: readonly Item[], requestOf: (item: Item) => ProduceRequest): AsyncGenerator<Report[]> {
+  async *reports<Item>(items: readonly Item[], requestOf: (item: Item) => Eventual<ProduceRequest>): AsyncGenerator<Report[]> {
     for (let from = 0; from < items.length; ) {
       const records = await this.#readSome(items.slice(from, from + SLICE_RECORDS), requestOf);
       from += records.length;
@@ -59,7 +65,10 @@ class Delivery {
   }
 
   /** Stops early at a size limit, because a schema's defaults can turn a short item into a large record. */
-  async #readSome<Item>(items: readonly Item[], requestOf: (item: Item) => ProduceRequest): Promise<(ReadRecord | FlotillaError)[]> {
+  async #readSome<Item>(
+    items: readonly Item[],
+    requestOf: (item: Item) => Eventual<ProduceRequest>,
+  ): Promise<(ReadRecord | FlotillaError)[]> {
     const records: (ReadRecord | FlotillaError)[] = [];
     const turn = new TimeSlice(this.#gateway.signal);
     let bytes = 0;
@@ -73,10 +82,10 @@ class Delivery {
     return records;
   }
 
-  async #read(request: () => ProduceRequest): Promise<ReadRecord | FlotillaError> {
+  async #read(request: () => Eventual<ProduceRequest>): Promise<ReadRecord | FlotillaError> {
     this.#gateway.signal.throwIfAborted();
     try {
-      return await this.#reader.read(request());
+      return await this.#reader.read(await request());
     } catch (error) {
       if (!(error instanceof FlotillaError)) throw error;
       return ['INVALID_REQUEST', 'INVALID_RECORD'].includes(error.code) ? badRequest(error.message) : error;
@@ -108,11 +117,6 @@ function failureOf(error: FlotillaError): Report {
   return confluentErrorBody(toConfluentError(error));
 }
 
-function requestOf(bytes: Buffer): ProduceRequest {
-  if (!isUtf8(bytes)) throw badRequest('The record is not valid UTF-8.');
-  return checked(produceRequest, parseBody(bytes.toString(), 'The record'), 'The record');
-}
-
 function lines(reports: readonly Report[]): string {
   return reports.map((report) => `${JSON.stringify({ error_code: 200, ...report })}\r\n`).join('');
 }
@@ -120,10 +124,10 @@ function lines(reports: readonly Report[]): string {
 /** The body is read only as fast as the records are acknowledged. A body that breaks off gets one last report. */
 async function* stream(delivery: Delivery, first: Buffer[], rest: AsyncIterable<Buffer[]>, exchange: Exchange): AsyncGenerator<string> {
   try {
-    for await (const reports of delivery.reports(first, requestOf)) yield lines(reports);
+    for await (const reports of delivery.reports(first, delivery.requestOf)) yield lines(reports);
     exchange.release();
     for await (const objects of rest) {
-      for await (const reports of delivery.reports(objects, requestOf)) yield lines(reports);
+      for await (const reports of delivery.reports(objects, delivery.requestOf)) yield lines(reports);
       exchange.release();
     }
   } catch (error) {
@@ -169,7 +173,7 @@ export const recordEndpoints = [
     }),
     status: 207,
     handle: async (view, request) => {
-      const { entries } = checked(batch, parseBody(await request.exchange.text(MAX_JSON_BYTES), 'The body'), 'The body');
+      const { entries } = checked(batch, await parseInTurns(request, await request.exchange.text(MAX_JSON_BYTES), 'The body'), 'The body');
       if (new Set(entries.map(({ id }) => id)).size < entries.length) throw badRequest('Two entries have the same id. Give each its own.');
       const reports: Report[] = [];
       for await (const some of new Delivery(view, request, request.input.topic_name).reports(entries, (entry) => entry))

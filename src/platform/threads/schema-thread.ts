@@ -1,6 +1,7 @@
-/** Parses and compares large schemas in a worker thread, which starts on first use and ends when it has been idle. */
+/** Parses and compares large schemas in one worker thread, and checks records in another. Each starts on first use and ends when idle. */
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
-import type { SchemaRequest, SchemaResponse, SchemaWorker } from '../../schema/worker-requests.ts';
+import type { NumberedSource, SchemaRequest, SchemaResponse, SchemaWorker } from '../../schema/worker-requests.ts';
+import { SchemaQueue } from './schema-queue.ts';
 import { Thread, type ThreadResponse } from './worker-thread.ts';
 
 /** Each holds up to 4 MB of text. */
@@ -11,6 +12,7 @@ const IDLE_MS = 60_000;
 const WORKER = new URL(`./schema-worker.${import.meta.url.endsWith('.ts') ? 'ts' : 'js'}`, import.meta.url);
 
 export class SchemaThread implements SchemaWorker {
+  readonly #checks = new SchemaQueue<SchemaRequest, SchemaResponse>(WORKER);
   #thread: Thread<SchemaRequest, SchemaResponse & ThreadResponse> | undefined;
   #idle: NodeJS.Timeout | undefined;
   #waiting = 0;
@@ -35,10 +37,15 @@ export class SchemaThread implements SchemaWorker {
     }
   }
 
+  check(topic: string, schema: NumberedSource, bodies: readonly Uint8Array[], signal: AbortSignal): Promise<SchemaResponse> {
+    // Copies, because a view would take its whole buffer along.
+    return this.#checks.run(topic, () => ({ kind: 'mismatches', schema, bodies: bodies.map((body) => new Uint8Array(body)) }), signal);
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
     clearTimeout(this.#idle);
-    await this.#thread?.end(stopping());
+    await Promise.all([this.#thread?.end(stopping()), this.#checks.close()]);
   }
 }
 

@@ -58,7 +58,7 @@ export async function parsePosted(call: Call, given: Content): Promise<PostedSch
 }
 
 export async function withTags(call: Call, posted: PostedSchema, changes: TagChanges): Promise<PostedSchema> {
-  return parsePosted(call, { ...posted.content, schema: await retagged(posted.parsed.parsed, changes) });
+  return parsePosted(call, { ...posted.content, schema: await retagged(posted.parsed, changes) });
 }
 
 /**

@@ -70,7 +70,7 @@ async function readRegistration(call: Call): Promise<Registration> {
   }
   let posted = await parsePosted(call, content);
   const [add, remove] = [readTagged(body.objects('schemaTagsToAdd')), readTagged(body.objects('schemaTagsToRemove'))];
-  const inherit = latest && body.flag('propagateSchemaTags') ? await tagsIn((await call.parser.stored(call.state, latest)).parsed) : [];
+  const inherit = latest && body.flag('propagateSchemaTags') ? await tagsIn(await call.parser.stored(call.state, latest)) : [];
   const isRetagged = add.length + remove.length > 0;
   if (isRetagged || inherit.length > 0) posted = await withTags(call, posted, { add, remove, inherit });
   return { posted, id: id < 0 ? undefined : id, version: version || (isRetagged ? LATEST : undefined) };

@@ -48,7 +48,7 @@ export async function shownContent(call: Call, version: Version): Promise<Conten
 async function foundTags({ state, parser, query }: Call, version: Version): Promise<Tagged[] | undefined> {
   const wanted = query.getAll('findTags');
   if (wanted.length === 0) return undefined;
-  const all = await tagsIn((await parser.stored(state, version)).parsed);
+  const all = await tagsIn(await parser.stored(state, version));
   return all.filter(({ tags }) => wanted.includes('*') || tags.some((tag) => wanted.includes(tag)));
 }
 

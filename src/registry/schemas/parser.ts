@@ -4,12 +4,12 @@ import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import { loadFormat } from '../../schema/formats.ts';
 import { type SchemaSource, schemaTypes } from '../../schema/types.ts';
-import type { SchemaWorker } from '../../schema/worker-requests.ts';
+import { MAX_LENGTH_ON_LOOP, type SchemaWorker } from '../../schema/worker-requests.ts';
 import { Refusal } from '../errors.ts';
 import type { State, Version } from '../log/state.ts';
 import type { Content } from './content.ts';
 import { MAX_TOTAL_LENGTH, type Resolved, resolve } from './references.ts';
-import { MAX_LENGTH_ON_LOOP, ValidatedSchema } from './validated.ts';
+import { ValidatedSchema } from './validated.ts';
 
 const MAX_CACHED = 1_000;
 /** After this much continuous work, yield to Raft and other requests. */
@@ -85,7 +85,7 @@ export class Parser {
     if (type === undefined) throw new Refusal('INVALID_SCHEMA', `Flotilla cannot parse schemas of the type ${quoted(schemaType)}.`);
     const worker = length > MAX_LENGTH_ON_LOOP ? this.#worker : undefined;
     return ValidatedSchema.of({
-      ...{ format: await loadFormat(type), serial: ++lastValidated, source, work: (task) => this.work(task) },
+      ...{ format: await loadFormat(type), serial: ++lastValidated, source, length, work: (task) => this.work(task) },
       worker: worker && { request: (request) => worker.request(request).catch(asRefusal) },
     });
   }

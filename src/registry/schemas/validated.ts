@@ -9,13 +9,12 @@ import {
   type SchemaWorker,
 } from '../../schema/worker-requests.ts';
 
-/** In UTF-16 code units, with all references. Parsing this much takes about 20 ms. */
-export const MAX_LENGTH_ON_LOOP = 20_000;
-
 export interface ValidationContext {
   readonly format: SchemaFormat;
   readonly serial: number;
   readonly source: SchemaSource;
+  /** With all references. */
+  readonly length: number;
   /** Undefined if the schema is small, or if there is no worker. */
   readonly worker: Pick<SchemaWorker, 'request'> | undefined;
   /** Runs a task on the event loop. */
@@ -36,7 +35,7 @@ export class ValidatedSchema {
   private constructor(examination: ValidationContext) {
     this.type = examination.format.type;
     this.#context = examination;
-    this.#numbered = { serial: examination.serial, type: this.type, source: examination.source };
+    this.#numbered = { serial: examination.serial, type: this.type, source: examination.source, length: examination.length };
   }
 
   /** This and the other asynchronous methods throw the errors of `work` and of the worker. */
@@ -46,7 +45,15 @@ export class ValidatedSchema {
     return Object.assign(schema, { canonical: text, flaw });
   }
 
-  /** Parses a large schema again, on the event loop. Only codecs and tags need that. */
+  get numbered(): NumberedSource {
+    return this.#numbered;
+  }
+
+  get isLarge(): boolean {
+    return this.#context.worker !== undefined;
+  }
+
+  /** Parses a large schema again, on the event loop. */
   get parsed(): ParsedSchema {
     this.#parsed ??= this.#context.format.parse(this.#numbered.source);
     return this.#parsed;

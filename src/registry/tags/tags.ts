@@ -9,6 +9,11 @@ import { entityTypes, type Site, type Sites } from './sites.ts';
 /** Each path repeats the names above it, so a short schema can have very long paths. */
 const MAX_PATHS_LENGTH = 4_000_000;
 
+/** Tags need only texts, which the worker thread makes for a large schema. */
+interface SchemaTexts extends Pick<ParsedSchema, 'type' | 'canonical'> {
+  formatted(format: string): string | undefined | Promise<string | undefined>;
+}
+
 export interface Tagged {
   /** The type is `sr_record` or `sr_field`. */
   readonly schemaEntity: { readonly entityPath: string; readonly entityType: string };
@@ -31,7 +36,7 @@ export function readTagged(list: readonly Fields[]): Tagged[] {
   });
 }
 
-export async function tagsIn(parsed: ParsedSchema): Promise<Tagged[]> {
+export async function tagsIn(parsed: SchemaTexts): Promise<Tagged[]> {
   const { sites } = await sitesOf(parsed);
   return sites
     .map(({ type, paths, tags }) => ({ schemaEntity: { entityPath: paths[0], entityType: type.toLowerCase() }, tags: tags() }))
@@ -39,7 +44,7 @@ export async function tagsIn(parsed: ParsedSchema): Promise<Tagged[]> {
 }
 
 /** The schema's text with the changes. A tag that is both added and removed is removed. */
-export async function retagged(parsed: ParsedSchema, { add, remove, inherit = [] }: TagChanges): Promise<string> {
+export async function retagged(parsed: SchemaTexts, { add, remove, inherit = [] }: TagChanges): Promise<string> {
   const { sites, text } = await sitesOf(parsed);
   // A full path wins over a short one, and the first record over a later one.
   const byPath = new Map<string, Site>();
@@ -61,15 +66,15 @@ export async function retagged(parsed: ParsedSchema, { add, remove, inherit = []
   return changed.size === 0 ? parsed.canonical : text();
 }
 
-async function sitesOf(parsed: ParsedSchema): Promise<Sites> {
+async function sitesOf(parsed: SchemaTexts): Promise<Sites> {
   const found = await sitesByFormat(parsed);
   if (found.sites.reduce((sum, { paths }) => sum + paths[0].length, 0) > MAX_PATHS_LENGTH)
     throw new Refusal('TOO_LARGE', `The paths of the schema's fields have more than ${MAX_PATHS_LENGTH} characters, too many for tags.`);
   return found;
 }
 
-async function sitesByFormat(parsed: ParsedSchema): Promise<Sites> {
+async function sitesByFormat(parsed: SchemaTexts): Promise<Sites> {
   if (parsed.type === 'AVRO') return avroSites(parsed.canonical);
   if (parsed.type === 'JSON') return jsonSchemaSites(parsed.canonical);
-  return (await import('./protobuf-sites.ts')).protobufSites(parsed.formatted('serialized') ?? '');
+  return (await import('./protobuf-sites.ts')).protobufSites((await parsed.formatted('serialized')) ?? '');
 }

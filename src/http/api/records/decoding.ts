@@ -4,15 +4,17 @@ import { FlotillaError } from '../../../base/errors.ts';
 import { exactNumber } from '../../../base/json/exact.ts';
 import type { ConsumerRecord } from '../../../client/index.ts';
 import type { RecordHeader } from '../../../record/types.ts';
-import { loadFormat } from '../../../schema/formats.ts';
+import type { UsableSchema } from '../../../registry/types.ts';
 import { type RecordPart, type SchemaName, subjectOf, unframe } from '../../../schema/framing.ts';
-import type { ParsedSchema, SchemaType } from '../../../schema/types.ts';
-import { converterOf } from '../../../values/converters.ts';
+import type { SchemaType } from '../../../schema/types.ts';
 import type { Spelling } from '../../../values/json/forms.ts';
 import { toJson } from '../../../values/json/write.ts';
 import { isNumberFormat, numberFormats } from '../../../values/primitives.ts';
+import { bodyDecoder, spellingOf, tooLarge } from './conversion.ts';
+import { after, type Eventual, inlineSchema, inWorker, isAboutData, jsonOfResult, parseInTurns, recovering } from './conversion-thread.ts';
 import { type Gateway, TimeSlice } from './gateway.ts';
-import { MAX_JSON_BYTES, parseBody } from './json-body.ts';
+import { MAX_JSON_BYTES } from './json-body.ts';
+import { PIECE_LENGTH } from './json-pieces.ts';
 import type { GivenSchema, Search, ShownFormat, ShownRecord } from './shapes.ts';
 
 export type Decoding = Pick<Search, 'keyFormat' | 'valueFormat' | 'keySchema' | 'valueSchema' | 'form' | 'withBytes'>;
@@ -27,7 +29,8 @@ interface Decoded {
   readonly length?: number;
 }
 
-type Decode = (body: Uint8Array, spelling: Spelling) => Decoded;
+type Style = Spelling & { readonly numberPrefix: string | undefined };
+type Decode = (body: Uint8Array, spelling: Style) => Eventual<Decoded>;
 
 const FORMATS: Readonly<Record<SchemaType, ShownFormat>> = { AVRO: 'avro', JSON: 'json-schema', PROTOBUF: 'protobuf' };
 const NULL: Decoded = { value: null, format: 'null' };
@@ -38,11 +41,7 @@ const MAX_UNKNOWN = 16;
 const MAX_KNOWN = 1_000;
 /** After this long a stream looks up its schemas again. */
 const FORGET_MS = 60_000;
-/**
- * A schema's names can expand a few bytes into any amount of JSON. These limits are in characters: for one key or value, and for all
- * records that are shown together.
- */
-const MAX_DECODED = 16_000_000;
+/** A schema's names can expand a few bytes into any amount of JSON. The limit for all records of a page, in characters. */
 const MAX_SHOWN = 64_000_000;
 
 export class Decoder {
@@ -65,16 +64,16 @@ export class Decoder {
   static async open(gateway: Gateway, decoding: Decoding): Promise<Decoder> {
     const { keySchema, valueSchema } = decoding;
     return new Decoder(gateway, decoding, {
-      key: keySchema && (await givenDecoder(keySchema)),
-      value: valueSchema && (await givenDecoder(valueSchema)),
+      key: keySchema && (await givenDecoder(gateway, keySchema)),
+      value: valueSchema && (await givenDecoder(gateway, valueSchema)),
     });
   }
 
   /**
    * Data that cannot be decoded is shown as text or base64, with the reason. Throws MESSAGE_TOO_LARGE, the signal's reason, or a retriable
-   * registry error. `exact` spells the numbers that a schema would show as strings.
+   * registry error. `numberPrefix` begins the numbers that a schema would show as strings.
    */
-  async show(records: readonly ConsumerRecord[], exact?: Spelling['exact']): Promise<ShownRecord[]> {
+  async show(records: readonly ConsumerRecord[], numberPrefix?: string): Promise<ShownRecord[]> {
     if (this.#schemas.size > MAX_KNOWN || performance.now() - this.#sinceMs > FORGET_MS) {
       this.#schemas.clear();
       Object.assign(this.#unknown, { key: 0, value: 0 });
@@ -82,7 +81,7 @@ export class Decoder {
     }
     const shown: ShownRecord[] = [];
     const turn = new TimeSlice(this.#gateway.signal);
-    const spelling = { form: this.#decoding.form, exact };
+    const spelling = { ...spellingOf(this.#decoding.form, numberPrefix), numberPrefix };
     this.#shownLength = 0;
     for (const record of records) {
       for (const part of PARTS) {
@@ -92,7 +91,10 @@ export class Decoder {
         if (typeof found === 'string') this.#unknown[part]++;
         this.#schemas.set(cacheKey(record, part, name), found);
       }
-      shown.push(this.#shown(record, spelling));
+      let key = this.#decoded(record, 'key', spelling);
+      if (key instanceof Promise) key = await key;
+      const value = this.#decoded(record, 'value', spelling);
+      shown.push(this.#shown(record, key, value instanceof Promise ? await value : value));
       if (this.#shownLength > MAX_SHOWN) {
         const advice = 'Give a lower limit or window, or valueFormat=base64.';
         throw new FlotillaError('MESSAGE_TOO_LARGE', `Decoded, ${shown.length} records have more than ${MAX_SHOWN} characters. ${advice}`);
@@ -115,17 +117,15 @@ export class Decoder {
       const found = await this.#gateway.asCaller.findSchema(name, subject, this.#gateway.signal);
       return found === undefined
         ? `The registry has no schema ${idOf(name)} that you may read.`
-        : await schemaDecoder(found.parsed, found.id);
+        : await schemaDecoder(this.#gateway, found, found.id);
     } catch (error) {
-      if (!(error instanceof FlotillaError) || error.retriable || this.#gateway.signal.aborted) throw error;
+      if (!isAboutData(error) || error.retriable || this.#gateway.signal.aborted) throw error;
       return `Schema ${idOf(name)} cannot be used: ${error.message}`;
     }
   }
 
-  #shown(record: ConsumerRecord, spelling: Spelling): ShownRecord {
+  #shown(record: ConsumerRecord, key: Decoded, value: Decoded): ShownRecord {
     const { topic, partition, offset, timestamp } = record;
-    const key = this.#decoded(record, 'key', spelling);
-    const value = this.#decoded(record, 'value', spelling);
     const shown: ShownRecord = {
       ...{ topic, partition, offset, timestamp, key: key.value, value: value.value, headers: record.headers.map(shownHeader) },
       ...{ keyFormat: key.format, valueFormat: value.format, size: sizeOf(record) },
@@ -138,30 +138,31 @@ export class Decoder {
       if (problem !== undefined) shown[`${part}Problem`] = problem;
       if (this.#decoding.withBytes) shown[`${part}Base64`] = record[part] && bufferOf(record[part]).toString('base64');
     }
-    const { form = 'standard' } = spelling;
+    const { form = 'standard' } = this.#decoding;
     if (form !== 'standard' && (key.length ?? value.length) !== undefined) shown.form = form;
     return shown;
   }
 
-  #decoded(record: ConsumerRecord, part: RecordPart, spelling: Spelling): Decoded {
+  #decoded(record: ConsumerRecord, part: RecordPart, spelling: Style): Eventual<Decoded> {
     const bytes = record[part];
     if (bytes === null) return NULL;
     const framed = this.#framed(record, part);
     const named = framed && (this.#schemas.get(cacheKey(record, part, framed.name)) ?? 'Too many records name unknown schemas.');
     const given = this.#given[part];
-    try {
-      if (framed && typeof named === 'function') return named(framed.body, spelling);
-    } catch (error) {
-      // Bare Avro may begin with a zero too.
-      if (given === undefined) return undecoded(bytes, error);
-    }
-    try {
-      if (given !== undefined) return given(bytes, spelling);
-      if (typeof named === 'string') return { ...plain(bytes), problem: bytes.length === 8 ? `${named} ${LONG_HINT}` : named };
-      return inFormat(bytes, part === 'key' ? this.#decoding.keyFormat : this.#decoding.valueFormat);
-    } catch (error) {
-      return undecoded(bytes, error);
-    }
+    const refused = (error: unknown) => undecoded(bytes, error);
+    const asGiven = given && (() => recovering(() => given(bytes, spelling), refused));
+    // Bare Avro may begin with a zero too.
+    if (framed && typeof named === 'function')
+      return recovering(
+        () => named(framed.body, spelling),
+        (error) => (asGiven && isAboutData(error) ? asGiven() : refused(error)),
+      );
+    if (asGiven !== undefined) return asGiven();
+    if (typeof named === 'string') return { ...plain(bytes), problem: bytes.length === 8 ? `${named} ${LONG_HINT}` : named };
+    return recovering(
+      () => inFormat(this.#gateway, bytes, part === 'key' ? this.#decoding.keyFormat : this.#decoding.valueFormat),
+      refused,
+    );
   }
 }
 
@@ -207,25 +208,27 @@ function plain(bytes: Uint8Array): Decoded & { readonly value: string } {
 }
 
 function undecoded(bytes: Uint8Array, error: unknown): Decoded {
-  if (!(error instanceof FlotillaError)) throw error;
+  if (!isAboutData(error)) throw error;
   return { ...plain(bytes), problem: error.message };
 }
 
-function inFormat(bytes: Uint8Array, format: Decoding['keyFormat']): Decoded {
+function inFormat(gateway: Gateway, bytes: Uint8Array, format: Decoding['keyFormat']): Eventual<Decoded> {
   if (format === 'base64') return { value: bufferOf(bytes).toString('base64'), format };
   if (format === 'text') return { value: utf8Of(bytes), format };
-  if (format === 'json') return { value: jsonOf(utf8Of(bytes)), format };
+  if (format === 'json') return jsonOf(gateway, utf8Of(bytes), format);
   if (isNumberFormat(format)) {
     const { type, read } = numberFormats[format];
     return { value: toJson(type, read(bytes), { exact: exactNumber }), format };
   }
   const shown = plain(bytes);
   if (shown.format !== 'text' || !/^\s*(?:\{\s*["}]|\[)/.test(shown.value) || !/[\]}]/.test(shown.value.trimEnd().slice(-1))) return shown;
-  try {
-    return { value: jsonOf(shown.value), format: 'json' };
-  } catch {
-    return shown;
-  }
+  return recovering(
+    () => jsonOf(gateway, shown.value, 'json'),
+    (error) => {
+      if (isAboutData(error)) return shown;
+      throw error;
+    },
+  );
 }
 
 function utf8Of(bytes: Uint8Array): string {
@@ -233,40 +236,34 @@ function utf8Of(bytes: Uint8Array): string {
   return bufferOf(bytes).toString();
 }
 
-function jsonOf(text: string): unknown {
+function jsonOf(gateway: Gateway, text: string, format: ShownFormat, schemaId?: number): Eventual<Decoded> {
   if (text.length > MAX_JSON_BYTES) throw tooLarge();
-  return parseBody(text.trim(), 'It');
+  return after(parseInTurns(gateway, text.trim(), 'It'), (value) => ({ value, format, schemaId }));
 }
 
-function tooLarge(): FlotillaError {
-  return new FlotillaError('MESSAGE_TOO_LARGE', `It has more than ${MAX_JSON_BYTES} bytes, so it is not decoded.`);
-}
-
-async function schemaDecoder(parsed: ParsedSchema, schemaId?: number): Promise<Decode> {
-  const format = FORMATS[parsed.type];
-  if (parsed.type === 'JSON') return (body) => ({ value: jsonOf(utf8Of(body)), format, schemaId });
-  const codec = parsed.codec();
-  const converter = await converterOf(parsed);
+async function schemaDecoder(gateway: Gateway, usable: UsableSchema, schemaId?: number): Promise<Decode> {
+  const schema = usable.numbered;
+  const format = FORMATS[schema.type];
+  if (schema.type === 'JSON') return (body) => jsonOf(gateway, utf8Of(body), format, schemaId);
+  if (usable.isLarge) await inWorker(gateway, { kind: 'open', schema });
+  const onLoop = usable.isLarge ? undefined : await bodyDecoder(usable.parsed);
+  const offLoop = async (body: Uint8Array, { form, numberPrefix }: Style): Promise<Decoded> => {
+    const result = await inWorker(gateway, { kind: 'decode', schema, body, form, numberPrefix });
+    return { value: await jsonOfResult(gateway, result), format, schemaId, message: result.message, length: result.length ?? 0 };
+  };
   return (body, spelling) => {
     if (body.length > MAX_JSON_BYTES) throw tooLarge();
-    const value = converter.toJson(body, spelling);
-    const length = lengthOf(value);
-    if (length > MAX_DECODED) throw new FlotillaError('MESSAGE_TOO_LARGE', `Decoded, it has more than ${MAX_DECODED} characters.`);
-    return { value, format, schemaId, message: codec.messageOf?.(body), length };
+    if (onLoop === undefined || body.length > PIECE_LENGTH) return offLoop(body, spelling);
+    const { value, message, length } = onLoop(body, spelling);
+    return { value, format, schemaId, message, length };
   };
 }
 
-function lengthOf(value: unknown): number {
-  if (typeof value !== 'object' || value === null) return typeof value === 'string' ? value.length + 3 : 4;
-  let length = 2;
-  if (Array.isArray(value)) for (const item of value) length += lengthOf(item);
-  else for (const name in value) length += name.length + 3 + lengthOf((value as Record<string, unknown>)[name]);
-  return length;
-}
-
-async function givenDecoder({ type, schema, message }: GivenSchema): Promise<Decode> {
-  const parsed = (await loadFormat(type)).parse({ schema, references: [] });
-  const decode = await schemaDecoder(parsed);
-  const prefix = parsed.codec().prefixOf?.(message);
+async function givenDecoder(gateway: Gateway, { type, schema, message }: GivenSchema): Promise<Decode> {
+  const usable = await inlineSchema(type, schema);
+  const decode = await schemaDecoder(gateway, usable);
+  const prefix = usable.isLarge
+    ? (await inWorker(gateway, { kind: 'open', schema: usable.numbered, message })).bytes
+    : usable.parsed.codec().prefixOf?.(message);
   return prefix === undefined ? decode : (bytes, spelling) => decode(Buffer.concat([prefix, bytes]), spelling);
 }

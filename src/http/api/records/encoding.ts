@@ -1,31 +1,51 @@
 /** Converts keys and values from JSON to bytes: as text, JSON, base64 or a number, or with a schema. */
+import { must } from '../../../base/assert.ts';
 import { fromLenientBase64 } from '../../../base/base64.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { formatValue, quoted } from '../../../base/format-value.ts';
-import { loadFormat } from '../../../schema/formats.ts';
+import type { UsableSchema } from '../../../registry/types.ts';
 import { frame, type RecordPart, subjectOf } from '../../../schema/framing.ts';
-import type { ParsedSchema } from '../../../schema/types.ts';
 import { converterOf } from '../../../values/converters.ts';
 import type { Form } from '../../../values/json/forms.ts';
 import { fromJson } from '../../../values/json/read.ts';
 import { numberFormats } from '../../../values/primitives.ts';
 import type { Format, Type } from '../../../values/types.ts';
+import { exampleJson, type JobResult, jsonOfText } from './conversion.ts';
+import { after, type Eventual, forWorker, inlineSchema, inWorker, isLong, jsonOfResult } from './conversion-thread.ts';
 import type { Gateway } from './gateway.ts';
+import { PIECE_LENGTH } from './json-pieces.ts';
 import type { SchemaToSend, SendFormat } from './shapes.ts';
 
 export interface Encoder {
   /** Accepts any JSON from `parseBody` except null. Throws INVALID_RECORD with the reason. */
-  encode(json: unknown, form?: Form): Uint8Array;
-  /** The type that a cell or a parameter is read as. Default: text. */
-  readonly type?: Type;
-  /** Set if it encodes with a schema. A bare schema has no id. */
-  readonly schema?: { readonly id: number | undefined; readonly parsed: ParsedSchema };
+  encode(json: unknown, form?: Form): Eventual<Uint8Array>;
+  /** Reads the text of a parameter by the type. Default: `encode`. */
+  encodeText?(text: string, form?: Form): Eventual<Uint8Array>;
+  /** The type that a cell is read as. A large schema is parsed on the event loop for it. Default: text. */
+  type?(): Eventual<Type>;
+  /** Set if it encodes with a schema. */
+  readonly schema?: EncoderSchema;
+}
+
+export interface PlainEncoder extends Encoder {
+  encode(json: unknown): Uint8Array;
+}
+
+interface EncoderSchema {
+  /** A bare schema has no id. */
+  readonly id: number | undefined;
+  mismatch(body: Uint8Array): Eventual<string | undefined>;
+  example(): Eventual<unknown>;
 }
 
 const jsonBytes = (json: unknown) => Buffer.from(JSON.stringify(json));
-const numeric = ({ type, write }: Format): Encoder => ({ type, encode: (json) => write(fromJson(type, json)) });
+const numeric = ({ type, write }: Format): PlainEncoder => ({
+  type: () => type,
+  encode: (json) => write(fromJson(type, json)),
+  encodeText: (text) => write(fromJson(type, jsonOfText(type, text))),
+});
 
-export const encoders: Readonly<Record<SendFormat, Encoder>> = {
+export const encoders: Readonly<Record<SendFormat, PlainEncoder>> = {
   auto: { encode: (json) => (typeof json === 'string' ? fromText(json) : jsonBytes(json)) },
   text: { encode: (json) => fromText(stringOf(json, 'text')) },
   json: { encode: jsonBytes },
@@ -54,19 +74,35 @@ function base64Bytes(text: string): Uint8Array {
 }
 
 /** Throws INVALID_REQUEST, SCHEMA_NOT_FOUND, INVALID_SCHEMA, INCOMPATIBLE_SCHEMA, or a registry error. */
-export async function schemaEncoder(gateway: Gateway, topic: string, part: RecordPart, choice: SchemaToSend): Promise<Encoder> {
-  const schema = await chosenSchema(gateway, topic, part, choice);
-  const { id, parsed } = schema;
-  const converter = await converterOf(parsed, choice.message);
-  const prefixBytes = id === undefined ? (parsed.codec().prefixOf?.(choice.message).length ?? 0) : 0;
+export async function schemaEncoder(gateway: Gateway, topic: string, part: RecordPart, choice: SchemaToSend): Promise<Required<Encoder>> {
+  const { id, usable } = await chosenSchema(gateway, topic, part, choice);
+  const { message } = choice;
+  const named = { schema: usable.numbered, message };
+  const converter = usable.isLarge ? undefined : await converterOf(usable.parsed, message);
+  let prefix = converter === undefined ? (await inWorker(gateway, { kind: 'open', ...named })).bytes : undefined;
+  if (id === undefined && converter !== undefined) prefix = usable.parsed.codec().prefixOf?.(message);
+  const framed = (body: Uint8Array) => (id === undefined ? body.subarray(prefix?.length ?? 0) : frame(id, body));
+  const framedResult = ({ bytes }: JobResult) => framed(must(bytes, 'the job returns bytes'));
   return {
-    schema,
-    get type() {
-      return converter.type;
-    },
-    encode(json, form) {
-      const body = converter.fromJson(json, form);
-      return id === undefined ? body.subarray(prefixBytes) : frame(id, body);
+    type: () => converter?.type ?? converterOf(usable.parsed, message).then(({ type }) => type),
+    encode: (json, form) =>
+      converter === undefined || isLong(json)
+        ? inWorker(gateway, { kind: 'encode', ...named, json: forWorker(json), form }).then(framedResult)
+        : framed(converter.fromJson(json, form)),
+    encodeText: (text, form) =>
+      converter === undefined
+        ? inWorker(gateway, { kind: 'encode-text', ...named, text, form }).then(framedResult)
+        : framed(converter.fromJson(jsonOfText(converter.type, text), form)),
+    schema: {
+      id,
+      mismatch: (body) =>
+        converter === undefined || body.length > PIECE_LENGTH
+          ? inWorker(gateway, { kind: 'check', ...named, body }).then(({ mismatch }) => mismatch)
+          : usable.parsed.codec().mismatch(body),
+      example: () =>
+        converter === undefined
+          ? after(inWorker(gateway, { kind: 'example', ...named }), (result) => jsonOfResult(gateway, result))
+          : exampleJson(usable.parsed, converter.type),
     },
   };
 }
@@ -78,12 +114,12 @@ async function chosenSchema(gateway: Gateway, topic: string, part: RecordPart, c
   if (isBare) {
     if (schema === undefined || choice.references !== undefined)
       throw new FlotillaError('INVALID_REQUEST', `${part}Schema has isBare, so it needs a schema without references.`);
-    return { id: undefined, parsed: (await loadFormat(type)).parse({ schema, references: [] }) };
+    return { id: undefined, usable: await inlineSchema(type, schema) };
   }
   const id = choice.id ?? (await idOf(gateway, subject, choice));
   const found = await gateway.asCaller.findSchema({ id }, subject, gateway.signal);
   if (found === undefined) throw new FlotillaError('SCHEMA_NOT_FOUND', `The registry has no schema with the id ${id} that you may read.`);
-  return { id, parsed: found.parsed };
+  return { id, usable: found as UsableSchema };
 }
 
 async function idOf({ client, signal }: Gateway, subject: string, { version, type, schema, references }: SchemaToSend): Promise<number> {

@@ -4,10 +4,10 @@ import { parseExact } from '../../../base/json/exact.ts';
 import { TooDeep } from '../../../base/json/tree.ts';
 import { MAX_DEPTH } from '../../../schema/types.ts';
 
-/** The longest text that is parsed in one piece. */
+/** The longest text that is parsed. */
 export const MAX_JSON_BYTES = 4 * 1024 * 1024;
 /** A value may have the full depth inside a record, its list and the request. */
-const MAX_TEXT_DEPTH = MAX_DEPTH + 3;
+export const MAX_TEXT_DEPTH = MAX_DEPTH + 3;
 
 /** `what` begins the message: `Line 3`. Throws INVALID_REQUEST. */
 export function parseBody(text: string, what: string): unknown {

@@ -46,7 +46,7 @@ export class Matcher {
       matches = matches.filter((_, at) => this.#hasKeyAndText(shown[at] as ShownRecord));
     }
     if (this.#filter !== '' && matches.length > 0) {
-      const shown = this.decoder.show(matches, (digits) => NUMBER_MARK + digits);
+      const shown = this.decoder.show(matches, NUMBER_MARK);
       const passed = await this.#run(await abortable(shown, signal), signal);
       matches = matches.filter((_, at) => passed[at]);
     }

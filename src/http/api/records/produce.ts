@@ -7,9 +7,10 @@ import { toFlotillaError } from '../../../broker/operations/failures.ts';
 import { HttpError, statusOf } from '../../errors.ts';
 import { type Exchange, MAX_BODY_BYTES } from '../../exchange.ts';
 import { checked, JSON_TYPES } from '../input.ts';
+import { after, type Eventual, isAboutData, parseInTurns } from './conversion-thread.ts';
 import { CsvRecords } from './csv.ts';
 import { type Gateway, nextTurn, TimeSlice } from './gateway.ts';
-import { MAX_JSON_BYTES, parseBody } from './json-body.ts';
+import { MAX_JSON_BYTES } from './json-body.ts';
 import { linesOf } from './lines.ts';
 import { type GivenSchemas, RecordReader } from './record-reader.ts';
 import { inRounds, type Outcome, type Outgoing, outcomeUnknown, senderOf, sizeOf } from './sender.ts';
@@ -28,7 +29,7 @@ export async function produce(gateway: Gateway, input: ProduceInput, exchange: E
   checkParameters(input, isRaw ? 'raw' : mediaType === 'text/csv' ? 'csv' : 'json');
   if (isRaw) return produceRaw(gateway, input, exchange);
   if (LINES.test(mediaType) || mediaType === 'text/csv') return produceStream(gateway, input, exchange);
-  if (JSON_TYPES.test(mediaType)) return produceJson(gateway, input, parseWhole(await exchange.text(MAX_JSON_BYTES)));
+  if (JSON_TYPES.test(mediaType)) return produceJson(gateway, input, await parseWhole(gateway, await exchange.text(MAX_JSON_BYTES)));
   const advice = 'Send application/json, application/x-ndjson or text/csv, or add ?raw=true to send the body as one value.';
   throw new HttpError(415, 'INVALID_REQUEST', `The body has the type ${mediaType}. ${advice}`);
 }
@@ -43,11 +44,11 @@ function checkParameters({ keyColumn, values, skipLines, decimalMark }: ProduceI
     throw new FlotillaError('INVALID_REQUEST', 'The parameter values is for JSON and JSON lines. Leave it out.');
 }
 
-function parseWhole(text: string): unknown {
+async function parseWhole(gateway: Gateway, text: string): Promise<unknown> {
   try {
-    return parseBody(text, 'The body');
+    return await parseInTurns(gateway, text, 'The body');
   } catch (error) {
-    if (!(error instanceof FlotillaError)) throw error;
+    if (!isAboutData(error)) throw error;
     const advice = 'For one record per line, send Content-Type: application/x-ndjson. To send the body as one value, add ?raw=true.';
     throw new FlotillaError(error.code, `${error.message} ${advice}`);
   }
@@ -70,7 +71,8 @@ export async function produceJson(gateway: Gateway, input: ProduceInput, body: u
       const record = recordOf(item, input);
       const loading = reader.prepare(record);
       if (loading !== undefined) await loading;
-      const read = reader.read(record);
+      let read = reader.read(record);
+      if (read instanceof Promise) read = await read;
       bytes += sizeOf(read);
       if (bytes > MAX_BODY_BYTES)
         throw new FlotillaError('MESSAGE_TOO_LARGE', `With this record, the encoded records exceed ${MAX_BODY_BYTES} bytes. Send fewer.`);
@@ -85,7 +87,7 @@ export async function produceJson(gateway: Gateway, input: ProduceInput, body: u
 
 async function produceRaw(gateway: Gateway, input: ProduceInput, exchange: Exchange): Promise<ProduceResponse> {
   if ([input.valueSchema, input.valueSubject, input.valueMessage].some((given) => given !== undefined)) {
-    const value = parseBody(await exchange.text(MAX_JSON_BYTES), 'The body');
+    const value = await parseInTurns(gateway, await exchange.text(MAX_JSON_BYTES), 'The body');
     return produceJson(gateway, input, { value });
   }
   if (input.valueFormat !== undefined)
@@ -108,7 +110,7 @@ async function sendAllRecords(gateway: Gateway, topic: string, outgoing: readonl
 async function produceStream(gateway: Gateway, input: ProduceInput, exchange: Exchange): Promise<ProduceResponse> {
   const reader = await RecordReader.open(gateway, input);
   const decimalMark = input.decimalMark && ({ point: '.', comma: ',' } as const)[input.decimalMark];
-  const csv = exchange.mediaType === 'text/csv' ? new CsvRecords({ ...input, decimalMark }, reader.types) : undefined;
+  const csv = exchange.mediaType === 'text/csv' ? new CsvRecords({ ...input, decimalMark }, await reader.types()) : undefined;
   const upload = new Upload(gateway, input.topic);
   let number = 0;
   try {
@@ -119,11 +121,13 @@ async function produceStream(gateway: Gateway, input: ProduceInput, exchange: Ex
       try {
         for (const line of lines) {
           const what = `Line ${++number}`;
-          const record = csv === undefined ? jsonLine(line, input, what) : csvLine(line, csv, what);
+          let record = csv === undefined ? jsonLine(gateway, line, input, what) : csvLine(line, csv, what);
+          if (record instanceof Promise) record = await record;
           if (record === undefined) continue;
           const loading = reader.prepare(record);
           if (loading !== undefined) await loading.catch((error: unknown) => Promise.reject(named(error, what)));
-          const read = naming(what, () => reader.read(record));
+          let read = naming(what, () => reader.read(record));
+          if (read instanceof Promise) read = await read.catch((error: unknown) => Promise.reject(named(error, what)));
           outgoing.push(read);
           bytes += sizeOf(read);
           if (turn.isOver) await turn.next();
@@ -153,11 +157,10 @@ function whyEmpty(names: readonly string[] | undefined, lines: number): string {
 }
 
 /** Concatenated files can have a byte order mark inside the body. `trim` removes it too. */
-function jsonLine(line: string, input: ProduceInput, what: string): unknown {
+function jsonLine(gateway: Gateway, line: string, input: ProduceInput, what: string): Eventual<unknown> {
   const text = line.trim();
   if (text === '') return undefined;
-  const item = parseBody(text, what);
-  return naming(what, () => recordOf(item, input));
+  return after(parseInTurns(gateway, text, what), (item) => naming(what, () => recordOf(item, input)));
 }
 
 function csvLine(line: string, csv: CsvRecords, what: string): unknown {

@@ -8,11 +8,10 @@ import { isObject } from '../../../base/json/exact.ts';
 import { nearest } from '../../../base/nearest.ts';
 import type { RecordHeader } from '../../../record/types.ts';
 import { type RecordPart, unframe } from '../../../schema/framing.ts';
-import { CellReader } from '../../../values/cells.ts';
-import { accepted } from '../../../values/errors.ts';
 import { type Form, forms } from '../../../values/json/forms.ts';
 import type { Type } from '../../../values/types.ts';
-import { choiceOf, type Encoder, encoders, schemaEncoder } from './encoding.ts';
+import { after, type Eventual, recovering } from './conversion-thread.ts';
+import { choiceOf, type Encoder, encoders, type PlainEncoder, schemaEncoder } from './encoding.ts';
 import type { Gateway } from './gateway.ts';
 import type { Outgoing } from './sender.ts';
 import { type ProduceInput, recordToSend, type SchemaToSend, sendFormats, shownRecord } from './shapes.ts';
@@ -41,7 +40,7 @@ export class RecordReader {
   readonly #gateway: Gateway;
   readonly #input: ProduceInput;
   readonly #parts: Readonly<Record<RecordPart, PartEncoder>>;
-  readonly #key: Uint8Array | null;
+  #key: Uint8Array | null = null;
   readonly #headers: readonly RecordHeader[];
   /** Encoders for the schemas that individual records name. */
   readonly #named = new Map<string, Encoder>();
@@ -51,7 +50,6 @@ export class RecordReader {
     this.#input = input;
     this.#parts = parts;
     this.#headers = (input.header ?? []).map(headerOfQuery);
-    this.#key = input.key === undefined ? null : keyOfQuery(input.key, parts.key.encoder, input.form);
   }
 
   /** Throws INVALID_REQUEST, or the errors of `schemaEncoder`. */
@@ -65,12 +63,14 @@ export class RecordReader {
         return { encoder: await schemaEncoder(gateway, input.topic, part, choice), choice, isAsked };
       throw new FlotillaError('INVALID_REQUEST', `A ${part} with a schema is JSON. Leave out ${part}Format=${format}.`);
     };
-    return new RecordReader(gateway, input, { key: await partOf('key'), value: await partOf('value') });
+    const reader = new RecordReader(gateway, input, { key: await partOf('key'), value: await partOf('value') });
+    if (input.key !== undefined) reader.#key = await keyOfQuery(input.key, reader.#parts.key.encoder, input.form);
+    return reader;
   }
 
   /** The types that the request gives its keys and values. */
-  get types(): Record<RecordPart, Type | undefined> {
-    return { key: this.#parts.key.encoder.type, value: this.#parts.value.encoder.type };
+  async types(): Promise<Record<RecordPart, Type | undefined>> {
+    return { key: await this.#parts.key.encoder.type?.(), value: await this.#parts.value.encoder.type?.() };
   }
 
   /** Returns a record with this value and the other fields from the query. */
@@ -89,7 +89,7 @@ export class RecordReader {
   }
 
   /** Throws INVALID_RECORD or INVALID_REQUEST. The message is meant to follow a sentence that names the record. */
-  read(record: unknown): Outgoing {
+  read(record: unknown): Eventual<Outgoing> {
     if (!isObject(record)) throw wrong(`A record is an object such as {"value":"hello"}, not ${formatValue(record)}. ${RAW_HINT}`);
     for (const name in record) if (!FIELDS.has(name)) throw unknownField(name);
     if (record['value'] === undefined && record['valueBase64'] === undefined)
@@ -98,7 +98,10 @@ export class RecordReader {
     const given = headersBase64 === undefined ? headersOf(headers, encoders.text) : headersOf(headersBase64, encoders.base64);
     const hasKey = record['key'] !== undefined || record['keyBase64'] !== undefined;
     const key = hasKey ? this.#bytesOf(record, 'key', given) : this.#key;
-    const value = this.#bytesOf(record, 'value', given);
+    return after(key, (key) => after(this.#bytesOf(record, 'value', given), (value) => this.#outgoing(record, key, value, given)));
+  }
+
+  #outgoing(record: Fields, key: Uint8Array | null, value: Uint8Array | null, given: readonly RecordHeader[]): Outgoing {
     const own = given.length === 0 ? given : given.filter((header) => !this.#isStale(header, record));
     return {
       key,
@@ -116,15 +119,15 @@ export class RecordReader {
     return this.#encoderOf(record, part).schema?.id !== undefined;
   }
 
-  #bytesOf(record: Fields, part: RecordPart, headers: readonly RecordHeader[]): Uint8Array | null {
+  #bytesOf(record: Fields, part: RecordPart, headers: readonly RecordHeader[]): Eventual<Uint8Array | null> {
     const exact = record[NAMES[part].bytes];
     const given = exact === undefined ? record[part] : exact;
     if (given === null) return null;
     const encoder = exact === undefined ? this.#encoderOf(record, part) : encoders.base64;
-    const bytes = encoded(encoder, given, part === 'key' ? 'Its key' : 'Its value', formOf(record) ?? this.#input.form);
+    const form = formOf(record) ?? this.#input.form;
+    const bytes = recovering(() => encoder.encode(given, form), part === 'key' ? refuseKey : refuseValue);
     const { isAsked, encoder: asked } = this.#parts[part];
-    if (encoder === encoders.base64 && isAsked) checkExactBytes(asked, bytes, part, headers);
-    return bytes;
+    return encoder === encoders.base64 && isAsked ? after(bytes, (exact) => checkedBytes(asked, exact, part, headers)) : bytes;
   }
 
   #encoderOf(record: Fields, part: RecordPart): Encoder {
@@ -169,13 +172,14 @@ interface OwnSchema {
 }
 
 /** Bytes cannot be encoded, so they must already be what the request asks for. */
-function checkExactBytes({ schema }: Encoder, bytes: Uint8Array, part: RecordPart, headers: readonly RecordHeader[]): void {
+function checkedBytes({ schema }: Encoder, bytes: Uint8Array, part: RecordPart, headers: readonly RecordHeader[]): Eventual<Uint8Array> {
   const framed = unframe(bytes, part, headers);
   const isSame = framed !== undefined && 'id' in framed.name && framed.name.id === schema?.id;
-  const mismatch = isSame ? schema?.parsed.codec().mismatch(framed.body) : 'They were not written with it.';
-  if (mismatch === undefined) return;
-  const advice = `Give the ${part} as JSON, without ${part}Base64, or leave out ${part}Schema.`;
-  throw new FlotillaError('INVALID_RECORD', `Its ${part} is given as bytes that do not fit the request's schema. ${mismatch} ${advice}`);
+  return after(isSame ? schema?.mismatch(framed.body) : 'They were not written with it.', (mismatch) => {
+    if (mismatch === undefined) return bytes;
+    const advice = `Give the ${part} as JSON, without ${part}Base64, or leave out ${part}Schema.`;
+    throw new FlotillaError('INVALID_RECORD', `Its ${part} is given as bytes that do not fit the request's schema. ${mismatch} ${advice}`);
+  });
 }
 
 function formOf({ form }: Fields): Form | undefined {
@@ -190,9 +194,11 @@ function timeOf({ timestamp, offset }: Fields): Pick<Outgoing, 'timestamp' | 'of
   return { timestamp: readTime(timestamp, 'Its timestamp', isStored), ...(isStored && { offset }) };
 }
 
-function keyOfQuery(text: string, { type, encode }: Encoder, form: Form | undefined): Uint8Array {
-  const typed = (json: unknown) => encode(type === undefined ? json : accepted(new CellReader('.').read(type, text)), form);
-  return encoded({ encode: typed }, text, 'The parameter key');
+function keyOfQuery(text: string, { encode, encodeText = encode }: Encoder, form: Form | undefined): Eventual<Uint8Array> {
+  return recovering(
+    () => encodeText(text, form),
+    (error) => refuse('The parameter key', error),
+  );
 }
 
 const RAW_HINT = 'If each item is a value, add ?values=true. To send the whole body as one value, add ?raw=true.';
@@ -201,13 +207,20 @@ function wrong(message: string): FlotillaError {
   return new FlotillaError('INVALID_REQUEST', message);
 }
 
-function encoded({ encode }: Encoder, value: unknown, what: string, form?: Form): Uint8Array {
+function encoded({ encode }: PlainEncoder, value: unknown, what: string): Uint8Array {
   try {
-    return encode(value, form);
+    return encode(value);
   } catch (error) {
-    if (!(error instanceof FlotillaError)) throw error;
-    throw new FlotillaError(error.code, `${what} cannot be encoded: ${sentenceOf(error)}`);
+    return refuse(what, error);
   }
+}
+
+const refuseKey = (error: unknown) => refuse('Its key', error);
+const refuseValue = (error: unknown) => refuse('Its value', error);
+
+function refuse(what: string, error: unknown): never {
+  if (!(error instanceof FlotillaError)) throw error;
+  throw new FlotillaError(error.code, `${what} cannot be encoded: ${sentenceOf(error)}`);
 }
 
 function unknownField(name: string): FlotillaError {
@@ -241,7 +254,7 @@ function headerOfQuery(text: string): RecordHeader {
 
 const NO_HEADERS: readonly RecordHeader[] = [];
 
-function headersOf(given: unknown, encode: Encoder): readonly RecordHeader[] {
+function headersOf(given: unknown, encode: PlainEncoder): readonly RecordHeader[] {
   if (given === undefined || given === null) return NO_HEADERS;
   const list: unknown = isObject(given)
     ? Object.entries(given).flatMap(([key, values]) => (Array.isArray(values) ? values : [values]).map((value) => ({ key, value })))

@@ -1,0 +1,110 @@
+/** Keeps large schemas, bodies and values from holding the event loop, which Raft also uses. */
+import { createHash, randomUUID } from 'node:crypto';
+import { must } from '../../../base/assert.ts';
+import { FlotillaError } from '../../../base/errors.ts';
+import { parseExact } from '../../../base/json/exact.ts';
+import { SchemaQueue } from '../../../platform/threads/schema-queue.ts';
+import type { UsableSchema } from '../../../registry/types.ts';
+import { loadFormat } from '../../../schema/formats.ts';
+import type { ParsedSchema, SchemaType } from '../../../schema/types.ts';
+import { MAX_LENGTH_ON_LOOP } from '../../../schema/worker-requests.ts';
+import type { LocalBroker } from '../local-broker.ts';
+import { type Job, type JobResult, type Packed, packed, unpacked } from './conversion.ts';
+import { type Gateway, TimeSlice } from './gateway.ts';
+import { MAX_TEXT_DEPTH, parseBody } from './json-body.ts';
+import { JsonPieces, PIECE_LENGTH } from './json-pieces.ts';
+
+/** The worker's module is next to this one in the compiled output too. */
+const WORKER = new URL(`./conversion-worker.${import.meta.url.endsWith('.ts') ? 'ts' : 'js'}`, import.meta.url);
+/** Clients cannot know this value, so no string of a record begins with it. */
+const MARK = randomUUID();
+const queues = new WeakMap<LocalBroker, SchemaQueue<Job, JobResult>>();
+const longTexts = new WeakMap<object, string>();
+
+/** A promise only if the work is large. Small work does not wait for a turn. */
+export type Eventual<Result> = Result | Promise<Result>;
+
+export function after<Given, Result>(given: Eventual<Given>, next: (given: Given) => Eventual<Result>): Eventual<Result> {
+  return given instanceof Promise ? given.then(next) : next(given);
+}
+
+/** Like `try` and `catch`, whether the task throws or rejects. */
+export function recovering<Result>(task: () => Eventual<Result>, recover: (error: unknown) => Eventual<Result>): Eventual<Result> {
+  try {
+    const result = task();
+    return result instanceof Promise ? result.catch(recover) : result;
+  } catch (error) {
+    return recover(error);
+  }
+}
+
+/** Throws what the job would throw on the event loop, or the errors of `SchemaQueue.run`. */
+export function inWorker({ broker, caller, signal }: Gateway, job: Job): Promise<JobResult> {
+  const withOwnBytes = () => ('body' in job ? { ...job, body: new Uint8Array(job.body) } : job);
+  return queueOf(broker).run(caller.principal, withOwnBytes, signal);
+}
+
+/** Whether an error is about the data, and not about the worker or the request. */
+export function isAboutData(error: unknown): error is FlotillaError {
+  return error instanceof FlotillaError && !['ABORTED', 'BROKER_NOT_AVAILABLE', 'THROTTLING_QUOTA_EXCEEDED'].includes(error.code);
+}
+
+function queueOf(broker: LocalBroker): SchemaQueue<Job, JobResult> {
+  broker.stopping.throwIfAborted();
+  const known = queues.get(broker);
+  if (known !== undefined) return known;
+  const queue = new SchemaQueue<Job, JobResult>(WORKER);
+  queues.set(broker, queue);
+  broker.stopping.addEventListener('abort', () => void queue.close());
+  return queue;
+}
+
+/** Returns what `parseBody` returns, and throws what it throws. */
+export function parseInTurns(gateway: Gateway, text: string, what: string): Eventual<unknown> {
+  return text.length <= PIECE_LENGTH ? parseBody(text, what) : parseLong(gateway, text, what);
+}
+
+async function parseLong(gateway: Gateway, text: string, what: string): Promise<unknown> {
+  const pieces = new JsonPieces(text, parseExact, new TimeSlice(gateway.signal));
+  try {
+    const value = await pieces.whole(MAX_TEXT_DEPTH);
+    for (const [container, own] of pieces.longTexts) longTexts.set(container, own);
+    return value;
+  } catch {
+    // Only a parse of the whole text gives the usual message.
+    return jsonOfResult(gateway, await inWorker(gateway, { kind: 'parse', text, what }));
+  }
+}
+
+export function jsonOfResult({ signal }: Gateway, { json }: JobResult): Eventual<unknown> {
+  const { text, mark = MARK } = must(json, 'the job returns JSON');
+  if (text.length <= PIECE_LENGTH) return unpacked(text, mark);
+  return new JsonPieces(text, (piece) => unpacked(piece, mark), new TimeSlice(signal)).whole(Number.POSITIVE_INFINITY);
+}
+
+/** Whether this is a long string, or a long array or object from {@link parseInTurns}. */
+export function isLong(json: unknown): boolean {
+  return typeof json === 'string' ? json.length > PIECE_LENGTH : longTexts.has(json as object);
+}
+
+export function forWorker(json: unknown): Packed {
+  const text = longTexts.get(json as object);
+  return text === undefined ? packed(json, MARK) : { text };
+}
+
+/** A schema that is given in a request. Throws INVALID_SCHEMA if it is small. A large one is parsed by its first job. */
+export async function inlineSchema(type: SchemaType, schema: string): Promise<UsableSchema> {
+  const format = await loadFormat(type);
+  const source = { schema, references: [] };
+  const isLarge = schema.length > MAX_LENGTH_ON_LOOP;
+  let parsed: ParsedSchema | undefined = isLarge ? undefined : format.parse(source);
+  const serial = `${type} ${createHash('sha256').update(schema, 'utf16le').digest('base64')}`;
+  return {
+    isLarge,
+    numbered: { serial, type, source },
+    get parsed() {
+      parsed ??= format.parse(source);
+      return parsed;
+    },
+  };
+}

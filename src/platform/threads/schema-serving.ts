@@ -1,0 +1,50 @@
+/** What the worker threads that hold schemas have in common. */
+import { constants } from 'node:os';
+import { parentPort } from 'node:worker_threads';
+import { must } from '../../base/assert.ts';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import type { ParsedSchema, SchemaFormat } from '../../schema/types.ts';
+import type { NumberedSource } from '../../schema/worker-requests.ts';
+import { lowerThreadPriority } from './priority.ts';
+
+/** A new schema and the version that it is compared with, or the schemas of a key and a value. */
+const MIN_KEPT = 2;
+const MAX_KEPT = 200;
+/** In characters. The parsed schemas must fit into the thread's heap. */
+const MAX_KEPT_LENGTH = 2_000_000;
+
+/** The least recently used comes first. */
+const kept = new Map<number | string, { readonly parsed: ParsedSchema; readonly length: number }>();
+
+/** Throws INVALID_SCHEMA. */
+export function keptSchema(format: SchemaFormat, { serial, source, length = source.schema.length }: NumberedSource): ParsedSchema {
+  const schema = kept.get(serial) ?? { parsed: format.parse(source), length };
+  kept.delete(serial);
+  kept.set(serial, schema);
+  let total = 0;
+  for (const each of kept.values()) total += each.length;
+  for (const [oldest, each] of kept) {
+    if (kept.size <= MIN_KEPT || (kept.size <= MAX_KEPT && total <= MAX_KEPT_LENGTH)) break;
+    kept.delete(oldest);
+    total -= each.length;
+  }
+  return schema.parsed;
+}
+
+export function serve<Request>(handle: (request: Request) => Promise<object>): void {
+  const port = must(parentPort ?? undefined, 'this module must run in a worker thread');
+  const respond = async (request: Request) => {
+    try {
+      port.postMessage(await handle(request));
+    } catch (error) {
+      port.postMessage({ error: { number: error instanceof FlotillaError ? error.number : undefined, message: messageOf(error) } });
+    }
+  };
+  // Clients wait for this thread. At the lowest priority, their requests would time out on a busy machine.
+  lowerThreadPriority(constants.priority.PRIORITY_BELOW_NORMAL);
+  // Answers must keep the order of the questions, although a format may have to be loaded first.
+  let previous = Promise.resolve();
+  port.on('message', (request: Request) => {
+    previous = previous.then(() => respond(request));
+  });
+}
