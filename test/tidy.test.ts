@@ -21,7 +21,7 @@ const allowed: Record<string, readonly string[]> = {
   schema: ['base', 'record'],
   values: ['base', 'schema'],
   registry: ['base', 'schema'],
-  platform: ['base', 'record', 'schema', 'values'],
+  platform: ['base', 'record', 'schema', 'values', 'registry'],
   storage: ['base', 'record', 'raft/core'],
   raft: ['base', 'raft/core', 'storage'],
   rsm: ['base', 'raft', 'raft/core'],

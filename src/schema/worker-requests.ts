@@ -3,6 +3,8 @@ import type { CompareOptions, Difference, ParsedSchema, SchemaSource, SchemaType
 
 /** In UTF-16 code units, with all references. Parsing this much takes about 20 ms. */
 export const MAX_LENGTH_ON_LOOP = 20_000;
+/** Records use a schema on the event loop up to this length. One parse costs less than a trip to the worker for each record. */
+export const MAX_RECORD_SCHEMA_ON_LOOP = 100_000;
 
 export interface NumberedSource {
   /** Equal serials mean equal schemas, so the answering side can keep what it has parsed. */
@@ -20,7 +22,30 @@ export type SchemaRequest = { readonly schema: NumberedSource } & (
   | { readonly kind: 'differences'; readonly writer: NumberedSource; readonly options: CompareOptions }
 );
 
+export interface Tagged {
+  /** The type is `sr_record` or `sr_field`. */
+  readonly schemaEntity: { readonly entityPath: string; readonly entityType: string };
+  readonly tags: readonly string[];
+}
+
+export interface TagChanges {
+  readonly add: readonly Tagged[];
+  readonly remove: readonly Tagged[];
+  /** The tags of an earlier version. They are added if their place still exists. */
+  readonly inherit?: readonly Tagged[];
+}
+
+/** Asks for a schema's tags, or with `changes` for its new text. `handleTagRequest` of the registry answers it. */
+export interface TagRequest {
+  readonly kind: 'tags';
+  readonly schema: NumberedSource;
+  readonly changes?: TagChanges | undefined;
+}
+
 export interface SchemaResponse {
+  readonly tags?: readonly Tagged[];
+  /** Why the registry refuses a {@link TagRequest}. */
+  readonly refusal?: { readonly kind: string; readonly message: string };
   readonly text?: string | undefined;
   /** With the canonical text. See {@link ParsedSchema.flaw}. */
   readonly flaw?: string | undefined;
@@ -31,7 +56,7 @@ export interface SchemaResponse {
 
 export interface SchemaWorker {
   /** Errors: INVALID_SCHEMA, THROTTLING_QUOTA_EXCEEDED if too many questions wait, BROKER_NOT_AVAILABLE if the worker failed. */
-  request(request: SchemaRequest): Promise<SchemaResponse>;
+  request(request: SchemaRequest | TagRequest): Promise<SchemaResponse>;
   /**
    * Checks records in a thread of its own, where topics take turns. Only a topic's own requests count against its limit. Errors: as above,
    * and ABORTED. Without this method, the event loop checks all records.

@@ -7,7 +7,7 @@ import { Decimal } from './decimal.ts';
 import { expected, unexpected, ValueError } from './errors.ts';
 import { parseText } from './json/format.ts';
 import { parseDate } from './times.ts';
-import { acceptsNull, required, type Type, type UnionType } from './types.ts';
+import { acceptsNull, JSON_TYPE, required, STRING, type Type, type UnionType } from './types.ts';
 
 export type DecimalMark = '.' | ',';
 
@@ -99,6 +99,26 @@ export class CellReader {
 export function isText(type: Type): boolean {
   if (type.kind === 'union') return type.branches.some((branch) => isText(branch.type));
   return type.kind === 'string' || type.kind === 'bytes' || type.kind === 'json';
+}
+
+/** Returns as much of a type as its cells and columns need, as plain data that another thread can send. */
+export function cellTypeOf(type: Type, isColumn = false): Type {
+  switch (type.kind) {
+    case 'union':
+      return { kind: 'union', branches: type.branches.map(({ name, type: branch }) => ({ name, type: cellTypeOf(branch, isColumn) })) };
+    case 'struct': {
+      const columns = isColumn
+        ? []
+        : Array.from(type.fields.values(), (field) => ({ ...field, type: cellTypeOf(field.type, true), default: undefined }));
+      return { kind: 'struct', name: type.name, fields: new Map(columns.map((column) => [column.name, column])) };
+    }
+    case 'map':
+      return { kind: 'map', key: STRING, value: isColumn ? JSON_TYPE : cellTypeOf(type.value, true) };
+    case 'array':
+      return { kind: 'array', element: JSON_TYPE };
+    default:
+      return type;
+  }
 }
 
 function dated(type: Type, text: string): string | Mismatch {

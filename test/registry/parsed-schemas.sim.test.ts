@@ -1,5 +1,5 @@
 /** Tests what a registry keeps of the schemas that it has parsed, on the event loop and in the worker thread. */
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { MAX_WAITING_REQUESTS, SchemaThread } from '../../src/platform/threads/schema-thread.ts';
 import { MAX_TOTAL_LENGTH } from '../../src/registry/schemas/references.ts';
 import { MAX_LENGTH_ON_LOOP, type SchemaWorker } from '../../src/schema/worker-requests.ts';
@@ -86,4 +86,21 @@ test('the worker thread has all its room after answers, invalid schemas and refu
       'THROTTLING_QUOTA_EXCEEDED',
     ]);
   }
+});
+
+test('the worker finds and changes the tags of a large schema as the event loop does', async () => {
+  const thread = startThread();
+  const request = vi.spyOn(thread, 'request');
+  const large = { schema: JSON.stringify({ ...JSON.parse(order('x').schema), doc: 'x'.repeat(MAX_LENGTH_ON_LOOP) }) };
+  const tag = (entityPath: string) => ({ tagsToAdd: [{ schemaEntity: { entityPath, entityType: 'sr_field' }, tags: ['PII'] }] });
+  const outcome = async (api: Caller) => {
+    await api.register('a', large);
+    const refused = await api.send('POST /subjects/a/versions/1/tags', tag('Order.y'));
+    await api.ok('POST /subjects/a/versions/1/tags', tag('Order.x'));
+    return [refused, await api.ok('GET /subjects/a/versions/2?findTags=*')];
+  };
+  const inWorker = await outcome(new Caller(undefined, { worker: thread }));
+  expect(inWorker).toEqual(await outcome(new Caller()));
+  expect(inWorker).toMatchObject([{ status: 422 }, { schemaTags: [{ tags: ['PII'] }] }]);
+  expect(request.mock.calls.filter(([{ kind }]) => kind === 'tags')).toHaveLength(3);
 });

@@ -1,8 +1,9 @@
 /** Tags on places whose paths or types are nearly the same, in schemas that mix the ways to write a name or a tag. */
 import { expect, test } from 'vitest';
-import { retagged, type Tagged, tagsIn } from '../../src/registry/tags/tags.ts';
+import { retagged, tagsIn } from '../../src/registry/tags/tags.ts';
 import { loadFormat } from '../../src/schema/formats.ts';
 import type { SchemaType } from '../../src/schema/types.ts';
+import type { Tagged } from '../../src/schema/worker-requests.ts';
 import { textSource } from '../schema/written.ts';
 
 const parse = async (type: SchemaType, schema: string) => (await loadFormat(type)).parse(textSource(schema));

@@ -164,6 +164,12 @@ test('JSON Schema', () => {
   );
 });
 
+test('an envelope refuses a type that holds itself, or that doubles at each level', () => {
+  const doubling = Array.from({ length: 50 }).reduce<Type>((inner) => structOf({ a: inner, b: inner }), { kind: 'int8' });
+  expect(() => envelopeFormat(doubling)).toThrow('more than 100000 parts');
+  expect(() => envelopeFormat(converting(avro(record('L', { next: ['null', 'L'] }))).type)).toThrow('holds itself');
+});
+
 test('every type has an example that fits it', () => {
   fc.assert(
     fc.property(types(), (type) => void checked(type, exampleOf(type) as Value)),

@@ -2,6 +2,7 @@
 import * as v from 'valibot';
 import { type RecordPart, subjectOf } from '../../schema/framing.ts';
 import { schemaTypes } from '../../schema/types.ts';
+import type { Form } from '../../values/json/forms.ts';
 import { integer, listOf } from '../api/admin/shapes.ts';
 import { type Encoder, encoders, schemaEncoder } from '../api/records/encoding.ts';
 import type { Gateway } from '../api/records/gateway.ts';
@@ -59,9 +60,11 @@ interface Encoding {
 export class RecordReader {
   readonly #gateway: Gateway;
   readonly #topic: string;
+  readonly #form: Form | undefined;
   readonly #schemas = new Map<string, Encoding>();
 
-  constructor(gateway: Gateway, topic: string) {
+  constructor(gateway: Gateway, topic: string, form: Form | undefined) {
+    this.#form = form;
     this.#gateway = gateway;
     this.#topic = topic;
   }
@@ -88,7 +91,7 @@ export class RecordReader {
   async #encode(name: RecordPart, { data = null, ...choice }: Part) {
     if (data === null && Object.values(choice).every((field) => field === null)) return { bytes: null, report: undefined };
     const { encoder, report } = await this.#encoding(name, choice);
-    const bytes = data === null ? null : await encoder.encode(data);
+    const bytes = data === null ? null : await encoder.encode(data, this.#form);
     return { bytes, report: { ...report, size: bytes?.length ?? 0 } };
   }
 

@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import * as v from 'valibot';
 import { FlotillaError } from '../../base/errors.ts';
+import { type Form, forms } from '../../values/json/forms.ts';
 import { listOf } from '../api/admin/shapes.ts';
 import { Content } from '../api/endpoint.ts';
 import { checked } from '../api/input.ts';
@@ -9,6 +10,7 @@ import { after, type Eventual, parseInTurns } from '../api/records/conversion-th
 import { type Gateway, nextTurn, TimeSlice } from '../api/records/gateway.ts';
 import { MAX_JSON_BYTES } from '../api/records/json-body.ts';
 import { inRounds, isRefusal, type Outcome, senderOf, sizeOf } from '../api/records/sender.ts';
+import { optional } from '../api/records/shapes.ts';
 import { confluentErrorBody, HttpError } from '../errors.ts';
 import type { Exchange } from '../exchange.ts';
 import { objectsOf } from './concatenated.ts';
@@ -40,10 +42,14 @@ class Delivery {
   readonly #names: { readonly cluster_id: string; readonly topic_name: string };
   readonly #reader: RecordReader;
 
-  constructor({ clusterId }: View, gateway: Gateway, topic: string) {
+  constructor(
+    { clusterId }: View,
+    gateway: Gateway,
+    { topic_name: topic, form }: { readonly topic_name: string; readonly form?: Form | undefined },
+  ) {
     this.#gateway = gateway;
     this.#names = { cluster_id: clusterId, topic_name: topic };
-    this.#reader = new RecordReader(gateway, topic);
+    this.#reader = new RecordReader(gateway, topic, form);
   }
 
   readonly requestOf = (bytes: Buffer): Eventual<ProduceRequest> => {
@@ -136,7 +142,10 @@ async function* stream(delivery: Delivery, first: Buffer[], rest: AsyncIterable<
   }
 }
 
-const input = { topic_name: v.string() };
+const input = {
+  topic_name: v.string(),
+  form: optional(v.picklist(forms), 'Only in Flotilla: how a schema’s values are spelled, as for /api. Default: standard.'),
+};
 
 export const recordEndpoints = [
   clusterEndpoint({
@@ -155,7 +164,7 @@ export const recordEndpoints = [
       const objects = objectsOf(request.exchange.chunks(), MAX_JSON_BYTES);
       const first = await objects.next();
       if (first.done) throw new HttpError(422, 'INVALID_REQUEST', 'The body is empty. Send a record.');
-      return new Content(JSON_TYPE, stream(new Delivery(view, request, request.input.topic_name), first.value, objects, request.exchange));
+      return new Content(JSON_TYPE, stream(new Delivery(view, request, request.input), first.value, objects, request.exchange));
     },
   }),
   clusterEndpoint({
@@ -176,8 +185,7 @@ export const recordEndpoints = [
       const { entries } = checked(batch, await parseInTurns(request, await request.exchange.text(MAX_JSON_BYTES), 'The body'), 'The body');
       if (new Set(entries.map(({ id }) => id)).size < entries.length) throw badRequest('Two entries have the same id. Give each its own.');
       const reports: Report[] = [];
-      for await (const some of new Delivery(view, request, request.input.topic_name).reports(entries, (entry) => entry))
-        reports.push(...some);
+      for await (const some of new Delivery(view, request, request.input).reports(entries, (entry) => entry)) reports.push(...some);
       const named = reports.map((report, at) => ({ id: entries[at]?.id ?? '', ...report }));
       return { successes: named.filter((each) => 'offset' in each), failures: named.filter((each) => 'error_code' in each) };
     },

@@ -1,6 +1,6 @@
 /** Parses and compares large schemas in one worker thread, and checks records in another. Each starts on first use and ends when idle. */
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
-import type { NumberedSource, SchemaRequest, SchemaResponse, SchemaWorker } from '../../schema/worker-requests.ts';
+import type { NumberedSource, SchemaRequest, SchemaResponse, SchemaWorker, TagRequest } from '../../schema/worker-requests.ts';
 import { SchemaQueue } from './schema-queue.ts';
 import { Thread, type ThreadResponse } from './worker-thread.ts';
 
@@ -13,12 +13,12 @@ const WORKER = new URL(`./schema-worker.${import.meta.url.endsWith('.ts') ? 'ts'
 
 export class SchemaThread implements SchemaWorker {
   readonly #checks = new SchemaQueue<SchemaRequest, SchemaResponse>(WORKER);
-  #thread: Thread<SchemaRequest, SchemaResponse & ThreadResponse> | undefined;
+  #thread: Thread<SchemaRequest | TagRequest, SchemaResponse & ThreadResponse> | undefined;
   #idle: NodeJS.Timeout | undefined;
   #waiting = 0;
   #isClosed = false;
 
-  async request(request: SchemaRequest): Promise<SchemaResponse> {
+  async request(request: SchemaRequest | TagRequest): Promise<SchemaResponse> {
     if (this.#waiting >= MAX_WAITING_REQUESTS)
       throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', 'Too many large schemas are waiting on this broker. Try again later.');
     clearTimeout(this.#idle);

@@ -1,5 +1,6 @@
 /** Reads a schema that a caller sent, looks it up in a subject, and checks its compatibility. */
 import { MAX_SCHEMA_LENGTH, schemaTypes } from '../../schema/types.ts';
+import type { TagChanges } from '../../schema/worker-requests.ts';
 import { named, Refusal } from '../errors.ts';
 import type { Version } from '../log/state.ts';
 import { contextOf, qualified } from '../names.ts';
@@ -11,7 +12,6 @@ import { asOutcome } from '../schemas/parser.ts';
 import { resolve } from '../schemas/references.ts';
 import { checkRuleSet, mergeRuleSets } from '../schemas/rules.ts';
 import { effectiveConfig } from '../settings.ts';
-import { retagged, type TagChanges } from '../tags/tags.ts';
 import type { RegistryResponse } from '../types.ts';
 import { type Call, deletedFilterOf, flag, ok, requireSubject, sameNameSubjects, versionNotFound, versionNumberOf } from './call.ts';
 import { versionView } from './views.ts';
@@ -58,7 +58,7 @@ export async function parsePosted(call: Call, given: Content): Promise<PostedSch
 }
 
 export async function withTags(call: Call, posted: PostedSchema, changes: TagChanges): Promise<PostedSchema> {
-  return parsePosted(call, { ...posted.content, schema: await retagged(posted.parsed, changes) });
+  return parsePosted(call, { ...posted.content, schema: await posted.parsed.retagged(changes) });
 }
 
 /**

@@ -7,7 +7,7 @@ import { checkSubject, contextOf, inContext } from '../names.ts';
 import { type Content, contentFields, guidOf, isSameContent, LATEST } from '../schemas/content.ts';
 import { propertyOf, VERSION_PROPERTY, withVersion } from '../schemas/metadata.ts';
 import { effectiveConfig, effectiveMode } from '../settings.ts';
-import { readTagged, tagsIn } from '../tags/tags.ts';
+import { readTagged } from '../tags/tags.ts';
 import type { RegistryResponse } from '../types.ts';
 import { type Call, type Change, flag, ok, requireWritable, scopeShown } from './call.ts';
 import {
@@ -70,7 +70,7 @@ async function readRegistration(call: Call): Promise<Registration> {
   }
   let posted = await parsePosted(call, content);
   const [add, remove] = [readTagged(body.objects('schemaTagsToAdd')), readTagged(body.objects('schemaTagsToRemove'))];
-  const inherit = latest && body.flag('propagateSchemaTags') ? await tagsIn(await call.parser.stored(call.state, latest)) : [];
+  const inherit = latest && body.flag('propagateSchemaTags') ? await (await call.parser.stored(call.state, latest)).tags() : [];
   const isRetagged = add.length + remove.length > 0;
   if (isRetagged || inherit.length > 0) posted = await withTags(call, posted, { add, remove, inherit });
   return { posted, id: id < 0 ? undefined : id, version: version || (isRetagged ? LATEST : undefined) };

@@ -1,11 +1,12 @@
 /** Formats a version for responses. */
+
+import type { Tagged } from '../../schema/worker-requests.ts';
 import { Refusal } from '../errors.ts';
 import type { Version } from '../log/state.ts';
 import { qualified } from '../names.ts';
 import { type Content, contentFields } from '../schemas/content.ts';
 import { asOutcome } from '../schemas/parser.ts';
 import { resolve } from '../schemas/references.ts';
-import { type Tagged, tagsIn } from '../tags/tags.ts';
 import type { RegistryResponse } from '../types.ts';
 import type { Call } from './call.ts';
 
@@ -48,7 +49,7 @@ export async function shownContent(call: Call, version: Version): Promise<Conten
 async function foundTags({ state, parser, query }: Call, version: Version): Promise<Tagged[] | undefined> {
   const wanted = query.getAll('findTags');
   if (wanted.length === 0) return undefined;
-  const all = await tagsIn(await parser.stored(state, version));
+  const all = await (await parser.stored(state, version)).tags();
   return all.filter(({ tags }) => wanted.includes('*') || tags.some((tag) => wanted.includes(tag)));
 }
 

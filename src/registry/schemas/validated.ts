@@ -3,11 +3,16 @@
 import type { CompareOptions, Difference, ParsedSchema, SchemaFormat, SchemaSource, SchemaType } from '../../schema/types.ts';
 import {
   handleSchemaRequest,
+  MAX_RECORD_SCHEMA_ON_LOOP,
   type NumberedSource,
   type SchemaRequest,
   type SchemaResponse,
   type SchemaWorker,
+  type TagChanges,
+  type Tagged,
 } from '../../schema/worker-requests.ts';
+import { Refusal, type RefusalKind } from '../errors.ts';
+import { handleTagRequest } from '../tags/tags.ts';
 
 export interface ValidationContext {
   readonly format: SchemaFormat;
@@ -50,7 +55,7 @@ export class ValidatedSchema {
   }
 
   get isLarge(): boolean {
-    return this.#context.worker !== undefined;
+    return this.#context.worker !== undefined && this.#context.length > MAX_RECORD_SCHEMA_ON_LOOP;
   }
 
   /** Parses a large schema again, on the event loop. */
@@ -73,6 +78,22 @@ export class ValidatedSchema {
     return (
       (await this.#request({ schema: this.#numbered, kind: 'differences', writer: writer.#numbered, options }, writer)).differences ?? []
     );
+  }
+
+  async tags(): Promise<readonly Tagged[]> {
+    return (await this.#aboutTags(undefined)).tags ?? [];
+  }
+
+  /** Returns the schema's text with the changes. */
+  async retagged(changes: TagChanges): Promise<string> {
+    return (await this.#aboutTags(changes)).text ?? '';
+  }
+
+  async #aboutTags(changes: TagChanges | undefined): Promise<SchemaResponse> {
+    const request = { kind: 'tags', schema: this.#numbered, changes } as const;
+    const response = await (this.#context.worker?.request(request) ?? handleTagRequest(this.parsed, request));
+    if (response.refusal !== undefined) throw new Refusal(response.refusal.kind as RefusalKind, response.refusal.message);
+    return response;
   }
 
   /** Keeps only real texts, because a caller can name any format. */

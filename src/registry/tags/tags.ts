@@ -1,6 +1,7 @@
 /** Tags inside a schema's text. Rules use them to choose fields, such as those to encrypt. */
 import { quoted } from '../../base/format-value.ts';
 import type { ParsedSchema } from '../../schema/types.ts';
+import type { SchemaResponse, TagChanges, Tagged, TagRequest } from '../../schema/worker-requests.ts';
 import { Refusal } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { avroSites, jsonSchemaSites } from './json-sites.ts';
@@ -8,24 +9,6 @@ import { entityTypes, type Site, type Sites } from './sites.ts';
 
 /** Each path repeats the names above it, so a short schema can have very long paths. */
 const MAX_PATHS_LENGTH = 4_000_000;
-
-/** Tags need only texts, which the worker thread makes for a large schema. */
-interface SchemaTexts extends Pick<ParsedSchema, 'type' | 'canonical'> {
-  formatted(format: string): string | undefined | Promise<string | undefined>;
-}
-
-export interface Tagged {
-  /** The type is `sr_record` or `sr_field`. */
-  readonly schemaEntity: { readonly entityPath: string; readonly entityType: string };
-  readonly tags: readonly string[];
-}
-
-export interface TagChanges {
-  readonly add: readonly Tagged[];
-  readonly remove: readonly Tagged[];
-  /** The tags of an earlier version. They are added if their place still exists. */
-  readonly inherit?: readonly Tagged[];
-}
 
 export function readTagged(list: readonly Fields[]): Tagged[] {
   return list.map((fields) => {
@@ -36,7 +19,17 @@ export function readTagged(list: readonly Fields[]): Tagged[] {
   });
 }
 
-export async function tagsIn(parsed: SchemaTexts): Promise<Tagged[]> {
+/** Answers on the event loop or in the worker thread. A refusal is part of the answer, because only data crosses to another thread. */
+export async function handleTagRequest(parsed: ParsedSchema, { changes }: TagRequest): Promise<SchemaResponse> {
+  try {
+    return changes === undefined ? { tags: await tagsIn(parsed) } : { text: await retagged(parsed, changes) };
+  } catch (error) {
+    if (error instanceof Refusal) return { refusal: { kind: error.kind, message: error.message } };
+    throw error;
+  }
+}
+
+export async function tagsIn(parsed: ParsedSchema): Promise<Tagged[]> {
   const { sites } = await sitesOf(parsed);
   return sites
     .map(({ type, paths, tags }) => ({ schemaEntity: { entityPath: paths[0], entityType: type.toLowerCase() }, tags: tags() }))
@@ -44,7 +37,7 @@ export async function tagsIn(parsed: SchemaTexts): Promise<Tagged[]> {
 }
 
 /** The schema's text with the changes. A tag that is both added and removed is removed. */
-export async function retagged(parsed: SchemaTexts, { add, remove, inherit = [] }: TagChanges): Promise<string> {
+export async function retagged(parsed: ParsedSchema, { add, remove, inherit = [] }: TagChanges): Promise<string> {
   const { sites, text } = await sitesOf(parsed);
   // A full path wins over a short one, and the first record over a later one.
   const byPath = new Map<string, Site>();
@@ -66,15 +59,15 @@ export async function retagged(parsed: SchemaTexts, { add, remove, inherit = [] 
   return changed.size === 0 ? parsed.canonical : text();
 }
 
-async function sitesOf(parsed: SchemaTexts): Promise<Sites> {
+async function sitesOf(parsed: ParsedSchema): Promise<Sites> {
   const found = await sitesByFormat(parsed);
   if (found.sites.reduce((sum, { paths }) => sum + paths[0].length, 0) > MAX_PATHS_LENGTH)
     throw new Refusal('TOO_LARGE', `The paths of the schema's fields have more than ${MAX_PATHS_LENGTH} characters, too many for tags.`);
   return found;
 }
 
-async function sitesByFormat(parsed: SchemaTexts): Promise<Sites> {
+async function sitesByFormat(parsed: ParsedSchema): Promise<Sites> {
   if (parsed.type === 'AVRO') return avroSites(parsed.canonical);
   if (parsed.type === 'JSON') return jsonSchemaSites(parsed.canonical);
-  return (await import('./protobuf-sites.ts')).protobufSites((await parsed.formatted('serialized')) ?? '');
+  return (await import('./protobuf-sites.ts')).protobufSites(parsed.formatted('serialized') ?? '');
 }

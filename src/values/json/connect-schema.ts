@@ -3,6 +3,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import { isObject } from '../../base/json/exact.ts';
 import { Mismatch } from '../../schema/mismatch.ts';
+import { MAX_DEPTH } from '../../schema/types.ts';
 import { ValueError } from '../errors.ts';
 import { acceptsNull, type Field, JSON_TYPE, lazyStruct, optional, required, type TimeType, type Type, type Value } from '../types.ts';
 import { defaultOf, MAX_STEPS } from './read.ts';
@@ -60,10 +61,18 @@ export function isZonedText(type: Type): type is TimeType & { readonly unit: 'mi
 
 type ToPayload = (type: Type, value: Value) => unknown;
 
-/** Throws INVALID_SCHEMA for a recursive type, and for one that is only null. */
-export function connectSchemaOf(declared: Type, payloadOf: ToPayload, enclosing: readonly Type[] = []): ConnectSchema {
+/** A struct is written out wherever it is used, so a short schema can have any number of parts. */
+const MAX_PARTS = 100_000;
+
+/** Throws INVALID_SCHEMA for a type that is recursive, only null, or too large. */
+export function connectSchemaOf(declared: Type, payloadOf: ToPayload, enclosing: readonly Type[] = [], made = { parts: 0 }): ConnectSchema {
+  if (++made.parts > MAX_PARTS || enclosing.length > MAX_DEPTH)
+    throw new FlotillaError(
+      'INVALID_SCHEMA',
+      `As Connect's JSON, the type has more than ${MAX_PARTS} parts or ${MAX_DEPTH} levels. Use plain JSON.`,
+    );
   const type = required(declared);
-  const inner = (each: Type) => connectSchemaOf(each, payloadOf, [...enclosing, type]);
+  const inner = (each: Type) => connectSchemaOf(each, payloadOf, [...enclosing, type], made);
   const common = { optional: acceptsNull(declared) };
   if (enclosing.includes(type) || type.kind === 'null')
     throw new FlotillaError(

@@ -1,7 +1,7 @@
 /** Tests that the worker threads convert and check records as the event loop does. */
 import { expect, test, vi } from 'vitest';
 import { SchemaQueue } from '../../../src/platform/threads/schema-queue.ts';
-import { MAX_LENGTH_ON_LOOP } from '../../../src/schema/worker-requests.ts';
+import { MAX_RECORD_SCHEMA_ON_LOOP } from '../../../src/schema/worker-requests.ts';
 import { startRecordsRig } from './records-rig.ts';
 
 const run = vi.spyOn(SchemaQueue.prototype, 'run');
@@ -29,14 +29,14 @@ test('a large inline schema gives the results and messages of a small one', asyn
     };
     const onLoop = await outcome(small);
     expect(jobs().size).toBe(0);
-    expect(await outcome(small.padEnd(MAX_LENGTH_ON_LOOP + 1))).toEqual(onLoop);
+    expect(await outcome(small.padEnd(MAX_RECORD_SCHEMA_ON_LOOP + 1))).toEqual(onLoop);
     expect(jobs()).toContain('encode');
   }
 });
 
 test('the workers convert and check a large value, and the records of a large registered schema', async () => {
   await using rig = await startRecordsRig();
-  const large = JSON.stringify({ ...JSON.parse(SCHEMAS.AVRO), doc: 'x'.repeat(MAX_LENGTH_ON_LOOP) });
+  const large = JSON.stringify({ ...JSON.parse(SCHEMAS.AVRO), doc: 'x'.repeat(MAX_RECORD_SCHEMA_ON_LOOP) });
   const messages = [];
   for (const [schema, s] of [
     [SCHEMAS.AVRO, 'x'.repeat(200_000)],
@@ -48,6 +48,8 @@ test('the workers convert and check a large value, and the records of a large re
     await topic.send({ value: { n: 1, s } }, { valueSchema: 'latest' });
     expect(await topic.values()).toEqual([{ n: 1, s }]);
     expect([...jobs()]).toEqual(expect.arrayContaining(['encode', 'mismatches', 'decode']));
+    expect(await topic.upload('text/csv', 'N,s\n1 000,a', { valueSchema: 'latest' })).toMatchObject({ sent: 1 });
+    expect([(await topic.values())[1], jobs().has('cell-type')]).toEqual([{ n: 1000, s: 'a' }, schema === large]);
     expect((await rig.api.fetch(`${topic.path}/example`)).status).toBe(200);
     const { message } = await topic.upload('application/octet-stream', Uint8Array.of(0, 0, 0, 0, id, 2, 8));
     messages.push(/does not fit schema \d+: (.*) Topic/.exec(message ?? '')?.[1]);

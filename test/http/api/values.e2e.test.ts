@@ -61,6 +61,17 @@ describe('forms', () => {
     expect(await found('value.id == 1766750400123456788')).toEqual([[1], 0]);
   });
 
+  test("Confluent's API takes a form too", async () => {
+    const topic = await topicWith(BILL);
+    const send = (query: string) =>
+      rig.api.post(`/v3/clusters/any/topics/${topic.name}/records${query}`, { value: { data: { price: '5', day: 0 } } });
+    expect([await send(''), await send('?form=raw')].map((report) => JSON.stringify(report))).toEqual([
+      containing('may be text'),
+      containing('200'),
+    ]);
+    expect(await topic.values()).toMatchObject([{ price: 0.53 }]);
+  });
+
   test("Kafka's numbers are written, shown and found", async () => {
     const topic = await rig.topic();
     await topic.upload(LINES, '{"key":-9007199254740993,"value":0.1}\n{"value":"NaN"}', {
@@ -138,7 +149,7 @@ describe('files', () => {
     );
     await topic.send({ value: 'stored with a time in seconds', timestamp: 1_769_860_800, offset: 0 });
     const file = await (await rig.api.fetch(`${topic.path}/download${queryOf({ format, ...query })}`)).bytes();
-    expect(await copy.upload(type, file)).toMatchObject({ status: 200, sent: values.length + 2 });
+    expect(await copy.upload(type, new Uint8Array(file))).toMatchObject({ status: 200, sent: values.length + 2 });
     expect(await stored(copy)).toEqual(await stored(topic));
   });
 

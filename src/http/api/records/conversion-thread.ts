@@ -7,7 +7,7 @@ import { SchemaQueue } from '../../../platform/threads/schema-queue.ts';
 import type { UsableSchema } from '../../../registry/types.ts';
 import { loadFormat } from '../../../schema/formats.ts';
 import type { ParsedSchema, SchemaType } from '../../../schema/types.ts';
-import { MAX_LENGTH_ON_LOOP } from '../../../schema/worker-requests.ts';
+import { MAX_RECORD_SCHEMA_ON_LOOP } from '../../../schema/worker-requests.ts';
 import type { LocalBroker } from '../local-broker.ts';
 import { type Job, type JobResult, type Packed, packed, unpacked } from './conversion.ts';
 import { type Gateway, TimeSlice } from './gateway.ts';
@@ -96,7 +96,7 @@ export function forWorker(json: unknown): Packed {
 export async function inlineSchema(type: SchemaType, schema: string): Promise<UsableSchema> {
   const format = await loadFormat(type);
   const source = { schema, references: [] };
-  const isLarge = schema.length > MAX_LENGTH_ON_LOOP;
+  const isLarge = schema.length > MAX_RECORD_SCHEMA_ON_LOOP;
   let parsed: ParsedSchema | undefined = isLarge ? undefined : format.parse(source);
   const serial = `${type} ${createHash('sha256').update(schema, 'utf16le').digest('base64')}`;
   return {

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { keptSchema, serve } from '../../../platform/threads/schema-serving.ts';
 import { loadFormat } from '../../../schema/formats.ts';
+import { cellTypeOf } from '../../../values/cells.ts';
 import { converterOf } from '../../../values/converters.ts';
 import { bodyDecoder, exampleJson, type Job, type JobResult, jsonOfText, packed, spellingOf, unpacked } from './conversion.ts';
 import { parseBody } from './json-body.ts';
@@ -22,6 +23,8 @@ serve(async (job: Job): Promise<JobResult> => {
   switch (job.kind) {
     case 'open':
       return encoded(parsed.codec().prefixOf?.(job.message));
+    case 'cell-type':
+      return { type: cellTypeOf(converter.type) };
     case 'example':
       return { json: packed(exampleJson(parsed, converter.type), MARK) };
     case 'encode-text':

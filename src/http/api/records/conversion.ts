@@ -23,7 +23,7 @@ export interface Packed {
 }
 
 export type SchemaJob = { readonly schema: NumberedSource; readonly message?: string | undefined } & (
-  | { readonly kind: 'open' | 'example' }
+  | { readonly kind: 'open' | 'example' | 'cell-type' }
   | { readonly kind: 'encode'; readonly json: Packed; readonly form: Form | undefined }
   | { readonly kind: 'encode-text'; readonly text: string; readonly form: Form | undefined }
   | { readonly kind: 'check'; readonly body: Uint8Array }
@@ -35,6 +35,7 @@ export interface JobResult {
   readonly json?: Packed;
   /** An encoded body. For `open`, the bytes that precede a Protobuf message. */
   readonly bytes?: Uint8Array | undefined;
+  readonly type?: Type;
   readonly mismatch?: string | undefined;
   readonly message?: string | undefined;
   readonly length?: number;

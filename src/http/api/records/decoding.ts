@@ -149,7 +149,7 @@ export class Decoder {
     const framed = this.#framed(record, part);
     const named = framed && (this.#schemas.get(cacheKey(record, part, framed.name)) ?? 'Too many records name unknown schemas.');
     const given = this.#given[part];
-    const refused = (error: unknown) => undecoded(bytes, error);
+    const refused = (error: unknown) => undecoded(bytes, error, framed !== undefined && bytes.length === 8);
     const asGiven = given && (() => recovering(() => given(bytes, spelling), refused));
     // Bare Avro may begin with a zero too.
     if (framed && typeof named === 'function')
@@ -207,9 +207,9 @@ function plain(bytes: Uint8Array): Decoded & { readonly value: string } {
     : { value: text, format: 'text' };
 }
 
-function undecoded(bytes: Uint8Array, error: unknown): Decoded {
+function undecoded(bytes: Uint8Array, error: unknown, hasHint: boolean): Decoded {
   if (!isAboutData(error)) throw error;
-  return { ...plain(bytes), problem: error.message };
+  return { ...plain(bytes), problem: error.message + (hasHint ? ` ${LONG_HINT}` : '') };
 }
 
 function inFormat(gateway: Gateway, bytes: Uint8Array, format: Decoding['keyFormat']): Eventual<Decoded> {

@@ -21,7 +21,7 @@ export interface Encoder {
   encode(json: unknown, form?: Form): Eventual<Uint8Array>;
   /** Reads the text of a parameter by the type. Default: `encode`. */
   encodeText?(text: string, form?: Form): Eventual<Uint8Array>;
-  /** The type that a cell is read as. A large schema is parsed on the event loop for it. Default: text. */
+  /** The type that a cell is read as. Default: text. */
   type?(): Eventual<Type>;
   /** Set if it encodes with a schema. */
   readonly schema?: EncoderSchema;
@@ -84,7 +84,8 @@ export async function schemaEncoder(gateway: Gateway, topic: string, part: Recor
   const framed = (body: Uint8Array) => (id === undefined ? body.subarray(prefix?.length ?? 0) : frame(id, body));
   const framedResult = ({ bytes }: JobResult) => framed(must(bytes, 'the job returns bytes'));
   return {
-    type: () => converter?.type ?? converterOf(usable.parsed, message).then(({ type }) => type),
+    type: () =>
+      converter?.type ?? inWorker(gateway, { kind: 'cell-type', ...named }).then(({ type }) => must(type, 'the job returns a type')),
     encode: (json, form) =>
       converter === undefined || isLong(json)
         ? inWorker(gateway, { kind: 'encode', ...named, json: forWorker(json), form }).then(framedResult)

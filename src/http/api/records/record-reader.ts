@@ -140,7 +140,7 @@ export class RecordReader {
     if (plain !== undefined) return isAsked && plain !== 'base64' ? encoder : encoders[plain];
     const isSchema = format === 'avro' || format === 'json-schema' || format === 'protobuf';
     if (isSchema && encoder.schema !== undefined) return encoder;
-    const advice = isSchema ? `Give ${part}SchemaId too` : `Give one of ${sendFormats.join(', ')}`;
+    const advice = isSchema ? `Give ${part}SchemaId too, or the parameter ${part}Schema` : `Give one of ${sendFormats.join(', ')}`;
     throw wrong(`Its ${part}Format is ${formatValue(format)}. ${advice}.`);
   }
 
