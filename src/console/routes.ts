@@ -1,5 +1,6 @@
 /** The routes and the menu. A page's code is loaded when the page is first shown. */
 import type { ComponentType } from 'preact';
+import type { Guarded } from './frame/rights.ts';
 
 type Parameters<Path> = Path extends `${string}:${infer Name}/${infer Rest}`
   ? Record<Name, string> & Parameters<Rest>
@@ -37,14 +38,25 @@ export const routes: readonly Route[] = [
   route('api/:id', async () => (await import('./api/api.ts')).OperationPage),
 ];
 
-/** `icon` is an SVG path on a grid of 16. */
-export const menu = [
+interface MenuItem extends Guarded {
+  readonly path: string;
+  readonly label: string;
+  /** An SVG path on a grid of 16. */
+  readonly icon: string;
+}
+
+export const menu: readonly MenuItem[] = [
   { path: '', label: 'Overview', icon: 'M1.5 8h3l2-5 3 10 2-5h3' },
   { path: 'topics', label: 'Topics', icon: 'M2 4h12M2 8h12M2 12h7' },
   { path: 'groups', label: 'Groups', icon: 'M2 4h3l3 4h6M2 12h3l3-4M11.5 5.5 14 8l-2.5 2.5' },
   { path: 'schemas', label: 'Schemas', icon: 'M6 2.5C3 2.5 5.5 8 2 8c3.5 0 1 5.5 4 5.5M10 2.5c3 0 .5 5.5 4 5.5-3.5 0-1 5.5-4 5.5' },
-  { path: 'cluster', label: 'Cluster', icon: 'M2.5 2.5h11v4.5h-11zM2.5 9h11v4.5h-11zM5 4.75h.1M5 11.25h.1' },
-  { path: 'raft', label: 'Raft', icon: 'M6.5 2h3v3h-3zM1.5 11h3v3h-3zM11.5 11h3v3h-3zM7 5l-3.5 6M9 5l3.5 6' },
+  {
+    path: 'cluster',
+    label: 'Cluster',
+    needs: [['describe-health'], ['describe-broker-configs'], ['describe-transaction']],
+    icon: 'M2.5 2.5h11v4.5h-11zM2.5 9h11v4.5h-11zM5 4.75h.1M5 11.25h.1',
+  },
+  { path: 'raft', label: 'Raft', needs: [['describe-health']], icon: 'M6.5 2h3v3h-3zM1.5 11h3v3h-3zM11.5 11h3v3h-3zM7 5l-3.5 6M9 5l3.5 6' },
   { path: 'access', label: 'Access', icon: 'M3.5 7h9v6.5h-9zM5.5 7V5a2.5 2.5 0 0 1 5 0v2' },
   { path: 'api', label: 'API', icon: 'M5 4.5 1.5 8 5 11.5M11 4.5 14.5 8 11 11.5M9 3 7 13' },
 ];

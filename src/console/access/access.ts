@@ -3,19 +3,19 @@ import { h } from 'preact';
 import { session } from '../frame/session.ts';
 import { Page } from '../parts/layout.ts';
 import { Notice } from '../parts/states.ts';
-import { Tabs } from '../parts/tabs.ts';
+import { type Tab, Tabs } from '../parts/tabs.ts';
 import { Acls } from './acls.ts';
 import { Check } from './check.ts';
-import { DefinitionsTab } from './definitions.ts';
+import { DefinitionsTab, definitionRights } from './definitions.ts';
 import { Quotas } from './quotas.ts';
 import { Users } from './users.ts';
 
-const tabs = [
-  { id: 'users', label: 'Users', draw: () => h(Users, null) },
-  { id: 'acls', label: 'ACLs', draw: () => h(Acls, null) },
+const tabs: readonly Tab[] = [
+  { id: 'users', label: 'Users', needs: [['describe-users']], draw: () => h(Users, null) },
+  { id: 'acls', label: 'ACLs', needs: [['describe-acls']], draw: () => h(Acls, null) },
   { id: 'check', label: 'Check a right', draw: () => h(Check, null) },
-  { id: 'quotas', label: 'Quotas', draw: () => h(Quotas, null) },
-  { id: 'definitions', label: 'Export and import', draw: () => h(DefinitionsTab, null) },
+  { id: 'quotas', label: 'Quotas', needs: [['describe-quotas']], draw: () => h(Quotas, null) },
+  { id: 'definitions', label: 'Export and import', needs: definitionRights, draw: () => h(DefinitionsTab, null) },
 ];
 
 export function AccessPage() {

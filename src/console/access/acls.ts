@@ -6,6 +6,7 @@ import { operationsOfType } from '../../base/acl-operations.ts';
 import type { Acl, AclList } from '../../http/api/admin/access.ts';
 import { api } from '../frame/api.ts';
 import { useGet } from '../frame/load.ts';
+import { ifAllowed } from '../frame/rights.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { openDialog } from '../parts/dialog.ts';
 import { Choice, SelectField, TextField } from '../parts/fields.ts';
@@ -49,14 +50,17 @@ const columns: readonly Column<Listed>[] = [
     title: 'Actions',
     isUntitled: true,
     cell: ({ problem: _, ...acl }) =>
-      h(Button, { look: 'small danger', label: `Remove ${aclText(acl)}`, onClick: () => openDialog(h(RemoveAcl, { acl })) }, 'Remove'),
+      ifAllowed(
+        ['alter-acls'],
+        h(Button, { look: 'small danger', label: `Remove ${aclText(acl)}`, onClick: () => openDialog(h(RemoveAcl, { acl })) }, 'Remove'),
+      ),
   },
 ];
 
 export function Acls() {
   const tools = [
-    h(Button, { look: 'primary', onClick: () => openDialog(h(GrantRole, { user: '' })) }, 'Grant a role'),
-    h(Button, { onClick: () => openDialog(h(AddAcl, null)) }, 'Add an ACL'),
+    ifAllowed(['alter-acls'], h(Button, { look: 'primary', onClick: () => openDialog(h(GrantRole, { user: '' })) }, 'Grant a role')),
+    ifAllowed(['alter-acls'], h(Button, { onClick: () => openDialog(h(AddAcl, null)) }, 'Add an ACL')),
   ];
   const empty = h(Empty, { title: 'No ACLs.' }, 'Grant a role to add the ACLs that a reader, a producer or a consumer needs.');
   return loaded(useGet<AclList>('api/acls'), ({ acls }) =>

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 import type { Definitions, Imported } from '../../http/api/admin/definitions.ts';
 import { api, asError } from '../frame/api.ts';
 import { useLoad } from '../frame/load.ts';
+import { ifAnyAllowed, type Right, usePermitted } from '../frame/rights.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { CommandLine } from '../parts/command.ts';
 import { curlLine } from '../parts/curl.ts';
@@ -14,43 +15,55 @@ import { count, plural } from '../parts/format.ts';
 import { Button, Card } from '../parts/layout.ts';
 import { Failure, loaded } from '../parts/states.ts';
 
-const parts = { topics: 'Topics and their settings', acls: 'ACLs', quotas: 'Quotas' };
+const parts = [
+  { part: 'topics', label: 'Topics and their settings', needs: [['describe-topic-configs']] },
+  { part: 'acls', label: 'ACLs', needs: [['describe-acls']] },
+  { part: 'quotas', label: 'Quotas', needs: [['describe-quotas']] },
+] as const;
+const importRights: readonly Right[] = [['create-topic'], ['alter-topic-configs'], ['add-partitions'], ['alter-acls'], ['alter-quotas']];
+export const definitionRights: readonly Right[] = [...parts.flatMap(({ needs }): readonly Right[] => needs), ...importRights];
 const LISTED = 12;
 
 export function DefinitionsTab() {
-  const [only, setOnly] = useState(Object.keys(parts));
+  const permitted = usePermitted(parts) ?? [];
+  const [omitted, setOmitted] = useState<readonly string[]>([]);
+  const only = permitted.map(({ part }) => part).filter((part) => !omitted.includes(part));
   const [error, setError] = useState<Error>();
   const save = async () => {
     setError(undefined);
     const definitions = await api<Definitions>('GET', 'api/definitions', { query: { only } });
     download('flotilla-definitions.json', new Blob([JSON.stringify(definitions, undefined, 2), '\n'], { type: 'application/json' }));
   };
-  const boxes = Object.entries(parts).map(([part, label]) => {
-    const onChange = (isOn: boolean) => setOnly(isOn ? [...only, part] : only.filter((each) => each !== part));
+  const boxes = permitted.map(({ part, label }) => {
+    const onChange = (isOn: boolean) => setOmitted(isOn ? omitted.filter((each) => each !== part) : [...omitted, part]);
     return h(CheckField, { label, value: only.includes(part), onChange });
   });
   const onClick = () => void save().catch((thrown: unknown) => setError(asError(thrown)));
   return h(
     'div',
     { class: 'columns' },
-    h(
-      Card,
-      { title: 'Export' },
-      h('p', { class: 'muted' }, 'One JSON file, for version control or another cluster. It has no passwords and no records.'),
-      h('div', { class: 'row wide-gaps' }, boxes),
-      h(CommandLine, { command: curlLine('api/definitions', { query: { only: only.length < boxes.length ? only : [] } }) ?? '' }),
-      error && h(Failure, { error }),
-      h('div', null, h(Button, { onClick, disabled: only.length === 0 }, 'Download')),
-    ),
-    h(
-      Card,
-      { title: 'Import' },
+    permitted.length > 0 &&
       h(
-        'p',
-        { class: 'muted' },
-        'It creates what is missing and sets the values that differ. It deletes nothing. You see the changes first.',
+        Card,
+        { title: 'Export' },
+        h('p', { class: 'muted' }, 'One JSON file, for version control or another cluster. It has no passwords and no records.'),
+        h('div', { class: 'row wide-gaps' }, boxes),
+        h(CommandLine, { command: curlLine('api/definitions', { query: { only: only.length < parts.length ? only : [] } }) ?? '' }),
+        error && h(Failure, { error }),
+        h('div', null, h(Button, { onClick, disabled: only.length === 0 }, 'Download')),
       ),
-      h('div', null, h(Button, { onClick: () => openDialog(h(Import, null)) }, 'Import a file')),
+    ifAnyAllowed(
+      importRights,
+      h(
+        Card,
+        { title: 'Import' },
+        h(
+          'p',
+          { class: 'muted' },
+          'It creates what is missing and sets the values that differ. It deletes nothing. You see the changes first.',
+        ),
+        h('div', null, h(Button, { onClick: () => openDialog(h(Import, null)) }, 'Import a file')),
+      ),
     ),
   );
 }

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 import type { Quota, QuotaList } from '../../http/api/admin/access.ts';
 import { api } from '../frame/api.ts';
 import { useGet } from '../frame/load.ts';
+import { ifAllowed } from '../frame/rights.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { openDialog } from '../parts/dialog.ts';
 import { Choice, TextField } from '../parts/fields.ts';
@@ -51,12 +52,15 @@ const columns: readonly Column<Quota>[] = [
     title: 'Actions',
     isUntitled: true,
     cell: (quota) =>
-      h(Button, { look: 'small', label: `Edit ${entityText(quota.entity)}`, onClick: () => openDialog(h(SetQuota, { quota })) }, 'Edit'),
+      ifAllowed(
+        ['alter-quotas'],
+        h(Button, { look: 'small', label: `Edit ${entityText(quota.entity)}`, onClick: () => openDialog(h(SetQuota, { quota })) }, 'Edit'),
+      ),
   },
 ];
 
 export function Quotas() {
-  const tools = h(Button, { look: 'primary', onClick: () => openDialog(h(SetQuota, null)) }, 'Add a quota');
+  const tools = ifAllowed(['alter-quotas'], h(Button, { look: 'primary', onClick: () => openDialog(h(SetQuota, null)) }, 'Add a quota'));
   const empty = h(Empty, { title: 'No quotas.' }, 'A quota throttles a user, a client or an address. Each broker applies it separately.');
   return loaded(useGet<QuotaList>('api/quotas'), ({ quotas }) =>
     h(Table<Quota>, { label: 'quotas', rows: quotas, columns, keyOf: ({ entity }) => JSON.stringify(entity), tools, empty }),

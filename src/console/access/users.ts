@@ -5,6 +5,7 @@ import type { UserList } from '../../http/api/admin/access.ts';
 import { href } from '../frame/address.ts';
 import { api, path } from '../frame/api.ts';
 import { useGet } from '../frame/load.ts';
+import { ifAllowed } from '../frame/rights.ts';
 import { session } from '../frame/session.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { openDialog } from '../parts/dialog.ts';
@@ -22,9 +23,15 @@ function actionsOf({ name }: User) {
   return h(
     'span',
     { class: 'row end' },
-    button('Grant a role', 'small', () => h(GrantRole, { user: name })),
-    button('New password', 'small', () => h(SetPassword, { name, taken: [] })),
-    button('Remove', 'small danger', () => h(RemoveUser, { name })),
+    ifAllowed(
+      ['alter-acls'],
+      button('Grant a role', 'small', () => h(GrantRole, { user: name })),
+    ),
+    ifAllowed(
+      ['alter-users'],
+      button('New password', 'small', () => h(SetPassword, { name, taken: [] })),
+      button('Remove', 'small danger', () => h(RemoveUser, { name })),
+    ),
   );
 }
 
@@ -42,7 +49,7 @@ export function Users() {
   const empty = h(Empty, { title: 'No users.' }, "Users from tokens, certificates and the brokers' files are not listed here.");
   return loaded(useGet<UserList>('api/users'), ({ users }) => {
     const onClick = () => openDialog(h(SetPassword, { taken: users.map(({ name }) => name) }));
-    const tools = h(Button, { look: 'primary', onClick }, 'Add a user');
+    const tools = ifAllowed(['alter-users'], h(Button, { look: 'primary', onClick }, 'Add a user'));
     return h(Table<User>, { label: 'users', rows: users, columns, keyOf: ({ name }) => name, sort: 'User', tools, empty });
   });
 }

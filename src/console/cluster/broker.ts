@@ -5,6 +5,7 @@ import type { BrokerInfo, BrokerList, ClusterHealth } from '../../http/api/admin
 import { api, path } from '../frame/api.ts';
 import { useLive } from '../frame/live.ts';
 import { useGet } from '../frame/load.ts';
+import { ifAllowed } from '../frame/rights.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { openDialog } from '../parts/dialog.ts';
 import { CheckField } from '../parts/fields.ts';
@@ -38,12 +39,12 @@ export function BrokerPage({ id }: { readonly id: string }) {
     const onClick = () => openDialog(h(ChangeState, { id, state }));
     return state !== requested && h(Button, { look: state === 'decommissioning' ? 'danger' : '', onClick }, changes[state].verb);
   };
-  const actions = requested && [button('active'), button('draining'), button('decommissioning')];
+  const actions = requested && ifAllowed(['change-broker-state'], button('active'), button('draining'), button('decommissioning'));
   return h(
     Page,
     { title: `Broker ${id}`, parent: { label: 'Cluster', href: '#/cluster' }, badges: broker && brokerBadges(broker), actions },
     loaded(health, () => (broker === undefined ? h(Empty, { title: 'The cluster has no such broker.' }) : details(broker))),
-    requested && h(Settings, { owner: { kind: 'broker', name: id } }),
+    requested && ifAllowed(['describe-broker-configs'], h(Settings, { owner: { kind: 'broker', name: id } })),
   );
 }
 

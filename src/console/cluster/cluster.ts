@@ -6,16 +6,16 @@ import { count } from '../parts/format.ts';
 import { Page, Stats } from '../parts/layout.ts';
 import { Settings } from '../parts/settings.ts';
 import { loaded } from '../parts/states.ts';
-import { Tabs } from '../parts/tabs.ts';
+import { type Tab, Tabs } from '../parts/tabs.ts';
 import { BrokerTable } from './broker-table.ts';
 import { Reassignments } from './reassignments.ts';
 import { Transactions } from './transactions.ts';
 
-const tabs = [
-  { id: 'brokers', label: 'Brokers', draw: () => h(Brokers, null) },
-  { id: 'settings', label: 'Settings', draw: () => h(Settings, { owner: { kind: 'cluster' } }) },
-  { id: 'reassignments', label: 'Reassignments', draw: () => h(Reassignments, null) },
-  { id: 'transactions', label: 'Transactions', draw: () => h(Transactions, null) },
+const tabs: readonly Tab[] = [
+  { id: 'brokers', label: 'Brokers', needs: [['describe-health']], draw: () => h(Brokers, null) },
+  { id: 'settings', label: 'Settings', needs: [['describe-broker-configs']], draw: () => h(Settings, { owner: { kind: 'cluster' } }) },
+  { id: 'reassignments', label: 'Reassignments', needs: [['list-reassignments']], draw: () => h(Reassignments, null) },
+  { id: 'transactions', label: 'Transactions', needs: [['describe-transaction']], draw: () => h(Transactions, null) },
 ];
 
 export function ClusterPage() {

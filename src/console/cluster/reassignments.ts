@@ -5,6 +5,7 @@ import { href } from '../frame/address.ts';
 import { api } from '../frame/api.ts';
 import { useLive } from '../frame/live.ts';
 import { useGet } from '../frame/load.ts';
+import { ifAllowed } from '../frame/rights.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { Meter } from '../parts/chart.ts';
 import { openDialog } from '../parts/dialog.ts';
@@ -36,14 +37,17 @@ const columns: readonly Column<Move>[] = [
     title: 'Actions',
     isUntitled: true,
     cell: (row) =>
-      h(Button, { look: 'small', label: `Take back ${nameOf(row)}`, onClick: () => openDialog(h(TakeBack, row)) }, 'Take back'),
+      ifAllowed(
+        ['move-replicas'],
+        h(Button, { look: 'small', label: `Take back ${nameOf(row)}`, onClick: () => openDialog(h(TakeBack, row)) }, 'Take back'),
+      ),
   },
 ];
 
 export function Reassignments() {
   const tools = [
-    h(Button, { onClick: () => openDialog(h(Balance, null)) }, 'Balance brokers'),
-    h(Button, { onClick: () => openDialog(h(Elect, null)) }, 'Elect preferred leaders'),
+    ifAllowed(['move-replicas'], h(Button, { onClick: () => openDialog(h(Balance, null)) }, 'Balance brokers')),
+    ifAllowed(['move-leaders'], h(Button, { onClick: () => openDialog(h(Elect, null)) }, 'Elect preferred leaders')),
   ];
   const empty = h(Empty, { title: 'No replicas are moving.' }, 'They move when you balance, decommission a broker, or add replicas.');
   return loaded(useLive<ReassignmentList>('reassignments'), ({ partitions }) =>

@@ -3,6 +3,7 @@ import { h } from 'preact';
 import type { Transaction } from '../../http/api/admin/transactions.ts';
 import { api, path } from '../frame/api.ts';
 import { useLive } from '../frame/live.ts';
+import { ifAllowed } from '../frame/rights.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { openDialog } from '../parts/dialog.ts';
 import { duration, plural } from '../parts/format.ts';
@@ -23,7 +24,10 @@ const columns: readonly Column<Transaction>[] = [
     isUntitled: true,
     cell: (row) =>
       row.state === 'ongoing' &&
-      h(Button, { look: 'small danger', label: `Abort ${row.transactionalId}`, onClick: () => openDialog(h(Abort, row)) }, 'Abort'),
+      ifAllowed(
+        ['abort-transaction', row.transactionalId],
+        h(Button, { look: 'small danger', label: `Abort ${row.transactionalId}`, onClick: () => openDialog(h(Abort, row)) }, 'Abort'),
+      ),
   },
 ];
 

@@ -11,6 +11,7 @@ import { ApiError, asError, authorization } from './api.ts';
 import { LiveMark, OutageNotice } from './live.ts';
 import { useLoad } from './load.ts';
 import { LoginForm } from './login.ts';
+import { usePermitted } from './rights.ts';
 import { checkLogin, login, logOut, session } from './session.ts';
 import { useStore } from './store.ts';
 import { ThemeSwitch } from './theme.ts';
@@ -72,7 +73,7 @@ function searchOnSlash(event: KeyboardEvent): void {
 
 function Sidebar({ section }: { readonly section: string }) {
   const { principal, brokerId, release, hasRegistry, mechanism } = session();
-  const links = menu
+  const links = (usePermitted(menu) ?? menu.filter(({ needs }) => needs === undefined))
     .filter(({ path }) => path !== 'schemas' || hasRegistry)
     .map(({ path, label, icon }) =>
       h(

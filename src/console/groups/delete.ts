@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 import type { GroupProgress } from '../../http/api/live/shapes.ts';
 import { navigate } from '../frame/address.ts';
 import { api, path } from '../frame/api.ts';
+import { useRights } from '../frame/rights.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { SelectField } from '../parts/fields.ts';
 import { plural } from '../parts/format.ts';
@@ -26,8 +27,11 @@ export function DeleteGroup({ group }: { readonly group: GroupProgress }) {
 }
 
 export function DropOffsets({ group }: { readonly group: GroupProgress }) {
-  const options = topicsOf(group);
-  const [topic, setTopic] = useState(options[0] ?? '');
+  const topics = topicsOf(group);
+  const answers = useRights(topics.map((each) => ['change-topic-offsets', each]));
+  const options = topics.filter((_, at) => answers?.[at]);
+  const [chosen, setTopic] = useState<string>();
+  const topic = chosen ?? options[0] ?? '';
   const run = async () => {
     await api('DELETE', path`api/groups/${group.group}/offsets`, { query: { topic } });
     return `${group.group} has no offsets in ${topic} any more.`;
@@ -37,7 +41,7 @@ export function DropOffsets({ group }: { readonly group: GroupProgress }) {
   const command = { words: 'group offsets', args: [group.group], options: { topic, delete: true } };
   return h(
     ActionDialog,
-    { title: 'Drop the offsets of a topic', verb: 'Drop offsets', command, destroys: { name: topic, loses }, run },
+    { title: 'Drop the offsets of a topic', verb: 'Drop offsets', command, destroys: { name: topic, loses }, run, disabled: topic === '' },
     h(SelectField, { label: 'Topic', value: topic, onChange: setTopic, options }),
   );
 }

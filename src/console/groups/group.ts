@@ -3,6 +3,7 @@ import { h } from 'preact';
 import type { GroupProgress, PartitionLag, Reason } from '../../http/api/live/shapes.ts';
 import { href } from '../frame/address.ts';
 import { useLive } from '../frame/live.ts';
+import { ifAllowed, ifAnyAllowed, type Right } from '../frame/rights.ts';
 import { Chart, column } from '../parts/chart.ts';
 import { openDialog } from '../parts/dialog.ts';
 import { Finding } from '../parts/finding.ts';
@@ -11,7 +12,7 @@ import { Badge, Button, Card, Page, Stats } from '../parts/layout.ts';
 import { Empty, loaded } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
 import { Tabs } from '../parts/tabs.ts';
-import { DeleteGroup, DropOffsets } from './delete.ts';
+import { DeleteGroup, DropOffsets, topicsOf } from './delete.ts';
 import { lagColumns, lagTime, StateBadge } from './lag.ts';
 import { ResetOffsets } from './reset.ts';
 
@@ -21,13 +22,26 @@ const nameOf = ({ topic, partition }: Pick<PartitionLag, 'topic' | 'partition'>)
 const recordsAt = (topic: string, partition: number, at: number) =>
   href(['topics', topic], { tab: 'records', from: 'offset', partition, at });
 
+/** Changing offsets also needs a right on their topic. */
+function offsetRights(group: GroupProgress): Right[] {
+  const topics = topicsOf(group);
+  return topics.length === 0 ? [['change-topic-offsets']] : topics.map((topic) => ['change-topic-offsets', topic]);
+}
+
 export function GroupPage({ group }: { readonly group: string }) {
   const live = useLive<GroupProgress>('group', { group });
   const { data } = live;
   const actions = data && [
-    h(Button, { onClick: () => openDialog(h(ResetOffsets, { group: data })) }, 'Reset offsets'),
-    data.partitions.length > 0 && h(Button, { onClick: () => openDialog(h(DropOffsets, { group: data })) }, 'Drop offsets'),
-    h(Button, { look: 'danger', onClick: () => openDialog(h(DeleteGroup, { group: data })) }, 'Delete'),
+    ifAllowed(
+      ['reset-offsets', group],
+      ifAnyAllowed(offsetRights(data), h(Button, { onClick: () => openDialog(h(ResetOffsets, { group: data })) }, 'Reset offsets')),
+    ),
+    data.partitions.length > 0 &&
+      ifAllowed(
+        ['delete-offsets', group],
+        ifAnyAllowed(offsetRights(data), h(Button, { onClick: () => openDialog(h(DropOffsets, { group: data })) }, 'Drop offsets')),
+      ),
+    ifAllowed(['delete-group', group], h(Button, { look: 'danger', onClick: () => openDialog(h(DeleteGroup, { group: data })) }, 'Delete')),
   ];
   const badges = data && h(StateBadge, { state: data.state });
   return h(Page, { title: group, parent: { label: 'Groups', href: '#/groups' }, badges, actions }, loaded(live, details));
@@ -90,7 +104,14 @@ function partitionTable(group: GroupProgress) {
     {
       title: 'Actions',
       isUntitled: true,
-      cell: (row) => h(Button, { look: 'small', label: `Reset ${nameOf(row)}`, onClick: reset(row) }, 'Reset'),
+      cell: (row) =>
+        ifAllowed(
+          ['reset-offsets', group.group],
+          ifAllowed(
+            ['change-topic-offsets', row.topic],
+            h(Button, { look: 'small', label: `Reset ${nameOf(row)}`, onClick: reset(row) }, 'Reset'),
+          ),
+        ),
     },
   ];
   return h(Table<PartitionLag>, { label: 'partitions', rows: group.partitions, columns, keyOf: nameOf });

@@ -5,6 +5,7 @@ import { unquoted } from '../../base/format-value.ts';
 import type { ConfigDescription, DescribedConfig } from '../../http/api/admin/configs.ts';
 import { api, path } from '../frame/api.ts';
 import { useGet } from '../frame/load.ts';
+import { type Right, useRight } from '../frame/rights.ts';
 import { ActionDialog } from './action.ts';
 import { openDialog } from './dialog.ts';
 import { SelectField, TextField } from './fields.ts';
@@ -42,6 +43,8 @@ function inUnits({ key, value = '' }: DescribedConfig): string | undefined {
 }
 
 export function Settings({ owner }: Pick<SettingProps, 'owner'>) {
+  const right: Right = owner.kind === 'topic' ? ['alter-topic-configs', owner.name] : ['alter-broker-configs'];
+  const mayChange = useRight(...right);
   const isOwn = ({ source }: DescribedConfig) => source === owner.kind;
   const button = (verb: string, dialog: ComponentType<SettingProps>, setting: DescribedConfig) =>
     h(Button, { look: 'small', label: `${verb} ${setting.key}`, onClick: () => openDialog(h(dialog, { owner, setting })) }, verb);
@@ -74,7 +77,7 @@ export function Settings({ owner }: Pick<SettingProps, 'owner'>) {
       isUntitled: true,
       cell: (row) =>
         row.dynamic || owner.kind === 'topic'
-          ? [isOwn(row) && button('Reset', ResetSetting, row), ' ', button('Edit', EditSetting, row)]
+          ? mayChange && [isOwn(row) && button('Reset', ResetSetting, row), ' ', button('Edit', EditSetting, row)]
           : h('small', null, 'at start'),
     },
   ];

@@ -5,6 +5,7 @@ import type { RaftGroup } from '../../http/api/admin/raft.ts';
 import { href } from '../frame/address.ts';
 import { api, path } from '../frame/api.ts';
 import { useLive } from '../frame/live.ts';
+import { ifAllowed } from '../frame/rights.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { Meter } from '../parts/chart.ts';
 import { CommandLine } from '../parts/command.ts';
@@ -31,7 +32,8 @@ function RaftGroupView({ name }: { readonly name: string }) {
   const { data } = live;
   const actions = data?.topic !== undefined && [
     h('a', { href: href(['topics', data.topic]) }, 'Show the topic'),
-    others(data).length > 0 && h(Button, { onClick: () => openDialog(h(MoveLeader, { group: data })) }, 'Move the leader'),
+    others(data).length > 0 &&
+      ifAllowed(['move-leaders'], h(Button, { onClick: () => openDialog(h(MoveLeader, { group: data })) }, 'Move the leader')),
   ];
   return h(
     Page,

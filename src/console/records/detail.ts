@@ -5,6 +5,7 @@ import { printable } from '../../base/format-value.ts';
 import { indented } from '../../base/json/text.ts';
 import { href } from '../frame/address.ts';
 import { useLoad } from '../frame/load.ts';
+import { ifAllowed } from '../frame/rights.ts';
 import { session } from '../frame/session.ts';
 import { CommandLine, CopyButton } from '../parts/command.ts';
 import { openDialog } from '../parts/dialog.ts';
@@ -83,7 +84,10 @@ function FullRecord({ record }: { readonly record: LoadedRecord }) {
         'div',
         { class: 'row' },
         location.hash !== link && h('a', { href: link }, 'Link to this record'),
-        h(Button, { look: 'small', onClick: () => openDialog(h(SendRecord, { topic, like: record })) }, 'Edit and send again'),
+        ifAllowed(
+          ['produce'],
+          h(Button, { look: 'small', onClick: () => openDialog(h(SendRecord, { topic, like: record })) }, 'Edit and send again'),
+        ),
       ),
     ),
     isDeadLetter && h(DeadLetter, { record }),

@@ -5,6 +5,7 @@ import type { Scanned, Search } from '../../http/api/records/shapes.ts';
 import { hrefWith, navigate, useAddress } from '../frame/address.ts';
 import { path } from '../frame/api.ts';
 import { useLoad } from '../frame/load.ts';
+import { ifAllowed } from '../frame/rights.ts';
 import { session } from '../frame/session.ts';
 import { CommandLine } from '../parts/command.ts';
 import { curlLine } from '../parts/curl.ts';
@@ -72,7 +73,7 @@ function StoredRecords({ topic, view, cursor }: ViewProps & { readonly cursor: s
         : 'No records from there on.';
     const tools = [
       records.some(hasOrigin) &&
-        h(Button, { look: 'small primary', onClick: () => openDialog(h(Redrive, { topic, view })) }, 'Bring back…'),
+        ifAllowed(['produce'], h(Button, { look: 'small primary', onClick: () => openDialog(h(Redrive, { topic, view })) }, 'Bring back…')),
       session().hasDownloads &&
         records.length > 0 &&
         h(Button, { look: 'small', onClick: () => openDialog(h(DownloadRecords, { topic, view, query, found })) }, 'Download'),

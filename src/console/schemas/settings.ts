@@ -3,6 +3,7 @@ import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import { printable } from '../../base/format-value.ts';
 import { useLoad } from '../frame/load.ts';
+import { useRights } from '../frame/rights.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { curlLine } from '../parts/curl.ts';
 import { openDialog } from '../parts/dialog.ts';
@@ -41,14 +42,15 @@ export function RegistrySettings({ subject }: Pick<SettingProps, 'subject'>) {
 
 function SettingButton({ kind, subject }: SettingProps) {
   const { data: setting } = useLoad((signal) => getSetting(kind, subject, signal), [kind, subject]);
-  if (setting === undefined) return null;
-  return h(
-    Button,
-    { look: 'small', onClick: () => openDialog(h(ChangeSetting, { kind, subject, setting })) },
+  const answers = useRights([subject === '' ? ['alter-registry'] : ['alter-subject', subject]]);
+  if (setting === undefined || answers === undefined) return null;
+  const text = [
     h('span', { class: 'muted' }, `${names[kind]} `),
     setting.value,
     (setting.isInherited || subject === '') && h('span', { class: 'muted' }, ' (default)'),
-  );
+  ];
+  const onClick = () => openDialog(h(ChangeSetting, { kind, subject, setting }));
+  return answers[0] ? h(Button, { look: 'small', onClick }, text) : h('span', null, text);
 }
 
 function ChangeSetting({ kind, subject, setting }: SettingProps & { readonly setting: Setting }) {

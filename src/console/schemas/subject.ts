@@ -4,6 +4,7 @@ import { printable } from '../../base/format-value.ts';
 import { href, useParameter } from '../frame/address.ts';
 import { api, path } from '../frame/api.ts';
 import { useLoad } from '../frame/load.ts';
+import { ifAllowed } from '../frame/rights.ts';
 import { session } from '../frame/session.ts';
 import { CopyButton } from '../parts/command.ts';
 import { openDialog } from '../parts/dialog.ts';
@@ -38,11 +39,17 @@ function Subject({ subject }: SubjectProps) {
   const versions = loading.data;
   const isDeleted = versions?.every((each) => each < 0) === true;
   const actions = versions && [
-    h(Button, { look: 'primary', onClick: () => openDialog(h(RegisterSchema, { subject })) }, 'New version'),
-    h(
-      Button,
-      { look: 'danger', onClick: () => openDialog(h(DeleteSchema, { subject, versions, isPermanent: isDeleted })) },
-      isDeleted ? 'Delete permanently' : 'Delete subject',
+    ifAllowed(
+      ['register-schema', subject],
+      h(Button, { look: 'primary', onClick: () => openDialog(h(RegisterSchema, { subject })) }, 'New version'),
+    ),
+    ifAllowed(
+      ['alter-subject', subject],
+      h(
+        Button,
+        { look: 'danger', onClick: () => openDialog(h(DeleteSchema, { subject, versions, isPermanent: isDeleted })) },
+        isDeleted ? 'Delete permanently' : 'Delete subject',
+      ),
     ),
   ];
   return h(
@@ -85,7 +92,10 @@ function VersionCards({ version, versions }: { readonly version: Version; readon
   const remove = () => openDialog(h(DeleteSchema, { subject, versions, version: number, isPermanent: isDeleted }));
   const actions = [
     h(CopyButton, { text, label: 'Copy the schema' }),
-    h(Button, { look: 'small danger', onClick: remove }, isDeleted ? 'Delete version permanently' : 'Delete version'),
+    ifAllowed(
+      ['alter-subject', subject],
+      h(Button, { look: 'small danger', onClick: remove }, isDeleted ? 'Delete version permanently' : 'Delete version'),
+    ),
   ];
   return h(
     Fragment,

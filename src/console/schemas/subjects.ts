@@ -3,6 +3,7 @@ import { h } from 'preact';
 import { printable } from '../../base/format-value.ts';
 import { href, useParameter } from '../frame/address.ts';
 import { useLoad } from '../frame/load.ts';
+import { ifAllowed } from '../frame/rights.ts';
 import { session } from '../frame/session.ts';
 import { openDialog } from '../parts/dialog.ts';
 import { CheckField } from '../parts/fields.ts';
@@ -39,7 +40,10 @@ export function RegistryOff() {
 
 export function SubjectsPage() {
   if (!session().hasRegistry) return h(Page, { title: 'Schemas' }, h(RegistryOff, null));
-  const actions = h(Button, { look: 'primary', onClick: () => openDialog(h(RegisterSchema, null)) }, 'Register a schema');
+  const actions = ifAllowed(
+    ['register-schema'],
+    h(Button, { look: 'primary', onClick: () => openDialog(h(RegisterSchema, null)) }, 'Register a schema'),
+  );
   return h(Page, { title: 'Schemas', actions }, h(RegistrySettings, { subject: '' }), h(Subjects, null));
 }
 

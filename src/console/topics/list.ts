@@ -6,6 +6,7 @@ import type { TopicLoad, TopicLoads } from '../../http/api/live/shapes.ts';
 import { href, hrefWith, setParameters, useAddress } from '../frame/address.ts';
 import { useLive } from '../frame/live.ts';
 import { useGet } from '../frame/load.ts';
+import { ifAllowed } from '../frame/rights.ts';
 import { useStore } from '../frame/store.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { Sparkline } from '../parts/chart.ts';
@@ -61,7 +62,10 @@ function nameCell({ name, isGroup, topics }: Row) {
 }
 
 export function TopicsPage() {
-  const actions = h(Button, { look: 'primary', onClick: () => openDialog(h(CreateTopic, null)) }, 'Create a topic');
+  const actions = ifAllowed(
+    ['create-topic'],
+    h(Button, { look: 'primary', onClick: () => openDialog(h(CreateTopic, null)) }, 'Create a topic'),
+  );
   const loads = useLive<TopicLoads>('topics').data;
   return h(
     Page,

@@ -7,6 +7,7 @@ import { href } from '../frame/address.ts';
 import { api, path } from '../frame/api.ts';
 import { useLive } from '../frame/live.ts';
 import { useLoad } from '../frame/load.ts';
+import { useRight } from '../frame/rights.ts';
 import { session } from '../frame/session.ts';
 import { Chart, column, Meter } from '../parts/chart.ts';
 import { openDialog } from '../parts/dialog.ts';
@@ -199,6 +200,7 @@ function Readers({ topic: { name } }: TopicProps) {
 
 function Schemas({ topic: { name, configs } }: TopicProps) {
   const loading = useLoad((signal) => schemasOf(name, signal), [name]);
+  const mayRegister = useRight('register-schema', `${name}-value`);
   const validation = configs['flotilla.schema.validation'];
   return h(
     Card,
@@ -207,11 +209,13 @@ function Schemas({ topic: { name, configs } }: TopicProps) {
       const [Value, Key] = (['value', 'key'] as const).map((part) => {
         const [subject, latest] = [`${name}-${part}`, versions[part]];
         if (latest === undefined)
-          return h(
-            Button,
-            { look: 'small', label: `Register ${subject}`, onClick: () => openDialog(h(RegisterSchema, { subject })) },
-            'Register',
-          );
+          return !mayRegister
+            ? 'None'
+            : h(
+                Button,
+                { look: 'small', label: `Register ${subject}`, onClick: () => openDialog(h(RegisterSchema, { subject })) },
+                'Register',
+              );
         return [
           h('a', { href: href(['schemas', subject]) }, subject),
           h('span', { class: 'muted' }, ` ${typeNames[latest.schemaType]}, version ${latest.version}`),

@@ -5,11 +5,12 @@ import type { TopicDescription } from '../../http/api/admin/topics.ts';
 import { href } from '../frame/address.ts';
 import { path } from '../frame/api.ts';
 import { useGet } from '../frame/load.ts';
+import { ifAllowed, ifAnyAllowed, type Right } from '../frame/rights.ts';
 import { openDialog } from '../parts/dialog.ts';
 import { Badge, Button, Card, Page } from '../parts/layout.ts';
 import { Settings } from '../parts/settings.ts';
 import { loaded } from '../parts/states.ts';
-import { Tabs } from '../parts/tabs.ts';
+import { type Tab, Tabs } from '../parts/tabs.ts';
 import { Records } from '../records/records.ts';
 import { SendRecord } from '../records/send.ts';
 import { UploadFile } from '../records/upload.ts';
@@ -26,22 +27,39 @@ export function TopicPage({ topic: name }: { readonly topic: string }) {
   const badges = loading.data && [h(Star, { topic: name }), !isOrdinary && h(Badge, null, 'internal')];
   const actions = loading.data &&
     isOrdinary && [
-      h(Button, { onClick: () => openDialog(h(UploadFile, { topic: name })) }, 'Upload'),
-      h(Button, { look: 'primary', onClick: () => openDialog(h(SendRecord, { topic: name })) }, 'Produce'),
+      ifAllowed(['produce', name], h(Button, { onClick: () => openDialog(h(UploadFile, { topic: name })) }, 'Upload')),
+      ifAllowed(['produce', name], h(Button, { look: 'primary', onClick: () => openDialog(h(SendRecord, { topic: name })) }, 'Produce')),
     ];
   return h(
     Page,
     { title: name, parent, badges, actions },
     loaded(loading, (topic) => {
-      const tabs = [
+      const settings = () => [
+        h(Actions, { topic }),
+        ifAllowed(['describe-topic-configs', name], h(Settings, { owner: { kind: 'topic', name } })),
+      ];
+      const tabs: Tab[] = [
         { id: 'overview', label: 'Overview', draw: () => h(TopicOverview, { topic }) },
-        { id: 'records', label: 'Records', draw: () => h(Records, { topic: name, partitions: topic.partitions.length }) },
-        { id: 'settings', label: 'Settings', draw: () => [h(Actions, { topic }), h(Settings, { owner: { kind: 'topic', name } })] },
+        {
+          id: 'records',
+          label: 'Records',
+          needs: [['fetch', name]],
+          draw: () => h(Records, { topic: name, partitions: topic.partitions.length }),
+        },
+        { id: 'settings', label: 'Settings', needs: [['describe-topic-configs', name], ...actionRights(name)], draw: settings },
       ];
       return h(Tabs, { tabs: isOrdinary ? tabs : tabs.slice(0, 1) });
     }),
   );
 }
+
+const actionRights = (name: string): Right[] => [
+  ['add-partitions', name],
+  ['move-replicas'],
+  ['create-topic'],
+  ['delete-records', name],
+  ['delete-topic', name],
+];
 
 function Actions({ topic }: TopicProps) {
   const { name, partitions, configs } = topic;
@@ -49,7 +67,7 @@ function Actions({ topic }: TopicProps) {
   const button = (text: string, dialog: ComponentType<TopicProps>) => h(Button, { onClick: () => openDialog(h(dialog, { topic })) }, text);
   const danger = (text: string, dialog: ComponentType<{ name: string }>) =>
     h(Button, { look: 'danger', onClick: () => openDialog(h(dialog, { name })) }, text);
-  return h(
+  const card = h(
     Card,
     null,
     h(
@@ -58,11 +76,17 @@ function Actions({ topic }: TopicProps) {
       h(
         'div',
         { class: 'row' },
-        button('Add partitions', AddPartitions),
-        button('Change replicas', ChangeReplicas),
-        h(Button, { onClick: () => openDialog(h(CreateTopic, { like })) }, 'Clone'),
+        ifAllowed(['add-partitions', name], button('Add partitions', AddPartitions)),
+        ifAllowed(['move-replicas'], button('Change replicas', ChangeReplicas)),
+        ifAllowed(['create-topic'], h(Button, { onClick: () => openDialog(h(CreateTopic, { like })) }, 'Clone')),
       ),
-      h('div', { class: 'row' }, danger('Purge', PurgeTopic), danger('Delete', DeleteTopic)),
+      h(
+        'div',
+        { class: 'row' },
+        ifAllowed(['delete-records', name], danger('Purge', PurgeTopic)),
+        ifAllowed(['delete-topic', name], danger('Delete', DeleteTopic)),
+      ),
     ),
   );
+  return ifAnyAllowed(actionRights(name), card);
 }

@@ -4,6 +4,7 @@
  */
 import type { Environment } from '../../base/environment.ts';
 import type { FlotillaError } from '../../base/errors.ts';
+import { type Action, actions } from '../../broker/access/authorization/actions.ts';
 import type { Caller } from '../../broker/access/caller.ts';
 import type { BrokerOperations } from '../../broker/operations/broker-operations.ts';
 import { failureOf } from '../../broker/operations/failures.ts';
@@ -32,6 +33,8 @@ export interface CallerView {
   /** This broker's address on the caller's listener. */
   bootstrap(): string;
   mayProduce(topic: string): boolean;
+  /** Without a name: whether the action is allowed on some resource. Nothing is audited. */
+  may(action: Action, name?: string): boolean;
   /** Undefined if the schema does not exist, or if the caller may not read it. Throws INVALID_SCHEMA or a registry error. */
   findSchema(name: SchemaName, subject: string, signal: AbortSignal): Promise<FoundSchema | undefined>;
 }
@@ -56,6 +59,10 @@ export function callerView({ broker, callerChannels, schemas }: BrokerOperations
   return {
     bootstrap: () => callerChannels.of(caller).bootstrap,
     mayProduce: (topic) => broker.authorizer.allows(caller, 'produce', topic),
+    may: (action, name) =>
+      name === undefined || actions[action].resourceType === 'cluster'
+        ? broker.authorizer.allowsAny(caller, action)
+        : broker.authorizer.allows(caller, action, name),
     findSchema: (name, subject, signal) => schemas.find(name, subject, { caller, signal, timeoutMs: 0, forwarded: false }),
   };
 }

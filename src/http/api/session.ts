@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import { RELEASE } from '../../base/release.ts';
 import { isEncrypted } from '../../port/tls.ts';
 import { endpoint } from './endpoint.ts';
+import { rightsEndpoint } from './rights.ts';
 
 export const sessionResponse = v.object({
   principal: v.string(),
@@ -36,4 +37,5 @@ export const sessionEndpoints = [
       hasDownloads: broker.hasDownloads,
     }),
   }),
+  rightsEndpoint,
 ];

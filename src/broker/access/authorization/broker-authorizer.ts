@@ -91,6 +91,15 @@ export class BrokerAuthorizer {
     return name !== undefined && this.#decideRow(caller, actions[action], name).allowed;
   }
 
+  /** Whether the action is allowed on some resource, which need not exist. Nothing is audited. */
+  allowsAny({ principal, host }: Pick<Caller, 'principal' | 'host'>, action: Action): boolean {
+    const { operation, resourceType, orOnCluster } = actions[action];
+    if (!this.isEnforced || resourceType === 'cluster') return this.allows({ principal, host }, action);
+    if (this.#current().decideAny({ principal, host, operation, resourceType }).allowed) return true;
+    const onCluster = { principal, host, resourceType: 'cluster', resourceName: CLUSTER_NAME } as const;
+    return orOnCluster !== undefined && this.decide({ ...onCluster, operation: orOnCluster }).allowed;
+  }
+
   /** Whether an ACL denies the action, as opposed to none allowing it. Nothing is audited. */
   forbids(caller: Pick<Caller, 'principal' | 'host'>, action: Action, name: string): boolean {
     return this.isEnforced && this.#decideRow(caller, actions[action], name).acl?.permission === 'deny';
