@@ -6,8 +6,10 @@ export { RefusedError, type SendProgress } from './errors.ts';
 export type { ConnectOptions } from './link.ts';
 export type {
   DecodeOptions,
+  Form,
   Format,
   Header,
+  NumberFormat,
   ReadOptions,
   ReadRecord,
   RecordPage,

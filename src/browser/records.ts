@@ -1,6 +1,12 @@
 /** The record and option types of the REST API. */
 
-export type Format = 'auto' | 'text' | 'json' | 'base64';
+/** The formats of Kafka's number serializers. Java's `LongSerializer` writes `int64`. */
+export type NumberFormat = 'int16' | 'int32' | 'int64' | 'float32' | 'float64';
+
+export type Format = 'auto' | 'text' | 'json' | 'base64' | NumberFormat;
+
+/** How a schema's values are spelled. `readable` has dates, times, uuids and decimals as text, and bytes in base64. `raw` ignores logical types. */
+export type Form = 'standard' | 'readable' | 'raw';
 
 export interface RecordToSend {
   /** A string is sent as text, a Uint8Array as bytes, and anything else as JSON. Default: no key. */
@@ -19,6 +25,11 @@ export interface SendOptions {
   readonly keySchema?: 'latest' | `version:${number}` | `id:${number}` | undefined;
   /** Encode values with this schema of the subject TOPIC-value. */
   readonly valueSchema?: SendOptions['keySchema'];
+  /** Default: auto, where a string is text and anything else is JSON. Give an `int64` beyond 2^53 as a string of digits. */
+  readonly keyFormat?: Format | undefined;
+  readonly valueFormat?: Format | undefined;
+  /** Default: standard. */
+  readonly form?: Form | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -43,10 +54,12 @@ export interface ReadRecord<Value = unknown> extends SentRecord {
   /** Null, a string or any JSON value, depending on `valueFormat`. */
   readonly value: Value;
   readonly headers: readonly Header[];
-  readonly keyFormat: 'null' | 'text' | 'json' | 'base64' | 'avro' | 'json-schema' | 'protobuf';
+  readonly keyFormat: 'null' | 'text' | 'json' | 'base64' | 'avro' | 'json-schema' | 'protobuf' | NumberFormat;
   readonly valueFormat: ReadRecord['keyFormat'];
   readonly keySchemaId?: number | undefined;
   readonly valueSchemaId?: number | undefined;
+  /** Set if a schema decoded the record in a form other than standard. */
+  readonly form?: Form | undefined;
   /** Why the key could not be decoded with its schema or in the requested format. */
   readonly keyProblem?: string | undefined;
   readonly valueProblem?: string | undefined;
@@ -59,6 +72,8 @@ export interface DecodeOptions {
   /** Default: auto, which tries the record's schema, then a JSON object or array, then text, then base64. */
   readonly keyFormat?: Format | undefined;
   readonly valueFormat?: Format | undefined;
+  /** Default: standard. */
+  readonly form?: Form | undefined;
   readonly withBytes?: boolean | undefined;
   /** Default: read_uncommitted. */
   readonly isolation?: 'read_uncommitted' | 'read_committed' | undefined;

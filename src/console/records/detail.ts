@@ -3,11 +3,13 @@ import { h } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { printable } from '../../base/format-value.ts';
 import { indented } from '../../base/json/text.ts';
-import { href } from '../frame/address.ts';
+import { href, useAddress } from '../frame/address.ts';
+import { path } from '../frame/api.ts';
 import { useLoad } from '../frame/load.ts';
 import { ifAllowed } from '../frame/rights.ts';
 import { session } from '../frame/session.ts';
 import { CommandLine, CopyButton } from '../parts/command.ts';
+import { curlLine } from '../parts/curl.ts';
 import { openDialog } from '../parts/dialog.ts';
 import { Choice } from '../parts/fields.ts';
 import { bytes, count, plural, time } from '../parts/format.ts';
@@ -16,6 +18,7 @@ import { Empty, loaded, Notice } from '../parts/states.ts';
 import { usesOf } from '../schemas/registry.ts';
 import { Code, visible } from './code.ts';
 import { hexDump, toHex } from './hex.ts';
+import { isNumberFormat } from './number-formats.ts';
 import {
   byteLengthOf,
   bytesOf,
@@ -29,7 +32,7 @@ import {
 } from './record.ts';
 import { search } from './search.ts';
 import { SendRecord } from './send.ts';
-import { TIME_ZONE } from './view.ts';
+import { decodingOf, formatsOf, needsCurl, TIME_ZONE, viewOf } from './view.ts';
 
 /** The most bytes that the text and hex views show. */
 const MAX_BYTES = 256 * 1024;
@@ -48,19 +51,27 @@ interface RecordPosition {
 }
 
 export function RecordPage({ topic, partition, offset }: Readonly<Record<keyof RecordPosition, string>>) {
-  const parent = { label: topic, href: href(['topics', topic], { tab: 'records', from: 'offset', at: offset, partition }) };
-  const command = { words: 'consume', args: [topic], options: { partition, from: offset, max: 1, 'until-end': true, format: 'json' } };
+  const view = viewOf(useAddress().query);
+  const parent = {
+    label: topic,
+    href: href(['topics', topic], { tab: 'records', from: 'offset', at: offset, partition, ...formatsOf(view) }),
+  };
+  const decoding = session().hasRegistry && { schema: true, form: 'readable' };
+  const command = needsCurl(view)
+    ? curlLine(path`api/topics/${topic}/records`, { query: { partition, offset, limit: 1, ...decodingOf(view) } })
+    : { words: 'consume', args: [topic], options: { partition, from: offset, max: 1, 'until-end': true, ...decoding, format: 'json' } };
   return h(
     Page,
     { title: `Partition ${partition}, offset ${offset}`, parent },
     h(Card, null, h(RecordDetail, { topic, partition: Number(partition), offset: Number(offset) })),
-    h(CommandLine, { command }),
+    command && h(CommandLine, { command }),
   );
 }
 
 export function RecordDetail({ topic, partition, offset }: RecordPosition) {
-  const request = { partition: [partition], offset, untilOffset: offset + 1, limit: 1, withBytes: true };
-  const loading = useLoad((signal) => search(topic, request, signal), [topic, partition, offset]);
+  const decoding = decodingOf(viewOf(useAddress().query));
+  const request = { partition: [partition], offset, untilOffset: offset + 1, limit: 1, withBytes: true, ...decoding };
+  const loading = useLoad((signal) => search(topic, request, signal), [topic, JSON.stringify(request)]);
   return loaded(loading, ({ records: [record] }) =>
     record === undefined
       ? h(Empty, { title: 'There is no record at this offset.' }, 'It was deleted or compacted away, or is not written yet.')
@@ -70,7 +81,7 @@ export function RecordDetail({ topic, partition, offset }: RecordPosition) {
 
 function FullRecord({ record }: { readonly record: LoadedRecord }) {
   const { topic, partition, offset, timestamp, size } = record;
-  const link = href(['topics', topic, partition, offset]);
+  const link = href(['topics', topic, partition, offset], formatsOf(viewOf(useAddress().query)));
   const isDeadLetter = deadLetterOf(record) !== undefined;
   const headers = record.headers.filter((header) => !isDeadLetter || !isDeadLetterHeader(header));
   return h(
@@ -125,11 +136,11 @@ function PartView({ record, name }: { readonly record: LoadedRecord; readonly na
   const part = record[name];
   const title = name === 'key' ? 'Key' : 'Value';
   const base64 = part.base64 ?? '';
-  const options = { ...(part.isJson && { json: 'JSON' }), text: 'Text', hex: 'Hex' };
+  const options = { ...(part.isJson && { json: isNumberFormat(part.format) ? 'Number' : 'JSON' }), text: 'Text', hex: 'Hex' };
   const [chosen, choose] = useState<string>();
-  const view = chosen ?? (part.isJson ? 'json' : part.format === 'text' ? 'text' : 'hex');
+  const view = chosen !== undefined && chosen in options ? chosen : part.isJson ? 'json' : part.format === 'text' ? 'text' : 'hex';
   const text = useMemo(() => {
-    if (view === 'json') return part.text.length > MAX_INDENTED ? part.text : indented(part.text);
+    if (view === 'json') return part.text.length > MAX_INDENTED || isNumberFormat(part.format) ? part.text : indented(part.text);
     if (view === 'hex') return hexDump(bytesOf(base64, MAX_BYTES), isNarrow() ? 8 : 16);
     return part.format === 'text' ? part.text : new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytesOf(base64, MAX_BYTES));
   }, [view, part]);

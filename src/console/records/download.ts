@@ -21,7 +21,7 @@ interface DownloadProps {
 
 const hints: Readonly<Record<string, string>> = {
   jsonl: 'One record per line, with its exact bytes. Upload and flotilla produce can read it back.',
-  csv: 'For spreadsheets. No cell is evaluated as a formula.',
+  csv: 'For spreadsheets. No cell is evaluated as a formula. Upload can read it back.',
 };
 
 export function DownloadRecords({ topic, view, query, found }: DownloadProps) {

@@ -4,16 +4,21 @@ import { compact, indented, jsonProblem, objectOf } from '../../base/json/text.t
 import type { GivenSchema } from '../../http/api/records/shapes.ts';
 import type { Command } from '../parts/command-text.ts';
 import { fromHex, toHex } from './hex.ts';
+import { isNumberFormat, type NumberFormat, numberJson } from './number-formats.ts';
 import { bytesOf, type Header, type Part, type PartName, partNames } from './record.ts';
 
-/** `schema`: the latest version of the topic's subject. `same`: the schema that the original was read with. */
-export type DraftFormat = 'none' | 'text' | 'json' | 'hex' | 'schema' | 'same';
+/** `schema`: a version of the topic's subject. `same`: the schema that the original was read with. */
+export type DraftFormat = 'none' | 'text' | 'json' | 'hex' | 'schema' | 'same' | NumberFormat;
 
 export interface PartDraft {
   readonly format: DraftFormat;
   readonly text: string;
   /** The Protobuf message name. Empty means the first message. */
   readonly message: string;
+  /** The version for `schema`. Default: the latest. */
+  readonly version?: number | undefined;
+  /** The example that was last put into `text`. */
+  readonly example?: string;
   /** The part that the draft started from. Its bytes are sent as long as the format and text are unchanged. */
   readonly original?: { readonly format: DraftFormat; readonly text: string; readonly part: Part };
   /** The schema that `same` refers to if the original has no schema id. */
@@ -36,6 +41,10 @@ export const isTooLarge = ({ original }: PartDraft): boolean => (original?.part.
 
 /** `part` must include its bytes. */
 export function partDraftOf(part: Part, decoder: GivenSchema | undefined): PartDraft {
+  if (isNumberFormat(part.format)) {
+    const shown = { format: part.format, text: part.text };
+    return { ...shown, message: '', original: { ...shown, part } };
+  }
   const format = ({ null: 'none', text: 'text', json: 'json', base64: 'hex' } as Record<string, DraftFormat>)[part.format] ?? 'same';
   const isShown = (part.base64?.length ?? 0) <= MAX_EDITED;
   const text = !isShown ? '' : part.isJson ? indented(part.text) : format === 'hex' ? toHex(bytesOf(part.text)) : part.text;
@@ -44,11 +53,25 @@ export function partDraftOf(part: Part, decoder: GivenSchema | undefined): PartD
 
 export const isUnchanged = ({ format, text, original }: PartDraft): boolean => format === original?.format && text === original.text;
 
+/** Fills in the example, unless the text is the user's own or that of a record. */
+export function withExample(draft: PartDraft, example: string): PartDraft {
+  return draft.format === 'schema' && (draft.text === '' || draft.text === draft.example) ? { ...draft, text: example, example } : draft;
+}
+
+/** An example that was not edited is dropped with its schema. */
+export function withFormat(draft: PartDraft, format: DraftFormat): PartDraft {
+  return { ...draft, format, text: format !== 'schema' && draft.text === draft.example ? '' : draft.text };
+}
+
 /** Returns undefined if the part can be sent. */
 export function problemOf(draft: PartDraft): string | undefined {
   const { format, text } = draft;
   if (isUnchanged(draft) || format === 'none' || format === 'text') return undefined;
   if (format === 'hex') return fromHex(text) ? undefined : 'Enter two hex digits for each byte, such as 00 ff 1a.';
+  if (isNumberFormat(format))
+    return numberJson(format, text)
+      ? undefined
+      : `Enter ${format.startsWith('int') ? 'a whole number, such as 42' : 'a number, such as 1.5'}.`;
   const problem = jsonProblem(text);
   return problem && `This is not JSON. ${problem}`;
 }
@@ -72,6 +95,8 @@ interface Sent {
   readonly schema?: object;
   /** The value for `--schema`. If it is undefined and `schema` is set, the CLI cannot encode this part. */
   readonly choice?: string;
+  /** The CLI has no number formats. */
+  readonly isNumber?: boolean;
 }
 
 function sentOf(name: PartName, draft: PartDraft): Sent {
@@ -80,10 +105,14 @@ function sentOf(name: PartName, draft: PartDraft): Sent {
   if (isUnchanged(draft)) return bytes(original?.part.base64);
   if (format === 'hex') return bytes(toBase64(fromHex(text) ?? new Uint8Array()));
   if (format === 'none') return { members: { [name]: 'null' } };
+  if (isNumberFormat(format))
+    return { members: { [name]: numberJson(format, text) ?? '', [`${name}Format`]: `"${format}"` }, isNumber: true };
   // JSON is sent as a string, so that it keeps its exact text and `null` is not a tombstone.
   if (format === 'text' || format === 'json') return { members: { [name]: JSON.stringify(format === 'json' ? compact(text) : text) } };
   const [members, message, id] = [{ [name]: compact(text) }, draft.message || undefined, original?.part.schemaId];
-  if (format === 'schema') return { members, schema: { message }, choice: 'latest' };
+  const { version } = draft;
+  if (format === 'schema')
+    return { members, schema: { version, message }, choice: version === undefined ? 'latest' : `version:${version}` };
   return id === undefined
     ? { members, schema: { ...decoder, message, isBare: true } }
     : { members, schema: { id, message }, choice: `id:${id}` };
@@ -93,7 +122,8 @@ function sentOf(name: PartName, draft: PartDraft): Sent {
 export function bodyOf(draft: Draft): string {
   const [key, value] = [sentOf('key', draft.key), sentOf('value', draft.value)];
   const partition = draft.partition === '' ? undefined : String(Number(draft.partition));
-  const record = objectOf({ ...key.members, ...value.members, headers: JSON.stringify(draft.headers), partition });
+  const form = (key.schema ?? value.schema) && '"readable"';
+  const record = objectOf({ ...key.members, ...value.members, headers: JSON.stringify(draft.headers), partition, form });
   return objectOf({ records: `[${record}]`, keySchema: JSON.stringify(key.schema), valueSchema: JSON.stringify(value.schema) });
 }
 
@@ -111,8 +141,14 @@ export function produceCommand(draft: Draft): Command | undefined {
     ? { headersBase64: JSON.stringify(draft.headers.map(inBase64)) }
     : { headers: draft.headers.length > 0 ? JSON.stringify(draft.headers) : undefined };
   const input = objectOf({ ...key.members, ...value.members, ...headers });
-  const isPossible = [key, value].every(({ schema, choice }) => !schema || choice) && !(key.schema && draft.key.message);
-  const schemas = { 'key-schema': key.choice, schema: value.choice, message: value.schema && draft.value.message };
+  const isPossible =
+    [key, value].every(({ schema, choice, isNumber }) => !isNumber && (!schema || choice)) && !(key.schema && draft.key.message);
+  const schemas = {
+    'key-schema': key.choice,
+    schema: value.choice,
+    message: value.schema && draft.value.message,
+    form: (key.schema ?? value.schema) && 'readable',
+  };
   if (!isPossible || input.length > MAX_INPUT) return undefined;
   return { words: 'produce', args: [draft.topic], options: { format: 'json', partition: draft.partition, ...schemas }, input };
 }

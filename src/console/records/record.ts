@@ -2,6 +2,7 @@
 
 import { membersOf, partsOf } from '../../base/json/text.ts';
 import type { ShownFormat, ShownRecord } from '../../http/api/records/shapes.ts';
+import { isNumberFormat, numberFormats } from './number-formats.ts';
 
 export const partNames = ['key', 'value'] as const;
 export type PartName = (typeof partNames)[number];
@@ -33,6 +34,7 @@ export const formatNames: Readonly<Record<ShownFormat, string>> = {
   avro: 'Avro',
   'json-schema': 'JSON Schema',
   protobuf: 'Protobuf',
+  ...numberFormats,
 };
 
 /** `json` is one record of the API. */
@@ -42,7 +44,9 @@ export function recordOf(json: string): LoadedRecord {
   const part = (name: PartName): Part => {
     const format = shown[`${name}Format`];
     const isJson = format !== 'null' && format !== 'text' && format !== 'base64';
-    const text = isJson ? (members.get(name) ?? '') : String(shown[name] ?? '');
+    const given = isJson ? (members.get(name) ?? '') : String(shown[name] ?? '');
+    // JSON has NaN and the largest integers in quotes.
+    const text = isNumberFormat(format) ? given.replaceAll('"', '') : given;
     const [schemaId, message, problem] = [shown[`${name}SchemaId`], shown[`${name}Message`], shown[`${name}Problem`]];
     return { format, text, isJson, schemaId, message, problem, base64: shown[`${name}Base64`] };
   };

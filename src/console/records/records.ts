@@ -22,7 +22,7 @@ import { Redrive } from './redrive.ts';
 import { type Found, search } from './search.ts';
 import { SearchForm } from './search-form.ts';
 import { MAX_KEPT, useTail } from './tail.ts';
-import { consumeCommand, filtersOf, isFiltered, PAGE_RECORDS, startOf, type View, viewOf } from './view.ts';
+import { consumeCommand, filtersOf, isFiltered, needsCurl, PAGE_RECORDS, startOf, type View, viewOf } from './view.ts';
 
 interface ViewProps {
   readonly topic: string;
@@ -79,7 +79,7 @@ function StoredRecords({ topic, view, cursor }: ViewProps & { readonly cursor: s
         h(Button, { look: 'small', onClick: () => openDialog(h(DownloadRecords, { topic, view, query, found })) }, 'Download'),
       h(Pager, { found }),
     ];
-    const command = isFiltered(view)
+    const command = needsCurl(view)
       ? curlLine(path`api/topics/${topic}/records`, { query: query as Record<string, string> })
       : consumeCommand(topic, view, false, hasSchemas(found));
     return [
@@ -130,7 +130,7 @@ function LiveRecords({ topic, view }: ViewProps) {
       { class: `dot ${isPaused ? 'plain' : 'good'}` },
       [isPaused ? 'Paused' : 'Live', ...notes].filter(Boolean).join(', '),
     );
-    const command = isFiltered(view)
+    const command = needsCurl(view)
       ? curlLine(path`api/topics/${topic}/records/tail`, { query: filtersOf(view) })
       : consumeCommand(topic, view, true, hasSchemas({ records }));
     return [

@@ -8,7 +8,10 @@ import { CheckField, SelectField, TextField } from '../parts/fields.ts';
 import type { Parent } from '../parts/layout.ts';
 import { Notice } from '../parts/states.ts';
 import { NamedFilters } from './named-filters.ts';
+import { numberFormats } from './number-formats.ts';
 import { pinned, starts, TIME_ZONE, type View } from './view.ts';
+
+const formats = { '': 'Automatic', ...numberFormats };
 
 interface FormProps extends Parent {
   readonly view: View;
@@ -35,6 +38,8 @@ export function SearchForm({ view, partitions, isLive, children }: FormProps) {
   };
   const text = (label: string, name: keyof View, more: object = {}) =>
     h(TextField, { label, value: draft[name], onChange: (value) => type({ [name]: value }), ...more });
+  const format = (label: string, name: keyof View) =>
+    h(SelectField, { label, value: draft[name], options: formats, onChange: (value) => apply({ [name]: value }) });
   const onStart = (from: string) => (from === 'offset' || from === 'time' ? type({ from, at: '' }) : apply({ from }));
   const onSubmit = (event: Event) => {
     event.preventDefault();
@@ -67,6 +72,7 @@ export function SearchForm({ view, partitions, isLive, children }: FormProps) {
         onChange: (is) => apply({ isolation: is ? 'read_committed' : '' }),
       }),
       h(NamedFilters, { view: draft, apply }),
+      h('div', { class: 'row inline-fields' }, format('Keys as', 'keyFormat'), format('Values as', 'valueFormat')),
       h('div', { class: 'row end grows' }, children),
     ),
   );

@@ -4,26 +4,18 @@ import { useEffect, useState } from 'preact/hooks';
 import type { ProduceResponse } from '../../http/api/records/shapes.ts';
 import { api, path } from '../frame/api.ts';
 import { useLoad } from '../frame/load.ts';
+import { useRights } from '../frame/rights.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { curlLine } from '../parts/curl.ts';
-import { Choice, TextField } from '../parts/fields.ts';
+import { TextField } from '../parts/fields.ts';
 import { count, plural } from '../parts/format.ts';
 import { Button } from '../parts/layout.ts';
-import { schemasOf, type Version } from '../schemas/registry.ts';
+import { Notice } from '../parts/states.ts';
+import { schemasOf } from '../schemas/registry.ts';
 import { decodersOf } from './decoders.ts';
-import {
-  bodyOf,
-  type Draft,
-  type DraftFormat,
-  finished,
-  isTooLarge,
-  isUnchanged,
-  type PartDraft,
-  partDraftOf,
-  problemOf,
-  produceCommand,
-} from './draft.ts';
-import { deadLetterOf, formatNames, type Header, isDeadLetterHeader, type LoadedRecord } from './record.ts';
+import { bodyOf, type Draft, type DraftFormat, finished, type PartDraft, partDraftOf, problemOf, produceCommand } from './draft.ts';
+import { PartFields } from './part-fields.ts';
+import { deadLetterOf, type Header, isDeadLetterHeader, type LoadedRecord, type PartName } from './record.ts';
 
 const MAX_EDITED_HEADERS = 50;
 
@@ -54,12 +46,17 @@ export function SendRecord(props: SendProps) {
   const change = (part: Partial<Draft>) => setDraft((before) => ({ ...before, ...part }));
   const draft = finished(typed);
   const schemas = useLoad((signal) => schemasOf(draft.topic, signal), [draft.topic]).data;
-  const hasValueSchema = schemas?.value !== undefined;
+  const [hasKeySchema, hasValueSchema] = [schemas?.key !== undefined, schemas?.value !== undefined];
+  const update = (name: PartName) => (next: (part: PartDraft) => PartDraft) =>
+    setDraft((before) => ({ ...before, [name]: next(before[name]) }));
   // Plain text in a topic with a schema would break its consumers.
   useEffect(() => {
-    if (hasValueSchema && props.like === undefined && typed.value.format === 'text')
-      change({ value: { ...typed.value, format: 'schema' } });
-  }, [hasValueSchema]);
+    if (props.like !== undefined) return;
+    const withSchema = (part: PartDraft): PartDraft => (part.format === 'text' ? { ...part, format: 'schema' } : part);
+    if (hasKeySchema) update('key')(withSchema);
+    if (hasValueSchema) update('value')(withSchema);
+  }, [hasKeySchema, hasValueSchema]);
+  const isRefused = useRights([['produce', draft.topic]])?.[0] === false && draft.topic !== '';
   const to = path`api/topics/${draft.topic}/records`;
   const isReady = draft.topic !== '' && problemOf(draft.key) === undefined && problemOf(draft.value) === undefined;
   const run = async () => {
@@ -75,10 +72,10 @@ export function SendRecord(props: SendProps) {
       verb: 'Send',
       command,
       run,
-      disabled: !isReady,
+      disabled: !isReady || isRefused,
     },
-    h(PartFields, { label: 'Key', part: typed.key, schema: schemas?.key, onChange: (key) => change({ key }) }),
-    h(PartFields, { label: 'Value', part: typed.value, schema: schemas?.value, onChange: (value) => change({ value }) }),
+    h(PartFields, { topic: draft.topic, name: 'key', part: typed.key, schema: schemas?.key, update: update('key') }),
+    h(PartFields, { topic: draft.topic, name: 'value', part: typed.value, schema: schemas?.value, update: update('value') }),
     h(
       'div',
       { class: 'fields' },
@@ -92,65 +89,9 @@ export function SendRecord(props: SendProps) {
         onChange: (partition) => change({ partition }),
       }),
     ),
+    isRefused && h(Notice, { tone: 'warn' }, `You may not write to ${draft.topic}. Choose another topic.`),
     h(HeaderFields, { headers: typed.headers, onChange: (headers) => change({ headers }) }),
   );
-}
-
-interface PartProps {
-  readonly label: 'Key' | 'Value';
-  readonly part: PartDraft;
-  /** The latest version of the topic's subject. */
-  readonly schema: Version | undefined;
-  readonly onChange: (part: PartDraft) => void;
-}
-
-function PartFields({ label, part, schema, onChange }: PartProps) {
-  const { original, format } = part;
-  if (isTooLarge(part)) return h('p', { class: 'muted' }, `The ${label.toLowerCase()} is too large to edit here. It keeps its bytes.`);
-  const options = {
-    ...(original?.format === 'same' && { same: `${formatNames[original.part.format]}, as it was` }),
-    ...{ text: 'Text', json: 'JSON', hex: 'Hex' },
-    ...((schema !== undefined || format === 'schema') && { schema: 'Latest schema' }),
-    none: 'None',
-  };
-  // In a text area, Enter would add an invisible line feed to the key.
-  const isLine = label === 'Key' && ['text', 'hex', 'none'].includes(format) && !/[\r\n]/.test(part.text);
-  const field = {
-    label,
-    ...(!isLine && { rows: label === 'Key' ? 3 : 8 }),
-    value: format === 'none' ? '' : part.text,
-    disabled: format === 'none',
-    hint: hintOf(label, part, schema),
-  };
-  return h(
-    'div',
-    { class: 'part-fields' },
-    h(TextField, { ...field, onChange: (text) => onChange({ ...part, text }) }),
-    h(Choice, {
-      label: `Format of the ${label.toLowerCase()}`,
-      value: format,
-      options,
-      onChange: (next) => onChange({ ...part, format: next as DraftFormat }),
-    }),
-    format === 'schema' &&
-      schema?.schemaType === 'PROTOBUF' &&
-      h(TextField, {
-        label: 'Protobuf message',
-        placeholder: 'The first',
-        value: part.message,
-        onChange: (message) => onChange({ ...part, message }),
-      }),
-  );
-}
-
-function hintOf(label: PartProps['label'], part: PartDraft, schema: Version | undefined): string | undefined {
-  if (isUnchanged(part)) return 'Not edited, so it keeps its bytes.';
-  if (part.format === 'none') return label === 'Value' ? 'In a compacted topic, this deletes the key.' : undefined;
-  if (part.text === '' && part.format === 'text') return label === 'Key' ? 'Leave it empty for no key.' : undefined;
-  const encoding = { schema: schema && `version ${schema.version} of ${schema.subject}`, same: 'its original schema' }[
-    part.format as string
-  ];
-  return (part.text !== '' && problemOf(part)) || (encoding && `Write JSON. It is encoded with ${encoding}.`);
 }
 
 function HeaderFields({ headers, onChange }: { readonly headers: readonly Header[]; readonly onChange: (headers: Header[]) => void }) {

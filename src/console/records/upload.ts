@@ -1,57 +1,199 @@
 /** Producing the records of a file. */
-import { h } from 'preact';
-import { useState } from 'preact/hooks';
+import { Fragment, h } from 'preact';
+import { useRef, useState } from 'preact/hooks';
 import type { ProduceResponse } from '../../http/api/records/shapes.ts';
 import { api, path } from '../frame/api.ts';
-import { session } from '../frame/session.ts';
+import { useLoad } from '../frame/load.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { curlLine } from '../parts/curl.ts';
-import { CheckField, FileField, SelectField, TextField } from '../parts/fields.ts';
+import { CheckField, Choice, FileField, SelectField, TextField } from '../parts/fields.ts';
 import { plural } from '../parts/format.ts';
-import { inUtf8 } from './file-text.ts';
+import { Notice } from '../parts/states.ts';
+import { schemasOf, type Version } from '../schemas/registry.ts';
+import { CSV, type FileKind, JSON_LIST, kindOf, LINES, RAW } from './file-kind.ts';
+import { inUtf8, textOfFile } from './file-text.ts';
+import { isNumberFormat, numberFormats } from './number-formats.ts';
 
-const LINES = 'application/x-ndjson';
-const RAW = 'application/octet-stream';
-const CSV = 'text/csv';
+const SAMPLE_BYTES = 2 * 1024 * 1024;
 
-const kinds: Readonly<Record<string, { readonly name: string; readonly ending: RegExp; readonly hint: string }>> = {
-  [LINES]: {
-    name: 'JSON lines',
-    ending: /\.(?:jsonl|ndjson)$/i,
-    hint: 'Each line is a record, as in a download: {"key":"a","value":"b"}.',
-  },
-  'application/json': { name: 'JSON', ending: /\.json$/i, hint: 'A list of records: [{"key":"a","value":"b"}].' },
-  [CSV]: { name: 'CSV', ending: /\.[ct]sv$/i, hint: 'Each row becomes a JSON value, with the field names from the first row.' },
-  [RAW]: { name: 'One value', ending: /$/, hint: 'The whole file is the value of one record.' },
+const types = { [LINES]: 'JSON lines', [JSON_LIST]: 'JSON', [CSV]: 'CSV', [RAW]: 'One value' };
+const hints: Readonly<Record<string, string>> = {
+  [CSV]: 'Each row becomes a value, with the field names from the first row.',
+  [RAW]: 'The whole file is the value of one record.',
+  download: 'This is a download, so each row keeps its key, value and headers.',
+  records: 'A record has a value, and may have a key and headers: {"key":"a","value":"b"}.',
+  events: 'The whole event is the value of a record: {"id":7,"total":3}.',
 };
+const marks = { '': 'As the numbers show', point: 'Point: 1,234.50', comma: 'Comma: 1.234,50' };
+const forms = { readable: 'Readable: bytes in base64', standard: 'Standard: a character for each byte' };
+
+/** The fields of the form. */
+interface Choices {
+  readonly type: string;
+  readonly items: string;
+  readonly keyColumn: string;
+  /** Empty for text, `schema`, or a number format. */
+  readonly keyFormat: string;
+  readonly skipLines: string;
+  readonly decimalMark: string;
+  readonly hasSchema: boolean;
+  readonly message: string;
+  readonly form: string;
+}
+
+type Schemas = Readonly<Record<'key' | 'value', Version | undefined>>;
+
+interface FieldsProps {
+  readonly choices: Choices;
+  readonly schemas: Schemas | undefined;
+  readonly change: (changes: Partial<Choices>) => void;
+}
+
+const isJsonType = (type: string) => type === LINES || type === JSON_LIST;
+const hasEvents = ({ type, items }: Choices) => isJsonType(type) && items === 'events';
+
+function choicesOf(kind: FileKind | undefined, schemas: Schemas | undefined, chosen: Partial<Choices>): Choices {
+  const { type = kind?.type ?? LINES, items = kind?.content === 'events' ? 'events' : 'records' } = chosen;
+  const isPlain = type === CSV ? kind?.content !== 'download' : isJsonType(type) && items === 'events';
+  return {
+    ...{ type, items, keyColumn: '', skipLines: '', decimalMark: '', message: '', form: 'readable' },
+    keyFormat: isPlain && schemas?.key !== undefined ? 'schema' : '',
+    // Plain JSON in a topic with a schema would break its consumers.
+    hasSchema: isPlain && schemas?.value !== undefined,
+    ...chosen,
+  };
+}
+
+const keyColumnOf = (choices: Choices) => ((choices.type === CSV || hasEvents(choices)) && choices.keyColumn.trim()) || undefined;
+const hasKeys = (choices: Choices) => keyColumnOf(choices) !== undefined || (isJsonType(choices.type) && !hasEvents(choices));
+
+function queryOf(choices: Choices) {
+  const { type, skipLines, decimalMark, hasSchema, message, form } = choices;
+  const keyFormat = hasKeys(choices) ? choices.keyFormat : '';
+  return {
+    values: hasEvents(choices) ? 'true' : undefined,
+    keyColumn: keyColumnOf(choices),
+    keyFormat: isNumberFormat(keyFormat) ? keyFormat : undefined,
+    keySchema: keyFormat === 'schema' ? 'latest' : undefined,
+    valueSchema: hasSchema ? 'latest' : undefined,
+    valueMessage: (hasSchema && message.trim()) || undefined,
+    form: hasSchema || keyFormat === 'schema' ? form : undefined,
+    ...(type === CSV && { skipLines: skipLines || undefined, decimalMark: decimalMark || undefined }),
+  };
+}
+
+function commandOf(topic: string, name: string, choices: Choices) {
+  const query = queryOf(choices);
+  if (choices.type !== LINES || query.values || query.keyFormat)
+    return curlLine(path`api/topics/${topic}/records`, { query, file: { name, type: choices.type } });
+  const options = {
+    format: 'json',
+    'key-schema': query.keySchema,
+    schema: query.valueSchema,
+    message: query.valueMessage,
+    form: query.form,
+  };
+  return { words: 'produce', args: [topic], options, file: name };
+}
 
 export function UploadFile({ topic }: { readonly topic: string }) {
-  const [file, setFile] = useState<File>();
-  const [type, setType] = useState(LINES);
-  const [keyColumn, setKeyColumn] = useState('');
-  const [hasSchema, setHasSchema] = useState(false);
-  const pick = (picked: File) => {
-    setFile(picked);
-    setType(Object.keys(kinds).find((each) => kinds[each]?.ending.test(picked.name)) ?? RAW);
+  const [picked, setPicked] = useState<{ readonly file: File; readonly kind?: FileKind }>();
+  const [chosen, setChosen] = useState<Partial<Choices>>({});
+  const latest = useRef<File | undefined>(undefined);
+  const { data: schemas, error } = useLoad((signal) => schemasOf(topic, signal), [topic]);
+  const { file, kind } = picked ?? {};
+  const choices = choicesOf(kind, schemas, chosen);
+  const { type, items } = choices;
+  const change = (changes: Partial<Choices>) => setChosen((before) => ({ ...before, ...changes }));
+  const pick = async (next: File) => {
+    latest.current = next;
+    setPicked({ file: next });
+    setChosen(({ type: _type, items: _items, ...kept }) => kept);
+    // A file that cannot be read fails with its reason when it is sent.
+    const start = await textOfFile(next.slice(0, SAMPLE_BYTES)).catch(() => '');
+    if (latest.current === next) setPicked({ file: next, kind: kindOf(next.name, start) });
   };
-  const to = path`api/topics/${topic}/records`;
-  const query = { keyColumn: type === CSV ? keyColumn.trim() : undefined, valueSchema: hasSchema ? 'latest' : undefined };
   const run = async () => {
     const data = file === undefined || type === RAW ? (file ?? '') : await inUtf8(file);
-    const { sent } = await api<ProduceResponse>('POST', to, { query, raw: { type, data } });
+    const options = { query: queryOf(choices), raw: { type, data } };
+    const { sent, notice } = await api<ProduceResponse>('POST', path`api/topics/${topic}/records`, options);
+    if (notice !== undefined) throw new Error(`Nothing was sent. ${notice}`);
     return `Sent ${plural(sent, 'record')} to ${topic}.`;
   };
-  const name = file?.name ?? 'FILE';
-  const produce = { words: 'produce', args: [topic], options: { format: 'json', schema: query.valueSchema }, file: name };
-  const command = type === LINES ? produce : curlLine(to, { query, file: { name, type } });
-  const options = Object.fromEntries(Object.entries(kinds).map(([each, { name }]) => [each, name]));
+  const isCsvDownload = type === CSV && kind?.content === 'download';
+  const command = commandOf(topic, file?.name ?? 'FILE', choices);
+  const [label, hint] = [type === LINES ? 'Each line is' : 'Each item is', hints[isCsvDownload ? 'download' : type]];
   return h(
     ActionDialog,
-    { title: `Upload to ${topic}`, verb: 'Send', command, run, disabled: file === undefined },
+    { title: `Upload to ${topic}`, verb: 'Send', command, run, disabled: kind === undefined || (schemas ?? error) === undefined },
     h(FileField, { label: 'File', onChange: pick }),
-    h(SelectField, { label: 'Read it as', value: type, onChange: setType, options, hint: kinds[type]?.hint }),
-    type === CSV && h(TextField, { label: 'Column of the key', placeholder: 'No key', value: keyColumn, onChange: setKeyColumn }),
-    session().hasRegistry &&
-      h(CheckField, { label: `Encode values with the latest schema of ${topic}-value`, value: hasSchema, onChange: setHasSchema }),
+    h(SelectField, { label: 'Read it as', value: type, onChange: (next) => change({ type: next }), options: types, hint }),
+    isJsonType(type) && [
+      h(Choice, {
+        label,
+        value: items,
+        onChange: (next) => change({ items: next }),
+        options: { records: 'Records', events: 'Plain events' },
+      }),
+      h('small', null, hints[items]),
+      kind?.content === 'either' && h(Notice, null, 'This file could hold records or plain events. Check the choice above.'),
+    ],
+    type !== RAW && h(KeyFields, { choices, schemas, change }),
+    type === CSV && h(CsvFields, { choices, schemas, change }),
+    h(SchemaFields, { choices, schemas, change }),
+  );
+}
+
+function KeyFields({ choices, schemas, change }: FieldsProps) {
+  const options = { '': 'Text or JSON', ...(schemas?.key && { schema: 'Latest schema' }), ...numberFormats };
+  const label = choices.type === CSV ? 'Column of the key' : 'Field of the key';
+  return h(
+    'div',
+    { class: 'fields' },
+    (choices.type === CSV || hasEvents(choices)) &&
+      h(TextField, { label, placeholder: 'No key', value: choices.keyColumn, onChange: (keyColumn) => change({ keyColumn }) }),
+    hasKeys(choices) &&
+      h(SelectField, { label: 'Format of the key', value: choices.keyFormat, options, onChange: (keyFormat) => change({ keyFormat }) }),
+  );
+}
+
+function CsvFields({ choices, change }: FieldsProps) {
+  const skipped = {
+    label: 'Lines to skip',
+    type: 'number',
+    min: 0,
+    placeholder: '0',
+    hint: 'Above the column names (skipLines).',
+  } as const;
+  return h(
+    'div',
+    { class: 'fields' },
+    h(TextField, { ...skipped, value: choices.skipLines, onChange: (skipLines) => change({ skipLines }) }),
+    h(SelectField, {
+      label: 'Decimal mark',
+      value: choices.decimalMark,
+      options: marks,
+      onChange: (decimalMark) => change({ decimalMark }),
+    }),
+  );
+}
+
+function SchemaFields({ choices, schemas, change }: FieldsProps) {
+  const schema = schemas?.value;
+  const { hasSchema, message, form } = choices;
+  return h(
+    Fragment,
+    null,
+    schema &&
+      h(CheckField, {
+        label: `Encode values with the latest schema of ${schema.subject}`,
+        value: hasSchema,
+        onChange: (is) => change({ hasSchema: is }),
+      }),
+    hasSchema &&
+      schema?.schemaType === 'PROTOBUF' &&
+      h(TextField, { label: 'Protobuf message', placeholder: 'The first', value: message, onChange: (next) => change({ message: next }) }),
+    queryOf(choices).form !== undefined &&
+      h(SelectField, { label: 'Form of the values', value: form, options: forms, onChange: (next) => change({ form: next }) }),
   );
 }

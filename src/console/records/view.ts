@@ -2,11 +2,14 @@
 import { localTime, readTime } from '../../base/parse-time.ts';
 import type { Search } from '../../http/api/records/shapes.ts';
 import type { Command } from '../parts/command-text.ts';
+import { isNumberFormat } from './number-formats.ts';
 
 export const starts = { '': 'Newest', beginning: 'Oldest', offset: 'From offset', time: 'From time' } as const;
 
 /** Each field is a URL parameter, and is empty if the parameter is missing. `at` is the offset or the time. */
-export type View = Readonly<Record<'from' | 'at' | 'partition' | 'key' | 'text' | 'filter' | 'isolation', string>>;
+export type View = Readonly<
+  Record<'from' | 'at' | 'partition' | 'key' | 'text' | 'filter' | 'isolation' | 'keyFormat' | 'valueFormat', string>
+>;
 
 export const PAGE_RECORDS = 50;
 export const TIME_ZONE = new Intl.DateTimeFormat().resolvedOptions().timeZone;
@@ -22,6 +25,8 @@ export function viewOf(query: URLSearchParams): View {
     text: get('text'),
     filter: get('filter'),
     isolation: get('isolation'),
+    keyFormat: isNumberFormat(get('keyFormat')) ? get('keyFormat') : '',
+    valueFormat: isNumberFormat(get('valueFormat')) ? get('valueFormat') : '',
   };
 }
 
@@ -47,9 +52,21 @@ function wholeNumber(text: string, what: string): number {
   return Number(text.replaceAll(',', ''));
 }
 
-/** Throws RangeError. */
-export function filtersOf({ partition, key, text, filter, isolation }: View) {
+/** The number formats that the user chose, as parameters of a request or a link. */
+export function formatsOf({ keyFormat, valueFormat }: View) {
+  return { ...(isNumberFormat(keyFormat) && { keyFormat }), ...(isNumberFormat(valueFormat) && { valueFormat }) };
+}
+
+export const decodingOf = (view: View) => ({ form: 'readable', ...formatsOf(view) }) as const;
+
+/** The CLI has no filters and no number formats. */
+export const needsCurl = (view: View): boolean => isFiltered(view) || view.keyFormat + view.valueFormat !== '';
+
+/** Includes the decoding, because filters see records as they are shown. Throws RangeError. */
+export function filtersOf(view: View) {
+  const { partition, key, text, filter, isolation } = view;
   return {
+    ...decodingOf(view),
     ...(partition !== '' && { partition: [wholeNumber(partition, 'a partition')] }),
     ...(key !== '' && { key }),
     ...(text !== '' && { text }),
@@ -68,5 +85,6 @@ export function startOf({ from, at }: View, nowMs: number) {
 /** The CLI has no filters, so they are left out. */
 export function consumeCommand(topic: string, { from, at, partition, isolation }: View, isLive: boolean, hasSchemas: boolean): Command {
   const range = { from: from === 'time' ? `@${at}` : at || from, max: from === '' ? undefined : PAGE_RECORDS, 'until-end': true };
-  return { words: 'consume', args: [topic], options: { ...(!isLive && range), partition, isolation, schema: hasSchemas, format: 'json' } };
+  const decoding = hasSchemas && { schema: true, form: 'readable' };
+  return { words: 'consume', args: [topic], options: { ...(!isLive && range), partition, isolation, ...decoding, format: 'json' } };
 }
