@@ -5,7 +5,7 @@ export type NumberFormat = 'int16' | 'int32' | 'int64' | 'float32' | 'float64';
 
 export type Format = 'auto' | 'text' | 'json' | 'base64' | NumberFormat;
 
-/** How a schema's values are spelled. `readable` has dates, times, uuids and decimals as text, and bytes in base64. `raw` ignores logical types. */
+/** How a schema's values are spelled. `readable` has dates, times, uuids and decimals as text, and bytes in base64. */
 export type Form = 'standard' | 'readable' | 'raw';
 
 export interface RecordToSend {
