@@ -13,6 +13,13 @@ const AFTERWARDS = 'A consumer that joins later starts at the position given by 
 
 export const topicsOf = ({ partitions }: GroupProgress) => [...new Set(partitions.map(({ topic }) => topic))];
 
+/** The topics whose offsets the user may change, or undefined until the broker has answered. */
+export function useChangeableTopics(group: GroupProgress): string[] | undefined {
+  const topics = topicsOf(group);
+  const answers = useRights(topics.map((each) => ['change-topic-offsets', each]));
+  return answers && topics.filter((_, at) => answers[at]);
+}
+
 export function DeleteGroup({ group }: { readonly group: GroupProgress }) {
   const { group: name, members, partitions } = group;
   const run = async () => {
@@ -27,9 +34,7 @@ export function DeleteGroup({ group }: { readonly group: GroupProgress }) {
 }
 
 export function DropOffsets({ group }: { readonly group: GroupProgress }) {
-  const topics = topicsOf(group);
-  const answers = useRights(topics.map((each) => ['change-topic-offsets', each]));
-  const options = topics.filter((_, at) => answers?.[at]);
+  const options = useChangeableTopics(group) ?? [];
   const [chosen, setTopic] = useState<string>();
   const topic = chosen ?? options[0] ?? '';
   const run = async () => {

@@ -10,7 +10,7 @@ import { CheckField, Choice, SelectField, TextField } from '../parts/fields.ts';
 import { count, plural, time } from '../parts/format.ts';
 import { loaded } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
-import { topicsOf } from './delete.ts';
+import { topicsOf, useChangeableTopics } from './delete.ts';
 
 type Planned = ResetResponse['offsets'][number];
 
@@ -59,16 +59,17 @@ export function ResetOffsets({ group, only }: { readonly group: GroupProgress; r
   });
   const [evictMembers, setEvict] = useState(false);
   const request = resetRequestOf(way, texts[way] ?? '');
+  const changeable = useChangeableTopics(group);
+  // A reset is all or none, so one topic without the right would fail it.
+  const isLimited = changeable !== undefined && changeable.length < topicsOf(group).length;
+  const topics = scope ? [scope] : isLimited ? changeable : undefined;
   const url = path`api/groups/${name}/reset`;
   const preview = useLoad(
     async (signal) => {
       await afterTyping(signal);
-      return (
-        request &&
-        api<ResetResponse>('POST', url, { body: { ...request, topics: scope ? [scope] : undefined, validateOnly: true }, signal })
-      );
+      return request && changeable && api<ResetResponse>('POST', url, { body: { ...request, topics, validateOnly: true }, signal });
     },
-    [JSON.stringify(request), scope],
+    [JSON.stringify([request, topics]), changeable === undefined],
   );
   const plan = preview.data?.offsets ?? [];
   const members = preview.data?.members ?? group.members.length;
@@ -81,9 +82,10 @@ export function ResetOffsets({ group, only }: { readonly group: GroupProgress; r
   const command = request && {
     words: 'group reset',
     args: [name],
-    options: { to, shift: request.shift, topic: scope, evict: evictMembers },
+    options: { to, shift: request.shift, topic: topics, evict: evictMembers },
   };
-  const scopes = [...topicsOf(group), ...(only === undefined ? [] : [nameOf(only)])].map((each) => [each, each]);
+  const scopes = [...(changeable ?? []), ...(only === undefined ? [] : [nameOf(only)])].map((each) => [each, each]);
+  const options = { '': isLimited ? 'All that you may read' : 'All', ...Object.fromEntries(scopes) };
   const field = { value: texts[way] ?? '', onChange: (text: string) => setTexts({ ...texts, [way]: text }) };
   const destroys = { name, loses: lossOf(plan) };
   const disabled = plan.length === 0 || (members > 0 && !evictMembers);
@@ -92,7 +94,7 @@ export function ResetOffsets({ group, only }: { readonly group: GroupProgress; r
   return h(
     ActionDialog,
     { title: `Reset the offsets of ${name}`, verb: 'Reset offsets', command, destroys, disabled, run },
-    h(SelectField, { label: 'Partitions', value: scope, onChange: setScope, options: { '': 'All', ...Object.fromEntries(scopes) } }),
+    h(SelectField, { label: 'Partitions', value: scope, onChange: setScope, options }),
     h(Choice, { label: 'Move to', value: way, onChange: setWay, options: ways }),
     way === 'time' && h(TextField, { ...field, label: 'First record at or after', type: 'datetime-local', hint: 'In your time zone.' }),
     way === 'offset' && h(TextField, { ...field, label: 'Next offset to read', hint: 'A whole number, 0 or more.' }),

@@ -8,6 +8,7 @@ import { Choice, FileField, TextField } from '../parts/fields.ts';
 import { cleaned, guessType } from '../schemas/schema-text.ts';
 import { hasTexts, storedList } from '../topics/choices.ts';
 import { textOfFile } from './file-text.ts';
+import { isNumberFormat } from './number-formats.ts';
 import { type PartName, partNames } from './record.ts';
 
 interface Decoder {
@@ -30,9 +31,11 @@ function givenSchemas(chosen: readonly Decoder[]): GivenSchemas {
   return Object.fromEntries(chosen.map((each) => [`${each.part}Schema`, given(each)]));
 }
 
-/** Returns the topic's decoders as fields for a search request. */
-export function decodersOf(topic: string): GivenSchemas {
-  return givenSchemas(decoders.value.filter((each) => each.topic === topic));
+type Formats = { readonly [Part in PartName as `${Part}Format`]?: string | undefined };
+
+/** Returns the topic's decoders as fields for a search request. A part with a number format in `formats` gets no decoder. */
+export function decodersOf(topic: string, formats: Formats = {}): GivenSchemas {
+  return givenSchemas(decoders.value.filter((each) => each.topic === topic && !isNumberFormat(formats[`${each.part}Format`] ?? '')));
 }
 
 export function ChooseDecoder({ topic }: { readonly topic: string }) {

@@ -31,7 +31,7 @@ export function DownloadRecords({ topic, view, query, found }: DownloadProps) {
   const start = view.from === '' && query.cursor === undefined ? { cursor: found.newer.replace(/^n/, 'o') } : {};
   const which =
     scope === 'shown' ? { ...query, ...start, limit: found.records.length } : { ...startOf(view, Date.now()), ...filtersOf(view) };
-  const body = { ...which, ...decodersOf(topic), format };
+  const body = { ...which, ...decodersOf(topic, view), format };
   const [to, name] = [path`api/topics/${topic}/records/download`, `${topic}.${format}`];
   const run = async () => {
     const file = await (await request('POST', to, { body })).blob();

@@ -45,7 +45,7 @@ export function recordOf(json: string): LoadedRecord {
     const format = shown[`${name}Format`];
     const isJson = format !== 'null' && format !== 'text' && format !== 'base64';
     const given = isJson ? (members.get(name) ?? '') : String(shown[name] ?? '');
-    // JSON has NaN and the largest integers in quotes.
+    // JSON has NaN and Infinity in quotes.
     const text = isNumberFormat(format) ? given.replaceAll('"', '') : given;
     const [schemaId, message, problem] = [shown[`${name}SchemaId`], shown[`${name}Message`], shown[`${name}Problem`]];
     return { format, text, isJson, schemaId, message, problem, base64: shown[`${name}Base64`] };

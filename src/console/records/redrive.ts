@@ -36,7 +36,7 @@ export function Redrive({ topic, view }: { readonly topic: string; readonly view
     async (signal) => {
       if (to !== undefined) await afterTyping(signal, TYPING_MS);
       const start = cursor === undefined ? startOf(view, Date.now()) : { cursor };
-      return previewOf(topic, { ...start, ...filtersOf(view), ...decodersOf(topic), to }, signal);
+      return previewOf(topic, { ...start, ...filtersOf(view), ...decodersOf(topic, view), to }, signal);
     },
     [to, cursor],
   );

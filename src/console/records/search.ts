@@ -7,7 +7,7 @@ import { type LoadedRecord, recordsOf } from './record.ts';
 export type Found = Omit<SearchResponse, 'records'> & { readonly records: readonly LoadedRecord[] };
 
 export async function search(topic: string, query: Search, signal: AbortSignal): Promise<Found> {
-  const body = { ...query, ...decodersOf(topic) };
+  const body = { ...query, ...decodersOf(topic, query) };
   const text = await (await request('POST', path`api/topics/${topic}/records/search`, { body, signal })).text();
   return { ...JSON.parse(text), records: recordsOf(text) };
 }

@@ -37,7 +37,7 @@ export function useTail(topic: string, view: View, isPaused: boolean): Loading<T
 
 function inputOf(topic: string, view: View) {
   try {
-    return { input: { topic, ...filtersOf(view), ...decodersOf(topic), maxPerSecond: MAX_PER_SECOND } };
+    return { input: { topic, ...filtersOf(view), ...decodersOf(topic, view), maxPerSecond: MAX_PER_SECOND } };
   } catch (error) {
     return { error: asError(error) };
   }

@@ -20,7 +20,9 @@ describe('a record that is sent again', () => {
 
   test('is encoded with its schema after an edit, with all digits, and loses the header that named the schema', () => {
     const edited = finished({ ...draft, value: { ...draft.value, text: draft.value.text.replace('93', '95') } });
-    expect(bodyOf(edited)).toBe('{"records":[{"keyBase64":"","value":{"n":9007199254740995},"headers":[],"form":"readable"}],"valueSchema":{"id":7}}');
+    expect(bodyOf(edited)).toBe(
+      '{"records":[{"keyBase64":"","value":{"n":9007199254740995},"headers":[],"form":"readable"}],"valueSchema":{"id":7}}',
+    );
     expect(produceCommand(edited)?.options).toMatchObject({ schema: 'id:7' });
   });
 
