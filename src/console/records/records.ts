@@ -5,6 +5,7 @@ import type { Scanned, Search } from '../../http/api/records/shapes.ts';
 import { hrefWith, navigate, useAddress } from '../frame/address.ts';
 import { path } from '../frame/api.ts';
 import { useLoad } from '../frame/load.ts';
+import { ifAllowed } from '../frame/rights.ts';
 import { session } from '../frame/session.ts';
 import { CommandLine } from '../parts/command.ts';
 import { curlLine } from '../parts/curl.ts';
@@ -21,7 +22,7 @@ import { Redrive } from './redrive.ts';
 import { type Found, search } from './search.ts';
 import { SearchForm } from './search-form.ts';
 import { MAX_KEPT, useTail } from './tail.ts';
-import { consumeCommand, filtersOf, isFiltered, PAGE_RECORDS, startOf, type View, viewOf } from './view.ts';
+import { consumeCommand, filtersOf, isFiltered, needsCurl, PAGE_RECORDS, startOf, type View, viewOf } from './view.ts';
 
 interface ViewProps {
   readonly topic: string;
@@ -72,13 +73,13 @@ function StoredRecords({ topic, view, cursor }: ViewProps & { readonly cursor: s
         : 'No records from there on.';
     const tools = [
       records.some(hasOrigin) &&
-        h(Button, { look: 'small primary', onClick: () => openDialog(h(Redrive, { topic, view })) }, 'Bring back…'),
+        ifAllowed(['produce'], h(Button, { look: 'small primary', onClick: () => openDialog(h(Redrive, { topic, view })) }, 'Bring back…')),
       session().hasDownloads &&
         records.length > 0 &&
         h(Button, { look: 'small', onClick: () => openDialog(h(DownloadRecords, { topic, view, query, found })) }, 'Download'),
       h(Pager, { found }),
     ];
-    const command = isFiltered(view)
+    const command = needsCurl(view)
       ? curlLine(path`api/topics/${topic}/records`, { query: query as Record<string, string> })
       : consumeCommand(topic, view, false, hasSchemas(found));
     return [
@@ -129,7 +130,7 @@ function LiveRecords({ topic, view }: ViewProps) {
       { class: `dot ${isPaused ? 'plain' : 'good'}` },
       [isPaused ? 'Paused' : 'Live', ...notes].filter(Boolean).join(', '),
     );
-    const command = isFiltered(view)
+    const command = needsCurl(view)
       ? curlLine(path`api/topics/${topic}/records/tail`, { query: filtersOf(view) })
       : consumeCommand(topic, view, true, hasSchemas({ records }));
     return [
