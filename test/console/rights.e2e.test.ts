@@ -134,5 +134,5 @@ test('if the broker cannot report the rights, nothing is hidden, and a forbidden
   await person.press('Produce');
   await person.fill({ Value: 'y' });
   await person.press('Send');
-  await person.dialog.getByText(/You do not have permission for this.*salaries/).waitFor();
+  await expect.poll(() => person.dialog.innerText()).toMatch(/You do not have permission for this.*User:reader needs the right/s);
 });

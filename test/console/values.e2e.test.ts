@@ -181,7 +181,7 @@ test('plain events and a spreadsheet are uploaded with the schema, and a file wi
   await person.dialog.getByRole('alert').getByText('skipLines').waitFor();
   await person.fill({ 'Lines to skip': '1' });
   await person.press('Send');
-  await person.dialog.getByRole('alert').getByText('decimal mark').waitFor();
+  await person.dialog.getByRole('alert').getByText('decimalMark').waitFor();
   await person.field('Decimal mark').selectOption('comma');
   await tab.check('values-upload');
   await person.confirm('Send');

@@ -171,6 +171,7 @@ function CsvFields({ choices, change }: FieldsProps) {
     h(TextField, { ...skipped, value: choices.skipLines, onChange: (skipLines) => change({ skipLines }) }),
     h(SelectField, {
       label: 'Decimal mark',
+      hint: 'Before the fraction (decimalMark).',
       value: choices.decimalMark,
       options: marks,
       onChange: (decimalMark) => change({ decimalMark }),

@@ -4,6 +4,7 @@ import type { Cluster } from '../../../src/client/cluster/cluster.ts';
 import type { RecordMetadata } from '../../../src/client/producer/batch.ts';
 import { SchemaWaits, type WaitingRecord } from '../../../src/client/producer/schema-waits.ts';
 import { MAX_WAITING_SENDS, SendBuffer } from '../../../src/client/producer/send-buffer.ts';
+import { frame } from '../../../src/schema/framing.ts';
 import { ManualEnvironment, settled } from '../../broker/manual-environment.ts';
 
 test('a topic lets the same number of sends wait for a schema after others have expired, been refused or been sent', async () => {
@@ -12,7 +13,7 @@ test('a topic lets the same number of sends wait for a schema after others have 
   const waits = new SchemaWaits(cluster, buffer, new AbortController().signal, () => {});
   const sent = Promise.resolve({} as RecordMetadata);
   const recordOf = (name: string, id: Promise<number>) => {
-    const typed = { name, key: {}, value: { registry: { identify: () => id } } };
+    const typed = { name, key: {}, value: { registry: { identify: () => id.then((each) => frame(each, new Uint8Array())) } } };
     return { typed, record: { key: null, value: new Uint8Array(5) }, size: 2, sinceMs: 0, pass: () => sent } as unknown as WaitingRecord;
   };
   /** Fills the line of topic `a`, lets `end` empty it, and counts the outcomes. */
