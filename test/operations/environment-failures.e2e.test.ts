@@ -141,7 +141,8 @@ describe.each(['CLIENT', 'INTERNAL'])('a connection to %s', (listener) => {
   };
 
   it('that requests an unknown HTTP/1.1 path gets the list of paths, and is closed', async () => {
-    expect(await heard(port(), 'GET /none HTTP/1.1\r\nHost: localhost\r\n\r\n')).toMatch(/^HTTP\/1.1 404 [\s\S]*The paths are \/livez/);
+    const answer = await heard(port(), 'GET /none HTTP/1.1\r\nHost: localhost\r\n\r\n');
+    expect(answer).toMatch(/^HTTP\/1.1 404 [\s\S]*The REST API is under \/api .* Other paths are \/livez/);
   });
 
   it('that sends garbage is closed', async () => {
