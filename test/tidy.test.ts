@@ -68,6 +68,8 @@ const allowed: Record<string, readonly string[]> = {
   kafka: ['base', 'security', 'record', 'metadata', 'port', 'broker'],
   client: ['base', 'security', 'gen', 'record', 'schema', 'values', 'rpc/types'],
   admin: ['base', 'client'],
+  connect: ['base', 'schema', 'values', 'client'],
+  worker: ['base', 'security', 'record', 'platform', 'port', 'client', 'connect'],
   testing: [
     'base',
     'security',
@@ -83,6 +85,8 @@ const allowed: Record<string, readonly string[]> = {
     'storage',
     'schema',
     'registry',
+    'connect',
+    'worker',
   ],
   server: ['base', 'security', 'record', 'platform', 'port', 'rpc', 'http', 'kafka', 'broker'],
   cli: [
@@ -110,7 +114,7 @@ const composition: Record<string, readonly string[]> = {
  * Folders that may use Node directly. All others get clocks, timers, disks and sockets by injection, so that the production broker runs in
  * simulation.
  */
-const impure = ['platform', 'server', 'cli', 'port', 'rpc', 'http', 'kafka'];
+const impure = ['platform', 'server', 'worker', 'cli', 'port', 'rpc', 'http', 'kafka'];
 /** This file replaces Node's clock and timers when a user's code is simulated. */
 const IN_PLACE_OF_NODE = join(source, 'testing/process-time.ts');
 
@@ -268,7 +272,7 @@ describe('the house is in order', () => {
     const wrong = sources
       .filter(
         (path) =>
-          !['platform', 'server', 'cli', 'gen', 'port', 'http', 'browser', 'console'].includes(folderOf(path)) &&
+          !['platform', 'server', 'worker', 'cli', 'gen', 'port', 'http', 'browser', 'console'].includes(folderOf(path)) &&
           !/rpc[\\/](?:grpc-|single-stream)|kafka[\\/](?:connection|protocol)\.ts/.test(path) &&
           path !== IN_PLACE_OF_NODE,
       )
@@ -290,6 +294,7 @@ describe('the house is in order', () => {
       'broker/access/logins/logins.ts',
       ...broker,
       ...client,
+      'connect/task/attempt.ts',
       'controller/controller.ts',
     ];
     const readers = sources

@@ -113,8 +113,6 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         'node bench/compression.ts --rounds 1 --seconds 0.2 --only random',
         'node bench/values.ts --rounds 1 --seconds 0.02',
         'node bench/pauses.ts',
-        'node bench/values.ts --rounds 1 --seconds 0.02',
-        'node bench/pauses.ts',
         'node bench/http.ts --seconds 0.5 --rest 0',
         'node bench/console.ts --topics 20 --groups 5 --pairs 1 --seconds 1',
       ],

@@ -301,6 +301,12 @@ export const ErrorCodes = {
   INCOMPATIBLE_SCHEMA: { code: 1011, retriable: false },
   /** The registry has no such subject, version or schema. Register it. `flotilla schema list` shows the subjects. */
   SCHEMA_NOT_FOUND: { code: 1012, retriable: false },
+  /** A system that a connector talks to is down or busy. The worker waits and tries again. If this persists, check its address. */
+  SYSTEM_UNAVAILABLE: { code: 1013, retriable: true },
+  /** A connector cannot go on. Fix what the message names, and run `flotilla connect restart NAME`. */
+  CONNECTOR_FAILED: { code: 1014, retriable: false },
+  /** The caller lacks a right on the connector. Grant it, as in `flotilla acl add alice alter connector:orders`. */
+  CONNECTOR_AUTHORIZATION_FAILED: { code: 1015, retriable: false },
 } as const satisfies Record<string, { code: number; retriable: boolean }>;
 
 export type ErrorCode = keyof typeof ErrorCodes;

@@ -16,6 +16,7 @@ import type { ConsumerOptions, ConsumerRecordOf, TopicToRead } from './consumer/
 import type { RecordOf, SubscribedTopic } from './group/received.ts';
 import type { SubscribeOptions } from './group/subscribe-options.ts';
 import { Subscription } from './group/subscription.ts';
+import { TaskGroup, type TaskGroupOptions, type TaskRunner } from './group/task-group.ts';
 import { withIdentity } from './login/identity.ts';
 import { callback } from './options/values.ts';
 import { checkProcess, type ProcessHandler, type ProcessOptions } from './processing/process-options.ts';
@@ -176,6 +177,10 @@ export class Client implements AsyncDisposable {
     });
     this.#subscriptions.add(subscription);
     return subscription;
+  }
+
+  shareTasks(_options: TaskGroupOptions, run: TaskRunner): TaskGroup {
+    return new TaskGroup(run);
   }
 
   /**

@@ -71,6 +71,7 @@ export type { RebalanceEvent } from './group/ownership.ts';
 export type { AckHandle, ReceivedBatch, ReceivedRecord, RecordOf, SubscribedTopic } from './group/received.ts';
 export type { SubscribeOptions } from './group/subscribe-options.ts';
 export type { OwnedPartition, Subscription } from './group/subscription.ts';
+export type { TaskGroup, TaskGroupOptions, TaskRunner } from './group/task-group.ts';
 export type { HealthFinding, Severity } from './health/findings.ts';
 export type { ClusterHealth, HealthStatus } from './health/health.ts';
 export { escapeKey, type HotKey, keyText, type PartitionLoad } from './health/partition-load.ts';

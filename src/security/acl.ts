@@ -1,7 +1,7 @@
 /** Access control lists, as Kafka has them (KIP-11, KIP-290). Each list of names is in the order of Kafka's numbers. */
 
 /** Kafka's numbers 2 to 7. */
-export const resourceTypes = ['topic', 'group', 'cluster', 'transactional-id', 'delegation-token', 'user'] as const;
+export const resourceTypes = ['topic', 'group', 'cluster', 'transactional-id', 'delegation-token', 'user', 'connector'] as const;
 export type ResourceType = (typeof resourceTypes)[number];
 
 /** Kafka's numbers 2 to 14. */

@@ -1,5 +1,6 @@
 /** Parses, validates and describes configuration values. A value is a plain number or has a unit, such as `64MiB` or `30s`. */
 import { FlotillaError } from '../../base/errors.ts';
+import { byteUnits, durationUnits, numberOf } from '../../base/quantity.ts';
 import { kafkaRanges } from './kafka-ranges.ts';
 
 export type ConfigType = 'int' | 'number' | 'bytes' | 'duration' | 'string' | 'list' | 'enum';
@@ -36,19 +37,6 @@ export type ConfigValue = string | number | readonly string[] | undefined;
 const INT32_MAX = 2 ** 31 - 1;
 /** Long.MAX_VALUE + 1, which is 9223372036854775807 rounded to a double. */
 const INT64_END = 2 ** 63;
-
-const byteUnits: Readonly<Record<string, number>> = {
-  '': 1,
-  b: 1,
-  kb: 1000,
-  mb: 1000 ** 2,
-  gb: 1000 ** 3,
-  kib: 1024,
-  mib: 1024 ** 2,
-  gib: 1024 ** 3,
-  tib: 1024 ** 4,
-};
-const durationUnits: Readonly<Record<string, number>> = { '': 1, ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 };
 
 const unitsOf: Readonly<Partial<Record<ConfigType, Readonly<Record<string, number>>>>> = { bytes: byteUnits, duration: durationUnits };
 
@@ -107,14 +95,6 @@ function parseNumber(row: ConfigKey, text: string, units: Readonly<Record<string
   if (isBound(row) && isNoBound(value, largest)) return largest;
   if (Number.isNaN(value) || value < (row.min ?? Number.MIN_SAFE_INTEGER) || value > largest) throw invalid(row, text);
   return value;
-}
-
-/** Parses a number with a unit, or in a YAML form such as `1e3`, `0x10` or `0o17`. Returns NaN for anything else. */
-function numberOf(text: string, units: Readonly<Record<string, number>>): number {
-  if (/^0(?:x[\da-f]+|o[0-7]+)$/i.test(text)) return Number(text);
-  const match = /^([+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?)\s*([a-z]*)$/i.exec(text);
-  const unit = units[(match?.[2] ?? '').toLowerCase()];
-  return match === null || unit === undefined ? Number.NaN : Number(match[1]) * unit;
 }
 
 function isBound({ type, max = INT32_MAX, isBound: isSaidToBe }: ConfigKey): boolean {

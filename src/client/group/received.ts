@@ -151,6 +151,11 @@ export class ReceivedBatch implements ConsumedBatch {
     return { partition: this.#source, acknowledgements: this.#acknowledgements, first: this.#first };
   }
 
+  /** True once this member has lost or given up the batch's partition. {@link ack} then has no effect. */
+  get revoked(): boolean {
+    return this.#source.isGone;
+  }
+
   /** Marks the whole batch as done. See {@link ReceivedRecord.ack}. */
   ack(): void {
     this.#source.acknowledge(this.#acknowledgements, this.#first);

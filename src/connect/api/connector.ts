@@ -1,0 +1,134 @@
+/** Sources and sinks. docs/connect/writing-connectors.md is the guide. */
+import type { Clock, Logger } from '../../base/environment.ts';
+import type { PluginDefinition } from './plugin.ts';
+import type { SinkRecord, SourceRecord, Struct } from './record.ts';
+import type { ConfigOf, Problem, RawConfig, Settings } from './settings.ts';
+import type { System } from './system.ts';
+
+export interface Context<Config> extends System {
+  /** The connector's name. */
+  readonly name: string;
+  readonly config: Config;
+  /** Fires when the work must end. Pass it to everything that waits. */
+  readonly signal: AbortSignal;
+  /** It hides the configuration's secrets. */
+  readonly log: Logger;
+  readonly clock: Clock;
+  /** Waits for this many milliseconds. @throws when {@link signal} fires. Let that error pass. */
+  sleep(ms: number): Promise<void>;
+}
+
+export interface RetryOptions {
+  /** The first wait in milliseconds. It doubles up to `errors.retry.delay.max.ms`. Default: 250. */
+  readonly backoffMs?: number | undefined;
+}
+
+export interface TaskContext<Config> extends Context<Config> {
+  /** This task's number, from 0. */
+  readonly task: number;
+  /** This task's element of what `tasks` returned. */
+  readonly share: RawConfig;
+  /**
+   * Calls `work` until it does not throw an outage, with back-off. The status shows the outage meanwhile. An outage that is thrown outside
+   * of this call is waited out too, but the task then starts again from its stored offsets.
+   */
+  retry<Result>(work: () => Promise<Result>, options?: RetryOptions): Promise<Result>;
+}
+
+export interface SourceContext<Config> extends TaskContext<Config> {
+  /** Returns the offset that was stored for a part of the source when this task started, or undefined if there is none. */
+  offset(partition: Struct): Struct | undefined;
+  /** Tells the status how many milliseconds the task is behind its source. */
+  reportLag(ms: number): void;
+}
+
+export interface SinkContext<Config> extends TaskContext<Config> {
+  /**
+   * Gives up one record. With `errors.tolerance=all` it is skipped and becomes a dead letter.
+   * @throws otherwise. Let that error pass.
+   */
+  reject(record: SinkRecord, error: Error): void;
+}
+
+/** The records and the offset are stored together or not at all. A batch may have no records, and it may have no offset. */
+export interface SourceBatch {
+  readonly records: readonly SourceRecord[];
+  /** Names a part of the source, such as `{ filename: 'orders.txt' }`. Default: `{}`. */
+  readonly partition?: Struct | undefined;
+  /** Where to go on in that part after these records, such as `{ position: 1024 }`. It is stored as JSON. Null removes the offset. */
+  readonly offset?: Struct | null | undefined;
+  /** Called once the batch is stored, in the order of the batches. Acknowledge it to the other system here. */
+  readonly onStored?: (() => void | Promise<void>) | undefined;
+}
+
+interface ConnectorDefinition<Declared extends Settings> extends PluginDefinition<Declared> {
+  /**
+   * `exactly-once`: a source can be read again from an offset, or a sink makes repeats harmless. Use a function if that depends on the
+   * configuration. Default: `at-least-once`.
+   */
+  readonly guarantee?: Guarantee | ((config: ConfigOf<Declared>) => Guarantee);
+  /** Checks what the keys cannot check one by one. It runs if each key is right, and has 10 seconds. An outage is only a warning. */
+  validate?(context: Context<ConfigOf<Declared>>): readonly Problem[] | Promise<readonly Problem[]>;
+  /**
+   * Divides the work into at most `maxTasks` shares, one for each task. A share is stored and shown, so keep secrets out of it.
+   * Default: one task for a source, and `maxTasks` for a sink.
+   */
+  tasks?(context: Context<ConfigOf<Declared>>, maxTasks: number): readonly RawConfig[] | Promise<readonly RawConfig[]>;
+  /** How often to call `tasks` again, in milliseconds. If its result changes, all tasks start again. Default: never. */
+  tasksIntervalMs?(config: ConfigOf<Declared>): number | undefined;
+}
+
+export type Guarantee = 'exactly-once' | 'at-least-once';
+
+export interface SourceDefinition<Declared extends Settings = Settings> extends ConnectorDefinition<Declared> {
+  readonly kind: 'source';
+  /** Reads from the stored offsets on. The worker stops calling `next` while too much is unstored. Release resources in `finally`. */
+  read(context: SourceContext<ConfigOf<Declared>>): AsyncIterable<SourceBatch>;
+  /** Returns what is wrong with an offset that a user wants to set, or undefined if it is right. */
+  checkOffset?(partition: Struct, offset: Struct, config: ConfigOf<Declared>): string | undefined;
+}
+
+export interface SinkDefinition<Declared extends Settings = Settings, State = unknown> extends ConnectorDefinition<Declared> {
+  readonly kind: 'sink';
+  /** The most records in one call of `write`. The worker never waits to fill a batch. Default: 500. */
+  batchSize?(config: ConfigOf<Declared>): number;
+  /** Connects. The result is passed to `write` and `close`. */
+  open?(context: SinkContext<ConfigOf<Declared>>): State | Promise<State>;
+  /**
+   * Resolves once the other system has the records durably. Calls do not overlap, and each partition's records come in order. After a
+   * failure, records come again.
+   */
+  write(records: readonly SinkRecord[], context: SinkContext<ConfigOf<Declared>>, state: State): void | Promise<void>;
+  close?(state: State): void | Promise<void>;
+}
+
+/**
+ * Defines a source connector. Export it from a module in the worker's `plugin.path`.
+ *
+ * ```ts
+ * export default defineSource({
+ *   name: 'counter',
+ *   doc: 'Counts the seconds.',
+ *   guarantee: 'exactly-once',
+ *   config: { topic: { type: 'string', doc: 'The topic to write to.' } },
+ *   async *read({ config, offset, sleep }) {
+ *     for (let count = Number(offset({})?.count ?? 0) + 1; ; count++) {
+ *       yield { records: [{ topic: config.topic, value: { count } }], offset: { count } };
+ *       await sleep(1_000);
+ *     }
+ *   },
+ * });
+ * ```
+ */
+export function defineSource<const Declared extends Settings>(
+  definition: Omit<SourceDefinition<Declared>, 'kind'>,
+): SourceDefinition<Settings> {
+  return { ...definition, kind: 'source' } as unknown as SourceDefinition;
+}
+
+/** Defines a sink connector. Export it from a module in the worker's `plugin.path`. */
+export function defineSink<const Declared extends Settings, State = undefined>(
+  definition: Omit<SinkDefinition<Declared, State>, 'kind'>,
+): SinkDefinition<Settings> {
+  return { ...definition, kind: 'sink' } as unknown as SinkDefinition;
+}

@@ -1,0 +1,40 @@
+/** The errors by which a connector tells the worker what to do. Any other error fails the task too, and its trace shows the stack. */
+import { FlotillaError } from '../../base/errors.ts';
+
+/** The other system is down or busy. The worker waits and tries again, and the task's status shows the message meanwhile. */
+export class OutageError extends FlotillaError {
+  /** How long the system asked us to wait, in milliseconds. At most an hour is honoured. Default: the worker's back-off. */
+  readonly retryAfterMs: number | undefined;
+
+  constructor(message: string, options: { readonly cause?: unknown; readonly retryAfterMs?: number | undefined } = {}) {
+    super('SYSTEM_UNAVAILABLE', message, options);
+    this.retryAfterMs = options.retryAfterMs;
+  }
+}
+
+/** Trying again cannot help. The message says what went wrong and what to do. */
+export class ConnectorError extends FlotillaError {
+  constructor(message: string, options?: { readonly cause?: unknown }) {
+    super('CONNECTOR_FAILED', message, options);
+  }
+}
+
+/** A transform, a converter or a sink cannot handle one record. `errors.tolerance` decides whether the task fails. */
+export class DataError extends FlotillaError {
+  constructor(message: string, options?: { readonly cause?: unknown }) {
+    super('INVALID_RECORD', message, options);
+  }
+}
+
+const NETWORK =
+  /^(?:ECONN(?:REFUSED|RESET|ABORTED)|ETIMEDOUT|EPIPE|E(?:HOST|NET)(?:UNREACH|DOWN)|ENOTFOUND|EAI_AGAIN|UND_ERR_\w*(?:TIMEOUT|SOCKET))$/;
+const MAX_CAUSES = 8;
+
+/** Whether waiting may help: the error is retriable, or it or one of its causes is one of Node's network errors. */
+export function isOutage(error: unknown): boolean {
+  for (let at = error, depth = 0; at instanceof Error && depth < MAX_CAUSES; at = at.cause, depth++) {
+    if (at instanceof FlotillaError) return at.retriable;
+    if (NETWORK.test(String((at as { readonly code?: unknown }).code))) return true;
+  }
+  return false;
+}

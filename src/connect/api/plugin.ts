@@ -1,0 +1,77 @@
+/** Transforms, predicates and converters, and what all plugins have in common. */
+import type { Clock } from '../../base/environment.ts';
+import type { SchemaAdmin } from '../../client/index.ts';
+import type { ConnectRecord, Data, Schema, Value } from './record.ts';
+import type { ConfigOf, Problem, Settings } from './settings.ts';
+import type { System } from './system.ts';
+
+export interface PluginDefinition<Declared extends Settings> {
+  /** The name by which a configuration chooses it, such as `file-source`. */
+  readonly name: string;
+  /** The Java classes whose configuration it accepts. Each also works without its package. The first is shown in lists. */
+  readonly classes?: readonly string[];
+  /** One sentence that says what it does. */
+  readonly doc: string;
+  /** Default: the version of its package. */
+  readonly version?: string;
+  readonly config: Declared;
+  /** Checks the keys together. It runs if each key is right. The keys of its problems have no prefix. */
+  check?(config: ConfigOf<Declared>): readonly Problem[];
+}
+
+/** Returns the changed record, or null to drop it. It throws for a record that it cannot handle. */
+export type Transform = (record: ConnectRecord) => ConnectRecord | null | Promise<ConnectRecord | null>;
+export type Predicate = (record: ConnectRecord) => boolean;
+
+export interface TransformDefinition<Declared extends Settings = Settings> extends PluginDefinition<Declared> {
+  readonly kind: 'transformation';
+  /** Called once for each task. */
+  create(config: ConfigOf<Declared>, context: { readonly clock: Clock }): Transform;
+}
+
+export interface PredicateDefinition<Declared extends Settings = Settings> extends PluginDefinition<Declared> {
+  readonly kind: 'predicate';
+  create(config: ConfigOf<Declared>): Predicate;
+}
+
+/** Turns data into bytes and back. Return a promise only when there is something to wait for, such as a new schema. */
+export interface Converter {
+  /** The bytes are a view of a larger buffer, and must not be changed. */
+  read(topic: string, bytes: Uint8Array | null): Data | Promise<Data>;
+  /** A string is sent as UTF-8. */
+  write(topic: string, schema: Schema | undefined, value: Value): Uint8Array | string | null | Promise<Uint8Array | string | null>;
+}
+
+export interface ConverterContext extends System {
+  readonly part: 'key' | 'value' | 'header';
+  /** The cluster's schema registry, with the rights of the connector's owner. */
+  readonly registry: Pick<SchemaAdmin, 'register' | 'lookUp' | 'get' | 'byId'>;
+  readonly signal: AbortSignal;
+}
+
+export interface ConverterDefinition<Declared extends Settings = Settings> extends PluginDefinition<Declared> {
+  readonly kind: 'converter';
+  /** Called once for each task and part. */
+  create(config: ConfigOf<Declared>, context: ConverterContext): Converter | Promise<Converter>;
+}
+
+/** Defines a transform with a configuration. One without a configuration can be a plain function. */
+export function defineTransform<const Declared extends Settings>(
+  definition: Omit<TransformDefinition<Declared>, 'kind'>,
+): TransformDefinition<Settings> {
+  return { ...definition, kind: 'transformation' } as unknown as TransformDefinition;
+}
+
+/** Defines a predicate, which chooses the records that a transform applies to. */
+export function definePredicate<const Declared extends Settings>(
+  definition: Omit<PredicateDefinition<Declared>, 'kind'>,
+): PredicateDefinition<Settings> {
+  return { ...definition, kind: 'predicate' } as unknown as PredicateDefinition;
+}
+
+/** Defines a converter for keys, values and headers. */
+export function defineConverter<const Declared extends Settings>(
+  definition: Omit<ConverterDefinition<Declared>, 'kind'>,
+): ConverterDefinition<Settings> {
+  return { ...definition, kind: 'converter' } as unknown as ConverterDefinition;
+}

@@ -1,0 +1,75 @@
+/** A plugin declares its keys once. That gives the type of its configuration, its validation, its form and its page of the manual. */
+import type { Secret } from '../../base/secret.ts';
+
+interface Described {
+  /** One or two sentences for the manual and the form, with the unit. */
+  readonly doc: string;
+  /** The heading under which a form shows the key. Default: the plugin's name. */
+  readonly group?: string;
+  /** A form shows the important keys first. Default: `high` if the key is required, and otherwise `low`. */
+  readonly importance?: 'high' | 'medium' | 'low';
+  /** Earlier names of the key. */
+  readonly aliases?: readonly string[];
+}
+
+interface Valued<Type extends string, Value> extends Described {
+  readonly type: Type;
+  /** With null, the key is optional and its value is undefined. Without a default, the key is required. */
+  readonly default?: Value | null;
+  /** Returns a sentence that says what is wrong with the value, or undefined if it is right. */
+  readonly check?: (value: Value) => string | undefined;
+}
+
+/**
+ * - `password` is a string that no answer and no log shows.
+ * - `list` is split at commas.
+ * - `enum` ignores the letter case, and gives the spelling in `values`.
+ * - `prefix` collects all keys that begin with its name, which ends in a dot.
+ * - `ignored` accepts a key of the original connector that makes no difference here.
+ * - `unsupported` refuses a key whose effect is missing, unless its value is in `accepts`. `doc` says what to do instead.
+ *
+ * The name of an ignored or unsupported key may end in a dot too. It then stands for all other keys that begin with it.
+ */
+export type Setting =
+  | Valued<'string' | 'password', string>
+  | Valued<'boolean', boolean>
+  | (Valued<'int' | 'long' | 'double', number> & { readonly min?: number; readonly max?: number })
+  | Valued<'list', readonly string[]>
+  | (Valued<'enum', string> & { readonly values: readonly string[] })
+  | (Described & { readonly type: 'prefix' | 'ignored' })
+  | (Described & { readonly type: 'unsupported'; readonly accepts?: readonly string[] });
+
+/** By key. */
+export type Settings = Readonly<Record<string, Setting>>;
+
+interface ValueByType {
+  string: string;
+  password: Secret;
+  boolean: boolean;
+  int: number;
+  long: number;
+  double: number;
+  list: readonly string[];
+  prefix: Readonly<Record<string, string>>;
+}
+
+type ValueOf<Declared extends Setting> = Declared extends { readonly values: readonly (infer Choice)[] }
+  ? Choice
+  : ValueByType[Declared['type'] & keyof ValueByType];
+
+/** The checked values of a plugin's keys. */
+export type ConfigOf<Declared extends Settings> = {
+  readonly [Key in keyof Declared as Declared[Key]['type'] extends 'ignored' | 'unsupported' ? never : Key]:
+    | ValueOf<Declared[Key]>
+    | (Declared[Key] extends { readonly default: null } ? undefined : never);
+};
+
+/** Keys and values as the user gave them. */
+export type RawConfig = Readonly<Record<string, string>>;
+
+/** A mistake in a configuration. */
+export interface Problem {
+  readonly key: string;
+  /** What is wrong, and what to do. */
+  readonly message: string;
+}

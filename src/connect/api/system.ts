@@ -1,0 +1,43 @@
+/** A connector's way to files and hosts. Each call enforces the limits that the worker's operator has set. */
+
+export interface HttpRequest {
+  readonly url: string;
+  /** Default: GET. */
+  readonly method?: string | undefined;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+  readonly body?: string | Uint8Array | undefined;
+  /** The time for the whole exchange, in milliseconds. Default: 30,000. */
+  readonly timeoutMs?: number | undefined;
+  /** The time to connect, in milliseconds. Default: `timeoutMs`. */
+  readonly connectTimeoutMs?: number | undefined;
+  /** The largest body of an answer, after decompression. Default: 64 MiB. */
+  readonly maxBytes?: number | undefined;
+  /** PEM text. Default: Node's certificate authorities, and no client certificate. */
+  readonly tls?: { readonly ca?: string; readonly cert?: string; readonly key?: string; readonly passphrase?: string } | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface HttpAnswer {
+  readonly status: number;
+  /** By name in lower case. */
+  readonly headers: Readonly<Record<string, string | undefined>>;
+  readonly body: Uint8Array;
+}
+
+export interface System {
+  /**
+   * Returns the absolute path of a file, with its links resolved. The file need not exist. Call it before each `open`.
+   * @throws ConnectorError if the path is not below `flotilla.connect.file.roots`
+   */
+  realPath(path: string): Promise<string>;
+  /**
+   * Returns an IP address of a host. Connect to that address and not to the name, which may resolve differently the next time.
+   * @throws ConnectorError if `flotilla.connect.allowed.hosts` forbids it; OutageError if the name does not resolve
+   */
+  address(host: string, port: number): Promise<string>;
+  /**
+   * Sends a request, and returns the answer whatever its status. It keeps connections alive, and follows no redirect.
+   * @throws the errors of {@link address}; OutageError if there is no answer; ConnectorError if the answer is too large or TLS fails
+   */
+  http(request: HttpRequest): Promise<HttpAnswer>;
+}

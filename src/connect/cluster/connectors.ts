@@ -1,0 +1,273 @@
+/** Everything that a caller can ask about connectors, independent of the protocol. Any worker answers, after it has read to the end. */
+import { FlotillaError } from '../../base/errors.ts';
+import { quoted } from '../../base/format-value.ts';
+import { nearest } from '../../base/nearest.ts';
+import { HIDDEN } from '../../base/secret.ts';
+import type { AclOperation } from '../../client/index.ts';
+import type { Problem, RawConfig } from '../api/settings.ts';
+import { nameProblem } from '../config/common.ts';
+import { invalidConfig } from '../config/resolve.ts';
+import { masked } from '../config/secrets.ts';
+import type { Inspector, Validation } from '../task/inspector.ts';
+import type { Access } from './compacted-log.ts';
+import type { ConfigLog } from './config-log.ts';
+import { type Caller, type Definition, type TargetState, withdrawn } from './definition.ts';
+import { alterOffsets, type OffsetChange, offsetsOf } from './offset-changes.ts';
+import { Rights } from './rights.ts';
+import type { StatusLog } from './status-log.ts';
+import { type ConnectorView, viewOf } from './view.ts';
+
+export interface Call {
+  readonly caller: Caller;
+  /** It must fire at some time, because a call waits for as long as the cluster is down. */
+  readonly signal: AbortSignal;
+}
+
+export interface ConnectorsParts extends Access {
+  readonly workerId: string;
+  readonly configs: ConfigLog;
+  readonly statuses: StatusLog;
+  readonly inspector: Inspector;
+}
+
+/** Half of the default `max.message.bytes`. The rest is for the tasks' shares. */
+export const MAX_CONFIG_BYTES = 512 << 10;
+export const MAX_CONFIG_KEYS = 5_000;
+
+/** Each call throws CONNECTOR_AUTHORIZATION_FAILED, RESOURCE_NOT_FOUND if the connector is missing, and ABORTED. */
+export class Connectors {
+  readonly #parts: ConnectorsParts;
+
+  constructor(parts: ConnectorsParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns those that the caller may describe, sorted by name. */
+  async list(call: Call): Promise<ConnectorView[]> {
+    await this.#sync(call);
+    const rights = new Rights(this.#parts, call.caller);
+    const all = [...this.#parts.configs.entries].sort(([a], [b]) => (a < b ? -1 : 1));
+    const isShown = await Promise.all(all.map(([name]) => rights.allows('describe', 'connector', name, call.signal)));
+    return all.filter((_, at) => isShown[at]).map(([name, definition]) => this.#view(name, definition));
+  }
+
+  async get(name: string, call: Call): Promise<ConnectorView> {
+    return this.#view(name, await this.#existing(name, 'describe', call));
+  }
+
+  /** It calls hosts and reads files as the connector would, so it needs the right to create or to alter it. */
+  async validate(given: RawConfig, call: Call): Promise<Validation> {
+    checkSize(given);
+    const name = given['name']?.trim() ?? '';
+    // A form validates before the connector has a name.
+    const resource = nameProblem(name) === undefined ? name : '*';
+    const rights = new Rights(this.#parts, call.caller);
+    if (!(await rights.allows('alter', 'connector', resource, call.signal)))
+      await rights.require('create', 'connector', resource, call.signal);
+    await this.#parts.configs.sync(call.signal);
+    const { config, problems } = withStoredSecrets(given, this.#parts.configs.entries.get(name), call.caller);
+    const validation = await this.#parts.inspector.validate(config, { mayConnect: problems.length === 0 }, call.signal);
+    return { ...validation, problems: [...problems, ...validation.problems] };
+  }
+
+  /** @throws DUPLICATE_RESOURCE, INVALID_CONFIG */
+  async create(name: string, config: RawConfig, state: TargetState, call: Call): Promise<ConnectorView> {
+    await this.#require('create', name, call);
+    const make = (current: Definition | undefined) => {
+      if (current !== undefined) throw new FlotillaError('DUPLICATE_RESOURCE', `Connector ${name} already exists`);
+      return config;
+    };
+    return (await this.#configure(name, make, state, call)).view;
+  }
+
+  /** Creates the connector or replaces its configuration. The caller becomes its owner. @throws INVALID_CONFIG */
+  put(name: string, config: RawConfig, call: Call): Promise<{ readonly view: ConnectorView; readonly isNew: boolean }> {
+    return this.#configure(name, () => config, 'RUNNING', call);
+  }
+
+  /** Changes some keys. Null removes a key. @throws INVALID_CONFIG */
+  async patch(name: string, changes: Readonly<Record<string, string | null>>, call: Call): Promise<ConnectorView> {
+    await this.#require('alter', name, call);
+    const merge = (current: Definition | undefined) => {
+      const { config, secretKeys } = found(name, current);
+      const merged = Object.entries({ ...masked(config, new Set(secretKeys)), ...changes });
+      return Object.fromEntries(merged.filter(([, value]) => value !== null)) as RawConfig;
+    };
+    return (await this.#configure(name, merge, 'RUNNING', call)).view;
+  }
+
+  /** Once it resolves, no task of a source can write. The connector's offsets remain. */
+  async delete(name: string, call: Call): Promise<void> {
+    const { configs, statuses } = this.#parts;
+    await this.#existing(name, 'delete', call);
+    const stopped = await this.#change(name, call, stop);
+    await configs.fenceTasks(name, stopped, call.signal);
+    const remove = (current: Definition | undefined) => {
+      if (current === undefined || (current.generation === stopped.generation && current.tasks === null)) return undefined;
+      throw new FlotillaError('DUPLICATE_RESOURCE', `Connector ${name} was changed while it was being deleted. Try again.`);
+    };
+    await configs.update(name, remove, call.signal);
+    await statuses.forget(name, ['connector', 'task', 'topic'], call.signal);
+  }
+
+  async setState(name: string, state: TargetState, call: Call): Promise<void> {
+    await this.#existing(name, 'alter', call);
+    await this.#change(name, call, (current, stamp) => {
+      if (state === 'STOPPED') return stop(current, stamp);
+      return current.state === state ? current : { ...current, state };
+    });
+  }
+
+  /** Returns the connector as it is right after the request. */
+  async restart(name: string, which: { readonly includeTasks: boolean; readonly onlyFailed: boolean }, call: Call): Promise<ConnectorView> {
+    const { connector, tasks } = this.#view(name, await this.#existing(name, 'alter', call));
+    const jobs = [{ id: 'connector', state: connector.state }, ...(which.includeTasks ? tasks : [])];
+    const chosen = jobs.filter(({ state }) => !which.onlyFailed || state === 'FAILED').map(({ id }) => id);
+    const statuses = new Map(this.#parts.statuses.entries);
+    return viewOf(name, await this.#change(name, call, (current) => restarted(current, chosen)), statuses, this.#parts.workerId);
+  }
+
+  async restartTask(name: string, task: number, call: Call): Promise<void> {
+    const { tasks } = await this.#existing(name, 'alter', call);
+    if (tasks?.[task] === undefined) throw new FlotillaError('RESOURCE_NOT_FOUND', `Unknown task: ${name}-${task}`);
+    await this.#change(name, call, (current) => restarted(current, [task]));
+  }
+
+  /** Returns the topics that the connector has used since it was created, or since {@link resetTopics}. */
+  async topics(name: string, call: Call): Promise<string[]> {
+    await this.#existing(name, 'describe', call);
+    return this.#parts.statuses.topicsOf(name).sort();
+  }
+
+  async resetTopics(name: string, call: Call): Promise<void> {
+    await this.#existing(name, 'alter', call);
+    await this.#parts.statuses.forget(name, ['topic'], call.signal);
+  }
+
+  async offsets(name: string, call: Call): Promise<OffsetChange[]> {
+    return offsetsOf(this.#parts, name, await this.#existing(name, 'describe', call), call);
+  }
+
+  /** Without `changes`, it removes all offsets. @throws INVALID_REQUEST (the connector is not stopped, or an offset is wrong) */
+  async alterOffsets(name: string, changes: readonly OffsetChange[] | undefined, call: Call): Promise<void> {
+    await alterOffsets(this.#parts, name, await this.#existing(name, 'alter', call), changes, call);
+  }
+
+  /** Validation may take seconds, so it runs outside of the transaction, and again if the connector has changed meanwhile. */
+  async #configure(name: string, make: (current: Definition | undefined) => RawConfig, state: TargetState, call: Call) {
+    const { configs } = this.#parts;
+    for (;;) {
+      await this.#sync(call);
+      const before = configs.entries.get(name);
+      const given = make(before);
+      await this.#require(before === undefined ? 'create' : 'alter', name, call);
+      const checked = await this.#checked(name, given, before, call);
+      let isOvertaken = false;
+      const write = (current: Definition | undefined, stamp: number): Definition | undefined => {
+        isOvertaken = current?.revision !== before?.revision;
+        if (isOvertaken) return current;
+        const first = { version: 1, state, generation: stamp, tasks: null, unfenced: 0, restarts: {} } as const;
+        return { ...(current === undefined ? first : withdrawn(current, stamp)), ...checked, revision: stamp };
+      };
+      const after = await configs.update(name, write, call.signal);
+      if (!isOvertaken) return { view: this.#view(name, found(name, after)), isNew: before === undefined };
+    }
+  }
+
+  async #checked(name: string, given: RawConfig, before: Definition | undefined, { caller, signal }: Call) {
+    checkSize(given);
+    if ((given['name'] ?? name).trim() !== name)
+      throw new FlotillaError(
+        'INVALID_REQUEST',
+        `The configuration's name ${quoted(given['name'] ?? '')} is not the connector's name ${quoted(name)}.`,
+      );
+    const { config, problems } = withStoredSecrets({ ...given, name }, before, caller);
+    if (problems.length > 0) throw invalidConfig(problems);
+    const { plugin, secretKeys, warnings, group, ...validation } = await this.#parts.inspector.validate(
+      config,
+      { mayConnect: true },
+      signal,
+    );
+    const type = plugin?.type;
+    if (validation.problems.length > 0 || (type !== 'source' && type !== 'sink')) throw invalidConfig(validation.problems);
+    if (before !== undefined && before.type !== type)
+      throw invalidConfig([{ key: 'connector.class', message: `A ${before.type} cannot become a ${type}. Delete the connector first.` }]);
+    return { type, config, secretKeys, warnings, group, owner: caller };
+  }
+
+  async #change(name: string, call: Call, change: (current: Definition, stamp: number) => Definition): Promise<Definition> {
+    return found(name, await this.#parts.configs.update(name, (current, stamp) => change(found(name, current), stamp), call.signal));
+  }
+
+  async #existing(name: string, operation: AclOperation, call: Call): Promise<Definition> {
+    await Promise.all([this.#require(operation, name, call), this.#sync(call)]);
+    const { entries } = this.#parts.configs;
+    const near = entries.has(name) ? undefined : nearest(name.slice(0, 200), [...entries.keys()]);
+    const isShown =
+      near !== undefined &&
+      near.distance <= 2 &&
+      (await new Rights(this.#parts, call.caller).allows('describe', 'connector', near.candidate, call.signal));
+    return found(name, entries.get(name), isShown ? `. Did you mean ${near.candidate}?` : '');
+  }
+
+  async #require(operation: AclOperation, name: string, { caller, signal }: Call): Promise<void> {
+    const problem = nameProblem(name);
+    if (problem !== undefined) throw operation === 'create' ? invalidConfig([{ key: 'name', message: problem }]) : missing(name);
+    await new Rights(this.#parts, caller).require(operation, 'connector', name, signal);
+  }
+
+  async #sync({ signal }: Call): Promise<void> {
+    await Promise.all([this.#parts.configs.sync(signal), this.#parts.statuses.sync(signal)]);
+  }
+
+  #view(name: string, definition: Definition): ConnectorView {
+    return viewOf(name, definition, this.#parts.statuses.entries, this.#parts.workerId);
+  }
+}
+
+function found(name: string, definition: Definition | undefined, hint = ''): Definition {
+  if (definition === undefined) throw missing(name, hint);
+  return definition;
+}
+
+function missing(name: string, hint = ''): FlotillaError {
+  return new FlotillaError('RESOURCE_NOT_FOUND', `Connector ${name} not found${hint}`);
+}
+
+function stop(current: Definition, stamp: number): Definition {
+  return current.state === 'STOPPED' ? current : { ...withdrawn(current, stamp), state: 'STOPPED' };
+}
+
+function restarted(current: Definition, jobs: readonly (string | number)[]): Definition {
+  if (jobs.length === 0) return current;
+  return {
+    ...current,
+    restarts: { ...current.restarts, ...Object.fromEntries(jobs.map((job) => [job, (current.restarts[job] ?? 0) + 1])) },
+  };
+}
+
+function checkSize(config: RawConfig): void {
+  if (Object.keys(config).length <= MAX_CONFIG_KEYS && new TextEncoder().encode(JSON.stringify(config)).length <= MAX_CONFIG_BYTES) return;
+  throw new FlotillaError('INVALID_CONFIG', `A configuration has at most ${MAX_CONFIG_KEYS} keys and ${MAX_CONFIG_BYTES >> 10} KiB.`);
+}
+
+/**
+ * An answer hides secrets, and tools send such an answer back. A hidden value then keeps its secret, but only for the owner: anybody else
+ * could point the connector at a server of their own and receive it.
+ */
+function withStoredSecrets(given: RawConfig, before: Definition | undefined, caller: Caller): { config: RawConfig; problems: Problem[] } {
+  const shown = new Map(
+    before?.owner.principal === caller.principal ? Object.entries(masked(before.config, new Set(before.secretKeys))) : [],
+  );
+  const problems: Problem[] = [];
+  const restored = Object.entries(given).map(([key, value]) => {
+    if (!value.includes(HIDDEN) || (before !== undefined && before.config[key] === value)) return [key, value];
+    if (shown.get(key) === value) return [key, before?.config[key]];
+    problems.push({
+      key,
+      message: `Give the secret in place of ${HIDDEN}. Only the connector's owner can keep a hidden value, and only unchanged.`,
+    });
+    return [key, value];
+  });
+  return { config: Object.fromEntries(restored), problems };
+}

@@ -1,0 +1,67 @@
+/** A connector as the topic of configurations stores it: the key is its name, and the value is a `Definition` as JSON. */
+import type { Problem, RawConfig } from '../api/settings.ts';
+
+/** A principal, and the address that it called from. */
+export interface Caller {
+  readonly principal: string;
+  readonly host: string;
+}
+
+export type TargetState = 'RUNNING' | 'PAUSED' | 'STOPPED';
+
+export interface Definition {
+  readonly version: 1;
+  readonly type: 'source' | 'sink';
+  readonly config: RawConfig;
+  /** The keys that its plugins declare as passwords. */
+  readonly secretKeys: readonly string[];
+  readonly warnings: readonly Problem[];
+  /** Set for a sink. */
+  readonly group?: string | undefined;
+  /** Whoever set the configuration last. */
+  readonly owner: Caller;
+  readonly state: TargetState;
+  /** Changes with the configuration. */
+  readonly revision: number;
+  /** Changes whenever the tasks are withdrawn. A task of an earlier generation must not start. */
+  readonly generation: number;
+  /** Each task's share, or null from their withdrawal until the old tasks are fenced and the new ones are planned. */
+  readonly tasks: readonly RawConfig[] | null;
+  /** How many tasks of earlier generations may still be able to write. */
+  readonly unfenced: number;
+  /** How often a restart was requested, by the task's number or by `connector`. */
+  readonly restarts: Readonly<Record<string, number>>;
+  /** Identifies the change that wrote this, so that a writer whose answer was lost can recognize its own work. */
+  readonly change?: string;
+}
+
+/** How many tasks exist or may still run. */
+export function taskCount({ tasks, unfenced }: Definition): number {
+  return Math.max(unfenced, tasks?.length ?? 0);
+}
+
+/** `stamp` is a number that no earlier change has had. */
+export function withdrawn(definition: Definition, stamp: number): Definition {
+  return { ...definition, generation: stamp, tasks: null, unfenced: taskCount(definition) };
+}
+
+/** Identifies one run of a task, or of the connector itself if `task` is undefined. A job starts again when this changes. */
+export interface Run {
+  /** The generation for a task, and the revision for a connector. */
+  readonly epoch: number;
+  readonly restarts: number;
+  readonly isPaused: boolean;
+}
+
+/** Returns undefined if there is nothing to run. */
+export function runOf(definition: Definition | undefined, task: number | undefined): Run | undefined {
+  if (definition === undefined || definition.state === 'STOPPED') return undefined;
+  const isPaused = definition.state === 'PAUSED';
+  const restarts = definition.restarts[task ?? 'connector'] ?? 0;
+  if (task === undefined) return { epoch: definition.revision, restarts, isPaused };
+  return definition.tasks?.[task] === undefined ? undefined : { epoch: definition.generation, restarts, isPaused };
+}
+
+export function isSameRun(a: Run | undefined, b: Run | undefined): boolean {
+  return a?.epoch === b?.epoch && a?.restarts === b?.restarts && a?.isPaused === b?.isPaused;
+}

@@ -1,0 +1,88 @@
+/** Connect on one worker. It joins the workers' group, runs its share of the tasks, and answers calls about all connectors. */
+import { FlotillaError } from '../../base/errors.ts';
+import type { TaskGroup } from '../../client/index.ts';
+import type { Inspector } from '../task/inspector.ts';
+import type { JobHost } from '../task/job.ts';
+import type { Access } from './compacted-log.ts';
+import { ConfigLog } from './config-log.ts';
+import { Connectors } from './connectors.ts';
+import { CONFIGS_TOPIC, OFFSETS_TOPIC, STATUS_TOPIC, WORKERS_GROUP } from './names.ts';
+import { holdTask, taskNames } from './scheduler.ts';
+import { OFFSETS_PARTITIONS } from './source-offsets.ts';
+import { type Status, StatusLog } from './status-log.ts';
+
+export interface RuntimeOptions extends Access {
+  /** Where brokers reach this worker, such as `http://worker-1:8083`. Without its scheme, it is the worker's id. */
+  readonly url: string;
+  readonly host: JobHost;
+  readonly inspector: Inspector;
+  /** Milliseconds of silence after which this worker's tasks go to others. Default: {@link SESSION_TIMEOUT_MS}. */
+  readonly sessionTimeoutMs?: number | undefined;
+  /** The replicas of the workers' topics, if this worker creates them. Default: the cluster's `default.replication.factor`. */
+  readonly replicas?: number | undefined;
+  /** Ends the start. */
+  readonly signal: AbortSignal;
+}
+
+export const SESSION_TIMEOUT_MS = 6_000;
+
+/** Each start reads these topics, and only closed segments are compacted. So they are small. */
+const TOPIC_CONFIGS = { 'cleanup.policy': 'compact', 'segment.bytes': String(4 << 20), 'delete.retention.ms': String(30 * 86_400_000) };
+
+export class ConnectRuntime {
+  readonly connectors: Connectors;
+  readonly workerId: string;
+  readonly #statuses: StatusLog;
+  readonly #group: TaskGroup;
+  readonly #closing = new AbortController();
+
+  private constructor(options: RuntimeOptions, configs: ConfigLog) {
+    const { client, environment, log, url, host, inspector, sessionTimeoutMs = SESSION_TIMEOUT_MS } = options;
+    const statuses = new StatusLog(options);
+    this.workerId = url.replace(/^\w+:\/\//, '');
+    this.#statuses = statuses;
+    const parts = { client, environment, log, configs, statuses, host, inspector, workerId: this.workerId };
+    this.connectors = new Connectors(parts);
+    const holds = (task: string) => this.#group.holds(task);
+    const run = (task: string, signal: AbortSignal) => holdTask({ ...parts, holds }, task, signal);
+    this.#group = client.shareTasks({ group: WORKERS_GROUP, clientId: url, sessionTimeoutMs }, run);
+    const announce = () => this.#group.setTasks(taskNames(configs.entries), configs.version);
+    announce();
+    const { signal } = this.#closing;
+    configs.watch(() => signal.aborted || announce());
+    void Promise.all([configs.follow(signal), statuses.follow(signal), statuses.refresh(signal)]);
+  }
+
+  /** @throws FlotillaError INVALID_CONFIG (one of the workers' topics exists with wrong settings), and the errors of `createTopic` */
+  static async start(options: RuntimeOptions): Promise<ConnectRuntime> {
+    const topics = { [CONFIGS_TOPIC]: 1, [STATUS_TOPIC]: 1, [OFFSETS_TOPIC]: OFFSETS_PARTITIONS };
+    await Promise.all(Object.entries(topics).map(([name, partitions]) => createTopic(options, name, partitions)));
+    const configs = new ConfigLog(options);
+    await configs.sync(options.signal);
+    return new ConnectRuntime(options, configs);
+  }
+
+  /** Resolves after {@link close}. Rejects if the worker cannot stay in the group, and must then end. */
+  get ended(): Promise<void> {
+    return this.#group.ended;
+  }
+
+  /** The statuses of this worker's jobs, by the keys of the status topic. */
+  get jobs(): ReadonlyMap<string, Status> {
+    return this.#statuses.own;
+  }
+
+  /** Stops the tasks and leaves the group, so that other workers take over at once. It does not close the client. */
+  async close(deadlineMs = 15_000): Promise<void> {
+    await this.#group.close({ deadlineMs: deadlineMs * 0.9 });
+    this.#closing.abort();
+    await this.#statuses.close(deadlineMs * 0.1);
+  }
+}
+
+async function createTopic({ client, replicas, signal }: RuntimeOptions, name: string, partitions: number): Promise<void> {
+  const topic = await client.admin.createTopic({ name, partitions, replicas, configs: TOPIC_CONFIGS, ifNotExists: true }, { signal });
+  if (topic.configs['cleanup.policy'] === 'compact' && topic.partitions.length >= partitions) return;
+  const wanted = `cleanup.policy=compact and at least ${partitions} partitions`;
+  throw new FlotillaError('INVALID_CONFIG', `The topic ${name} needs ${wanted}, or connectors would lose their state. Alter the topic.`);
+}

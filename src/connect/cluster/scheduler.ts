@@ -1,0 +1,115 @@
+/** Runs the jobs that the workers' group gives to this worker, as the definitions want them now. */
+import { onAbort } from '../../base/abort.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { RawConfig } from '../api/settings.ts';
+import type { Job, JobHost, Report } from '../task/job.ts';
+import { aborted } from '../task/waits.ts';
+import type { Access } from './compacted-log.ts';
+import type { ConfigLog } from './config-log.ts';
+import { type Definition, isSameRun, type Run, runOf, taskCount, withdrawn } from './definition.ts';
+import { type Status, type StatusLog, statusKey } from './status-log.ts';
+
+export interface SchedulerParts extends Access {
+  readonly workerId: string;
+  readonly configs: ConfigLog;
+  readonly statuses: StatusLog;
+  readonly host: JobHost;
+  /** Whether the group still counts this worker as the holder of a task. */
+  holds(task: string): boolean;
+}
+
+interface Slot {
+  /** Its name in the group. */
+  readonly name: string;
+  readonly connector: string;
+  /** Undefined for the connector's own job, which plans its tasks. */
+  readonly task: number | undefined;
+}
+
+/** The names that the group shares out. Withdrawn tasks keep theirs, so that a new configuration moves nothing. */
+export function taskNames(definitions: ReadonlyMap<string, Definition>): string[] {
+  const running = [...definitions].filter(([, { state }]) => state !== 'STOPPED');
+  return running.flatMap(([name, definition]) =>
+    Array.from({ length: Math.max(1, taskCount(definition)) }, (_, task) => `${name}/${task}`),
+  );
+}
+
+/** Resolves once the signal has fired and the task has stopped. The holder of task 0 also runs the connector's own job. */
+export async function holdTask(parts: SchedulerParts, name: string, signal: AbortSignal): Promise<void> {
+  const slash = name.lastIndexOf('/');
+  const [connector, task] = [name.slice(0, slash), Number(name.slice(slash + 1))];
+  const tasks = task === 0 ? [undefined, task] : [task];
+  await Promise.all(tasks.map((each) => keepCurrent(parts, { name, connector, task: each }, signal)));
+}
+
+async function keepCurrent(parts: SchedulerParts, slot: Slot, signal: AbortSignal): Promise<void> {
+  const { configs, statuses } = parts;
+  while (!signal.aborted) {
+    const definition = configs.entries.get(slot.connector);
+    const run = runOf(definition, slot.task);
+    const stop = new AbortController();
+    const unwatch = configs.watch(() => isSameRun(run, runOf(configs.entries.get(slot.connector), slot.task)) || stop.abort());
+    const release = onAbort(signal, () => stop.abort());
+    if (definition === undefined || run === undefined) statuses.release(statusKey(slot.connector, slot.task));
+    else await supervise(parts, slot, definition, run, stop.signal);
+    await aborted(stop.signal);
+    unwatch();
+    release();
+  }
+  statuses.release(statusKey(slot.connector, slot.task));
+}
+
+/** Resolves when the job has stopped or failed. */
+async function supervise(parts: SchedulerParts, slot: Slot, definition: Definition, run: Run, signal: AbortSignal): Promise<void> {
+  const { configs, statuses, environment, log } = parts;
+  const { connector, task } = slot;
+  const key = statusKey(connector, task);
+  const common = { version: 1, run, worker: parts.workerId } as const;
+  if (run.isPaused) return statuses.set(key, { ...common, state: 'PAUSED' });
+  let last: Partial<Status> = {};
+  let lastMs = environment.monotonicMs();
+  const report = ({ topics, ...counts }: Report) => {
+    if (signal.aborted) return;
+    const nowMs = environment.monotonicMs();
+    const rate = (1_000 * (counts.records - (last.records ?? 0))) / Math.max(1_000, nowMs - lastMs);
+    [last, lastMs] = [counts, nowMs];
+    statuses.set(key, { ...common, state: 'RUNNING', ...counts, recordsPerSecond: Math.round(rate) });
+    statuses.addTopics(connector, topics);
+  };
+  const isCurrent = async () => {
+    await configs.sync(signal);
+    return !signal.aborted && parts.holds(slot.name) && isSameRun(run, runOf(configs.entries.get(connector), task));
+  };
+  const plan = (tasks: readonly RawConfig[]) => publishPlan(configs, connector, run.epoch, tasks, signal);
+  const share = task === undefined ? undefined : { number: task, share: definition.tasks?.[task] ?? {} };
+  const job: Job = { connector, config: definition.config, owner: definition.owner, task: share };
+  try {
+    await parts.host.run(job, { report, isCurrent, plan }, signal);
+  } catch (error) {
+    if (signal.aborted) return;
+    const trace = messageOf(error);
+    log.error('connect.failed', { connector, task, trace });
+    statuses.set(key, { ...common, ...last, waiting: undefined, state: 'FAILED', trace });
+  }
+}
+
+/**
+ * A share may pass from one task to another, so all old tasks must be fenced before a new one reads its offsets. They are withdrawn first:
+ * an old task that takes its transactional id after the fencing then finds that it is out of date.
+ */
+async function publishPlan(configs: ConfigLog, name: string, revision: number, tasks: readonly RawConfig[], signal: AbortSignal) {
+  const isMine = (each: Definition | undefined): each is Definition => each?.revision === revision && each.state !== 'STOPPED';
+  const isOutdated = (each: Definition | undefined): each is Definition =>
+    isMine(each) && each.tasks !== null && JSON.stringify(each.tasks) !== JSON.stringify(tasks);
+  await configs.sync(signal);
+  if (isOutdated(configs.entries.get(name)))
+    await configs.update(name, (now, stamp) => (isOutdated(now) ? withdrawn(now, stamp) : now), signal);
+  const fenced = configs.entries.get(name);
+  if (!isMine(fenced) || fenced.tasks !== null) return;
+  await configs.fenceTasks(name, fenced, signal);
+  await configs.update(
+    name,
+    (now) => (now?.generation === fenced.generation && now.tasks === null ? { ...now, tasks, unfenced: 0 } : now),
+    signal,
+  );
+}

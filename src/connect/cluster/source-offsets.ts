@@ -1,0 +1,78 @@
+/**
+ * The offsets of sources. As in Kafka Connect, a key is the JSON `[connector, partition]`, and a value is the offset as JSON. The members
+ * of the partition are sorted by name. All offsets of a connector are in one partition of the topic, which its name decides.
+ */
+import { abortError } from '../../base/abort.ts';
+import { backoffMs } from '../../base/backoff.ts';
+import { isObject } from '../../base/json/exact.ts';
+import { JsonNumber } from '../../base/json/tree.ts';
+import { pause } from '../../base/pause.ts';
+import type { ConsumerRecord, RecordToSend } from '../../client/index.ts';
+import { parseText } from '../../values/json/format.ts';
+import { utf8Of } from '../../values/primitives.ts';
+import type { Struct } from '../api/record.ts';
+import { type Access, readStable } from './compacted-log.ts';
+import { OFFSETS_TOPIC } from './names.ts';
+
+export const OFFSETS_PARTITIONS = 8;
+
+export interface SourceOffset {
+  readonly partition: Struct;
+  readonly offset: Struct;
+}
+
+export function offsetKey(connector: string, partition: Struct): string {
+  return canonical([connector, partition]);
+}
+
+/** Null removes the offset. */
+export function offsetRecord(connector: string, partition: Struct, offset: Struct | null): RecordToSend & { readonly key: string } {
+  const value = offset === null ? null : canonical(offset);
+  return { key: offsetKey(connector, partition), value, partition: partitionOf(connector) };
+}
+
+/** Returns a connector's offsets by their keys. Fence its tasks first, or the result may be out of date. */
+export async function readOffsets(
+  { client, environment }: Access,
+  connector: string,
+  signal: AbortSignal,
+): Promise<Map<string, SourceOffset>> {
+  const place = { topic: OFFSETS_TOPIC, partition: partitionOf(connector) };
+  const prefix = `[${JSON.stringify(connector)},`;
+  const newest = new Map<string, string>();
+  const apply = ({ key, value }: ConsumerRecord) => {
+    const text = key === null ? '' : utf8Of(key);
+    if (value === null) newest.delete(text);
+    else if (text.startsWith(prefix)) newest.set(text, utf8Of(value));
+  };
+  // Another connector's open transaction hides the committed offsets behind it, so wait until it has ended.
+  const [end = 0] = await client.admin.listOffsets([{ ...place, at: 'end' }], { signal, isolation: 'read_uncommitted' });
+  for (let from = 0, round = 0; from < end; round++) {
+    if (round > 0) await pause(environment, backoffMs(round, environment, 5), signal, abortError);
+    from = await readStable(client, { ...place, from, signal }, apply);
+  }
+  const parsed = (key: string, value: string) => ({
+    partition: (parseText(key) as Struct[])[1] as Struct,
+    offset: parseText(value) as Struct,
+  });
+  return new Map(Array.from(newest, ([key, value]) => [key, parsed(key, value)]));
+}
+
+/** FNV-1a of the name's UTF-16 code units. */
+function partitionOf(connector: string): number {
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < connector.length; at++) hash = Math.imul(hash ^ connector.charCodeAt(at), 0x01000193);
+  return (hash >>> 16) % OFFSETS_PARTITIONS;
+}
+
+function canonical(value: unknown): string {
+  if (typeof value === 'bigint') return String(value);
+  if (value instanceof JsonNumber) return value.text;
+  if (Array.isArray(value)) return `[${value.map(canonical).join()}]`;
+  if (!isObject(value) || typeof value['toJSON'] === 'function') return JSON.stringify(value ?? null);
+  const names = Object.keys(value).filter((name) => value[name] !== undefined);
+  return `{${names
+    .sort()
+    .map((name) => `${JSON.stringify(name)}:${canonical(value[name])}`)
+    .join()}}`;
+}

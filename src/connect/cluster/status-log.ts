@@ -1,0 +1,105 @@
+/**
+ * What the workers say about their jobs. A key is the JSON `["connector", NAME]`, `["task", NAME, NUMBER]` or `["topic", NAME, TOPIC]`.
+ * The value of the first two is a `Status` as JSON. The third only says that the connector has used the topic.
+ *
+ * A worker that has lost a job may still write a late status. The job's holder then sees that the log differs, and writes its own again.
+ */
+import { pause } from '../../base/pause.ts';
+import type { Producer } from '../../client/index.ts';
+import type { Report } from '../task/job.ts';
+import { type Access, CompactedLog } from './compacted-log.ts';
+import type { Run } from './definition.ts';
+import { STATUS_TOPIC } from './names.ts';
+
+export interface Status extends Partial<Omit<Report, 'topics'>> {
+  readonly version: 1;
+  readonly run: Run;
+  readonly worker: string;
+  readonly state: 'RUNNING' | 'PAUSED' | 'FAILED';
+  /** Why it has failed. */
+  readonly trace?: string | undefined;
+  readonly recordsPerSecond?: number | undefined;
+}
+
+/** How often changed counts are written. A changed state is written at once. */
+const REFRESH_MS = 2_000;
+
+export function statusKey(connector: string, task: number | undefined): string {
+  return JSON.stringify(task === undefined ? ['connector', connector] : ['task', connector, task]);
+}
+
+export class StatusLog extends CompactedLog<Status> {
+  /** The statuses of this worker's jobs. */
+  readonly own = new Map<string, Status>();
+  readonly #access: Access;
+  readonly #producer: Producer;
+  /** The keys that are being written. Each has one write at a time, so an outage queues nothing. */
+  readonly #writing = new Map<string, { next?: { readonly value: object | undefined } }>();
+
+  constructor(access: Access) {
+    super(access, STATUS_TOPIC);
+    this.#access = access;
+    this.#producer = access.client.producer({ deliveryTimeoutMs: 10_000 });
+  }
+
+  set(key: string, status: Status): void {
+    const before = this.own.get(key);
+    this.own.set(key, status);
+    if (before?.state !== status.state || before.waiting !== status.waiting || before.run !== status.run) void this.#write(key, status);
+  }
+
+  /** This worker no longer holds the job. */
+  release(key: string): void {
+    const status = this.own.get(key);
+    this.own.delete(key);
+    if (status !== undefined && (this.entries.get(key)?.worker ?? status.worker) === status.worker) void this.#write(key, undefined);
+  }
+
+  addTopics(connector: string, topics: readonly string[]): void {
+    for (const key of topics.map((topic) => JSON.stringify(['topic', connector, topic])))
+      if (!this.entries.has(key)) void this.#write(key, { version: 1 });
+  }
+
+  topicsOf(connector: string): string[] {
+    return this.#keysOf('topic', connector).map((key) => JSON.parse(key)[2]);
+  }
+
+  /** Removes a connector's entries of these kinds. */
+  async forget(connector: string, kinds: readonly ('connector' | 'task' | 'topic')[], signal: AbortSignal): Promise<void> {
+    await this.sync(signal);
+    const keys = kinds.flatMap((kind) => this.#keysOf(kind, connector));
+    await Promise.all(keys.map((key) => this.#producer.send(STATUS_TOPIC, { key, value: null }, { signal })));
+  }
+
+  /** Writes each own status that the log does not have, until the signal fires. */
+  async refresh(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      for (const [key, status] of this.own)
+        if (JSON.stringify(status) !== JSON.stringify(this.entries.get(key))) void this.#write(key, status);
+      await pause(this.#access.environment, REFRESH_MS, signal);
+    }
+  }
+
+  close(deadlineMs: number): Promise<void> {
+    return this.#producer.close({ deadlineMs }).catch(() => {});
+  }
+
+  #keysOf(kind: string, connector: string): string[] {
+    const prefix = JSON.stringify([kind, connector]).slice(0, -1);
+    return [...this.entries.keys()].filter((key) => key.startsWith(prefix));
+  }
+
+  async #write(key: string, value: object | undefined): Promise<void> {
+    const running = this.#writing.get(key);
+    if (running !== undefined) return void Object.assign(running, { next: { value } });
+    const write: { next?: { readonly value: object | undefined } } = {};
+    this.#writing.set(key, write);
+    try {
+      await this.#producer.send(STATUS_TOPIC, { key, value: value === undefined ? null : JSON.stringify(value) });
+    } catch (error) {
+      this.#access.log.debug('connect.status-unwritten', { key, error });
+    }
+    this.#writing.delete(key);
+    if (write.next !== undefined) void this.#write(key, write.next.value);
+  }
+}

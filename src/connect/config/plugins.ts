@@ -1,0 +1,53 @@
+/** Finds the plugin that a configuration names. */
+import type { SinkDefinition, SourceDefinition } from '../api/connector.ts';
+import type { ConverterDefinition, PredicateDefinition, TransformDefinition } from '../api/plugin.ts';
+import { converters } from '../converters/index.ts';
+import { transforms } from '../transforms/index.ts';
+
+export type Connector = SourceDefinition | SinkDefinition;
+export type Plugin = Connector | TransformDefinition | PredicateDefinition | ConverterDefinition;
+
+export interface PluginByRole {
+  connector: Connector;
+  transformation: TransformDefinition;
+  predicate: PredicateDefinition;
+  converter: ConverterDefinition;
+}
+export type Role = keyof PluginByRole;
+
+/** The plugins that the operator has installed. A worker loads them from files, and a test lists them. */
+export interface InstalledPlugins {
+  /** Loads as little as it can. @throws FlotillaError if it knows the plugin but cannot load it, with what to do */
+  find(role: Role, name: string): Promise<Plugin | undefined>;
+  /** Loads them all, and leaves out those that fail. */
+  all(): Promise<readonly Plugin[]>;
+}
+
+export const BUILT_IN: readonly Plugin[] = [...converters, ...transforms];
+
+export function roleOf({ kind }: Plugin): Role {
+  return kind === 'source' || kind === 'sink' ? 'connector' : kind;
+}
+
+/** The name that lists show. */
+export function classOf(plugin: Pick<Plugin, 'name' | 'classes'>): string {
+  return plugin.classes?.[0] ?? plugin.name;
+}
+
+/** As in Kafka, a class is also known without its package, and then without the ending `Connector` or `Converter`. */
+export function namesOf({ name, classes = [] }: Pick<Plugin, 'name' | 'classes'>): string[] {
+  const simple = classes.map((each) => each.slice(each.lastIndexOf('.') + 1));
+  return [name, ...classes, ...simple, ...simple.map((each) => each.replace(/Con(?:nector|verter)$/, ''))];
+}
+
+export function installed(plugins: readonly Plugin[]): InstalledPlugins {
+  return { find: async (role, name) => pick(plugins, role, name), all: async () => plugins };
+}
+
+export async function findPlugin<R extends Role>(plugins: InstalledPlugins, role: R, name: string): Promise<PluginByRole[R] | undefined> {
+  return (pick(BUILT_IN, role, name) ?? (await plugins.find(role, name))) as PluginByRole[R] | undefined;
+}
+
+function pick(plugins: readonly Plugin[], role: Role, name: string): Plugin | undefined {
+  return plugins.find((plugin) => roleOf(plugin) === role && namesOf(plugin).includes(name));
+}

@@ -1,0 +1,236 @@
+/** Turns a connector's keys into its plugins and their checked configurations. Validation and tasks both start here. */
+import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { quoted } from '../../base/format-value.ts';
+import { nearest } from '../../base/nearest.ts';
+import type { Guarantee } from '../api/connector.ts';
+import type { ConverterDefinition, PredicateDefinition, TransformDefinition } from '../api/plugin.ts';
+import type { ConfigOf, Problem, RawConfig, Settings } from '../api/settings.ts';
+import { compilePattern } from '../java/pattern.ts';
+import { COMMON, type CommonConfig, SINK, type SinkConfig, SOURCE, type SourceConfig, STEP, TOPIC_RULE } from './common.ts';
+import { BUILT_IN, type Connector, findPlugin, type InstalledPlugins, namesOf, type PluginByRole, type Role, roleOf } from './plugins.ts';
+import { ConfigReader, type DeclaredKey } from './reader.ts';
+import { PLACEHOLDER, type Redact, redactor, secretsOf } from './secrets.ts';
+
+export interface ConfigSources {
+  readonly plugins: InstalledPlugins;
+  /** The worker's `key.converter`, `value.converter` and `header.converter`, with their keys. Default: JSON, and Kafka's simple headers. */
+  readonly defaults?: RawConfig | undefined;
+  /** Returns the value of a placeholder. `argument` is what follows the first colon. @throws FlotillaError if it is missing or forbidden */
+  provide(provider: string, argument: string): Promise<string>;
+}
+
+export interface Configured<Plugin> {
+  readonly plugin: Plugin;
+  readonly config: ConfigOf<Settings>;
+}
+
+export interface Step extends Configured<TransformDefinition> {
+  readonly alias: string;
+  readonly predicate: Configured<PredicateDefinition> | undefined;
+  readonly negate: boolean;
+}
+
+export interface TopicRule extends ConfigOf<typeof TOPIC_RULE> {
+  readonly configs: RawConfig;
+}
+
+export type Part = 'key' | 'value' | 'header';
+
+export interface Resolved extends Configured<Connector> {
+  readonly common: CommonConfig;
+  /** Set for a source. The default rule comes last. */
+  readonly source: (SourceConfig & { readonly rules: readonly TopicRule[] }) | undefined;
+  /** Set for a sink. */
+  readonly sink: SinkConfig | undefined;
+  readonly converters: Readonly<Record<Part, Configured<ConverterDefinition>>>;
+  readonly steps: readonly Step[];
+}
+
+export interface Resolution {
+  /** Undefined if there are problems. */
+  readonly resolved: Resolved | undefined;
+  /** Undefined if `connector.class` is missing or unknown. */
+  readonly plugin: Connector | undefined;
+  readonly declared: readonly DeclaredKey[];
+  readonly problems: readonly Problem[];
+  readonly warnings: readonly Problem[];
+  readonly secretKeys: ReadonlySet<string>;
+  readonly redact: Redact;
+}
+
+const DEFAULT_CONVERTERS = { key: 'JsonConverter', value: 'JsonConverter', header: 'SimpleHeaderConverter' } as const;
+const PARTS = ['key', 'value', 'header'] as const;
+
+export async function resolveConfig(given: RawConfig, sources: ConfigSources): Promise<Resolution> {
+  const { config, provided, failures } = await withProvided(withDefaults(given, sources.defaults ?? {}), sources);
+  const resolver = new Resolver(config, sources.plugins);
+  const resolved = await resolver.resolve();
+  const { reader, plugin } = resolver;
+  const redact = redactor([...provided, ...secretsOf(config, reader.secretKeys)]);
+  const shown = (problems: readonly Problem[]) => problems.map(({ key, message }) => ({ key, message: redact(message) }));
+  const problems = [...failures, ...shown(reader.problems).filter(({ key }) => !failures.some((each) => each.key === key))];
+  const { declared, secretKeys } = reader;
+  return {
+    resolved: problems.length === 0 ? resolved : undefined,
+    plugin,
+    declared,
+    problems,
+    warnings: shown(reader.warnings),
+    secretKeys,
+    redact,
+  };
+}
+
+/** INVALID_CONFIG, with all the problems. */
+export function invalidConfig(problems: readonly Problem[]): FlotillaError {
+  const lines = problems.map(({ key, message }) => `${key}: ${message}`);
+  return new FlotillaError(
+    'INVALID_CONFIG',
+    `Connector configuration is invalid and contains the following ${lines.length} error(s):\n${lines.join('\n')}`,
+  );
+}
+
+export function guaranteeOf({ plugin, config }: Configured<Connector>): Guarantee {
+  return (typeof plugin.guarantee === 'function' ? plugin.guarantee(config) : plugin.guarantee) ?? 'at-least-once';
+}
+
+/** Kafka ignores `value.converter.schemas.enable` unless `value.converter` is set too. That surprises people, so here it applies. */
+function withDefaults(given: RawConfig, defaults: RawConfig): RawConfig {
+  const isInherited = (key: string) => PARTS.some((part) => key.startsWith(`${part}.converter`) && !given[`${part}.converter`]?.trim());
+  const own = Object.entries(given).filter(([key, value]) => !(isInherited(key) && key.endsWith('.converter') && value.trim() === ''));
+  return Object.fromEntries([...Object.entries(defaults).filter(([key]) => isInherited(key)), ...own]);
+}
+
+async function withProvided(given: RawConfig, sources: ConfigSources) {
+  const values = new Map<string, string>();
+  const failures: Problem[] = [];
+  for (const [key, text] of Object.entries(given)) {
+    for (const [whole, provider = '', argument = ''] of text.matchAll(PLACEHOLDER)) {
+      try {
+        if (!values.has(whole)) values.set(whole, await sources.provide(provider, argument));
+      } catch (error) {
+        failures.push({ key, message: sentenceOf(error) });
+      }
+    }
+  }
+  const filled = Object.entries(given).map(([key, text]) => [key, text.replaceAll(PLACEHOLDER, (whole) => values.get(whole) ?? whole)]);
+  return { config: Object.fromEntries(filled) as RawConfig, provided: [...values.values()], failures };
+}
+
+class Resolver {
+  readonly reader: ConfigReader;
+  plugin: Connector | undefined;
+  readonly #plugins: InstalledPlugins;
+
+  constructor(config: RawConfig, plugins: InstalledPlugins) {
+    this.reader = new ConfigReader(config);
+    this.#plugins = plugins;
+  }
+
+  /** The result has gaps if the reader has problems. */
+  async resolve(): Promise<Resolved | undefined> {
+    const { reader } = this;
+    const common = reader.read(COMMON, 'Common');
+    const plugin = await this.#find('connector', 'connector.class', common['connector.class']);
+    this.plugin = plugin;
+    if (plugin === undefined) return undefined;
+    const source = plugin.kind === 'source' ? this.#source() : undefined;
+    const sink = plugin.kind === 'sink' ? this.#sink() : undefined;
+    const steps = await this.#steps(common);
+    const converters: Partial<Record<Part, unknown>> = {};
+    for (const part of PARTS) {
+      const key = `${part}.converter` as const;
+      converters[part] = await this.#configured('converter', key, common[key] || DEFAULT_CONVERTERS[part], `${key}.`, 'Converters');
+    }
+    const config = this.#read(plugin, '', plugin.name);
+    reader.finish();
+    if (
+      reader.problems.length === 0 &&
+      source?.['exactly.once.support'] === 'required' &&
+      guaranteeOf({ plugin, config }) !== 'exactly-once'
+    )
+      this.#problem('exactly.once.support', 'With this configuration, the source delivers at least once. Use `requested`.');
+    return { plugin, config, common, source, sink, steps, converters: converters as Resolved['converters'] };
+  }
+
+  #source(): Resolved['source'] {
+    const source = this.reader.read(SOURCE, 'Common');
+    const aliases = [...(source['topic.creation.groups'] ?? []).filter((alias) => alias !== 'default'), 'default'];
+    const rules = aliases.map((alias) => {
+      const prefix = `topic.creation.${alias}.` as const;
+      const rule = this.reader.read(TOPIC_RULE, 'Topic Creation', prefix);
+      const rest = this.reader.read({ [prefix]: { type: 'prefix', doc: 'The settings of a new topic.' } } as const, 'Topic Creation');
+      return { ...rule, configs: rest[prefix] ?? {} };
+    });
+    return { ...source, rules };
+  }
+
+  #sink(): SinkConfig {
+    const before = this.reader.problems.length;
+    const sink = this.reader.read(SINK, 'Common');
+    if (this.reader.problems.length > before) return sink;
+    const { topics, 'topics.regex': pattern, 'errors.deadletterqueue.topic.name': deadLetters } = sink;
+    if (topics.length > 0 === (pattern !== '')) this.#problem('topics', 'A sink needs either `topics` or `topics.regex`.');
+    if (deadLetters !== '' && (topics.includes(deadLetters) || (pattern !== '' && compilePattern(pattern).matches(deadLetters))))
+      this.#problem('errors.deadletterqueue.topic.name', 'The sink would read its own dead letters. Choose another topic.');
+    return sink;
+  }
+
+  async #steps({ predicates: predicateAliases = [], transforms = [] }: CommonConfig): Promise<Step[]> {
+    const predicates = new Map<string, Configured<PredicateDefinition> | undefined>();
+    for (const alias of predicateAliases) {
+      const [prefix, group] = [`predicates.${alias}.`, `Predicates: ${alias}`];
+      const { type } = this.reader.read(
+        { type: { type: 'string', doc: 'The name or Java class of the predicate.' } } as const,
+        group,
+        prefix,
+      );
+      predicates.set(alias, await this.#configured('predicate', `${prefix}type`, type, prefix, group));
+    }
+    const steps: Step[] = [];
+    for (const alias of transforms) {
+      const [prefix, group] = [`transforms.${alias}.`, `Transforms: ${alias}`];
+      const { type, predicate, negate } = this.reader.read(STEP, group, prefix);
+      if (predicate !== '' && !predicates.has(predicate))
+        this.#problem(`${prefix}predicate`, `Add ${quoted(predicate)} to \`predicates\`.`);
+      if (negate && predicate === '') this.#problem(`${prefix}negate`, `There is nothing to negate. Set ${prefix}predicate.`);
+      const transform = await this.#configured('transformation', `${prefix}type`, type, prefix, group);
+      if (transform !== undefined) steps.push({ ...transform, alias, predicate: predicates.get(predicate), negate });
+    }
+    return steps;
+  }
+
+  async #configured<R extends Role>(role: R, key: string, name: string | undefined, prefix: string, group: string) {
+    const plugin = await this.#find(role, key, name);
+    if (plugin !== undefined) return { plugin, config: this.#read(plugin, prefix, group) };
+    this.reader.skip(prefix);
+    return undefined;
+  }
+
+  #read(plugin: PluginByRole[Role], prefix: string, group: string): ConfigOf<Settings> {
+    const before = this.reader.problems.length;
+    const config = this.reader.read(plugin.config, group, prefix);
+    if (this.reader.problems.length === before)
+      for (const { key, message } of plugin.check?.(config) ?? []) this.#problem(prefix + key, message);
+    return config;
+  }
+
+  async #find<R extends Role>(role: R, key: string, name: string | undefined): Promise<PluginByRole[R] | undefined> {
+    if (name === undefined) return undefined;
+    try {
+      const found = await findPlugin(this.#plugins, role, name);
+      if (found !== undefined) return found;
+      const known = [...BUILT_IN, ...(await this.#plugins.all())].filter((each) => roleOf(each) === role).flatMap(namesOf);
+      const near = nearest(name.slice(0, 200), known);
+      const hint = near !== undefined && near.distance <= name.length / 3 ? ` Did you mean ${near.candidate}?` : '';
+      this.#problem(key, `There is no ${role} ${quoted(name)}.${hint} \`flotilla connect plugins\` lists them.`);
+    } catch (error) {
+      this.#problem(key, sentenceOf(error));
+    }
+    return undefined;
+  }
+
+  #problem(key: string, message: string): void {
+    this.reader.problems.push({ key, message });
+  }
+}

@@ -1,0 +1,84 @@
+/** Keeps secrets out of answers, logs, traces and dead letters. */
+import type { LogFields, Logger } from '../../base/environment.ts';
+import { HIDDEN } from '../../base/secret.ts';
+import type { RawConfig } from '../api/settings.ts';
+
+/** `${file:PATH:KEY}`, `${directory:PATH:FILE}` and `${env:NAME}`. */
+export const PLACEHOLDER = /\$\{(file|directory|env):([^${}]*)\}/g;
+
+/** A misspelled key is not declared, and its value is a secret all the same. */
+const LIKE_A_SECRET =
+  /(?:pass(?:wo?r?d|phrase)?|pwd|secret|token|credentials?|jaas\.config|user\.info|(?:private|api|secret\.access)[._]?key)$/i;
+const IN_A_URL = [/(?<=:\/\/[^\s/:@]{0,200}:)[^\s/]+(?=@)/g, /(?<=[?&;](?:\w{0,20}(?:password|token|secret)|api_?key|key|sig)=)[^\s&;]+/gi];
+/** A shorter secret is replaced only where it is a whole word, so that the message stays readable. */
+const SHORT = 4;
+
+/** Returns the secrets within one value. A placeholder is none: it says where the secret is. */
+function secretsIn(key: string, value: string, secretKeys: ReadonlySet<string>): string[] {
+  const isWhole = secretKeys.has(key) || (LIKE_A_SECRET.test(key) && !/^(?:true|false)$/i.test(value));
+  const parts = isWhole ? [value.trim()] : IN_A_URL.flatMap((pattern) => value.match(pattern) ?? []);
+  return parts.filter((part) => part.replaceAll(PLACEHOLDER, '') !== '');
+}
+
+export function secretsOf(config: RawConfig, secretKeys: ReadonlySet<string>): string[] {
+  return Object.entries(config).flatMap(([key, value]) => secretsIn(key, value, secretKeys));
+}
+
+/** Returns the configuration as an answer shows it. */
+export function masked(config: RawConfig, secretKeys: ReadonlySet<string>): RawConfig {
+  const hide = (part: string) => (part.replaceAll(PLACEHOLDER, '') === '' ? part : HIDDEN);
+  const shown = (key: string, value: string) => {
+    const [first] = secretsIn(key, value, secretKeys);
+    if (first === undefined) return value;
+    return first === value.trim() ? HIDDEN : IN_A_URL.reduce((text, pattern) => text.replaceAll(pattern, hide), value);
+  };
+  return Object.fromEntries(Object.entries(config).map(([key, value]) => [key, shown(key, value)]));
+}
+
+export type Redact = (text: string) => string;
+
+/** Returns a function that hides these secrets, also as they are spelled in a URL or in JSON. */
+export function redactor(secrets: readonly string[]): Redact {
+  const spellings = secrets.flatMap((each) => [
+    each,
+    encodeURIComponent(each.toWellFormed()),
+    decoded(each),
+    JSON.stringify(each).slice(1, -1),
+  ]);
+  const longestFirst = [...new Set(spellings)].filter((each) => each !== '').sort((a, b) => b.length - a.length);
+  return (text) => longestFirst.reduce(without, text);
+}
+
+function without(text: string, secret: string): string {
+  const isInAWord = (at: number) => /\w/.test(`${text[at - 1] ?? ''}${text[at + secret.length] ?? ''}`);
+  return text.replaceAll(secret, (_, at: number) => (secret.length < SHORT && isInAWord(at) ? secret : HIDDEN));
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
+
+/** Errors become their messages, because a library's error may hold its whole connection. */
+export function redacting(log: Logger, redact: Redact): Logger {
+  const clean = (value: unknown, depth: number): unknown => {
+    if (typeof value === 'string') return redact(value);
+    if (value instanceof Error) return redact(value.message);
+    if (typeof value !== 'object' || value === null) return value;
+    if (depth === 0 || ArrayBuffer.isView(value)) return '…';
+    if (Array.isArray(value)) return value.map((each) => clean(each, depth - 1));
+    if ('toJSON' in value) return redact(String(value));
+    return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, clean(each, depth - 1)]));
+  };
+  const cleaned = (fields: LogFields = {}) => clean(fields, 4) as LogFields;
+  return {
+    debug: (event, fields) => log.debug(redact(event), cleaned(fields)),
+    info: (event, fields) => log.info(redact(event), cleaned(fields)),
+    warn: (event, fields) => log.warn(redact(event), cleaned(fields)),
+    error: (event, fields) => log.error(redact(event), cleaned(fields)),
+    child: (fields) => redacting(log.child(cleaned(fields)), redact),
+  };
+}

@@ -1,0 +1,12 @@
+/** `flotilla/connect`: all that a connector, a transform or a converter imports. */
+export { parseExact } from '../base/json/exact.ts';
+export { JsonNumber } from '../base/json/tree.ts';
+export { Secret } from '../base/secret.ts';
+export { Decimal } from '../values/decimal.ts';
+export * from './api/connector.ts';
+export * from './api/errors.ts';
+export * from './api/plugin.ts';
+export * from './api/record.ts';
+export type * from './api/settings.ts';
+export type * from './api/system.ts';
+export { compilePattern, type JavaPattern, patternProblem } from './java/pattern.ts';

@@ -1,0 +1,105 @@
+/** One attempt of a job: from its start until it stops, fails, or meets an outage. */
+import { abortError } from '../../base/abort.ts';
+import { exponentialMs, withJitter } from '../../base/backoff.ts';
+import { sentenceOf } from '../../base/errors.ts';
+import { pause } from '../../base/pause.ts';
+import type { Context, RetryOptions, TaskContext } from '../api/connector.ts';
+import { isOutage, OutageError } from '../api/errors.ts';
+import type { ConfigOf, Settings } from '../api/settings.ts';
+import type { System } from '../api/system.ts';
+import type { Access } from '../cluster/compacted-log.ts';
+import type { Rights } from '../cluster/rights.ts';
+import type { Resolved } from '../config/resolve.ts';
+import type { Redact } from '../config/secrets.ts';
+import type { Job, Supervisor } from './job.ts';
+import type { Progress } from './progress.ts';
+import { within } from './waits.ts';
+
+export interface Attempt extends Access {
+  readonly job: Job;
+  readonly resolved: Resolved;
+  readonly system: System;
+  readonly redact: Redact;
+  /** The owner's. */
+  readonly rights: Rights;
+  readonly supervisor: Supervisor;
+  readonly progress: Progress;
+  readonly sessionTimeoutMs: number;
+  /** Fires when the job is to stop. It then finishes the work in hand. */
+  readonly stopping: AbortSignal;
+  /** Fires when the time for that is over, or the attempt has ended. */
+  readonly signal: AbortSignal;
+  /** Fires `signal`. */
+  end(): void;
+}
+
+const FIRST_BACKOFF_MS = 250;
+const MAX_RETRY_AFTER_MS = 3_600_000;
+/** How long a connector may take to release its resources. */
+const CLOSE_MS = 3_000;
+const MAX_REASON = 2_000;
+
+type Config = ConfigOf<Settings>;
+
+export function contextOf(parts: Pick<Attempt, 'resolved' | 'system' | 'environment' | 'log' | 'signal'>): Context<Config> {
+  const { resolved, system, environment, log, signal } = parts;
+  return {
+    ...systemOf(system, signal),
+    ...{ name: resolved.common.name, config: resolved.config, signal, log },
+    clock: { monotonicMs: () => environment.monotonicMs(), wallMs: () => environment.wallMs() },
+    sleep: (ms) => pause(environment, ms, signal, abortError),
+  };
+}
+
+/** Its functions work without `this`, and a request ends with the attempt. */
+export function systemOf(system: System, signal: AbortSignal): System {
+  return {
+    realPath: (path) => system.realPath(path),
+    address: (host, port) => system.address(host, port),
+    http: (request) => system.http({ ...request, signal: request.signal ?? signal }),
+  };
+}
+
+/** `isStale` says that the work in hand now belongs to another task, so that a retry must not repeat it. */
+export function taskContextOf(attempt: Attempt, isStale = () => false): TaskContext<Config> {
+  const retry = async <Result>(work: () => Promise<Result>, options?: RetryOptions) => {
+    for (let failures = 0; ; failures++) {
+      try {
+        const result = await work();
+        attempt.progress.waiting = undefined;
+        return result;
+      } catch (error) {
+        if (!isOutage(error) || attempt.signal.aborted) throw error;
+        await waitOut(attempt, error, failures, options?.backoffMs);
+        if (isStale() || attempt.signal.aborted) throw error;
+      }
+    }
+  };
+  return { ...contextOf(attempt), task: attempt.job.task?.number ?? 0, share: attempt.job.task?.share ?? {}, retry };
+}
+
+/** Shows the outage in the status, and waits until the next try is due. @throws FlotillaError ABORTED if the job is to stop */
+export async function waitOut(
+  { progress, log, redact, environment, resolved, stopping }: Omit<Attempt, 'signal' | 'end'>,
+  error: unknown,
+  failures: number,
+  firstMs = FIRST_BACKOFF_MS,
+): Promise<void> {
+  // Node reports a refused connection to a name with several addresses without a message.
+  const cause = error instanceof AggregateError && error.message === '' ? error.errors[0] : error;
+  const reason = redact(sentenceOf(cause)).slice(0, MAX_REASON);
+  if (reason !== progress.waiting) log.warn('connect.waiting', { reason });
+  progress.waiting = reason;
+  const maxMs = Math.min(
+    MAX_RETRY_AFTER_MS,
+    Math.max(firstMs === FIRST_BACKOFF_MS ? 0 : firstMs, resolved.common['errors.retry.delay.max.ms']),
+  );
+  const backoff = withJitter(exponentialMs(failures, firstMs, maxMs), environment.uint32() / 2 ** 32);
+  const asked = error instanceof OutageError ? Math.min(error.retryAfterMs || 0, MAX_RETRY_AFTER_MS) : 0;
+  await pause(environment, Math.max(backoff, asked), stopping, abortError);
+}
+
+/** Lets a connector release its resources. It cannot hold up or fail the job. */
+export async function cleanUp({ environment, log }: Attempt, release: () => unknown): Promise<void> {
+  await within(environment, CLOSE_MS, undefined, release).catch((error: unknown) => log.debug('connect.close-failed', { error }));
+}

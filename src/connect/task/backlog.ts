@@ -1,0 +1,48 @@
+/** Passes work from a loop that reads to a loop that writes. The writer takes all that has arrived, so its batches follow the load. */
+export class Backlog<Item> {
+  readonly #maxWeight: number;
+  #items: Item[] = [];
+  #weight = 0;
+  #isEnded = false;
+  #changed: PromiseWithResolvers<void> | undefined;
+
+  constructor(maxWeight: number) {
+    this.#maxWeight = maxWeight;
+  }
+
+  /** Resolves when there is room for more. Returns false if the backlog has ended. */
+  async add(item: Item, weight: number): Promise<boolean> {
+    if (this.#isEnded) return false;
+    this.#items.push(item);
+    this.#weight += weight;
+    this.#wake();
+    while (this.#weight >= this.#maxWeight && !this.#isEnded) await this.#wait();
+    return !this.#isEnded;
+  }
+
+  /** Waits for items. Returns none once the backlog has ended and is empty. */
+  async take(): Promise<Item[]> {
+    while (this.#items.length === 0 && !this.#isEnded) await this.#wait();
+    const items = this.#items;
+    this.#items = [];
+    this.#weight = 0;
+    this.#wake();
+    return items;
+  }
+
+  /** Accepts no more items. */
+  end(): void {
+    this.#isEnded = true;
+    this.#wake();
+  }
+
+  #wait(): Promise<void> {
+    this.#changed ??= Promise.withResolvers();
+    return this.#changed.promise;
+  }
+
+  #wake(): void {
+    this.#changed?.resolve();
+    this.#changed = undefined;
+  }
+}

@@ -1,0 +1,76 @@
+/** A sink's bad records. Each goes to the topic of dead letters with its original bytes, and with Kafka Connect's headers. */
+import { must } from '../../base/assert.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { Producer, RecordToSend, Record as StoredRecord } from '../../client/index.ts';
+import type { SinkRecord } from '../api/record.ts';
+import type { SinkConfig } from '../config/common.ts';
+import type { Attempt } from './attempt.ts';
+import { Destinations, orClusterDefault } from './destinations.ts';
+import { type Failure, tolerate } from './pipeline.ts';
+
+const MAX_HEADER = 4_000;
+/** A record that just fits its own topic must fit here too, with its new headers. This is the brokers' highest limit. */
+const MAX_MESSAGE_BYTES = String(32 << 20);
+const ADVICE = 'To skip such records and keep them, set errors.tolerance=all and errors.deadletterqueue.topic.name.';
+
+export class DeadLetters {
+  readonly #attempt: Attempt;
+  readonly #sink: SinkConfig;
+  readonly #destinations: Destinations;
+  #producer: Producer | undefined;
+  #unsent: RecordToSend[] = [];
+
+  constructor(attempt: Attempt) {
+    this.#attempt = attempt;
+    this.#sink = must(attempt.resolved.sink, "a sink's configuration");
+    const replicas = orClusterDefault(this.#sink['errors.deadletterqueue.topic.replication.factor']);
+    const configs = { 'max.message.bytes': MAX_MESSAGE_BYTES };
+    this.#destinations = new Destinations(attempt, (name) => ({ name, partitions: 1, replicas, configs }));
+  }
+
+  /** Creates the topic, so that a missing right shows now and not at the first bad record. */
+  async open(): Promise<void> {
+    const topic = this.#sink['errors.deadletterqueue.topic.name'];
+    if (topic !== '') await this.#destinations.prepare(topic);
+  }
+
+  /** @throws DataError unless `errors.tolerance` is `all` */
+  add(origin: SinkRecord['origin'], stored: StoredRecord, failure: Failure): void {
+    tolerate(this.#attempt, failure, `the record at offset ${origin.offset} of ${origin.topic}-${origin.partition}`, ADVICE);
+    if (this.#sink['errors.deadletterqueue.topic.name'] === '') return;
+    const context = this.#sink['errors.deadletterqueue.context.headers.enable'] ? this.#headers(origin, failure) : [];
+    this.#unsent.push({ ...stored, headers: [...stored.headers, ...context] });
+  }
+
+  /** Call it before the bad records are acknowledged. */
+  async flush(): Promise<void> {
+    if (this.#unsent.length === 0) return;
+    const { client, progress, signal } = this.#attempt;
+    const topic = this.#sink['errors.deadletterqueue.topic.name'];
+    const letters = this.#unsent.splice(0);
+    await this.#destinations.prepare(topic);
+    this.#producer ??= client.producer();
+    for (const result of await this.#producer.sendBatch(topic, letters, { signal })) if (result.status === 'rejected') throw result.reason;
+    progress.deadLetters += letters.length;
+  }
+
+  async close(): Promise<void> {
+    await this.#producer?.close({ deadlineMs: 0 }).catch(() => {});
+  }
+
+  #headers(origin: SinkRecord['origin'], { stage, className, error }: Failure) {
+    const { job, redact } = this.#attempt;
+    const text = (given: string) => redact(given).slice(0, MAX_HEADER).toWellFormed();
+    const values = {
+      ...origin,
+      'connector.name': job.connector,
+      'task.id': job.task?.number,
+      stage,
+      'class.name': className,
+      'exception.class.name': error instanceof Error ? error.constructor.name : typeof error,
+      'exception.message': text(messageOf(error)),
+      'exception.stacktrace': text((error instanceof Error && error.stack) || messageOf(error)),
+    };
+    return Object.entries(values).map(([name, value]) => ({ key: `__connect.errors.${name}`, value: String(value) }));
+  }
+}

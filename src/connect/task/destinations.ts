@@ -1,0 +1,59 @@
+/** The topics that a task writes to. It checks the owner's rights, and creates the topics that are missing. */
+
+import { FlotillaError } from '../../base/errors.ts';
+import { byteUnits, numberOf } from '../../base/quantity.ts';
+import type { TopicSpec } from '../../client/index.ts';
+import type { TopicRule } from '../config/resolve.ts';
+import { compilePattern } from '../java/pattern.ts';
+import type { Attempt } from './attempt.ts';
+
+/** A task that routes by time meets new topics for ever. */
+const MAX_REMEMBERED = 10_000;
+
+export class Destinations {
+  readonly #attempt: Attempt;
+  readonly #specOf: (topic: string) => TopicSpec;
+  readonly #maxBytes = new Map<string, number>();
+
+  constructor(attempt: Attempt, specOf: (topic: string) => TopicSpec) {
+    this.#attempt = attempt;
+    this.#specOf = specOf;
+  }
+
+  /** Call it before each write. Returns the topic's `max.message.bytes`. @throws FlotillaError TOPIC_AUTHORIZATION_FAILED */
+  async prepare(topic: string): Promise<number> {
+    const { rights, signal } = this.#attempt;
+    await rights.require('write', 'topic', topic, signal);
+    const maxBytes = this.#maxBytes.get(topic) ?? (await this.#describe(topic).catch((error: unknown) => this.#create(topic, error)));
+    if (this.#maxBytes.size >= MAX_REMEMBERED) this.#maxBytes.clear();
+    this.#maxBytes.set(topic, maxBytes);
+    return maxBytes;
+  }
+
+  async #describe(topic: string): Promise<number> {
+    const { client, signal } = this.#attempt;
+    const { configs } = await client.admin.describeConfigs({ topic }, { signal });
+    return numberOf(configs.find(({ key }) => key === 'max.message.bytes')?.value?.trim() ?? '', byteUnits) || Number.POSITIVE_INFINITY;
+  }
+
+  async #create(topic: string, error: unknown): Promise<number> {
+    const { client, rights, signal } = this.#attempt;
+    if (!(error instanceof FlotillaError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION')) throw error;
+    if (!(await rights.allows('create', 'cluster', undefined, signal))) await rights.require('create', 'topic', topic, signal);
+    await client.admin.createTopic({ ...this.#specOf(topic), ifNotExists: true }, { signal });
+    return this.#describe(topic);
+  }
+}
+
+/** The first rule that matches applies, on top of the default rule, which comes last. */
+export function specByRules(rules: readonly TopicRule[], name: string): TopicSpec {
+  const matches = (patterns: readonly string[]) => patterns.some((pattern) => compilePattern(pattern).matches(name));
+  const base = rules.at(-1);
+  const rule = rules.find(({ include, exclude }) => matches(include) && !matches(exclude)) ?? base;
+  const count = (key: 'partitions' | 'replication.factor') => orClusterDefault(rule?.[key] ?? base?.[key]);
+  return { name, partitions: count('partitions'), replicas: count('replication.factor'), configs: { ...base?.configs, ...rule?.configs } };
+}
+
+export function orClusterDefault(count: number | undefined): number | undefined {
+  return count === undefined || count < 1 ? undefined : count;
+}

@@ -1,0 +1,165 @@
+/** Questions that need a plugin's code but no task. Like a job's, the arguments and the results are plain data. */
+import type { Environment, Logger } from '../../base/environment.ts';
+import { sentenceOf } from '../../base/errors.ts';
+import { parseText } from '../../values/json/format.ts';
+import type { Guarantee } from '../api/connector.ts';
+import { isOutage } from '../api/errors.ts';
+import type { Struct } from '../api/record.ts';
+import type { Problem, RawConfig, Setting } from '../api/settings.ts';
+import type { System } from '../api/system.ts';
+import { groupOf } from '../config/common.ts';
+import { BUILT_IN, classOf, findPlugin, namesOf, type Plugin } from '../config/plugins.ts';
+import { type DeclaredKey, isRequired } from '../config/reader.ts';
+import { type ConfigSources, guaranteeOf, invalidConfig, type Resolved, resolveConfig } from '../config/resolve.ts';
+import { masked, type Redact, redacting } from '../config/secrets.ts';
+import { contextOf } from './attempt.ts';
+import { within } from './waits.ts';
+
+export interface PluginInfo {
+  readonly name: string;
+  readonly class: string;
+  /** All names by which it can be chosen. */
+  readonly names: readonly string[];
+  readonly type: Plugin['kind'];
+  readonly version: string | undefined;
+  readonly doc: string;
+  /** Set for a connector. `depends` means that the configuration decides. */
+  readonly guarantee: Guarantee | 'depends' | undefined;
+}
+
+export interface KeyInfo {
+  readonly key: string;
+  readonly type: Setting['type'];
+  readonly isRequired: boolean;
+  /** As a configuration would spell it. */
+  readonly default: string | undefined;
+  /** The choices of an enum. */
+  readonly values: readonly string[] | undefined;
+  readonly importance: 'high' | 'medium' | 'low';
+  readonly group: string;
+  readonly doc: string;
+}
+
+export interface Validation {
+  /** Undefined if `connector.class` is missing or unknown. */
+  readonly plugin: PluginInfo | undefined;
+  /** The keys of the worker, the connector, and the converters, transforms and predicates that the configuration names. */
+  readonly keys: readonly KeyInfo[];
+  /** The given configuration, without its secrets. */
+  readonly config: RawConfig;
+  readonly problems: readonly Problem[];
+  readonly warnings: readonly Problem[];
+  readonly secretKeys: readonly string[];
+  /** Set if there is no problem. */
+  readonly guarantee: Guarantee | undefined;
+  /** Set for a sink if there is no problem. */
+  readonly group: string | undefined;
+}
+
+export interface Inspector {
+  /** With `mayConnect`, the connector's own `validate` runs too. */
+  validate(config: RawConfig, options: { readonly mayConnect: boolean }, signal: AbortSignal): Promise<Validation>;
+  plugins(signal: AbortSignal): Promise<PluginInfo[]>;
+  /** Returns undefined if there is no such plugin. @throws FlotillaError if the plugin cannot be loaded */
+  describe(name: string, signal: AbortSignal): Promise<(PluginInfo & { readonly keys: readonly KeyInfo[] }) | undefined>;
+  /** Returns what is wrong with offsets for a source, or undefined. `offsets` is the JSON of a list of `{ partition, offset }`. */
+  checkOffsets(config: RawConfig, offsets: string, signal: AbortSignal): Promise<string | undefined>;
+}
+
+export interface InspectorPlatform extends ConfigSources {
+  readonly environment: Environment;
+  readonly log: Logger;
+  readonly system: System;
+}
+
+const VALIDATE_MS = 10_000;
+
+/** An inspector that runs in this thread. */
+export function inspectorOf(platform: InspectorPlatform): Inspector {
+  return {
+    async validate(config, { mayConnect }, signal) {
+      const { resolved, plugin, declared, problems, warnings, secretKeys, redact } = await resolveConfig(config, platform);
+      const own: Partial<Validation> = resolved !== undefined && mayConnect ? await askPlugin(platform, resolved, redact, signal) : {};
+      return {
+        ...{
+          plugin: plugin && infoOf(plugin),
+          keys: declared.map(keyInfoOf),
+          config: masked(config, secretKeys),
+          secretKeys: [...secretKeys],
+        },
+        problems: [...problems, ...(own.problems ?? [])],
+        warnings: [...warnings, ...(own.warnings ?? [])],
+        guarantee: resolved && guaranteeOf(resolved),
+        group: resolved?.sink && groupOf(resolved.common.name, resolved.sink['consumer.override.group.id']),
+      };
+    },
+    plugins: async () => [...(await platform.plugins.all()), ...BUILT_IN].map(infoOf),
+    async describe(name) {
+      for (const role of ['converter', 'transformation', 'predicate', 'connector'] as const) {
+        const plugin = await findPlugin(platform.plugins, role, name);
+        if (plugin !== undefined) return { ...infoOf(plugin), keys: keysOf(plugin) };
+      }
+      return undefined;
+    },
+    async checkOffsets(given, offsets) {
+      const { resolved, problems, redact } = await resolveConfig(given, platform);
+      if (resolved === undefined) throw invalidConfig(problems);
+      const { plugin, config } = resolved;
+      const changes = parseText(offsets) as readonly { readonly partition: Struct; readonly offset: Struct | null }[];
+      const found = changes.map(
+        ({ partition, offset }) => plugin.kind === 'source' && offset && plugin.checkOffset?.(partition, offset, config),
+      );
+      return redact(found.find((each) => typeof each === 'string') ?? '') || undefined;
+    },
+  };
+}
+
+export function keysOf({ config, name }: Plugin): KeyInfo[] {
+  return Object.entries(config).map(([key, setting]) => keyInfoOf({ key, setting, group: setting.group ?? name }));
+}
+
+function infoOf(plugin: Plugin): PluginInfo {
+  const { name, kind: type, version, doc } = plugin;
+  const given = plugin.kind === 'source' || plugin.kind === 'sink' ? (plugin.guarantee ?? 'at-least-once') : undefined;
+  return {
+    name,
+    class: classOf(plugin),
+    names: namesOf(plugin),
+    type,
+    version,
+    doc,
+    guarantee: typeof given === 'function' ? 'depends' : given,
+  };
+}
+
+export function keyInfoOf({ key, setting, group }: DeclaredKey): KeyInfo {
+  const { type, doc, importance = isRequired(setting) ? 'high' : 'low' } = setting;
+  const fallback = 'default' in setting && type !== 'password' ? setting.default?.toString() : undefined;
+  return {
+    key,
+    type,
+    isRequired: isRequired(setting),
+    default: fallback,
+    values: 'values' in setting ? setting.values : undefined,
+    importance,
+    group,
+    doc,
+  };
+}
+
+/** The other system may start after its connector, so an outage does not make the configuration wrong. */
+async function askPlugin(platform: InspectorPlatform, resolved: Resolved, redact: Redact, parent: AbortSignal) {
+  const { environment, system } = platform;
+  const log = redacting(platform.log, redact);
+  const shown = (key: string, message: string) => ({ key, message: redact(message) });
+  try {
+    const ask = (signal: AbortSignal) => resolved.plugin.validate?.(contextOf({ resolved, system, environment, log, signal })) ?? [];
+    return { problems: (await within(environment, VALIDATE_MS, parent, ask)).map(({ key, message }) => shown(key, message)) };
+  } catch (error) {
+    if (parent.aborted) throw error;
+    const isLate = (error as { readonly code?: unknown } | undefined)?.code === 'ABORTED';
+    if (!isLate && !isOutage(error)) return { problems: [shown('connector.class', sentenceOf(error))] };
+    const reason = isLate ? `The other system did not answer within ${VALIDATE_MS / 1_000} s.` : sentenceOf(error);
+    return { warnings: [shown('connector.class', `${reason} The connector will wait for it.`)] };
+  }
+}

@@ -1,0 +1,45 @@
+/** The boundary between a worker and the code of a connector. Everything that crosses it is plain data, so it may be a thread's. */
+import type { RawConfig } from '../api/settings.ts';
+import type { Caller } from '../cluster/definition.ts';
+
+/** One task, or the connector's own job, which plans its tasks. */
+export interface Job {
+  readonly connector: string;
+  /** With its secrets and placeholders. */
+  readonly config: RawConfig;
+  readonly owner: Caller;
+  /** Undefined for the connector's own job. */
+  readonly task: { readonly number: number; readonly share: RawConfig } | undefined;
+}
+
+/** The counts begin at 0 with each job. */
+export interface Report {
+  /** The records that are stored, or that the sink has written. */
+  readonly records: number;
+  /** The bad records that `errors.tolerance=all` has left out. */
+  readonly skipped: number;
+  readonly deadLetters: number;
+  /** How many records a sink is behind. */
+  readonly lag?: number | undefined;
+  /** How many milliseconds a source is behind, if it says so. */
+  readonly lagMs?: number | undefined;
+  /** The outage that the job is waiting out. */
+  readonly waiting?: string | undefined;
+  /** The topics that it has used since the last report. */
+  readonly topics: readonly string[];
+}
+
+/** What a job may ask of its worker. */
+export interface Supervisor {
+  /** Called when the job starts, each second, and when an outage begins or ends. */
+  report(report: Report): void;
+  /** Whether this worker still holds the job, and the newest definition still wants it. */
+  isCurrent(): Promise<boolean>;
+  /** Makes these the connector's tasks. */
+  plan(tasks: readonly RawConfig[]): Promise<void>;
+}
+
+export interface JobHost {
+  /** Resolves once the signal has fired and the job has stopped. Rejects if it fails, with its trace as the message. That has no secret. */
+  run(job: Job, supervisor: Supervisor, signal: AbortSignal): Promise<void>;
+}

@@ -1,0 +1,225 @@
+/** Takes one record through the converters and the transforms. It makes no promise for a record unless one of them does. */
+import { sentenceOf } from '../../base/errors.ts';
+import type { RecordToSend, Record as StoredRecord } from '../../client/index.ts';
+import { ConnectorError, DataError, isOutage } from '../api/errors.ts';
+import type { Converter, ConverterContext, Transform } from '../api/plugin.ts';
+import type { ConnectRecord, Data, Header, SinkRecord } from '../api/record.ts';
+import { classOf } from '../config/plugins.ts';
+import type { Part } from '../config/resolve.ts';
+import { type Attempt, systemOf, waitOut } from './attempt.ts';
+
+/** Where a record failed. `stage` has Kafka's names, for the headers of a dead letter. */
+export interface Stage {
+  readonly stage: 'KEY_CONVERTER' | 'VALUE_CONVERTER' | 'HEADER_CONVERTER' | 'TRANSFORMATION' | 'TASK_PUT' | 'KAFKA_PRODUCE';
+  readonly className: string;
+  /** Its name in a sentence, such as `The value converter`. */
+  readonly title: string;
+}
+
+export interface Failure extends Stage {
+  readonly error: unknown;
+}
+
+export interface Outgoing extends RecordToSend {
+  readonly topic: string;
+  readonly key: Uint8Array | string | null;
+  readonly headers: readonly { readonly key: string; readonly value: Uint8Array | string | null }[];
+}
+
+type Eventually<Result> = Result | Promise<Result>;
+export const NO_HEADERS: readonly never[] = Object.freeze([]);
+
+export class Pipeline {
+  readonly #attempt: Attempt;
+  readonly #converters: Readonly<Record<Part, Converter>>;
+  readonly #stages: Readonly<Record<Part, Stage>>;
+  readonly #steps: readonly { readonly apply: Transform; readonly stage: Stage }[];
+  /** The stage that is running. */
+  #stage: Stage;
+
+  private constructor(attempt: Attempt, converters: Readonly<Record<Part, Converter>>) {
+    const { resolved, environment: clock } = attempt;
+    const stageOf = (part: Part) => ({
+      stage: `${part.toUpperCase()}_CONVERTER` as Stage['stage'],
+      className: classOf(resolved.converters[part].plugin),
+      title: `The ${part} converter`,
+    });
+    this.#attempt = attempt;
+    this.#converters = converters;
+    this.#stages = { key: stageOf('key'), value: stageOf('value'), header: stageOf('header') };
+    this.#stage = this.#stages.value;
+    this.#steps = resolved.steps.map(({ plugin, config, alias, predicate, negate }) => {
+      const transform = plugin.create(config, { clock });
+      const matches = predicate?.plugin.create(predicate.config);
+      const apply: Transform = matches === undefined ? transform : (record) => (matches(record) === negate ? record : transform(record));
+      return { apply, stage: { stage: 'TRANSFORMATION', className: classOf(plugin), title: `The transform ${alias}` } };
+    });
+  }
+
+  static async open(attempt: Attempt): Promise<Pipeline> {
+    const create = (part: Part) => {
+      const { plugin, config } = attempt.resolved.converters[part];
+      return plugin.create(config, converterContextOf(attempt, part));
+    };
+    return new Pipeline(attempt, { key: await create('key'), value: await create('value'), header: await create('header') });
+  }
+
+  /** Returns null if a transform drops the record. Pass what it throws to {@link recover}. */
+  toBytes(given: ConnectRecord): Eventually<Outgoing | null> {
+    const record = this.#transform(given, 0);
+    return record instanceof Promise ? record.then((each) => each && this.#write(each)) : record && this.#write(record);
+  }
+
+  /** Like {@link toBytes}. */
+  fromBytes(topic: string, partition: number, stored: StoredRecord): Eventually<SinkRecord | null> {
+    this.#stage = this.#stages.key;
+    const key = this.#converters.key.read(topic, stored.key);
+    if (key instanceof Promise) return key.then((each) => this.#readValue(topic, partition, stored, each));
+    return this.#readValue(topic, partition, stored, key);
+  }
+
+  /** Waits out an outage for up to `errors.retry.timeout`, calling `again`. Returns its result, or why the record is bad. */
+  async recover<Result>(first: unknown, again: () => Eventually<Result>): Promise<{ readonly result: Result } | Failure> {
+    const { environment, resolved, signal, progress } = this.#attempt;
+    const timeoutMs = resolved.common['errors.retry.timeout'];
+    const deadline = timeoutMs < 0 ? Number.POSITIVE_INFINITY : environment.monotonicMs() + timeoutMs;
+    for (let error = first, failures = 0; ; failures++) {
+      // A missing right or a wrong address is not the record's fault. Skipping it would skip them all.
+      if (signal.aborted || error instanceof ConnectorError || isDenial(error)) throw error;
+      if (!isOutage(error) || environment.monotonicMs() >= deadline) return { ...this.#stage, error };
+      await waitOut(this.#attempt, error, failures);
+      try {
+        const result = await again();
+        progress.waiting = undefined;
+        return { result };
+      } catch (next) {
+        error = next;
+      }
+    }
+  }
+
+  #transform(given: ConnectRecord | null, from: number): Eventually<ConnectRecord | null> {
+    let record = given;
+    for (let at = from; record !== null && at < this.#steps.length; at++) {
+      const step = this.#steps[at] as { readonly apply: Transform; readonly stage: Stage };
+      this.#stage = step.stage;
+      const next = step.apply(record);
+      if (next instanceof Promise) return next.then((each) => this.#transform(returned(each), at + 1));
+      record = returned(next);
+    }
+    return record;
+  }
+
+  #write(record: ConnectRecord): Eventually<Outgoing> {
+    this.#stage = this.#stages.key;
+    const key = this.#converters.key.write(record.topic, record.keySchema, record.key);
+    return key instanceof Promise ? key.then((each) => this.#writeValue(record, each)) : this.#writeValue(record, key);
+  }
+
+  #writeValue(record: ConnectRecord, key: Outgoing['key']): Eventually<Outgoing> {
+    const { topic, timestamp, partition } = record;
+    this.#stage = this.#stages.value;
+    const value = this.#converters.value.write(topic, record.valueSchema, record.value);
+    if (value instanceof Promise) return value.then((each) => this.#writeHeaders(record, key, each));
+    return record.headers.length === 0
+      ? { topic, key, value, headers: NO_HEADERS, timestamp, partition }
+      : this.#writeHeaders(record, key, value);
+  }
+
+  #writeHeaders(
+    { topic, timestamp, partition, headers }: ConnectRecord,
+    key: Outgoing['key'],
+    value: Outgoing['key'],
+  ): Eventually<Outgoing> {
+    this.#stage = this.#stages.header;
+    const values = headers.map((header) => this.#converters.header.write(topic, header.schema, header.value));
+    const finish = (all: readonly Outgoing['key'][]) => {
+      return {
+        topic,
+        key,
+        value,
+        headers: headers.map((header, at) => ({ key: header.key, value: all[at] ?? null })),
+        timestamp,
+        partition,
+      };
+    };
+    return values.some((each) => each instanceof Promise) ? Promise.all(values).then(finish) : finish(values as Outgoing['key'][]);
+  }
+
+  #readValue(topic: string, partition: number, stored: StoredRecord, key: Data): Eventually<SinkRecord | null> {
+    this.#stage = this.#stages.value;
+    const value = this.#converters.value.read(topic, stored.value);
+    if (value instanceof Promise) return value.then((each) => this.#readHeaders(topic, partition, stored, key, each));
+    return this.#readHeaders(topic, partition, stored, key, value);
+  }
+
+  #readHeaders(topic: string, partition: number, stored: StoredRecord, key: Data, value: Data): Eventually<SinkRecord | null> {
+    if (stored.headers.length === 0) return this.#finish(topic, partition, stored, key, value, NO_HEADERS);
+    this.#stage = this.#stages.header;
+    const values = stored.headers.map((header) => this.#converters.header.read(topic, header.value));
+    const finish = (all: readonly Data[]) => {
+      const headers = stored.headers.map((header, at) => ({ key: header.key, ...(all[at] as Data) }));
+      return this.#finish(topic, partition, stored, key, value, headers);
+    };
+    return values.some((each) => each instanceof Promise) ? Promise.all(values).then(finish) : finish(values as Data[]);
+  }
+
+  #finish(topic: string, partition: number, { offset, timestamp }: StoredRecord, key: Data, value: Data, headers: readonly Header[]) {
+    const origin = { topic, partition, offset };
+    const read = {
+      topic,
+      partition,
+      offset,
+      timestamp,
+      keySchema: key.schema,
+      key: key.value,
+      valueSchema: value.schema,
+      value: value.value,
+      headers,
+      origin,
+    };
+    if (this.#steps.length === 0) return read;
+    const record = this.#transform(read, 0);
+    return record instanceof Promise ? record.then((each) => withOrigin(each, read)) : withOrigin(record, read);
+  }
+}
+
+/** A user's transform may build a new record, and leave out where it came from. */
+function withOrigin(record: ConnectRecord | null, read: SinkRecord): SinkRecord | null {
+  if (record === null || (record as SinkRecord).origin === read.origin) return record as SinkRecord | null;
+  const { partition = read.partition, offset = read.offset, timestamp = read.timestamp } = record;
+  return { ...record, partition, offset, timestamp, origin: read.origin };
+}
+
+function returned(record: ConnectRecord | null): ConnectRecord | null {
+  if (record === null || (typeof record?.topic === 'string' && Array.isArray(record.headers))) return record;
+  throw new ConnectorError('A transform returned neither a record nor null. Return a copy, as in `{ ...record, value }`.');
+}
+
+function isDenial(error: unknown): boolean {
+  return /_AUTH(?:ORIZ|ENTIC)ATION_FAILED$/.test(String((error as { readonly code?: unknown } | undefined)?.code));
+}
+
+/** A subject has the rights of its topic. */
+function converterContextOf({ client, rights, system, signal }: Attempt, part: Part): ConverterContext {
+  const { schemas } = client.admin;
+  const require = (operation: 'describe' | 'write', subject: string) =>
+    rights.require(operation, 'topic', subject.replace(/-(?:key|value)$/, ''), signal);
+  const registry: ConverterContext['registry'] = {
+    register: (subject, spec, options) => require('write', subject).then(() => schemas.register(subject, spec, { ...options, signal })),
+    lookUp: (subject, spec, options) => require('describe', subject).then(() => schemas.lookUp(subject, spec, { ...options, signal })),
+    get: (subject, options) => require('describe', subject).then(() => schemas.get(subject, { ...options, signal })),
+    byId: (id, options) => schemas.byId(id, { ...options, signal }),
+  };
+  return { ...systemOf(system, signal), part, registry, signal };
+}
+
+/**
+ * Applies `errors.tolerance` to a bad record. `place` says which record it is, and `advice` what else the user can do.
+ * @throws DataError unless the record is to be skipped
+ */
+export function tolerate({ resolved, progress, log }: Attempt, { title, error }: Failure, place: string, advice: string): void {
+  const message = `${title} failed for ${place}: ${sentenceOf(error)}`;
+  if (resolved.common['errors.tolerance'] === 'none') throw new DataError(`${message} ${advice}`, { cause: error });
+  if (progress.skipped++ === 0 || resolved.common['errors.log.enable']) log.warn('connect.record-skipped', { reason: message });
+}

@@ -1,0 +1,88 @@
+/** Runs a job in this thread. It waits out each outage and starts the job again, from the stored offsets. */
+import { onAbort } from '../../base/abort.ts';
+import type { Timer } from '../../base/environment.ts';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { isOutage } from '../api/errors.ts';
+import type { System } from '../api/system.ts';
+import type { Access } from '../cluster/compacted-log.ts';
+import { isTransactionLost } from '../cluster/config-log.ts';
+import { Rights } from '../cluster/rights.ts';
+import { type ConfigSources, invalidConfig, resolveConfig } from '../config/resolve.ts';
+import { type Redact, redacting } from '../config/secrets.ts';
+import { type Attempt, waitOut } from './attempt.ts';
+import type { Job, Supervisor } from './job.ts';
+import { planTasks } from './planner.ts';
+import { Progress } from './progress.ts';
+import { runSink } from './sink.ts';
+import { runSource } from './source.ts';
+import { aborted } from './waits.ts';
+
+/** All that a job needs from outside. A worker passes Node's, and a simulation its own. */
+export interface JobPlatform extends Access, ConfigSources {
+  readonly system: System;
+  /** The session timeout of a sink's group, in milliseconds. */
+  readonly sessionTimeoutMs: number;
+  /** Ends the work in hand at once. A simulated process needs it, because its death does not close a connector's real sockets. */
+  readonly killed?: AbortSignal | undefined;
+}
+
+/** How long a job that is to stop may take to finish the work in hand. */
+const GRACE_MS = 5_000;
+/** A quiet source shows no other sign that its outage is over than an attempt that lasts. */
+const RECOVERED_MS = 5_000;
+const MAX_TRACE = 8_000;
+
+/** Implements `JobHost.run`. */
+export async function runJob(platform: JobPlatform, job: Job, supervisor: Supervisor, stopping: AbortSignal): Promise<void> {
+  const { client, environment, system, sessionTimeoutMs } = platform;
+  const { resolved, problems, redact } = await resolveConfig(job.config, platform);
+  if (resolved === undefined) throw invalidConfig(problems);
+  const log = redacting(platform.log.child({ connector: job.connector, task: job.task?.number }), redact);
+  const progress = new Progress(environment, supervisor);
+  const rights = new Rights(platform, job.owner);
+  const parts = { client, environment, log, system, sessionTimeoutMs, job, resolved, redact, rights, supervisor, progress, stopping };
+  try {
+    while (!stopping.aborted) {
+      try {
+        await attempt(parts, platform.killed);
+        await aborted(stopping);
+      } catch (error) {
+        if (stopping.aborted || !(isOutage(error) || isTransactionLost(error))) throw error;
+        await waitOut(parts, error, progress.failures++);
+      }
+    }
+  } catch (error) {
+    if (!stopping.aborted) throw new FlotillaError('CONNECTOR_FAILED', traceOf(error, redact));
+  } finally {
+    progress.close();
+  }
+}
+
+async function attempt(parts: Omit<Attempt, 'signal' | 'end'>, killed: AbortSignal | undefined): Promise<void> {
+  const { environment, stopping, progress, job, resolved } = parts;
+  const over = new AbortController();
+  const end = () => over.abort();
+  const { failures, waiting } = progress;
+  const timers: Timer[] = [];
+  const release = onAbort(stopping, () => timers.push(environment.after(GRACE_MS, end)));
+  const releaseKilled = killed?.aborted ? end() : killed && onAbort(killed, end);
+  const recover = () => progress.failures === failures && progress.waiting === waiting && progress.succeeded(0);
+  if (waiting !== undefined) timers.push(environment.after(RECOVERED_MS, recover));
+  const run = job.task === undefined ? planTasks : resolved.plugin.kind === 'source' ? runSource : runSink;
+  try {
+    await run({ ...parts, signal: over.signal, end });
+  } finally {
+    for (const timer of timers) timer.cancel();
+    release();
+    releaseKilled?.();
+    end();
+  }
+}
+
+/** An operating error says all in its message. Any other may be a bug in the connector, so its stack is shown. */
+export function traceOf(error: unknown, redact: Redact): string {
+  const lines = [error instanceof FlotillaError || !(error instanceof Error) ? messageOf(error) : (error.stack ?? error.message)];
+  const cause = error instanceof Error ? error.cause : undefined;
+  if (cause instanceof Error && /^(?:Type|Range|Reference)Error$/.test(cause.name)) lines.push(`Caused by: ${cause.stack}`);
+  return redact(lines.join('\n')).slice(0, MAX_TRACE);
+}

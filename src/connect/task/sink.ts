@@ -1,0 +1,225 @@
+/** A sink's task. It is a member of the connector's consumer group, and acknowledges a record once the sink has written it. */
+import { abortable, onAbort, throwIfAborted } from '../../base/abort.ts';
+import { must } from '../../base/assert.ts';
+import { pause } from '../../base/pause.ts';
+import type { ReceivedBatch, ReceivedRecord, Record as StoredRecord, Subscription } from '../../client/index.ts';
+import type { SinkContext, SinkDefinition } from '../api/connector.ts';
+import { ConnectorError, OutageError } from '../api/errors.ts';
+import type { SinkRecord } from '../api/record.ts';
+import type { ConfigOf, Settings } from '../api/settings.ts';
+import { groupOf, type SinkConfig } from '../config/common.ts';
+import { classOf } from '../config/plugins.ts';
+import { compilePattern } from '../java/pattern.ts';
+import { type Attempt, cleanUp, taskContextOf } from './attempt.ts';
+import { Backlog } from './backlog.ts';
+import { DeadLetters } from './dead-letters.ts';
+import { Pipeline } from './pipeline.ts';
+import { aborted } from './waits.ts';
+
+const DEFAULT_BATCH_SIZE = 500;
+const MAX_BACKLOG_BYTES = 2 << 20;
+/** A batch weighs at least this much, so that the subscription's `maxUnacknowledged` is never reached. */
+const MIN_WEIGHT = 1 << 10;
+/** A write ends at this size whatever the batch size, so that large records do not fill the memory. */
+const MAX_WRITE_BYTES = 8 << 20;
+/** How often `topics.regex` is matched against the cluster's topics. */
+const MATCH_MS = 5_000;
+
+export async function runSink(attempt: Attempt): Promise<void> {
+  const { job, resolved, rights, stopping } = attempt;
+  const sink = must(resolved.sink, "a sink's configuration");
+  const group = groupOf(job.connector, sink['consumer.override.group.id']);
+  await rights.require('read', 'group', group, stopping);
+  for (const topic of sink.topics) await rights.require('read', 'topic', topic, stopping);
+  const writer = new SinkWriter(attempt, await Pipeline.open(attempt), group);
+  // The sink closes as soon as the attempt ends, even if the cluster does not answer.
+  const closed = aborted(attempt.signal).then(() => writer.close());
+  try {
+    await writer.open();
+    while (!stopping.aborted) await consume(attempt, sink, group, writer);
+  } finally {
+    attempt.end();
+    await closed;
+  }
+}
+
+/** Resolves when the task is to stop, or when `topics.regex` matches other topics. */
+async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer: SinkWriter): Promise<void> {
+  const { client, job, environment, progress, stopping, sessionTimeoutMs } = attempt;
+  const topics = await topicsOf(attempt, sink);
+  if (topics.length === 0) return pause(environment, MATCH_MS, stopping);
+  const subscription = client.subscribe(topics, {
+    ...{ group, sessionTimeoutMs, ack: 'manual', creditBytes: MAX_BACKLOG_BYTES },
+    clientId: `connector-consumer-${job.connector}-${job.task?.number}`,
+    from: sink['consumer.override.auto.offset.reset'] === 'latest' ? 'end' : 'beginning',
+    isolation: sink['consumer.override.isolation.level'],
+  });
+  progress.lag = () => subscription.lag + writer.unwritten;
+  const backlog = new Backlog<ReceivedBatch>(MAX_BACKLOG_BYTES);
+  const done = new AbortController();
+  const release = stopping.aborted ? backlog.end() : onAbort(stopping, () => backlog.end());
+  const reading = Promise.race([receive(subscription, backlog, writer), watchTopics(attempt, sink, topics, done.signal)]);
+  reading.catch(() => {}).finally(() => backlog.end());
+  try {
+    for (let batches = await backlog.take(); batches.length > 0; batches = await backlog.take()) await writer.write(batches);
+    if (!stopping.aborted) await reading;
+  } finally {
+    release?.();
+    done.abort();
+    backlog.end();
+    // During an outage, the status keeps the last lag that is known.
+    const lag = subscription.lag + writer.unwritten;
+    progress.lag = () => lag;
+    await writer.keepPlace(subscription);
+    await subscription.close({ deadlineMs: 3_000 });
+  }
+}
+
+async function receive(subscription: Subscription<ReceivedRecord>, backlog: Backlog<ReceivedBatch>, writer: SinkWriter): Promise<void> {
+  for await (const batch of subscription.batches()) {
+    writer.unwritten += batch.header.recordCount;
+    if (!(await backlog.add(batch, Math.max(MIN_WEIGHT, batch.bytes.length)))) return;
+  }
+}
+
+/** The worker matches the pattern itself, because the brokers would match it with the worker's rights and not with the owner's. */
+async function topicsOf({ client, rights, stopping: signal }: Attempt, sink: SinkConfig): Promise<readonly string[]> {
+  if (sink['topics.regex'] === '') return sink.topics;
+  const pattern = compilePattern(sink['topics.regex']);
+  const names = (await client.admin.listTopics({ signal })).map(({ name }) => name).filter((name) => pattern.matches(name));
+  const isAllowed = await Promise.all(names.map((name) => rights.allows('read', 'topic', name, signal)));
+  return names.filter((_, at) => isAllowed[at]).sort();
+}
+
+async function watchTopics(attempt: Attempt, sink: SinkConfig, topics: readonly string[], done: AbortSignal): Promise<void> {
+  do await pause(attempt.environment, MATCH_MS, done);
+  while (!done.aborted && (await topicsOf(attempt, sink)).join() === topics.join());
+}
+
+/** Converts the batches from the topic, and hands them to the sink in its own batch size. */
+class SinkWriter {
+  /** The records that were received and are not acknowledged. */
+  unwritten = 0;
+  readonly #attempt: Attempt;
+  readonly #pipeline: Pipeline;
+  readonly #group: string;
+  readonly #plugin: SinkDefinition;
+  readonly #context: SinkContext<ConfigOf<Settings>>;
+  readonly #deadLetters: DeadLetters;
+  readonly #batchSize: number;
+  #opening: Promise<unknown> | undefined;
+  #state: unknown;
+  /** The next write, with the stored form of each record. */
+  #records: SinkRecord[] = [];
+  #stored: StoredRecord[] = [];
+  #bytes = 0;
+  #positions: Map<SinkRecord['origin'], number> | undefined;
+  /** The batches whose last records are in the next write. */
+  #converted: ReceivedBatch[] = [];
+  /** The batch that is being converted, and the offset up to which it is written. */
+  #current: { readonly batch: ReceivedBatch; written: number | undefined } | undefined;
+
+  constructor(attempt: Attempt, pipeline: Pipeline, group: string) {
+    const { plugin, config, sink } = attempt.resolved;
+    this.#attempt = attempt;
+    this.#pipeline = pipeline;
+    this.#group = group;
+    this.#plugin = plugin as SinkDefinition;
+    this.#context = { ...taskContextOf(attempt, () => this.#isStale()), reject: (record, error) => this.#reject(record, error) };
+    this.#deadLetters = new DeadLetters(attempt);
+    const limits = [this.#plugin.batchSize?.(config), sink?.['consumer.override.max.poll.records']].filter((each) => each !== undefined);
+    this.#batchSize = limits.length === 0 ? DEFAULT_BATCH_SIZE : Math.max(1, Math.min(...limits));
+  }
+
+  async open(): Promise<void> {
+    await this.#deadLetters.open();
+    this.#opening = Promise.resolve(this.#plugin.open?.(this.#context));
+    this.#state = await abortable(this.#opening, this.#attempt.stopping);
+  }
+
+  async write(batches: readonly ReceivedBatch[]): Promise<void> {
+    const { rights, progress, signal } = this.#attempt;
+    await rights.require('read', 'group', this.#group, signal);
+    for (const topic of new Set(batches.map((batch) => batch.topic))) {
+      await rights.require('read', 'topic', topic, signal);
+      progress.topics.add(topic);
+    }
+    for (const batch of batches) {
+      if (batch.revoked) this.unwritten -= batch.header.recordCount;
+      else await this.#convert(batch);
+    }
+    await this.#flush();
+  }
+
+  /** A subscription acknowledges whole batches. If a part of one is written, the group's offset moves to the rest. */
+  async keepPlace(subscription: Subscription<ReceivedRecord>): Promise<void> {
+    const { batch, written } = this.#current ?? {};
+    this.unwritten = 0;
+    if (batch?.revoked === false && written !== undefined) await subscription.seek(batch.topic, batch.partition, written).catch(() => {});
+  }
+
+  async close(): Promise<void> {
+    const closing = () => this.#opening?.then((state) => this.#plugin.close?.(state));
+    await Promise.all([this.#deadLetters.close(), cleanUp(this.#attempt, closing)]);
+  }
+
+  async #convert(batch: ReceivedBatch): Promise<void> {
+    const { topic, partition } = batch;
+    this.#current = { batch, written: undefined };
+    for (const stored of batch.records) {
+      if (this.#records.length >= this.#batchSize || this.#bytes >= MAX_WRITE_BYTES) await this.#flush(stored.offset);
+      let record: SinkRecord | null | Promise<SinkRecord | null>;
+      try {
+        record = this.#pipeline.fromBytes(topic, partition, stored);
+        if (record instanceof Promise) record = await record;
+      } catch (error) {
+        record = await this.#recover(batch, stored, error);
+      }
+      this.#bytes += (stored.key?.length ?? 0) + (stored.value?.length ?? 0);
+      if (record === null) continue;
+      this.#records.push(record);
+      this.#stored.push(stored);
+    }
+    this.#converted.push(batch);
+    this.#current = undefined;
+  }
+
+  async #recover({ topic, partition }: ReceivedBatch, stored: StoredRecord, error: unknown): Promise<SinkRecord | null> {
+    const outcome = await this.#pipeline.recover(error, () => this.#pipeline.fromBytes(topic, partition, stored));
+    if ('result' in outcome) return outcome.result;
+    // The task is about to fail. It stops exactly at the bad record, so that the user can move the offset past it.
+    if (this.#attempt.resolved.common['errors.tolerance'] === 'none') await this.#flush(stored.offset);
+    this.#deadLetters.add({ topic, partition, offset: stored.offset }, stored, outcome);
+    return null;
+  }
+
+  /** `next` is the first offset of the current batch that is not converted. */
+  async #flush(next?: number): Promise<void> {
+    const { progress, signal, stopping } = this.#attempt;
+    throwIfAborted(signal);
+    if (this.#isStale()) throw new OutageError('A partition has moved to another task.');
+    const skipped = progress.skipped;
+    if (this.#records.length > 0) await abortable(Promise.resolve(this.#plugin.write(this.#records, this.#context, this.#state)), signal);
+    await this.#deadLetters.flush();
+    progress.succeeded(Math.max(0, this.#records.length - (progress.skipped - skipped)));
+    for (const batch of this.#converted.splice(0)) {
+      batch.ack();
+      this.unwritten -= batch.header.recordCount;
+    }
+    if (this.#current !== undefined) this.#current.written = next;
+    [this.#records, this.#stored, this.#bytes, this.#positions] = [[], [], 0, undefined];
+    // A slow sink may have minutes of work in hand. Stopping between two writes repeats nothing.
+    throwIfAborted(next === undefined ? undefined : stopping);
+  }
+
+  #isStale(): boolean {
+    return this.#current?.batch.revoked === true || this.#converted.some((batch) => batch.revoked);
+  }
+
+  #reject({ origin }: SinkRecord, error: Error): void {
+    this.#positions ??= new Map(this.#records.map((record, at) => [record.origin, at]));
+    const stored = this.#stored[this.#positions.get(origin) ?? -1];
+    if (stored === undefined) throw new ConnectorError('The sink rejected a record that is not in the batch that it is writing.');
+    this.#deadLetters.add(origin, stored, { stage: 'TASK_PUT', className: classOf(this.#plugin), title: 'The sink', error });
+  }
+}

@@ -1,0 +1,194 @@
+/**
+ * A source's task. One loop reads and converts. The other stores all that has arrived, with its offsets, in one transaction. So a quiet
+ * source has a short delay, and a busy one has large transactions.
+ */
+import { abortable, onAbort } from '../../base/abort.ts';
+import { must } from '../../base/assert.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Producer, RecordToSend, Transaction } from '../../client/index.ts';
+import type { SourceBatch, SourceContext, SourceDefinition } from '../api/connector.ts';
+import { ConnectorError, DataError, OutageError } from '../api/errors.ts';
+import type { ConnectRecord, SourceRecord } from '../api/record.ts';
+import type { ConfigOf, Settings } from '../api/settings.ts';
+import { OFFSETS_TOPIC, writerOf } from '../cluster/names.ts';
+import { offsetKey, offsetRecord, readOffsets } from '../cluster/source-offsets.ts';
+import { topicProblem } from '../config/common.ts';
+import { type Attempt, cleanUp, taskContextOf } from './attempt.ts';
+import { Backlog } from './backlog.ts';
+import { Destinations, specByRules } from './destinations.ts';
+import { type Failure, NO_HEADERS, type Outgoing, Pipeline, tolerate } from './pipeline.ts';
+
+interface Converted {
+  readonly records: readonly Outgoing[];
+  readonly offset: (RecordToSend & { readonly key: string }) | undefined;
+  readonly onStored: SourceBatch['onStored'];
+}
+
+const MAX_BACKLOG_BYTES = 2 << 20;
+/** What a record or an empty batch costs in memory, besides its bytes. */
+const OVERHEAD = 100;
+/** A batch's header and a record's framing, which count towards `max.message.bytes`. */
+const FRAMING = 100;
+/** If a worker dies and no other takes over, its open transaction holds up readers for this long. */
+const TRANSACTION_TIMEOUT_MS = 30_000;
+const PRODUCER = { stage: 'KAFKA_PRODUCE', className: 'producer', title: 'Sending' } as const;
+
+export async function runSource(attempt: Attempt): Promise<void> {
+  const { client, job, resolved, stopping } = attempt;
+  const source = must(resolved.source, "a source's configuration");
+  const producer = client.producer({
+    transactionalId: writerOf(job.connector, job.task?.number ?? 0),
+    transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
+    compression: source['producer.override.compression.type'],
+  });
+  const backlog = new Backlog<Converted>(MAX_BACKLOG_BYTES);
+  const releases = [stopping, attempt.signal].map((signal) => onAbort(signal, () => backlog.end()));
+  let batches: AsyncIterator<SourceBatch> | undefined;
+  try {
+    const context = await takeOver(attempt, producer);
+    const pipeline = await Pipeline.open(attempt);
+    batches = (resolved.plugin as SourceDefinition).read(context)[Symbol.asyncIterator]();
+    const reading = read(attempt, batches, pipeline, backlog).finally(() => backlog.end());
+    reading.catch(() => {});
+    // What was read before a failure is still stored.
+    await store(attempt, producer, backlog);
+    await abortable(abortable(reading, stopping), attempt.signal);
+  } finally {
+    attempt.end();
+    for (const release of releases) release();
+    await Promise.all([cleanUp(attempt, () => batches?.return?.()), producer.close({ deadlineMs: 1_000 }).catch(() => {})]);
+  }
+}
+
+/** Fences the task's previous holder, and only then reads the offsets. */
+async function takeOver(attempt: Attempt, producer: Producer): Promise<SourceContext<ConfigOf<Settings>>> {
+  const { supervisor, job, progress, stopping: signal } = attempt;
+  const confirm = async () => {
+    if (!(await supervisor.isCurrent())) throw new OutageError('This worker may have lost the task.');
+  };
+  // The first check spares the rightful holder. The second one is for safety: the task may have been withdrawn and fenced in between.
+  await confirm();
+  await producer.initTransactions({ signal });
+  await confirm();
+  const offsets = await readOffsets(attempt, job.connector, signal);
+  return {
+    ...taskContextOf(attempt),
+    offset: (partition) => offsets.get(offsetKey(job.connector, partition))?.offset,
+    reportLag: (ms) => {
+      progress.lagMs = Math.max(0, Math.round(ms));
+    },
+  };
+}
+
+async function read(attempt: Attempt, batches: AsyncIterator<SourceBatch>, pipeline: Pipeline, backlog: Backlog<Converted>): Promise<void> {
+  for (let next = await batches.next(); !next.done; next = await batches.next()) {
+    const batch = next.value;
+    if (!Array.isArray(batch?.records)) throw new ConnectorError('The source yielded something other than `{ records: [...], offset }`.');
+    const { partition = {}, offset, onStored } = batch;
+    const stored = offset === undefined ? undefined : offsetRecord(attempt.job.connector, partition, offset);
+    const records = await convert(attempt, pipeline, batch.records, stored);
+    let weight = OVERHEAD;
+    for (const { key, value, headers } of records) weight += OVERHEAD + (key?.length ?? 0) + (value?.length ?? 0) + headerBytes(headers);
+    if (!(await backlog.add({ records, offset: stored, onStored }, weight))) return;
+  }
+}
+
+async function convert(attempt: Attempt, pipeline: Pipeline, given: readonly SourceRecord[], offset: Converted['offset']) {
+  const records: Outgoing[] = [];
+  for (const each of given) {
+    const record = complete(each);
+    let outgoing: Outgoing | null | Promise<Outgoing | null>;
+    try {
+      outgoing = pipeline.toBytes(record);
+      if (outgoing instanceof Promise) outgoing = await outgoing;
+    } catch (error) {
+      const outcome = await pipeline.recover(error, () => pipeline.toBytes(record));
+      if (!('result' in outcome)) skip(attempt, outcome, record.topic, offset);
+      outgoing = 'result' in outcome ? outcome.result : null;
+    }
+    if (outgoing !== null) records.push(outgoing);
+  }
+  return records;
+}
+
+function complete({
+  topic,
+  partition,
+  timestamp,
+  keySchema,
+  key = null,
+  valueSchema,
+  value,
+  headers = NO_HEADERS,
+}: SourceRecord): ConnectRecord {
+  if (typeof topic !== 'string' || value === undefined)
+    throw new ConnectorError('The source yielded a record without a `topic` or a `value`.');
+  return { topic, partition, offset: undefined, timestamp, keySchema, key, valueSchema, value, headers };
+}
+
+function skip(attempt: Attempt, failure: Failure, topic: string, offset: Converted['offset']): void {
+  const place = `a record for the topic ${topic}${offset ? `, in the batch that ends at ${offset.value}` : ''}`;
+  tolerate(attempt, failure, place, 'Correct the configuration or the data, or set errors.tolerance=all to skip such records.');
+}
+
+async function store(attempt: Attempt, producer: Producer, backlog: Backlog<Converted>): Promise<void> {
+  const { progress, signal } = attempt;
+  const { rules } = must(attempt.resolved.source, "a source's configuration");
+  const destinations = new Destinations(attempt, (topic) => specByRules(rules, topic));
+  for (let batches = await backlog.take(); batches.length > 0; batches = await backlog.take()) {
+    const limits = new Map<string, number>();
+    for (const { records } of batches)
+      for (const { topic } of records)
+        if (!limits.has(topic)) limits.set(topic, topicProblem(topic) ? 0 : await destinations.prepare(topic));
+    const isEmpty = limits.size === 0 && batches.every(({ offset }) => offset === undefined);
+    progress.succeeded(isEmpty ? 0 : await producer.transaction((tx) => send(attempt, tx, batches, limits), { signal }));
+    for (const [topic, limit] of limits) if (limit > 0) progress.topics.add(topic);
+    for (const { onStored } of batches) if (onStored !== undefined) await abortable(Promise.resolve(onStored()), signal);
+  }
+}
+
+/** Returns the number of records. */
+async function send(
+  attempt: Attempt,
+  tx: Transaction,
+  batches: readonly Converted[],
+  limits: ReadonlyMap<string, number>,
+): Promise<number> {
+  const isCompressed = attempt.resolved.source?.['producer.override.compression.type'] !== 'none';
+  const offsets = new Map<string, RecordToSend>();
+  let count = 0;
+  for (const { records, offset } of batches) {
+    for (const record of records) {
+      try {
+        checkFit(record, limits.get(record.topic) ?? 0, isCompressed);
+        while (!tx.enqueue(record.topic, record)) await tx.ready();
+        count++;
+      } catch (error) {
+        if (
+          tx.signal.aborted ||
+          !(error instanceof FlotillaError && /^(?:MESSAGE_TOO_LARGE|INVALID_(?:RECORD|TIMESTAMP))$/.test(error.code))
+        )
+          throw error;
+        skip(attempt, { ...PRODUCER, error }, record.topic, offset);
+      }
+    }
+    if (offset !== undefined) offsets.set(offset.key, offset);
+  }
+  for (const offset of offsets.values()) while (!tx.enqueue(OFFSETS_TOPIC, offset)) await tx.ready();
+  return count;
+}
+
+/** A broker's refusal would abort the whole transaction, and could not say which record to skip. */
+function checkFit({ topic, key, value, headers }: Outgoing, limit: number, isCompressed: boolean): void {
+  if (limit === 0) throw new DataError(topicProblem(topic) ?? '');
+  if (isCompressed || 3 * ((key?.length ?? 0) + (value?.length ?? 0) + headerBytes(headers)) + FRAMING <= limit) return;
+  const bytesOf = (data: Outgoing['key']) => (typeof data === 'string' ? new TextEncoder().encode(data) : data)?.length ?? 0;
+  const size = bytesOf(key) + bytesOf(value) + headerBytes(headers);
+  if (size + FRAMING > limit) throw new DataError(`The record has ${size} bytes, and the topic's max.message.bytes is ${limit}.`);
+}
+
+function headerBytes(headers: Outgoing['headers']): number {
+  let bytes = 0;
+  for (const { key, value } of headers) bytes += key.length + (value?.length ?? 0);
+  return bytes;
+}

@@ -1,0 +1,49 @@
+/** Enforces `flotilla.connect.file.roots`. */
+import { readlink, realpath } from 'node:fs/promises';
+import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
+import { quoted } from '../../base/format-value.ts';
+import { ConnectorError } from '../../connect/index.ts';
+
+export interface FileLimits {
+  /** Connectors may use the files below these directories. A relative path starts at the first. */
+  readonly roots: readonly string[];
+  /** They may not use the files below these, even within a root. */
+  readonly forbidden?: readonly string[] | undefined;
+}
+
+/** Linux's limit. */
+const MAX_LINKS = 40;
+
+/** Implements `System.realPath`. A refusal does not tell whether the file exists, or where a link leads. */
+export async function realPathWithin({ roots, forbidden = [] }: FileLimits, path: string): Promise<string> {
+  const advice = "The worker's operator can add a directory to flotilla.connect.file.roots.";
+  const [first] = roots;
+  if (first === undefined) throw new ConnectorError(`Connectors may not use files on this worker. ${advice}`);
+  const real = await resolveLinks(resolve(first, path), MAX_LINKS).catch(() => undefined);
+  const isBelow = async (directories: readonly string[]) => {
+    const resolved = await Promise.all(directories.map((each) => resolveLinks(resolve(each), MAX_LINKS)));
+    return resolved.some((directory) => contains(directory, real ?? ''));
+  };
+  if (real === undefined || !(await isBelow(roots)))
+    throw new ConnectorError(`${quoted(path)} is not below ${roots.join(' or ')}. ${advice}`);
+  if (await isBelow(forbidden)) throw new ConnectorError(`${quoted(path)} belongs to Flotilla itself, and connectors may not use it.`);
+  return real;
+}
+
+function contains(directory: string, path: string): boolean {
+  const rest = relative(directory, path);
+  return rest !== '..' && !rest.startsWith(`..${sep}`) && !isAbsolute(rest);
+}
+
+/** Like `realpath`, also for a file that does not exist. It follows a link to a missing file, because opening it would create that file. */
+async function resolveLinks(path: string, links: number): Promise<string> {
+  try {
+    return await realpath(path);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || links === 0 || dirname(path) === path) throw error;
+  }
+  const directory = await resolveLinks(dirname(path), links);
+  const own = join(directory, basename(path));
+  const target = await readlink(own).catch(() => undefined);
+  return target === undefined ? own : resolveLinks(resolve(directory, target), links - 1);
+}

@@ -1,0 +1,30 @@
+/** A connector's way to the files and hosts of this machine. */
+import { must } from '../../base/assert.ts';
+import type { System } from '../../connect/index.ts';
+import { type FileLimits, realPathWithin } from './files.ts';
+import { HostLimits } from './hosts.ts';
+import { HttpClient } from './http-client.ts';
+
+export interface SystemLimits {
+  readonly files: FileLimits;
+  /** The value of `flotilla.connect.allowed.hosts`. */
+  readonly hosts: readonly string[];
+}
+
+/** `close` ends its idle connections. @throws FlotillaError INVALID_CONFIG */
+export function nodeSystem(limits: SystemLimits): System & { close(): void } {
+  const hosts = new HostLimits(limits.hosts);
+  const client = new HttpClient(hosts);
+  let turn = 0;
+  return {
+    realPath: (path) => realPathWithin(limits.files, path),
+    // Taking turns lets a retry reach another of the host's addresses.
+    address: async (host, port) => {
+      const all = await hosts.addresses(host, port);
+      const preferred = all.filter(({ family }) => family === all[0]?.family);
+      return must(preferred[turn++ % preferred.length], 'an allowed address').address;
+    },
+    http: (request) => client.request(request),
+    close: () => client.close(),
+  };
+}

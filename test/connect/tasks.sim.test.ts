@@ -1,0 +1,240 @@
+import { defineSource, defineTransform } from 'flotilla/connect';
+import { type GivenConfig, TestConnect, type TestConnectOptions } from 'flotilla/connect/testing';
+import { TestCluster } from 'flotilla/testing';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { type LogFields, type Logger, silentLogger } from '../../src/base/environment.ts';
+import { MockSystem } from './mock-system.ts';
+
+const PLAIN = { 'key.converter.schemas.enable': false, 'value.converter.schemas.enable': false };
+const SOURCE = { 'connector.class': 'mock-source', topic: 'rows', ...PLAIN };
+const SINK = { 'connector.class': 'mock-sink', topics: 'rows' };
+const TOLERANT = { 'errors.tolerance': 'all', 'errors.deadletterqueue.topic.name': 'dead' };
+const upTo = (count: number) => Array.from({ length: count }, (_, at) => at);
+
+async function start(options: Partial<TestConnectOptions> = {}) {
+  const system = new MockSystem();
+  const cluster = await TestCluster.start({ time: 'virtual', topics: [{ name: 'rows', partitions: 1 }] });
+  const connect = await TestConnect.start({ cluster, ...options, plugins: [...system.plugins, ...(options.plugins ?? [])] });
+  onTestFinished(() => connect.close().finally(() => cluster.close()));
+  const client = await cluster.client();
+  const producer = client.producer();
+  const send = (values: readonly string[], topic = 'rows') =>
+    producer.sendBatch(
+      topic,
+      values.map((value) => ({ value })),
+    );
+  const task = async (name: string) => (await connect.status(name)).tasks[0];
+  const setState = (name: string, state: 'RUNNING' | 'PAUSED' | 'STOPPED') => connect.ask((all, call) => all.setState(name, state, call));
+  const values = async (topic: string, count?: number) => (await cluster.records(topic, { count })).map(({ value }) => value);
+  return { system, cluster, connect, client, send, task, setState, values };
+}
+
+describe('a source', () => {
+  it('stores its records with their offset, and only then acknowledges them', async () => {
+    const { system, cluster, connect, values, task } = await start();
+    system.insert('a', ...upTo(25));
+    await connect.create('in', SOURCE);
+    await cluster.until(() => system.acknowledged.get('a') === 25);
+    expect(await values('rows')).toEqual(upTo(25).map(String));
+    expect(await connect.offsets('in')).toEqual([{ partition: { table: 'a' }, offset: { position: 25 } }]);
+    await cluster.until(async () => expect(await task('in')).toMatchObject({ state: 'RUNNING', records: 25, worker: 'worker-1:8083' }));
+    expect(await connect.ask((all, call) => all.topics('in', call))).toEqual(['rows']);
+  });
+
+  it('repeats nothing after its worker is killed', async () => {
+    const { system, connect, cluster, values } = await start();
+    system.insert('a', ...upTo(300));
+    await connect.create('in', SOURCE);
+    await cluster.records('rows', { count: 20, isolation: 'read_uncommitted' });
+    await connect.crash();
+    await cluster.until(() => system.acknowledged.get('a') === 300);
+    expect(await values('rows')).toEqual(upTo(300).map(String));
+  });
+
+  it('creates its topic by the first rule that matches', async () => {
+    const { system, connect, cluster, client } = await start();
+    system.insert('a', 1);
+    const rules = { 'default.partitions': 2, 'default.retention.ms': 5_000, groups: 'wide', 'wide.include': 'ne.*', 'wide.partitions': 5 };
+    await connect.create('in', {
+      ...SOURCE,
+      topic: 'new',
+      ...Object.fromEntries(Object.entries(rules).map(([key, value]) => [`topic.creation.${key}`, value])),
+    });
+    await cluster.until(() => system.acknowledged.has('a'));
+    const { partitions, configs } = await client.admin.describeTopic('new');
+    expect([partitions.length, configs]).toEqual([5, { 'retention.ms': '5000' }]);
+  });
+
+  it('waits out an outage, and the status says so until it is over', async () => {
+    const { system, cluster, connect, task, values } = await start();
+    system.insert('a');
+    system.isDown = true;
+    await connect.create('in', SOURCE);
+    await cluster.clock.advance('2m');
+    expect(await task('in')).toMatchObject({ state: 'RUNNING', waiting: 'The mock system is down.' });
+    system.isDown = false;
+    await cluster.until(async () => expect(await task('in')).not.toHaveProperty('waiting'));
+    system.insert('a', 7);
+    expect(await values('rows', 1)).toEqual(['7']);
+    expect(system.open).toBe(1);
+  });
+
+  it('fails at a record that is too large for its topic, or skips it', async () => {
+    const { system, connect, values } = await start();
+    system.insert('a', 1, 'x'.repeat(2_000_000), 3);
+    await connect.create('in', SOURCE);
+    expect(await connect.failure('in')).toMatch(
+      /topic rows, in the batch that ends at {"position":3}: The record has 2000005 bytes.*errors.tolerance=all/,
+    );
+    await connect.create('in', { ...SOURCE, 'errors.tolerance': 'all' });
+    expect(await values('rows', 2)).toEqual(['1', '3']);
+  });
+
+  it("cannot write to the workers' topics", async () => {
+    const { system, connect } = await start();
+    system.insert('a', 1);
+    await connect.create('in', { ...SOURCE, topic: '__flotilla_connect_configs', 'errors.tolerance': 'all' });
+    expect(await connect.failure('in')).toContain('belongs to the workers');
+  });
+
+  it('shows the stack of a bug, without its secrets', async () => {
+    const broken = defineSource({
+      ...{ name: 'broken', doc: 'Fails.', config: { url: { type: 'string', doc: 'A URL.' } } },
+      async *read({ config }) {
+        yield { records: [] };
+        throw new TypeError(`cannot use ${config.url}`);
+      },
+    });
+    const { connect } = await start({ plugins: [broken], provided: { 'env:HOST': 'hidden-host' } });
+    // biome-ignore lint/suspicious/noTemplateCurlyInString: a placeholder of Connect
+    await connect.create('in', { 'connector.class': 'broken', url: 'db://ann:hunter2@${env:HOST}/' });
+    expect(await connect.failure('in')).toMatch(/^TypeError: cannot use db:\/\/ann:\[hidden]@\[hidden]\/\n +at .*tasks.sim.test.ts/);
+  });
+
+  it('divides a new table among its tasks, and repeats nothing', async () => {
+    const { system, connect, cluster, values } = await start();
+    system.insert('b', ...upTo(2_000).map((row) => `b${row}`));
+    await connect.create('in', { ...SOURCE, 'tasks.max': 2 });
+    await cluster.until(() => system.acknowledged.has('b'));
+    system.insert('a', 'a0');
+    await cluster.until(() => system.acknowledged.get('b') === 2_000 && system.acknowledged.has('a'));
+    expect((await connect.status('in')).tasks.map(({ share }) => share)).toEqual([{ tables: 'a' }, { tables: 'b' }]);
+    expect((await values('rows')).filter((value) => value !== '"a0"')).toEqual(upTo(2_000).map((row) => `"b${row}"`));
+  });
+});
+
+describe('a sink', () => {
+  it('gets the records in order, in batches of its size, and commits them', async () => {
+    const { system, cluster, connect, send, task } = await start();
+    await send(upTo(250).map(String));
+    await connect.create('out', SINK);
+    await cluster.until(async () => expect(await task('out')).toMatchObject({ records: 250, lag: 0 }));
+    expect([system.values, system.writes]).toEqual([upTo(250), [100, 100, 50]]);
+    const offsets = [{ partition: { kafka_topic: 'rows', kafka_partition: 0 }, offset: { kafka_offset: 250 } }];
+    await cluster.until(async () => expect(await connect.offsets('out')).toEqual(offsets));
+  });
+
+  it('stops exactly at a record that it cannot read, and goes on once the offset is moved', async () => {
+    const { system, cluster, connect, send, setState } = await start();
+    await send(['0', '1', '{oops', '3']);
+    await connect.create('out', { ...SINK, 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': false });
+    expect(await connect.failure('out')).toMatch(
+      /^The value converter failed for the record at offset 2 of rows-0: .*errors.tolerance=all/,
+    );
+    expect(await connect.offsets('out')).toMatchObject([{ offset: { kafka_offset: 2 } }]);
+    await setState('out', 'STOPPED');
+    const past = [{ partition: { kafka_topic: 'rows', kafka_partition: 0 }, offset: { kafka_offset: 3 } }];
+    await connect.ask((all, call) => all.alterOffsets('out', past, call));
+    await setState('out', 'RUNNING');
+    await cluster.until(() => expect(system.values).toEqual([0, 1, 3]));
+  });
+
+  it("keeps bad records as dead letters with Kafka's headers, and no secret", async () => {
+    const lines: string[] = [];
+    const write = (event: string, fields?: LogFields) => void lines.push(JSON.stringify([event, fields]));
+    const log: Logger = { ...silentLogger, info: write, warn: write, error: write, child: () => log };
+    const { system, cluster, connect, send, task } = await start({ log });
+    await send(['0', '{oops', '"poison"', '3']);
+    await connect.create('out', {
+      ...SINK,
+      ...TOLERANT,
+      'value.converter.schemas.enable': false,
+      login: 'hunter2',
+      'errors.log.enable': true,
+    });
+    await cluster.until(async () => expect(await task('out')).toMatchObject({ records: 2, skipped: 2, deadLetters: 2 }));
+    const [unreadable, refused] = await cluster.records('dead');
+    const prefixed = (headers: GivenConfig) =>
+      Object.fromEntries(Object.entries(headers).map(([name, value]) => [`__connect.errors.${name}`, value]));
+    const place = { topic: 'rows', partition: '0', 'connector.name': 'out', 'task.id': '0' };
+    expect(unreadable).toMatchObject({ value: '{oops', headers: prefixed({ ...place, offset: '1', stage: 'VALUE_CONVERTER' }) });
+    const message = 'The mock refuses this row for the login [hidden]';
+    expect(refused).toMatchObject({
+      value: '"poison"',
+      headers: prefixed({ offset: '2', stage: 'TASK_PUT', 'exception.message': message }),
+    });
+    expect(system.values).toEqual([0, 3]);
+    expect(lines.join()).toContain('mock.refused');
+    expect(JSON.stringify([lines, refused, await connect.status('out')])).not.toContain('hunter2');
+  });
+
+  it.each([true, false])('waits out an outage and loses nothing, with retry.in.place=%s', async (inPlace) => {
+    const { system, cluster, connect, send, task } = await start();
+    system.isDown = true;
+    await send(upTo(5).map(String));
+    await connect.create('out', { ...SINK, 'retry.in.place': inPlace });
+    await cluster.clock.advance('3m');
+    expect(await task('out')).toMatchObject({ state: 'RUNNING', waiting: 'The mock system is down.', lag: 5 });
+    system.isDown = false;
+    await cluster.until(async () => expect(await task('out')).toMatchObject({ records: 5, lag: 0 }));
+    expect(await task('out')).not.toHaveProperty('waiting');
+    expect([system.values, system.open]).toEqual([upTo(5), 1]);
+  });
+
+  it('repeats nothing when it is paused in the middle of a batch', async () => {
+    const { system, cluster, connect, send, task, setState } = await start();
+    await send(upTo(200).map(String));
+    await connect.create('out', { ...SINK, 'batch.size': 1, 'delay.ms': 100 });
+    await cluster.until(() => system.written.length > 3);
+    await setState('out', 'PAUSED');
+    await cluster.until(async () => (await task('out'))?.state === 'PAUSED');
+    expect([system.open, system.written.length < 20]).toEqual([0, true]);
+    await setState('out', 'RUNNING');
+    await cluster.until(() => system.values.includes(199));
+    expect(system.values).toEqual(upTo(200));
+  });
+
+  it("follows a pattern to new topics, but never to the workers' own", async () => {
+    const { system, cluster, connect, client, send } = await start();
+    await send(['1']);
+    await connect.create('out', { 'connector.class': 'MockSink', 'topics.regex': '.*' });
+    await cluster.until(() => system.written.length > 0);
+    await client.admin.createTopic({ name: 'later' });
+    await send(['2'], 'later');
+    await cluster.until(() => system.written.length > 1);
+    expect(system.written.map(({ topic }) => topic)).toEqual(['rows', 'later']);
+  });
+
+  it('applies transforms in order, also one that waits, and keeps where each record came from', async () => {
+    const times = defineTransform({
+      ...{ name: 'times', doc: 'Multiplies.', config: { by: { type: 'int', doc: 'The factor.' } } },
+      create:
+        ({ by }) =>
+        async (record) =>
+          record.value === 0 ? null : { ...record, topic: `${record.topic}x${by}`, value: Number(record.value) * by },
+    });
+    const { system, cluster, connect, send } = await start({ plugins: [times] });
+    await send(['0', '1']);
+    const steps = {
+      transforms: 'a, b',
+      'transforms.a.type': 'times',
+      'transforms.a.by': 2,
+      'transforms.b.type': 'times',
+      'transforms.b.by': 5,
+    };
+    await connect.create('out', { ...SINK, ...steps });
+    await cluster.until(() =>
+      expect(system.written).toMatchObject([{ topic: 'rowsx2x5', value: 10, origin: { topic: 'rows', offset: 1 } }]),
+    );
+  });
+});
