@@ -1,7 +1,7 @@
 /** Java's rules for numbers: how it prints, parses and narrows them. */
 import { Decimal } from '../../values/decimal.ts';
+import { int64Of } from '../../values/types.ts';
 
-const MAX_SAFE = BigInt(Number.MAX_SAFE_INTEGER);
 const FLOATING = /^[\0- ]*(?:([+-]?(?:NaN|Infinity))|([+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?)[fFdD]?)[\0- ]*$/;
 const FLOAT_DIGITS = 9;
 
@@ -66,10 +66,6 @@ export function truncated(value: number, bits: number): number | bigint {
 /** The nearest long. */
 export function clamped(value: bigint): number | bigint {
   return int64Of(BigInt.asIntN(64, value) === value ? value : value < 0n ? -(2n ** 63n) : 2n ** 63n - 1n);
-}
-
-function int64Of(value: bigint): number | bigint {
-  return value >= -MAX_SAFE && value <= MAX_SAFE ? Number(value) : value;
 }
 
 /** Rounding to a double and then to a float errs if the double lies halfway between two floats. The digits decide then. */

@@ -1,0 +1,58 @@
+/**
+ * Java's GregorianCalendar in UTC, for the United States: dates before 15 October 1582 are Julian, a week begins on Sunday, and the first
+ * week of a year or a month holds its first day. A `day` counts from 1970, a `month` from 0, and the `year` 0 is 1 BC.
+ */
+
+export const DAY_MS = 86_400_000;
+/** The range of a JavaScript Date, in milliseconds on each side of 1970: about 275,000 years. */
+export const MAX_TIME_MS = 8.64e15;
+const FIRST_GREGORIAN_DAY = -141_427;
+/** The days from 1 March of the year 0 to 1970, in each calendar. */
+const GREGORIAN_EPOCH = 719_468;
+const JULIAN_EPOCH = 719_470;
+
+export function modulo(value: number, divisor: number): number {
+  return ((value % divisor) + divisor) % divisor;
+}
+
+/** 0 is Sunday. */
+export function weekdayOf(day: number): number {
+  return modulo(day + 4, 7);
+}
+
+/** The first day of a month. A month past either end of the year counts on. */
+export function monthStart(year: number, month: number, isJulian: boolean): number {
+  // Years that begin in March have their leap day at the end.
+  const years = year + Math.floor((month - 2) / 12);
+  const days = 365 * years + Math.floor(years / 4) + Math.floor((153 * modulo(month - 2, 12) + 2) / 5);
+  return isJulian ? days - JULIAN_EPOCH : days - Math.floor(years / 100) + Math.floor(years / 400) - GREGORIAN_EPOCH;
+}
+
+/** Runs a calculation in the calendar that holds on the day that it finds. */
+export function dayBy(calculate: (isJulian: boolean) => number): number {
+  const gregorian = calculate(false);
+  return gregorian >= FIRST_GREGORIAN_DAY ? gregorian : calculate(true);
+}
+
+export function yearStart(year: number): number {
+  return dayBy((isJulian) => monthStart(year, 0, isJulian));
+}
+
+export interface CalendarDate {
+  readonly year: number;
+  readonly month: number;
+  /** From 1. */
+  readonly dayOfMonth: number;
+}
+
+export function dateOf(day: number): CalendarDate {
+  const isJulian = day < FIRST_GREGORIAN_DAY;
+  let months = Math.floor(((day + GREGORIAN_EPOCH) * 12) / (isJulian ? 365.25 : 365.2425)) + 3;
+  while (monthStart(0, months, isJulian) > day) months--;
+  return { year: Math.floor(months / 12), month: modulo(months, 12), dayOfMonth: day - monthStart(0, months, isJulian) + 1 };
+}
+
+/** The week, from 1, that holds `day` in a year or a month that begins at `start`. */
+export function weekOf(day: number, start: number): number {
+  return Math.floor((day - start + weekdayOf(start)) / 7) + 1;
+}

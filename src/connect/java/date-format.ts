@@ -1,0 +1,116 @@
+/** The patterns of Java's SimpleDateFormat, and formatting by them, in UTC and English. `date-parse.ts` reads dates. */
+import { messageOf } from '../../base/errors.ts';
+import { type CalendarDate, DAY_MS, dateOf, dayBy, modulo, monthStart, weekdayOf, weekOf, yearStart } from './calendar.ts';
+
+/** A run of one pattern letter. */
+export interface DateField {
+  readonly letter: string;
+  readonly count: number;
+}
+/** A string stands for itself. */
+export type DatePattern = readonly (DateField | string)[];
+
+export const MONTHS = 'January February March April May June July August September October November December'.split(' ');
+export const WEEKDAYS = 'Sunday Monday Tuesday Wednesday Thursday Friday Saturday'.split(' ');
+const LETTERS = 'GyYMLwWDdFEuaHkKhmsSzZX';
+
+/** @throws SyntaxError with a sentence */
+export function compileDatePattern(pattern: string): DatePattern {
+  return [...pattern.matchAll(/''|'((?:[^']|'')+)'(?!')|([a-zA-Z])\2*|[^a-zA-Z']+|'/g)].map(([whole, text, letter]) => {
+    if (whole === "'") throw new SyntaxError("A quote is not closed. Write '' for the character.");
+    if (letter === undefined) return (text ?? whole).replaceAll("''", "'");
+    if (!LETTERS.includes(letter)) throw new SyntaxError(`The letter ${letter} has no meaning. Put plain text in quotes: '${letter}'.`);
+    if (letter === 'X' && whole.length > 3) throw new SyntaxError('An offset is X, XX or XXX.');
+    return { letter, count: whole.length };
+  });
+}
+
+/** Returns what is wrong with a pattern, or undefined if it is right. */
+export function datePatternProblem(pattern: string): string | undefined {
+  try {
+    compileDatePattern(pattern);
+    return undefined;
+  } catch (error) {
+    return `This is not a pattern of Java's SimpleDateFormat. ${messageOf(error)}`;
+  }
+}
+
+/** `ms` counts from 1970. */
+export function formatDate(pattern: DatePattern, ms: number): string {
+  const time = modulo(ms, DAY_MS);
+  const day = (ms - time) / DAY_MS;
+  const date = dateOf(day);
+  let text = '';
+  for (const part of pattern) {
+    text += typeof part === 'string' ? part : (wordOf(part, date, day, time) ?? padded(part, numberOf(part.letter, date, day, time)));
+  }
+  return text;
+}
+
+function wordOf({ letter, count }: DateField, { year, month }: CalendarDate, day: number, time: number): string | undefined {
+  const length = count < 4 ? 3 : undefined;
+  switch (letter) {
+    case 'G':
+      return year > 0 ? 'AD' : 'BC';
+    case 'M':
+    case 'L':
+      return count < 3 ? undefined : MONTHS[month]?.slice(0, length);
+    case 'E':
+      return WEEKDAYS[weekdayOf(day)]?.slice(0, length);
+    case 'a':
+      return time < DAY_MS / 2 ? 'AM' : 'PM';
+    case 'z':
+      return count < 4 ? 'UTC' : 'Coordinated Universal Time';
+    case 'Z':
+      return '+0000';
+    case 'X':
+      return 'Z';
+    default:
+      return undefined;
+  }
+}
+
+function numberOf(letter: string, { year, month, dayOfMonth }: CalendarDate, day: number, time: number): number {
+  const hour = Math.floor(time / 3_600_000);
+  switch (letter) {
+    case 'y':
+      return year > 0 ? year : 1 - year;
+    case 'M':
+    case 'L':
+      return month + 1;
+    case 'd':
+      return dayOfMonth;
+    case 'H':
+      return hour;
+    case 'k':
+      return hour || 24;
+    case 'K':
+      return hour % 12;
+    case 'h':
+      return hour % 12 || 12;
+    case 'm':
+      return Math.floor(time / 60_000) % 60;
+    case 's':
+      return Math.floor(time / 1_000) % 60;
+    case 'S':
+      return time % 1_000;
+    case 'D':
+      return day - yearStart(year) + 1;
+    case 'u':
+      return weekdayOf(day) || 7;
+    case 'Y':
+    case 'w': {
+      const weekYear = dateOf(day + 6 - weekdayOf(day)).year;
+      return letter === 'Y' ? weekYear : weekOf(day, yearStart(weekYear));
+    }
+    default: {
+      const start = dayBy((isJulian) => monthStart(year, month, isJulian));
+      return letter === 'W' ? weekOf(day, start) : Math.floor((day - start) / 7) + 1;
+    }
+  }
+}
+
+function padded({ letter, count }: DateField, value: number): string {
+  const isShortYear = count === 2 && (letter === 'y' || letter === 'Y');
+  return (value < 0 ? '-' : '') + String(Math.abs(isShortYear ? value % 100 : value)).padStart(count, '0');
+}

@@ -1,0 +1,181 @@
+/** Reads a date as Java's lenient SimpleDateFormat does: a field that is too large carries over, and text after the date is ignored. */
+import { DAY_MS, dateOf, dayBy, MAX_TIME_MS, modulo, monthStart, weekdayOf } from './calendar.ts';
+import { type DateField, type DatePattern, MONTHS, WEEKDAYS } from './date-format.ts';
+
+const HOUR_MS = 3_600_000;
+const abbreviated = (names: readonly string[]) => names.map((name) => name.slice(0, 3));
+/** Each list is tried in turn. */
+const WORDS: Readonly<Record<string, readonly (readonly string[])[]>> = {
+  G: [['BC', 'AD']],
+  a: [['AM', 'PM']],
+  M: [MONTHS, abbreviated(MONTHS)],
+  E: [WEEKDAYS, abbreviated(WEEKDAYS)],
+};
+/** Hours east of Greenwich. */
+const ZONES = Object.entries({
+  UTC: 0,
+  'Coordinated Universal Time': 0,
+  EST: -5,
+  EDT: -4,
+  CST: -6,
+  CDT: -5,
+  MST: -7,
+  MDT: -6,
+  PST: -8,
+  PDT: -7,
+  CET: 1,
+  CEST: 2,
+  EET: 2,
+  EEST: 3,
+  JST: 9,
+});
+const ISO_OFFSETS = [/Z|([+-])(\d\d)/y, /Z|([+-])(\d\d)(\d\d)/y, /Z|([+-])(\d\d):(\d\d)/y];
+const OFFSET = /([+-])(\d\d)(\d\d)/y;
+const GMT_OFFSET = /GMT(?:([+-])(\d\d?):(\d\d)|(?![+-]))/iy;
+
+/**
+ * Returns milliseconds since 1970, or undefined if the text does not fit the pattern.
+ * @param nowMs places a year of two digits: at most 80 years before it, and less than 20 after
+ */
+export function parseDate(pattern: DatePattern, text: string, nowMs: number): number | undefined {
+  const reading = new Reading(text, nowMs);
+  const isRead = pattern.every((part, at) => (typeof part === 'string' ? reading.literal(part) : reading.field(part, pattern[at + 1])));
+  const ms = isRead ? reading.time() : Number.NaN;
+  return Math.abs(ms) <= MAX_TIME_MS ? ms : undefined;
+}
+
+function isNumeric({ letter, count }: DateField): boolean {
+  return letter === 'M' || letter === 'L' ? count < 3 : !'GEazZX'.includes(letter);
+}
+
+class Reading {
+  readonly #text: string;
+  readonly #nowMs: number;
+  /** By pattern letter, in the order of reading. Where fields disagree, the later one wins. */
+  readonly #fields = new Map<string, number>();
+  #at = 0;
+  /** Set if a year of two digits is the first of the hundred. The date then decides its century. */
+  #centuryStartMs: number | undefined;
+
+  constructor(text: string, nowMs: number) {
+    this.#text = text;
+    this.#nowMs = nowMs;
+  }
+
+  literal(text: string): boolean {
+    this.#at += text.length;
+    return this.#text.startsWith(text, this.#at - text.length);
+  }
+
+  field(field: DateField, next: DateField | string | undefined): boolean {
+    const letter = field.letter === 'L' ? 'M' : field.letter;
+    const start = this.#at;
+    if (!isNumeric(field) && letter in WORDS) return WORDS[letter]?.some((names) => this.#word(letter, names)) ?? false;
+    this.#take(/[ \t]*/y);
+    if (!isNumeric(field)) return this.#zone(field, this.#at === start);
+    // The count matters only where two numbers touch.
+    const end = typeof next === 'object' && isNumeric(next) ? start + field.count : this.#text.length;
+    const digits = /^-?\d+/.exec(this.#text.slice(this.#at, end))?.[0];
+    if (digits === undefined || end > this.#text.length || Math.abs(Number(digits)) >= 2 ** 31) return false;
+    this.#at += digits.length;
+    const value = Number(digits);
+    if (letter === 'y' || letter === 'Y') this.#set(letter, field.count < 3 && /^\d\d$/.test(digits) ? this.#fullYear(value) : value);
+    else if (letter === 'k') this.#set('H', value === 24 ? 0 : value);
+    else if (letter === 'h') this.#set('K', value === 12 ? 0 : value);
+    else if (letter === 'u') this.#set('E', value % 7);
+    else this.#set(letter, letter === 'M' ? value - 1 : value);
+    return letter !== 'u' || (value >= 1 && value <= 7);
+  }
+
+  time(): number {
+    const ms = this.#timeIn(0);
+    return ms < (this.#centuryStartMs ?? ms) ? this.#timeIn(100) : ms;
+  }
+
+  #word(letter: string, names: readonly string[]): boolean {
+    const index = names.findIndex((name) => this.#takeWord(name));
+    if (index >= 0) this.#set(letter, index);
+    return index >= 0;
+  }
+
+  #zone({ letter, count }: DateField, isAdjacent: boolean): boolean {
+    const offset = letter === 'X' ? this.#take(ISO_OFFSETS[count - 1] as RegExp) : this.#take(OFFSET);
+    const [whole, sign, hours = 0, minutes = 0] = offset ?? (letter !== 'X' && isAdjacent ? this.#take(GMT_OFFSET) : undefined) ?? [];
+    const named = whole === undefined && letter !== 'X' ? ZONES.find(([name]) => this.#takeWord(name)) : undefined;
+    this.#set('Z', (named?.[1] ?? 0) * HOUR_MS + (sign === '-' ? -1 : 1) * (Number(hours) * HOUR_MS + Number(minutes) * 60_000));
+    return (whole ?? named) !== undefined && Number(hours) < 24 && Number(minutes) < 60;
+  }
+
+  #fullYear(short: number): number {
+    const { year, month, dayOfMonth } = dateOf(Math.floor(this.#nowMs / DAY_MS));
+    const first = year - 80;
+    const startMs = (monthStart(first, month, false) + dayOfMonth - 1) * DAY_MS + modulo(this.#nowMs, DAY_MS);
+    this.#centuryStartMs = short === first % 100 ? startMs : undefined;
+    return first + modulo(short - first, 100);
+  }
+
+  #timeIn(laterYears: number): number {
+    const get = (letter: string, fallback = 0) => this.#fields.get(letter) ?? fallback;
+    const isHalfDay = this.#order('H') === 0 || this.#orderOfBoth('K', 'a') > this.#order('H');
+    const hour = isHalfDay ? get('K') + 12 * get('a') : get('H');
+    const time = hour * HOUR_MS + get('m') * 60_000 + get('s') * 1_000 + get('S');
+    const carried = Math.floor(time / DAY_MS);
+    const isWeekDate = this.#order('Y') > this.#order('y');
+    const yearOfEra = (isWeekDate ? get('Y') : get('y', 1970)) + laterYears;
+    const year = get('G', 1) === 1 ? yearOfEra : 1 - yearOfEra;
+    const rule = isWeekDate ? 'w' : this.#rule();
+    // Java counts the days and weeks of 1582 from its Julian start.
+    const day =
+      year === 1582 && (rule === 'w' || rule === 'D')
+        ? carried + this.#day(rule, year, true)
+        : dayBy((isJulian) => carried + this.#day(rule, year, isJulian));
+    return day * DAY_MS + modulo(time, DAY_MS) - get('Z');
+  }
+
+  /** The letter of the field that says which day it is. A week's number counts in full only together with a weekday. */
+  #rule(): string {
+    const latest = (orders: Record<string, number>) => {
+      const ranked = Object.entries(orders).sort(([a, x], [b, y]) => y - x || this.#order(b) - this.#order(a));
+      return ranked.find(([, order]) => order > 0)?.[0];
+    };
+    const [d, D, W, F, w, E] = [...'dDWFwE'].map((letter) => this.#order(letter)) as [number, number, number, number, number, number];
+    const complete = { d, D, W: this.#orderOfBoth('W', 'E'), F: this.#orderOfBoth('F', 'E'), w: this.#orderOfBoth('w', 'E') };
+    return latest(complete) ?? latest({ W, F: Math.max(F, E), w }) ?? 'd';
+  }
+
+  #day(rule: string, year: number, isJulian: boolean): number {
+    const count = this.#fields.get(rule) ?? 1;
+    const month = rule === 'D' || rule === 'w' ? 0 : (this.#fields.get('M') ?? 0);
+    const start = monthStart(year, rule === 'F' && count < 0 ? month + 1 : month, isJulian);
+    if (rule === 'd' || rule === 'D') return start + count - 1;
+    const ahead = (this.#fields.get('E') ?? 0) - weekdayOf(start);
+    return rule === 'F' ? start + modulo(ahead, 7) + 7 * (count < 0 ? count : count - 1) : start + ahead + 7 * (count - 1);
+  }
+
+  #set(letter: string, value: number): void {
+    this.#fields.delete(letter);
+    this.#fields.set(letter, value);
+  }
+
+  /** 0 if the field was not read. */
+  #order(letter: string): number {
+    return this.#fields.has(letter) ? [...this.#fields.keys()].indexOf(letter) + 1 : 0;
+  }
+
+  #orderOfBoth(first: string, second: string): number {
+    return this.#fields.has(first) && this.#fields.has(second) ? Math.max(this.#order(first), this.#order(second)) : 0;
+  }
+
+  #takeWord(word: string): boolean {
+    const isThere = this.#text.slice(this.#at, this.#at + word.length).toLowerCase() === word.toLowerCase();
+    if (isThere) this.#at += word.length;
+    return isThere;
+  }
+
+  #take(sticky: RegExp): RegExpExecArray | undefined {
+    sticky.lastIndex = this.#at;
+    const found = sticky.exec(this.#text) ?? undefined;
+    this.#at += found?.[0].length ?? 0;
+    return found;
+  }
+}

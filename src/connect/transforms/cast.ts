@@ -1,0 +1,131 @@
+/** Cast: changes the type of fields, or of a whole key or value, by Java's rules. */
+import { toBase64 } from '../../base/base64.ts';
+import { quoted } from '../../base/format-value.ts';
+import { JsonNumber } from '../../base/json/tree.ts';
+import { Decimal } from '../../values/decimal.ts';
+import { BITS } from '../../values/scalars.ts';
+import { DataError } from '../api/errors.ts';
+import { type Data, LOGICAL, type Schema, type SchemaType, type Value } from '../api/record.ts';
+import { DAY_MS } from '../java/calendar.ts';
+import { compileDatePattern, formatDate } from '../java/date-format.ts';
+import { decimalText, doubleText, floatText, parseFloating, parseInteger, truncated, wrapped } from '../java/numbers.ts';
+import { defineForParts, notEmpty, REPLACE_NULL } from './parts.ts';
+import { bySchema, fieldConverter, fieldSubject, kindOf, withFields } from './structs.ts';
+import { checkedTime, timeOf } from './timestamp-converter.ts';
+
+const TARGETS = ['int8', 'int16', 'int32', 'int64', 'float32', 'float64', 'boolean', 'string'] as const;
+type Target = (typeof TARGETS)[number];
+
+const DATE = compileDatePattern('yyyy-MM-dd');
+const TIME = compileDatePattern("HH:mm:ss.SSS'Z'");
+const TIMESTAMP = [...DATE, 'T', ...TIME];
+
+export const cast = defineForParts({
+  name: 'cast',
+  className: 'Cast',
+  doc: (part) => `Changes the type of the ${part}, or of some of its fields.`,
+  config: {
+    spec: {
+      type: 'list',
+      doc: `One type for the whole, or pairs such as \`age:int32,zip:string\`. The types are ${TARGETS.join(', ')}.`,
+      check: (spec) => notEmpty(spec) ?? specProblem(spec),
+    },
+    ...REPLACE_NULL,
+  },
+  create(config, { part }) {
+    const pairs = config.spec.map(pairOf) as [string | undefined, Target][];
+    const targets = new Map(pairs);
+    const whole = targets.get(undefined);
+    const names = pairs.flatMap(([name]) => name ?? []);
+    const castFields = fieldConverter(names, part, config['replace.null.with.default'], (data, name) =>
+      castValue(data, targets.get(name) as Target, () => fieldSubject(name)),
+    );
+    const schemaOf = bySchema((schema): Schema => {
+      if (whole !== undefined) {
+        // The name of a logical type would be wrong for the new type.
+        const { name, version, doc, parameters }: Partial<Schema> = Object.values<unknown>(LOGICAL).includes(schema.name) ? {} : schema;
+        return { ...castSchema(schema, whole, part), name, version, doc, parameters };
+      }
+      const fields = (schema.fields ?? []).map((field) => {
+        const target = targets.get(field.name);
+        return target === undefined ? field : { name: field.name, schema: castSchema(field.schema, target, fieldSubject(field.name)) };
+      });
+      const fallback = schema.default == null ? undefined : castFields({ schema, value: schema.default });
+      return { ...withFields(schema, fields), optional: schema.optional, default: fallback };
+    });
+    return (data) => {
+      if (data.value === null) return data;
+      const value = whole === undefined ? castFields(data) : castValue(data, whole, () => part);
+      return { schema: data.schema && schemaOf(data.schema), value };
+    };
+  },
+});
+
+function pairOf(entry: string): [name: string | undefined, type: string] {
+  const colon = entry.indexOf(':');
+  const type = entry.slice(colon + 1).trim();
+  return [colon < 0 ? undefined : entry.slice(0, colon).trim(), type.toLowerCase()];
+}
+
+function specProblem(spec: readonly string[]): string | undefined {
+  const pairs = [...new Set(spec)].map(pairOf);
+  const wrong = pairs.find(([, type]) => !TARGETS.includes(type as Target));
+  if (wrong !== undefined) return `There is no type ${quoted(wrong[1])}. Use one of ${TARGETS.join(', ')}.`;
+  const isMixed = pairs.length > 1 && pairs.some(([name]) => name === undefined);
+  return isMixed ? 'Give either one type for the whole, or only pairs of a field and a type.' : undefined;
+}
+
+function castSchema(schema: Schema, target: Target, subject: string): Schema {
+  const type: SchemaType = target === 'float32' ? 'float' : target === 'float64' ? 'double' : target;
+  const fallback = schema.default == null ? undefined : castValue({ schema, value: schema.default }, target, () => `default of the ${subject}`);
+  return { type, optional: schema.optional, default: fallback };
+}
+
+function castValue(data: Data, target: Target, subject: () => string): Value {
+  const { schema, value } = data;
+  const result = target === 'string' ? textOf(data, subject) : scalarOf(data, target);
+  // Without a schema nothing says that this is a float, so it must be the double that prints as one.
+  if (result !== undefined) return target === 'float32' && schema === undefined ? Number(floatText(result as number)) : result;
+  const found = typeof value === 'string' ? quoted(value) : kindOf(data);
+  const advice = typeof value === 'string' ? 'Correct the data, or choose another type in `spec`.' : 'Leave it out of `spec`.';
+  throw new DataError(`The ${subject()} is ${found}, which cannot be cast to ${target}. ${advice}`);
+}
+
+function isFloating({ schema, value }: Data): boolean {
+  return schema === undefined ? !Number.isSafeInteger(value) : schema.type === 'float' || schema.type === 'double';
+}
+
+function textOf(data: Data, subject: () => string): string | undefined {
+  const { schema, value } = data;
+  const time = timeOf(data);
+  if (time !== undefined) {
+    const ms = checkedTime(time, subject);
+    return formatDate(schema?.name === LOGICAL.time ? TIME : ms % DAY_MS === 0 ? DATE : TIMESTAMP, ms);
+  }
+  if (typeof value === 'number' && isFloating(data)) return schema?.type === 'float' ? floatText(value) : doubleText(value);
+  if (typeof value !== 'object') return String(value);
+  if (value instanceof JsonNumber) return value.text;
+  return value instanceof Decimal ? decimalText(value) : value instanceof Uint8Array ? toBase64(value) : undefined;
+}
+
+function scalarOf(data: Data, target: Exclude<Target, 'string'>): Value | undefined {
+  const { value } = data;
+  const isFloat = target === 'float32' || target === 'float64';
+  if (typeof value === 'string') {
+    if (target === 'boolean') return value.toLowerCase() === 'true';
+    return isFloat ? parseFloating(value, target === 'float32' ? 32 : 64) : parseInteger(value, BITS[target]);
+  }
+  const number = numberOf(value);
+  if (number === undefined) return undefined;
+  if (target === 'float32') return typeof number === 'number' ? Math.fround(number) : parseFloating(String(number), 32);
+  if (target === 'float64') return typeof number === 'number' ? number : Number(String(number));
+  const bits = target === 'boolean' ? 64 : BITS[target];
+  const integer = typeof value === 'number' && isFloating(data) ? truncated(value, bits) : wrapped(number, bits);
+  return target === 'boolean' ? integer !== 0 : integer;
+}
+
+function numberOf(value: Value): number | bigint | Decimal | undefined {
+  if (typeof value === 'number' || typeof value === 'bigint' || value instanceof Decimal) return value;
+  if (typeof value === 'boolean' || value instanceof Date) return Number(value);
+  return value instanceof JsonNumber ? Decimal.parse(value.text) : undefined;
+}

@@ -1,0 +1,70 @@
+/** ExtractField and its opposite, HoistField. */
+import type { Data, Field, Schema, Value } from '../api/record.ts';
+import { defineForParts, REPLACE_NULL } from './parts.ts';
+import { bySchema, fieldSubject, own, read, requiredField, structOf } from './structs.ts';
+
+/** A step in backticks ends at a backtick that no backslash precedes, and that a dot or the end follows. */
+const STEP = /(?:`(.*?)(?<!\\)`|(?!`)([^.]*))(\.|$)/sy;
+
+export const extractField = defineForParts({
+  name: 'extract-field',
+  className: 'ExtractField',
+  doc: (part) => `Replaces the ${part} with one of its fields.`,
+  config: {
+    field: { type: 'string', doc: 'The field to extract.' },
+    'field.syntax.version': {
+      type: 'enum',
+      values: ['V1', 'V2'],
+      default: 'V1',
+      doc: 'With V2, `field` is a path such as a.b, and a name that holds a dot goes in backticks.',
+    },
+    ...REPLACE_NULL,
+  },
+  check: (config) =>
+    config['field.syntax.version'] === 'V2' && pathOf(config.field) === undefined
+      ? [{ key: 'field', message: 'A backtick is not closed. Put another one before the next dot, or at the end.' }]
+      : [],
+  create(config, { part }) {
+    const path = config['field.syntax.version'] === 'V2' ? (pathOf(config.field) as string[]) : [config.field];
+    const subjects = [part, ...path.map(fieldSubject)];
+    const fieldsOf = bySchema((schema) => {
+      const fields: Field[] = [];
+      for (const [at, name] of path.entries()) fields.push(requiredField(fields.at(-1)?.schema ?? schema, name, subjects[at] ?? part, 'field'));
+      return fields;
+    });
+    return ({ schema, value: whole }) => {
+      if (whole !== null) structOf({ schema, value: whole }, part);
+      const fields = schema && fieldsOf(schema);
+      let value: Value = whole;
+      for (let at = 0; at < path.length && value !== null; at++) {
+        const struct = structOf({ value }, subjects[at] ?? part);
+        const field = fields?.[at];
+        // As in Kafka, the structs on the way always have their defaults.
+        value = field ? read(struct, field, config['replace.null.with.default'] || at < path.length - 1) : own(struct, path[at] as string);
+      }
+      return { schema: fields?.at(-1)?.schema, value };
+    };
+  },
+});
+
+export const hoistField = defineForParts({
+  name: 'hoist-field',
+  className: 'HoistField',
+  doc: (part) => `Wraps the ${part} in a struct with one field.`,
+  config: { field: { type: 'string', doc: 'The name of the new field.' } },
+  create({ field }) {
+    const schemaOf = bySchema((schema): Schema => ({ type: 'struct', fields: [{ name: field, schema }] }));
+    return ({ schema, value }): Data => ({ schema: schema && schemaOf(schema), value: { [field]: value } });
+  },
+});
+
+/** Returns undefined if a backtick is not closed. */
+function pathOf(text: string): string[] | undefined {
+  const steps: string[] = [];
+  STEP.lastIndex = 0;
+  for (let step = STEP.exec(text); step !== null; step = STEP.exec(text)) {
+    steps.push(step[1]?.replaceAll('\\`.', '`.') ?? step[2] ?? '');
+    if (step[3] === '') return steps;
+  }
+  return undefined;
+}

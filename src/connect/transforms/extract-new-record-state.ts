@@ -1,0 +1,178 @@
+/** Debezium's ExtractNewRecordState: replaces a change event with its row. */
+import { quoted } from '../../base/format-value.ts';
+import { put } from '../../values/types.ts';
+import { DataError } from '../api/errors.ts';
+import { defineTransform } from '../api/plugin.ts';
+import type { ConnectRecord, Data, Header, Schema, Struct } from '../api/record.ts';
+import type { ConfigOf } from '../api/settings.ts';
+import { entriesProblem, envelopeFields, envelopeReader } from './envelope-fields.ts';
+import { REPLACE_NULL } from './parts.ts';
+import { remembered } from './remembered.ts';
+import { fieldRenamer } from './replace-field.ts';
+import { bySchema, draftOf, fieldSubject, findField, kindOf, objectOf, own, read, requiredField, structOf, withFields } from './structs.ts';
+
+/** What becomes of a delete event, and whether the tombstone after it stays. `none` keeps the row's schema, and `tombstone` has none. */
+const MODES = {
+  drop: { deletes: 'drop', keepsTombstones: false },
+  tombstone: { deletes: 'none', keepsTombstones: false },
+  'delete-to-tombstone': { deletes: 'tombstone', keepsTombstones: false },
+  rewrite: { deletes: 'rewrite', keepsTombstones: false },
+  'rewrite-with-tombstone': { deletes: 'rewrite', keepsTombstones: true },
+} as const;
+const STRING: Schema = { type: 'string' };
+const OPTIONAL_STRING: Schema = { type: 'string', optional: true };
+const OLDER = 'Keys of older releases';
+
+const CONFIG = {
+  'delete.tombstone.handling.mode': {
+    type: 'enum',
+    values: ['drop', 'tombstone', 'delete-to-tombstone', 'rewrite', 'rewrite-with-tombstone'],
+    default: null,
+    importance: 'high',
+    doc:
+      'What a delete becomes: nothing, a null value, a null value without a schema, or the old row with `__deleted`. Only ' +
+      "`rewrite-with-tombstone` also keeps the source's tombstone. Default: `tombstone`, unless an older key is set.",
+  },
+  'add.fields': {
+    type: 'list',
+    default: [],
+    importance: 'medium',
+    doc: 'Fields of the event to add to the row, such as `op,table,source.ts_ms:time`.',
+    check: entriesProblem,
+  },
+  'add.fields.prefix': { type: 'string', default: '__', doc: 'The start of the names of added fields.' },
+  'add.headers': { type: 'list', default: [], doc: 'Like `add.fields`, but it adds headers.', check: entriesProblem },
+  'add.headers.prefix': { type: 'string', default: '__', doc: 'The start of the names of added headers.' },
+  'route.by.field': { type: 'string', default: '', doc: 'A column whose text becomes the topic, unless it is null or blank.' },
+  'drop.fields.header.name': { type: 'string', default: '', doc: 'A header that holds a list of fields to remove from the row.' },
+  'drop.fields.from.key': { type: 'boolean', default: false, doc: 'Whether those fields are removed from the key too.' },
+  'drop.fields.keep.schema.compatible': { type: 'boolean', default: true, doc: 'Whether only optional fields are removed.' },
+  ...REPLACE_NULL,
+  'delete.handling.mode': {
+    type: 'enum',
+    values: ['drop', 'rewrite', 'none'],
+    default: null,
+    group: OLDER,
+    doc: 'What a delete becomes: nothing, the old row with `__deleted`, or a null value. Default: `drop`, if another older key is set.',
+  },
+  'drop.tombstones': { type: 'boolean', default: null, group: OLDER, doc: "Whether the source's tombstones are dropped. Default: true." },
+  'drop.deletes': { type: 'boolean', default: null, group: OLDER, doc: 'With false, it is like `delete.handling.mode=none`.' },
+  'add.source.fields': { type: 'list', default: [], group: OLDER, doc: 'Fields of `source` to add to the row, each after `__`.' },
+  'operation.header': { type: 'boolean', default: false, group: OLDER, doc: 'Whether `op` goes into the header `__debezium-operation`.' },
+} as const;
+type Config = ConfigOf<typeof CONFIG>;
+
+export const extractNewRecordState = defineTransform({
+  name: 'extract-new-record-state',
+  classes: ['io.debezium.transforms.ExtractNewRecordState', 'io.debezium.transforms.UnwrapFromEnvelope'],
+  doc: "Replaces a change event in Debezium's envelope with the row after the change.",
+  config: CONFIG,
+  create(config) {
+    const { deletes, keepsTombstones } = modeOf(config);
+    const withDefault = config['replace.null.with.default'];
+    const headerFields = [
+      ...envelopeFields(config['add.headers'], config['add.headers.prefix']),
+      ...envelopeFields(config['operation.header'] ? ['op:debezium-operation'] : [], '__'),
+    ];
+    const tombstoneHeaders = headerFields.flatMap(({ name, newName }) => (name === 'op' ? { key: newName, schema: STRING, value: 'd' } : []));
+    const readHeaders = envelopeReader(headerFields);
+    const completeRow = rowCompleter(config, deletes === 'rewrite');
+    const dropFields = fieldDropper(config);
+    return (record) => {
+      if (record.value === null) return keepsTombstones ? { ...record, headers: [...record.headers, ...tombstoneHeaders] } : null;
+      const envelope = envelopeOf(record);
+      if (envelope === undefined) return record;
+      const after = rowOf(record, envelope, 'after', withDefault);
+      const isDelete = after.value === null;
+      const row = isDelete ? rowOf(record, envelope, 'before', withDefault) : after;
+      // An event without any row is a truncation.
+      if (row.value === null || (isDelete && deletes === 'drop')) return null;
+      const { schema, value } =
+        !isDelete || deletes === 'rewrite'
+          ? completeRow(row, record.valueSchema, envelope, isDelete)
+          : { schema: deletes === 'none' ? after.schema : undefined, value: null };
+      const topic = topicOf(row, config['route.by.field']) ?? record.topic;
+      const headers = headerFields.length === 0 ? record.headers : [...record.headers, ...readHeaders(record.valueSchema, envelope)];
+      return dropFields({ ...record, topic, valueSchema: schema, value, headers });
+    };
+  },
+});
+
+function modeOf(config: Config): { readonly deletes: (typeof MODES)[keyof typeof MODES]['deletes']; readonly keepsTombstones: boolean } {
+  const { 'delete.handling.mode': deletes, 'drop.tombstones': dropsTombstones, 'drop.deletes': dropsDeletes } = config;
+  const mode = config['delete.tombstone.handling.mode'];
+  if (mode !== undefined || (deletes ?? dropsTombstones ?? dropsDeletes) === undefined) return MODES[mode ?? 'tombstone'];
+  return { deletes: deletes ?? (dropsDeletes === false ? 'none' : 'drop'), keepsTombstones: dropsTombstones === false };
+}
+
+/** Returns undefined for any other record, such as a heartbeat. */
+function envelopeOf({ valueSchema: schema, value }: ConnectRecord): Struct | undefined {
+  const struct = objectOf(value);
+  if (struct === undefined || schema !== undefined) return schema?.name?.endsWith('.Envelope') ? struct : undefined;
+  const op = own(struct, 'op');
+  const hasRow = Object.hasOwn(struct, 'after') || Object.hasOwn(struct, 'before') || op === 't';
+  return hasRow && typeof op === 'string' && objectOf(own(struct, 'source')) !== undefined ? struct : undefined;
+}
+
+function rowOf({ valueSchema }: ConnectRecord, envelope: Struct, name: 'before' | 'after', withDefault: boolean): Data {
+  if (valueSchema === undefined) return { value: own(envelope, name) };
+  const field = findField(valueSchema, name);
+  if (field !== undefined) return { schema: field.schema, value: read(envelope, field, withDefault) };
+  throw new DataError(`The change event has no field ${quoted(name)}. Put this transform before the one that removes it.`);
+}
+
+function topicOf(row: Data, name: string): string | undefined {
+  if (name === '') return undefined;
+  const struct = structOf(row, 'row');
+  const field = row.schema && requiredField(row.schema, name, 'row', 'route.by.field');
+  const value = field ? read(struct, field, true) : own(struct, name);
+  if (value === null || typeof value === 'string') return value?.trim() ? value : undefined;
+  throw new DataError(`The ${fieldSubject(name)} is ${kindOf({ schema: field?.schema, value })}. Name a text column in \`route.by.field\`.`);
+}
+
+/** Returns a function that adds `__deleted` and the configured fields to a row. */
+function rowCompleter(config: Config, marksDeleted: boolean) {
+  const readFields = envelopeReader([
+    ...envelopeFields(config['add.fields'], config['add.fields.prefix']),
+    ...config['add.source.fields'].map((name) => ({ parent: 'source', name, newName: `__${name}` })),
+  ]);
+  const withDefault = marksDeleted && config['replace.null.with.default'];
+  // The added fields depend only on the envelope's schema. Its rows before and after usually share theirs.
+  const schemasOf = bySchema(() => new WeakMap<Schema, Schema>());
+  return (row: Data, envelopeSchema: Schema | undefined, envelope: Struct, isDelete: boolean): Data => {
+    const added: Header[] = readFields(envelopeSchema, envelope);
+    if (marksDeleted) added.unshift({ key: '__deleted', schema: OPTIONAL_STRING, value: String(isDelete) });
+    const value = draftOf(row, 'row', withDefault);
+    for (const each of added) put(value, each.key, each.value);
+    if (envelopeSchema === undefined || row.schema === undefined) return { value };
+    const schemas = schemasOf(envelopeSchema);
+    if (!schemas.has(row.schema)) {
+      const fields = added.map(({ key, schema }) => ({ name: key, schema: schema as Schema }));
+      schemas.set(row.schema, withFields(row.schema, [...(row.schema.fields ?? []), ...fields]));
+    }
+    return { schema: schemas.get(row.schema), value };
+  };
+}
+
+/** Returns a function that removes the fields that a header lists. */
+function fieldDropper(config: Config): (record: ConnectRecord) => ConnectRecord {
+  const { 'drop.fields.header.name': headerName, 'drop.fields.keep.schema.compatible': keepsRequired } = config;
+  const dropperOf = remembered((list) => {
+    const names = new Set<unknown>(JSON.parse(list));
+    return fieldRenamer((name) => (names.has(name) ? undefined : name), 'row or its key', true);
+  });
+  const without = (data: Data, names: readonly string[]): Data => {
+    const { schema } = data;
+    const dropped = keepsRequired && schema !== undefined ? names.filter((name) => findField(schema, name)?.schema.optional) : names;
+    return dropped.length === 0 ? data : dropperOf(JSON.stringify(dropped))(data);
+  };
+  return (record) => {
+    const names = headerName === '' ? null : (record.headers.find(({ key }) => key === headerName)?.value ?? null);
+    if (names === null) return record;
+    if (!Array.isArray(names) || names.some((name) => typeof name !== 'string'))
+      throw new DataError(`The header ${quoted(headerName)} is no list of names. Write it as ["a","b"], or correct \`drop.fields.header.name\`.`);
+    const key = without({ schema: record.keySchema, value: record.key }, config['drop.fields.from.key'] ? names : []);
+    const { schema: valueSchema, value } = without({ schema: record.valueSchema, value: record.value }, names);
+    return { ...record, keySchema: key.schema, key: key.value, valueSchema, value };
+  };
+}

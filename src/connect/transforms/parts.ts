@@ -1,0 +1,49 @@
+/** Defines a transform once, for both the key and the value. */
+import { defineTransform, type PluginDefinition, type TransformDefinition } from '../api/plugin.ts';
+import type { ConnectRecord, Data, Header } from '../api/record.ts';
+import type { ConfigOf, Settings } from '../api/settings.ts';
+
+export const KAFKA_PACKAGE = 'org.apache.kafka.connect.transforms';
+
+export type Part = 'key' | 'value';
+
+/** Returns the new key or value, and the record's headers if they change. */
+export type Change = (data: Data, record: ConnectRecord) => Data & { readonly headers?: readonly Header[] };
+
+type Context = Parameters<TransformDefinition['create']>[1] & { readonly part: Part };
+
+interface PartDefinition<Declared extends Settings> extends Pick<PluginDefinition<Declared>, 'name' | 'config' | 'check'> {
+  /** Without its package. */
+  readonly className: string;
+  doc(part: Part): string;
+  create(config: ConfigOf<Declared>, context: Context): Change;
+}
+
+export const REPLACE_NULL = {
+  'replace.null.with.default': { type: 'boolean', default: true, doc: 'Whether a field that is null gets the default of its schema.' },
+} as const;
+
+export function notEmpty(value: string | readonly string[]): string | undefined {
+  return value.length === 0 ? 'This key must not be empty.' : undefined;
+}
+
+/** The name `cast` and the class `Cast` give `cast-key` with `Cast$Key`, and `cast-value` with `Cast$Value`. */
+export function defineForParts<const Declared extends Settings>(definition: PartDefinition<Declared>): TransformDefinition[] {
+  const { className, ...shared } = definition;
+  return (['key', 'value'] as const).map((part) =>
+    defineTransform<Declared>({
+      ...shared,
+      name: `${definition.name}-${part}`,
+      classes: [`${KAFKA_PACKAGE}.${className}$${part === 'key' ? 'Key' : 'Value'}`],
+      doc: definition.doc(part),
+      create(config, context) {
+        const change = definition.create(config, { ...context, part });
+        return (record) => {
+          const given = part === 'key' ? { schema: record.keySchema, value: record.key } : { schema: record.valueSchema, value: record.value };
+          const { schema, value, headers = record.headers }: ReturnType<Change> = change(given, record);
+          return part === 'key' ? { ...record, keySchema: schema, key: value, headers } : { ...record, valueSchema: schema, value, headers };
+        };
+      },
+    }),
+  );
+}

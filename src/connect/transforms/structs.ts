@@ -1,0 +1,117 @@
+/** Reads and builds structs, with a schema or without one. */
+import { quoted } from '../../base/format-value.ts';
+import { JsonNumber } from '../../base/json/tree.ts';
+import { Decimal } from '../../values/decimal.ts';
+import { put } from '../../values/types.ts';
+import { DataError } from '../api/errors.ts';
+import type { Data, Field, Schema, Struct, Value } from '../api/record.ts';
+
+export type Draft = Record<string, Value>;
+
+const MAX_LISTED_FIELDS = 20;
+
+/** Returns a value without a schema as an object, if it is an object or a Map. */
+export function objectOf(value: Value): Struct | undefined {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined;
+  if (value instanceof Map) return Object.fromEntries(value);
+  const isScalar = value instanceof JsonNumber || value instanceof Decimal || value instanceof Uint8Array || value instanceof Date;
+  return isScalar ? undefined : (value as Struct);
+}
+
+/** `subject` names the data in a sentence, such as `value` or `field 'a'`. @throws DataError unless it has fields */
+export function structOf({ schema, value }: Data, subject: string): Struct {
+  const struct = schema === undefined || schema.type === 'struct' ? objectOf(value) : undefined;
+  if (struct !== undefined) return struct;
+  const advice =
+    value === null
+      ? 'Skip such records with a predicate, such as RecordIsTombstone with negate=true.'
+      : 'Use a converter that reads its fields, or wrap it with HoistField.';
+  throw new DataError(`The ${subject} is ${kindOf({ schema, value })}, so it has no fields. ${advice}`);
+}
+
+/** Says what the data is, without showing it. */
+export function kindOf({ schema, value }: Data): string {
+  if (value === null) return 'null';
+  if (schema !== undefined) return `of the type ${schema.type === 'struct' ? 'struct' : (schema.name?.split('.').at(-1) ?? schema.type)}`;
+  if (value instanceof JsonNumber || value instanceof Decimal || typeof value === 'bigint') return 'a number';
+  if (typeof value !== 'object') return `a ${typeof value}`;
+  return Array.isArray(value) ? 'an array' : value instanceof Uint8Array ? 'bytes' : value instanceof Date ? 'a date' : 'an object';
+}
+
+export function fieldSubject(name: string): string {
+  return `field ${quoted(name)}`;
+}
+
+/** A missing field is null, even if it is called `constructor`. */
+export function own(struct: Struct, name: string): Value {
+  return Object.hasOwn(struct, name) ? (struct[name] ?? null) : null;
+}
+
+export function read(struct: Struct, { name, schema }: Field, withDefault: boolean): Value {
+  return own(struct, name) ?? (withDefault ? (schema.default ?? null) : null);
+}
+
+/** Returns a new struct with these fields. */
+export function copied(struct: Struct, fields: readonly Field[] = [], withDefault = false): Draft {
+  const draft: Draft = {};
+  for (const field of fields) put(draft, field.name, read(struct, field, withDefault));
+  return draft;
+}
+
+/** Returns a copy of a struct, with a schema or without one, that the caller may change. */
+export function draftOf(data: Data, subject: string, withDefault: boolean): Draft {
+  const struct = structOf(data, subject);
+  return data.schema === undefined ? { ...struct } : copied(struct, data.schema.fields, withDefault);
+}
+
+export function findField(schema: Schema, name: string): Field | undefined {
+  return schema.fields?.find((field) => field.name === name);
+}
+
+/** `key` is the key of the configuration that names the field. @throws DataError if the schema lacks it */
+export function requiredField(schema: Schema, name: string, subject: string, key: string): Field {
+  const field = findField(schema, name);
+  if (field !== undefined) return field;
+  const names = (schema.fields ?? []).map((each) => quoted(each.name));
+  const listed = names.length > MAX_LISTED_FIELDS ? [...names.slice(0, MAX_LISTED_FIELDS), '…'] : names;
+  throw new DataError(`The ${subject} has no field ${quoted(name)}. Its fields are: ${listed.join(', ') || 'none'}. Correct \`${key}\`.`);
+}
+
+/** Returns a required struct with other fields, and the name, version, doc and parameters of `schema`. @throws DataError if names clash */
+export function withFields({ name, version, doc, parameters }: Partial<Schema>, fields: readonly Field[]): Schema {
+  const names = new Set<string>();
+  const twice = fields.find((field) => names.size === names.add(field.name).size);
+  if (twice !== undefined) throw new DataError(`The result would have two fields ${quoted(twice.name)}. Choose another name for one.`);
+  return { type: 'struct', name, version, doc, parameters, fields };
+}
+
+/** Remembers what it derives from each schema, for as long as the schema lives. */
+export function bySchema<Derived extends object>(derive: (schema: Schema) => Derived): (schema: Schema) => Derived {
+  const known = new WeakMap<Schema, Derived>();
+  return (schema) => {
+    let derived = known.get(schema);
+    if (derived !== undefined) return derived;
+    derived = derive(schema);
+    known.set(schema, derived);
+    return derived;
+  };
+}
+
+/** Returns a function that converts some fields of a struct. Without a schema, a missing one becomes null. */
+export function fieldConverter(
+  names: readonly string[],
+  subject: string,
+  withDefault: boolean,
+  convert: (data: Data, name: string) => Value,
+): (data: Data) => Struct {
+  const untyped = [...new Set(names)].map((name) => ({ name, schema: undefined }));
+  const typed = bySchema((schema) => schema.fields?.filter(({ name }) => names.includes(name)) ?? []);
+  return (data) => {
+    const draft = draftOf(data, subject, withDefault);
+    for (const { name, schema } of data.schema === undefined ? untyped : typed(data.schema)) {
+      const value = own(draft, name);
+      put(draft, name, value === null ? null : convert({ schema, value }, name));
+    }
+    return draft;
+  };
+}
