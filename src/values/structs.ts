@@ -41,6 +41,27 @@ export function structWriter<Output>(
   return generated<typeof loop>(names, writers, body) ?? loop;
 }
 
+/** Returns a function that makes a new struct from each field of a given one. A `Mismatch` gets the field's name. */
+export function structMapper<Given, Result>(
+  names: readonly string[],
+  converts: readonly ((value: Given) => Result)[],
+): (struct: object) => Record<string, Result> {
+  const loop = (given: object): Record<string, Result> => {
+    const struct = {};
+    const fields = given as Record<string, Given>;
+    eachField(names, (name, at) => put(struct, name, (converts[at] as (typeof converts)[number])(fields[name] as Given)));
+    return struct;
+  };
+  const body = (each: Repeat) => `
+    function Struct(given) {
+      let at = 0;
+      try { ${each((i) => `at = ${i}; this[name${i}] = call${i}(given[name${i}]);`)} } catch (error) { throw within(names[at], error); }
+    }
+    Struct.prototype = Object.prototype;
+    return (given) => new Struct(given);`;
+  return generated<typeof loop>(names, converts, body) ?? loop;
+}
+
 function eachField(names: readonly string[], visit: (name: string, at: number) => void): void {
   for (const [at, name] of names.entries()) {
     try {

@@ -1,0 +1,41 @@
+/** A cache that forgets its oldest entries. */
+export class BoundedCache<Key, Entry> {
+  readonly #entries = new Map<Key, { readonly entry: Entry; readonly size: number }>();
+  readonly #maxEntries: number;
+  #size = 0;
+
+  constructor(maxEntries = 1_000) {
+    this.#maxEntries = maxEntries;
+  }
+
+  get(key: Key): Entry | undefined {
+    return this.#entries.get(key)?.entry;
+  }
+
+  /** `size` is the length of the schema's text. Returns the entry. */
+  set(key: Key, entry: Entry, size: number): Entry {
+    this.#size += size - (this.#entries.get(key)?.size ?? 0);
+    this.#entries.set(key, { entry, size });
+    for (const [oldest, kept] of this.#entries) {
+      if (oldest === key || (this.#entries.size <= this.#maxEntries && this.#size <= MAX_CHARACTERS)) break;
+      this.#entries.delete(oldest);
+      this.#size -= kept.size;
+    }
+    return entry;
+  }
+}
+
+const MAX_CHARACTERS = 16 << 20;
+
+/** Calls `make` once for each object, and keeps the result as long as the object lives. */
+export function byIdentity<Key extends object, Result>(make: (key: Key) => Result): (key: Key) => Result {
+  const made = new WeakMap<Key, Result>();
+  return (key) => {
+    let result = made.get(key);
+    if (result === undefined) {
+      result = make(key);
+      made.set(key, result);
+    }
+    return result;
+  };
+}

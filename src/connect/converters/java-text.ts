@@ -1,0 +1,63 @@
+/** The text that Java's `toString` gives for Connect's data. */
+import { toBase64 } from '../../base/base64.ts';
+import { JsonNumber } from '../../base/json/tree.ts';
+import { MAX_DEPTH } from '../../schema/types.ts';
+import { Decimal } from '../../values/decimal.ts';
+import { tooDeep } from '../../values/errors.ts';
+import type { Schema, Struct, Value } from '../api/record.ts';
+import { dataError, fieldOf, instantOf, kindOf } from './fit.ts';
+import { doubleText, floatText } from './numbers.ts';
+
+/**
+ * Returns what Java's `toString` gives: `Struct{a=1,b=x}` for a struct, `{a=1, b=x}` for a map or an object without a schema, `[1, 2]`
+ * for a list, and `null`. Times are in UTC. Bytes are base64, where Java prints the array's address.
+ * @throws DataError if the value is nested too deeply
+ */
+export function javaText(schema: Schema | undefined, value: Value): string {
+  try {
+    return textOf(schema, value, 0);
+  } catch (error) {
+    throw dataError(error);
+  }
+}
+
+function textOf(schema: Schema | undefined, value: Value, depth: number): string {
+  if (typeof value === 'string') return value;
+  if (typeof value === 'number') return isTemporal(schema) ? dateText(instantOf(kindOf(schema), value)) : numberText(schema, value);
+  if (typeof value !== 'object' || value === null) return String(value ?? null);
+  if (value instanceof JsonNumber) return value.text;
+  if (value instanceof Decimal) return decimalText(value);
+  if (value instanceof Uint8Array) return toBase64(value);
+  if (value instanceof Date) return dateText(instantOf('timestamp', value.getTime()));
+  if (depth >= MAX_DEPTH) throw tooDeep();
+  const inner = (each: Schema | undefined, item: Value) => textOf(each, item, depth + 1);
+  if (Array.isArray(value)) return `[${value.map((item) => inner(schema?.items, item)).join(', ')}]`;
+  if (schema?.fields !== undefined) {
+    const set = schema.fields.filter(({ name }) => fieldOf(value as Struct, name) !== null);
+    return `Struct{${set.map((field) => `${field.name}=${inner(field.schema, fieldOf(value as Struct, field.name))}`).join(',')}}`;
+  }
+  const entries: [Value, Value][] = value instanceof Map ? [...value] : Object.entries(value);
+  return `{${entries.map(([key, item]) => `${inner(schema?.keys, key)}=${inner(schema?.values, item)}`).join(', ')}}`;
+}
+
+export function isTemporal(schema: Schema | undefined): schema is Schema {
+  const kind = schema && kindOf(schema);
+  return kind === 'date' || kind === 'time' || kind === 'timestamp';
+}
+
+/** Without a schema, a whole number is a long. */
+export function numberText(schema: Schema | undefined, value: number): string {
+  if (schema?.type === 'float') return floatText(Math.fround(value));
+  return schema?.type !== 'double' && Number.isSafeInteger(value) ? String(value) : doubleText(value);
+}
+
+/** `BigDecimal.toString`, which has an exponent below 0.000001. */
+export function decimalText(value: Decimal): string {
+  const exponent = value.scale > 6 ? value.precision - 1 - value.scale : 0;
+  return exponent >= -6 ? String(value) : `${new Decimal(value.unscaled, value.precision - 1)}E${exponent}`;
+}
+
+function dateText(date: Date): string {
+  const [weekday = '', day, month, year, clock] = date.toUTCString().split(' ');
+  return `${weekday.slice(0, 3)} ${month} ${day} ${clock} UTC ${Number(year)}`;
+}

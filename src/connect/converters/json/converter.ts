@@ -1,0 +1,204 @@
+/** Kafka's JsonConverter. */
+import { messageOf } from '../../../base/errors.ts';
+import { exactNumber, isObject } from '../../../base/json/exact.ts';
+import { Mismatch } from '../../../schema/mismatch.ts';
+import { parseText } from '../../../values/json/format.ts';
+import { utf8Bytes, utf8Of } from '../../../values/primitives.ts';
+import { DataError } from '../../api/errors.ts';
+import { type Converter, type ConverterContext, defineConverter } from '../../api/plugin.ts';
+import type { Data, Schema, Value } from '../../api/record.ts';
+import type { ConfigOf, Settings } from '../../api/settings.ts';
+import { BoundedCache, byIdentity } from '../cache.ts';
+import { dataError } from '../fit.ts';
+import { COMMON_KEYS, framingAdvice } from '../keys.ts';
+import { jsonReader, type Read } from './read.ts';
+import { looksLikeSchema, parseSchema, schemaText } from './schema.ts';
+import { JsonWriter } from './write.ts';
+
+const KEYS = {
+  ...COMMON_KEYS,
+  'schemas.enable': {
+    type: 'boolean',
+    default: null,
+    importance: 'high',
+    doc: 'Whether the JSON is an envelope with `schema` and `payload`. By default it writes an envelope, and reads both.',
+  },
+  'decimal.format': {
+    type: 'enum',
+    values: ['BASE64', 'NUMERIC'],
+    default: 'BASE64',
+    doc: 'Writes a decimal as its bytes or as a number. It reads both.',
+  },
+  'replace.null.with.default': { type: 'boolean', default: true, doc: "Replaces a null with its schema's default, in both directions." },
+  'schema.content': {
+    type: 'string',
+    default: '',
+    check: contentProblem,
+    doc: 'The schema of all records, as in an envelope. The records that it reads are then plain JSON. `schemas.enable=false` turns it off.',
+  },
+  'schemas.cache.size': { type: 'int', default: 1_000, min: 0, doc: 'The most schemas that it remembers when it reads.' },
+} as const satisfies Settings;
+
+export const jsonConverter = defineConverter({
+  name: 'json',
+  classes: ['org.apache.kafka.connect.json.JsonConverter'],
+  doc: 'JSON, plain or in an envelope with its schema.',
+  config: KEYS,
+  create: (config, { part }) => new JsonConverter(config, part),
+});
+
+function contentProblem(text: string): string | undefined {
+  try {
+    if (text !== '') jsonReader(parseSchema(parseText(text), true), true);
+    return undefined;
+  } catch (error) {
+    return `This is not one of Connect's schemas: ${error instanceof Mismatch ? error.message : messageOf(error)}`;
+  }
+}
+
+interface Compiled {
+  readonly schema: Schema | undefined;
+  readonly read: Read;
+}
+
+const START = '{"schema":';
+const MIDDLE = ',"payload":';
+const NO_DATA: Data = { value: null };
+const MAY_BE_JSON = /^\s*[{["]|^(?:true|false|null)$/;
+
+class JsonConverter implements Converter {
+  readonly #part: ConverterContext['part'];
+  readonly #hasEnvelope: boolean | undefined;
+  readonly #replacesNull: boolean;
+  readonly #writer: JsonWriter;
+  readonly #headOf = byIdentity((schema: Schema) => START + schemaText(schema, this.#writer) + MIDDLE);
+  /** By the text of the schema, and by the text of an envelope up to its payload. */
+  readonly #known: BoundedCache<string, Compiled>;
+  readonly #content: Compiled | undefined;
+  #last: { readonly head: string; readonly compiled: Compiled } | undefined;
+
+  constructor(config: ConfigOf<typeof KEYS>, part: ConverterContext['part']) {
+    const hasNumericDecimals = config['decimal.format'] === 'NUMERIC';
+    this.#part = part;
+    this.#hasEnvelope = config['schemas.enable'];
+    this.#replacesNull = config['replace.null.with.default'];
+    this.#writer = new JsonWriter({ isNatural: false, hasNumericDecimals, replacesNull: this.#replacesNull });
+    this.#known = new BoundedCache(2 * config['schemas.cache.size']);
+    const content = this.#hasEnvelope === false ? '' : config['schema.content'];
+    this.#content = content === '' ? undefined : this.#compile(parseText(content));
+  }
+
+  write(_: string, schema: Schema | undefined, value: Value): string | null {
+    if (schema === undefined && value === null) return null;
+    try {
+      const payload = this.#writer.of(schema)(value);
+      if (this.#hasEnvelope === false) return payload;
+      return `${schema === undefined ? `${START}null${MIDDLE}` : this.#headOf(schema)}${payload}}`;
+    } catch (error) {
+      throw dataError(error);
+    }
+  }
+
+  read(_: string, bytes: Uint8Array | null): Data {
+    if (bytes === null) return NO_DATA;
+    if (bytes[0] === 0) throw new DataError(`The ${this.#part} is not JSON. ${framingAdvice(this.#part, bytes)}`);
+    try {
+      return this.#readText(this.#parsed(utf8Of, bytes));
+    } catch (error) {
+      throw dataError(error);
+    }
+  }
+
+  #readText(text: string): Data {
+    if (this.#content !== undefined) return dataOf(this.#content, this.#parsed(parseText, text));
+    if (this.#hasEnvelope === false) return text === '' ? NO_DATA : { value: this.#parsed(parseText, text) as Value };
+    const known = this.#readKnown(text);
+    if (known !== undefined) return known;
+    const isOpen = this.#hasEnvelope === undefined;
+    if (isOpen && text === '' && this.#part === 'value') return NO_DATA;
+    const json = isOpen && this.#part !== 'value' ? jsonOrText(text) : this.#parsed(parseText, text);
+    if (isEnvelope(json) && (!isOpen || json.schema === null || looksLikeSchema(json.schema)))
+      return dataOf(this.#remember(json.schema, text), json.payload);
+    if (isOpen) return { value: json as Value };
+    const key = `${this.#part}.converter.schemas.enable`;
+    throw new DataError(
+      `The ${this.#part} is plain JSON, but ${key}=true asks for an envelope with "schema" and "payload". Set ${key}=false.`,
+    );
+  }
+
+  /** Parses only the payload, if the text before it is known. */
+  #readKnown(text: string): Data | undefined {
+    let last = this.#last;
+    if (last === undefined || !text.startsWith(START) || !text.endsWith('}')) return undefined;
+    // This is several times faster than `startsWith` for a long head.
+    if (text.slice(0, last.head.length) !== last.head) {
+      const head = headOf(text);
+      const compiled = this.#known.get(head);
+      if (compiled === undefined) return undefined;
+      last = { head, compiled };
+      this.#last = last;
+    }
+    const payload = tryParse(text.slice(last.head.length, -1));
+    return payload === undefined ? undefined : dataOf(last.compiled, payload);
+  }
+
+  #remember(json: unknown, text: string): Compiled {
+    const key = JSON.stringify(json);
+    const compiled = this.#known.get(key) ?? this.#known.set(key, this.#compile(json), key.length);
+    const start = text.startsWith(START) ? headOf(text) : '';
+    const whole = start.endsWith(MIDDLE) ? tryParse(`${start}null}`) : undefined;
+    if (isEnvelope(whole) && JSON.stringify(whole.schema) === key) {
+      // A slice would keep the whole record in memory.
+      const head = utf8Of(utf8Bytes(start));
+      this.#last = { head, compiled: this.#known.set(head, compiled, head.length) };
+    }
+    return compiled;
+  }
+
+  #compile(json: unknown): Compiled {
+    try {
+      const schema = json === null ? undefined : parseSchema(json, this.#replacesNull);
+      return { schema, read: jsonReader(schema, this.#replacesNull) };
+    } catch (error) {
+      throw error instanceof Mismatch ? new DataError(`The envelope's schema is wrong: ${error.message}`) : error;
+    }
+  }
+
+  /** The parser's message is left out, because it quotes the record. */
+  #parsed<Given, Result>(parse: (given: Given) => Result, given: Given): Result {
+    try {
+      return parse(given);
+    } catch (error) {
+      const what = /nested deeper/.test(messageOf(error)) ? 'nested too deeply' : 'not JSON in UTF-8';
+      const advice = `For text, set ${this.#part}.converter=StringConverter. For any bytes, set it to ByteArrayConverter.`;
+      throw new DataError(`The ${this.#part} is ${what}. ${advice}`);
+    }
+  }
+}
+
+function dataOf({ schema, read }: Compiled, json: unknown): Data {
+  return { schema, value: read(json) };
+}
+
+function headOf(text: string): string {
+  return text.slice(0, text.indexOf(MIDDLE) + MIDDLE.length);
+}
+
+function isEnvelope(json: unknown): json is { readonly schema: unknown; readonly payload: unknown } {
+  return isObject(json) && 'schema' in json && 'payload' in json && Object.keys(json).length === 2;
+}
+
+function tryParse(text: string): unknown {
+  try {
+    return parseText(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/** A number counts only if it is written back the same. Otherwise the keys `1.10` and `1.1`, or `1e3` and `1000`, would become one. */
+function jsonOrText(text: string): unknown {
+  if (/^(?:0|-?[1-9]\d*)$/.test(text)) return exactNumber(text);
+  const json = MAY_BE_JSON.test(text) ? tryParse(text) : undefined;
+  return json === undefined ? text : json;
+}

@@ -1,0 +1,91 @@
+/** Reads parsed JSON by one of Connect's schemas. Kafka turns a value of the wrong type into 0, false or null. Here it is refused. */
+import { fromLenientBase64 } from '../../../base/base64.ts';
+import { isObject } from '../../../base/json/exact.ts';
+import { JsonNumber } from '../../../base/json/tree.ts';
+import { Decimal } from '../../../values/decimal.ts';
+import { BITS, isInteger } from '../../../values/scalars.ts';
+import { structMapper } from '../../../values/structs.ts';
+import { int64Of } from '../../../values/types.ts';
+import type { Schema, Value } from '../../api/record.ts';
+import { decimalOfBytes, kindOf, mapItems, ownOnly, refuse, scaleOf } from '../fit.ts';
+
+/** Takes JSON as `parseExact` returns it. Throws a `Mismatch`. */
+export type Read = (json: unknown) => Value;
+
+const NOT_FINITE = new Set<unknown>(['NaN', 'Infinity', '-Infinity']);
+
+export function jsonReader(schema: Schema | undefined, replacesNull: boolean): Read {
+  if (schema === undefined) return (json) => (json ?? null) as Value;
+  const read = requiredReader(schema, replacesNull);
+  const fallback = replacesNull ? (schema.default ?? null) : null;
+  if (fallback === null && !schema.optional) return read;
+  return (json) => (json === null || json === undefined ? fallback : read(json));
+}
+
+function requiredReader(schema: Schema, replacesNull: boolean): Read {
+  const { type, fields = [] } = schema;
+  if (kindOf(schema) === 'decimal') return decimalReader(scaleOf(schema));
+  switch (type) {
+    case 'boolean':
+      return (json) => (typeof json === 'boolean' ? json : refuse('a boolean', json));
+    case 'string':
+      return (json) => (typeof json === 'string' ? json : refuse('a string', json));
+    case 'float':
+      return (json) => Math.fround(doubleOf(json));
+    case 'double':
+      return doubleOf;
+    case 'bytes':
+      return bytesOf;
+    case 'array': {
+      const item = jsonReader(schema.items, replacesNull);
+      return (json) => (Array.isArray(json) ? mapItems(json, item) : refuse('an array', json));
+    }
+    case 'map':
+      return mapReader(schema, replacesNull);
+    case 'struct': {
+      const readers = fields.map((field) => ownOnly(field.name, jsonReader(field.schema, replacesNull)));
+      const read = structMapper(
+        fields.map(({ name }) => name),
+        readers,
+      );
+      return (json) => (isObject(json) ? read(json) : refuse('an object', json));
+    }
+    default: {
+      const bits = BITS[type];
+      return (json) => {
+        if (typeof json === 'number' && isInteger(json, bits)) return json + 0;
+        const big = json instanceof JsonNumber ? Decimal.parse(json.text)?.withScale(0)?.unscaled : undefined;
+        return big !== undefined && isInteger(big, bits) ? int64Of(big) : refuse(`an ${type}`, json);
+      };
+    }
+  }
+}
+
+function doubleOf(json: unknown): number {
+  if (typeof json === 'number') return json;
+  return json instanceof JsonNumber ? Number(json.text) : NOT_FINITE.has(json) ? Number(json) : refuse('a number', json);
+}
+
+function bytesOf(json: unknown): Uint8Array {
+  return (typeof json === 'string' ? fromLenientBase64(json) : undefined) ?? refuse('bytes in base64', json);
+}
+
+/** As in Kafka, a number keeps the digits that the schema's scale has no room for. */
+function decimalReader(scale: number): Read {
+  return (json) => {
+    if (typeof json === 'string') return decimalOfBytes(bytesOf(json), scale);
+    const digits = json instanceof JsonNumber ? json.text : typeof json === 'number' ? String(json) : '';
+    const decimal = Decimal.parse(digits) ?? refuse('a decimal', json);
+    return decimal.withScale(Math.max(scale, 0)) ?? decimal;
+  };
+}
+
+function mapReader({ keys, values }: Schema, replacesNull: boolean): Read {
+  const [key, item] = [jsonReader(keys, replacesNull), jsonReader(values, replacesNull)];
+  const entry = (pair: unknown): [Value, Value] =>
+    Array.isArray(pair) && pair.length === 2 ? [key(pair[0]), item(pair[1])] : refuse('a pair of a key and a value', pair);
+  return (json) => {
+    if (keys?.type === 'string' && isObject(json)) return new Map(mapItems(Object.entries(json), entry));
+    return Array.isArray(json) ? new Map(mapItems(json, entry)) : refuse(keys?.type === 'string' ? 'an object' : 'a list of pairs', json);
+  };
+}

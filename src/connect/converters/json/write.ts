@@ -1,0 +1,181 @@
+/** Writes Connect's data as JSON text: as Kafka's JsonConverter does, or in the natural form that sinks use. */
+import { toBase64 } from '../../../base/base64.ts';
+import { JsonNumber } from '../../../base/json/tree.ts';
+import { MAX_DEPTH } from '../../../schema/types.ts';
+import { Decimal } from '../../../values/decimal.ts';
+import { tooDeep } from '../../../values/errors.ts';
+import { BITS, isInteger } from '../../../values/scalars.ts';
+import { structWriter } from '../../../values/structs.ts';
+import type { Struct as ModelStruct } from '../../../values/types.ts';
+import type { Schema, Value } from '../../api/record.ts';
+import { byIdentity } from '../cache.ts';
+import { dataError, decimalBytes, instantOf, isStruct, kindOf, mapItems, ownOnly, refuse, scaleOf } from '../fit.ts';
+import { decimalText } from '../java-text.ts';
+import { doubleText, floatText } from '../numbers.ts';
+
+export interface JsonStyle {
+  /** Natural JSON spells numbers and strings as JavaScript does, has times as ISO 8601, and takes a null anywhere. */
+  readonly isNatural: boolean;
+  readonly hasNumericDecimals: boolean;
+  readonly replacesNull: boolean;
+}
+
+/** Throws a `Mismatch`. */
+export type Write = (value: Value) => string;
+
+// biome-ignore lint/suspicious/noControlCharactersInRegex: JSON escapes them
+const ESCAPED = /["\\\x00-\x1f\ud800-\udfff]/;
+const EACH_ESCAPED = new RegExp(ESCAPED, 'g');
+
+/** Jackson writes hex digits in upper case, and escapes both halves of a surrogate pair. */
+export function jacksonString(text: string): string {
+  return ESCAPED.test(text) ? `"${text.replace(EACH_ESCAPED, escaped)}"` : `"${text}"`;
+}
+
+function escaped(character: string): string {
+  const short = JSON.stringify(character).slice(1, -1);
+  return short.length === 2 ? short : `\\u${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}`;
+}
+
+function naturalString(text: string): string {
+  return ESCAPED.test(text) ? JSON.stringify(text) : `"${text}"`;
+}
+
+export class JsonWriter {
+  readonly #style: JsonStyle;
+  readonly #string: (text: string) => string;
+  readonly #compiled = byIdentity((schema: Schema) => this.#nullable(schema));
+  readonly #schemaless: Write = (value) => this.#any(value, 0);
+
+  constructor(style: JsonStyle) {
+    this.#style = style;
+    this.#string = style.isNatural ? naturalString : jacksonString;
+  }
+
+  of(schema: Schema | undefined): Write {
+    return schema === undefined ? this.#schemaless : this.#compiled(schema);
+  }
+
+  #nullable(schema: Schema): Write {
+    const write = this.#required(schema);
+    const fallback = this.#style.replacesNull ? (schema.default ?? null) : null;
+    if (fallback === null && !schema.optional && !this.#style.isNatural) return write;
+    const forNull = fallback === null ? 'null' : write(fallback);
+    return (value) => (value === null || value === undefined ? forNull : write(value));
+  }
+
+  #required(schema: Schema): Write {
+    const kind = kindOf(schema);
+    const { type } = schema;
+    if (kind === 'decimal') return this.#decimal(schema);
+    if (kind !== type && this.#style.isNatural) {
+      const [from, to] = kind === 'date' ? [0, -14] : kind === 'time' ? [-13, -1] : [0, undefined];
+      return (value) => `"${instantOf(kind, value).toISOString().slice(from, to)}"`;
+    }
+    switch (type) {
+      case 'boolean':
+        return (value) => (value === true ? 'true' : value === false ? 'false' : refuse('a boolean', value));
+      case 'float':
+      case 'double':
+        return (value) => (typeof value === 'number' ? this.#float(value, type === 'float') : refuse(`a ${type}`, value));
+      case 'string': {
+        const string = this.#string;
+        return (value) => (typeof value === 'string' ? string(value) : refuse('a string', value));
+      }
+      case 'bytes':
+        return (value) => (value instanceof Uint8Array ? `"${toBase64(value)}"` : refuse('bytes', value));
+      case 'array': {
+        const item = this.of(schema.items);
+        return (value) => (Array.isArray(value) ? `[${mapItems(value, item).join(',')}]` : refuse('an array', value));
+      }
+      case 'map':
+        return this.#map(schema);
+      case 'struct':
+        return this.#struct(schema);
+      default: {
+        const bits = BITS[type];
+        return (value) => (isInteger(value, bits) ? `${value}` : refuse(`an ${type}`, value));
+      }
+    }
+  }
+
+  #decimal(schema: Schema): Write {
+    if (this.#style.hasNumericDecimals) return (value) => (value instanceof Decimal ? this.#any(value, 0) : refuse('a decimal', value));
+    const scale = scaleOf(schema);
+    return (value) => `"${toBase64(decimalBytes(value, scale))}"`;
+  }
+
+  #float(given: number, isShort: boolean): string {
+    const value = isShort ? Math.fround(given) : given;
+    if (!Number.isFinite(value)) return `"${value}"`;
+    if (this.#style.isNatural) return String(isShort ? Number(floatText(value)) : value);
+    return isShort ? floatText(value) : doubleText(value);
+  }
+
+  #map({ keys, values }: Schema): Write {
+    const [key, item] = [this.of(keys), this.of(values)];
+    const name: Write = (value) => key(value).replace(/^null$/, '"null"');
+    return (value) => {
+      if (!(value instanceof Map)) return refuse('a Map', value);
+      if (keys?.type === 'string') return `{${mapItems(value, (entry) => `${name(entry[0])}:${item(entry[1])}`).join(',')}}`;
+      return `[${mapItems(value, (entry) => `[${key(entry[0])},${item(entry[1])}]`).join(',')}]`;
+    };
+  }
+
+  #struct({ fields = [] }: Schema): Write {
+    const writers = fields.map(({ name, schema }, at) => {
+      const prefix = `${at === 0 ? '' : ','}${this.#string(name)}:`;
+      const write = ownOnly(name, this.of(schema));
+      return (value: unknown, output: { text: string }) => {
+        output.text += prefix + write(value as Value);
+      };
+    });
+    const writeFields = structWriter(
+      fields.map(({ name }) => name),
+      writers,
+    );
+    return (value) => {
+      const output = { text: '{' };
+      writeFields(isStruct(value) ? (value as ModelStruct) : refuse('a struct', value), output);
+      return `${output.text}}`;
+    };
+  }
+
+  #any(value: Value, depth: number): string {
+    if (typeof value === 'string') return this.#string(value);
+    if (typeof value === 'number') return Number.isSafeInteger(value) ? `${value}` : this.#float(value, false);
+    if (typeof value === 'boolean' || typeof value === 'bigint') return `${value}`;
+    if (value === null || value === undefined) return 'null';
+    if (value instanceof JsonNumber) return value.text;
+    if (value instanceof Decimal) return this.#style.isNatural ? String(value) : decimalText(value);
+    if (value instanceof Uint8Array) return `"${toBase64(value)}"`;
+    if (value instanceof Date) return `"${instantOf('timestamp', value.getTime()).toISOString()}"`;
+    if (depth >= MAX_DEPTH) throw tooDeep();
+    if (Array.isArray(value)) return `[${mapItems(value, (item) => this.#any(item, depth + 1)).join(',')}]`;
+    if (value instanceof Map) {
+      if (![...value.keys()].every((key) => typeof key === 'string')) return this.#any([...value], depth);
+      return `{${mapItems(value, ([key, item]) => `${this.#string(key)}:${this.#any(item, depth + 1)}`).join(',')}}`;
+    }
+    if (typeof value !== 'object') return refuse('JSON', value);
+    let text = '';
+    for (const name of Object.keys(value))
+      text += `${text === '' ? '' : ','}${this.#string(name)}:${this.#any((value as Record<string, Value>)[name] as Value, depth + 1)}`;
+    return `{${text}}`;
+  }
+}
+
+const natural = new JsonWriter({ isNatural: true, hasNumericDecimals: true, replacesNull: false });
+
+/**
+ * Returns a key or a value as natural JSON, on one line. Integers and decimals are numbers with all their digits, bytes are base64, and
+ * NaN and the infinities are strings. A map is an object if its keys are strings, and otherwise a list of pairs. Connect's date, time and
+ * timestamp are `"2026-01-31"`, `"23:59:30.000"` and `"2026-01-31T23:59:30.000Z"`. A null stays null, also if its schema has a default.
+ * @throws DataError if the value does not fit the schema
+ */
+export function plainJson(schema: Schema | undefined, value: Value): string {
+  try {
+    return natural.of(schema)(value);
+  } catch (error) {
+    throw dataError(error);
+  }
+}

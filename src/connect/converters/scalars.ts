@@ -1,0 +1,113 @@
+/** Kafka's converters of one scalar: text, bytes, a number or a boolean. */
+import { type NumberFormatName, numberFormats } from '../../values/primitives.ts';
+import { fromLatin1, toLatin1 } from '../../values/scalars.ts';
+import { DataError } from '../api/errors.ts';
+import { type ConverterDefinition, defineConverter } from '../api/plugin.ts';
+import type { Schema, SchemaType, Value } from '../api/record.ts';
+import { dataError, kindOf, refuse } from './fit.ts';
+import { javaText } from './java-text.ts';
+import { jsonReader } from './json/read.ts';
+import { COMMON_KEYS } from './keys.ts';
+
+const TEXT: Schema = { type: 'string', optional: true };
+/** Like Java, it replaces bytes that are not UTF-8. */
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
+const stringConverter = defineConverter({
+  name: 'string',
+  classes: ['org.apache.kafka.connect.storage.StringConverter'],
+  doc: "Text. It writes other data as Java's `toString` does.",
+  config: {
+    ...COMMON_KEYS,
+    'converter.encoding': { type: 'enum', values: ['UTF-8', 'UTF8', 'ISO-8859-1'], default: 'UTF-8', doc: 'The character set.' },
+  },
+  create(config) {
+    const isLatin1 = config['converter.encoding'] === 'ISO-8859-1';
+    return {
+      read: (_, bytes) => ({ schema: TEXT, value: bytes && (isLatin1 ? toLatin1(bytes) : decoder.decode(bytes)) }),
+      write(_, schema, value) {
+        if (value === null) return null;
+        const text = javaText(schema, value);
+        return isLatin1 ? (fromLatin1(text.replace(/[\u0100-\u{10ffff}]/gu, '?')) as Uint8Array) : text;
+      },
+    };
+  },
+});
+
+interface Scalar {
+  readonly name: string;
+  /** Its Java class, without `Converter`. */
+  readonly title: string;
+  readonly type: SchemaType;
+  readonly doc: string;
+  /** In bytes. Default: any. */
+  readonly size?: number;
+  read(bytes: Uint8Array): Value;
+  write(value: Value): Uint8Array;
+}
+
+function scalarConverter({ name, title, type, doc, size, read, write }: Scalar): ConverterDefinition {
+  const own: Schema = { type, optional: true };
+  return defineConverter({
+    name,
+    classes: [`org.apache.kafka.connect.converters.${title}Converter`],
+    doc,
+    config: COMMON_KEYS,
+    create: (_, { part }) => ({
+      read(_, bytes) {
+        if (bytes !== null && bytes.length !== (size ?? bytes.length))
+          throw new DataError(
+            `The ${part} has ${bytes.length} bytes, but ${title}Converter reads ${size}. Choose another ${part}.converter.`,
+          );
+        return { schema: own, value: bytes && read(bytes) };
+      },
+      write(_, schema, value) {
+        if (schema !== undefined && kindOf(schema) !== type)
+          throw new DataError(`${title}Converter writes only ${type}, not ${kindOf(schema)}. Choose another ${part}.converter.`);
+        try {
+          return value === null ? null : write(value);
+        } catch (error) {
+          throw dataError(error);
+        }
+      },
+    }),
+  });
+}
+
+function numberScalar(format: NumberFormatName, title: string, type: SchemaType, size: number): Scalar {
+  const { read, write } = numberFormats[format];
+  const fromJson = jsonReader({ type }, false);
+  const doc = `Java's ${title}: ${size} bytes, big-endian.`;
+  const numberOf = (value: Value) => (typeof value === 'bigint' ? value : (fromJson(value) as number));
+  return { name: format, title, type, doc, size, read: read as Scalar['read'], write: (value) => write(numberOf(value)) };
+}
+
+const SCALARS: readonly Scalar[] = [
+  {
+    name: 'bytes',
+    title: 'ByteArray',
+    type: 'bytes',
+    doc: 'Bytes, unchanged.',
+    read: (bytes) => bytes,
+    write: (value) => (value instanceof Uint8Array ? value : refuse('bytes', value)),
+  },
+  {
+    name: 'boolean',
+    title: 'Boolean',
+    type: 'boolean',
+    doc: 'One byte, 0 or 1.',
+    size: 1,
+    read([byte = 0]) {
+      if (byte > 1) throw new DataError(`A boolean is the byte 0 or 1, not ${byte}.`);
+      return byte === 1;
+    },
+    write: (value) => (typeof value === 'boolean' ? Uint8Array.of(Number(value)) : refuse('a boolean', value)),
+  },
+  numberScalar('int16', 'Short', 'int16', 2),
+  numberScalar('int32', 'Integer', 'int32', 4),
+  numberScalar('int64', 'Long', 'int64', 8),
+  numberScalar('float32', 'Float', 'float', 4),
+  numberScalar('float64', 'Double', 'double', 8),
+];
+
+export const scalarConverters: readonly ConverterDefinition[] = [stringConverter, ...SCALARS.map(scalarConverter)];
