@@ -72,7 +72,7 @@ class Reading {
     const start = this.#at;
     if (!isNumeric(field) && letter in WORDS) return WORDS[letter]?.some((names) => this.#word(letter, names)) ?? false;
     this.#take(/[ \t]*/y);
-    if (!isNumeric(field)) return this.#zone(field, this.#at === start);
+    if (!isNumeric(field)) return this.#zone(field);
     // The count matters only where two numbers touch.
     const end = typeof next === 'object' && isNumeric(next) ? start + field.count : this.#text.length;
     const digits = /^-?\d+/.exec(this.#text.slice(this.#at, end))?.[0];
@@ -98,9 +98,9 @@ class Reading {
     return index >= 0;
   }
 
-  #zone({ letter, count }: DateField, isAdjacent: boolean): boolean {
+  #zone({ letter, count }: DateField): boolean {
     const offset = letter === 'X' ? this.#take(ISO_OFFSETS[count - 1] as RegExp) : this.#take(OFFSET);
-    const [whole, sign, hours = 0, minutes = 0] = offset ?? (letter !== 'X' && isAdjacent ? this.#take(GMT_OFFSET) : undefined) ?? [];
+    const [whole, sign, hours = 0, minutes = 0] = offset ?? (letter === 'X' ? undefined : this.#take(GMT_OFFSET)) ?? [];
     const named = whole === undefined && letter !== 'X' ? ZONES.find(([name]) => this.#takeWord(name)) : undefined;
     this.#set('Z', (named?.[1] ?? 0) * HOUR_MS + (sign === '-' ? -1 : 1) * (Number(hours) * HOUR_MS + Number(minutes) * 60_000));
     return (whole ?? named) !== undefined && Number(hours) < 24 && Number(minutes) < 60;
@@ -124,9 +124,9 @@ class Reading {
     const yearOfEra = (isWeekDate ? get('Y') : get('y', 1970)) + laterYears;
     const year = get('G', 1) === 1 ? yearOfEra : 1 - yearOfEra;
     const rule = isWeekDate ? 'w' : this.#rule();
-    // Java counts the days and weeks of 1582 from its Julian start.
+    // Java counts on in the Julian calendar from any earlier year, and from the start of 1582.
     const day =
-      year === 1582 && (rule === 'w' || rule === 'D')
+      year < 1582 || (year === 1582 && (rule === 'w' || rule === 'D'))
         ? carried + this.#day(rule, year, true)
         : dayBy((isJulian) => carried + this.#day(rule, year, isJulian));
     return day * DAY_MS + modulo(time, DAY_MS) - get('Z');

@@ -77,7 +77,8 @@ function specProblem(spec: readonly string[]): string | undefined {
 
 function castSchema(schema: Schema, target: Target, subject: string): Schema {
   const type: SchemaType = target === 'float32' ? 'float' : target === 'float64' ? 'double' : target;
-  const fallback = schema.default == null ? undefined : castValue({ schema, value: schema.default }, target, () => `default of the ${subject}`);
+  const fallback =
+    schema.default == null ? undefined : castValue({ schema, value: schema.default }, target, () => `default of the ${subject}`);
   return { type, optional: schema.optional, default: fallback };
 }
 

@@ -46,7 +46,11 @@ export function envelopeReader(fields: readonly EnvelopeField[]): (schema: Schem
   const parentOf = (envelope: Struct, { parent }: EnvelopeField) => (parent === undefined ? envelope : objectOf(own(envelope, parent)));
   return (schema, envelope) => {
     if (schema !== undefined)
-      return typedOf(schema).map((field) => ({ key: field.newName, schema: field.schema, value: own(parentOf(envelope, field) ?? {}, field.name) }));
+      return typedOf(schema).map((field) => ({
+        key: field.newName,
+        schema: field.schema,
+        value: own(parentOf(envelope, field) ?? {}, field.name),
+      }));
     return fields.flatMap((field) => {
       const parent = parentOf(envelope, field);
       const holder = [parent ?? {}, envelope].find((each) => Object.hasOwn(each, field.name));

@@ -22,14 +22,15 @@ export const extractField = defineForParts({
   },
   check: (config) =>
     config['field.syntax.version'] === 'V2' && pathOf(config.field) === undefined
-      ? [{ key: 'field', message: 'A backtick is not closed. Put another one before the next dot, or at the end.' }]
+      ? [{ key: 'field', message: 'Expected a path such as a.b or `a.b`.c, with each backtick closed.' }]
       : [],
   create(config, { part }) {
     const path = config['field.syntax.version'] === 'V2' ? (pathOf(config.field) as string[]) : [config.field];
     const subjects = [part, ...path.map(fieldSubject)];
     const fieldsOf = bySchema((schema) => {
       const fields: Field[] = [];
-      for (const [at, name] of path.entries()) fields.push(requiredField(fields.at(-1)?.schema ?? schema, name, subjects[at] ?? part, 'field'));
+      for (const [at, name] of path.entries())
+        fields.push(requiredField(fields.at(-1)?.schema ?? schema, name, subjects[at] ?? part, 'field'));
       return fields;
     });
     return ({ schema, value: whole }) => {
@@ -58,8 +59,9 @@ export const hoistField = defineForParts({
   },
 });
 
-/** Returns undefined if a backtick is not closed. */
+/** Returns undefined if it is empty, or if a backtick is not closed. */
 function pathOf(text: string): string[] | undefined {
+  if (text === '') return undefined;
   const steps: string[] = [];
   STEP.lastIndex = 0;
   for (let step = STEP.exec(text); step !== null; step = STEP.exec(text)) {

@@ -74,7 +74,9 @@ export const extractNewRecordState = defineTransform({
       ...envelopeFields(config['add.headers'], config['add.headers.prefix']),
       ...envelopeFields(config['operation.header'] ? ['op:debezium-operation'] : [], '__'),
     ];
-    const tombstoneHeaders = headerFields.flatMap(({ name, newName }) => (name === 'op' ? { key: newName, schema: STRING, value: 'd' } : []));
+    const tombstoneHeaders = headerFields.flatMap(({ name, newName }) =>
+      name === 'op' ? { key: newName, schema: STRING, value: 'd' } : [],
+    );
     const readHeaders = envelopeReader(headerFields);
     const completeRow = rowCompleter(config, deletes === 'rewrite');
     const dropFields = fieldDropper(config);
@@ -91,7 +93,7 @@ export const extractNewRecordState = defineTransform({
         !isDelete || deletes === 'rewrite'
           ? completeRow(row, record.valueSchema, envelope, isDelete)
           : { schema: deletes === 'none' ? after.schema : undefined, value: null };
-      const topic = topicOf(row, config['route.by.field']) ?? record.topic;
+      const topic = topicOf(isDelete ? row : { schema, value }, config['route.by.field']) ?? record.topic;
       const headers = headerFields.length === 0 ? record.headers : [...record.headers, ...readHeaders(record.valueSchema, envelope)];
       return dropFields({ ...record, topic, valueSchema: schema, value, headers });
     };
@@ -125,9 +127,11 @@ function topicOf(row: Data, name: string): string | undefined {
   if (name === '') return undefined;
   const struct = structOf(row, 'row');
   const field = row.schema && requiredField(row.schema, name, 'row', 'route.by.field');
-  const value = field ? read(struct, field, true) : own(struct, name);
+  const value = own(struct, name);
   if (value === null || typeof value === 'string') return value?.trim() ? value : undefined;
-  throw new DataError(`The ${fieldSubject(name)} is ${kindOf({ schema: field?.schema, value })}. Name a text column in \`route.by.field\`.`);
+  throw new DataError(
+    `The ${fieldSubject(name)} is ${kindOf({ schema: field?.schema, value })}. Name a text column in \`route.by.field\`.`,
+  );
 }
 
 /** Returns a function that adds `__deleted` and the configured fields to a row. */
@@ -170,7 +174,9 @@ function fieldDropper(config: Config): (record: ConnectRecord) => ConnectRecord 
     const names = headerName === '' ? null : (record.headers.find(({ key }) => key === headerName)?.value ?? null);
     if (names === null) return record;
     if (!Array.isArray(names) || names.some((name) => typeof name !== 'string'))
-      throw new DataError(`The header ${quoted(headerName)} is no list of names. Write it as ["a","b"], or correct \`drop.fields.header.name\`.`);
+      throw new DataError(
+        `The header ${quoted(headerName)} is no list of names. Write it as ["a","b"], or correct \`drop.fields.header.name\`.`,
+      );
     const key = without({ schema: record.keySchema, value: record.key }, config['drop.fields.from.key'] ? names : []);
     const { schema: valueSchema, value } = without({ schema: record.valueSchema, value: record.value }, names);
     return { ...record, keySchema: key.schema, key: key.value, valueSchema, value };

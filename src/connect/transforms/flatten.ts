@@ -27,7 +27,11 @@ export const flatten = defineForParts({
         if (field.schema.type === 'map')
           throw new DataError(`The ${fieldSubject(name)} is a map, whose keys no schema knows. Remove it with ReplaceField first.`);
         const inherited = parent.default == null ? null : read(parent.default as Struct, field, false);
-        const schema = { ...field.schema, optional: parent.optional || field.schema.optional, default: field.schema.default ?? inherited ?? undefined };
+        const schema = {
+          ...field.schema,
+          optional: parent.optional || field.schema.optional,
+          default: field.schema.default ?? inherited ?? undefined,
+        };
         return schema.type === 'struct' ? leavesOf(schema, name, path) : [{ name, schema, path }];
       });
     const planOf = bySchema((schema) => {
@@ -55,6 +59,7 @@ export const flatten = defineForParts({
   },
 });
 
+/** As in Kafka, a struct that is null does not get its default here. The new schema has that default. */
 function valueAt(struct: Struct, path: readonly Field[]): Value {
-  return path.reduce<Value>((value, field) => (value === null ? null : read(value as Struct, field, true)), struct);
+  return path.reduce<Value>((value, field) => (value === null ? null : read(value as Struct, field, field.schema.type !== 'struct')), struct);
 }

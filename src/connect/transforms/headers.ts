@@ -1,7 +1,8 @@
 /** InsertHeader, DropHeaders and HeaderFrom. */
-import { readHeader } from '../converters/headers.ts';
-import { defineTransform } from '../api/plugin.ts';
-import type { Header } from '../api/record.ts';
+
+import { type Converter, type ConverterContext, defineTransform } from '../api/plugin.ts';
+import type { Data, Header } from '../api/record.ts';
+import { headerConverter } from '../converters/headers.ts';
 import { defineForParts, KAFKA_PACKAGE, notEmpty, REPLACE_NULL } from './parts.ts';
 import { fieldRenamer } from './replace-field.ts';
 import { bySchema, own, read, requiredField, structOf } from './structs.ts';
@@ -15,7 +16,9 @@ export const insertHeader = defineTransform({
     'value.literal': { type: 'string', doc: 'Its value. It gets a type in the same way as a header that SimpleHeaderConverter reads.' },
   },
   create({ header: key, 'value.literal': literal }) {
-    const header = { key, ...(literal === 'null' ? { value: null } : readHeader(new TextEncoder().encode(literal))) };
+    // This converter needs no context, and never waits.
+    const converter = headerConverter.create({}, {} as ConverterContext) as Converter;
+    const header = { key, ...(converter.read('', literal === 'null' ? null : new TextEncoder().encode(literal)) as Data) };
     return (record) => ({ ...record, headers: [...record.headers, header] });
   },
 });

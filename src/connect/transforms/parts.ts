@@ -39,9 +39,12 @@ export function defineForParts<const Declared extends Settings>(definition: Part
       create(config, context) {
         const change = definition.create(config, { ...context, part });
         return (record) => {
-          const given = part === 'key' ? { schema: record.keySchema, value: record.key } : { schema: record.valueSchema, value: record.value };
+          const given =
+            part === 'key' ? { schema: record.keySchema, value: record.key } : { schema: record.valueSchema, value: record.value };
           const { schema, value, headers = record.headers }: ReturnType<Change> = change(given, record);
-          return part === 'key' ? { ...record, keySchema: schema, key: value, headers } : { ...record, valueSchema: schema, value, headers };
+          return part === 'key'
+            ? { ...record, keySchema: schema, key: value, headers }
+            : { ...record, valueSchema: schema, value, headers };
         };
       },
     }),

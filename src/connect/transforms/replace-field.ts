@@ -10,7 +10,13 @@ export const replaceField = defineForParts({
   className: 'ReplaceField',
   doc: (part) => `Removes and renames fields of the ${part}.`,
   config: {
-    exclude: { type: 'list', default: [], aliases: ['blacklist'], importance: 'medium', doc: 'The fields to remove. It wins over `include`.' },
+    exclude: {
+      type: 'list',
+      default: [],
+      aliases: ['blacklist'],
+      importance: 'medium',
+      doc: 'The fields to remove. It wins over `include`.',
+    },
     include: { type: 'list', default: [], aliases: ['whitelist'], importance: 'medium', doc: 'If it is set, only these fields stay.' },
     renames: {
       type: 'list',
@@ -27,7 +33,8 @@ export const replaceField = defineForParts({
   create(config, { part }) {
     const [exclude, include] = [new Set(config.exclude), new Set(config.include)];
     const renames = new Map(config.renames.map((pair) => pair.split(':') as [string, string]));
-    const nameOf = (name: string) => (exclude.has(name) || (include.size > 0 && !include.has(name)) ? undefined : (renames.get(name) ?? name));
+    const nameOf = (name: string) =>
+      exclude.has(name) || (include.size > 0 && !include.has(name)) ? undefined : (renames.get(name) ?? name);
     return fieldRenamer(nameOf, part, config['replace.null.with.default']);
   },
 });

@@ -14,7 +14,10 @@ export const regexRouter = defineTransform({
   doc: 'Renames the topics that match a regular expression.',
   config: {
     regex: { type: 'string', doc: 'A Java regular expression. It must match the whole name.', check: patternProblem },
-    replacement: { type: 'string', doc: `The new name. \`$1\` and \`\${name}\` stand for groups, and a backslash quotes the next character.` },
+    replacement: {
+      type: 'string',
+      doc: `The new name. \`$1\` and \`\${name}\` stand for groups, and a backslash quotes the next character.`,
+    },
   },
   check({ regex, replacement }) {
     try {
@@ -53,10 +56,15 @@ export const timestampRouter = defineTransform({
     const pattern = compileDatePattern(config['timestamp.format']);
     return (record) => {
       if (record.timestamp === undefined)
-        throw new DataError("The record has no timestamp. Use this transform in a sink, or with a source that sets its records' timestamps.");
+        throw new DataError(
+          "The record has no timestamp. Use this transform in a sink, or with a source that sets its records' timestamps.",
+        );
       const ms = checkedTime(record.timestamp, () => "record's timestamp");
       const time = formatDate(pattern, ms);
-      return { ...record, topic: config['topic.format'].replace(/\$\{(topic|timestamp)\}/g, (_, name) => (name === 'topic' ? record.topic : time)) };
+      return {
+        ...record,
+        topic: config['topic.format'].replace(/\$\{(topic|timestamp)\}/g, (_, name) => (name === 'topic' ? record.topic : time)),
+      };
     };
   },
 });

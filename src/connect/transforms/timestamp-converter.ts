@@ -58,7 +58,12 @@ export const timestampConverter = defineForParts({
     const { field, format, 'target.type': target, 'unix.precision': precision } = config;
     const conversion = { target, precision, format, pattern: compileDatePattern(format), now: () => clock.wallMs() };
     const subject = field === '' ? part : fieldSubject(field);
-    const convert = (data: Data) => written(checkedTime(readTime(data, conversion, subject), () => subject), conversion, data);
+    const convert = (data: Data) =>
+      written(
+        checkedTime(readTime(data, conversion, subject), () => subject),
+        conversion,
+        data,
+      );
     const convertField = fieldConverter([field], part, config['replace.null.with.default'], convert);
     const retyped = ({ optional }: Schema): Schema => ({ ...SCHEMAS[target], optional });
     const schemaOf = bySchema((schema): Schema => {
@@ -96,7 +101,9 @@ function readTime(data: Data, { precision, format, pattern, now }: Conversion, s
     if (format === '') throw new DataError(`The ${subject} is a text. Set \`format\` to its pattern, such as yyyy-MM-dd.`);
     const parsed = parseDate(pattern, value, now());
     if (parsed !== undefined) return parsed;
-    throw new DataError(`The ${subject} is ${quoted(value)}, which does not fit the pattern ${quoted(format)}. Correct \`format\` or the data.`);
+    throw new DataError(
+      `The ${subject} is ${quoted(value)}, which does not fit the pattern ${quoted(format)}. Correct \`format\` or the data.`,
+    );
   }
   const count = value instanceof JsonNumber ? parseInteger(value.text, 64) : value;
   const isLong = typeof count === 'bigint' || Number.isSafeInteger(count);

@@ -20,7 +20,7 @@
     <dependency>
       <groupId>io.debezium</groupId>
       <artifactId>debezium-connect-plugins</artifactId>
-      <version>${debezium.version}</version>
+      <version>3.7.1.Final</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>

@@ -1,0 +1,155 @@
+/** Compares the transforms, and Java's patterns, dates and numbers, with the originals in one JVM. It needs no broker. */
+import { appendFileSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { beforeAll, expect, test } from 'vitest';
+import { DataError } from '../../../src/connect/api/errors.ts';
+import type { ConnectRecord } from '../../../src/connect/api/record.ts';
+import { MAX_TIME_MS } from '../../../src/connect/java/calendar.ts';
+import { compileDatePattern, datePatternProblem, formatDate } from '../../../src/connect/java/date-format.ts';
+import { parseDate } from '../../../src/connect/java/date-parse.ts';
+import { doubleText, floatText, parseFloating } from '../../../src/connect/java/numbers.ts';
+import { compilePattern, compileRenaming } from '../../../src/connect/java/pattern.ts';
+import { transforms } from '../../../src/connect/transforms/index.ts';
+import { SeededRandom } from '../../../src/testing/world/random.ts';
+import { configured, NOW_MS, problemsOf } from '../../connect/transforms/configured.ts';
+import { SEED } from '../../seeds.ts';
+import { Running } from '../running.ts';
+import { JAVA, jarsOf } from './jvm.ts';
+import { type Answer, DIFFERENCES } from './transforms/differences.ts';
+import { comparable, encodeRecord } from './transforms/encoding.ts';
+import { damaged, randomDatePattern, randomMatch, randomTime } from './transforms/random-patterns.ts';
+import { type Case, RandomRecords } from './transforms/random-records.ts';
+
+const random = new SeededRandom(SEED);
+const times = <Item>(count: number, make: () => Item) => Array.from({ length: count }, make);
+const classes = transforms.map((each) => each.classes?.[0] ?? '');
+const records = new RandomRecords(random.fork());
+const cases = classes.flatMap((name) => times(/Cast|Converter|State/.test(name) ? 2_000 : 400, () => records.case(name)));
+const matches = times(5_000, () => randomMatch(random)).flat();
+const formats = times(10_000, () => ({ pattern: randomDatePattern(random), ms: randomTime(random) }));
+const centuryStartMs = new Date(NOW_MS).setUTCFullYear(new Date(NOW_MS).getUTCFullYear() - 80);
+const ZONES = ['EST', 'EDT', 'CST', 'CDT', 'MST', 'MDT', 'PST', 'PDT', 'CET', 'CEST', 'EET', 'EEST', 'JST'];
+const written = formats
+  .filter(({ pattern }) => datePatternProblem(pattern) === undefined)
+  .map(({ pattern, ms }) => ({ pattern, text: formatDate(compileDatePattern(pattern), ms) }));
+const parses = [
+  ...written,
+  ...written.map(({ pattern, text }) => ({ pattern, text: damaged(random, text) })),
+  ...ZONES.flatMap((zone) => ['2024-01', '2024-07'].map((month) => ({ pattern: 'yyyy-MM z', text: `${month} ${zone}` }))),
+];
+const bits = () => Uint32Array.of(random.uint32(), random.uint32()).buffer;
+const numbers = [
+  ...times(5_000, () => ({ ask: 'float', text: String(new Float32Array(bits())[0]) })),
+  ...times(5_000, () => ({ ask: 'double', text: String(new Float64Array(bits())[0]) })),
+  ...Array.from({ length: 2_100 }, (_, at) => ['float', 'double'].map((ask) => ({ ask, text: String(2 ** (at - 1_075)) }))).flat(),
+];
+
+const questions = {
+  version: [{ ask: 'version' }],
+  keys: classes.map((className) => ({ ask: 'keys', className })),
+  cases: cases.map(({ className, config, record }) => ({ ask: 'transform', className, config, record: encodeRecord(record) })),
+  matches: matches.map((each) => ({ ask: 'match', ...each })),
+  formats: formats.map((each) => ({ ask: 'format', ...each })),
+  parses: parses.map((each) => ({ ask: 'parse', centuryStartMs, ...each })),
+  numbers,
+};
+let answers: Record<keyof typeof questions, Answer[]>;
+
+beforeAll(async () => {
+  const folder = join(import.meta.dirname, 'transforms');
+  const [java, ...options] = [...JAVA, '-cp', join(await jarsOf(join(folder, 'pom.xml')), '*'), join(folder, 'Transforms.java')];
+  const lines = Object.values(questions).flatMap((each) => each.map((question) => `${JSON.stringify(question)}\n`));
+  const { code, out, err } = await new Running(java, options, lines.join('')).finished;
+  expect(code, err).toBe(0);
+  const all = out.trimEnd().split('\n');
+  expect(all).toHaveLength(lines.length);
+  const taken = Object.entries(questions).map(([name, each]) => [name, all.splice(0, each.length).map((line) => JSON.parse(line))]);
+  answers = Object.fromEntries(taken);
+});
+
+function attempt(kind: new (message: string) => Error, work: () => unknown): Answer {
+  try {
+    return { result: work() };
+  } catch (error) {
+    if (error instanceof kind) return { failed: error.message };
+    throw error;
+  }
+}
+
+function answerTo({ className, config, record }: Case): Answer {
+  const [problem] = problemsOf(className, config);
+  if (problem !== undefined) return { refused: `${problem.key}: ${problem.message}` };
+  return attempt(DataError, () => {
+    const result = configured<ConnectRecord | boolean | null>(className, config)(record);
+    return result !== null && typeof result === 'object' ? encodeRecord(result) : result;
+  });
+}
+
+const outcomeOf = ({ result, refused, failed }: Answer) => (refused ? 'refused' : failed ? 'failed' : { result: comparable(result) });
+
+/** Expects the same outcomes but for the known differences, and that a fair share of them are results. */
+function compare<Given>(
+  all: readonly Given[],
+  java: readonly Answer[],
+  ours: (given: Given) => Answer,
+  isKnown?: (given: Given, java: Answer, ours: Answer) => boolean,
+) {
+  const outcomes = all.map((given, at) => ({ given, java: java[at]!, ours: ours(given) }));
+  const different = outcomes.filter((each) => !isDeepStrictEqual(outcomeOf(each.java), outcomeOf(each.ours)));
+  const unknown = different.filter((each) => !isKnown?.(each.given, each.java, each.ours));
+  const shown = unknown.map((each) => JSON.stringify(each, (_, part) => (typeof part === 'bigint' ? `${part}n` : part)));
+  if (process.env.CT_DUMP) appendFileSync(process.env.CT_DUMP, shown.map((each) => `${each}\n`).join('')); // DEBUG
+  expect(shown.sort((a, b) => a.length - b.length).slice(0, 3), `${unknown.length} differences`).toEqual([]);
+  expect(different.length).toBeLessThan(all.length / 3);
+  expect(java.filter(({ failed, refused }) => !failed && !refused).length).toBeGreaterThan(all.length / 5);
+}
+
+test.each(classes)('%s declares all keys of the original, and gives the same answers', (className) => {
+  const declared = Object.keys(transforms[classes.indexOf(className)]!.config);
+  expect(declared).toEqual(expect.arrayContaining(answers.keys[classes.indexOf(className)]!.result as string[]));
+  const own = <Item>(items: readonly Item[]) => items.filter((_, at) => cases[at]!.className === className);
+  compare(own(cases), own(answers.cases), answerTo, (...outcome) => DIFFERENCES.some(({ explains }) => explains(...outcome)));
+});
+
+test('the manual lists each difference that this test accepts', () => {
+  const page = readFileSync(join(import.meta.dirname, '../../../docs/connect/transforms.md'), 'utf8');
+  expect(DIFFERENCES.map(({ row }) => row).filter((row) => !page.includes(`\n| ${row}`))).toEqual([]);
+});
+
+test('regular expressions match and replace as in Java', () => {
+  compare(
+    matches,
+    answers.matches,
+    ({ pattern, text, replacement }) =>
+      attempt(SyntaxError, () => (compilePattern(pattern).matches(text) ? compileRenaming(pattern, replacement)(text) : null)),
+    (_, __, ours) => /backreference that ignores/.test(ours.failed ?? ''),
+  );
+});
+
+test('dates are written as in Java', () => {
+  compare(formats, answers.formats, ({ pattern, ms }) => attempt(SyntaxError, () => formatDate(compileDatePattern(pattern), ms)));
+});
+
+test('dates are read as in Java', () => {
+  const ours = ({ pattern, text }: (typeof parses)[number]) => {
+    const result = parseDate(compileDatePattern(pattern), text, NOW_MS);
+    return result === undefined ? { failed: 'It does not fit.' } : { result };
+  };
+  // The manual lists these.
+  compare(parses, answers.parses, ours, ({ pattern, text }, java, { failed }) => {
+    const isOutOfRange = /\d{10}/.test(text) || Math.abs(Number(java.result)) > MAX_TIME_MS;
+    const hasWrongWeekday = pattern.includes('u') && ours({ pattern: pattern.replaceAll('u', 'd'), text }).failed === undefined;
+    const saysTwice = /[zZX][^zZX]+[zZX]|z[ZX]|[ZX]z|y.*Y|Y.*y/.test(pattern);
+    if (/ {2}gmt[+-]/i.test(text)) return true;
+    return failed === undefined ? saysTwice : isOutOfRange || hasWrongWeekday;
+  });
+});
+
+test('floats and doubles are printed as in Java', () => {
+  const parsed = (ask: string, text: unknown) => parseFloating(String(text), ask === 'float' ? 32 : 64)!;
+  const ours = ({ ask, text }: (typeof numbers)[number]) => ({ result: (ask === 'float' ? floatText : doubleText)(parsed(ask, text)) });
+  // Before release 19, Java sometimes prints other digits for the same number.
+  const isOld = Number(answers.version[0]!.result) < 19;
+  compare(numbers, answers.numbers, ours, ({ ask }, java, { result }) => isOld && parsed(ask, java.result) === parsed(ask, result));
+});
