@@ -12,12 +12,14 @@ const several = (random: SeededRandom, most: number, make: () => string) => Arra
 
 export function randomMatch(random: SeededRandom) {
   let groups = 0;
+  // A backreference shows that Java does not set a repeated group that can match only the empty text.
+  const unrepeated: number[] = [];
   // Java keeps what a group captured in an attempt that then failed, if the group is repeated, atomic or in a lookaround.
   const sequence = (depth: number, mayCapture: boolean): string => several(random, 3, () => piece(depth, mayCapture)).join('');
   const piece = (depth: number, mayCapture: boolean): string => {
     if (random.chance(0.12)) return random.pick(PLACES);
     if (random.chance(0.05)) return `${random.pick(['(?<=', '(?<!'])}${random.pick(ATOMS)}${random.pick(['', 'a?', '|ab', '.{0,2}'])})`;
-    if (groups > 0 && random.chance(0.05)) return `\\${1 + random.below(Math.min(groups, 9))}`;
+    if (unrepeated.length > 0 && random.chance(0.1)) return `\\${random.pick(unrepeated)}`;
     const repeat = random.chance(0.5) ? random.pick(REPEATS) + random.pick(['', '', '', '?', '+']) : '';
     if (depth > 2 || random.chance(0.65)) return random.pick(ATOMS) + repeat;
     const opening = random.pick([
@@ -30,6 +32,7 @@ export function randomMatch(random: SeededRandom) {
     ]);
     const isCapturing = opening === '(' || opening.startsWith('(?<');
     if (isCapturing) groups++;
+    if (isCapturing && repeat === '') unrepeated.push(groups);
     const inner = () => sequence(depth + 1, mayCapture && repeat === '' && (isCapturing || opening.endsWith(':')));
     return `${opening}${[inner(), ...several(random, 1, inner)].join('|')})${repeat}`;
   };
