@@ -227,8 +227,13 @@ export const SCHEMAS_LEVEL = 7;
 export const MACHINES_LEVEL = 8;
 /** From this level on, brokers take what Kafka takes and earlier releases refused. docs/operations/upgrades.md lists what that is. */
 export const KAFKA_PARITY_LEVEL = 9;
+/**
+ * From this level on, a group's members have assignment data and may share tasks, and ACLs may name connectors. Adds group record 17,
+ * groups format 5 and image format 7.
+ */
+export const WORKERS_LEVEL = 10;
 /** The feature level that a new cluster starts at, and the highest that this build supports. */
-export const FEATURE_LEVEL = KAFKA_PARITY_LEVEL;
+export const FEATURE_LEVEL = WORKERS_LEVEL;
 /** The lowest feature level that this build supports. */
 export const MIN_FEATURE_LEVEL = 1;
 

@@ -16,14 +16,15 @@
  *
  * A `blob` is a varint length followed by the bytes. An `f64` is IEEE 754, big-endian.
  * A `name` is u8 0 (not part of the entity), 1 (the default), or 2 followed by a string.
- * Mechanisms, resource types, pattern types, operations and permissions have Kafka's numbers.
+ * Mechanisms, resource types, pattern types, operations and permissions have Kafka's numbers. Since feature level 10, the resource
+ * type 128 is a connector.
  */
 import { copyOf } from '../base/bytes.ts';
 import { type BodyCodecs, type ByteReader, type ByteWriter, MalformedRecordError, recordCodec } from '../rsm/codec.ts';
 import type { Acl } from '../security/acl.ts';
 import type { ScramCredential, ScramMechanism } from '../security/credential.ts';
 import type { DelegationToken } from '../security/delegation-token.ts';
-import { kafkaNumbers, type Numbering } from '../security/kafka-numbers.ts';
+import { kafkaNumbers, type Numbering, storedResourceTypes as resourceType } from '../security/kafka-numbers.ts';
 import { type QuotaEntity, type QuotaKey, quotaKeys } from '../security/quota.ts';
 
 export type SecurityRecord =
@@ -44,7 +45,7 @@ export interface SetQuotaRecord {
   readonly value: number | undefined;
 }
 
-const { mechanism, resourceType, patternType, operation, permission } = kafkaNumbers;
+const { mechanism, patternType, operation, permission } = kafkaNumbers;
 
 export const securityBodies: BodyCodecs<SecurityRecord> = {
   setCredential: {

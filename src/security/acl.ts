@@ -1,7 +1,10 @@
 /** Access control lists, as Kafka has them (KIP-11, KIP-290). Each list of names is in the order of Kafka's numbers. */
 
 /** Kafka's numbers 2 to 7. */
-export const resourceTypes = ['topic', 'group', 'cluster', 'transactional-id', 'delegation-token', 'user', 'connector'] as const;
+export const kafkaResourceTypes = ['topic', 'group', 'cluster', 'transactional-id', 'delegation-token', 'user'] as const;
+/** The types for which Kafka has no number. Its protocol neither shows nor changes their ACLs. */
+export const ownResourceTypes = ['connector'] as const;
+export const resourceTypes = [...kafkaResourceTypes, ...ownResourceTypes] as const;
 export type ResourceType = (typeof resourceTypes)[number];
 
 /** Kafka's numbers 2 to 14. */

@@ -1,5 +1,5 @@
 /** Kafka's numbers for the parts of ACLs and credentials. Its protocol and the metadata log both use them, so they never change. */
-import { aclOperations, patternTypes, permissions, resourceTypes } from './acl.ts';
+import { aclOperations, kafkaResourceTypes, ownResourceTypes, patternTypes, permissions, type ResourceType, resourceTypes } from './acl.ts';
 import { scramMechanisms } from './credential.ts';
 
 export interface Numbering<Name> {
@@ -17,8 +17,19 @@ function numbering<Name>(what: string, names: readonly Name[], first: number): N
 
 export const kafkaNumbers = {
   mechanism: numbering('SCRAM mechanism', scramMechanisms, 1),
-  resourceType: numbering('resource type', resourceTypes, 2),
+  resourceType: numbering<ResourceType>('resource type', kafkaResourceTypes, 2),
   patternType: numbering('pattern type', patternTypes, 3),
   operation: numbering('operation', aclOperations, 2),
   permission: numbering('permission', permissions, 2),
 } as const;
+
+/** Kafka's numbers are positive int8 values, so it can never take these. */
+const ownTypes = numbering<ResourceType>('resource type', ownResourceTypes, 128);
+
+/** All resource types, with the numbers that the metadata log gives them. */
+export const storedResourceTypes: Numbering<ResourceType> = {
+  what: ownTypes.what,
+  names: resourceTypes,
+  numberOf: (name) => (ownTypes.names.includes(name) ? ownTypes : kafkaNumbers.resourceType).numberOf(name),
+  nameOf: (number) => kafkaNumbers.resourceType.nameOf(number) ?? ownTypes.nameOf(number),
+};

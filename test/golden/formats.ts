@@ -60,6 +60,7 @@ import {
 } from './examples.ts';
 import { offsetsLogFormats } from './offsets-log.ts';
 import { transactionFormats } from './transactions.ts';
+import { workersFormats } from './workers.ts';
 
 const { crc32, crc32c } = checksums;
 
@@ -172,6 +173,7 @@ async function readDirectoryFile(bytes: Uint8Array): Promise<unknown> {
 export const formats: readonly Format[] = [
   ...transactionFormats,
   ...offsetsLogFormats,
+  ...workersFormats,
   {
     name: 'record-batch-v2',
     write: batch,

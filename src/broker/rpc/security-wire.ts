@@ -3,7 +3,7 @@ import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import type * as wire from '../../gen/flotilla/v1/security_pb.ts';
 import { type AccessRequest, type Acl, type AclFilter, patternTypes } from '../../security/acl.ts';
-import { kafkaNumbers, type Numbering } from '../../security/kafka-numbers.ts';
+import { kafkaNumbers, type Numbering, storedResourceTypes } from '../../security/kafka-numbers.ts';
 import type { Quota } from '../../security/quota.ts';
 import type { Caller } from '../access/caller.ts';
 import type { QuotaChange } from '../operations/security/quotas.ts';
@@ -15,7 +15,7 @@ const filterPatterns = { what: 'pattern type', names: [...patternTypes, 'match']
 
 export function aclFromWire(acl: wire.Acl): Acl {
   return {
-    resourceType: oneOf(kafkaNumbers.resourceType, acl.resourceType),
+    resourceType: oneOf(storedResourceTypes, acl.resourceType),
     resourceName: acl.resourceName,
     patternType: oneOf(kafkaNumbers.patternType, acl.patternType),
     principal: acl.principal,
@@ -28,7 +28,7 @@ export function aclFromWire(acl: wire.Acl): Acl {
 export function filterFromWire(filter: wire.Acl): AclFilter {
   const anyOr = <Name extends string>(names: Names<Name>, text: string) => (text === '' ? undefined : oneOf(names, text));
   return {
-    resourceType: anyOr(kafkaNumbers.resourceType, filter.resourceType),
+    resourceType: anyOr(storedResourceTypes, filter.resourceType),
     resourceName: filter.resourceName || undefined,
     patternType: anyOr(filterPatterns, filter.patternType),
     principal: filter.principal || undefined,
@@ -43,7 +43,7 @@ export function accessRequestFromWire(request: wire.CheckAccessRequest, caller: 
     principal: request.principal || caller.principal,
     host: request.host || caller.host,
     operation: oneOf(kafkaNumbers.operation, request.operation),
-    resourceType: oneOf(kafkaNumbers.resourceType, request.resourceType),
+    resourceType: oneOf(storedResourceTypes, request.resourceType),
     resourceName: request.resourceName,
   };
 }

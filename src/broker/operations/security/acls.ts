@@ -1,6 +1,7 @@
 /** Lists, creates, deletes and evaluates ACLs. This also works without an authorizer, so that operators can prepare ACLs. */
 import { FlotillaError } from '../../../base/errors.ts';
 import { quoted } from '../../../base/format-value.ts';
+import { checkAclLevel } from '../../../controller/operations.ts';
 import { checkChangeCount } from '../../../controller/security.ts';
 import { checkPrincipal } from '../../../controller/security-policy.ts';
 import type { SecurityImage } from '../../../metadata/security.ts';
@@ -26,11 +27,15 @@ export function listAcls(broker: BrokerContext, caller: Caller, filter: AclFilte
 
 /**
  * An ACL that already exists is not an error. Errors: CLUSTER_AUTHORIZATION_FAILED, those of changeSecurity. Errors per item:
- * INVALID_REQUEST.
+ * INVALID_REQUEST, UNSUPPORTED_VERSION.
  */
 export async function createAcls(context: ControllerContext, call: Call, batch: Batch<Acl>): Promise<Changed<Outcomes>> {
   context.broker.authorizer.require(call.caller, 'alter-acls');
-  return changeEach(context, call, 'creating ACLs', batch, (acl) => [{ type: 'addAcl', acl }]);
+  return changeEach(context, call, 'creating ACLs', batch, (acl) => {
+    // The controller checks this too, but one of an earlier release could not even read the request.
+    checkAclLevel(context.broker.metadata.image, acl);
+    return [{ type: 'addAcl', acl }];
+  });
 }
 
 /**

@@ -71,12 +71,15 @@ function applyTo(
       const { member } = record;
       const before = known.members.get(member.memberId);
       const { epoch, target, held } = before ?? { epoch: 0, target: new Set<PartitionKey>(), held: new Map<PartitionKey, number>() };
-      return { ...known, members: known.members.with(member.memberId, { ...member, epoch, target, held }) };
+      const data = before?.assignmentData && { assignmentData: before.assignmentData };
+      return { ...known, members: known.members.with(member.memberId, { ...member, epoch, target, held, ...data }) };
     }
     case 'memberRemoved':
       return { ...known, members: known.members.without(record.memberId), classic: withoutClassic(known.classic, record.memberId) };
     case 'target':
       return withMember(known, record.memberId, { target: record.partitions });
+    case 'assignmentData':
+      return withMember(known, record.memberId, { assignmentData: record.data.length > 0 ? record.data : undefined });
     case 'held':
       return withMember(known, record.memberId, { epoch: record.epoch, held: record.partitions });
     case 'offsets':

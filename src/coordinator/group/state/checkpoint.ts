@@ -1,11 +1,13 @@
 /**
  * Encodes all groups of a partition, as the state in its log's snapshots.
  *
- *   u8 format (4; 3 without an offsets log; 2 if there are also no transactions or markers; 1 if no group has classic members either)
+ *   u8 format (5; 4 if no member has assignment data; 3 without an offsets log either; 2 if there are also no transactions or markers;
+ *     1 if no group has classic members either)
  *   varint groups, for each by id:
  *     the body of a `group` record (records.ts)
  *     varint members, for each by id: member details, varint epoch, target partitions,
  *       held partitions, each with: varint the epoch at which it was assigned
+ *       since format 5: varint length, assignment data bytes
  *     since format 2: u8 0, or u8 1 and the classic generation: string leader, u8 isOver,
  *       varint members, for each by id: classic member (records.ts), varint length, assignment bytes
  *     partitions with offsets, each with: varint committedAtMs, the offset as in an `offsets` record
@@ -14,6 +16,7 @@
  *   since format 3, each sorted by producer id as text:
  *     varint open transactions, for each: transaction (records.ts), varint groups, for each by id: string groupId
  *     varint last markers, for each: transaction, varint writtenAtMs
+ *   since format 5: u8 1, or u8 0 if there is no offsets log
  *   since format 4, the offsets log:
  *     varint endOffset, varint clockMs, the topics of an `offsetsLog` record
  *     varint groups, for each by id: string groupId, varint records, for each by key: string key, varint offset, varint timestampMs, and
@@ -65,14 +68,17 @@ const CLASSIC_FORMAT = 2;
 /** Requires feature level 6. */
 const TRANSACTIONS_FORMAT = 3;
 /** Requires feature level 9. */
-const FORMAT = 4;
+const OFFSETS_LOG_FORMAT = 4;
+/** Requires feature level 10. */
+const FORMAT = 5;
 
 const [TOMBSTONE, COMMIT, METADATA] = [0, 1, 2];
 
 const noPending: Group['pending'] = PersistentMap.empty();
 
 function oldestFormatOf({ groups, transactions, markers, offsetsLog }: GroupsImage): number {
-  if (offsetsLog !== undefined) return FORMAT;
+  for (const { members } of groups.values()) for (const { assignmentData } of members.values()) if (assignmentData) return FORMAT;
+  if (offsetsLog !== undefined) return OFFSETS_LOG_FORMAT;
   if (transactions.size + markers.size > 0) return TRANSACTIONS_FORMAT;
   return [...groups.values()].some(({ classic }) => classic !== undefined) ? CLASSIC_FORMAT : FIRST_FORMAT;
 }
@@ -88,12 +94,14 @@ export function encodeGroups(image: GroupsImage): Uint8Array {
       writeMember(w, member);
       writePartitions(w.varint(member.epoch), member.target);
       writeHeld(w, member.held);
+      if (format >= FORMAT) writeBytes(w, member.assignmentData ?? new Uint8Array());
     }
     if (format >= CLASSIC_FORMAT) writeClassic(w, group.classic);
     writePartitions(w, group.offsets.keys(), (key) => writeCommitted(w, must(group.offsets.get(key), 'a key of the map', key)));
     if (format >= TRANSACTIONS_FORMAT) writePending(w, group.pending);
   }
   if (format >= TRANSACTIONS_FORMAT) writeTransactions(w, image);
+  if (format >= FORMAT) w.u8(Number(image.offsetsLog !== undefined));
   if (image.offsetsLog !== undefined) writeOffsetsLog(w, image.offsetsLog);
   return w.finish();
 }
@@ -107,7 +115,7 @@ export function decodeGroups(bytes: Uint8Array): GroupsImage {
   for (let left = r.count(10); left > 0; left--) {
     const group = {
       ...readGroup(r),
-      members: readMembers(r),
+      members: readMembers(r, format),
       classic: format >= CLASSIC_FORMAT ? readClassic(r) : undefined,
       offsets: readOffsets(r),
       pending: format >= TRANSACTIONS_FORMAT ? readPending(r) : noPending,
@@ -115,16 +123,18 @@ export function decodeGroups(bytes: Uint8Array): GroupsImage {
     groups = groups.with(group.groupId, group);
   }
   const image = { ...noGroups, groups, ...(format >= TRANSACTIONS_FORMAT && readTransactions(r)) };
-  const offsetsLog = format === FORMAT ? readOffsetsLog(r) : undefined;
+  const hasOffsetsLog = format >= FORMAT ? r.u8() !== 0 : format === OFFSETS_LOG_FORMAT;
+  const offsetsLog = hasOffsetsLog ? readOffsetsLog(r) : undefined;
   r.end();
   return { ...image, offsetsLog };
 }
 
-function readMembers(r: ByteReader): Group['members'] {
+function readMembers(r: ByteReader, format: number): Group['members'] {
   let members = PersistentMap.empty<string, Member>();
   for (let left = r.count(10); left > 0; left--) {
     const member = { ...readMember(r), epoch: r.varint(), target: readSet(r), held: readHeld(r) };
-    members = members.with(member.memberId, member);
+    const assignmentData = format >= FORMAT ? readBytes(r) : undefined;
+    members = members.with(member.memberId, assignmentData?.length ? { ...member, assignmentData } : member);
   }
   return members;
 }

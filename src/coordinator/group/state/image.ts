@@ -130,6 +130,8 @@ export interface Member extends MemberDetails {
    * release those outside its target, and holds them until it confirms the release.
    */
   readonly held: ReadonlyMap<PartitionKey, number>;
+  /** What a client-side assignor returned for this member with its target. Undefined if it is empty. */
+  readonly assignmentData?: Uint8Array | undefined;
 }
 
 export interface CommittedOffset {

@@ -3,7 +3,7 @@
  *
  *   1 group          string groupId, string protocolType, varint epoch, varint assignmentEpoch, string assignor,
  *                    varint metadataIndex, varint emptySinceMs
- *   2 member         string groupId, member details (below). An existing member keeps its epoch, target and partitions.
+ *   2 member         string groupId, member details (below). An existing member keeps its epoch, target, data and partitions.
  *   3 memberRemoved  string groupId, string memberId
  *   4 target         string groupId, string memberId, partitions
  *   5 held           string groupId, string memberId, varint epoch, partitions, each with: varint the epoch at which it was assigned
@@ -16,7 +16,7 @@
  * Since feature level 4, for members that use Kafka's classic protocol (memberRemoved covers both kinds):
  *
  *   9 classicGeneration string groupId, string leader, u8 isOver. If isOver is 1, all members use the classic protocol,
- *                       and their state from records 2, 4 and 5 is discarded.
+ *                       and their state from records 2, 4, 5 and 17 is discarded.
  *  10 classicMember     string groupId, classic member. An existing member keeps its assignment.
  *  11 classicAssignment string groupId, string memberId, varint length, assignment bytes
  *
@@ -30,6 +30,10 @@
  *
  *  15 offsetsLog        varint nowMs, varint topics, for each by id: uuid, string name. The first one begins the offsets log.
  *  16 tombstonesRemoved varint writtenBeforeMs
+ *
+ * Since feature level 10, for client-side assignors:
+ *
+ *  17 assignmentData string groupId, string memberId, varint length, data bytes
  *
  * Transaction: varint producerId, varint epoch, varint serial.
  * Partitions: see partition-key.ts.
@@ -64,6 +68,7 @@ export type GroupRecord =
   | { readonly type: 'classicGeneration'; readonly groupId: string; readonly leader: string; readonly isOver: boolean }
   | { readonly type: 'classicMember'; readonly groupId: string; readonly member: ClassicMemberDetails }
   | { readonly type: 'classicAssignment'; readonly groupId: string; readonly memberId: string; readonly assignment: Uint8Array }
+  | { readonly type: 'assignmentData'; readonly groupId: string; readonly memberId: string; readonly data: Uint8Array }
   | TransactionRecord
   | OffsetsLogRecord;
 
@@ -164,6 +169,11 @@ const bodies: BodyCodecs<GroupRecord> = {
     number: 16,
     write: (w, r) => w.varint(r.writtenBeforeMs),
     read: (r) => ({ type: 'tombstonesRemoved', writtenBeforeMs: r.varint() }),
+  },
+  assignmentData: {
+    number: 17,
+    write: (w, r) => writeBytes(w.string(r.groupId).string(r.memberId), r.data),
+    read: (r) => ({ type: 'assignmentData', groupId: r.string(), memberId: r.string(), data: readBytes(r) }),
   },
 };
 
