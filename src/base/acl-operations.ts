@@ -6,6 +6,7 @@ export const operationsOfType = {
   'transactional-id': ['write', 'describe'],
   'delegation-token': ['describe'],
   user: ['create-tokens', 'describe-tokens'],
+  connector: ['describe', 'create', 'alter', 'delete'],
 } as const;
 
 export function hasOperation(resourceType: keyof typeof operationsOfType, operation: string): boolean {

@@ -43,3 +43,12 @@ export function pageAligned(length: number): Uint8Array<ArrayBuffer> {
 export function isPageAligned({ buffer, byteOffset }: Uint8Array): boolean {
   return byteOffset === 0 && buffer instanceof ArrayBuffer && buffer.resizable;
 }
+
+/** Whether both hold the same bytes. Undefined counts as empty. */
+export function isSameBytes(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
+  if (a === b) return true;
+  const length = a?.length ?? 0;
+  if (length !== (b?.length ?? 0)) return false;
+  for (let at = 0; at < length; at++) if (a?.[at] !== b?.[at]) return false;
+  return true;
+}

@@ -65,6 +65,7 @@ export class Client implements AsyncDisposable {
     readonly lag: number;
     close(options: { readonly deadlineMs: number }): Promise<void>;
   }>();
+  readonly #taskGroups = new Set<TaskGroup>();
   /** The dead-letter producer, shared by all subscriptions. */
   #deadLetters: Producer | undefined;
   #closed: Promise<void> | undefined;
@@ -179,8 +180,21 @@ export class Client implements AsyncDisposable {
     return subscription;
   }
 
-  shareTasks(_options: TaskGroupOptions, run: TaskRunner): TaskGroup {
-    return new TaskGroup(run);
+  /**
+   * Joins a group whose members share named tasks instead of partitions. `run` is called for each task that this member gets.
+   *
+   * ```ts
+   * await using group = client.shareTasks({ group: 'crawlers' }, (site, signal) => crawl(site, signal));
+   * group.setTasks(['example.com', 'example.org'], 1);
+   * await group.ended;
+   * ```
+   * @throws FlotillaError INVALID_REQUEST, INVALID_GROUP_ID, CLOSED
+   */
+  shareTasks(options: TaskGroupOptions, run: TaskRunner): TaskGroup {
+    this.#assertOpen();
+    const group = new TaskGroup(this.#cluster, options, run, () => this.#taskGroups.delete(group));
+    this.#taskGroups.add(group);
+    return group;
   }
 
   /**
@@ -216,9 +230,9 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Closes the client. Subscriptions and `process` calls stop first: their handlers may finish, and they commit and leave their groups.
-   * Consumers then close, producers deliver their buffered records, and the connections close. All this takes at most `deadlineMs` (default
-   * 10,000), even if the cluster is unreachable.
+   * Closes the client. Subscriptions, shared tasks and `process` calls stop first: their handlers may finish, and they commit and leave
+   * their groups. Consumers then close, producers deliver their buffered records, and the connections close. All this takes at most
+   * `deadlineMs` (default 10,000), even if the cluster is unreachable.
    * @throws after everything is closed, if a producer failed to deliver records whose results nobody awaits ({@link Producer.close})
    */
   close(options?: { readonly deadlineMs?: number | undefined }): Promise<void> {
@@ -239,7 +253,7 @@ export class Client implements AsyncDisposable {
     const left = () => ({ deadlineMs: Math.max(0, deadline - environment.monotonicMs()) });
     // Close subscriptions first, so that the records that their handlers send are still delivered.
     const share = { deadlineMs: left().deadlineMs / 2 };
-    await Promise.all([...this.#subscriptions].map((subscription) => subscription.close(share)));
+    await Promise.all([...this.#subscriptions, ...this.#taskGroups].map((member) => member.close(share)));
     const handles = [...this.#handles].map((handle) => (handle instanceof Producer ? handle.close(left()) : handle.close()));
     const closed = await Promise.allSettled(handles);
     this.#closing.abort(new FlotillaError('CLOSED', 'The client is closed.'));

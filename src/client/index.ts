@@ -65,7 +65,7 @@ export { type FetchOptions, OffsetOutOfRangeError } from './consumer/fetcher.ts'
 export type { Isolation } from './consumer/offsets.ts';
 export type { ConsumerOptions, ConsumerRecordOf, OffsetRange, TopicToRead } from './consumer/options.ts';
 export type { BrokerAnswer, HeldPartition, OperateOptions, OperateTopicOptions, PartitionCondition, Place, Where } from './deprecated.ts';
-export type { AssignableMember, Assignor, GroupedPartition } from './group/assignor.ts';
+export type { AssignableMember, Assignor, GroupAssignment, GroupedPartition, MemberAssignment } from './group/assignor.ts';
 export { PartialCommitError } from './group/commits.ts';
 export type { RebalanceEvent } from './group/ownership.ts';
 export type { AckHandle, ReceivedBatch, ReceivedRecord, RecordOf, SubscribedTopic } from './group/received.ts';

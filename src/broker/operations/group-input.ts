@@ -1,6 +1,8 @@
 /** Validates client input about groups: ids, offsets, subscriptions and members. */
 import { copyOf } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import { MAX_USER_DATA_BYTES } from '../../base/group-limits.ts';
+import { TASKS_ASSIGNOR } from '../../coordinator/group/assignors/assignment.ts';
 import { checkAssignor } from '../../coordinator/group/assignors/assignors.ts';
 import { compilePattern } from '../../coordinator/group/members/topic-pattern.ts';
 import { MAX_STRING_BYTES } from '../../coordinator/group/offsets/kafka-records.ts';
@@ -14,7 +16,6 @@ import type { GroupConfig } from '../config/groups.ts';
 export const MAX_NAME_LENGTH = 10_000;
 /** Limit on the total size of a member's topic names. There can be thousands, because Kafka clients may resolve patterns themselves. */
 export const MAX_SUBSCRIBED_BYTES = 4 * 1024 * 1024;
-const MAX_USER_DATA_BYTES = 64 * 1024;
 const DEFAULT_REBALANCE_TIMEOUT_MS = 60_000;
 const MAX_REBALANCE_TIMEOUT_MS = 86_400_000;
 
@@ -96,6 +97,8 @@ export function checkedSubscription({ topics, pattern, assignor, userData }: Sub
   if (userData.length > MAX_USER_DATA_BYTES) throw invalid(`user_data can have at most ${MAX_USER_DATA_BYTES} bytes`);
   if (pattern !== '') compilePattern(pattern);
   checkAssignor(assignor);
+  if (assignor === TASKS_ASSIGNOR && (topics.length > 0 || pattern !== ''))
+    throw invalid('A member that shares tasks cannot subscribe to topics');
   return { topics: [...new Set(topics)].sort(), pattern, assignor, userData: copyOf(userData) };
 }
 

@@ -4,11 +4,12 @@
  * earlier than the member sent the answered heartbeat, so the member knows how long it owns its partitions.
  */
 
+import { copyOf } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import type { AssignmentTask } from '../../coordinator/group/assignors/client-assignment.ts';
 import type { GroupCoordinator } from '../../coordinator/group/coordinator.ts';
-import type { MemberConnection } from '../../coordinator/group/members/session.ts';
+import type { MemberConnection, MemberUpdate } from '../../coordinator/group/members/session.ts';
 import type { Subscription } from '../../coordinator/group/state/image.ts';
 import { type PartitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
 import type { BrokerAuthorizer } from '../access/authorization/broker-authorizer.ts';
@@ -37,12 +38,15 @@ export interface MemberMessage {
   readonly subscription?: Subscription | undefined;
   /** All partitions that the member holds after it has applied all or part of an assignment. */
   readonly held?: { readonly revision: number; readonly partitions: Iterable<PartitionKey> } | undefined;
-  /** The result of an assignment task: partitions by member. */
-  readonly computed?:
-    | { readonly groupEpoch: number; readonly assignment: Iterable<readonly [memberId: string, partitions: Iterable<PartitionKey>]> }
-    | undefined;
+  readonly computed?: ComputedInput | undefined;
   /** A member that is `returning` keeps its place until its session times out. */
   readonly leave?: { readonly returning: boolean } | undefined;
+}
+
+/** The result of an assignment task. */
+export interface ComputedInput {
+  readonly groupEpoch: number;
+  readonly assignment: Iterable<readonly [memberId: string, partitions: Iterable<PartitionKey>, data?: Uint8Array]>;
 }
 
 export interface JoinInput {
@@ -59,7 +63,7 @@ export interface MemberProtocol {
   /** Acknowledges the member's newest message, with no other content. */
   acknowledge(): void;
   /** The member's epoch changed. `assignment` is undefined if its assignment stayed the same. */
-  assigned(assignment: { readonly revision: number; readonly partitions: ReadonlySet<PartitionKey> } | undefined): void;
+  assigned(assignment: (Pick<MemberUpdate, 'revision' | 'data'> & { readonly partitions: ReadonlySet<PartitionKey> }) | undefined): void;
   /** Asks the member to assign the group's partitions. */
   requestAssignment(task: AssignmentTask): void;
   /** The member has left. This is the last call. */
@@ -153,14 +157,14 @@ export class GroupMember implements MemberConnection {
     return this.#options.authorizer.allows(this.caller, 'subscribe', { topicId });
   }
 
-  sendUpdate({ epoch, revision, assigned }: Parameters<MemberConnection['sendUpdate']>[0]): void {
+  sendUpdate({ epoch, revision, assigned, data }: MemberUpdate): void {
     if (this.#isClosed) return;
     this.#epoch = epoch;
     this.#acknowledgedSequence = Math.max(this.#acknowledgedSequence, this.#joinedWith);
     // The member may have replaced a member with different rights.
     const partitions =
       assigned && this.#options.authorizer.isEnforced ? new Set([...assigned].filter((key) => this.maySee(topicOf(key)))) : assigned;
-    this.#protocol.assigned(partitions && { revision, partitions });
+    this.#protocol.assigned(partitions && { revision, partitions, data });
   }
 
   /** Does not ask a member that may not see all of the group's topics. An empty result makes the coordinator assign instead. */
@@ -231,10 +235,7 @@ export class GroupMember implements MemberConnection {
     coordinator.recordHeartbeat(groupId, memberId);
     if (subscription !== undefined) this.#try(this.#subscribe(joined, subscription));
     if (held !== undefined) this.#try(coordinator.holds(groupId, memberId, held.revision, new Set(held.partitions)));
-    if (computed !== undefined) {
-      const assignment = new Map([...computed.assignment].map(([id, partitions]) => [id, new Set(partitions)]));
-      coordinator.computed(groupId, memberId, computed.groupEpoch, assignment);
-    }
+    if (computed !== undefined) this.#try(this.#computed(joined, computed));
     if (leave !== undefined) this.#try(this.#leave(joined, leave.returning));
     else this.#try(coordinator.confirmed().then(() => this.#acknowledge(sequence)));
   }
@@ -249,6 +250,14 @@ export class GroupMember implements MemberConnection {
     const checked = checkedSubscription(subscription);
     this.#requireTopics(checked.topics);
     await coordinator.subscribe(groupId, memberId, checked);
+  }
+
+  async #computed({ coordinator, groupId, memberId }: Joined, computed: ComputedInput): Promise<void> {
+    const shares = [...computed.assignment];
+    const assignment = new Map(shares.map(([id, partitions]) => [id, new Set(partitions)]));
+    // Copies, so that the image does not hold on to the whole request.
+    const data = new Map(shares.flatMap(([id, , bytes]) => (bytes?.length ? [[id, copyOf(bytes)] as const] : [])));
+    coordinator.computed(groupId, memberId, computed.groupEpoch, assignment, data);
   }
 
   /** A returning member is only disconnected, which starts its session timeout. */

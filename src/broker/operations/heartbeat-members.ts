@@ -3,8 +3,10 @@
  * members. A field that a member omits is unchanged. A member that this broker does not know yet, or that sends a full heartbeat, returns
  * with its state from the group's log.
  */
+
 import { FlotillaError } from '../../base/errors.ts';
 import { randomUuid } from '../../base/ids.ts';
+import { CLIENT_ASSIGNOR, TASKS_ASSIGNOR } from '../../coordinator/group/assignors/assignment.ts';
 import { findReturning, newGroup } from '../../coordinator/group/members/membership.ts';
 import type { Member, Subscription } from '../../coordinator/group/state/image.ts';
 import type { PartitionKey } from '../../coordinator/group/state/partition-key.ts';
@@ -151,8 +153,11 @@ function checkHeartbeat(given: HeartbeatInput): void {
   if (memberId === '') throw invalid('member_id is empty. A member must generate its own id, such as a UUID');
   if (epoch < LEAVES_TO_RETURN) throw invalid(`member_epoch ${epoch} is not valid. It must be -2 or more`);
   if (epoch === LEAVES_TO_RETURN && instanceId === '') throw invalid('Only a member with group.instance.id can leave with member_epoch -2');
-  if (assignor === 'client')
-    throw new FlotillaError('UNSUPPORTED_ASSIGNOR', 'The assignor `client` is not available in this protocol. Use uniform or range.');
+  if (assignor === CLIENT_ASSIGNOR || assignor === TASKS_ASSIGNOR)
+    throw new FlotillaError(
+      'UNSUPPORTED_ASSIGNOR',
+      `The assignor \`${assignor}\` is not available in this protocol. Use uniform or range.`,
+    );
   if (epoch !== 0) return;
   if (rebalanceTimeoutMs === undefined) throw invalid('A joining member must set rebalance_timeout_ms');
   // The list may be empty, because a client that resolves a pattern itself lists only the topics that exist.

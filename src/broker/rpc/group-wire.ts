@@ -29,7 +29,7 @@ export function messageFromWire({ sequence, join, subscription, held, leave, com
     held: held && { revision: held.revision, partitions: keysFromWire(held.partitions) },
     computed: computed && {
       groupEpoch: computed.groupEpoch,
-      assignment: computed.members.map(({ memberId, partitions }) => [memberId, keysFromWire(partitions)] as const),
+      assignment: computed.members.map(({ memberId, partitions, data }) => [memberId, keysFromWire(partitions), data] as const),
     },
   };
 }

@@ -57,8 +57,8 @@ export class MemberStream implements StreamReceiver<MemberRequest>, MemberProtoc
       this.#send({});
       return;
     }
-    const { revision, partitions } = assignment;
-    this.#send({ assignment: create(AssignmentSchema, { revision, partitions: keysToWire(partitions, this.#options.image()) }) });
+    const { revision, partitions, data = new Uint8Array() } = assignment;
+    this.#send({ assignment: create(AssignmentSchema, { revision, data, partitions: keysToWire(partitions, this.#options.image()) }) });
   }
 
   requestAssignment({ groupEpoch, members, topics }: AssignmentTask): void {
@@ -74,8 +74,9 @@ export class MemberStream implements StreamReceiver<MemberRequest>, MemberProtoc
       ...{ memberId: member.memberId, instanceId: member.instanceId, rack: member.rack, userData: member.userData.slice() },
       topics: [...subscribed].map((topicId) => image.topics.get(topicId)?.name ?? ''),
       assigned: keysToWire(target, image),
+      assignmentData: member.assignmentData ?? new Uint8Array(),
     }));
-    this.#send({ task: create(AssignmentTaskSchema, { groupEpoch, members: wireMembers, partitions: all }) });
+    this.#send({ task: create(AssignmentTaskSchema, { groupEpoch, members: wireMembers, partitions: all, knowsData: true }) });
   }
 
   left(): void {

@@ -1,11 +1,14 @@
 import { create } from '@bufbuild/protobuf';
+import { lengthOf } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import { MAX_ASSIGNMENT_DATA_BYTES } from '../../base/group-limits.ts';
 import {
   type AssignmentTask,
   type ComputedAssignment,
   ComputedAssignmentSchema,
   type TopicPartitions,
 } from '../../gen/flotilla/v1/group_pb.ts';
+import { bytes } from '../options/values.ts';
 
 export interface GroupedPartition {
   readonly topic: string;
@@ -24,23 +27,46 @@ export interface AssignableMember {
   readonly topics: readonly string[];
   /** The member's current assignment. Keep it where possible to move fewer partitions. */
   readonly assigned: readonly GroupedPartition[];
+  /** The data that an assignor last returned for this member ({@link MemberAssignment.data}). Undefined if there is none. */
+  readonly assignmentData?: Uint8Array | undefined;
 }
+
+/** One member's part of an assignment. */
+export interface MemberAssignment {
+  readonly partitions: readonly GroupedPartition[];
+  /**
+   * Any bytes. The coordinator stores them and passes them to the member. At most 16 MiB for all members together. Needs feature level 10.
+   * Default: none, which also removes the member's previous data.
+   */
+  readonly data?: Uint8Array | undefined;
+}
+
+/** The partitions for each member id, with or without data. */
+export type GroupAssignment = ReadonlyMap<string, readonly GroupedPartition[] | MemberAssignment>;
 
 /**
  * Computes the assignment for the whole group. It must give each partition to one member that subscribes to its topic. The coordinator runs
- * it on any one member. If it throws or takes longer than 10 seconds, the coordinator computes the assignment itself.
- * @returns The partitions for each member id.
+ * it on any one member. If it throws or takes longer than 10 seconds, the coordinator computes the assignment itself, and each
+ * member keeps its data.
  */
 export type Assignor = (
   members: readonly AssignableMember[],
   partitions: readonly GroupedPartition[],
-) => ReadonlyMap<string, readonly GroupedPartition[]> | Promise<ReadonlyMap<string, readonly GroupedPartition[]>>;
+) => GroupAssignment | Promise<GroupAssignment>;
 
 /** Runs the assignor for a task from the coordinator. */
 export async function compute(assignor: Assignor, { groupEpoch, members, partitions }: AssignmentTask): Promise<ComputedAssignment> {
   const ids = new Map(partitions.map(({ topic, topicId }) => [topic, topicId]));
-  const assignable = members.map(({ memberId, instanceId, rack, userData, topics, assigned }) => {
-    return { memberId, instanceId, rack, userData, topics, assigned: singly(assigned) };
+  const assignable = members.map(({ memberId, instanceId, rack, userData, topics, assigned, assignmentData }) => {
+    return {
+      memberId,
+      instanceId,
+      rack,
+      userData,
+      topics,
+      assigned: singly(assigned),
+      ...(assignmentData.length > 0 && { assignmentData }),
+    };
   });
   const assigned = await assignor(assignable, singly(partitions));
   const idOf = (topic: string) => {
@@ -48,15 +74,20 @@ export async function compute(assignor: Assignor, { groupEpoch, members, partiti
     if (id) return id;
     throw new FlotillaError('INVALID_REQUEST', `The assignor returned partitions of '${topic}', which was not in its input.`);
   };
-  return create(ComputedAssignmentSchema, {
-    groupEpoch,
-    members: [...assigned].map(([memberId, given]) => ({
+  const shares = [...assigned].map(([memberId, given]) => {
+    const share: MemberAssignment = 'partitions' in given ? given : { partitions: given };
+    return {
       memberId,
-      partitions: given.map(({ topic, partition }) => ({ topicId: idOf(topic), partitions: [partition] })),
-    })),
+      partitions: share.partitions.map(({ topic, partition }) => ({ topicId: idOf(topic), partitions: [partition] })),
+      data: bytes(share.data ?? new Uint8Array(), 'The data from an assignor'),
+    };
   });
+  const size = lengthOf(shares.map(({ data }) => data));
+  if (size > MAX_ASSIGNMENT_DATA_BYTES)
+    throw new FlotillaError('INVALID_REQUEST', `The assignor returned ${size} bytes of data. The limit is ${MAX_ASSIGNMENT_DATA_BYTES}.`);
+  return create(ComputedAssignmentSchema, { groupEpoch, members: shares });
 }
 
-function singly(topics: readonly TopicPartitions[]): GroupedPartition[] {
+export function singly(topics: readonly TopicPartitions[]): GroupedPartition[] {
   return topics.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })));
 }

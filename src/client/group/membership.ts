@@ -34,6 +34,8 @@ export interface MembershipOptions {
   readonly rebalanceTimeoutMs: number;
   /** 0 means the broker's default. */
   readonly sessionTimeoutMs: number;
+  /** True if the member shares tasks instead of partitions. `assignor` is then a function, which returns an empty map to decline. */
+  readonly sharesTasks?: boolean;
 }
 
 /** The callbacks through which a membership reports to the reader of its partitions. */
@@ -44,6 +46,8 @@ export interface MembershipOwner {
   held(): TopicPartitions[];
   /** The member was removed from the group, or may have been, and has lost all its partitions. It rejoins automatically. */
   removed(): void;
+  /** Called after each message from the coordinator. */
+  answered?(): void;
   /** The member cannot join or stay in the group. */
   failed(error: FlotillaError): void;
 }
@@ -51,6 +55,12 @@ export interface MembershipOwner {
 /** Used until the coordinator sends its own values. */
 const FIRST_HEARTBEAT_MS = 3_000;
 const FIRST_SESSION_MS = 45_000;
+/**
+ * Finding a hung coordinator's successor takes two heartbeats and a lookup. A member that shares tasks must stop them if its session ends
+ * meanwhile, so it sends this many heartbeats in a session, but no more than one a second for that reason.
+ */
+const TASKS_HEARTBEATS = 6;
+const UPGRADE = 'Upgrade all brokers, and then run flotilla feature upgrade.';
 
 /**
  * This process's membership in a group. A dedicated stream to the coordinator carries only heartbeats and assignments, so fetches and
@@ -75,10 +85,12 @@ export class Membership {
   #assigned = false;
   #attempt = 0;
   #heartbeat: Timer | undefined;
+  #heartbeatDueMs = 0;
   #heartbeatMs = FIRST_HEARTBEAT_MS;
   #sessionMs = FIRST_SESSION_MS;
   /** When the last answered request was sent. The session timeout runs from this time. */
   #confirmedMs = 0;
+  #userData: Uint8Array;
   #leaving = false;
   /** True while another process still holds the instance id. */
   #awaitsAnother = false;
@@ -90,6 +102,7 @@ export class Membership {
     this.#coordinator = coordinator;
     this.#options = options;
     this.#owner = owner;
+    this.#userData = options.userData;
     this.#waits = new LongWaits(cluster.environment, cluster.observer.log, (group) => `membership in the group '${group}'`);
   }
 
@@ -98,9 +111,20 @@ export class Membership {
     return this.#epoch;
   }
 
+  /** Whether the session has time left by this process's clock. If so, the coordinator has not removed the member for its silence. */
+  get isLive(): boolean {
+    return this.#epoch > 0 && this.#cluster.environment.monotonicMs() - this.#confirmedMs < this.#sessionMs;
+  }
+
   join(): void {
     void this.#connect();
     this.#scheduleHeartbeat();
+  }
+
+  /** The group assigns again if the data differs. While the member is disconnected, its next `join` carries the data. */
+  setUserData(userData: Uint8Array): void {
+    this.#userData = userData;
+    if (!this.#leaving) this.#send({ subscription: this.#subscription() });
   }
 
   /** Reports that an assignment was applied, with all partitions that the member now holds. */
@@ -183,17 +207,22 @@ export class Membership {
       this.#broke();
       return;
     }
-    const { topics, pattern, assignor, userData, ...member } = this.#options;
-    const name = typeof assignor === 'function' ? 'client' : (assignor ?? '');
+    const { instanceId, clientId, rack, rebalanceTimeoutMs, sessionTimeoutMs } = this.#options;
     const join = create(JoinGroupSchema, {
-      ...member,
+      ...{ instanceId, clientId, rack, rebalanceTimeoutMs, sessionTimeoutMs },
       groupId: this.#coordinator.group,
       memberId: this.memberId,
       memberEpoch: this.#epoch,
-      subscription: { topics: [...topics], pattern, assignor: name, userData },
+      subscription: this.#subscription(),
       held: this.#epoch === 0 ? [] : this.#owner.held(),
     });
     this.#send({ join });
+  }
+
+  #subscription() {
+    const { topics, pattern, assignor = '', sharesTasks } = this.#options;
+    const custom = sharesTasks ? 'tasks' : 'client';
+    return { topics: [...topics], pattern, assignor: typeof assignor === 'function' ? custom : assignor, userData: this.#userData };
   }
 
   #broke(error?: Error): void {
@@ -230,20 +259,31 @@ export class Membership {
     if (message.memberEpoch > 0) this.#epoch = message.memberEpoch;
     if (message.heartbeatIntervalMs > 0) this.#heartbeatMs = message.heartbeatIntervalMs;
     if (message.sessionTimeoutMs > 0) this.#sessionMs = message.sessionTimeoutMs;
+    if (this.#options.sharesTasks) this.#heartbeatMs = Math.min(this.#heartbeatMs, Math.max(1_000, this.#sessionMs / TASKS_HEARTBEATS));
+    // The first heartbeat was scheduled before the interval was known, and a short session would end before it.
+    if (this.#heartbeatDueMs > this.#nextHeartbeatMs()) this.#scheduleHeartbeat();
     if (message.task) void this.#assign(message.task);
-    if (message.assignment === undefined || this.#leaving) return;
-    this.#assigned = true;
-    this.#owner.assigned(message.assignment);
+    if (this.#leaving) return;
+    if (message.assignment !== undefined) {
+      this.#assigned = true;
+      this.#owner.assigned(message.assignment);
+    }
+    this.#owner.answered?.();
   }
 
   /** Runs the application's custom assignor at the coordinator's request. */
   async #assign(task: AssignmentTask): Promise<void> {
     const { assignor } = this.#options;
     if (typeof assignor !== 'function') return;
+    const stream = this.#stream;
     try {
-      this.#send({ computed: await compute(assignor, task) });
+      const computed = await compute(assignor, task);
+      // The next coordinator may give the same epoch to another state of the group. It asks again.
+      if (this.#stream !== stream) return;
+      if (task.knowsData || computed.members.every(({ data }) => data.length === 0)) this.#send({ computed });
+      else this.#fail(new FlotillaError('UNSUPPORTED_VERSION', `An assignor that returns data needs feature level 10. ${UPGRADE}`));
     } catch (error) {
-      // The coordinator falls back to its own assignor.
+      // The coordinator falls back to its own assignor, or asks another member.
       this.#cluster.observer.log.error('assignor.failed', { group: this.#coordinator.group, error });
     }
   }
@@ -265,7 +305,10 @@ export class Membership {
     if (isRetriable(error)) this.#waits.failed(this.#coordinator.group, refusal);
     if (code === 'UNKNOWN_MEMBER_ID' || code === 'FENCED_MEMBER_EPOCH') this.#removed();
     else if (!isRetriable(error)) {
-      this.#fail(refusal);
+      const isTooOld = code === 'UNSUPPORTED_ASSIGNOR' && this.#options.sharesTasks;
+      this.#fail(
+        isTooOld ? new FlotillaError('UNSUPPORTED_VERSION', `A group that shares tasks needs feature level 10. ${UPGRADE}`) : refusal,
+      );
       return;
     } else if (code !== 'COORDINATOR_LOAD_IN_PROGRESS') this.#coordinator.moved(error);
     void this.#connect();
@@ -283,14 +326,21 @@ export class Membership {
     );
   }
 
+  /** No later than the end of the session, because other members own the partitions after that. */
+  #nextHeartbeatMs(): number {
+    const dueMs = this.#cluster.environment.monotonicMs() + this.#heartbeatMs;
+    return this.#epoch === 0 ? dueMs : Math.min(dueMs, this.#confirmedMs + this.#sessionMs);
+  }
+
   /** Schedules heartbeats for as long as the membership lasts, even while it is disconnected. */
   #scheduleHeartbeat(): void {
     const { environment } = this.#cluster;
-    // Wake no later than the end of the session, because other members own the partitions after that.
-    const leftMs = this.#epoch === 0 ? this.#heartbeatMs : this.#confirmedMs + this.#sessionMs - environment.monotonicMs();
-    this.#heartbeat = environment.after(Math.max(1, Math.ceil(Math.min(this.#heartbeatMs, leftMs))), () => {
+    this.#heartbeat?.cancel();
+    if (this.#closing.signal.aborted) return;
+    this.#heartbeatDueMs = this.#nextHeartbeatMs();
+    this.#heartbeat = environment.after(Math.max(1, Math.ceil(this.#heartbeatDueMs - environment.monotonicMs())), () => {
       const nowMs = environment.monotonicMs();
-      const hasExpired = this.#epoch > 0 && nowMs - this.#confirmedMs >= this.#sessionMs;
+      const hasExpired = this.#epoch > 0 && !this.isLive;
       if (hasExpired) this.#removed();
       const silentMs = nowMs - (this.#unanswered[0]?.sentMs ?? nowMs);
       // A silent coordinator is hung or unreachable, and another broker may have taken over. A member whose session has expired must join

@@ -1,4 +1,5 @@
 import { FlotillaError } from '../../base/errors.ts';
+import { MAX_USER_DATA_BYTES } from '../../base/group-limits.ts';
 import type { FetcherOptions, FetchOptions } from '../consumer/fetcher.ts';
 import { fetchReads, readTopic } from '../consumer/options.ts';
 import { type NormalizedOffsetSpec, type OffsetSpec, readPlace } from '../options/place.ts';
@@ -18,7 +19,7 @@ import {
 } from '../options/values.ts';
 import type { Observer } from '../telemetry/observer.ts';
 import type { Topic } from '../topics/topic.ts';
-import type { Assignor } from './assignor.ts';
+import type { Assignor, GroupedPartition } from './assignor.ts';
 import type { MembershipOptions } from './membership.ts';
 import { COMMIT_MS, type RebalanceEvent } from './ownership.ts';
 
@@ -53,8 +54,16 @@ export interface SubscribeOptions extends Omit<FetchOptions, 'onOutOfRange'> {
    * - A function is a custom assignor.
    */
   readonly assignor?: 'uniform' | 'range' | Assignor | undefined;
-  /** Data about this member that is passed to a custom assignor. */
+  /** Data about this member that is passed to a custom assignor, at most 64 KiB. {@link Subscription.setUserData} changes it. */
   readonly userData?: Uint8Array | undefined;
+  /**
+   * Called with each assignment, before `onRebalance` reports its partitions, and again after a reconnection. `data` is what a custom
+   * assignor returned for this member, or empty. `partitions` lacks those that other members have not released yet. If this function
+   * throws, the subscription fails.
+   */
+  readonly onAssignment?:
+    | ((assignment: { readonly partitions: readonly GroupedPartition[]; readonly data: Uint8Array }) => void)
+    | undefined;
   /**
    * Makes this a static member (Kafka's group.instance.id). A process that rejoins with the same id within the session timeout keeps its
    * partitions, and no other partition moves. A restart should therefore take less than the session timeout.
@@ -80,6 +89,7 @@ export interface SubscribeSettings {
   readonly commitIntervalMs: number;
   readonly graceMs: number;
   readonly onRebalance: (event: RebalanceEvent) => void | Promise<void>;
+  readonly onAssignment: SubscribeOptions['onAssignment'];
   readonly fetch: FetcherOptions;
   readonly member: MembershipOptions;
   readonly signal: AbortSignal | undefined;
@@ -99,6 +109,7 @@ export function checkSubscribe(observer: Pick<Observer, 'warnOnce'>, subscribed:
   return {
     ...{ group, topics, from: from as NormalizedOffsetSpec, ack, commitIntervalMs, graceMs, onRebalance, signal: read.signal },
     maxUnacknowledged: read.maxUnacknowledged,
+    onAssignment: read.onAssignment,
     fetch: {
       isolation: read.isolation,
       rack: read.rack,
@@ -148,13 +159,20 @@ export const readGroup: OptionReader<string> = (value, name) => {
   throw invalidOption(name, 'the name of a consumer group', value, 'INVALID_GROUP_ID');
 };
 
+/** Returns a copy, because the member sends the data again whenever it reconnects. */
+export const readUserData: OptionReader<Uint8Array> = (value, name) => {
+  const data = bytes(value, name);
+  if (data.length <= MAX_USER_DATA_BYTES) return Uint8Array.from(data);
+  throw new FlotillaError('INVALID_REQUEST', `${name} has ${data.length} bytes. The limit is ${MAX_USER_DATA_BYTES}.`);
+};
+
 const assignor: OptionReader<'uniform' | 'range' | Assignor> = (value, name) => {
   return typeof value === 'function' ? (value as Assignor) : oneOf('uniform', 'range')(value, name);
 };
 
 /** The longest timer delay, less a margin for values that are added to it. */
 const MAX_MS = 2 ** 30;
-const milliseconds = integer(1, MAX_MS, ' of milliseconds');
+export const milliseconds = integer(1, MAX_MS, ' of milliseconds');
 /** A value up to this many milliseconds was probably meant as seconds. */
 const LIKE_SECONDS = 60;
 
@@ -171,6 +189,7 @@ export const subscribeReads: OptionReaders<SubscribeOptions> = {
   graceMs: milliseconds,
   assignor,
   userData: bytes,
+  onAssignment: callback,
   instanceId: text,
   sessionTimeoutMs: milliseconds,
   clientId: text,

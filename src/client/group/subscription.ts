@@ -1,4 +1,5 @@
 import { FlotillaError } from '../../base/errors.ts';
+import type { Assignment } from '../../gen/flotilla/v1/group_pb.ts';
 import { type CallOptions, callReads } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { GroupCoordinator } from '../cluster/coordinator.ts';
@@ -17,13 +18,14 @@ import { LONG_MS } from '../telemetry/long-waits.ts';
 import { defineTopic } from '../topics/topic.ts';
 import { abortError, onAbort, withDeadline } from '../wait.ts';
 import type { AssignedPartition } from './assigned-partition.ts';
+import { singly } from './assignor.ts';
 import { Commits } from './commits.ts';
 import { Deliveries } from './deliveries.ts';
 import { IdleMember } from './idle-member.ts';
 import { Membership } from './membership.ts';
 import { Ownership, type RebalanceEvent } from './ownership.ts';
 import type { ReceivedBatch, ReceivedRecord, SubscribedTopic } from './received.ts';
-import { checkSubscribe, type SubscribeOptions, type SubscribeSettings } from './subscribe-options.ts';
+import { checkSubscribe, readUserData, type SubscribeOptions, type SubscribeSettings } from './subscribe-options.ts';
 import { TransactionCommits } from './transaction-commits.ts';
 
 /** The share of the close deadline that running handlers may use. */
@@ -125,10 +127,7 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
     const isIdle = () => this.#membership.epoch > 0 && this.partitions.length === 0;
     this.#idleMember = new IdleMember(cluster, { group, ...member, isIdle, closing: this.#fetcher.closing });
     this.#membership = new Membership(cluster, coordinator, member, {
-      assigned: (assignment) => {
-        this.#ownership.assigned(assignment);
-        if (assignment.partitions.length === 0) this.#idleMember.watch();
-      },
+      assigned: (assignment) => this.#assigned(assignment),
       held: () => this.#ownership.held(),
       removed: () => this.#ownership.removed(),
       failed: (error) => this.#fetcher.fail(error),
@@ -269,6 +268,15 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
     for (const partition of this.#select(topic, partitions)) this.#fetcher.resume(partition);
   }
 
+  /**
+   * Replaces this member's `userData`. If it differs, the group runs its assignor again. The call does not wait for that.
+   * @throws FlotillaError INVALID_REQUEST (more than 64 KiB), CLOSED
+   */
+  setUserData(userData: Uint8Array): void {
+    this.#fetcher.assertOpen();
+    this.#membership.setUserData(readUserData(userData, 'userData'));
+  }
+
   /** Stops delivering records. Iterations and runs end when their current work is done. Call {@link close} afterwards. */
   stop(): void {
     this.#stopping = true;
@@ -340,6 +348,16 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
         observer.warnOnce('handlers.stalled', { group, handlers, advice });
       },
     };
+  }
+
+  #assigned(assignment: Assignment): void {
+    try {
+      this.#settings.onAssignment?.({ partitions: singly(assignment.partitions), data: assignment.data });
+    } catch (error) {
+      this.#fetcher.fail(error);
+    }
+    this.#ownership.assigned(assignment);
+    if (assignment.partitions.length === 0) this.#idleMember.watch();
   }
 
   /** Calls the application's listener. Newly assigned partitions are read only after it finishes. */

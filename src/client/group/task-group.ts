@@ -1,55 +1,234 @@
-/** PROVISIONAL: it runs every task in this process, without a group. The public shape is final. */
+import { isSameBytes } from '../../base/bytes.ts';
+import type { Timer } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { GroupCoordinator } from '../cluster/coordinator.ts';
+import { callback, integer, invalidOption, nonEmptyText, type OptionReaders, readOptions, text } from '../options/values.ts';
+import { Deferred, withDeadline } from '../wait.ts';
+import { Membership } from './membership.ts';
+import { milliseconds, readGroup } from './subscribe-options.ts';
+import { assignTasks, decode, encode, NO_REPORT, NO_SHARE, type Report, type Share, type TaskList } from './task-assignor.ts';
+import { type TaskRunner, TaskRuns } from './task-runs.ts';
+
+export type { TaskRunner };
+
 export interface TaskGroupOptions {
+  /** The name of the group. No consumer may use it at the same time. */
   readonly group: string;
+  /** The name that `flotilla group describe` shows for this member. Default: the client's. */
   readonly clientId?: string | undefined;
+  /**
+   * Milliseconds without a heartbeat after which this member's tasks go to other members. Default: the broker's
+   * `group.consumer.session.timeout.ms`.
+   */
   readonly sessionTimeoutMs?: number | undefined;
+  /** Milliseconds that a runner has to end after its signal fired. The task then moves, even if it is still running. Default: 30,000. */
+  readonly graceMs?: number | undefined;
 }
 
-/** Runs for as long as this member holds the task. The signal fires when it must release it. It is released when the promise settles. */
-export type TaskRunner = (task: string, signal: AbortSignal) => Promise<void>;
+const reads: OptionReaders<TaskGroupOptions> = { group: readGroup, clientId: text, sessionTimeoutMs: milliseconds, graceMs: milliseconds };
 
-export class TaskGroup {
-  readonly #run: TaskRunner;
-  readonly #held = new Map<string, { stop: AbortController; done: Promise<void> }>();
-  readonly #ended = Promise.withResolvers<void>();
-  #wanted = new Set<string>();
+/** The limit for a list, as JSON. While tasks move, an assignment names them twice, and those of the previous list too. */
+const MAX_LIST_BYTES = 4 << 20;
+/** A report names the tasks that are still stopping only if they fit in this many bytes. */
+const MAX_REPORT_BYTES = 32 << 10;
+/** Each report discards the assignment that is being computed. So the next one waits for an assignment, or for this long. */
+const REPORT_MS = 250;
+/** The share of the close deadline that runners may use. */
+const RUNNERS_SHARE = 0.8;
 
-  constructor(run: TaskRunner) {
-    this.#run = run;
+/**
+ * A member of a group that shares named tasks. Created by {@link Client.shareTasks}.
+ *
+ * Each task runs on one member. The members' counts differ by at most one, and a change moves only the tasks that must move for that. Tasks
+ * whose names are the same up to the last `/` are spread over the members. A task starts on its new member only after its previous runner
+ * has ended, `graceMs` has passed, or the previous member's session has ended.
+ */
+export class TaskGroup implements AsyncDisposable {
+  readonly #cluster: Cluster;
+  readonly #group: string;
+  readonly #membership: Membership;
+  readonly #runs: TaskRuns;
+  readonly #onClosed: () => void;
+  readonly #ended = new Deferred<void>();
+  /** Resolves when the member is closing and no runner is left. */
+  readonly #stopped = new Deferred<void>();
+  #list: TaskList = { version: NO_REPORT.version, tasks: [] };
+  /** The list of the last report. The member assigns with this one, so that the others know which version is in effect. */
+  #announced = this.#list;
+  #share: Share = NO_SHARE;
+  #report: Report = NO_REPORT;
+  /** The wait after a report, with the member's epoch at that time. */
+  #pause: { readonly timer: Timer; readonly epoch: number } | undefined;
+  /** True if something has happened that the last report may lack. */
+  #hasNews = false;
+  /** True if a runner was not started, because the session seemed to be over. */
+  #isHeldBack = false;
+  #isClosing = false;
+  #closed: Promise<void> | undefined;
+
+  /** @internal use {@link Client.shareTasks} */
+  constructor(cluster: Cluster, options: TaskGroupOptions, run: TaskRunner, onClosed: () => void) {
+    const { environment, observer } = cluster;
+    const read = readOptions<TaskGroupOptions, 'group'>(observer, 'shareTasks', options, reads, { required: ['group'] });
+    const { group, clientId = cluster.clientId ?? '', sessionTimeoutMs = 0, graceMs = 30_000 } = read;
+    this.#cluster = cluster;
+    this.#group = group;
+    this.#onClosed = onClosed;
+    this.#runs = new TaskRuns({
+      ...{ environment, log: observer.log, group, graceMs },
+      run: callback<TaskRunner>(run, 'The second argument of shareTasks'),
+      mayStart: () => {
+        // A process that was frozen may read an old assignment before its timer tells it that its session is over.
+        const { isLive } = this.#membership;
+        this.#isHeldBack ||= !isLive;
+        return isLive;
+      },
+      released: () => this.#changed(),
+    });
+    this.#membership = new Membership(
+      cluster,
+      new GroupCoordinator(cluster, group),
+      {
+        ...{ topics: [], pattern: '', instanceId: '', rack: '', clientId, sessionTimeoutMs, rebalanceTimeoutMs: graceMs },
+        ...{ sharesTasks: true, userData: encode(NO_REPORT), assignor: (members) => assignTasks(this.#announced, members) },
+      },
+      {
+        assigned: ({ data }) => this.#assigned(data),
+        answered: () => this.#answered(),
+        held: () => [],
+        removed: () => this.#removed(),
+        failed: (error) => this.#fail(error),
+      },
+    );
+    // A failure is logged, so it need not end a process that does not await this.
+    this.#ended.promise.catch(() => {});
+    this.#membership.join();
   }
 
-  /** Resolves after `close`. Rejects if the member cannot join or stay in the group. */
+  /**
+   * Resolves after {@link close}. Rejects, once the tasks have stopped, if the member cannot join or stay in the group: with
+   * UNSUPPORTED_VERSION (the cluster is below feature level 10), GROUP_AUTHORIZATION_FAILED, INVALID_SESSION_TIMEOUT,
+   * INCONSISTENT_GROUP_PROTOCOL (consumers use the group) or GROUP_MAX_SIZE_REACHED.
+   */
   get ended(): Promise<void> {
     return this.#ended.promise;
   }
 
-  /** Says which tasks exist. The group goes by the list with the highest `version` that any member has. */
-  setTasks(tasks: readonly string[], _version: number): void {
-    this.#wanted = new Set(tasks);
-    this.#settle();
+  /**
+   * Says which tasks exist. The group goes by the list with the highest `version` that any current member has, so give every member the
+   * list. Lists with the same version must be equal. The call does nothing if this member already has that version or a higher one.
+   * @param version a whole number, 0 or more
+   * @throws FlotillaError INVALID_REQUEST, also if the names take more than 4 MiB as JSON, such as 21,000 names of 200 letters
+   */
+  setTasks(tasks: readonly string[], version: number): void {
+    integer(0, Number.MAX_SAFE_INTEGER)(version, 'version');
+    if (!Array.isArray(tasks)) throw invalidOption('tasks', 'an array of names', tasks);
+    if (version <= this.#list.version) return;
+    const names = Array.from(tasks, (task, at) => nonEmptyText(task, `tasks[${at}]`));
+    const { length } = encode(names);
+    if (length > MAX_LIST_BYTES)
+      throw new FlotillaError(
+        'INVALID_REQUEST',
+        `The names of ${names.length} tasks take ${length} bytes. The limit is ${MAX_LIST_BYTES}.`,
+      );
+    this.#list = { version, tasks: names };
+    this.#changed();
   }
 
-  /** Whether this member holds the task now, and its session has not run out by its own clock. */
+  /** Whether this member holds the task now: it was not told to release it, and its session has not run out by its own clock. */
   holds(task: string): boolean {
-    return this.#held.get(task)?.stop.signal.aborted === false;
+    return this.#runs.isActive(task) && this.#membership.isLive;
   }
 
-  async close(_options?: { readonly deadlineMs?: number | undefined }): Promise<void> {
-    this.setTasks([], 0);
-    await Promise.all([...this.#held.values()].map(({ done }) => done));
-    this.#ended.resolve();
+  /**
+   * Stops the tasks and leaves the group, so that other members take over immediately. It never takes longer than `deadlineMs` (default
+   * 10,000), even if a runner ignores its signal or the whole cluster is down.
+   */
+  close(options?: { readonly deadlineMs?: number | undefined }): Promise<void> {
+    this.#closed ??= this.#close(options?.deadlineMs ?? 10_000).then(this.#ended.resolve);
+    return this.#closed;
   }
 
-  #settle(): void {
-    for (const [task, { stop }] of this.#held) if (!this.#wanted.has(task)) stop.abort();
-    for (const task of this.#wanted) {
-      if (this.#held.has(task)) continue;
-      const stop = new AbortController();
-      const done = this.#run(task, stop.signal).finally(() => {
-        this.#held.delete(task);
-        this.#settle();
-      });
-      this.#held.set(task, { stop, done });
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(deadlineMs: number): Promise<void> {
+    const { environment } = this.#cluster;
+    const deadline = environment.monotonicMs() + deadlineMs;
+    this.#isClosing = true;
+    this.#pause?.timer.cancel();
+    // A listener of a runner's signal may call `close` too, so this call must have returned.
+    await Promise.resolve();
+    this.#runs.want([]);
+    this.#changed();
+    const late = () => new FlotillaError('REQUEST_TIMED_OUT', 'The close deadline has passed.');
+    await withDeadline(environment, deadlineMs * RUNNERS_SHARE, this.#stopped.promise, late).catch(() => this.#runs.giveUp());
+    await this.#membership.leave(Math.max(0, deadline - environment.monotonicMs()));
+    this.#onClosed();
+  }
+
+  #fail(error: FlotillaError): void {
+    this.#cluster.observer.log.error('task-group.failed', { group: this.#group, error });
+    this.#closed ??= this.#close(10_000).then(() => this.#ended.reject(error));
+  }
+
+  #assigned(data: Uint8Array): void {
+    if (this.#isClosing) return;
+    try {
+      this.#share = decode(data, NO_SHARE);
+    } catch (cause) {
+      this.#fail(new FlotillaError('INCONSISTENT_GROUP_PROTOCOL', 'Another program assigns in this group. Use another group.', { cause }));
+      return;
     }
+    this.#runs.want(this.#share.granted);
+    this.#hasNews = true;
+  }
+
+  #answered(): void {
+    if (this.#isHeldBack) {
+      this.#isHeldBack = false;
+      this.#runs.startWanted();
+    }
+    if (this.#pause?.epoch !== this.#membership.epoch) this.#resume();
+    else this.#sendReport();
+  }
+
+  #removed(): void {
+    this.#cluster.observer.log.warn('tasks.lost', { group: this.#group, tasks: this.#share.granted.length });
+    this.#share = NO_SHARE;
+    this.#runs.want([]);
+  }
+
+  #changed(): void {
+    if (this.#isClosing && this.#runs.stopping.size === 0) this.#stopped.resolve();
+    this.#hasNews = true;
+    this.#sendReport();
+  }
+
+  #resume(): void {
+    this.#pause?.timer.cancel();
+    this.#pause = undefined;
+    this.#sendReport();
+  }
+
+  #sendReport(): void {
+    if (!this.#hasNews || this.#pause !== undefined || this.#isClosing) return;
+    this.#hasNews = false;
+    const report = { ...this.#progress(), version: this.#list.version };
+    const bytes = encode(report);
+    if (isSameBytes(bytes, encode(this.#report))) return;
+    [this.#report, this.#announced] = [report, this.#list];
+    this.#membership.setUserData(bytes);
+    this.#pause = { epoch: this.#membership.epoch, timer: this.#cluster.environment.after(REPORT_MS, () => this.#resume()) };
+  }
+
+  /** Returns the last report if there is nothing to add to it, or too much. */
+  #progress(): Report {
+    const { revoked, revocation } = this.#share;
+    const report = { version: this.#report.version, revocation, stopping: revoked.filter((task) => this.#runs.stopping.has(task)) };
+    const isNews = report.stopping.length < revoked.length && encode(report).length <= MAX_REPORT_BYTES;
+    return isNews ? report : this.#report;
   }
 }

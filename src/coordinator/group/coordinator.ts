@@ -9,12 +9,13 @@ import { FlotillaError, messageOf } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { pause } from '../../base/pause.ts';
 import type { MetadataDelta, MetadataView } from '../../metadata/image.ts';
+import { WORKERS_LEVEL } from '../../metadata/records.ts';
 import type { ReplicaOwner } from '../../raft/types.ts';
 import type { Marker, ProducerIdentity } from '../../record/marker.ts';
 import { MAX_OPERATION_BYTES, StateMachineRuntime } from '../../rsm/runtime.ts';
 import type { Operation, StateMachineReplica } from '../../rsm/types.ts';
 import type { OpenTransaction, Participant } from '../transaction/participant.ts';
-import type { Assignment } from './assignors/assignment.ts';
+import { type Assignment, type AssignmentData, CLIENT_ASSIGNOR, TASKS_ASSIGNOR } from './assignors/assignment.ts';
 import { assignWith } from './assignors/assignors.ts';
 import { ClientAssignments } from './assignors/client-assignment.ts';
 import { ClassicAdapter } from './classic/adapter.ts';
@@ -22,7 +23,7 @@ import { joinAnyRecords } from './classic/conversion.ts';
 import type { ClassicGroupSettings } from './classic/group.ts';
 import { ClassicGroups } from './classic/groups.ts';
 import { entriesOf } from './classic/records.ts';
-import { type Join, releaseRecords, removeRecords, subscribeRecords } from './members/membership.ts';
+import { type Join, releaseRecords, removeRecords, sharesTasks, subscribeRecords } from './members/membership.ts';
 import { reconcileBatch } from './members/reconciliation.ts';
 import { type MemberConnection, MemberSession } from './members/session.ts';
 import type { PatternMatches } from './members/topic-pattern.ts';
@@ -143,11 +144,7 @@ export class GroupCoordinator implements Participant {
     this.#commits = new CommitQueue({ run: (operation) => this.run(operation), nowMs: options.wallClockMs, classic: this.classic });
     this.#clientAssignments = new ClientAssignments({
       scheduler: environment,
-      connected: ({ groupId, members }) =>
-        [...members.values()]
-          .filter(({ memberId, subscription }) => subscription.assignor === 'client' && this.#sessionOf(groupId, memberId)?.isConnected)
-          .map(({ memberId }) => memberId)
-          .sort(),
+      connected: (group) => this.#assignorsOf(group),
       requestAssignment: (groupId, memberId, task) => this.#sessionOf(groupId, memberId)?.connection?.requestAssignment(task),
       decided: (groupId, reason) => {
         if (reason !== undefined) log.warn('group.client-assignor-failed', { group: groupId, why: reason });
@@ -209,6 +206,7 @@ export class GroupCoordinator implements Participant {
         'FENCED_MEMBER_EPOCH',
         `Member ${member.memberId} was evicted from group ${groupId}. Drop all partitions and join again.`,
       );
+    if (member.subscription.assignor === TASKS_ASSIGNOR) this.#checkDataLevel(groupId, 'A group that shares tasks');
     const isConnected = (memberId: string) => this.isConnected(groupId, memberId);
     const input = { isConnected, maxMembers: this.#options.maxMembers() };
     const metadata = this.#options.metadata.image;
@@ -264,8 +262,10 @@ export class GroupCoordinator implements Participant {
     await this.#decide(groupId, (image) => releaseRecords(image, groupId, memberId, released));
   }
 
-  computed(groupId: string, memberId: string, groupEpoch: number, assignment: Assignment): void {
-    this.#clientAssignments.handleResponse(groupId, memberId, groupEpoch, assignment);
+  /** `data` lists only members that have some. Throws UNSUPPORTED_VERSION. */
+  computed(groupId: string, memberId: string, groupEpoch: number, assignment: Assignment, data: AssignmentData = new Map()): void {
+    if (data.size > 0) this.#checkDataLevel(groupId, 'An assignor that returns data');
+    this.#clientAssignments.handleResponse(groupId, memberId, groupEpoch, assignment, data);
   }
 
   async leave(groupId: string, memberId: string): Promise<void> {
@@ -400,6 +400,7 @@ export class GroupCoordinator implements Participant {
       else if (session !== undefined) {
         this.#sessions.delete(sessionKey(groupId, memberId));
         this.classic.follow(groupId);
+        if (!this.#runtime.newest.groups.get(groupId)?.members.size) this.#clientAssignments.forget(groupId);
         session.end(new FlotillaError('UNKNOWN_MEMBER_ID', `Member ${memberId} was removed from group ${groupId}. Join again.`));
       }
     }
@@ -425,6 +426,28 @@ export class GroupCoordinator implements Participant {
 
   #sessionOf(groupId: string, memberId: string): MemberSession | undefined {
     return this.#sessions.get(sessionKey(groupId, memberId));
+  }
+
+  /** The members that can compute the assignment. Of those that share tasks, the one that spoke last most likely lives and knows most. */
+  #assignorsOf(group: Group): string[] {
+    const { groupId, members } = group;
+    const connected = [...members.keys()].filter((memberId) => this.isConnected(groupId, memberId)).sort();
+    if (!sharesTasks(group)) return connected.filter((memberId) => members.get(memberId)?.subscription.assignor === CLIENT_ASSIGNOR);
+    const heardMs = (memberId: string) => this.#sessionOf(groupId, memberId)?.lastHeartbeatMs ?? 0;
+    return connected.sort((a, b) => heardMs(b) - heardMs(a));
+  }
+
+  /** This broker's metadata may be behind. A group that already uses the level proves that the cluster has reached it. */
+  #checkDataLevel(groupId: string, what: string): void {
+    const { featureLevel } = this.#options.metadata.image;
+    if (featureLevel >= WORKERS_LEVEL) return;
+    const group = this.#runtime.newest.groups.get(groupId);
+    if (group && (sharesTasks(group) || [...group.members.values()].some(({ assignmentData }) => assignmentData))) return;
+    const advice = 'When all brokers are upgraded, raise it with flotilla feature upgrade.';
+    throw new FlotillaError(
+      'UNSUPPORTED_VERSION',
+      `${what} needs feature level ${WORKERS_LEVEL}, but the cluster is at ${featureLevel}. ${advice}`,
+    );
   }
 
   async #decide(groupId: string, decide: (image: GroupsImage) => GroupRecord[]): Promise<void> {

@@ -42,6 +42,7 @@ const codes: Readonly<Record<ResourceType, ErrorCode>> = {
   'transactional-id': 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
   'delegation-token': 'DELEGATION_TOKEN_AUTHORIZATION_FAILED',
   user: 'DELEGATION_TOKEN_AUTHORIZATION_FAILED',
+  connector: 'CONNECTOR_AUTHORIZATION_FAILED',
 };
 
 export class BrokerAuthorizer {

@@ -24,6 +24,14 @@ export interface AssignableTopics {
 /** Partitions by member id. Every partition is assigned to one member that subscribes to its topic. */
 export type Assignment = ReadonlyMap<string, ReadonlySet<PartitionKey>>;
 
+/** What a client-side assignor returns besides partitions, by member id. A member that is not listed has none. */
+export type AssignmentData = ReadonlyMap<string, Uint8Array>;
+
+/** The assignor name of members that compute the assignment themselves. */
+export const CLIENT_ASSIGNOR = 'client';
+/** The assignor name of members that share only {@link AssignmentData}. The coordinator cannot assign in their place. */
+export const TASKS_ASSIGNOR = 'tasks';
+
 export type Assignor = (members: readonly AssignableMember[], topics: AssignableTopics) => Assignment;
 
 /** Sorts static members by instance id, so that a restarted member keeps its position. */

@@ -2,8 +2,8 @@
 import { FlotillaError } from '../../../base/errors.ts';
 import type { Assigned } from '../members/reconciliation.ts';
 import type { Group } from '../state/image.ts';
-import type { AssignableMember, AssignableTopics, Assignor } from './assignment.ts';
-import { CLIENT_ASSIGNOR, type ClientAssignments } from './client-assignment.ts';
+import { type AssignableMember, type AssignableTopics, type Assignor, CLIENT_ASSIGNOR, TASKS_ASSIGNOR } from './assignment.ts';
+import type { ClientAssignments } from './client-assignment.ts';
 import { assignRanges } from './range.ts';
 import { assignUniformly } from './uniform.ts';
 
@@ -16,7 +16,7 @@ const assignors: ReadonlyMap<string, Assignor> = new Map([
 
 /** Throws UNSUPPORTED_ASSIGNOR. */
 export function checkAssignor(name: string): void {
-  if (name === '' || name === CLIENT_ASSIGNOR || assignors.has(name)) return;
+  if (name === '' || name === CLIENT_ASSIGNOR || name === TASKS_ASSIGNOR || assignors.has(name)) return;
   throw new FlotillaError(
     'UNSUPPORTED_ASSIGNOR',
     `There is no assignor ${name}. Use ${[...assignors.keys()].join(', ')} or ${CLIENT_ASSIGNOR}.`,
@@ -29,13 +29,13 @@ export function assignWith(
 ): (group: Group, members: readonly AssignableMember[], topics: AssignableTopics) => Assigned | undefined {
   return (group, members, topics) => {
     const wanted = preferredAssignor(group);
-    if (wanted === CLIENT_ASSIGNOR) {
+    if (wanted === CLIENT_ASSIGNOR || wanted === TASKS_ASSIGNOR) {
       const answer = clients.assign(group, members, topics);
-      if (answer !== 'none') return answer && { assignor: CLIENT_ASSIGNOR, assignment: answer };
+      if (answer !== 'none') return answer && { assignor: wanted, ...answer };
     }
     const assign = assignors.get(wanted);
     if (assign === undefined) return { assignor: UNIFORM, assignment: assignUniformly(members, topics) };
-    return { assignor: wanted, assignment: assign(members, topics) };
+    return { assignor: wanted, assignment: assign(members, topics), data: new Map() };
   };
 }
 

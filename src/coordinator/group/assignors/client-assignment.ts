@@ -1,37 +1,47 @@
 /**
  * Client-side assignors. One member is asked to compute the assignment, and its result is validated. If the result is late or invalid, the
- * coordinator assigns instead.
+ * coordinator assigns instead. In a group that shares tasks it cannot, so it asks one member after another, and until one of them has
+ * answered, nothing changes.
  */
+import { lengthOf } from '../../../base/bytes.ts';
 import type { Scheduler, Timer } from '../../../base/environment.ts';
+import { MAX_ASSIGNMENT_DATA_BYTES } from '../../../base/group-limits.ts';
+import { sharesTasks } from '../members/membership.ts';
 import type { Group } from '../state/image.ts';
 import { type PartitionKey, topicOf } from '../state/partition-key.ts';
-import type { AssignableMember, AssignableTopics, Assignment } from './assignment.ts';
+import type { AssignableMember, AssignableTopics, Assignment, AssignmentData } from './assignment.ts';
 import { allPartitions } from './uniform.ts';
 
-/** The assignor name that a member uses in its subscription. */
-export const CLIENT_ASSIGNOR = 'client';
 export const CLIENT_ASSIGNMENT_MS = 10_000;
+/** In a group that shares tasks, the next member is asked too after this long. */
+export const NEXT_MEMBER_MS = 250;
 
 export interface AssignmentTask {
   readonly groupEpoch: number;
-  readonly members: readonly (AssignableMember & { readonly userData: Uint8Array })[];
+  readonly members: readonly (AssignableMember & { readonly userData: Uint8Array; readonly assignmentData?: Uint8Array | undefined })[];
   readonly topics: AssignableTopics;
 }
 
+export interface ClientAnswer {
+  readonly assignment: Assignment;
+  readonly data: AssignmentData;
+}
+
 interface PendingAssignment {
+  readonly group: Group;
   readonly task: AssignmentTask;
-  readonly memberId: string;
-  readonly timer: Timer;
-  /** Undefined until the member responds. */
-  answer: Assignment | 'none' | undefined;
+  readonly asked: Set<string>;
+  timer: Timer | undefined;
+  /** Undefined until a member responds. */
+  answer: ClientAnswer | 'none' | undefined;
 }
 
 export interface ClientAssignmentsOptions {
   readonly scheduler: Scheduler;
-  /** Returns the members of a group that can be asked. The first one is used. */
+  /** Returns the members of a group that can be asked, in the order in which to ask them. */
   readonly connected: (group: Group) => readonly string[];
   readonly requestAssignment: (groupId: string, memberId: string, task: AssignmentTask) => void;
-  /** Called when a result has arrived, or with the reason that there will be none. */
+  /** Called when a result has arrived, or with the reason that a member gave none. */
   readonly decided: (groupId: string, reason: string | undefined) => void;
 }
 
@@ -44,55 +54,92 @@ export class ClientAssignments {
   }
 
   /** Returns undefined while a member is computing the assignment, and 'none' if the coordinator must assign. */
-  assign(group: Group, members: readonly AssignableMember[], topics: AssignableTopics): Assignment | 'none' | undefined {
-    const pending = this.#pending.get(group.groupId);
-    if (pending?.task.groupEpoch === group.epoch) return pending.answer;
-    pending?.timer.cancel();
-    const memberId = this.#options.connected(group)[0];
-    if (memberId === undefined) return 'none';
-    const taskMembers = members.map((member) => ({
-      ...member,
-      userData: group.members.get(member.memberId)?.subscription.userData ?? new Uint8Array(),
-    }));
+  assign(group: Group, members: readonly AssignableMember[], topics: AssignableTopics): ClientAnswer | 'none' | undefined {
+    const known = this.#pending.get(group.groupId);
+    if (known?.task.groupEpoch === group.epoch) return known.answer;
+    this.forget(group.groupId);
+    if (!sharesTasks(group) && this.#options.connected(group).length === 0) return 'none';
+    const taskMembers = members.map((member) => {
+      const { subscription, assignmentData } = group.members.get(member.memberId) ?? {};
+      return { ...member, userData: subscription?.userData ?? new Uint8Array(), assignmentData };
+    });
     const task = { groupEpoch: group.epoch, members: taskMembers, topics };
-    const timer = this.#options.scheduler.after(CLIENT_ASSIGNMENT_MS, () =>
-      this.#decide(group.groupId, 'none', 'the member did not respond'),
-    );
-    this.#pending.set(group.groupId, { task, memberId, timer, answer: undefined });
-    this.#options.scheduler.soon(() => this.#options.requestAssignment(group.groupId, memberId, task));
+    const pending = { group, task, asked: new Set<string>(), timer: undefined, answer: undefined };
+    this.#pending.set(group.groupId, pending);
+    this.#askNext(pending);
     return undefined;
   }
 
-  handleResponse(groupId: string, memberId: string, groupEpoch: number, assignment: Assignment): void {
-    const pending = this.#pending.get(groupId);
-    if (pending === undefined || pending.memberId !== memberId || pending.task.groupEpoch !== groupEpoch) return;
-    const wrong = assignmentProblem(assignment, pending.task);
-    this.#decide(groupId, wrong === undefined ? assignment : 'none', wrong);
+  handleResponse(groupId: string, memberId: string, groupEpoch: number, assignment: Assignment, data: AssignmentData = new Map()): void {
+    const pending = this.#awaiting(groupId);
+    if (pending === undefined || !pending.asked.has(memberId) || pending.task.groupEpoch !== groupEpoch) return;
+    const wrong = assignmentProblem(assignment, pending.task) ?? dataProblem(data);
+    if (wrong !== undefined) this.#failed(pending, wrong);
+    else if (assignment.size === 0 && sharesTasks(pending.group)) this.#askNext(pending);
+    else this.#decide(pending, { assignment, data }, undefined);
   }
 
   /** Called when a member opens a stream. Repeats a pending request, which may have been lost with the previous stream. */
   connected(groupId: string, memberId: string): void {
-    const pending = this.#pending.get(groupId);
-    if (pending?.memberId === memberId && pending.answer === undefined) this.#options.requestAssignment(groupId, memberId, pending.task);
+    const pending = this.#awaiting(groupId);
+    if (pending === undefined) return;
+    if (sharesTasks(pending.group)) pending.asked.add(memberId);
+    if (pending.asked.has(memberId)) this.#options.requestAssignment(groupId, memberId, pending.task);
   }
 
   /** Called when a member's stream closes. Stops waiting for its result. */
   disconnected(groupId: string, memberId: string): void {
-    if (this.#pending.get(groupId)?.memberId === memberId) this.#decide(groupId, 'none', "the member's stream closed");
+    const pending = this.#awaiting(groupId);
+    if (pending === undefined || !pending.asked.has(memberId)) return;
+    if (sharesTasks(pending.group)) this.#askNext(pending);
+    else this.#decide(pending, 'none', "the member's stream closed");
+  }
+
+  /** Called when a group has lost its last member. If it is deleted and created again, its epochs repeat. */
+  forget(groupId: string): void {
+    this.#pending.get(groupId)?.timer?.cancel();
+    this.#pending.delete(groupId);
   }
 
   clear(): void {
-    for (const { timer } of this.#pending.values()) timer.cancel();
-    this.#pending.clear();
+    for (const groupId of this.#pending.keys()) this.forget(groupId);
   }
 
-  #decide(groupId: string, answer: Assignment | 'none', reason: string | undefined): void {
+  #awaiting(groupId: string): PendingAssignment | undefined {
     const pending = this.#pending.get(groupId);
-    if (pending === undefined || pending.answer !== undefined) return;
-    pending.timer.cancel();
-    pending.answer = answer;
-    this.#options.decided(groupId, reason);
+    return pending?.answer === undefined ? pending : undefined;
   }
+
+  /** If nobody is left to ask, the group waits until a member answers, connects, changes its subscription or is removed. */
+  #askNext(pending: PendingAssignment): void {
+    const { scheduler, connected, requestAssignment } = this.#options;
+    const { group, task, asked } = pending;
+    pending.timer?.cancel();
+    const memberId = connected(group).find((each) => !asked.has(each));
+    if (memberId === undefined) return;
+    asked.add(memberId);
+    pending.timer = sharesTasks(group)
+      ? scheduler.after(NEXT_MEMBER_MS, () => this.#askNext(pending))
+      : scheduler.after(CLIENT_ASSIGNMENT_MS, () => this.#decide(pending, 'none', 'the member did not respond'));
+    scheduler.soon(() => requestAssignment(group.groupId, memberId, task));
+  }
+
+  #failed(pending: PendingAssignment, reason: string): void {
+    const isShared = sharesTasks(pending.group);
+    this.#decide(pending, isShared ? undefined : 'none', reason);
+    if (isShared) this.#askNext(pending);
+  }
+
+  #decide(pending: PendingAssignment, answer: PendingAssignment['answer'], reason: string | undefined): void {
+    pending.timer?.cancel();
+    pending.answer = answer;
+    this.#options.decided(pending.group.groupId, reason);
+  }
+}
+
+function dataProblem(data: AssignmentData): string | undefined {
+  const bytes = lengthOf([...data.values()]);
+  return bytes <= MAX_ASSIGNMENT_DATA_BYTES ? undefined : `its data has ${bytes} bytes, and the limit is ${MAX_ASSIGNMENT_DATA_BYTES}`;
 }
 
 /**

@@ -2,8 +2,10 @@
  * Operations for members that join, reconnect, change subscriptions, release partitions and leave. Each is a function of the newest image,
  * run by the runtime on the coordinator.
  */
+import { isSameBytes } from '../../../base/bytes.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { PersistentMap } from '../../../metadata/persistent-map.ts';
+import { TASKS_ASSIGNOR } from '../assignors/assignment.ts';
 import {
   type ClassicProtocol,
   type Group,
@@ -37,10 +39,26 @@ export interface JoinInput {
   readonly maxMembers: number;
 }
 
-/** Throws UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, FENCED_INSTANCE_ID, UNRELEASED_INSTANCE_ID or GROUP_MAX_SIZE_REACHED. */
+/**
+ * Throws UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, FENCED_INSTANCE_ID, UNRELEASED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED or
+ * INCONSISTENT_GROUP_PROTOCOL.
+ */
 export function joinRecords(image: GroupsImage, join: Join, input: JoinInput): GroupRecord[] {
   const group = image.groups.get(join.groupId) ?? newGroup(join.groupId);
+  checkPurpose(group, join.member.subscription);
   return [...(join.epoch > 0 ? returned(group, join) : joined(group, join, input)), ...classicRecords(join)];
+}
+
+/** Whether the members share tasks instead of partitions. Either all of them do, or none. */
+export function sharesTasks({ members }: Group): boolean {
+  const [first] = members.values();
+  return first?.subscription.assignor === TASKS_ASSIGNOR;
+}
+
+function checkPurpose(group: Group, { assignor }: Subscription): void {
+  if (group.members.size === 0 || sharesTasks(group) === (assignor === TASKS_ASSIGNOR)) return;
+  const purpose = sharesTasks(group) ? 'share tasks, and read no topics' : 'read topics, and share no tasks';
+  throw new FlotillaError('INCONSISTENT_GROUP_PROTOCOL', `The members of group ${group.groupId} ${purpose}. Use another group.`);
 }
 
 function joined(group: Group, { groupId, member, protocols }: Join, { isConnected, maxMembers }: JoinInput): GroupRecord[] {
@@ -69,6 +87,7 @@ function joined(group: Group, { groupId, member, protocols }: Join, { isConnecte
   if (before !== undefined) {
     records.push({ type: 'target', groupId, memberId, partitions: before.target });
     records.push({ type: 'held', groupId, memberId, epoch: 0, partitions: new Map() });
+    if (before !== known && before.assignmentData) records.push({ type: 'assignmentData', groupId, memberId, data: before.assignmentData });
   }
   return records;
 }
@@ -111,10 +130,11 @@ export function findReturning(group: Group, { memberId, instanceId }: Pick<Membe
   );
 }
 
-/** Throws UNKNOWN_MEMBER_ID. */
+/** Throws UNKNOWN_MEMBER_ID or INCONSISTENT_GROUP_PROTOCOL. */
 export function subscribeRecords(image: GroupsImage, groupId: string, memberId: string, subscription: Subscription): GroupRecord[] {
   const { group, member } = findMember(image, groupId, memberId);
   if (isSameSubscription(member.subscription, subscription)) return [];
+  checkPurpose(group, subscription);
   return [raised(group), { type: 'member', groupId, member: { ...detailsOf(member), subscription } }];
 }
 
@@ -182,7 +202,7 @@ function unknownMember(groupId: string, memberId: string): FlotillaError {
   return new FlotillaError('UNKNOWN_MEMBER_ID', `Group ${groupId} has no member ${memberId}. It left or was removed. Join again.`);
 }
 
-function detailsOf({ epoch: _epoch, target: _target, held: _held, ...details }: Member): MemberDetails {
+function detailsOf({ epoch: _epoch, target: _target, held: _held, assignmentData: _data, ...details }: Member): MemberDetails {
   return details;
 }
 
@@ -194,6 +214,5 @@ function isSameMember(known: Member, member: MemberDetails): boolean {
 
 function isSameSubscription(a: Subscription, b: Subscription): boolean {
   const sameTopics = a.topics.length === b.topics.length && a.topics.every((topic, at) => topic === b.topics[at]);
-  const sameData = a.userData.length === b.userData.length && a.userData.every((byte, at) => byte === b.userData[at]);
-  return sameTopics && sameData && a.pattern === b.pattern && a.assignor === b.assignor;
+  return sameTopics && isSameBytes(a.userData, b.userData) && a.pattern === b.pattern && a.assignor === b.assignor;
 }

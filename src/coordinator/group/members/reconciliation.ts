@@ -4,10 +4,11 @@
  * only after its holder has released it or left, and other members do not wait for that (KIP-848).
  */
 
+import { isSameBytes } from '../../../base/bytes.ts';
 import type { TopicId } from '../../../base/ids.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
 import { encodeRecords } from '../../../rsm/codec.ts';
-import type { AssignableMember, AssignableTopics, Assignment } from '../assignors/assignment.ts';
+import type { AssignableMember, AssignableTopics, Assignment, AssignmentData } from '../assignors/assignment.ts';
 import { type Group, isEvicted, type Member } from '../state/image.ts';
 import { numberOf, type PartitionKey, topicOf } from '../state/partition-key.ts';
 import { type GroupRecord, groupCodec } from '../state/records.ts';
@@ -28,6 +29,8 @@ export interface Assigned {
   /** The assignor's name. */
   readonly assignor: string;
   readonly assignment: Assignment;
+  /** Undefined if the coordinator stood in for a client-side assignor. Each member then keeps its data. */
+  readonly data?: AssignmentData;
 }
 
 /** Returns no records if every member has all that can be assigned to it now. */
@@ -97,12 +100,14 @@ function retarget(group: Group, input: ReconciliationInput): Retargeted {
   const epoch = isCovered || group.assignmentEpoch < group.epoch ? group.epoch : group.epoch + 1;
   const assigned = input.assign({ ...group, epoch }, members, topics);
   if (assigned === undefined) return epoch === group.epoch ? unchanged : { ...unchanged, records: [groupRecord(group, { epoch })] };
-  const { assignor, assignment } = assigned;
+  const { assignor, assignment, data } = assigned;
   const now = { epoch, assignmentEpoch: epoch, assignor, metadataIndex: metadata.index };
   const records: GroupRecord[] = [groupRecord(group, now)];
-  for (const { memberId, target } of group.members.values()) {
+  for (const { memberId, target, assignmentData } of group.members.values()) {
     const partitions = assignment.get(memberId) ?? new Set();
     if (!isSame(partitions, target)) records.push({ type: 'target', groupId: group.groupId, memberId, partitions });
+    if (data !== undefined && !isSameBytes(data.get(memberId), assignmentData))
+      records.push({ type: 'assignmentData', groupId: group.groupId, memberId, data: data.get(memberId) ?? new Uint8Array() });
   }
   return { records, now, targets: assignment };
 }

@@ -7,6 +7,7 @@
  * otherwise or its session expires.
  */
 
+import { isSameBytes } from '../../../base/bytes.ts';
 import type { Clock, Scheduler, Timer } from '../../../base/environment.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import type { TopicId } from '../../../base/ids.ts';
@@ -16,12 +17,20 @@ import type { PartitionKey } from '../state/partition-key.ts';
 
 const RETRY_MS = 1_000;
 
+export interface MemberUpdate {
+  readonly epoch: number;
+  readonly revision: number;
+  /** Every partition that the member may hold. Undefined if neither they nor the data have changed. */
+  readonly assigned: ReadonlySet<PartitionKey> | undefined;
+  /** The member's assignment data, if it has any. It belongs to `assigned`. */
+  readonly data?: Uint8Array | undefined;
+}
+
 /** The stream to a member. */
 export interface MemberConnection {
   /** Whether the member's pattern may match the topic. Not set if its protocol has no patterns. */
   maySee?(topicId: TopicId): boolean;
-  /** Sends an update. `assigned` is every partition that the member may hold, or undefined if that is unchanged. */
-  sendUpdate(update: { readonly epoch: number; readonly revision: number; readonly assigned: ReadonlySet<PartitionKey> | undefined }): void;
+  sendUpdate(update: MemberUpdate): void;
   /** Asks the member to compute the group's assignment. */
   requestAssignment(task: AssignmentTask): void;
   /** Ends the stream. Nothing is sent afterwards. */
@@ -42,7 +51,7 @@ export class MemberSession {
   #lastHeartbeatMs: number;
   #timer: Timer | undefined;
   /** The last update that was sent on this connection. */
-  #lastSent: { readonly revision: number; readonly epoch: number; readonly assigned: ReadonlySet<PartitionKey> } | undefined;
+  #lastSent: (MemberUpdate & { readonly assigned: ReadonlySet<PartitionKey> }) | undefined;
   /** The revoked partitions that the member has not released yet. */
   #awaited: ReadonlySet<PartitionKey> = new Set();
   #awaitedSinceMs = 0;
@@ -61,6 +70,11 @@ export class MemberSession {
 
   get connection(): MemberConnection | undefined {
     return this.#connection;
+  }
+
+  /** When the member's newest message arrived, on the monotonic clock. */
+  get lastHeartbeatMs(): number {
+    return this.#lastHeartbeatMs;
   }
 
   /** Whether the member must join again instead of reconnecting. */
@@ -96,12 +110,17 @@ export class MemberSession {
     if (this.#connection === undefined || member.epoch === 0) return;
     const assigned = new Set(assignedOf(member));
     const before = this.#lastSent;
-    const isNew = before === undefined || before.assigned.size !== assigned.size || [...assigned].some((key) => !before.assigned.has(key));
+    const { assignmentData: data } = member;
+    const isNew =
+      before === undefined ||
+      before.assigned.size !== assigned.size ||
+      [...assigned].some((key) => !before.assigned.has(key)) ||
+      !isSameBytes(before.data, data);
     if (!isNew && before.epoch === member.epoch) return;
     const revision = (before?.revision ?? 0) + Number(isNew);
-    this.#lastSent = { revision, epoch: member.epoch, assigned };
+    this.#lastSent = { revision, epoch: member.epoch, assigned, data };
     if (isNew) this.#await(revokedOf(member));
-    this.#connection.sendUpdate({ epoch: member.epoch, revision, assigned: isNew ? assigned : undefined });
+    this.#connection.sendUpdate({ epoch: member.epoch, revision, assigned: isNew ? assigned : undefined, ...(isNew && data && { data }) });
   }
 
   /**

@@ -80,7 +80,7 @@ describe('a member that is asked to assign', () => {
     ]);
     assignments.handleResponse('g', 'a', 4, right);
     expect(decided).toEqual([['g', undefined]]);
-    expect(assignments.assign(group('g', 4), members, topics)).toEqual(right);
+    expect(assignments.assign(group('g', 4), members, topics)).toEqual({ assignment: right, data: new Map() });
     await environment.advance(2 * CLIENT_ASSIGNMENT_MS);
     expect([asked.length, decided.length, environment.timers]).toEqual([1, 1, 0]);
   });
@@ -111,7 +111,7 @@ describe('a member that is asked to assign', () => {
     assignments.handleResponse('h', 'a', 5, right);
     expect(decided).toEqual([]);
     assignments.handleResponse('g', 'a', 5, right);
-    expect(assignments.assign(group('g', 5), members, topics)).toEqual(right);
+    expect(assignments.assign(group('g', 5), members, topics)).toEqual({ assignment: right, data: new Map() });
   });
 
   test('does not block other groups, which are asked concurrently', async () => {

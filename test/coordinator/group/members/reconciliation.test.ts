@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import type { BrokerId, TopicId } from '../../../../src/base/ids.ts';
 import type { AssignableMember, AssignableTopics } from '../../../../src/coordinator/group/assignors/assignment.ts';
+import { CLIENT_ASSIGNOR } from '../../../../src/coordinator/group/assignors/assignment.ts';
 import { assignWith, checkAssignor } from '../../../../src/coordinator/group/assignors/assignors.ts';
-import { CLIENT_ASSIGNOR, type ClientAssignments } from '../../../../src/coordinator/group/assignors/client-assignment.ts';
+import type { ClientAssignments } from '../../../../src/coordinator/group/assignors/client-assignment.ts';
 import { joinRecords, releaseRecords, removeRecords } from '../../../../src/coordinator/group/members/membership.ts';
 import { reconcile, reconcileBatch } from '../../../../src/coordinator/group/members/reconciliation.ts';
 import { PatternMatches } from '../../../../src/coordinator/group/members/topic-pattern.ts';
@@ -264,7 +265,7 @@ describe('the assignor', () => {
     expect(world.look()).toMatchObject([{ type: 'group', epoch: 3, assignmentEpoch: 2 }]);
     expect(world.look()).toEqual([]);
     const all = [0, 1, 2].map((number) => partitionKey(topicOf([...world.member('a').target][0]!), number));
-    world.clients = new Map([['b', new Set(all)]]);
+    world.clients = { assignment: new Map([['b', new Set(all)]]), data: new Map() };
     world.look();
     expect([world.group.assignor, world.member('a').target.size, world.member('b').target.size]).toEqual([CLIENT_ASSIGNOR, 0, 3]);
   });

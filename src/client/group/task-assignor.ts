@@ -1,0 +1,80 @@
+/**
+ * The assignor of a group that shares tasks, and the messages that it exchanges with the members. Pure.
+ *
+ * A task moves in two rounds. The first lists it under its holder's `revoked`. The holder stops it and reports that, and the second round
+ * lists it under the new member's `granted`. A task counts as running from the moment that it is granted, whatever the member has seen.
+ * The coordinator stores each round before anybody acts on it, and accepts a round only if its input is still current.
+ *
+ * Members of different releases read each other's messages, which are JSON. Add fields, and never change one.
+ */
+import type { AssignableMember, MemberAssignment } from './assignor.ts';
+import { balanceTasks } from './task-balance.ts';
+
+export interface TaskList {
+  /** -1 if the member has no list yet. */
+  readonly version: number;
+  readonly tasks: readonly string[];
+}
+
+/** A member's assignment data. */
+export interface Share {
+  /** The tasks that the member may run. */
+  readonly granted: readonly string[];
+  /** The tasks that it will get once another member has stopped them. */
+  readonly promised: readonly string[];
+  /** The tasks that it must stop, and may still be running. */
+  readonly revoked: readonly string[];
+  /** Rises whenever `revoked` gains a task. */
+  readonly revocation: number;
+}
+
+/** A member's user data. The list itself would not fit, so only a member that has the newest one assigns. */
+export interface Report {
+  /** The version of the member's list. */
+  readonly version: number;
+  /** The {@link Share.revocation} that the member has acted on. */
+  readonly revocation: number;
+  /** The tasks of that revocation that are still running. */
+  readonly stopping: readonly string[];
+}
+
+export const NO_SHARE: Share = { granted: [], promised: [], revoked: [], revocation: 0 };
+export const NO_REPORT: Report = { version: -1, revocation: 0, stopping: [] };
+
+export function encode(message: Share | Report | readonly string[]): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify(message));
+}
+
+/** Returns `empty` if there are no bytes. @throws SyntaxError */
+export function decode<Message extends Share | Report>(bytes: Uint8Array | undefined, empty: Message): Message {
+  return bytes?.length ? { ...empty, ...JSON.parse(new TextDecoder().decode(bytes)) } : empty;
+}
+
+/** Returns an empty map, which declines, if another member has a newer list. */
+export function assignTasks(
+  list: TaskList,
+  members: readonly Pick<AssignableMember, 'memberId' | 'userData' | 'assignmentData'>[],
+): Map<string, MemberAssignment> {
+  const reporting = members.map((member) => ({ ...member, report: decode(member.userData, NO_REPORT) }));
+  if (reporting.some(({ report }) => report.version > list.version)) return new Map();
+  const states = reporting.map(({ memberId, report, assignmentData }) => {
+    const share = decode(assignmentData, NO_SHARE);
+    const stopping = new Set(report.stopping);
+    const unreleased = report.revocation === share.revocation ? share.revoked.filter((task) => stopping.has(task)) : share.revoked;
+    return { memberId, report, share, running: [...share.granted, ...unreleased] };
+  });
+  const holders = new Map(states.flatMap(({ memberId, running }) => running.map((task) => [task, memberId] as const)));
+  const targets = balanceTasks(list.tasks, new Map(states.map(({ memberId, share }) => [memberId, [...share.granted, ...share.promised]])));
+  const shares = states.map(({ memberId, report, share, running }) => {
+    const target = new Set(targets.get(memberId));
+    const isFree = (task: string) => (holders.get(task) ?? memberId) === memberId;
+    const [granted, promised] = [[...target].filter(isFree), [...target].filter((task) => !isFree(task))];
+    const revoked = running.filter((task) => !target.has(task)).sort();
+    // A member that was removed and has joined again has no share, but an old report of it must never match.
+    const revocation = share.granted.every((task) => target.has(task))
+      ? share.revocation
+      : Math.max(share.revocation, report.revocation) + 1;
+    return [memberId, { partitions: [], data: encode({ granted, promised, revoked, revocation }) }] as const;
+  });
+  return new Map(shares);
+}

@@ -1,0 +1,113 @@
+/** Starts and stops the runners of one member's tasks. A task never has two runners here, unless the first one was given up. */
+import type { Environment, Timer } from '../../base/environment.ts';
+import type { ClientLogger } from '../telemetry/observer.ts';
+
+/**
+ * Runs a task for as long as this member holds it. The signal fires when the member must release the task, which is released when the
+ * promise settles. If the promise settles before the signal has fired, the runner is called again after a second.
+ */
+export type TaskRunner = (task: string, signal: AbortSignal) => Promise<void>;
+
+export interface TaskRunsOptions {
+  readonly environment: Environment;
+  readonly log: ClientLogger;
+  readonly group: string;
+  readonly graceMs: number;
+  readonly run: TaskRunner;
+  /** Whether a runner may start now. */
+  readonly mayStart: () => boolean;
+  /** Called when a task that was told to stop has stopped, or was given up. */
+  readonly released: () => void;
+}
+
+interface Run {
+  readonly stop: AbortController;
+  /** True while the runner's promise is pending. */
+  isBusy: boolean;
+  /** Ends the grace period, or the wait before a restart. */
+  timer: Timer | undefined;
+}
+
+const RESTART_MS = 1_000;
+
+export class TaskRuns {
+  readonly #options: TaskRunsOptions;
+  readonly #runs = new Map<string, Run>();
+  readonly #stopping = new Set<string>();
+  #wanted: ReadonlySet<string> = new Set();
+
+  constructor(options: TaskRunsOptions) {
+    this.#options = options;
+  }
+
+  /** The tasks that were told to stop, and have not. */
+  get stopping(): ReadonlySet<string> {
+    return this.#stopping;
+  }
+
+  /** Whether the task has started, and was not told to stop. */
+  isActive(task: string): boolean {
+    return this.#runs.get(task)?.stop.signal.aborted === false;
+  }
+
+  /** Stops all other tasks, and starts these. One that is still stopping starts again when it has stopped. */
+  want(tasks: Iterable<string>): void {
+    this.#wanted = new Set(tasks);
+    const unwanted = [...this.#runs].filter(([task, { stop }]) => !this.#wanted.has(task) && !stop.signal.aborted);
+    // The signals' listeners may cause a report, so all these tasks must count as stopping before the first signal fires.
+    for (const [task, run] of unwanted) this.#awaitEnd(task, run);
+    for (const [, { stop }] of unwanted) stop.abort();
+    this.startWanted();
+  }
+
+  /** Starts the tasks that `mayStart` has held back. */
+  startWanted(): void {
+    for (const task of this.#wanted) this.#start(task);
+  }
+
+  /** Stops waiting for the tasks that are still stopping. */
+  giveUp(): void {
+    for (const [task, run] of this.#runs) this.#giveUp(task, run);
+  }
+
+  #start(task: string): void {
+    if (this.#runs.has(task) || !this.#wanted.has(task) || !this.#options.mayStart()) return;
+    const run: Run = { stop: new AbortController(), isBusy: true, timer: undefined };
+    this.#runs.set(task, run);
+    void this.#run(task, run);
+  }
+
+  async #run(task: string, run: Run): Promise<void> {
+    const { environment, log, group } = this.#options;
+    const { signal } = run.stop;
+    try {
+      await this.#options.run(task, signal);
+    } catch (error) {
+      if (!signal.aborted) log.error('task.failed', { group, task, error });
+    }
+    run.isBusy = false;
+    if (signal.aborted) this.#end(task, run);
+    else run.timer = environment.after(RESTART_MS, () => this.#end(task, run));
+  }
+
+  #awaitEnd(task: string, run: Run): void {
+    if (run.isBusy) {
+      this.#stopping.add(task);
+      run.timer = this.#options.environment.after(this.#options.graceMs, () => this.#giveUp(task, run));
+    } else this.#end(task, run);
+  }
+
+  #giveUp(task: string, run: Run): void {
+    const advice = 'The runner did not end in time after its signal fired, and another member may now start the task. Obey the signal.';
+    this.#options.log.warn('task.abandoned', { group: this.#options.group, task, advice });
+    this.#end(task, run);
+  }
+
+  #end(task: string, run: Run): void {
+    if (this.#runs.get(task) !== run) return;
+    run.timer?.cancel();
+    this.#runs.delete(task);
+    if (this.#stopping.delete(task)) this.#options.released();
+    this.#start(task);
+  }
+}
