@@ -70,12 +70,12 @@ export function scaleOf({ parameters }: Schema): number {
   throw new Mismatch(`a decimal's schema needs the parameter scale, up to ${MAX_DIGITS}, not ${formatValue(text)}`);
 }
 
-/** Returns the unscaled value in two's complement. */
-export function decimalBytes(value: Value, scale: number): Uint8Array {
+/** Returns the unscaled value in two's complement, in at least `size` bytes. */
+export function decimalBytes(value: Value, scale: number, size = 1): Uint8Array {
   if (!(value instanceof Decimal)) throw misfit('a decimal', value);
   const scaled = value.withScale(scale);
   if (scaled === undefined) throw new Mismatch(`the decimal has more digits than the scale ${scale} of its schema allows`);
-  return scaled.toBytes();
+  return scaled.toBytes(size);
 }
 
 export function decimalOfBytes(bytes: Uint8Array, scale: number): Decimal {

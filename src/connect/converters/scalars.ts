@@ -76,7 +76,7 @@ function scalarConverter({ name, title, type, doc, size, read, write }: Scalar):
 
 function numberScalar(format: NumberFormatName, title: string, type: SchemaType, size: number): Scalar {
   const { read, write } = numberFormats[format];
-  const fromJson = jsonReader({ type }, false);
+  const fromJson = jsonReader({ type }, { replacesNull: false });
   const doc = `Java's ${title}: ${size} bytes, big-endian.`;
   const numberOf = (value: Value) => (typeof value === 'bigint' ? value : (fromJson(value) as number));
   return { name: format, title, type, doc, size, read: read as Scalar['read'], write: (value) => write(numberOf(value)) };

@@ -12,7 +12,7 @@ import { BoundedCache, byIdentity } from '../cache.ts';
 import { dataError } from '../fit.ts';
 import { COMMON_KEYS, framingAdvice } from '../keys.ts';
 import { jsonReader, type Read } from './read.ts';
-import { looksLikeSchema, parseSchema, schemaText } from './schema.ts';
+import { contentProblem, looksLikeSchema, parseSchema, schemaText } from './schema.ts';
 import { JsonWriter } from './write.ts';
 
 const KEYS = {
@@ -46,15 +46,6 @@ export const jsonConverter = defineConverter({
   config: KEYS,
   create: (config, { part }) => new JsonConverter(config, part),
 });
-
-function contentProblem(text: string): string | undefined {
-  try {
-    if (text !== '') jsonReader(parseSchema(parseText(text), true), true);
-    return undefined;
-  } catch (error) {
-    return `This is not one of Connect's schemas: ${error instanceof Mismatch ? error.message : messageOf(error)}`;
-  }
-}
 
 interface Compiled {
   readonly schema: Schema | undefined;
@@ -158,7 +149,7 @@ class JsonConverter implements Converter {
   #compile(json: unknown): Compiled {
     try {
       const schema = json === null ? undefined : parseSchema(json, this.#replacesNull);
-      return { schema, read: jsonReader(schema, this.#replacesNull) };
+      return { schema, read: jsonReader(schema, { replacesNull: this.#replacesNull }) };
     } catch (error) {
       throw error instanceof Mismatch ? new DataError(`The envelope's schema is wrong: ${error.message}`) : error;
     }

@@ -12,17 +12,23 @@ import { decimalOfBytes, kindOf, mapItems, ownOnly, refuse, scaleOf } from '../f
 /** Takes JSON as `parseExact` returns it. Throws a `Mismatch`. */
 export type Read = (json: unknown) => Value;
 
+export interface ReadStyle {
+  readonly replacesNull: boolean;
+  /** Returns the reader of a schema that this style spells in its own way. It need not handle null. */
+  readonly special?: (schema: Schema, style: ReadStyle) => Read | undefined;
+}
+
 const NOT_FINITE = new Set<unknown>(['NaN', 'Infinity', '-Infinity']);
 
-export function jsonReader(schema: Schema | undefined, replacesNull: boolean): Read {
+export function jsonReader(schema: Schema | undefined, style: ReadStyle): Read {
   if (schema === undefined) return (json) => (json ?? null) as Value;
-  const read = requiredReader(schema, replacesNull);
-  const fallback = replacesNull ? (schema.default ?? null) : null;
+  const read = style.special?.(schema, style) ?? requiredReader(schema, style);
+  const fallback = style.replacesNull ? (schema.default ?? null) : null;
   if (fallback === null && !schema.optional) return read;
   return (json) => (json === null || json === undefined ? fallback : read(json));
 }
 
-function requiredReader(schema: Schema, replacesNull: boolean): Read {
+function requiredReader(schema: Schema, style: ReadStyle): Read {
   const { type, fields = [] } = schema;
   if (kindOf(schema) === 'decimal') return decimalReader(scaleOf(schema));
   switch (type) {
@@ -37,13 +43,13 @@ function requiredReader(schema: Schema, replacesNull: boolean): Read {
     case 'bytes':
       return bytesOf;
     case 'array': {
-      const item = jsonReader(schema.items, replacesNull);
+      const item = jsonReader(schema.items, style);
       return (json) => (Array.isArray(json) ? mapItems(json, item) : refuse('an array', json));
     }
     case 'map':
-      return mapReader(schema, replacesNull);
+      return mapReader(schema, style);
     case 'struct': {
-      const readers = fields.map((field) => ownOnly(field.name, jsonReader(field.schema, replacesNull)));
+      const readers = fields.map((field) => ownOnly(field.name, jsonReader(field.schema, style)));
       const read = structMapper(
         fields.map(({ name }) => name),
         readers,
@@ -80,8 +86,8 @@ function decimalReader(scale: number): Read {
   };
 }
 
-function mapReader({ keys, values }: Schema, replacesNull: boolean): Read {
-  const [key, item] = [jsonReader(keys, replacesNull), jsonReader(values, replacesNull)];
+function mapReader({ keys, values }: Schema, style: ReadStyle): Read {
+  const [key, item] = [jsonReader(keys, style), jsonReader(values, style)];
   const entry = (pair: unknown): [Value, Value] =>
     Array.isArray(pair) && pair.length === 2 ? [key(pair[0]), item(pair[1])] : refuse('a pair of a key and a value', pair);
   return (json) => {

@@ -1,9 +1,11 @@
 /** Connect's schemas as the JSON in an envelope. */
+import { messageOf } from '../../../base/errors.ts';
 import { isObject } from '../../../base/json/exact.ts';
 import { Mismatch } from '../../../schema/mismatch.ts';
+import { parseText } from '../../../values/json/format.ts';
 import type { Field, Schema, SchemaType } from '../../api/record.ts';
 import { jsonReader } from './read.ts';
-import { type JsonWriter, jacksonString } from './write.ts';
+import { type JsonWriter, jacksonString, natural } from './write.ts';
 
 const TYPES = new Set<unknown>('boolean int8 int16 int32 int64 float double string bytes array map struct'.split(' '));
 
@@ -48,7 +50,7 @@ export function parseSchema(json: unknown, replacesNull: boolean): Schema {
     ...(type === 'map' && { keys: inner('keys'), values: inner('values') }),
     ...(type === 'struct' && { fields: parseFields(json['fields'], replacesNull) }),
   };
-  return (json['default'] ?? null) === null ? schema : { ...schema, default: jsonReader(schema, replacesNull)(json['default']) };
+  return (json['default'] ?? null) === null ? schema : { ...schema, default: jsonReader(schema, { replacesNull })(json['default']) };
 }
 
 function parseFields(json: unknown, replacesNull: boolean): Field[] {
@@ -56,4 +58,19 @@ function parseFields(json: unknown, replacesNull: boolean): Field[] {
     throw new Mismatch('a struct needs `fields`, a list of schemas that each have a name in `field`');
   if (new Set(json.map((each) => each.field)).size < json.length) throw new Mismatch('a struct has two fields with the same name');
   return json.map((each) => ({ name: each.field, schema: parseSchema(each, replacesNull) }));
+}
+
+/** Checks the key `schema.content`. */
+export function contentProblem(text: string): string | undefined {
+  try {
+    if (text !== '') jsonReader(parseSchema(parseText(text), true), { replacesNull: true });
+    return undefined;
+  } catch (error) {
+    return `This is not one of Connect's schemas: ${error instanceof Mismatch ? error.message : messageOf(error)}`;
+  }
+}
+
+/** Returns a text that is the same for equal schemas. */
+export function identityOf(schema: Schema): string {
+  return schemaText(schema, natural);
 }

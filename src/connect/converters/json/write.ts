@@ -18,6 +18,8 @@ export interface JsonStyle {
   readonly isNatural: boolean;
   readonly hasNumericDecimals: boolean;
   readonly replacesNull: boolean;
+  /** Returns the writer of a schema that this style spells in its own way. It need not handle null. */
+  readonly special?: (schema: Schema, writer: JsonWriter) => Write | undefined;
 }
 
 /** Throws a `Mismatch`. */
@@ -57,7 +59,7 @@ export class JsonWriter {
   }
 
   #nullable(schema: Schema): Write {
-    const write = this.#required(schema);
+    const write = this.#style.special?.(schema, this) ?? this.#required(schema);
     const fallback = this.#style.replacesNull ? (schema.default ?? null) : null;
     if (fallback === null && !schema.optional && !this.#style.isNatural) return write;
     const forNull = fallback === null ? 'null' : write(fallback);
@@ -164,7 +166,7 @@ export class JsonWriter {
   }
 }
 
-const natural = new JsonWriter({ isNatural: true, hasNumericDecimals: true, replacesNull: false });
+export const natural = new JsonWriter({ isNatural: true, hasNumericDecimals: true, replacesNull: false });
 
 /**
  * Returns a key or a value as natural JSON, on one line. Integers and decimals are numbers with all their digits, bytes are base64, and

@@ -1,0 +1,19 @@
+/** The names by which Confluent keeps in one kind of schema what only the other kind has. */
+export const NAMESPACE = 'io.confluent.connect.avro';
+export const UNNAMED = `${NAMESPACE}.ConnectDefault`;
+export const UNION = `${NAMESPACE}.Union`;
+export const MAP_ENTRY = `${NAMESPACE}.MapEntry`;
+
+/** Connect's parameters. Those that end in a dot are followed by a name. */
+export const ENUM = `${NAMESPACE}.Enum`;
+export const ENUM_DOC = `${NAMESPACE}.enum.doc.`;
+export const ENUM_DEFAULT = `${NAMESPACE}.enum.default.`;
+export const RECORD_DOC = `${NAMESPACE}.record.doc`;
+export const FIELD_DOC = `${NAMESPACE}.field.doc.`;
+/** Set if the default belongs to the field, and not to its type. */
+export const FIELD_DEFAULT = `${NAMESPACE}.field.default`;
+export const FIXED_SIZE = 'connect.fixed.size';
+
+export const LOGICAL_TYPES = { decimal: 'decimal', date: 'date', time: 'time-millis', timestamp: 'timestamp-millis' } as const;
+/** Avro needs a precision, and Connect does not. */
+export const DEFAULT_PRECISION = 64;

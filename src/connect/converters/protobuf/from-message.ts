@@ -1,0 +1,163 @@
+/** Turns a Protobuf message's type into one of Connect's schemas, and its messages into Connect's values. */
+import { type DescEnum, type DescField, type DescMessage, type DescOneof, getExtension, type Registry, ScalarType } from '@bufbuild/protobuf';
+import type { ReflectMessage } from '@bufbuild/protobuf/reflect';
+import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
+import { structReader } from '../../../values/structs.ts';
+import { int64Of, type Value as ModelValue } from '../../../values/types.ts';
+import type { Field, Schema, SchemaType, Value } from '../../api/record.ts';
+import { mapItems } from '../fit.ts';
+import type { ProtobufConfig } from '../registry/keys.ts';
+import { Expansion, Indescribable, logicalSchema, PRECISION, withParameters } from '../registry/mapping.ts';
+import { ENUM, isWrapper, logicalMessageOf, TAG, TYPE, UNION } from './messages.ts';
+
+export interface Mapped<Given = unknown> {
+  readonly schema: Schema;
+  convert(given: Given): Value;
+}
+
+type Member = Field & Mapped<ReflectMessage>;
+
+export class FromMessage {
+  readonly #config: ProtobufConfig;
+  readonly #registry: Registry;
+  readonly #expansion = new Expansion();
+
+  constructor(registry: Registry, config: ProtobufConfig) {
+    this.#config = config;
+    this.#registry = registry;
+  }
+
+  /** @throws Indescribable */
+  root(type: DescMessage): Mapped<ReflectMessage> {
+    return this.#config['wrapper.for.raw.primitives'] && isWrapper(type) ? unwrapped(type, {}) : this.#message(type);
+  }
+
+  #message(type: DescMessage): Mapped<ReflectMessage> {
+    return this.#expansion.enter(type, () => {
+      const unions = type.oneofs.flatMap((oneof, at) =>
+        this.#config['flatten.unions'] ? oneof.fields.map((field) => this.#field(field)) : this.#union(oneof, at),
+      );
+      const others = type.fields.filter(({ oneof }) => oneof === undefined).map((field) => this.#field(field));
+      return structOf(this.#nameOf(type), [...unions, ...others]);
+    });
+  }
+
+  #union(oneof: DescOneof, position: number): Member {
+    const name = this.#config['enhanced.protobuf.schema.support'] ? `${oneof.parent.typeName}.${oneof.name}` : oneof.name;
+    const { schema, convert } = structOf(
+      UNION + name,
+      oneof.fields.map((field) => this.#field(field)),
+    );
+    return {
+      name: this.#config['generate.index.for.unions'] ? `${oneof.name}_${position}` : oneof.name,
+      schema: { ...schema, optional: true },
+      convert: (message) => (message.oneofCase(oneof) === undefined ? null : convert(message)),
+    };
+  }
+
+  #field(field: DescField): Member {
+    const config = this.#config;
+    const { schema, convert } = this.#expansion.enter(field, () => this.#collection(field) ?? this.#item(field));
+    const hasKeyword =
+      field.presence === FeatureSet_FieldPresence.EXPLICIT && (field.proto.proto3Optional || config['optional.for.proto2']);
+    const mayBeUnset = field.oneof !== undefined || (!config['generate.struct.for.nulls'] && (field.fieldKind === 'message' || hasKeyword));
+    const isOptional = mayBeUnset || field.fieldKind !== 'scalar' || !(config['optional.for.nullables'] || config['wrapper.for.nullables']);
+    return {
+      name: field.name,
+      schema: withParameters({ ...schema, ...(isOptional && { optional: true }) }, { [TAG]: String(field.number) }),
+      convert: (message) => (mayBeUnset && !message.isSet(field) ? null : convert(message.get(field))),
+    };
+  }
+
+  #collection(field: DescField): Mapped | undefined {
+    if (field.fieldKind === 'map') {
+      const [key, item] = [scalarOf(field.mapKey, {}), this.#item(field)];
+      const part = ({ schema }: Mapped, tag: string) => withParameters({ ...schema, optional: true }, { [TAG]: tag });
+      const name = this.#config['enhanced.protobuf.schema.support'] ? `${field.parent.typeName}.${field.name}` : field.name;
+      return {
+        schema: { type: 'map', name, keys: part(key, '1'), values: part(item, '2') },
+        convert: (map: Iterable<[unknown, unknown]>) =>
+          new Map(mapItems(map, (each) => [key.convert(each[0]), item.convert(each[1])] as const)),
+      };
+    }
+    if (field.fieldKind !== 'list') return undefined;
+    const item = this.#item(field);
+    const convert = (list: Iterable<unknown>) => mapItems(list, item.convert);
+    const [key, value, third] = item.schema.fields ?? [];
+    const isEntry = field.message?.name.endsWith('Entry') && key?.name === 'key' && value?.name === 'value' && third === undefined;
+    if (!isEntry) return { schema: { type: 'array', items: { ...item.schema, optional: true } }, convert };
+    const name = item.schema.name?.replace(/\w+$/, (last) =>
+      last
+        .slice(0, -'Entry'.length)
+        .replace(/\B[A-Z]/g, '_$&')
+        .toLowerCase(),
+    );
+    return {
+      schema: { type: 'map', name, keys: key.schema, values: value.schema },
+      convert: (list: Iterable<unknown>) =>
+        new Map((convert(list) as { key: Value; value: Value }[]).map((each) => [each.key, each.value])),
+    };
+  }
+
+  #item(field: DescField): Mapped {
+    if (field.enum !== undefined) return this.#enum(field.enum);
+    const extension = this.#registry.getExtension('confluent.field_meta');
+    const { params = {} } = ((extension && field.proto.options && getExtension(field.proto.options as never, extension)) ?? {}) as { readonly params?: Record<string, string> };
+    if (field.message === undefined) return scalarOf(field.scalar, params);
+    if (this.#config['wrapper.for.nullables'] && isWrapper(field.message)) return unwrapped(field.message, params);
+    const logical = logicalMessageOf(field.message);
+    if (logical === undefined) return this.#message(field.message);
+    const { scale = '0', precision } = params;
+    const digits = logical.kind === 'decimal' ? { scale, ...(precision !== undefined && { [PRECISION]: precision }) } : {};
+    return {
+      schema: withParameters(logicalSchema(logical.kind), digits),
+      convert: (each: ReflectMessage) => logical.valueOf(each.message),
+    };
+  }
+
+  #enum(type: DescEnum): Mapped {
+    const symbols = Object.fromEntries(type.values.map(({ name, number }) => [`${ENUM}.${name}`, String(number)]));
+    const described = { name: this.#nameOf(type), parameters: { [ENUM]: type.name, ...symbols } };
+    if (this.#config['int.for.enums']) return { schema: { type: 'int32', ...described }, convert: (number: number) => number };
+    const names = new Map(type.values.toReversed().map(({ name, number }) => [number, name]));
+    return {
+      schema: { type: 'string', ...described },
+      convert: (number: number) => names.get(number) ?? `UNKNOWN_ENUM_VALUE_${type.name}_${number}`,
+    };
+  }
+
+  #nameOf({ name, typeName }: DescMessage | DescEnum): string {
+    return this.#config['enhanced.protobuf.schema.support'] ? typeName : name;
+  }
+}
+
+function structOf(name: string, members: readonly Member[]): Mapped<ReflectMessage> {
+  const names = members.map((member) => member.name);
+  if (new Set(names).size < names.length) throw new Indescribable();
+  const read = structReader(
+    names,
+    members.map(({ convert }) => convert as (message: ReflectMessage) => ModelValue),
+  );
+  return {
+    schema: { type: 'struct', name, fields: members.map(({ name, schema }) => ({ name, schema })) },
+    convert: (each) => read(each) as Value,
+  };
+}
+
+function unwrapped({ fields }: DescMessage, params: Readonly<Record<string, string>>): Mapped<ReflectMessage> {
+  const [field] = fields;
+  if (field?.fieldKind !== 'scalar') throw new Indescribable();
+  const { schema, convert } = scalarOf(field.scalar, params);
+  return { schema, convert: (message) => convert(message.get(field)) };
+}
+
+function scalarOf(scalar: ScalarType, params: Readonly<Record<string, string>>): Mapped {
+  const name = ScalarType[scalar].toLowerCase();
+  const convert = (value: unknown) => value as Value;
+  if (!/\d/.test(name)) return { schema: { type: name === 'bool' ? 'boolean' : (name as SchemaType) }, convert };
+  const narrow = params['connect.type'];
+  const isInt32 = /^(?:s?int|sfixed)32$/.test(name);
+  if (isInt32 && (narrow === 'int8' || narrow === 'int16')) return { schema: { type: narrow }, convert };
+  const schema = withParameters({ type: isInt32 ? 'int32' : 'int64' }, name.startsWith('int') ? {} : { [TYPE]: name });
+  return { schema, convert: name.endsWith('32') ? convert : (value: bigint) => int64Of(BigInt.asIntN(64, BigInt(value))) };
+}

@@ -1,0 +1,98 @@
+/** Fills a Protobuf message from Connect's data. Fields are matched by their names, so the message may come from any schema. */
+import { create, type DescEnum, type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf';
+import { isFieldError, type ReflectList, type ReflectMap, type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect';
+import { Mismatch, within } from '../../../schema/mismatch.ts';
+import { isInteger } from '../../../values/scalars.ts';
+import type { Field, Schema, Struct, Value } from '../../api/record.ts';
+import { fieldOf, isStruct, kindOf, mapItems, misfit, refuse } from '../fit.ts';
+import type { ProtobufConfig } from '../registry/keys.ts';
+import { fallbackOf } from '../registry/mapping.ts';
+import { isUnion, isWrapper, logicalMessageOf } from './messages.ts';
+import { protoName } from './to-proto.ts';
+
+/** The value is not null. */
+type Fill = (message: ReflectMessage, value: Value) => void;
+
+/** The function throws a `Mismatch`. */
+export function messageBuilder(schema: Schema, type: DescMessage, config: ProtobufConfig): (value: Value) => ReflectMessage {
+  const logical = logicalMessageOf(type);
+  if (logical?.kind === kindOf(schema)) return (value) => reflect(type, create(type, logical.membersOf(value)));
+  const isWrapped = schema.type !== 'struct' && isWrapper(type);
+  if (schema.type !== 'struct' && !isWrapped) throw new Mismatch(`a ${kindOf(schema)} cannot be written as the message ${type.typeName}`);
+  const fill = structFiller(isWrapped ? [{ name: 'value', schema }] : (schema.fields ?? []), type, config);
+  return (value) => {
+    const message = reflect(type);
+    fill(message, isWrapped ? { value } : value);
+    return message;
+  };
+}
+
+/** A field that the message lacks is left out. */
+function structFiller(fields: readonly Field[], type: DescMessage, config: ProtobufConfig): Fill {
+  const byName = new Map(type.fields.map((field) => [field.name, field]));
+  const members = fields.flatMap(({ name, schema }) => {
+    const field = byName.get(protoName(name, config));
+    const fill = isUnion(schema) ? structFiller(schema.fields ?? [], type, config) : field && fieldFiller(schema, field, config);
+    const fallback = fallbackOf(schema, config['ignore.default.for.nullables']);
+    return fill === undefined ? [] : { name, fill, fallback, isOptional: schema.optional };
+  });
+  return (message, given) => {
+    const struct: Struct = isStruct(given) ? given : refuse('a struct', given);
+    for (const { name, fill, fallback, isOptional } of members) {
+      const value = fieldOf(struct, name) ?? fallback;
+      try {
+        if (value !== null) fill(message, value);
+        else if (!isOptional) refuse('a value', value);
+      } catch (error) {
+        throw within(name, isFieldError(error) ? misfit("the type of the message's field", value) : error);
+      }
+    }
+  };
+}
+
+function fieldFiller(schema: Schema, field: DescField, config: ProtobufConfig): Fill {
+  const { type, keys, values } = schema;
+  const entries = (value: Value) => (value instanceof Map ? value : refuse('a Map', value));
+  if (field.fieldKind === 'map' && type === 'map') {
+    const item = itemConverter(values as Schema, field, config);
+    const key = scalarConverter(field.mapKey);
+    return (message, value) =>
+      void mapItems(entries(value), (entry) => (message.get(field) as ReflectMap).set(key(entry[0]), item(entry[1])));
+  }
+  if (field.fieldKind === 'map' || (field.fieldKind === 'list') !== (type === 'array' || type === 'map'))
+    throw new Mismatch(`the field ${field.name} is a ${field.fieldKind} in the message, and a ${type} in the record`);
+  const entry = [
+    { name: 'key', schema: keys as Schema },
+    { name: 'value', schema: values as Schema },
+  ];
+  const item = itemConverter(type === 'map' ? { type: 'struct', fields: entry } : (schema.items ?? schema), field, config);
+  if (field.fieldKind !== 'list') return (message, value) => message.set(field, item(value));
+  return (message, value) => {
+    const list = message.get(field) as ReflectList;
+    const items = type === 'map' ? Array.from(entries(value), ([key, value]) => ({ key, value })) : value;
+    mapItems(Array.isArray(items) ? items : refuse('an array', value), (each: Value) => {
+      if (each === null) throw new Mismatch('a list in Protobuf cannot hold null');
+      list.add(item(each));
+    });
+  };
+}
+
+function itemConverter(schema: Schema, field: DescField, config: ProtobufConfig): (value: Value) => unknown {
+  if (field.message !== undefined) return messageBuilder(schema, field.message, config);
+  return field.enum === undefined ? scalarConverter(field.scalar) : enumConverter(field.enum);
+}
+
+/** The library checks the rest. Like Java, Connect holds a large unsigned integer as a negative one. */
+function scalarConverter(type: ScalarType | undefined): (value: Value) => unknown {
+  if (type !== ScalarType.UINT64 && type !== ScalarType.FIXED64) return (value) => value;
+  return (value) => (isInteger(value, 64) ? BigInt.asUintN(64, BigInt(value)) : refuse('an int64', value));
+}
+
+function enumConverter({ name, values }: DescEnum): (value: Value) => unknown {
+  const numbers = new Map<Value, number>(values.map((each) => [each.name, each.number]));
+  const unknown = new RegExp(`^UNKNOWN_ENUM_VALUE_${name}_(-?\\d+)$`);
+  return (value) => {
+    if (typeof value === 'number') return value;
+    return numbers.get(value) ?? Number(unknown.exec(String(value))?.[1] ?? refuse(`a symbol of the enum ${name}`, value));
+  };
+}

@@ -1,0 +1,178 @@
+/** What Confluent's converters share: subjects, registration, framing and caches. Only the first record of a schema waits. */
+import { FlotillaError } from '../../../base/errors.ts';
+import { quoted } from '../../../base/format-value.ts';
+import type { RegisteredSchema } from '../../../client/index.ts';
+import { frame, unframe } from '../../../schema/framing.ts';
+import { sourceOf } from '../../../schema/sources.ts';
+import { MAX_DEPTH, type ParsedSchema, type SchemaSource } from '../../../schema/types.ts';
+import { converterOf } from '../../../values/converters.ts';
+import { parseText } from '../../../values/json/format.ts';
+import { ConnectorError, DataError } from '../../api/errors.ts';
+import type { Converter, ConverterContext } from '../../api/plugin.ts';
+import type { Data, Schema, Value } from '../../api/record.ts';
+import { BoundedCache, byIdentity } from '../cache.ts';
+import { dataError } from '../fit.ts';
+import { identityOf } from '../json/schema.ts';
+import { plainJson } from '../json/write.ts';
+import type { RegistryConfig } from './keys.ts';
+import type { Mapping } from './mapping.ts';
+import { type Registry, RemoteRegistry } from './remote.ts';
+
+type Write = (value: Value) => Uint8Array;
+type Read = (body: Uint8Array) => Data;
+/** By topic. */
+type Writers = BoundedCache<string, Write>;
+
+const CLASSES = { AVRO: 'AvroConverter', PROTOBUF: 'ProtobufConverter', JSON: 'JsonSchemaConverter' } as const;
+const NO_DATA: Data = { value: null };
+const MAX_REFERENCES = 10 * MAX_DEPTH;
+
+export class RegistryConverter implements Converter {
+  readonly #mapping: Mapping;
+  readonly #config: RegistryConfig;
+  readonly #registry: Registry;
+  readonly #part: ConverterContext['part'];
+  readonly #strategy: string;
+  /** By topic and id, because the version depends on the subject. */
+  readonly #readers = new BoundedCache<string, Read>();
+  readonly #schemaless: Writers = new BoundedCache();
+  /** Equal schemas share their writers, so a source that makes a new schema for each record does not ask the registry each time. */
+  readonly #equal = new BoundedCache<string, Writers>();
+  readonly #writersOf = byIdentity((schema: Schema) => {
+    const identity = identityOf(schema);
+    return this.#equal.get(identity) ?? this.#equal.set(identity, new BoundedCache(), identity.length);
+  });
+
+  constructor(mapping: Mapping, config: RegistryConfig, context: ConverterContext) {
+    this.#mapping = mapping;
+    this.#config = config;
+    this.#registry = config['schema.registry.url'].length === 0 ? context.registry : new RemoteRegistry(config, context);
+    this.#part = context.part;
+    this.#strategy = config[context.part === 'key' ? 'key.subject.name.strategy' : 'value.subject.name.strategy'].replace(/.*\./, '');
+  }
+
+  write(topic: string, schema: Schema | undefined, value: Value): Uint8Array | null | Promise<Uint8Array> {
+    if (value === null) return null;
+    const writers = schema === undefined ? this.#schemaless : attempt(this.#writersOf, schema);
+    const write = writers.get(topic);
+    if (write !== undefined) return attempt(write, value);
+    const made = schema === undefined ? this.#schemalessWriter(topic) : this.#writer(topic, schema);
+    return made.then((each) => writers.set(topic, each, 0)(value)).catch(rethrow);
+  }
+
+  read(topic: string, bytes: Uint8Array | null): Data | Promise<Data> {
+    if (bytes === null) return NO_DATA;
+    const framed = unframe(bytes);
+    if (framed === undefined) {
+      const other = bytes[0] === 0x7b || bytes[0] === 0x5b ? 'JsonConverter, since it looks like JSON' : 'StringConverter if it is text';
+      throw new DataError(`The ${this.#part} does not begin with the id of a registered schema. Set ${this.#part}.converter=${other}.`);
+    }
+    const id = 'id' in framed.name ? framed.name.id : framed.name.guid;
+    const read = this.#readers.get(`${id} ${topic}`);
+    if (read !== undefined) return attempt(read, framed.body);
+    return this.#reader(topic, id)
+      .then((each) => each(framed.body))
+      .catch(rethrow);
+  }
+
+  async #reader(topic: string, id: number | string): Promise<Read> {
+    const subject = this.#strategy === 'TopicNameStrategy' ? this.#subject(topic, undefined) : undefined;
+    const stored = await ifFound(this.#registry.byId(id, { subject }));
+    if (stored === undefined)
+      throw new DataError(`The registry has no schema ${id}. If the producer uses another one, set ${this.#key('schema.registry.url')}.`);
+    if (stored.type !== this.#mapping.format.type)
+      throw new DataError(`The schema ${id} has the type ${stored.type}. Set ${this.#part}.converter=${CLASSES[stored.type]}.`);
+    const source = await this.#sourceOf(stored, subject ?? '');
+    const parsed = this.#mapping.format.parse(source);
+    const found = subject === undefined ? undefined : await ifFound(this.#registry.lookUp(subject, stored, { deleted: true }));
+    return this.#readers.set(`${id} ${topic}`, this.#mapping.reader(parsed, source, found?.version), stored.schema.length);
+  }
+
+  async #writer(topic: string, schema: Schema): Promise<Write> {
+    const { text, name } = this.#mapping.describe(schema);
+    const own = this.#mapping.format.parse({ schema: text, references: [] });
+    const subject = this.#subject(topic, name);
+    const chosen = await this.#chosen(subject);
+    const [difference] = chosen !== undefined && this.#config[chosen.strict] ? chosen.parsed.differences(own) : [];
+    if (chosen !== undefined && difference !== undefined) {
+      const advice = `To match the fields by their names, set ${this.#key(chosen.strict)}=false.`;
+      throw new DataError(`The schema ${chosen.id} cannot read this record's schema. ${difference.reason} ${advice}`);
+    }
+    const id = chosen?.id ?? (await this.#registered(subject, own));
+    const write = this.#mapping.writer(schema, own, chosen?.parsed ?? own);
+    return (value) => frame(id, write(value));
+  }
+
+  async #schemalessWriter(topic: string): Promise<Write> {
+    const chosen = await this.#chosen(this.#subject(topic, undefined));
+    if (chosen === undefined) {
+      const register = `register a schema and set ${this.#key('auto.register.schemas')}=false and ${this.#key('use.latest.version')}=true`;
+      const needs = `${CLASSES[this.#mapping.format.type]} needs one`;
+      throw new DataError(`The ${this.#part} has no schema, and ${needs}. Set ${this.#part}.converter=JsonConverter, or ${register}.`);
+    }
+    const { fromJson } = await converterOf(chosen.parsed);
+    return (value) => frame(chosen.id, fromJson(parseText(plainJson(undefined, value)), 'readable'));
+  }
+
+  /** Returns the registered schema that the configuration asks for. As in Confluent's, registering takes precedence. */
+  async #chosen(subject: string) {
+    const { 'auto.register.schemas': registers, 'use.schema.id': id, 'use.latest.version': usesLatest } = this.#config;
+    if (registers || (id < 0 && !usesLatest)) return undefined;
+    const stored = await ifFound(
+      id < 0 ? this.#registry.get(subject, {}) : this.#registry.byId(id, { subject }).then((each) => ({ ...each, id })),
+    );
+    const { type, parse } = this.#mapping.format;
+    if (stored?.type !== type) {
+      const [key, what] = id < 0 ? ['use.latest.version', `in the subject ${quoted(subject)}`] : ['use.schema.id', `with the id ${id}`];
+      throw new ConnectorError(`${this.#key(key)} is set, but the registry has no ${type} schema ${what}. Register one.`);
+    }
+    const strict = id < 0 ? 'latest.compatibility.strict' : 'id.compatibility.strict';
+    return { id: stored.id, parsed: parse(await this.#sourceOf(stored, subject)), strict } as const;
+  }
+
+  async #registered(subject: string, { type, canonical: schema }: ParsedSchema): Promise<number> {
+    const options = { normalize: this.#config['normalize.schemas'] };
+    // Looking up needs no right to write.
+    const found = await ifFound(this.#registry.lookUp(subject, { type, schema }, options));
+    if (found !== undefined) return found.id;
+    if (this.#config['auto.register.schemas']) return (await this.#registry.register(subject, { type, schema }, options)).id;
+    const lacks = `The subject ${quoted(subject)} does not have this record's schema, and ${this.#key('auto.register.schemas')} is false.`;
+    throw new DataError(`${lacks} Set ${this.#key('use.latest.version')}=true, or register it: ${schema}`);
+  }
+
+  /** Another registry may answer with references that never end. */
+  #sourceOf(stored: RegisteredSchema, subject: string): Promise<SchemaSource> {
+    let fetched = 0;
+    return sourceOf(stored, subject, (name, which) => {
+      if (++fetched > MAX_REFERENCES) throw new DataError(`The schema has more than ${MAX_REFERENCES} references.`);
+      return this.#registry.get(name, which);
+    });
+  }
+
+  #subject(topic: string, name: string | undefined): string {
+    if (this.#strategy === 'TopicNameStrategy') return `${topic}-${this.#part === 'key' ? 'key' : 'value'}`;
+    if (name === undefined)
+      throw new DataError(`${this.#strategy} needs a struct with a schema. Name it with the transform SetSchemaMetadata.`);
+    return this.#strategy === 'RecordNameStrategy' ? name : `${topic}-${name}`;
+  }
+
+  #key(name: string): string {
+    return `${this.#part}.converter.${name}`;
+  }
+}
+
+function attempt<Given, Result>(convert: (given: Given) => Result, given: Given): Result {
+  try {
+    return convert(given);
+  } catch (error) {
+    return rethrow(error);
+  }
+}
+
+function rethrow(error: unknown): never {
+  throw dataError(error);
+}
+
+function ifFound<Found>(call: Promise<Found>): Promise<Found | undefined> {
+  return call.catch((error: unknown) => (error instanceof FlotillaError && error.code === 'SCHEMA_NOT_FOUND' ? undefined : rethrow(error)));
+}

@@ -1,0 +1,91 @@
+/** What a format must do to have a converter with a registry, and the parts that the three formats share. */
+import { quoted } from '../../../base/format-value.ts';
+import { MAX_DEPTH, type ParsedSchema, type SchemaFormat, type SchemaSource } from '../../../schema/types.ts';
+import { DataError } from '../../api/errors.ts';
+import { type Data, LOGICAL, type Schema, type Value } from '../../api/record.ts';
+
+/** A body is what follows the schema's id. Writers and readers may throw a `Mismatch`. */
+export interface Mapping {
+  readonly format: SchemaFormat;
+  /** Returns the schema's text in the format, and its name for a subject. @throws DataError if the format cannot describe it */
+  describe(schema: Schema): { readonly text: string; readonly name: string | undefined };
+  /** `own` is what `describe` gave. `target` is the same, unless the configuration chooses a registered schema. */
+  writer(schema: Schema, own: ParsedSchema, target: ParsedSchema): (value: Value) => Uint8Array;
+  /** `version` is that in the subject. It counts if the schema has none of Connect's. */
+  reader(parsed: ParsedSchema, source: SchemaSource, version: number | undefined): (body: Uint8Array) => Data;
+}
+
+/** Connect has no schema for this, so the record is read without one. */
+export class Indescribable extends Error {}
+
+/** A named type is written out wherever it is used, so a short schema can have any number of parts. */
+const MAX_PARTS = 100_000;
+
+/** Bounds the walk through a registered schema. */
+export class Expansion {
+  readonly #enclosing = new Set<unknown>();
+  #parts = 0;
+
+  /** @throws Indescribable if the part holds itself, or the schema is too large */
+  enter<Result>(part: unknown, visit: () => Result): Result {
+    if (this.#enclosing.has(part) || this.#enclosing.size >= MAX_DEPTH || ++this.#parts > MAX_PARTS) throw new Indescribable();
+    this.#enclosing.add(part);
+    const result = visit();
+    this.#enclosing.delete(part);
+    return result;
+  }
+}
+
+/** Returns undefined if `describe` throws `Indescribable`. */
+export function ifDescribable<Result>(describe: () => Result): Result | undefined {
+  try {
+    return describe();
+  } catch (error) {
+    if (error instanceof Indescribable) return undefined;
+    throw error;
+  }
+}
+
+export const PRECISION = 'connect.decimal.precision';
+const STORED = { decimal: 'bytes', date: 'int32', time: 'int32', timestamp: 'int64' } as const;
+
+export function logicalSchema(kind: keyof typeof LOGICAL): Schema {
+  return { type: STORED[kind], name: LOGICAL[kind], version: 1 };
+}
+
+export function withParameters(schema: Schema, more: Readonly<Record<string, string>>): Schema {
+  return Object.keys(more).length === 0 ? schema : { ...schema, parameters: { ...schema.parameters, ...more } };
+}
+
+/** An enum is a string with one parameter for each symbol. Returns each symbol with its parameter's value. */
+export function symbolsOf({ parameters = {} }: Schema, marker: string): [string, string][] {
+  const symbols = Object.entries(parameters).filter(([key]) => key.startsWith(`${marker}.`));
+  return symbols.map(([key, value]) => [key.slice(marker.length + 1), value]);
+}
+
+/**
+ * Returns a name that Avro and Protobuf allow. Confluent encodes a bad name as in a URL, and then replaces what is left.
+ * @param badStart the first characters that get an `x` before them
+ */
+export function validName(name: string, scrubs: boolean, badStart = /^\d/): string {
+  if (/^[A-Za-z_]\w*$/.test(name) && !(scrubs && badStart.test(name))) return name;
+  if (!scrubs || name === '')
+    throw new DataError(
+      `The format does not allow the name ${quoted(name)}. Set the converter's key scrub.invalid.names=true, or rename it.`,
+    );
+  const encoded = new URLSearchParams([['', name]]).toString().slice(1);
+  return (badStart.test(encoded) ? 'x' : '') + encoded.replace(/\W/g, '_');
+}
+
+/** Returns the name, or else the first free one with a number after it, and marks it as taken. */
+export function freeName(name: string, taken: Set<string>): string {
+  let free = name;
+  for (let number = 2; taken.has(free); number++) free = `${name}${number}`;
+  taken.add(free);
+  return free;
+}
+
+/** Returns what a field's null is written as. */
+export function fallbackOf(schema: Schema, ignoresDefaults: boolean): Value {
+  return ignoresDefaults && schema.optional ? null : (schema.default ?? null);
+}
