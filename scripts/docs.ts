@@ -16,6 +16,7 @@ import { table as differenceTable } from '../test/interop/compare/differences.ts
 import { differences as methodDifferences } from '../test/interop/java/methods/differences.ts';
 import { mutantTable } from '../test/mutants/results.ts';
 import { cliReference } from './cli-reference.ts';
+import { connectorReference, pluginReference } from './connect-reference.ts';
 import { dashboard } from './dashboard.ts';
 import { errorReference } from './error-reference.ts';
 import { table } from './markdown.ts';
@@ -35,6 +36,8 @@ export function parts(): readonly Part[] {
     { page: 'docs/reference/broker-keys.md', name: 'broker configuration', text: brokerTable() },
     { page: 'docs/reference/topic-keys.md', name: 'topic configuration', text: topicTable() },
     { page: 'docs/reference/group-keys.md', name: 'group configuration', text: groupTable() },
+    { page: 'docs/reference/connector-keys.md', name: 'connector keys', text: connectorReference() },
+    { page: 'docs/reference/plugin-keys.md', name: 'plugin keys', text: pluginReference() },
     { page: 'docs/reference/cli.md', name: 'commands', text: cliReference() },
     { page: 'docs/reference/errors.md', name: 'errors', text: errorReference() },
     { page: 'docs/kafka-compatibility.md', name: "Kafka's APIs", text: apiTable() },
@@ -47,6 +50,8 @@ export function parts(): readonly Part[] {
     { page: 'test/mutants/results.md', name: 'mutants', text: mutantTable() },
     { page: 'docs/testing-your-code.md', name: 'loyalty.ts', text: source('examples/testing/loyalty.ts') },
     { page: 'docs/testing-your-code.md', name: 'loyalty.test.ts', text: source('examples/testing/loyalty.test.ts') },
+    { page: 'docs/connect/writing-connectors.md', name: 'spool.ts', text: source('examples/connectors/spool.ts') },
+    { page: 'docs/connect/writing-connectors.md', name: 'spool.sim.test.ts', text: source('examples/connectors/spool.sim.test.ts') },
   ];
 }
 

@@ -235,7 +235,7 @@ function missing(name: string, hint = ''): FlotillaError {
 }
 
 function stop(current: Definition, stamp: number): Definition {
-  return current.state === 'STOPPED' ? current : { ...withdrawn(current, stamp), state: 'STOPPED' };
+  return current.state === 'STOPPED' ? current : { ...withdrawn(current, stamp), revision: stamp, state: 'STOPPED' };
 }
 
 function restarted(current: Definition, jobs: readonly (string | number)[]): Definition {

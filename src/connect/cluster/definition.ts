@@ -21,7 +21,7 @@ export interface Definition {
   /** Whoever set the configuration last. */
   readonly owner: Caller;
   readonly state: TargetState;
-  /** Changes with the configuration. */
+  /** Changes with the configuration, and with each stop. The connector's own job then starts again, and plans the tasks. */
   readonly revision: number;
   /** Changes whenever the tasks are withdrawn. A task of an earlier generation must not start. */
   readonly generation: number;

@@ -135,7 +135,7 @@ class Resolver {
     this.plugin = plugin;
     if (plugin === undefined) return undefined;
     const source = plugin.kind === 'source' ? this.#source() : undefined;
-    const sink = plugin.kind === 'sink' ? this.#sink() : undefined;
+    const sink = plugin.kind === 'sink' ? this.#sink(common) : undefined;
     const steps = await this.#steps(common);
     const converters: Partial<Record<Part, unknown>> = {};
     for (const part of PARTS) {
@@ -165,7 +165,7 @@ class Resolver {
     return { ...source, rules };
   }
 
-  #sink(): SinkConfig {
+  #sink(common: CommonConfig): SinkConfig {
     const before = this.reader.problems.length;
     const sink = this.reader.read(SINK, 'Common');
     if (this.reader.problems.length > before) return sink;
@@ -173,6 +173,8 @@ class Resolver {
     if (topics.length > 0 === (pattern !== '')) this.#problem('topics', 'A sink needs either `topics` or `topics.regex`.');
     if (deadLetters !== '' && (topics.includes(deadLetters) || (pattern !== '' && compilePattern(pattern).matches(deadLetters))))
       this.#problem('errors.deadletterqueue.topic.name', 'The sink would read its own dead letters. Choose another topic.');
+    if (deadLetters !== '' && common['errors.tolerance'] === 'none')
+      this.reader.warnings.push({ key: 'errors.tolerance', message: 'A bad record becomes a dead letter only with errors.tolerance=all.' });
     return sink;
   }
 

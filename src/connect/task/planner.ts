@@ -2,23 +2,32 @@
 import { abortable } from '../../base/abort.ts';
 import { pause } from '../../base/pause.ts';
 import { ConnectorError } from '../api/errors.ts';
+import type { RawConfig } from '../api/settings.ts';
 import { type Attempt, contextOf } from './attempt.ts';
 
 const MIN_INTERVAL_MS = 100;
-const MAX_INTERVAL_MS = 86_400_000;
+/** The job's previous holder may have withdrawn the tasks in its last moment, so an unchanged plan is confirmed this often. */
+const CONFIRM_MS = 10_000;
 
 export async function planTasks(attempt: Attempt): Promise<void> {
   const { resolved, supervisor, progress, environment, stopping } = attempt;
-  const { plugin, config } = resolved;
-  const maxTasks = resolved.common['tasks.max'];
-  const intervalMs = plugin.tasksIntervalMs?.(config);
-  const byDefault = Array.from({ length: plugin.kind === 'sink' ? maxTasks : 1 }, () => ({}));
+  const intervalMs = Math.max(MIN_INTERVAL_MS, resolved.plugin.tasksIntervalMs?.(resolved.config) ?? Number.POSITIVE_INFINITY);
   while (!stopping.aborted) {
-    const tasks = (await abortable(Promise.resolve(plugin.tasks?.(contextOf(attempt), maxTasks)), stopping)) ?? byDefault;
-    if (tasks.length > maxTasks) throw new ConnectorError(`The plugin asked for ${tasks.length} tasks, but tasks.max is ${maxTasks}.`);
-    await supervisor.plan(tasks);
-    progress.succeeded(0);
-    if (intervalMs === undefined) return;
-    await pause(environment, Math.min(MAX_INTERVAL_MS, Math.max(MIN_INTERVAL_MS, intervalMs)), stopping);
+    const tasks = await abortable(sharesOf(attempt), stopping);
+    for (let leftMs = intervalMs; leftMs > 0 && !stopping.aborted; leftMs -= CONFIRM_MS) {
+      await supervisor.plan(tasks);
+      progress.succeeded(0);
+      await pause(environment, Math.min(leftMs, CONFIRM_MS), stopping);
+    }
   }
+}
+
+async function sharesOf(attempt: Attempt): Promise<readonly RawConfig[]> {
+  const { plugin, common } = attempt.resolved;
+  const maxTasks = common['tasks.max'];
+  const tasks = (await plugin.tasks?.(contextOf(attempt), maxTasks)) ?? Array(plugin.kind === 'sink' ? maxTasks : 1).fill({});
+  if (tasks.length > maxTasks) throw new ConnectorError(`The plugin asked for ${tasks.length} tasks, but tasks.max is ${maxTasks}.`);
+  if (!tasks.every((share) => Object.values(share).every((value) => typeof value === 'string')))
+    throw new ConnectorError("The plugin gave a task a share whose values are not all strings. That is a bug in the plugin's `tasks`.");
+  return tasks;
 }

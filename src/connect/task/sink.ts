@@ -114,6 +114,8 @@ class SinkWriter {
   #stored: StoredRecord[] = [];
   #bytes = 0;
   #positions: Map<SinkRecord['origin'], number> | undefined;
+  /** A sink that retries a write may reject a record again. */
+  readonly #rejected = new Set<StoredRecord>();
   /** The batches whose last records are in the next write. */
   #converted: ReceivedBatch[] = [];
   /** The batch that is being converted, and the offset up to which it is written. */
@@ -198,16 +200,16 @@ class SinkWriter {
     const { progress, signal, stopping } = this.#attempt;
     throwIfAborted(signal);
     if (this.#isStale()) throw new OutageError('A partition has moved to another task.');
-    const skipped = progress.skipped;
     if (this.#records.length > 0) await abortable(Promise.resolve(this.#plugin.write(this.#records, this.#context, this.#state)), signal);
     await this.#deadLetters.flush();
-    progress.succeeded(Math.max(0, this.#records.length - (progress.skipped - skipped)));
+    progress.succeeded(this.#records.length - this.#rejected.size);
     for (const batch of this.#converted.splice(0)) {
       batch.ack();
       this.unwritten -= batch.header.recordCount;
     }
     if (this.#current !== undefined) this.#current.written = next;
     [this.#records, this.#stored, this.#bytes, this.#positions] = [[], [], 0, undefined];
+    this.#rejected.clear();
     // A slow sink may have minutes of work in hand. Stopping between two writes repeats nothing.
     throwIfAborted(next === undefined ? undefined : stopping);
   }
@@ -220,6 +222,8 @@ class SinkWriter {
     this.#positions ??= new Map(this.#records.map((record, at) => [record.origin, at]));
     const stored = this.#stored[this.#positions.get(origin) ?? -1];
     if (stored === undefined) throw new ConnectorError('The sink rejected a record that is not in the batch that it is writing.');
+    if (this.#rejected.has(stored)) return;
     this.#deadLetters.add(origin, stored, { stage: 'TASK_PUT', className: classOf(this.#plugin), title: 'The sink', error });
+    this.#rejected.add(stored);
   }
 }

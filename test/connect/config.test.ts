@@ -1,0 +1,139 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: Connect's placeholders look like templates
+import { defineSink, type RawConfig, type Settings } from 'flotilla/connect';
+import { describe, expect, it } from 'vitest';
+import { installed } from '../../src/connect/config/plugins.ts';
+import { ConfigReader } from '../../src/connect/config/reader.ts';
+import { resolveConfig } from '../../src/connect/config/resolve.ts';
+import { masked, redactor } from '../../src/connect/config/secrets.ts';
+import { MockSystem } from './mock-system.ts';
+
+const SETTINGS = {
+  host: { type: 'string', aliases: ['server'], doc: 'The host.' },
+  port: { type: 'int', default: 80, min: 1, max: 65_535, doc: 'The port.' },
+  limit: { type: 'long', default: null, doc: 'The limit.' },
+  secure: { type: 'boolean', default: false, doc: 'TLS.' },
+  mode: { type: 'enum', values: ['insert', 'upsert'], default: 'insert', doc: 'The mode.' },
+  tables: { type: 'list', default: [], doc: 'The tables.' },
+  'driver.': { type: 'prefix', doc: 'For the driver.' },
+  'driver.kerberos': { type: 'unsupported', accepts: ['false'], doc: 'Use a password.' },
+  'linger.ms': { type: 'ignored', doc: 'Batches follow the load.' },
+} as const satisfies Settings;
+
+function read(given: RawConfig) {
+  const reader = new ConfigReader(given);
+  const values = reader.read(SETTINGS, 'test');
+  reader.finish();
+  return { values, problems: reader.problems, warnings: reader.warnings };
+}
+
+describe('reading keys', () => {
+  it('takes values as people type them', () => {
+    const given = {
+      server: ' db ',
+      port: '',
+      secure: 'TRUE',
+      mode: 'Upsert',
+      tables: 'a , b,',
+      limit: '9223372036854775807',
+      'driver.x': '1',
+    };
+    const values = {
+      host: 'db',
+      port: 80,
+      secure: true,
+      mode: 'upsert',
+      tables: ['a', 'b'],
+      limit: Number.MAX_SAFE_INTEGER,
+      'driver.': { x: '1' },
+    };
+    expect(read({ ...given, 'linger.ms': '5', 'driver.kerberos': 'False' })).toEqual({ values, problems: [], warnings: [] });
+  });
+
+  it('reports every mistake at once', () => {
+    const { problems } = read({ port: '70000', secure: 'yes', limit: '1.5', 'driver.kerberos': 'true' });
+    expect(Object.fromEntries(problems.map(({ key, message }) => [key, message]))).toEqual({
+      host: 'This key is required. The host.',
+      port: "Expected at most 65535, not '70000'.",
+      secure: "Expected one of true, false, not 'yes'.",
+      limit: "Expected a whole number, not '1.5'.",
+      'driver.kerberos': 'Only false is supported. Use a password.',
+    });
+  });
+
+  it('warns about an unknown key with the nearest name, and accepts an empty one', () => {
+    expect(read({ host: 'db', tabels: 'a', '': '_doc' })).toMatchObject({
+      problems: [],
+      warnings: [
+        { message: "The key 'tabels' is not known, and has no effect. Did you mean tables?" },
+        { message: "The key '' is not known, and has no effect." },
+      ],
+    });
+  });
+});
+
+describe('resolving a connector', () => {
+  const strict = defineSink({ name: 'strict', doc: 'Needs a number.', config: { pin: { type: 'int', doc: 'A number.' } }, write() {} });
+  const plugins = installed([...new MockSystem().plugins, strict]);
+  const provide = async (provider: string, argument: string) =>
+    provider === 'env' ? `value of ${argument}` : Promise.reject(new Error('No such file'));
+  const resolve = (config: RawConfig, defaults?: RawConfig) => resolveConfig({ name: 'test', ...config }, { plugins, provide, defaults });
+  const SINK = { 'connector.class': 'mock-sink', topics: 'rows' };
+
+  it.each(['mock-sink', 'com.example.MockSinkConnector', 'MockSinkConnector', 'MockSink'])('finds it as %s', async (name) => {
+    expect((await resolve({ ...SINK, 'connector.class': name })).resolved?.plugin.name).toBe('mock-sink');
+  });
+
+  it.each<[RawConfig, string, string]>([
+    [{ 'connector.class': 'mock-snik' }, 'connector.class', 'Did you mean mock-sink?'],
+    [{ 'topics.regex': 'r.*' }, 'topics', 'either `topics` or `topics.regex`'],
+    [{ topics: 'a b' }, 'topics', "is not a topic's name"],
+    [{ 'errors.deadletterqueue.topic.name': 'rows' }, 'errors.deadletterqueue.topic.name', 'its own dead letters'],
+    [{ transforms: 'x' }, 'transforms.x.type', 'required'],
+    [{ 'value.converter': 'Nothing', 'value.converter.a': 'b' }, 'value.converter', "There is no converter 'Nothing'"],
+    [{ 'consumer.override.sasl.jaas.config': 'x' }, 'consumer.override.sasl.jaas.config', 'the rights of its owner'],
+    [{ login: '${file:/x:y}' }, 'login', 'No such file.'],
+    [{ 'connector.class': 'strict', pin: '${env:PIN}' }, 'pin', "Expected a whole number, not '[hidden]'."],
+    [
+      { 'connector.class': 'mock-source', topic: 'a', replayable: 'false', 'exactly.once.support': 'required' },
+      'exactly.once.support',
+      'at least once',
+    ],
+  ])('refuses %j', async (config, key, message) => {
+    expect(await resolve({ ...SINK, ...config })).toMatchObject({
+      resolved: undefined,
+      problems: [{ key, message: expect.stringContaining(message) }],
+    });
+  });
+
+  it("uses the worker's converter with its keys, unless the connector names its own", async () => {
+    const defaults = { 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': 'false' };
+    const enabled = async (config: RawConfig) =>
+      (await resolve({ ...SINK, ...config }, defaults)).resolved?.converters.value.config['schemas.enable'];
+    expect(await enabled({})).toBe(false);
+    expect(await enabled({ 'value.converter.schemas.enable': 'true' })).toBe(true);
+    expect(await enabled({ 'value.converter': 'JsonConverter' })).toBeUndefined();
+  });
+});
+
+describe('secrets', () => {
+  it.each([
+    ['connection.pasword', 'x', '[hidden]'],
+    ['database.password', 'x', '[hidden]'],
+    ['database.password', '${env:PASSWORD}', '${env:PASSWORD}'],
+    ['declared', 'x', '[hidden]'],
+    ['oauth2.token.url', 'https://login/token', 'https://login/token'],
+    ['connection.url', 'http://ann:p@ss@a:9200,http://bob:word@b:9200', 'http://ann:[hidden]@a:9200,http://bob:[hidden]@b:9200'],
+    [
+      'connection.url',
+      'jdbc:postgresql://db:5432/x?user=ann@corp&password=x',
+      'jdbc:postgresql://db:5432/x?user=ann@corp&password=[hidden]',
+    ],
+    ['connection.url', 'http://ann:${file:/run/a:b}@a', 'http://ann:${file:/run/a:b}@a'],
+  ])('an answer shows %s=%s as %s', (key, value, shown) => {
+    expect(masked({ [key]: value }, new Set(['declared']))).toEqual({ [key]: shown });
+  });
+
+  it('are hidden in a message in each spelling, and a short one only as a word', () => {
+    expect(redactor(['a"b c', 'on'])('a"b c, a%22b%20c, a\\"b c, connection on')).toBe('[hidden], [hidden], [hidden], connection [hidden]');
+  });
+});
