@@ -9,7 +9,7 @@ import { randomUuid } from '../../base/ids.ts';
 import { pause } from '../../base/pause.ts';
 import type { Transaction } from '../../client/index.ts';
 import { type Access, CompactedLog } from './compacted-log.ts';
-import type { Definition } from './definition.ts';
+import { type Definition, slotCount } from './definition.ts';
 import { CONFIGS_TOPIC, CONFIGS_WRITER, writerOf } from './names.ts';
 
 /**
@@ -22,6 +22,8 @@ export type Change = (
   tx: Transaction,
 ) => Definition | undefined | Promise<Definition | undefined>;
 
+/** With the longest names, this many just fit into the list of the workers' group. */
+export const MAX_CLUSTER_TASKS = 6_000;
 const MAX_WAITING = 1_000;
 const MAX_ATTEMPTS = 50;
 /** A worker that dies in a change holds up the readers of offsets for at most this long. */
@@ -88,10 +90,18 @@ export class ConfigLog extends CompactedLog<Definition> {
     const write = async (tx: Transaction) => {
       const next = await change(current, this.version + 1, tx);
       if (next === current) return current;
+      this.#checkRoom(slotCount(next) - slotCount(current));
       attempt.hasDeleted = next === undefined;
       await tx.send(CONFIGS_TOPIC, { key: name, value: next === undefined ? null : JSON.stringify({ ...next, change: attempt.id }) });
       return next;
     };
     return await producer.transaction(write, { signal });
+  }
+
+  #checkRoom(added: number): void {
+    const total = [...this.entries.values()].reduce((sum, each) => sum + slotCount(each), added);
+    if (added <= 0 || total <= MAX_CLUSTER_TASKS) return;
+    const advice = 'Lower tasks.max, or stop another connector.';
+    throw new FlotillaError('POLICY_VIOLATION', `The cluster would have ${total} tasks, and the limit is ${MAX_CLUSTER_TASKS}. ${advice}`);
   }
 }

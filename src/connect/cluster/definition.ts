@@ -36,8 +36,13 @@ export interface Definition {
 }
 
 /** How many tasks exist or may still run. */
-export function taskCount({ tasks, unfenced }: Definition): number {
+function taskCount({ tasks, unfenced }: Definition): number {
   return Math.max(unfenced, tasks?.length ?? 0);
+}
+
+/** How many tasks the connector has in the workers' group. Withdrawn tasks keep their places, so that a new configuration moves nothing. */
+export function slotCount(definition: Definition | undefined): number {
+  return definition === undefined || definition.state === 'STOPPED' ? 0 : Math.max(1, taskCount(definition));
 }
 
 /** `stamp` is a number that no earlier change has had. */

@@ -6,7 +6,7 @@ import type { Job, JobHost, Report } from '../task/job.ts';
 import { aborted } from '../task/waits.ts';
 import type { Access } from './compacted-log.ts';
 import type { ConfigLog } from './config-log.ts';
-import { type Definition, isSameRun, type Run, runOf, taskCount, withdrawn } from './definition.ts';
+import { type Definition, isSameRun, type Run, runOf, slotCount, withdrawn } from './definition.ts';
 import { type Status, type StatusLog, statusKey } from './status-log.ts';
 
 export interface SchedulerParts extends Access {
@@ -26,12 +26,9 @@ interface Slot {
   readonly task: number | undefined;
 }
 
-/** The names that the group shares out. Withdrawn tasks keep theirs, so that a new configuration moves nothing. */
+/** The names that the group shares out. */
 export function taskNames(definitions: ReadonlyMap<string, Definition>): string[] {
-  const running = [...definitions].filter(([, { state }]) => state !== 'STOPPED');
-  return running.flatMap(([name, definition]) =>
-    Array.from({ length: Math.max(1, taskCount(definition)) }, (_, task) => `${name}/${task}`),
-  );
+  return [...definitions].flatMap(([name, definition]) => Array.from({ length: slotCount(definition) }, (_, task) => `${name}/${task}`));
 }
 
 /** Resolves once the signal has fired and the task has stopped. The holder of task 0 also runs the connector's own job. */
