@@ -61,5 +61,8 @@ export const flatten = defineForParts({
 
 /** As in Kafka, a struct that is null does not get its default here. The new schema has that default. */
 function valueAt(struct: Struct, path: readonly Field[]): Value {
-  return path.reduce<Value>((value, field) => (value === null ? null : read(value as Struct, field, field.schema.type !== 'struct')), struct);
+  return path.reduce<Value>(
+    (value, field) => (value === null ? null : read(value as Struct, field, field.schema.type !== 'struct')),
+    struct,
+  );
 }

@@ -1,5 +1,5 @@
 /** Compares the transforms, and Java's patterns, dates and numbers, with the originals in one JVM. It needs no broker. */
-import { appendFileSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { beforeAll, expect, test } from 'vitest';
@@ -99,7 +99,6 @@ function compare<Given>(
   const different = outcomes.filter((each) => !isDeepStrictEqual(outcomeOf(each.java), outcomeOf(each.ours)));
   const unknown = different.filter((each) => !isKnown?.(each.given, each.java, each.ours));
   const shown = unknown.map((each) => JSON.stringify(each, (_, part) => (typeof part === 'bigint' ? `${part}n` : part)));
-  if (process.env.CT_DUMP) appendFileSync(process.env.CT_DUMP, shown.map((each) => `${each}\n`).join('')); // DEBUG
   expect(shown.sort((a, b) => a.length - b.length).slice(0, 3), `${unknown.length} differences`).toEqual([]);
   expect(different.length).toBeLessThan(all.length / 3);
   expect(java.filter(({ failed, refused }) => !failed && !refused).length).toBeGreaterThan(all.length / 5);
