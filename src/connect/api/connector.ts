@@ -48,6 +48,8 @@ export interface SinkContext<Config> extends TaskContext<Config> {
    * @throws otherwise. Let that error pass.
    */
   reject(record: SinkRecord, error: Error): void;
+  /** Like {@link reject} with `errors.tolerance=all`, whatever that key says. Use it where a key of the sink's own asks for that. */
+  skip(record: SinkRecord, error: Error): void;
 }
 
 /** The records and the offset are stored together or not at all. A batch may have no records, and it may have no offset. */

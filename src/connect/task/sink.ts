@@ -127,7 +127,11 @@ class SinkWriter {
     this.#pipeline = pipeline;
     this.#group = group;
     this.#plugin = plugin as SinkDefinition;
-    this.#context = { ...taskContextOf(attempt, () => this.#isStale()), reject: (record, error) => this.#reject(record, error) };
+    this.#context = {
+      ...taskContextOf(attempt, () => this.#isStale()),
+      reject: (record, error) => this.#reject(record, error, false),
+      skip: (record, error) => this.#reject(record, error, true),
+    };
     this.#deadLetters = new DeadLetters(attempt);
     const limits = [this.#plugin.batchSize?.(config), sink?.['consumer.override.max.poll.records']].filter((each) => each !== undefined);
     this.#batchSize = limits.length === 0 ? DEFAULT_BATCH_SIZE : Math.max(1, Math.min(...limits));
@@ -218,12 +222,12 @@ class SinkWriter {
     return this.#current?.batch.revoked === true || this.#converted.some((batch) => batch.revoked);
   }
 
-  #reject({ origin }: SinkRecord, error: Error): void {
+  #reject({ origin }: SinkRecord, error: Error, isTolerated: boolean): void {
     this.#positions ??= new Map(this.#records.map((record, at) => [record.origin, at]));
     const stored = this.#stored[this.#positions.get(origin) ?? -1];
     if (stored === undefined) throw new ConnectorError('The sink rejected a record that is not in the batch that it is writing.');
     if (this.#rejected.has(stored)) return;
-    this.#deadLetters.add(origin, stored, { stage: 'TASK_PUT', className: classOf(this.#plugin), title: 'The sink', error });
+    this.#deadLetters.add(origin, stored, { stage: 'TASK_PUT', className: classOf(this.#plugin), title: 'The sink', error, isTolerated });
     this.#rejected.add(stored);
   }
 }
