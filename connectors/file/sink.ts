@@ -1,0 +1,100 @@
+/** Kafka's FileStreamSinkConnector. */
+import { constants } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { ConnectorError, type Context, defineSink, javaText } from 'flotilla/connect';
+import { fileError, fileSetting, type OpenFile, openFile, readAt, statFile, validateFile } from './regular-file.ts';
+
+/** Each batch costs a sync, so batches are large. */
+const BATCH_SIZE = 20_000;
+/** How long another task may take to finish a write that is under way. */
+const SETTLE_MS = 100;
+const LF = 0x0a;
+
+export const fileSink = defineSink({
+  name: 'file-sink',
+  classes: ['org.apache.kafka.connect.file.FileStreamSinkConnector'],
+  doc: "Appends each record's value to a file, as a line.",
+  config: { file: fileSetting('The file to append to. It is created if it is missing.') },
+  validate: validateFile,
+  batchSize: () => BATCH_SIZE,
+  async open(context) {
+    const appender = new Appender(context);
+    await appender.append('');
+    return appender;
+  },
+  write(records, { reject }, appender) {
+    const lines: string[] = [];
+    for (const record of records) {
+      try {
+        lines.push(typeof record.value === 'string' ? record.value : javaText(record.valueSchema, record.value));
+      } catch (error) {
+        reject(record, error as Error);
+      }
+    }
+    lines.push('');
+    return appender.append(lines.join('\n'));
+  },
+  close: (appender) => appender.close(),
+});
+
+class Appender {
+  readonly #context: Context<{ readonly file: string }>;
+  #file: OpenFile | undefined;
+  /** The size of the file after the last write, unless somebody else has changed it. */
+  #size = 0;
+
+  constructor(context: Context<{ readonly file: string }>) {
+    this.#context = context;
+  }
+
+  /** Resolves once the text is on the disk. */
+  async append(text: string): Promise<void> {
+    const path = await this.#context.realPath(this.#context.config.file);
+    try {
+      const stats = await statFile(path);
+      const file = this.#file !== undefined && this.#file.inode === stats?.ino ? this.#file : await this.#open(path);
+      if (text === '') return;
+      const size = Number(stats?.size ?? 0);
+      const bytes = Buffer.from(size !== this.#size && (await this.#endsInHalfALine(file, size)) ? `\n${text}` : text);
+      this.#context.signal.throwIfAborted();
+      // One write keeps the lines of several tasks apart. `appendFile` would make several.
+      for (let done = 0; done < bytes.length; ) {
+        const { bytesWritten } = await file.handle.write(bytes, done);
+        done += bytesWritten;
+      }
+      await file.handle.datasync();
+      this.#size = size + bytes.length;
+    } catch (error) {
+      await this.close().catch(() => {});
+      throw fileError(path, error);
+    }
+  }
+
+  async close(): Promise<void> {
+    const file = this.#file;
+    this.#file = undefined;
+    await file?.handle.close();
+  }
+
+  async #open(path: string): Promise<OpenFile> {
+    await this.close();
+    const file = await openFile(path, constants.O_RDWR | constants.O_APPEND | constants.O_CREAT);
+    if (file === undefined) throw new ConnectorError(`The directory of ${path} does not exist. Create it, and restart the task.`);
+    [this.#file, this.#size] = [file, 0];
+    // A new file survives a power cut only once its directory is synced. Windows cannot do that.
+    if (process.platform !== 'win32') {
+      const directory = await open(dirname(path));
+      await directory.sync().finally(() => directory.close());
+    }
+    return file;
+  }
+
+  /** The half line is ended and not removed, because it may be somebody else's. */
+  async #endsInHalfALine(file: OpenFile, size: number): Promise<boolean> {
+    const isOpenAt = async (end: number) => end > 0 && ((await readAt(file, end - 1, 1))[0] ?? LF) !== LF;
+    if (!(await isOpenAt(size))) return false;
+    await this.#context.sleep(SETTLE_MS);
+    return isOpenAt((await file.handle.stat()).size);
+  }
+}

@@ -1,0 +1,101 @@
+/** Kafka's FileStreamSourceConnector. */
+import { defineSource, OutageError, type Schema } from 'flotilla/connect';
+import { ENCODINGS } from './lines.ts';
+import type { Place, Reader } from './reader.ts';
+import { fileError, fileSetting, statFile, validateFile } from './regular-file.ts';
+import { type FileContext, findNext, findPlace, findReplacement, readerAt } from './rotation.ts';
+
+const STRING: Schema = { type: 'string' };
+const POLL_MS = 100;
+
+export const fileSource = defineSource({
+  name: 'file-source',
+  classes: ['org.apache.kafka.connect.file.FileStreamSourceConnector'],
+  doc: 'Writes each line of a file to a topic, and follows the file as it grows and is rotated.',
+  guarantee: 'exactly-once',
+  config: {
+    file: fileSetting('The file to read. It need not exist yet.'),
+    topic: {
+      type: 'string',
+      check: (topic) => (/^[\w.-]{1,249}$/.test(topic) ? undefined : "Name one topic, with 1 to 249 letters, digits, '.', '_' and '-'."),
+      doc: 'The topic to write to.',
+    },
+    'file.encoding': { type: 'enum', values: ENCODINGS, default: 'utf-8', doc: 'The encoding of a file that has no byte order mark.' },
+    'behavior.on.invalid.text': {
+      type: 'enum',
+      values: ['fail', 'replace'],
+      default: 'fail',
+      doc: 'With `fail`, the task stops at a line that has invalid bytes or NUL. With `replace`, invalid bytes become U+FFFD.',
+    },
+    'max.line.bytes': { type: 'int', default: 1 << 20, min: 16, max: 64 << 20, doc: 'The task stops at a line that has more bytes.' },
+    'batch.size': { type: 'ignored', doc: 'A batch has the lines of one read, of about 256 KiB.' },
+  },
+  validate: validateFile,
+  checkOffset({ filename }, { position }) {
+    if (typeof filename !== 'string') return 'The partition needs a `filename`, which is the value of the key `file`.';
+    return Number.isSafeInteger(position) && Number(position) >= 0 ? undefined : 'The offset needs a `position` in bytes, from 0.';
+  },
+  async *read(context) {
+    const { file, topic } = context.config;
+    const partition = { filename: file };
+    try {
+      for await (const { lines, place } of follow(context, (context.offset(partition) as Place | undefined) ?? { position: 0 }))
+        yield { records: lines.map((value) => ({ topic, valueSchema: STRING, value })), partition, offset: place };
+    } catch (error) {
+      throw fileError(file, error);
+    }
+  },
+});
+
+/** Yields without lines when it moves to another file, so that the offset names that file. */
+async function* follow(context: FileContext, stored: Place): AsyncGenerator<{ lines: string[]; place: Place }> {
+  let reader = await resume(context, stored);
+  try {
+    let isFinished = false;
+    if (reader.place.inode !== stored.inode) yield { lines: [], place: reader.place };
+    for (;;) {
+      context.signal.throwIfAborted();
+      const lines = await reader.read(false);
+      if (Array.isArray(lines)) yield { lines, place: reader.place };
+      else if (lines === 'end' && !isFinished) isFinished = await awaitChange(context, reader);
+      else {
+        const old = reader;
+        const path = await context.realPath(context.config.file);
+        const next = lines === 'cut' ? await resume(context, old.place) : await findReplacement(context, path, old);
+        const last = next === undefined ? await old.read(true) : 'end';
+        if (!Array.isArray(last)) {
+          [reader, isFinished] = [next ?? found(await findNext(context, path, old), path), false];
+          await old.file.handle.close();
+        }
+        yield { lines: Array.isArray(last) ? last : [], place: reader.place };
+      }
+    }
+  } finally {
+    await reader.file.handle.close();
+  }
+}
+
+async function resume(context: FileContext, place: Place): Promise<Reader> {
+  const path = await context.realPath(context.config.file);
+  const reader = await findPlace(context, path, place);
+  if (reader !== undefined) return reader;
+  const fresh = found(await readerAt(context, path, { position: 0 }), path);
+  if (place.position > 0) context.log.warn('connect.file-replaced', { file: path, position: place.position });
+  return fresh;
+}
+
+function found(reader: Reader | undefined, path: string): Reader {
+  if (reader === undefined) throw new OutageError(`${path} does not exist yet.`);
+  return reader;
+}
+
+/**
+ * Waits until there may be more to read, and returns whether the reader's file is finished. A program writes to a renamed file until it
+ * opens the new one, so the old file is finished only once the new one has content.
+ */
+async function awaitChange({ config, realPath, sleep }: FileContext, reader: Reader): Promise<boolean> {
+  const current = await statFile(await realPath(config.file));
+  if (current !== undefined && current.ino !== reader.file.inode && current.size > 0) return true;
+  await sleep(POLL_MS);
+  return false;
+}
