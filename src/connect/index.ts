@@ -9,6 +9,7 @@ export * from './api/plugin.ts';
 export * from './api/record.ts';
 export type * from './api/settings.ts';
 export type * from './api/system.ts';
+export * from './api/web.ts';
 export { headerContent } from './converters/headers.ts';
 export { javaText } from './converters/java-text.ts';
 export { plainJson } from './converters/json/write.ts';

@@ -1,0 +1,93 @@
+/** Calls the user's API: it logs in, waits out outages, and retries as the configuration says. */
+import {
+  ConnectorError,
+  DataError,
+  describeAnswer,
+  type HttpAnswer,
+  type HttpRequest,
+  OutageError,
+  retryAfterMs,
+  type TaskContext,
+  tlsOf,
+} from 'flotilla/connect';
+import { Login } from './login.ts';
+import { isRetried, type SharedConfig } from './settings.ts';
+
+/** The API has refused a request, also after its retries. */
+export class RefusalError extends DataError {
+  readonly status: number;
+
+  constructor(message: string, status: number) {
+    super(message);
+    this.status = status;
+  }
+}
+
+const OUTAGES = [408, 429, 502, 503, 504];
+const DENIALS = [401, 403];
+/** A shorter word of a header is no secret worth hiding. */
+const MIN_SECRET = 8;
+
+export class Api {
+  readonly #context: TaskContext<SharedConfig>;
+  readonly #headers: Readonly<Record<string, string>>;
+  readonly #login: Login;
+
+  /** The names of `headers` are in lower case. */
+  constructor(context: TaskContext<SharedConfig>, headers: Readonly<Record<string, string>>) {
+    this.#context = context;
+    this.#headers = headers;
+    this.#login = new Login(context, (request) => this.#send(request));
+  }
+
+  /**
+   * Returns what `read` makes of a successful answer. If `read` throws a DataError, the answer counts as a refusal that is retried.
+   * The status `final` is not retried.
+   * @throws RefusalError; ConnectorError if no other request would fare better
+   */
+  call<Result>(request: HttpRequest, read: (answer: HttpAnswer) => Result, final?: number): Promise<Result> {
+    const { config, clock, retry } = this.#context;
+    let retries = 0;
+    const attempt = async () => {
+      let { answer, describe } = await this.#exchange(request);
+      if (DENIALS.includes(answer.status) && this.#login.forgetToken()) ({ answer, describe } = await this.#exchange(request));
+      const { status } = answer;
+      let problem = '';
+      try {
+        if (status >= 200 && status < 300) return read(answer);
+      } catch (error) {
+        if (!(error instanceof DataError)) throw error;
+        problem = ` ${error.message}`;
+      }
+      const message = `${describe()}.${problem}`;
+      if (
+        OUTAGES.includes(status) ||
+        (status !== final && (problem !== '' || isRetried(config, status)) && retries++ < config['max.retries'])
+      )
+        throw new OutageError(message, { retryAfterMs: retryAfterMs(answer, clock.wallMs()) });
+      if (DENIALS.includes(status)) throw new ConnectorError(`${message} Check auth.type, the credentials and their rights.`);
+      if (status >= 300 && status < 400) throw new ConnectorError(`${message} Redirects are not followed. Configure the final URL.`);
+      throw new RefusalError(message, status);
+    };
+    return retry(attempt, { backoffMs: Math.max(1, config['retry.backoff.ms']) });
+  }
+
+  async #exchange(request: HttpRequest) {
+    const authorization = await this.#login.authorization();
+    const headers = { ...request.headers, ...this.#headers, ...(authorization !== undefined && { authorization }) };
+    const answer = await this.#send({ ...request, headers });
+    // A server may echo a request's headers. The path and the query are left out, since they may have a key or a record's data.
+    const describe = () => {
+      const own = Object.entries(headers).filter(([name]) => !/^(?:accept|content)\b/.test(name));
+      const secrets = own.flatMap(([, value]) => value.split(' ')).filter((word) => word.length >= MIN_SECRET);
+      return `${new URL(request.url).origin} answered ${describeAnswer(answer, secrets)}`;
+    };
+    return { answer, describe };
+  }
+
+  #send(request: HttpRequest): Promise<HttpAnswer> {
+    const { config, http } = this.#context;
+    const limits = { timeoutMs: config['http.request.timeout.ms'], connectTimeoutMs: config['http.connect.timeout.ms'] };
+    return http({ ...request, ...limits, tls: tlsOf('https.', config) });
+  }
+}

@@ -1,0 +1,2 @@
+export { httpSink } from './sink.ts';
+export { httpSource } from './source.ts';

@@ -1,0 +1,91 @@
+/** Finds the records in an answer, and the offset of the next request. */
+import { hash } from 'node:crypto';
+import { DataError, JsonNumber, parseExact, plainJson, type Value } from 'flotilla/connect';
+
+/** The stored offset. */
+export type Position = {
+  /** The value of `${offset}`. It is text, so that a number keeps all its digits. */
+  readonly offset: string;
+  /** On the last page of a cursor: how many of its records are stored, and their hash. */
+  readonly seen?: number;
+  readonly fingerprint?: string;
+};
+
+export interface Paging {
+  readonly 'http.offset.mode': 'SIMPLE_INCREMENTING' | 'CHAINING' | 'CURSOR_PAGINATION';
+  readonly 'http.response.data.json.pointer': string;
+  readonly 'http.offset.json.pointer': string;
+  readonly 'http.next.page.json.pointer': string;
+}
+
+export interface Page {
+  readonly values: readonly Value[];
+  readonly next: Position;
+  /** Whether the answer has JSON, but nothing at the pointer to its records. Many APIs leave an empty list out. */
+  readonly lacksData: boolean;
+}
+
+const MAX_DEPTH = 200;
+
+export function pointerProblem(pointer: string): string | undefined {
+  return /^(?:\/|$)/.test(pointer) && !/~(?![01])/.test(pointer) ? undefined : 'Expected a JSON pointer, such as /data/items.';
+}
+
+/** @throws DataError if the body is not JSON, or lacks an offset */
+export function pageOf(paging: Paging, position: Position, body: Uint8Array): Page {
+  const json = jsonOf(body);
+  if (json === undefined) return { values: [], next: position, lacksData: false };
+  const data = at(json, paging['http.response.data.json.pointer']);
+  const values: readonly Value[] = Array.isArray(data) ? data : data == null ? [] : [data];
+  const page = { values, lacksData: data === undefined };
+  if (paging['http.offset.mode'] === 'SIMPLE_INCREMENTING')
+    return { ...page, next: { offset: String(BigInt(position.offset) + BigInt(values.length)) } };
+  if (paging['http.offset.mode'] === 'CHAINING') {
+    const offset = values.length === 0 ? position.offset : offsetAt(values.at(-1), paging['http.offset.json.pointer']);
+    if (offset === undefined) throw new DataError('Its last record has no offset. Check http.offset.json.pointer.');
+    return { ...page, next: { offset } };
+  }
+  // The last page has no cursor, so it is asked for again until it has one. Its records must not be stored twice.
+  const { seen = 0, fingerprint } = position;
+  const fresh = seen > 0 && fingerprintOf(values.slice(0, seen)) === fingerprint ? values.slice(seen) : values;
+  const offset = offsetAt(json, paging['http.next.page.json.pointer']) ?? position.offset;
+  if (offset !== position.offset) return { ...page, values: fresh, next: { offset } };
+  return {
+    ...page,
+    values: fresh,
+    next: fresh.length === 0 ? position : { offset, seen: values.length, fingerprint: fingerprintOf(values) },
+  };
+}
+
+/** Returns undefined for an empty body. */
+function jsonOf(body: Uint8Array): Value | undefined {
+  try {
+    const text = new TextDecoder('utf-8', { fatal: true }).decode(body);
+    return text.trim() === '' ? undefined : (parseExact(text, MAX_DEPTH) as Value);
+  } catch {
+    throw new DataError(`That is not JSON in UTF-8 with at most ${MAX_DEPTH} levels.`);
+  }
+}
+
+/** Follows a JSON pointer of RFC 6901. */
+function at(root: Value | undefined, pointer: string): Value | undefined {
+  let value = root;
+  for (const step of pointer.split('/').slice(1)) {
+    const name = step.replaceAll('~1', '/').replaceAll('~0', '~');
+    if (typeof value !== 'object' || value === null || value instanceof JsonNumber) return undefined;
+    value = Object.prototype.propertyIsEnumerable.call(value, name) ? (value as Record<string, Value>)[name] : undefined;
+  }
+  return value;
+}
+
+function offsetAt(root: Value | undefined, pointer: string): string | undefined {
+  const value = at(root, pointer);
+  if (value == null || value === '' || value === false) return undefined;
+  if (value instanceof JsonNumber) return value.text;
+  if (typeof value === 'string' || typeof value === 'number') return String(value);
+  throw new DataError(`An offset is a string or a number, and the value at ${pointer} is not.`);
+}
+
+function fingerprintOf(values: readonly Value[]): string {
+  return hash('sha256', plainJson(undefined, values)).slice(0, 32);
+}

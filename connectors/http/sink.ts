@@ -1,0 +1,195 @@
+/** Confluent's HttpSinkConnector. */
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: the connector's own templates
+import {
+  type ConfigOf,
+  DataError,
+  defineSink,
+  JsonNumber,
+  javaText,
+  type Problem,
+  plainJson,
+  type Schema,
+  type Settings,
+  type SinkContext,
+  type SinkRecord,
+  type Struct,
+  type Value,
+} from 'flotilla/connect';
+import { Api, RefusalError } from './api.ts';
+import { headerProblems, headersOf, loginProblems, SHARED } from './settings.ts';
+import { fillUrl, templateProblem, VARIABLE } from './template.ts';
+
+const BATCHES = 'Batches';
+
+const SETTINGS = {
+  'http.api.url': {
+    type: 'string',
+    check: templateProblem,
+    doc: "The URL. Its path and query may have `${topic}`, `${key}`, and fields of the record's value such as `${order.id}`.",
+  },
+  'request.method': { type: 'enum', values: ['POST', 'PUT', 'PATCH', 'DELETE'], default: 'POST', importance: 'high', doc: 'The method.' },
+  headers: { type: 'password', default: null, importance: 'medium', doc: 'Headers such as `Accept:text/plain|X-Api-Key:abc`.' },
+  'sensitive.headers': { type: 'password', default: null, doc: 'More headers. Both keys are hidden in answers and logs.' },
+  'header.separator': { type: 'string', default: '|', doc: 'What separates two headers.' },
+  'request.body.format': {
+    type: 'enum',
+    values: ['string', 'json'],
+    default: 'string',
+    importance: 'medium',
+    doc: "`string` sends a string or bytes as they are, and other values as Java's text. `json` sends JSON.",
+  },
+  'batch.max.size': { type: 'int', default: 1, min: 1, group: BATCHES, importance: 'medium', doc: 'The most records in a request.' },
+  'batch.json.as.array': { type: 'boolean', default: true, group: BATCHES, doc: 'With `json`, sends the records as an array, even one.' },
+  'batch.prefix': { type: 'string', default: '', group: BATCHES, doc: 'The text at the start of a body.' },
+  'batch.suffix': { type: 'string', default: '', group: BATCHES, doc: 'The text at the end of a body.' },
+  'batch.separator': { type: 'string', default: ',', group: BATCHES, doc: 'The text between two records. An empty one is a line feed.' },
+  'batch.key.pattern': {
+    type: 'string',
+    default: '',
+    group: BATCHES,
+    doc: "A template with the URL's variables. Only records for which it gives the same text share a request.",
+  },
+  'behavior.on.null.values': {
+    type: 'enum',
+    values: ['ignore', 'log', 'delete', 'fail'],
+    default: 'ignore',
+    doc: 'What a tombstone does. `log` skips it as a dead letter, `delete` sends DELETE to its URL, and `fail` counts it as a bad record.',
+  },
+  'behavior.on.error': {
+    type: 'enum',
+    values: ['fail', 'log', 'ignore'],
+    default: 'fail',
+    importance: 'medium',
+    doc: 'With `fail`, `errors.tolerance` decides about a record that the API refuses. The others skip it as a dead letter.',
+  },
+  ...SHARED,
+  'regex.patterns': { type: 'unsupported', doc: 'Change the records with a transform.' },
+  'regex.': { type: 'ignored', doc: 'See `regex.patterns`.' },
+  'reporter.result.topic.name': { type: 'unsupported', doc: "The API's answers are not stored. Remove the key." },
+  'reporter.error.topic.name': { type: 'unsupported', doc: 'Set errors.deadletterqueue.topic.name instead.' },
+  'reporter.': { type: 'ignored', doc: 'There is no reporter.' },
+  'report.errors.as': { type: 'ignored', doc: "A dead letter's headers have the status and the start of the answer." },
+} as const satisfies Settings;
+
+type Config = ConfigOf<typeof SETTINGS>;
+
+/** The records of one request, each with its part of the body. A tombstone has no part, and a request of its own. */
+interface Batch {
+  readonly url: string;
+  readonly entries: { readonly record: SinkRecord; readonly part: Uint8Array | undefined }[];
+}
+
+export const httpSink = defineSink({
+  name: 'http-sink',
+  classes: ['io.confluent.connect.http.HttpSinkConnector'],
+  doc: "Sends each record's value to an HTTP API, alone or in a batch.",
+  config: SETTINGS,
+  check(config): Problem[] {
+    const isBare = config['request.body.format'] === 'json' && !config['batch.json.as.array'] && config['batch.prefix'] === '';
+    const isList = isBare && config['batch.max.size'] > 1 && config['batch.separator'] === ',';
+    return [
+      ...loginProblems(config),
+      ...(['headers', 'sensitive.headers'] as const).flatMap((key) => headerProblems(key, config[key], config['header.separator'])),
+      ...(isList
+        ? [{ key: 'batch.json.as.array', message: 'Several records need an array, a batch.prefix or another batch.separator.' }]
+        : []),
+    ];
+  },
+  // A write is then one request as a rule, so a crash repeats little.
+  batchSize: (config) => config['batch.max.size'],
+  open(context) {
+    const { headers, 'sensitive.headers': sensitive, 'header.separator': separator } = context.config;
+    return new Api(context, { ...headersOf(headers, separator), ...headersOf(sensitive, separator) });
+  },
+  async write(records, context, api) {
+    for (const batch of batchesOf(records, context)) await send(context, api, batch);
+  },
+});
+
+/** The records for one URL stay in order, unless `batch.key.pattern` parts them. */
+function batchesOf(records: readonly SinkRecord[], context: SinkContext<Config>): Batch[] {
+  const { config } = context;
+  const batches: Batch[] = [];
+  const open = new Map<string, Batch>();
+  for (const record of records) {
+    const behavior = record.value === null ? config['behavior.on.null.values'] : undefined;
+    if (behavior === 'ignore') continue;
+    try {
+      if (behavior === 'fail' || behavior === 'log')
+        throw new DataError('The record is a tombstone. Set behavior.on.null.values to ignore or delete.');
+      const url = fillUrl(config['http.api.url'], (name, isInPath) => requiredText(record, name, isInPath));
+      const key = `${url}\n${config['batch.key.pattern'].replaceAll(VARIABLE, (_, name: string) => textOf(record, name) ?? '')}`;
+      const part = behavior === 'delete' ? undefined : partOf(config, record);
+      const batch: Batch = (part && open.get(key)) || { url, entries: [] };
+      if (batch.entries.push({ record, part }) === 1) batches.push(batch);
+      if (part === undefined) open.clear();
+      else open.set(key, batch);
+    } catch (error) {
+      if (!(error instanceof DataError)) throw error;
+      const isSkipped = behavior === 'log' || (behavior !== 'fail' && config['behavior.on.error'] !== 'fail');
+      (isSkipped ? context.skip : context.reject)(record, error);
+    }
+  }
+  return batches;
+}
+
+/** A refused batch is halved until its bad records are alone. The halves do not retry the status that the whole has retried. */
+async function send(context: SinkContext<Config>, api: Api, { url, entries }: Batch, final?: number): Promise<void> {
+  const { config } = context;
+  const parts = entries.flatMap(({ part }) => (part === undefined ? [] : [part]));
+  const headers = { 'content-type': config['request.body.format'] === 'json' ? 'application/json' : 'text/plain; charset=utf-8' };
+  const request =
+    parts.length === 0 ? { url, method: 'DELETE' } : { url, method: config['request.method'], headers, body: bodyOf(config, parts) };
+  try {
+    await api.call(request, () => {}, final);
+  } catch (error) {
+    if (!(error instanceof RefusalError)) throw error;
+    const [first] = entries;
+    if (first !== undefined && entries.length === 1)
+      return (config['behavior.on.error'] === 'fail' ? context.reject : context.skip)(first.record, error);
+    const half = entries.length >> 1;
+    await send(context, api, { url, entries: entries.slice(0, half) }, error.status);
+    await send(context, api, { url, entries: entries.slice(half) }, error.status);
+  }
+}
+
+function partOf(config: Config, { valueSchema, value }: SinkRecord): Uint8Array {
+  if (config['request.body.format'] === 'json') return Buffer.from(plainJson(valueSchema, value));
+  return value instanceof Uint8Array ? value : Buffer.from(javaText(valueSchema, value));
+}
+
+function bodyOf(config: Config, parts: readonly Uint8Array[]): Uint8Array {
+  const isArray = config['request.body.format'] === 'json' && config['batch.json.as.array'];
+  // Values are trimmed, so a line feed arrives as an empty text.
+  const separator = Buffer.from(isArray ? ',' : config['batch.separator'] || '\n');
+  const start = Buffer.from(config['batch.prefix'] + (isArray ? '[' : ''));
+  const end = Buffer.from((isArray ? ']' : '') + config['batch.suffix']);
+  return Buffer.concat([start, ...parts.flatMap((part, at) => (at === 0 ? [part] : [separator, part])), end]);
+}
+
+/** An empty value would turn `/users/${key}` into the path of all users. */
+function requiredText(record: SinkRecord, name: string, isInPath: boolean): string {
+  const text = textOf(record, name);
+  if (text === undefined || (text === '' && isInPath)) throw new DataError(`The record has no value for \${${name}} in http.api.url.`);
+  return text;
+}
+
+function textOf(record: SinkRecord, name: string): string | undefined {
+  if (name === 'topic') return record.topic;
+  const [schema, value] = name === 'key' ? [record.keySchema, record.key] : fieldOf(record, name);
+  if (value === null) return undefined;
+  if (value instanceof Uint8Array) return Buffer.from(value).toString();
+  if (typeof value === 'string' || value instanceof JsonNumber) return typeof value === 'string' ? value : value.text;
+  const json = plainJson(schema, value);
+  return json.startsWith('"') ? JSON.parse(json) : json;
+}
+
+function fieldOf(record: SinkRecord, path: string): [Schema | undefined, Value] {
+  let [schema, value] = [record.valueSchema, record.value];
+  for (const name of path.split('.')) {
+    const isStruct = typeof value === 'object' && value !== null && Object.hasOwn(value, name);
+    value = (value instanceof Map ? value.get(name) : isStruct ? (value as Struct)[name] : null) ?? null;
+    schema = schema?.values ?? schema?.fields?.find((field) => field.name === name)?.schema;
+  }
+  return [schema, value];
+}

@@ -1,0 +1,185 @@
+/** Confluent's HttpSourceConnector. */
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: the connector's own templates
+import { type ConfigOf, ConnectorError, DataError, defineSource, type HttpRequest, type Problem, type Settings } from 'flotilla/connect';
+import { Api } from './api.ts';
+import { type Position, pageOf, pointerProblem } from './pages.ts';
+import { headerProblems, headersOf, loginProblems, partsOf, SHARED } from './settings.ts';
+import { fillUrl, templateProblem, variablesOf } from './template.ts';
+
+const OFFSETS = 'Offsets';
+const [ENTITY, OFFSET] = ['${entityName}', '${offset}'];
+
+const SETTINGS = {
+  url: { type: 'string', doc: 'The URL. It may have `${entityName}`, and its path and query may have `${offset}`.' },
+  'topic.name.pattern': { type: 'string', doc: 'The topic to write to. It may have `${entityName}`.' },
+  'entity.names': { type: 'list', default: [], doc: 'The values of `${entityName}`. Each has its own offset, and the tasks share them.' },
+  'request.interval.ms': {
+    type: 'int',
+    default: 60_000,
+    min: 1,
+    importance: 'high',
+    doc: 'Milliseconds between two requests for an entity.',
+  },
+  'http.request.method': { type: 'enum', values: ['GET', 'POST'], default: 'GET', doc: 'The method.' },
+  'http.request.headers': { type: 'password', default: null, importance: 'medium', doc: 'Headers such as `Accept:*/*|X-Api-Key:abc`.' },
+  'http.request.sensitive.headers': { type: 'password', default: null, doc: 'More headers. Both keys are hidden in answers and logs.' },
+  'http.request.headers.separator': { type: 'string', default: '|', doc: 'What separates two headers.' },
+  'http.request.parameters': { type: 'string', default: '', doc: 'A query such as `limit=100&after=${offset}`. Do not percent-encode it.' },
+  'http.request.parameters.separator': { type: 'string', default: '&', doc: 'What separates two parameters.' },
+  'http.request.body': { type: 'string', default: '', doc: 'The body of a POST. It may have both variables.' },
+  'http.response.data.json.pointer': {
+    type: 'string',
+    default: '',
+    check: pointerProblem,
+    importance: 'medium',
+    doc: 'Where the answer has its records. Each element of an array is a record. Default: the whole answer.',
+  },
+  'http.offset.mode': {
+    type: 'enum',
+    values: ['SIMPLE_INCREMENTING', 'CHAINING', 'CURSOR_PAGINATION'],
+    default: 'SIMPLE_INCREMENTING',
+    group: OFFSETS,
+    importance: 'high',
+    doc: 'Whether `${offset}` counts the records, comes from the last record, or comes from the answer as a whole.',
+  },
+  'http.initial.offset': { type: 'string', default: '', group: OFFSETS, importance: 'high', doc: 'The first offset. Default: 0 or empty.' },
+  'http.offset.json.pointer': {
+    type: 'string',
+    default: '',
+    check: pointerProblem,
+    group: OFFSETS,
+    doc: "For `CHAINING`: a record's offset.",
+  },
+  'http.next.page.json.pointer': {
+    type: 'string',
+    default: '',
+    check: pointerProblem,
+    group: OFFSETS,
+    doc: 'For `CURSOR_PAGINATION`: the cursor of the next page.',
+  },
+  ...SHARED,
+} as const satisfies Settings;
+
+type Config = ConfigOf<typeof SETTINGS>;
+
+export const httpSource = defineSource({
+  name: 'http-source',
+  classes: ['io.confluent.connect.http.HttpSourceConnector'],
+  doc: 'Polls an HTTP API, and writes the records in its JSON to a topic.',
+  config: SETTINGS,
+  guarantee: (config) => (templatesOf(config).some((template) => template.includes(OFFSET)) ? 'exactly-once' : 'at-least-once'),
+  check: problemsOf,
+  tasks({ config }, maxTasks) {
+    const entities = entitiesOf(config);
+    const count = Math.min(maxTasks, entities.length);
+    return Array.from({ length: count }, (_, task) => ({ 'entity.names': entities.filter((_, at) => at % count === task).join() }));
+  },
+  checkOffset({ entityName }, { offset }, config) {
+    if (!entitiesOf(config).includes(entityName as string))
+      return 'The partition needs an `entityName` from entity.names, or "" without any.';
+    return typeof offset === 'string' || Number.isSafeInteger(offset)
+      ? offsetProblem(config, String(offset))
+      : 'The offset needs an `offset`.';
+  },
+  async *read(context) {
+    const { config, share, log, sleep } = context;
+    const headers = headersFor(config);
+    const api = new Api(context, headers);
+    const entities = (share['entity.names'] ?? '').split(',').map((entityName) => {
+      const stored = context.offset({ entityName });
+      const position: Position = { ...stored, offset: String(stored?.['offset'] ?? initialOffset(config)) };
+      return { entityName, topic: forEntity(config['topic.name.pattern'], entityName), position, wasRead: false };
+    });
+    for (; ; await sleep(config['request.interval.ms'])) {
+      for (const entity of entities) {
+        const { entityName, topic, position } = entity;
+        const fetchPage = async () =>
+          api.call(requestOf(config, headers, entityName, position.offset), ({ body }) => pageOf(config, position, body));
+        const { values, next, lacksData } = await fetchPage().catch((error) => {
+          throw error instanceof DataError ? new ConnectorError(`${error.message} Correct the request, and restart the task.`) : error;
+        });
+        if (lacksData && !entity.wasRead) log.warn('connect.no-data', { entityName, pointer: config['http.response.data.json.pointer'] });
+        [entity.position, entity.wasRead] = [next, true];
+        const offset = values.length > 0 || next.offset !== position.offset ? next : undefined;
+        yield { records: values.map((value) => ({ topic, value })), partition: { entityName }, offset };
+      }
+    }
+  },
+});
+
+function requestOf(config: Config, headers: Readonly<Record<string, string>>, entity: string, offset: string): HttpRequest {
+  const request = { method: config['http.request.method'], url: fillUrl(urlOf(config, entity), () => offset) };
+  const accepts = { accept: 'application/json', 'accept-encoding': 'gzip' };
+  const template = forEntity(config['http.request.body'], entity);
+  if (template === '') return { ...request, headers: accepts };
+  const type = headers['content-type'] ?? 'application/json';
+  return { ...request, headers: { ...accepts, 'content-type': type }, body: template.replaceAll(OFFSET, () => escaped(offset, type)) };
+}
+
+function escaped(text: string, contentType: string): string {
+  if (/urlencoded/i.test(contentType)) return encodeURIComponent(text.toWellFormed());
+  if (/xml/i.test(contentType)) return text.replaceAll(/[<>&"']/g, (sign) => `&#${sign.charCodeAt(0)};`);
+  return /json/i.test(contentType) ? JSON.stringify(text).slice(1, -1) : text;
+}
+
+/** Returns the template of an entity's URL, with its parameters. */
+function urlOf(config: Config, entity: string): string {
+  const url = forEntity(config.url, entity);
+  const encode = (text: string) => forEntity(text, entity).toWellFormed().split(OFFSET).map(encodeURIComponent).join(OFFSET);
+  const parameters = partsOf(config['http.request.parameters'], config['http.request.parameters.separator']);
+  const query = parameters.map((each) => each.split(/=(.*)/s, 2).map(encode).join('=')).join('&');
+  return query === '' ? url : `${url}${url.includes('?') ? '&' : '?'}${query}`;
+}
+
+function headersFor(config: Config): Record<string, string> {
+  const separator = config['http.request.headers.separator'];
+  return { ...headersOf(config['http.request.headers'], separator), ...headersOf(config['http.request.sensitive.headers'], separator) };
+}
+
+/** An entity's name is a part of the configuration, so it is not encoded. */
+function forEntity(template: string, entity: string): string {
+  return template.replaceAll(ENTITY, () => entity);
+}
+
+function entitiesOf(config: Config): readonly string[] {
+  return config['entity.names'].length === 0 ? [''] : [...new Set(config['entity.names'])];
+}
+
+function templatesOf(config: Config): string[] {
+  return [config.url, config['http.request.parameters'], config['http.request.body']];
+}
+
+function initialOffset(config: Config): string {
+  return config['http.initial.offset'] || (config['http.offset.mode'] === 'SIMPLE_INCREMENTING' ? '0' : '');
+}
+
+function offsetProblem(config: Config, offset: string): string | undefined {
+  const isWrong = config['http.offset.mode'] === 'SIMPLE_INCREMENTING' && !/^-?\d{1,100}$/.test(offset);
+  return isWrong ? 'With SIMPLE_INCREMENTING, an offset is a whole number.' : undefined;
+}
+
+function problemsOf(config: Config): Problem[] {
+  const [mode, entities, pattern] = [config['http.offset.mode'], entitiesOf(config), config['topic.name.pattern']];
+  const uses = (variable: string) => templatesOf(config).some((template) => template.includes(variable));
+  const pointer = mode === 'CHAINING' ? 'http.offset.json.pointer' : 'http.next.page.json.pointer';
+  const unknown = [config.url, config['http.request.parameters']]
+    .flatMap(variablesOf)
+    .find((name) => !/^(?:offset|entityName)$/.test(name));
+  const lacksEntities = entities[0] === '' && (uses(ENTITY) || pattern.includes(ENTITY));
+  const isTopic = (entity: string) => /^[\w.-]{1,249}$/.test(forEntity(pattern, entity));
+  const problems: [keyof Config, string | false | undefined][] = [
+    ['url', entities.map((entity) => templateProblem(urlOf(config, entity))).find(Boolean)],
+    ['url', unknown !== undefined && `The variables are ${OFFSET} and ${ENTITY}, and not \${${unknown}}.`],
+    ['url', mode !== 'SIMPLE_INCREMENTING' && !uses(OFFSET) && `${mode} needs ${OFFSET} in the URL, the parameters or the body.`],
+    ['entity.names', lacksEntities && `${ENTITY} needs at least one name.`],
+    ['topic.name.pattern', !lacksEntities && !entities.every(isTopic) && "A topic's name has 1 to 249 letters, digits, '.', '_' and '-'."],
+    ['http.initial.offset', offsetProblem(config, initialOffset(config))],
+    [pointer, mode !== 'SIMPLE_INCREMENTING' && config[pointer] === '' && `${mode} needs this key.`],
+  ];
+  const headerKeys = ['http.request.headers', 'http.request.sensitive.headers'] as const;
+  return [
+    ...problems.flatMap(([key, message]) => (message ? [{ key, message }] : [])),
+    ...headerKeys.flatMap((key) => headerProblems(key, config[key], config['http.request.headers.separator'])),
+    ...loginProblems(config),
+  ];
+}
