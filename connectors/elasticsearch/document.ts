@@ -1,0 +1,69 @@
+/** Turns a value with a schema into a document, and the schema into a mapping that fits such documents. */
+import { DataError, type Dictionary, type List, LOGICAL, plainJson, type Schema, type Struct, type Value } from 'flotilla/connect';
+
+export interface Form {
+  /** Whether the index may have the mapping of {@link mappingOf}. Otherwise a value has the form that JsonConverter gives it. */
+  readonly isMapped: boolean;
+  readonly compactsMaps: boolean;
+}
+
+const TYPES = { boolean: 'boolean', int8: 'byte', int16: 'short', int32: 'integer', int64: 'long', float: 'float', double: 'double' };
+const TEXT = { type: 'text', fields: { keyword: { type: 'keyword', ignore_above: 256 } } };
+
+/** Returns a value that needs no schema. A decimal stays one, and so becomes a number with all its digits. @throws DataError */
+export function documentOf(schema: Schema | undefined, given: Value | undefined, form: Form): Value {
+  if (schema === undefined) return given ?? null;
+  const value = given ?? schema.default ?? null;
+  if (value === null) return null;
+  switch (schema.type) {
+    case 'struct': {
+      const fieldOf = (name: string) => (Object.hasOwn(value as Struct, name) ? (value as Struct)[name] : null);
+      return Object.fromEntries((schema.fields ?? []).map(({ name, schema }) => [name, documentOf(schema, fieldOf(name), form)]));
+    }
+    case 'array':
+      if (!Array.isArray(value)) throw new DataError('A value is not the array that its schema asks for.');
+      return (value as List).map((item) => documentOf(schema.items, item, form));
+    case 'map': {
+      if (!(value instanceof Map)) throw new DataError('A value is not the map that its schema asks for.');
+      const pairs = [...(value as Dictionary)].map(([key, each]) => [
+        documentOf(schema.keys, key, form),
+        documentOf(schema.values, each, form),
+      ]);
+      if (isObject(schema, form)) return Object.fromEntries(pairs);
+      return form.isMapped ? pairs.map(([key = null, each = null]) => ({ key, value: each })) : pairs;
+    }
+    case 'float':
+      // A float has fewer digits than the double that holds it.
+      return JSON.parse(plainJson(schema, value));
+    default:
+      // The type `date` would read a number of days as milliseconds.
+      return form.isMapped && schema.name === LOGICAL.date ? JSON.parse(plainJson(schema, value)) : value;
+  }
+}
+
+/** `outer` has the schemas that contain this one. */
+export function mappingOf(schema: Schema | undefined, form: Form, outer: readonly Schema[] = []): Struct {
+  if (schema === undefined || outer.includes(schema)) return { type: 'object' };
+  const inner = (each: Schema | undefined) => mappingOf(each, form, [...outer, schema]);
+  const scalar = (type: string) => ({ type, ...(schema.default != null && { null_value: documentOf(schema, null, form) }) });
+  if (schema.name === LOGICAL.decimal) return scalar('double');
+  if (schema.name === LOGICAL.date || schema.name === LOGICAL.time || schema.name === LOGICAL.timestamp) return scalar('date');
+  switch (schema.type) {
+    case 'struct':
+      return { properties: Object.fromEntries((schema.fields ?? []).map((field) => [field.name, inner(field.schema)])) };
+    case 'array':
+      return inner(schema.items);
+    case 'map':
+      return isObject(schema, form) ? { type: 'object' } : { properties: { key: inner(schema.keys), value: inner(schema.values) } };
+    case 'string':
+      return TEXT;
+    case 'bytes':
+      return { type: 'binary' };
+    default:
+      return scalar(TYPES[schema.type]);
+  }
+}
+
+function isObject(map: Schema, { isMapped, compactsMaps }: Form): boolean {
+  return map.keys?.type === 'string' && (compactsMaps || !isMapped);
+}

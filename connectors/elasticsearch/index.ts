@@ -1,0 +1,1 @@
+export { elasticsearchSink, opensearchSink } from './sink.ts';

@@ -1,0 +1,58 @@
+/** Creates each index or data stream before its first record, and gives it a mapping if it has none. */
+import { ConnectorError, plainJson } from 'flotilla/connect';
+import type { Action } from './action.ts';
+import { mappingOf } from './document.ts';
+import type { Answer, Server } from './server.ts';
+import { type Config, isDataStream } from './settings.ts';
+
+/** A router can make a new index every hour. */
+const MAX_REMEMBERED = 10_000;
+
+export class Indices {
+  readonly #server: Server;
+  readonly #config: Config;
+  /** The indices that exist, and whether each has a mapping. */
+  readonly #known = new Map<string, boolean>();
+
+  constructor(server: Server, config: Config) {
+    this.#server = server;
+    this.#config = config;
+  }
+
+  async prepare(actions: readonly Action[]): Promise<void> {
+    for (const { target, record, verb } of actions) {
+      const schema = target.form.isMapped && verb !== 'delete' && record.valueSchema?.type === 'struct' ? record.valueSchema : undefined;
+      const known = this.#known.get(target.index);
+      if (known === true || (known === false && schema === undefined)) continue;
+      await this.#prepare(target.index, schema && plainJson(undefined, mappingOf(schema, target.form)));
+      if (this.#known.size >= MAX_REMEMBERED) this.#known.clear();
+      this.#known.set(target.index, schema !== undefined);
+    }
+  }
+
+  async #prepare(index: string, mapping: string | undefined): Promise<void> {
+    const path = `/${encodeURIComponent(index)}`;
+    let found = await this.#server.request('GET', `${path}/_mapping`);
+    if (found.status === 404) {
+      if (this.#config['external.resource.usage'] !== 'disabled')
+        throw new ConnectorError(`${index} does not exist. Create it, or correct topic.to.external.resource.mapping.`);
+      const isStream = isDataStream(this.#config);
+      const created = await this.#server.request('PUT', isStream ? `/_data_stream${path}` : path);
+      const advice = isStream ? 'A data stream needs an index template that matches its name.' : "Create it, or check the user's rights.";
+      if (created.error?.type !== 'resource_already_exists_exception') demand(created, `${index} cannot be created`, advice);
+      // An index template may have given it a mapping.
+      found = await this.#server.request('GET', `${path}/_mapping`);
+    }
+    // A user who may only write does not need to see the mapping.
+    if (found.status === 403 && mapping === undefined) return;
+    demand(found, `The mapping of ${index} cannot be read`, "Check connection.url and the user's rights.");
+    const indices = Object.values(found.json ?? {}) as ({ mappings?: object } | null)[];
+    if (mapping === undefined || indices.some((each) => Object.keys(each?.mappings ?? {}).length > 0)) return;
+    const put = await this.#server.request('PUT', `${path}/_mapping`, mapping);
+    demand(put, `The mapping of ${index} cannot be set`, 'Set it yourself, or set schema.ignore=true.');
+  }
+}
+
+function demand({ status, json, summary }: Answer, what: string, advice: string): void {
+  if (status !== 200 || json === undefined) throw new ConnectorError(`${what}: ${summary}. ${advice}`);
+}

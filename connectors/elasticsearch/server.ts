@@ -1,0 +1,107 @@
+/** Sends requests to the nodes of a cluster. Elastic's own client would refuse OpenSearch. */
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
+import {
+  basicAuthorization,
+  ConnectorError,
+  type Context,
+  describeAnswer,
+  type HttpAnswer,
+  isOutage,
+  OutageError,
+  retryAfterMs,
+  tlsOf,
+} from 'flotilla/connect';
+import type { Config } from './settings.ts';
+
+export interface ServerError {
+  readonly type?: string;
+  readonly reason?: string;
+}
+
+export interface Answer {
+  readonly status: number;
+  /** Undefined if the body is not a JSON object. */
+  readonly json: Readonly<Record<string, unknown>> | undefined;
+  readonly error: ServerError | undefined;
+  /** Such as `http://search:9200 answered 403 (security_exception: …)`. */
+  readonly summary: string;
+}
+
+const NO_LIMIT_MS = 2 ** 31 - 1;
+
+/** Whether waiting can help. An operator lifts a block or opens an index, and nothing is wrong with the documents. */
+export function isPassing(status: number, error: ServerError | undefined): boolean {
+  return status === 408 || status === 429 || status >= 500 || /^(?:cluster_block|index_closed)_exception$/.test(error?.type ?? '');
+}
+
+/** It leaves out the preview of a field's value, since the text goes to logs. */
+export function reasonOf({ type, reason }: ServerError = {}): string {
+  return `${type}: ${String(reason).replace(/\.? Preview of field's value.*/s, '')}`.slice(0, 1_000);
+}
+
+export class Server {
+  readonly #context: Context<Config>;
+  readonly #credentials: string | undefined;
+  #turn: number;
+
+  /** `turn` chooses the first URL. */
+  constructor(context: Context<Config>, turn: number) {
+    const { 'connection.username': user, 'connection.password': password } = context.config;
+    const key = context.config['connection.api.key']?.reveal();
+    const encoded = key?.includes(':') ? Buffer.from(key).toString('base64') : key;
+    this.#context = context;
+    this.#credentials = encoded ? `ApiKey ${encoded}` : user === '' ? undefined : basicAuthorization(user, password);
+    this.#turn = turn;
+  }
+
+  /** @throws OutageError if waiting can help, and the next request then goes to the next URL; ConnectorError if the login is refused */
+  async request(method: string, path: string, body?: string): Promise<Answer> {
+    const urls = this.#context.config['connection.url'];
+    const base = urls[this.#turn % urls.length] ?? '';
+    try {
+      const given = await this.#send(method, base.replace(/\/$/, '') + path, body);
+      const answer = this.#read(new URL(base).origin, given);
+      if (isPassing(answer.status, answer.error))
+        throw new OutageError(`${answer.summary}.`, { retryAfterMs: retryAfterMs(given, this.#context.clock.wallMs()) });
+      if (answer.status === 401)
+        throw new ConnectorError(`${answer.summary}. Check connection.username and connection.password, or connection.api.key.`);
+      return answer;
+    } catch (error) {
+      if (isOutage(error)) this.#turn++;
+      throw error;
+    }
+  }
+
+  async #send(method: string, url: string, text: string | undefined): Promise<HttpAnswer> {
+    const { config, http } = this.#context;
+    const compresses = config['connection.compression'] && text !== undefined;
+    const headers = {
+      ...(text !== undefined && { 'content-type': text.endsWith('\n') ? 'application/x-ndjson' : 'application/json' }),
+      ...(compresses && { 'content-encoding': 'gzip' }),
+      ...(this.#credentials !== undefined && { authorization: this.#credentials }),
+    };
+    return http({
+      ...{ method, url, headers, tls: tlsOf('elastic.https.', config) },
+      body: compresses ? await promisify(gzip)(text, { level: 1 }) : text,
+      timeoutMs: config['read.timeout.ms'] || NO_LIMIT_MS,
+      connectTimeoutMs: config['connection.timeout.ms'] || undefined,
+    });
+  }
+
+  #read(origin: string, given: HttpAnswer): Answer {
+    const json = objectOf(given.body);
+    const error = typeof (json?.['error'] as ServerError | undefined)?.type === 'string' ? (json?.['error'] as ServerError) : undefined;
+    const what = error ? `${given.status} (${reasonOf(error)})` : describeAnswer(given, this.#credentials?.split(' ').slice(1));
+    return { status: given.status, json, error, summary: `${origin} answered ${what}` };
+  }
+}
+
+function objectOf(body: Uint8Array): Answer['json'] {
+  try {
+    const json = JSON.parse(new TextDecoder().decode(body));
+    return typeof json === 'object' && json !== null ? json : undefined;
+  } catch {
+    return undefined;
+  }
+}
