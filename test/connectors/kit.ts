@@ -1,12 +1,14 @@
 /** What the tests of the file, HTTP and Elasticsearch connectors share. */
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
-import { createServer, type IncomingHttpHeaders, type ServerResponse } from 'node:http';
+import { createServer, type IncomingHttpHeaders, type RequestListener, type ServerResponse } from 'node:http';
+import { createServer as createSecureServer, type ServerOptions } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { TestConnect, type TestConnectOptions } from 'flotilla/connect/testing';
-import { onTestFinished } from 'vitest';
+import type { Duration } from 'flotilla/testing';
+import { expect, onTestFinished } from 'vitest';
 
 export const TOLERANT = { 'errors.tolerance': 'all', 'errors.deadletterqueue.topic.name': 'dead' };
 
@@ -18,8 +20,7 @@ export interface Sent {
 
 /** Starts a worker that closes with the test. Its connector is called `c`. */
 export async function startConnect(options: TestConnectOptions) {
-  const defaults = { 'key.converter': 'StringConverter', ...options.defaults };
-  const connect = await TestConnect.start({ ...options, defaults });
+  const connect = await TestConnect.start({ defaults: { 'key.converter': 'StringConverter' }, ...options });
   onTestFinished(() => connect.close());
   const { cluster } = connect;
   const client = await cluster.client();
@@ -35,6 +36,14 @@ export async function startConnect(options: TestConnectOptions) {
   };
   const until = (condition: () => unknown) => cluster.until(condition, '30s');
   const task = async () => (await connect.status('c')).tasks[0];
+  /** Waits until a sink has no lag and these counts. A task reports them only now and then, so the clock first runs ahead. */
+  const done = async (counts: object, within: Duration = '30s') => {
+    let leaps = 0;
+    await cluster.until(async () => {
+      if (leaps++ < 12) await cluster.clock.advance(300);
+      expect(await task()).toMatchObject({ ...counts, lag: 0 });
+    }, within);
+  };
   const values = async (topic: string) => (await cluster.records(topic)).map(({ value }) => value);
   const setState = async (state: 'RUNNING' | 'STOPPED') => {
     await connect.ask((all, call) => all.setState('c', state, call));
@@ -42,7 +51,7 @@ export async function startConnect(options: TestConnectOptions) {
   };
   const problems = async (config: Parameters<TestConnect['validate']>[0]) =>
     (await connect.validate(config)).problems.map(({ key, message }) => `${key}: ${message}`).join('\n');
-  return { connect, cluster, send, until, task, values, setState, problems };
+  return { connect, cluster, send, until, task, done, values, setState, problems };
 }
 
 export function temporaryDirectory(): string {
@@ -60,9 +69,9 @@ export interface Received {
 }
 
 /** Starts a mock of a web server on 127.0.0.1. It closes with the test. */
-export async function mockServer(answer: (request: Received, response: ServerResponse, count: number) => unknown) {
+export async function mockServer(answer: (request: Received, response: ServerResponse, count: number) => unknown, tls?: ServerOptions) {
   const requests: Received[] = [];
-  const server = createServer((request, response) => {
+  const listener: RequestListener = (request, response) => {
     const chunks: Buffer[] = [];
     request.on('data', (chunk) => chunks.push(chunk));
     request.on('end', () => {
@@ -71,9 +80,10 @@ export async function mockServer(answer: (request: Received, response: ServerRes
       const received = { method, url, headers, body: String(headers['content-encoding'] === 'gzip' ? gunzipSync(bytes) : bytes) };
       answer(received, response, requests.push(received));
     });
-  });
+  };
+  const server = tls === undefined ? createServer(listener) : createSecureServer(tls, listener);
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => void server.close().closeAllConnections());
   const { port } = server.address() as AddressInfo;
-  return { url: `http://127.0.0.1:${port}`, port, requests, server };
+  return { url: `${tls === undefined ? 'http' : 'https'}://127.0.0.1:${port}`, port, requests, server };
 }

@@ -18,7 +18,8 @@ interface Entry {
 }
 
 /** Link-local addresses, and the other addresses at which clouds serve a machine's credentials. */
-const RESTRICTED = rangesOf('169.254.0.0/16', 'fe80::/10', 'fd00:ec2::/32', 'fd20:ce::/32', '100.100.100.200/32', '64:ff9b::a9fe:0/112');
+const RESTRICTED_RANGES = ['169.254.0.0/16', 'fe80::/10', 'fd00:ec2::/32', 'fd20:ce::/32', '100.100.100.200/32', '64:ff9b::a9fe:0/112'];
+const RESTRICTED = rangesOf(...RESTRICTED_RANGES);
 const ENTRY = /^(?:\[(?<bracketed>[^\]]+)\]|(?<plain>[^:]+))(?::(?<port>\d{1,5}))?$/;
 
 export class HostLimits {
@@ -67,9 +68,11 @@ function entryOf(given: string): Entry {
   const { bracketed, plain = bracketed ?? text, port } = ENTRY.exec(text)?.groups ?? {};
   const [address = '', bits = isIP(address) === 4 ? '32' : '128', ...rest] = plain.split('/');
   const common = { port: port === undefined ? undefined : Number(port) };
-  if (isIP(address) !== 0 && /^\d+$/.test(bits) && Number(bits) <= (isIP(address) === 4 ? 32 : 128) && rest.length === 0)
-    return { ...common, name: undefined, range: rangesOf(`${address}/${bits}`), isExact: has(RESTRICTED, address) };
-  if (/^(?:\*|(?:\*\.)?[\w.-]+)$/.test(plain))
+  const hasValidPort = common.port === undefined || (common.port >= 1 && common.port <= 65_535);
+  const isWithin = (range: string) => has(rangesOf(range), address) && Number(bits) >= Number(range.split('/')[1]);
+  if (hasValidPort && isIP(address) !== 0 && /^\d+$/.test(bits) && Number(bits) <= (isIP(address) === 4 ? 32 : 128) && rest.length === 0)
+    return { ...common, name: undefined, range: rangesOf(`${address}/${bits}`), isExact: RESTRICTED_RANGES.some(isWithin) };
+  if (hasValidPort && /^(?:\*|(?:\*\.)?[\w.-]+)$/.test(plain))
     return { ...common, name: plain.replace(/\.$/, ''), range: undefined, isExact: !plain.includes('*') };
   const examples = 'db, db:5432, *.example.com, 10.0.0.0/8 or *';
   throw new FlotillaError('INVALID_CONFIG', `flotilla.connect.allowed.hosts has ${quoted(given)}. Write a host as ${examples}.`);

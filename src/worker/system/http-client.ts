@@ -4,7 +4,7 @@ import { Agent as SecureAgent, request as secureRequest } from 'node:https';
 import { isIP, type LookupFunction } from 'node:net';
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
-import { abortError } from '../../base/abort.ts';
+import { abortError, onAbort, throwIfAborted } from '../../base/abort.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { ConnectorError, type HttpAnswer, type HttpRequest, isOutage, OutageError } from '../../connect/index.ts';
 import type { HostLimits } from './hosts.ts';
@@ -28,18 +28,25 @@ export class HttpClient {
     const url = URL.parse(request.url);
     if (url === null || !/^https?:$/.test(url.protocol))
       throw new ConnectorError('The address is not a URL that begins with http:// or https://.');
-    const late = AbortSignal.timeout(Math.min(Math.ceil(timeoutMs), 2 ** 31 - 1));
+    throwIfAborted(given);
+    // `AbortSignal.timeout` would hold each request's memory until its time is up.
+    const over = new AbortController();
+    const timer = setTimeout(() => over.abort(), Math.min(timeoutMs, 2 ** 31 - 1));
+    const release = given && onAbort(given, () => over.abort());
     try {
-      const response = await this.#send(url, request, given === undefined ? late : AbortSignal.any([given, late]));
+      const response = await this.#send(url, request, over.signal);
       const headers = Object.fromEntries(Object.entries(response.headers).map(([name, value]) => [name, String(value)]));
       return { status: response.statusCode ?? 0, headers, body: await bodyOf(response, request.maxBytes ?? MAX_BYTES, url.origin) };
     } catch (cause) {
       if (given?.aborted) throw abortError(given);
-      if (late.aborted) throw new OutageError(`${url.origin} did not answer within ${timeoutMs} ms.`);
+      if (over.signal.aborted) throw new OutageError(`${url.origin} did not answer within ${timeoutMs} ms.`);
       if (cause instanceof FlotillaError) throw cause;
       const reason = messageOf(cause instanceof AggregateError ? cause.errors[0] : cause);
       if (isOutage(cause)) throw new OutageError(`${url.origin} cannot be reached: ${reason}.`, { cause });
       throw new ConnectorError(`The request to ${url.origin} failed: ${reason}.`);
+    } finally {
+      clearTimeout(timer);
+      release?.();
     }
   }
 
