@@ -45,7 +45,7 @@ export const elasticsearchSink = defineSink({
   ...behavior,
 });
 
-export const opensearchSink = defineSink({
+export const opensearchSink = defineSink<typeof AIVEN_SETTINGS, State>({
   name: 'opensearch-sink',
   classes: ['io.aiven.kafka.connect.opensearch.OpensearchSinkConnector'],
   doc: "The same as elasticsearch-sink, for the configuration of Aiven's connector, which ignores tombstones by default.",

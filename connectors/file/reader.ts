@@ -26,6 +26,8 @@ const HOLE = Buffer.alloc(4);
 
 export class Reader {
   readonly file: OpenFile;
+  /** Whether the last read has left bytes that have no line end yet. */
+  hasHalfLine = false;
   readonly #options: TextOptions;
   #position: number;
   /** The bytes just before the position. Each read covers them again, so that it also sees a file that was cut and has grown since. */
@@ -74,6 +76,7 @@ export class Reader {
       throw new ConnectorError(`${this.#line()} has more than ${limit} bytes. Raise max.line.bytes, and the topic's max.message.bytes.`);
     if (end === 0 && bytes.length === wanted) return this.read(isFinished, 4 * size);
     if (end === 0 && isFinished) end = bytes.length;
+    this.hasHalfLine = end < bytes.length;
     if (end === 0) return 'end';
     let text = decoder.decode(bytes.subarray(0, end));
     if (text === undefined) {

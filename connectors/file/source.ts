@@ -7,6 +7,8 @@ import { type FileContext, findNext, findPlace, findReplacement, readerAt } from
 
 const STRING: Schema = { type: 'string' };
 const POLL_MS = 100;
+/** After this many polls, half a line is no write under way. Somebody may have saved the file without a last line end. */
+const HALF_LINE_POLLS = 50;
 
 export const fileSource = defineSource({
   name: 'file-source',
@@ -51,11 +53,14 @@ export const fileSource = defineSource({
 async function* follow(context: FileContext, stored: Place): AsyncGenerator<{ lines: string[]; place: Place }> {
   let reader = await resume(context, stored);
   try {
-    let isFinished = false;
+    let [isFinished, idlePolls] = [false, 0];
     if (reader.place.inode !== stored.inode) yield { lines: [], place: reader.place };
     for (;;) {
       context.signal.throwIfAborted();
       const lines = await reader.read(false);
+      idlePolls = lines === 'end' && reader.hasHalfLine ? idlePolls + 1 : 0;
+      if (idlePolls === HALF_LINE_POLLS)
+        context.log.warn('connect.half-line', { file: reader.file.path, reason: 'The last line is stored once it has a line end.' });
       if (Array.isArray(lines)) yield { lines, place: reader.place };
       else if (lines === 'end' && !isFinished) isFinished = await awaitChange(context, reader);
       else {

@@ -220,7 +220,12 @@ function converterContextOf({ client, rights, system, signal }: Attempt, part: P
  * Applies `errors.tolerance` to a bad record. `place` says which record it is, and `advice` what else the user can do.
  * @throws DataError unless the record is to be skipped
  */
-export function tolerate({ resolved, progress, log }: Attempt, { title, error, isTolerated }: Failure, place: string, advice: string): void {
+export function tolerate(
+  { resolved, progress, log }: Attempt,
+  { title, error, isTolerated }: Failure,
+  place: string,
+  advice: string,
+): void {
   const message = `${title} failed for ${place}: ${sentenceOf(error)}`;
   if (resolved.common['errors.tolerance'] === 'none' && !isTolerated) throw new DataError(`${message} ${advice}`, { cause: error });
   if (progress.skipped++ === 0 || resolved.common['errors.log.enable']) log.warn('connect.record-skipped', { reason: message });

@@ -1,6 +1,6 @@
 /** The corner cases of the protocol, against a mock whose answers each test chooses. servers.long.test.ts has the real servers. */
 import type { ServerResponse } from 'node:http';
-import type { GivenConfig } from 'flotilla/connect/testing';
+import type { GivenConfig, TestConnectOptions } from 'flotilla/connect/testing';
 import { describe, expect, it } from 'vitest';
 import { elasticsearchSink, opensearchSink } from '../../../connectors/elasticsearch/index.ts';
 import { mockServer, type Received, type Sent, startConnect, TOLERANT } from '../kit.ts';
@@ -28,7 +28,7 @@ function itemsOf(body: string): Item[] {
   return items;
 }
 
-async function start(script: Script = {}) {
+async function start(script: Script = {}, options: Partial<TestConnectOptions> = {}) {
   const bulks: Item[][] = [];
   const indices = new Set<string>();
   const mock = await mockServer((request, response) => {
@@ -45,17 +45,16 @@ async function start(script: Script = {}) {
     });
     response.end(JSON.stringify({ items }));
   });
-  const kit = await startConnect({ plugins: [elasticsearchSink, opensearchSink] });
+  const kit = await startConnect({ plugins: [elasticsearchSink, opensearchSink], ...options });
   const base = { 'connector.class': 'ElasticsearchSink', topics: 'Docs', 'connection.url': mock.url, 'retry.backoff.ms': 5 };
   const run = async (records: readonly (Sent | string)[], config: GivenConfig = {}) => {
     await kit.send('Docs', records);
     await kit.connect.create('c', { ...base, ...config });
   };
-  const done = (counts: object) => kit.until(async () => expect(await kit.task()).toMatchObject({ ...counts, lag: 0 }));
   const sent = () =>
     bulks.map((items) => items.map(({ verb, head }) => `${verb} ${head._id}${head.version === undefined ? '' : `@${head.version}`}`));
   const reasons = async () => (await kit.cluster.records('dead')).map(({ headers }) => headers['__connect.errors.exception.message']);
-  return { ...kit, ...mock, base, bulks, run, done, sent, reasons };
+  return { ...kit, ...mock, base, bulks, run, sent, reasons };
 }
 
 const keyed = (...keys: string[]) => keys.map((key, at) => ({ key, value: `{"n":${at}}` }));
@@ -64,8 +63,8 @@ const failure = (type: string) => JSON.stringify({ error: { type, reason: 'Becau
 describe('documents', () => {
   // https://github.com/confluentinc/kafka-connect-elasticsearch/issues/662
   it('come from the well-known example on plain JSON, and have no _type', async () => {
-    const { connect, send, done, url, bulks } = await start();
-    await send('my_topic', ['{"a":12345678901234567890.5}']);
+    const { connect, send, done, url, bulks } = await start({}, { defaults: undefined });
+    await send('my_topic', [{ key: 'not JSON', value: '{"a":12345678901234567890.5}' }]);
     const { warnings } = await connect.create('c', { ...wellKnownExample(url), 'type.name': '_doc' });
     await done({ records: 1 });
     expect(bulks).toEqual([[{ verb: 'index', head: { _index: 'my_topic', _id: 'my_topic+0+0' }, source: '{"a":12345678901234567890.5}' }]]);

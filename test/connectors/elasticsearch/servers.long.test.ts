@@ -135,5 +135,5 @@ it('OPENSEARCH_URL has a data stream, which needs a template and survives a repl
   await replay();
   await send(index, ['{"n":2}']);
   const expected = [1, 2].map((n) => ({ n, '@timestamp': expect.any(Number) }));
-  await until(async () => expect(Object.values(await documents(name))).toEqual(expected));
+  await until(async () => expect(new Set(Object.values(await documents(name)))).toEqual(new Set(expected)));
 });

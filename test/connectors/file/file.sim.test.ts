@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { fileSink, fileSource } from '../../../connectors/file/index.ts';
+import { type Logger, silentLogger } from '../../../src/base/environment.ts';
 import { startConnect, temporaryDirectory } from '../kit.ts';
 
 const SOURCE = { 'connector.class': 'FileStreamSource', file: 'app.log', topic: 'lines', 'value.converter': 'StringConverter' };
@@ -10,7 +11,9 @@ const SINK = { 'connector.class': 'FileStreamSink', file: 'app.log', topics: 'li
 
 async function start() {
   const directory = temporaryDirectory();
-  const kit = await startConnect({ plugins: [fileSource, fileSink], fileRoots: [directory] });
+  const warnings: string[] = [];
+  const log: Logger = { ...silentLogger, warn: (event) => void warnings.push(event), child: () => log };
+  const kit = await startConnect({ plugins: [fileSource, fileSink], fileRoots: [directory], log });
   const path = join(directory, 'app.log');
   const arrive = (...lines: string[]) => kit.until(async () => expect(await kit.values('lines')).toEqual(lines));
   const holds = (text: string) => kit.until(() => expect(fs.readFileSync(path, 'utf8')).toBe(text));
@@ -21,17 +24,18 @@ async function start() {
     await kit.cluster.clock.advance('6s');
     await kit.connect.startWorker(1);
   };
-  return { ...kit, directory, path, arrive, holds, whileDown };
+  return { ...kit, directory, path, arrive, holds, whileDown, warnings };
 }
 
 describe('the file source', () => {
   it("waits for a file, follows it, and keeps Kafka's offset", async () => {
-    const { connect, path, arrive, until, task } = await start();
+    const { connect, cluster, path, arrive, until, task, warnings } = await start();
     await connect.create('c', { ...SOURCE, 'batch.size': 10 });
     await until(async () => expect((await task())?.waiting).toContain('app.log does not exist yet'));
     fs.writeFileSync(path, 'a\n\nhal');
     await arrive('a', '');
     expect(await connect.offsets('c')).toMatchObject([{ partition: { filename: 'app.log' }, offset: { position: 3 } }]);
+    await until(() => cluster.clock.advance(100).then(() => warnings.includes('connect.half-line')));
     fs.appendFileSync(path, 'f\n');
     await arrive('a', '', 'half');
   });
@@ -91,12 +95,13 @@ describe('the file source', () => {
   });
 
   it('starts again in a file that is cut or removed, and reads on in one that an editor has replaced', async () => {
-    const { connect, path, arrive } = await start();
+    const { connect, path, arrive, warnings } = await start();
     fs.writeFileSync(path, 'first\n');
     await connect.create('c', SOURCE);
     await arrive('first');
     fs.writeFileSync(path, 'b\nc');
     await arrive('first', 'b');
+    expect(warnings).toContain('connect.file-replaced');
     fs.writeFileSync(`${path}.new`, 'b\nc\n');
     fs.renameSync(`${path}.new`, path);
     await arrive('first', 'b', 'c');

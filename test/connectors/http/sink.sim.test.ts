@@ -2,6 +2,7 @@
 import { checkSink, type GivenConfig } from 'flotilla/connect/testing';
 import { describe, expect, it } from 'vitest';
 import { httpSink } from '../../../connectors/http/index.ts';
+import { TestAuthority } from '../../security/certificates.ts';
 import { mockServer, type Sent, startConnect, TOLERANT } from '../kit.ts';
 
 const JSON_BATCHES = { 'value.converter': 'JsonConverter', 'request.body.format': 'json', 'batch.max.size': 10 };
@@ -14,9 +15,8 @@ async function start(answer: Parameters<typeof mockServer>[0] = (_, response) =>
     await kit.send('out', records);
     await kit.connect.create('c', configOf(config, path));
   };
-  const done = (counts: object) => kit.until(async () => expect(await kit.task()).toMatchObject({ ...counts, lag: 0 }));
   const bodies = () => mock.requests.map(({ body }) => body);
-  return { ...kit, ...mock, configOf, run, done, bodies };
+  return { ...kit, ...mock, configOf, run, bodies };
 }
 
 describe('requests', () => {
@@ -58,6 +58,17 @@ describe('requests', () => {
     await done({ records: 1, deadLetters: 1 });
     expect(requests.map(({ url }) => url)).toEqual(['/9007199254740993?q=x%26y%3Dz']);
   });
+});
+
+it('shows its certificate to a server that it trusts', async () => {
+  const { run, done } = await start();
+  const authority = await TestAuthority.create();
+  const [own, server] = [await authority.issue('CN=sink'), await authority.issue('CN=api')];
+  const { url, requests } = await mockServer((_, response) => response.end(), { ...server, ca: authority.ca, requestCert: true });
+  const keys = { 'https.ssl.keystore.certificate.chain': own.cert, 'https.ssl.keystore.key': own.key };
+  await run(['a'], { ...keys, 'http.api.url': url, 'https.ssl.truststore.certificates': authority.ca, 'https.ssl.protocol': 'TLSv1.3' });
+  await done({ records: 1 });
+  expect(requests).toMatchObject([{ body: 'a' }]);
 });
 
 describe('failures', () => {
