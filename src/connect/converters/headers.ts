@@ -78,7 +78,7 @@ function timeText(date: Date): string {
   return ms % DAY_MS === 0 ? date.toISOString().slice(0, -14) : date.toISOString();
 }
 
-function readHeader(bytes: Uint8Array | null): Data {
+export function readHeader(bytes: Uint8Array | null): Data {
   if (bytes === null) return { value: null };
   let text: string;
   try {
