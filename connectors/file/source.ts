@@ -52,6 +52,9 @@ export const fileSource = defineSource({
 /** Yields without lines when it moves to another file, so that the offset names that file. */
 async function* follow(context: FileContext, stored: Place): AsyncGenerator<{ lines: string[]; place: Place }> {
   let reader = await resume(context, stored);
+  // A worker that is stuck does not ask for the next batch, so `finally` may come late or never.
+  const close = () => reader.file.handle.close().catch(() => {});
+  context.signal.addEventListener('abort', close, { once: true });
   try {
     let [isFinished, idlePolls] = [false, 0];
     if (reader.place.inode !== stored.inode) yield { lines: [], place: reader.place };
@@ -76,7 +79,7 @@ async function* follow(context: FileContext, stored: Place): AsyncGenerator<{ li
       }
     }
   } finally {
-    await reader.file.handle.close();
+    await close();
   }
 }
 
