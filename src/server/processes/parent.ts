@@ -15,7 +15,9 @@ export type ChildMessage =
    */
   | { readonly type: 'status'; readonly reasons: readonly string[]; readonly takenIds: readonly number[] }
   /** Sent to a supervisor when the cluster has removed this broker, which is about to exit. */
-  | { readonly type: 'removed' };
+  | { readonly type: 'removed' }
+  /** Sent to `flotilla dev` when a call needs a worker and none is running. It may repeat. The call waits for the worker meanwhile. */
+  | { readonly type: 'needs-worker' };
 
 /** A message from a supervisor. */
 export type ParentMessage =

@@ -1,0 +1,39 @@
+/** What a worker's listener needs from its process. */
+import type { Logger, LogLevel } from '../../base/environment.ts';
+import type { Client, SaslOptions } from '../../client/index.ts';
+import type { ConnectRuntime } from '../../connect/cluster/runtime.ts';
+import type { Inspector } from '../../connect/task/inspector.ts';
+import type { ServerTls } from '../../port/handshake.ts';
+
+export interface StartedWorker {
+  readonly runtime: Pick<ConnectRuntime, 'connectors' | 'jobs' | 'workerId'>;
+  readonly inspector: Inspector;
+  /** The worker's own client. */
+  readonly client: Client;
+}
+
+export interface ListenerTls extends ServerTls {
+  /** As `ssl.principal.mapping.rules`. Unless `clientAuth` is `none`, a caller without a password or token logs in by its certificate. */
+  readonly principalMappingRules?: string | undefined;
+}
+
+export interface ListenerOptions {
+  /** Port 0 selects any free port. */
+  readonly address: { readonly host: string; readonly port: number };
+  /** Default: no TLS. */
+  readonly tls?: ListenerTls | undefined;
+  /** The host names by which callers may reach it, besides addresses and `localhost`. Include the host of its advertised URL. */
+  readonly names: readonly string[];
+  /** The web pages that may call it, such as `https://tools.example.com`. Default: none. */
+  readonly origins?: readonly string[] | undefined;
+  /**
+   * Connects to the worker's bootstrap with a caller's login, or with none, in place of the worker's `sasl`. Keep the worker's
+   * `sasl.allowPlaintext`. Leave out the worker's client certificate, unless the worker has a `sasl` too. The listener closes the client.
+   */
+  readonly connectAs: (login: SaslOptions | undefined, signal: AbortSignal) => Promise<Client>;
+  /** Returns undefined while the worker starts or stops. Calls then get 503. */
+  readonly started: () => StartedWorker | undefined;
+  /** The level of the worker's log, for `/admin/loggers`. */
+  readonly logLevel: { get(): LogLevel; set(level: LogLevel): void };
+  readonly log: Logger;
+}
