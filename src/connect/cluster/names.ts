@@ -1,13 +1,11 @@
 /** What the workers keep in the cluster. These names are part of the stored format. */
 
-/** One partition. It holds the connectors' definitions (`definition.ts`). */
-export const CONFIGS_TOPIC = '__flotilla_connect_configs';
+export { CONFIGS_TOPIC, WORKERS_GROUP } from '../../base/internal-topics.ts';
+
 /** It holds the sources' offsets (`source-offsets.ts`). */
 export const OFFSETS_TOPIC = '__flotilla_connect_offsets';
 /** One partition. It holds the states of connectors and tasks (`status-log.ts`). */
 export const STATUS_TOPIC = '__flotilla_connect_status';
-/** The group in which the workers share the tasks. Each member's client id is its URL. */
-export const WORKERS_GROUP = '__flotilla_workers';
 /** Whoever changes a definition takes this transactional id, and so fences any other writer. */
 export const CONFIGS_WRITER = '__flotilla_connect_configs';
 

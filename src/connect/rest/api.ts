@@ -1,0 +1,133 @@
+/** Kafka Connect's REST API, as a function from a request to its answer. The listener has already identified the caller. */
+import { CONNECT_CALL_MS, serverInfo } from '../../base/connect-http.ts';
+import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
+import type { Problem } from '../api/settings.ts';
+import { type Call, MAX_CONFIG_BYTES } from '../cluster/connectors.ts';
+import { within } from '../task/waits.ts';
+import { objectIn } from './bodies.ts';
+import { connectorRoutes } from './connectors.ts';
+import { loggerRoutes } from './loggers.ts';
+import { pluginRoutes } from './plugins.ts';
+import { flagOf, ok, type Reply, RestError, type RestParts, type Routes } from './route.ts';
+
+export interface RestRequest extends Call {
+  readonly method: string;
+  /** The path and the query, percent-encoded. */
+  readonly url: string;
+  /** The body's media type in lower case, without its parameters. Empty if there is none. */
+  readonly mediaType: string;
+  readonly body: string;
+}
+
+export interface RestAnswer {
+  readonly status: number;
+  /** By names in lower case. `location` is a path. */
+  readonly headers: Readonly<Record<string, string>>;
+  /** JSON, or empty. */
+  readonly body: string;
+}
+
+/** The largest configuration, with room for white space. The listener enforces it while it reads. */
+export const MAX_BODY_BYTES = 2 * MAX_CONFIG_BYTES;
+/** Proxies refuse an answer whose headers exceed 4 KiB. */
+const MAX_WARNINGS = 5;
+const MAX_WARNING_LENGTH = 300;
+
+const ROUTES: Routes = {
+  '/': { GET: async ({ client, call }) => ok(serverInfo((await client.admin.metadata({ signal: call.signal })).clusterId)) },
+  ...connectorRoutes,
+  ...pluginRoutes,
+  ...loggerRoutes,
+};
+const PATTERNS = Object.entries(ROUTES).map(([path, methods]) => ({ pattern: segmentsOf(path), methods }));
+
+const STATUSES: Partial<Record<ErrorCode, number>> = {
+  INVALID_CONFIG: 400,
+  INVALID_REQUEST: 400,
+  INVALID_TOPIC_EXCEPTION: 400,
+  UNKNOWN_TOPIC_OR_PARTITION: 400,
+  RESOURCE_NOT_FOUND: 404,
+  DUPLICATE_RESOURCE: 409,
+  NON_EMPTY_GROUP: 409,
+  ABORTED: 503,
+  CLOSED: 503,
+};
+
+/** Never rejects. A call ends after {@link CONNECT_CALL_MS}, or when the request's signal fires. */
+export async function answer(parts: RestParts, request: RestRequest): Promise<RestAnswer> {
+  try {
+    return await within(parts.environment, CONNECT_CALL_MS, request.signal, (signal) => route(parts, { ...request, signal }));
+  } catch (error) {
+    if (!(error instanceof FlotillaError)) {
+      parts.log.error('request.defect', { error });
+      return failure(500, 'This is a defect of the worker. Its log has the details.');
+    }
+    if (error.code !== 'ABORTED' || request.signal.aborted) return failure(statusOf(error), error.message);
+    const advice = 'A change may still take effect. Check that the brokers are running.';
+    return failure(504, `Request timed out after ${CONNECT_CALL_MS / 1_000} s. ${advice}`);
+  }
+}
+
+async function route(parts: RestParts, { method, url, mediaType, body, caller, signal }: RestRequest): Promise<RestAnswer> {
+  const [, path = '', search = ''] = /^([^?]*)\??(.*)$/s.exec(url) ?? [];
+  const segments = segmentsOf(path).map(decoded);
+  const fits = (part: string, at: number) => part === segments[at] || (part === '*' && segments[at] !== '');
+  const found = PATTERNS.find(({ pattern }) => pattern.length === segments.length && pattern.every(fits));
+  if (found === undefined)
+    return failure(404, 'There is no such path. The API is under /connectors, /connector-plugins and /admin/loggers.');
+  const handle = new Map(Object.entries(found.methods)).get(method === 'HEAD' ? 'GET' : method);
+  const allow = Object.keys(found.methods).join(', ');
+  if (handle === undefined) return failure(405, `This path takes only ${allow}.`, { allow });
+  const [name = '', task = ''] = segments.filter((_, at) => found.pattern[at] === '*');
+  const query = queryOf(search);
+  const asked = {
+    name,
+    task,
+    query,
+    call: { caller, signal },
+    hasDetails: flagOf(query, 'details'),
+    body: () => objectIn(body, mediaType),
+  };
+  return answerOf(await handle({ ...parts, ...asked }));
+}
+
+function answerOf({ status, body, location, warnings = [] }: Reply): RestAnswer {
+  const headers = {
+    ...(body !== undefined && { 'content-type': 'application/json' }),
+    ...(location !== undefined && { location }),
+    ...(warnings.length > 0 && { warning: warnings.slice(0, MAX_WARNINGS).map(warningOf).join(', ') }),
+  };
+  return { status, headers, body: body === undefined ? '' : JSON.stringify(body) };
+}
+
+/** The form of RFC 7234, 5.5, in which Kubernetes and Elasticsearch warn too. */
+function warningOf({ key, message }: Problem): string {
+  const text = `${key}: ${message}`.slice(0, MAX_WARNING_LENGTH);
+  return `299 - "${text.replaceAll(/[^ -~]/g, '?').replaceAll(/["\\]/g, '\\$&')}"`;
+}
+
+function failure(status: number, message: string, headers: RestAnswer['headers'] = {}): RestAnswer {
+  return { status, headers: { ...headers, 'content-type': 'application/json' }, body: JSON.stringify({ error_code: status, message }) };
+}
+
+function statusOf(error: FlotillaError): number {
+  if (error instanceof RestError) return error.status;
+  return STATUSES[error.code] ?? (error.code.endsWith('_AUTHORIZATION_FAILED') ? 403 : error.retriable ? 503 : 500);
+}
+
+function segmentsOf(path: string): string[] {
+  return (path.endsWith('/') ? path.slice(0, -1) : path).split('/').slice(1);
+}
+
+function queryOf(search: string): Map<string, string[]> {
+  const pairs = search.split('&').map((pair) => pair.replaceAll('+', ' ').split('=', 2).map(decoded));
+  return new Map([...Map.groupBy(pairs, ([name = '']) => name)].map(([name, all]) => [name, all.map(([, value = '']) => value)]));
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    throw new RestError(400, 'The URL is not percent-encoded UTF-8. Write a percent sign as %25.');
+  }
+}

@@ -1,0 +1,55 @@
+/** The calls under `/admin/loggers`. A worker has one logger, `root`. */
+import type { LogLevel } from '../../base/environment.ts';
+import { quoted } from '../../base/format-value.ts';
+import { Rights } from '../cluster/rights.ts';
+import { textAt } from './bodies.ts';
+import { type Asked, ok, type Reply, RestError, type Routes } from './route.ts';
+
+/** Log4j's levels, each with the nearest of ours. */
+const LEVELS = new Map<string, LogLevel>([
+  ['ALL', 'debug'],
+  ['TRACE', 'debug'],
+  ['DEBUG', 'debug'],
+  ['INFO', 'info'],
+  ['WARN', 'warn'],
+  ['ERROR', 'error'],
+  ['FATAL', 'error'],
+  ['OFF', 'error'],
+]);
+
+export const loggerRoutes: Routes = {
+  '/admin/loggers': { GET: async (asked) => ok({ root: await levelOf(asked) }) },
+  '/admin/loggers/*': {
+    async GET(asked) {
+      const level = await levelOf(asked);
+      requireRoot(asked.name);
+      return ok(level);
+    },
+    PUT: setLevel,
+  },
+};
+
+async function levelOf(asked: Asked) {
+  await new Rights(asked, asked.call.caller).require('describe-configs', 'cluster', undefined, asked.call.signal);
+  const { level, changedMs } = asked.logLevel.get();
+  return { level: level.toUpperCase(), last_modified: changedMs ?? null };
+}
+
+async function setLevel(asked: Asked): Promise<Reply> {
+  const { name, query, call, logLevel, log } = asked;
+  await new Rights(asked, call.caller).require('alter-configs', 'cluster', undefined, call.signal);
+  const given = textAt(asked.body().get('level'), 'level');
+  if (given === null) throw new RestError(400, 'The body needs the form {"level": "DEBUG"}.');
+  const level = LEVELS.get(given.toUpperCase());
+  if (level === undefined) throw new RestError(404, `There is no level ${quoted(given)}. Use DEBUG, INFO, WARN or ERROR.`);
+  requireRoot(name);
+  if (query.get('scope')?.[0]?.toLowerCase() === 'cluster')
+    throw new RestError(400, "scope=cluster is not supported. Leave it out, and call each worker's own port.");
+  log.warn('connect.log-level-set', { to: level, principal: call.caller.principal });
+  logLevel.set(level);
+  return ok(['root']);
+}
+
+function requireRoot(name: string): void {
+  if (name.toLowerCase() !== 'root') throw new RestError(404, `Logger ${quoted(name)} not found. A worker has one logger, root.`);
+}

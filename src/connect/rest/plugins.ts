@@ -1,0 +1,102 @@
+/** The calls under `/connector-plugins`. */
+import { quoted } from '../../base/format-value.ts';
+import { RELEASE } from '../../base/release.ts';
+import type { KeyInfo, PluginInfo, Validation } from '../task/inspector.ts';
+import { configIn } from './bodies.ts';
+import { type Asked, flagOf, ok, type Reply, RestError, type Routes } from './route.ts';
+
+/** Kafka lists plugins in this order. */
+const KINDS: readonly PluginInfo['type'][] = ['sink', 'source', 'transformation', 'predicate', 'converter'];
+/** A form has no field for these. */
+const UNLISTED: readonly KeyInfo['type'][] = ['prefix', 'ignored', 'unsupported'];
+
+export const pluginRoutes: Routes = {
+  '/connector-plugins': { GET: list },
+  '/connector-plugins/*/config': { GET: async (asked) => ok(definitionsOf((await described(asked, 404)).keys.filter(isListed))) },
+  '/connector-plugins/*/config/validate': { PUT: validate },
+};
+
+async function list({ inspector, query, call, hasDetails }: Asked): Promise<Reply> {
+  const all = (await inspector.plugins(call.signal)).toSorted((a, b) => (a.class < b.class ? -1 : 1));
+  const kinds = flagOf(query, 'connectorsOnly', true) ? KINDS.slice(0, 2) : KINDS;
+  const shown = ({ class: className, type, version = RELEASE, name, names, doc, guarantee }: PluginInfo) => ({
+    ...{ class: className, type, version },
+    ...(hasDetails && { name, names, documentation: doc, guarantee }),
+  });
+  return ok(kinds.flatMap((kind) => all.filter(({ type }) => type === kind)).map(shown));
+}
+
+async function described({ inspector, name, call }: Asked, status: number) {
+  const plugin = await inspector.describe(name, call.signal);
+  if (plugin !== undefined) return plugin;
+  throw new RestError(status, `Unknown plugin ${quoted(name)}. GET /connector-plugins?connectorsOnly=false lists them.`);
+}
+
+async function validate(asked: Asked): Promise<Reply> {
+  const config = { 'connector.class': asked.name, ...configIn(asked.body()) };
+  const { names, type } = await described(asked, 400);
+  const given = config['connector.class'].trim();
+  if (!names.includes(given))
+    throw new RestError(400, `Included connector type ${quoted(given)} does not match request type ${asked.name}`);
+  if (type !== 'source' && type !== 'sink') throw new RestError(400, `${asked.name} is a ${type}. Validate a connector that uses it.`);
+  const validation = await asked.connectors.validate(config, asked.call);
+  const { problems, warnings, guarantee } = validation;
+  const keys = keysOf(validation);
+  const errors = Map.groupBy(problems, ({ key }) => key);
+  const values = new Map(Object.entries(validation.config));
+  const configs = definitionsOf(keys).map((definition, at) => {
+    const { name, default_value: fallback } = definition;
+    const messages = (errors.get(name) ?? []).map(({ message }) => message);
+    const value = {
+      name,
+      value: values.get(name) ?? fallback,
+      recommended_values: keys[at]?.values ?? [],
+      errors: messages,
+      visible: true,
+    };
+    return { definition, value };
+  });
+  const body = { name: given, error_count: problems.length, groups: [...new Set(keys.map(({ group }) => group))], configs };
+  return { status: 200, body: { ...body, ...(asked.hasDetails && { warnings, guarantee }) }, warnings };
+}
+
+/** Each error needs an entry, also that of a key which no plugin lists. */
+function keysOf({ keys, problems }: Validation): KeyInfo[] {
+  const listed = new Map(keys.filter(isListed).map((info) => [info.key, info]));
+  const other = {
+    type: 'string',
+    isRequired: false,
+    default: undefined,
+    values: undefined,
+    importance: 'low',
+    group: 'Other',
+    doc: '',
+  } as const;
+  for (const { key } of problems) if (!listed.has(key)) listed.set(key, { ...other, key });
+  return [...listed.values()];
+}
+
+function isListed({ type }: KeyInfo): boolean {
+  return !UNLISTED.includes(type);
+}
+
+function definitionsOf(keys: readonly KeyInfo[]) {
+  const counts = new Map<string, number>();
+  return keys.map(({ key, type, isRequired, default: fallback, importance, doc, group }) => {
+    const order = (counts.get(group) ?? 0) + 1;
+    counts.set(group, order);
+    return {
+      name: key,
+      type: type === 'enum' ? 'STRING' : type.toUpperCase(),
+      required: isRequired,
+      default_value: fallback ?? null,
+      importance: importance.toUpperCase(),
+      documentation: doc,
+      group,
+      width: 'NONE',
+      display_name: key,
+      dependents: [],
+      order,
+    };
+  });
+}

@@ -1,0 +1,62 @@
+/** What the calls of the REST API are made of. */
+import type { LogLevel } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { JsonObject } from '../../base/json/tree.ts';
+import type { Problem } from '../api/settings.ts';
+import type { Access } from '../cluster/compacted-log.ts';
+import type { Call, Connectors } from '../cluster/connectors.ts';
+import type { Inspector } from '../task/inspector.ts';
+
+export interface RestParts extends Access {
+  readonly connectors: Connectors;
+  readonly inspector: Inspector;
+  readonly logLevel: {
+    /** `changedMs` is the time of the last `set`, in milliseconds since the epoch. */
+    get(): { readonly level: LogLevel; readonly changedMs: number | undefined };
+    set(level: LogLevel): void;
+  };
+}
+
+export interface Asked extends RestParts {
+  readonly call: Call;
+  /** The decoded segments at the stars of the route's path. */
+  readonly name: string;
+  readonly task: string;
+  /** Each parameter's values. */
+  readonly query: ReadonlyMap<string, readonly string[]>;
+  /** Whether the answer may have fields that Kafka's does not. Clients that are built on Kafka's classes fail on those. */
+  readonly hasDetails: boolean;
+  /** @throws RestError 400, 415 */
+  body(): JsonObject;
+}
+
+export interface Reply {
+  readonly status: number;
+  /** Becomes JSON. Default: no body. */
+  readonly body?: unknown;
+  readonly location?: string | undefined;
+  readonly warnings?: readonly Problem[];
+}
+
+/** By path, such as `/connectors/*`, and then by method. */
+export type Routes = Readonly<Record<string, Readonly<Record<string, (asked: Asked) => Promise<Reply>>>>>;
+
+/** A refusal with its HTTP status. */
+export class RestError extends FlotillaError {
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super('INVALID_REQUEST', message);
+    this.status = status;
+  }
+}
+
+export function ok(body: unknown): Reply {
+  return { status: 200, body };
+}
+
+/** As in Java, any text but `true` is false. */
+export function flagOf(query: Asked['query'], name: string, fallback = false): boolean {
+  const given = query.get(name)?.[0];
+  return given === undefined || given === '' ? fallback : given.toLowerCase() === 'true';
+}
