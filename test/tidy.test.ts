@@ -69,7 +69,7 @@ const allowed: Record<string, readonly string[]> = {
   client: ['base', 'security', 'gen', 'record', 'schema', 'values', 'rpc/types'],
   admin: ['base', 'client'],
   connect: ['base', 'schema', 'values', 'client'],
-  worker: ['base', 'security', 'record', 'platform', 'port', 'client', 'connect'],
+  worker: ['base', 'security', 'record', 'platform', 'port', 'http', 'client', 'connect'],
   testing: [
     'base',
     'security',

@@ -5,13 +5,13 @@ import type { Socket } from 'node:net';
 import type { Http2Connection } from '../port/http2-requests.ts';
 import { isEncrypted } from '../port/tls.ts';
 import { HttpError } from './errors.ts';
+import { Exchanges, type Site } from './exchanges.ts';
 import { requestOn, StreamResponse } from './http2.ts';
 import { OriginPolicy, preflightHeaders } from './origin-policy.ts';
 import { respond, send } from './respond.ts';
 import type { HttpOptions, HttpResponse } from './routes.ts';
 import { refusal } from './routes.ts';
 import { MAX_CONNECTIONS, nodeHttp, REQUEST_TIMEOUT_MS } from './server.ts';
-import { adviceFor, Site } from './site.ts';
 
 /** How long a connection that has used the API stays open without a request. Clients keep theirs in pools. */
 const KEEP_ALIVE_MS = 65_000;
@@ -32,9 +32,10 @@ interface Connection {
 }
 
 export class HttpConnections {
-  readonly #options: HttpOptions;
+  readonly #options: Omit<HttpOptions, 'site'>;
   readonly #rules: OriginPolicy;
   readonly #site: Site | undefined;
+  readonly #exchanges: Exchanges | undefined;
   readonly #server: Server;
   readonly #open = new Map<Socket, Connection>();
   readonly #closed = Promise.withResolvers<void>();
@@ -42,10 +43,12 @@ export class HttpConnections {
   #streams = 0;
   #isClosing = false;
 
-  constructor(options: HttpOptions) {
+  /** Without a site, only the routes are served. */
+  constructor(options: Omit<HttpOptions, 'site'>, site?: Site) {
     this.#options = options;
-    this.#rules = new OriginPolicy(options.names, options.site?.config.http.allowedOrigins);
-    this.#site = options.site && new Site(options.site, options.log);
+    this.#rules = new OriginPolicy(options.names, site?.allowedOrigins, site?.role);
+    this.#site = site;
+    this.#exchanges = site && new Exchanges(site);
     // Java's client offers an upgrade to HTTP/2 with ordinary requests.
     const shouldUpgradeCallback = ({ headers }: IncomingMessage) => headers.upgrade?.toLowerCase() === 'websocket';
     const settings: ServerOptions = { shouldUpgradeCallback, keepAliveTimeout: 0 };
@@ -78,7 +81,7 @@ export class HttpConnections {
   }
 
   get #hasCapacity(): boolean {
-    return !this.#isClosing && this.#open.size + this.#streams < (this.#options.site?.config.http.maxConnections ?? MAX_CONNECTIONS);
+    return !this.#isClosing && this.#open.size + this.#streams < (this.#site?.maxConnections ?? MAX_CONNECTIONS);
   }
 
   #add(socket: Socket, shared?: Http2Connection): void {
@@ -103,7 +106,7 @@ export class HttpConnections {
   /** Lets probes finish, and ends all other requests with an error. Resolves when none is left. */
   close(): Promise<void> {
     this.#isClosing = true;
-    this.#site?.close();
+    this.#exchanges?.close();
     for (const connection of this.#open.values()) {
       if (connection.waiting === 0) connection.drop();
       else if (connection.hasUsedSite) connection.timer = setTimeout(connection.drop, FAREWELL_MS);
@@ -131,20 +134,20 @@ export class HttpConnections {
     if (!this.#isClosing) clearTimeout(connection.timer);
     connection.waiting++;
     response.once('close', () => this.#responded(socket, connection));
-    const site = this.#site?.has(url) ? this.#site : undefined;
-    const refused = this.#rules.refusalOf(headers, isEncrypted(socket) ? 'https' : 'http', site?.isPublic(request) === true);
+    const exchanges = this.#site?.has(url) ? this.#exchanges : undefined;
+    const refused = this.#rules.refusalOf(headers, isEncrypted(socket) ? 'https' : 'http', this.#site?.isPublic(request) === true);
     const sharing = this.#rules.corsHeadersFor(headers);
     for (const [name, value] of Object.entries(sharing ?? {})) response.setHeader(name, value);
     if (refused !== undefined) {
       // A refused client must not occupy a connection that permitted clients need.
       response.shouldKeepAlive = false;
-      if (site === undefined) void send(response, refusal(403, refused));
-      else site.refuse(request, response, new HttpError(403, 'CLUSTER_AUTHORIZATION_FAILED', refused));
+      if (exchanges === undefined) void send(response, refusal(403, refused));
+      else exchanges.refuse(request, response, new HttpError(403, 'CLUSTER_AUTHORIZATION_FAILED', refused));
     } else if (sharing !== undefined && method === 'OPTIONS') response.writeHead(204, preflightHeaders(headers)).end();
-    else if (site === undefined) void respond(request, response, this.#options.routes, this.#site && adviceFor(url));
+    else if (exchanges === undefined) void respond(request, response, this.#options.routes, this.#site?.adviceFor(url));
     else {
       connection.hasUsedSite = true;
-      void site.serve(request, response, head);
+      void exchanges.serve(request, response, head);
     }
   }
 

@@ -85,6 +85,11 @@ export function confluentErrorBody(error: FlotillaError): { readonly error_code:
   return { error_code: number, message: error.message, ...(error instanceof HttpError && error.extras.details) };
 }
 
+/** The error body for Kafka Connect's paths. */
+export function connectErrorBody(error: FlotillaError): { readonly error_code: number; readonly message: string } {
+  return { error_code: statusOf(error), message: error.message };
+}
+
 export function errorHeaders(error: FlotillaError): OutgoingHttpHeaders {
   return { ...([429, 503].includes(statusOf(error)) && { 'retry-after': '1' }), ...(error instanceof HttpError && error.extras.headers) };
 }

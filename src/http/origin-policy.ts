@@ -12,12 +12,14 @@ const ADDRESS = /^(?:localhost|\d+(?:\.\d+){3}|\[[\da-f:.%]+\])$/i;
 export class OriginPolicy {
   readonly #names: ReadonlySet<string>;
   readonly #origins: ReadonlySet<string>;
+  readonly #role: string;
 
   /**
    * `names` are this machine's host names. `origins` are the pages that may call. Their hosts count as names, because a proxy forwards its
    * own host name.
    */
-  constructor(names: readonly string[], origins: readonly string[] = []) {
+  constructor(names: readonly string[], origins: readonly string[] = [], role = 'broker') {
+    this.#role = role;
     const ofOrigins = origins.map((origin) => hostIn(origin.replace(/^.*\/\//, '')));
     this.#names = new Set([...names, ...ofOrigins].map((name) => name.toLowerCase()));
     this.#origins = new Set(origins);
@@ -28,12 +30,12 @@ export class OriginPolicy {
     const host = hostIn(headers.host).toLowerCase();
     // A client that sends no Host header is not a browser.
     if (host !== '' && !ADDRESS.test(host) && !this.#names.has(host))
-      return `This broker does not know itself as ${host}. Use its address, or add the name to flotilla.http.allowed.hosts.`;
+      return `This ${this.#role} does not know itself as ${host}. Use its address, or add the name to flotilla.http.allowed.hosts.`;
     const { origin, 'sec-fetch-site': site = 'none', 'sec-fetch-dest': destination } = headers;
     if (origin !== undefined && this.#origins.has(origin)) return undefined;
     const isOwn = origin === undefined || origin === `${scheme}://${headers.host}`;
     if (isOwn && (site === 'none' || site === 'same-origin' || (isPublic && destination === 'document'))) return undefined;
-    return `Pages of other origins may not call this broker. To allow ${origin ?? 'one'}, add it to flotilla.http.allowed.origins.`;
+    return `Pages of other origins may not call this ${this.#role}. To allow ${origin ?? 'one'}, add it to flotilla.http.allowed.origins.`;
   }
 
   /** Returns the CORS headers that let a listed origin read a response, or undefined if the origin is not listed. */

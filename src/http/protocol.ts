@@ -7,7 +7,7 @@ import { refuseInHttp } from '../port/refusal.ts';
 import type { HttpConnections } from './connections.ts';
 import type { HttpOptions } from './routes.ts';
 
-const METHODS = ['GET ', 'HEAD ', 'POST ', 'PUT ', 'DELETE ', 'OPTIONS ', 'PATCH ', 'TRACE ', 'CONNECT '];
+export const METHODS = ['GET ', 'HEAD ', 'POST ', 'PUT ', 'DELETE ', 'OPTIONS ', 'PATCH ', 'TRACE ', 'CONNECT '];
 
 export class HttpProtocol implements Protocol {
   readonly name = 'HTTP';
@@ -34,13 +34,19 @@ export class HttpProtocol implements Protocol {
 
   /** Loads the HTTP code on demand, so a broker without HTTP clients never loads it. */
   #whenLoaded(serve: (connections: HttpConnections) => void, socket: Socket): void {
-    this.#connections ??= import('./connections.ts').then((loaded) => new loaded.HttpConnections(this.#options));
+    this.#connections ??= this.#load();
     this.#connections.then(serve, (error: unknown) => {
       // The program's files may have been replaced while it runs. That must not crash it.
       this.#connections = undefined;
       this.#options.log.warn('http.load-failed', { error: messageOf(error) });
       socket.destroy();
     });
+  }
+
+  async #load(): Promise<HttpConnections> {
+    const { site, ...options } = this.#options;
+    const [{ HttpConnections }, { BrokerSite }] = await Promise.all([import('./connections.ts'), import('./site.ts')]);
+    return new HttpConnections(options, site && new BrokerSite(site, options.log));
   }
 
   refuse(socket: Socket, error: FlotillaError): void {

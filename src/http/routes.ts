@@ -1,6 +1,7 @@
 /** Types for the operational HTTP routes. */
 import type { OutgoingHttpHeaders } from 'node:http';
 import type { Readable, Writable } from 'node:stream';
+import type { ConnectionOptions } from 'node:tls';
 import type { Logger } from '../base/environment.ts';
 import type { Login } from '../broker/access/logins/logins.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
@@ -55,6 +56,10 @@ export interface SiteOptions {
   readonly served: () => BrokerOperations | undefined;
   /** Ends the process after an invariant is violated. */
   readonly fatal: (error: Error) => void;
+  /** Returns the options for a TLS connection to a worker. Default: Node's certificate authorities. */
+  readonly workerTls?: (() => ConnectionOptions) | undefined;
+  /** Set under `flotilla dev`, which starts a worker when this is called. */
+  readonly needsWorker?: (() => void) | undefined;
 }
 
 export interface HttpOptions {

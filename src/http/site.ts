@@ -1,17 +1,16 @@
 /** Routes everything that a listener serves besides its probes. Each part is loaded at its first request. */
 import type { IncomingMessage } from 'node:http';
+import { isConnectPath, serverInfo } from '../base/connect-http.ts';
 import type { Logger } from '../base/environment.ts';
-import { FlotillaError } from '../base/errors.ts';
 import { failureOf } from '../broker/operations/failures.ts';
-import { nodeEnvironment } from '../platform/environment.ts';
-import { RequestMemory } from '../port/request-memory.ts';
 import { isRegistryPath } from '../registry/paths.ts';
-import { confluentErrorBody, errorBody, errorHeaders, HttpError, statusOf } from './errors.ts';
-import { clientDisconnected, Exchange, type ExchangeLimits, MAX_HELD_BYTES, STALL_TIMEOUT_MS } from './exchange.ts';
+import { confluentErrorBody, connectErrorBody, errorBody, errorHeaders, HttpError, statusOf } from './errors.ts';
+import type { Exchange } from './exchange.ts';
+import type { Site } from './exchanges.ts';
 import { authenticate } from './request-context.ts';
-import type { HttpResponse, SiteOptions } from './routes.ts';
+import type { SiteOptions } from './routes.ts';
 
-type Part = 'root' | 'console' | 'api' | 'registry';
+type Part = 'root' | 'console' | 'api' | 'registry' | 'connect';
 
 /** Node looks a module up again at each `import()`, which costs more than a request. */
 function lazily<T>(load: () => Promise<T>): () => Promise<T> {
@@ -28,35 +27,29 @@ function lazily<T>(load: () => Promise<T>): () => Promise<T> {
 const consoleFiles = lazily(() => import('./console-files.ts'));
 const api = lazily(() => import('./api/serve.ts'));
 const registry = lazily(() => import('./registry.ts'));
+const workerProxy = lazily(() => import('./worker-proxy.ts'));
 
 function partOf(url: string): Part | undefined {
   const path = url.split('?', 1)[0] ?? '';
   if (path === '/') return 'root';
   if (/^\/console(?:\/|$)/.test(path) || path === '/api/client.js') return 'console';
   if (/^\/(?:api|v3|kafka\/v3)(?:\/|$)/.test(path)) return 'api';
+  if (isConnectPath(path)) return 'connect';
   return isRegistryPath(path) ? 'registry' : undefined;
 }
 
-/** Tells a client that asked for an unknown path where to find what it probably wants. */
-export function adviceFor(url: string): string {
-  const path = url.split('?', 1)[0] ?? '';
-  if (path.startsWith('//')) return "The path begins with two slashes. Remove the slash at the end of the client's base URL.";
-  if (/^\/(?:topics|consumers|brokers)(?:\/|$)/.test(path))
-    return "Version 2 of Confluent's REST Proxy is not supported. Use version 3 under /v3, or the REST API under /api.";
-  return 'The REST API is under /api and /v3, the schema registry under /subjects and /schemas, and the console under /console/.';
-}
-
-export class Site {
+export class BrokerSite implements Site {
+  readonly role = 'broker';
+  readonly allowedOrigins: readonly string[];
+  readonly maxConnections: number;
   readonly #options: SiteOptions;
   readonly #log: Logger;
-  readonly #bounds: ExchangeLimits;
-  readonly #open = new Set<Exchange>();
-  #isClosed = false;
 
   constructor(options: SiteOptions, log: Logger) {
     this.#options = options;
     this.#log = log;
-    this.#bounds = { memory: new RequestMemory(nodeEnvironment, () => MAX_HELD_BYTES), stallTimeoutMs: STALL_TIMEOUT_MS };
+    this.allowedOrigins = options.config.http.allowedOrigins;
+    this.maxConnections = options.config.http.maxConnections;
   }
 
   has(url: string): boolean {
@@ -69,36 +62,15 @@ export class Site {
     return method === 'GET' && (part === 'root' || part === 'console');
   }
 
-  /** Never rejects. `head` is set for a WebSocket request, and holds the bytes that followed the request. */
-  async serve(request: IncomingMessage, response: HttpResponse, head: Buffer | undefined): Promise<void> {
-    const exchange = new Exchange(request, response, this.#bounds);
-    const { socket } = request;
-    // Listen on the socket, because Node does not close a pipelined response that is still waiting for its turn.
-    const gone = () => exchange.abort(clientDisconnected());
-    socket.once('close', gone);
-    this.#open.add(exchange);
-    try {
-      if (this.#isClosed) throw stopping();
-      await this.#route(exchange, head);
-    } catch (error) {
-      this.#fail(exchange, error);
-    } finally {
-      socket.off('close', gone);
-      this.#open.delete(exchange);
-      exchange.release();
-    }
+  adviceFor(url: string): string {
+    const path = url.split('?', 1)[0] ?? '';
+    if (path.startsWith('//')) return "The path begins with two slashes. Remove the slash at the end of the client's base URL.";
+    if (/^\/(?:topics|consumers|brokers)(?:\/|$)/.test(path))
+      return "Version 2 of Confluent's REST Proxy is not supported. Use version 3 under /v3, or the REST API under /api.";
+    return 'The REST API is under /api and /v3, the schema registry under /subjects and /schemas, Kafka Connect under /connectors, and the console under /console/.';
   }
 
-  refuse(request: IncomingMessage, response: HttpResponse, error: FlotillaError): void {
-    this.#fail(new Exchange(request, response, this.#bounds), error);
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    for (const exchange of this.#open) exchange.abort(stopping());
-  }
-
-  async #route(exchange: Exchange, head: Buffer | undefined): Promise<void> {
+  async route(exchange: Exchange, head: Buffer | undefined): Promise<void> {
     const { hasApi, hasRegistry } = this.#options.config.http;
     const part = partOf(exchange.path);
     if (part === 'root') return this.#root(exchange);
@@ -107,31 +79,38 @@ export class Site {
     if (part === 'console') return (await consoleFiles()).serveConsole(exchange);
     using requestContext = await authenticate(exchange, this.#options);
     if (part === 'registry') await (await registry()).serveRegistry(exchange, requestContext);
+    else if (part === 'connect') await (await workerProxy()).passToWorker(exchange, requestContext, this.#options);
     else await (await api()).serveApi(exchange, requestContext, head);
   }
 
-  #root(exchange: Exchange): void {
+  async #root(exchange: Exchange): Promise<void> {
     const isBrowser = exchange.method === 'GET' && exchange.request.headers.accept?.includes('text/html') === true;
     // Java's HttpURLConnection asks for text/html too.
     const isJava = exchange.request.headers['user-agent']?.startsWith('Java/') === true;
     // Relative, so that it also works under a proxy's prefix.
     if (isBrowser && !isJava && this.#options.config.http.hasApi) exchange.send(302, { location: 'console/' });
-    else exchange.send(200, { 'content-type': 'application/json' }, '{}');
+    else exchange.send(200, { 'content-type': 'application/json' }, JSON.stringify(serverInfo(await this.#clusterIdFor(exchange))));
   }
 
-  #fail(exchange: Exchange, thrown: unknown): void {
+  /** The root answers every caller, but only one that has logged in learns the cluster's id. */
+  async #clusterIdFor(exchange: Exchange): Promise<string | undefined> {
+    const { guard, listener } = this.#options;
+    // A request without a login must not count as a failed login.
+    if (exchange.request.headers.authorization === undefined && guard.challengesOf(listener).length > 0) return undefined;
+    using context = await authenticate(exchange, this.#options).catch(() => undefined);
+    return context?.served.broker.metadata.image.clusterId;
+  }
+
+  fail(exchange: Exchange, thrown: unknown): void {
     const { signal, response, path } = exchange;
     // The details report how far an interrupted request got.
     const hasDetails = thrown instanceof HttpError && thrown.extras.details !== undefined;
     const error = failureOf({ log: this.#log, fatal: this.#options.fatal }, signal.aborted && !hasDetails ? signal.reason : thrown);
     if (response.headersSent) return void response.destroy();
-    const body = /^\/(?:api|console)(?:\/|$)/.test(path) ? errorBody(error) : confluentErrorBody(error);
+    const bodyOf = /^\/(?:api|console)(?:\/|$)/.test(path) ? errorBody : isConnectPath(path) ? connectErrorBody : confluentErrorBody;
+    const body = bodyOf(error);
     exchange.send(statusOf(error), { ...errorHeaders(error), 'content-type': 'application/json' }, `${JSON.stringify(body)}\n`);
   }
-}
-
-function stopping(): FlotillaError {
-  return new FlotillaError('BROKER_NOT_AVAILABLE', 'This broker is stopping. Try again, or ask another one.');
 }
 
 function isOff(what: string, key: string): HttpError {

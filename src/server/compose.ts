@@ -31,7 +31,7 @@ import { SingleStreamProtocol } from '../rpc/single-stream/protocol.ts';
 
 /**
  * `guard` checks the logins and permissions of HTTP requests, and `probes` answers /livez, /readyz, /metrics and /debug. Pass both if the
- * probes already listen, as they do while a production broker starts.
+ * probes already listen, as they do while a production broker starts. `needsWorker` asks `flotilla dev` for a worker.
  */
 export async function composeBroker(
   config: BrokerConfig,
@@ -39,6 +39,7 @@ export async function composeBroker(
   fatal: (error: Error) => void,
   guard = new HttpGuard(config.security),
   probes = new Probes(config, guard),
+  needsWorker?: () => void,
 ): Promise<Broker> {
   const limit = openFileLimit();
   const { file } = config.security.audit;
@@ -73,7 +74,8 @@ export async function composeBroker(
         admit: (host) => quotas.admit(host),
         tls: ({ name }) => tls?.serving(name),
         protocols: ({ name }) => {
-          const site = { guard, served: () => served, listener: name, config, fatal };
+          const workerTls = tls?.calling(config.interBrokerListener) ?? tls?.calling(name);
+          const site = { guard, served: () => served, listener: name, config, fatal, workerTls, needsWorker };
           const http = new HttpProtocol({ routes: probes.routesOf(name), site, names: namesOf(config), log });
           return [
             new SingleStreamProtocol({ listener: name, service, log }),

@@ -39,7 +39,8 @@ export async function runBroker(run: BrokerRun): Promise<void> {
   try {
     const guard = new HttpGuard(config.security);
     const probes = await Probes.open(config, guard, supervision?.others);
-    const broker = await composeBroker(config, log, fatal, guard, probes);
+    const needsWorker = parent === undefined || supervision !== undefined ? undefined : () => parent.send({ type: 'needs-worker' });
+    const broker = await composeBroker(config, log, fatal, guard, probes, needsWorker);
     supervision?.started(broker);
     const ready = broker.ready(signal).then(
       () => {

@@ -39,6 +39,7 @@ it.each([
   ['GET /topics', 404, 'Use version 3 under /v3'],
   ['POST //subjects/a/versions', 405, 'two slashes'],
   ['GET /records', 404, 'under /api'],
+  ['GET /connector', 404, 'Kafka Connect under /connectors'],
   ['POST /metrics', 405, 'Only GET and HEAD'],
 ])('%s is told what to ask for instead', async (line, code, advice) => {
   expect(await raw(line)).toMatch(new RegExp(`^HTTP/1.1 ${code}.*${advice}`, 's'));
@@ -51,9 +52,11 @@ describe('the root', () => {
   });
 
   it.each([[[]], [['Accept: text/html, image/gif', 'User-Agent: Java/21']], [['Upgrade: h2c', 'Connection: Upgrade']]])(
-    'answers others as a registry does: %j',
+    'answers others as Kafka Connect does: %j',
     async (headers) => {
-      expect(await raw('GET /', headers)).toMatch(/^HTTP\/1.1 200[\s\S]*\r\n\{\}$/);
+      expect(await raw('GET /', headers)).toMatch(
+        /^HTTP\/1.1 200[\s\S]*\r\n\{"version":"4\.3\.1","commit":"flotilla-.+","kafka_cluster_id":"\w+"\}$/,
+      );
     },
   );
 });

@@ -32,6 +32,8 @@ export interface OtherBrokers {
     transfer: { readonly topic: string; readonly partition: number; readonly to: BrokerId },
     limits: CallLimits,
   ): Promise<void>;
+  /** The client ids of a group's connected members. The broker is the group's coordinator. */
+  connectedClients(broker: BrokerId, groupId: string, limits: CallLimits): Promise<readonly string[]>;
   /** That broker's own settings. */
   describeConfigs(broker: BrokerId, limits: CallLimits): Promise<readonly DescribedSetting[]>;
   /**

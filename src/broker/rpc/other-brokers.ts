@@ -12,6 +12,7 @@ import {
   TransferLeaderRequestSchema,
 } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
+import { DescribeGroupRequestSchema, Groups } from '../../gen/flotilla/v1/group_pb.ts';
 import { DescribeReplicasRequestSchema } from '../../gen/flotilla/v1/raft_groups_pb.ts';
 import type { CallOptions, Connect, RpcChannel } from '../../rpc/types.ts';
 import type { CallLimits } from '../operations/call.ts';
@@ -80,6 +81,14 @@ export class BrokerChannels implements OtherBrokers {
     const { timeoutMs } = limits;
     const request = create(TransferLeaderRequestSchema, { topic, partition, toBroker: to, timeoutMs });
     await this.#forward(broker, limits, (channel, options) => channel.unary(Admin.method.transferLeader, request, options));
+  };
+
+  connectedClients: OtherBrokers['connectedClients'] = async (broker, groupId, limits) => {
+    const request = create(DescribeGroupRequestSchema, { groupId });
+    const { members } = await this.#forward(broker, limits, (channel, options) =>
+      channel.unary(Groups.method.describeGroup, request, options),
+    );
+    return members.filter(({ connected }) => connected).map(({ clientId }) => clientId);
   };
 
   describeConfigs: OtherBrokers['describeConfigs'] = async (broker, limits) => {

@@ -1,19 +1,68 @@
-/** A worker's port: Kafka Connect's REST API, probes and metrics. */
+/** A worker's port: Kafka Connect's REST API, probes and metrics, by HTTP/1.1 and HTTP/2. */
+import { performServerHandshake } from 'node:http2';
+import type { Socket } from 'node:net';
+import { HttpConnections } from '../../http/connections.ts';
+import { METHODS } from '../../http/protocol.ts';
 import { openPorts } from '../../port/port.ts';
+import { beginsWith, type Protocol } from '../../port/protocol.ts';
+import { refuseInHttp } from '../../port/refusal.ts';
 import type { ListenerOptions } from './options.ts';
+import { WorkerSite } from './site.ts';
 
 export type { ListenerOptions, ListenerTls, StartedWorker } from './options.ts';
 
 export interface WorkerListener {
   /** The actual port, also if port 0 was requested. */
   readonly port: number;
-  /** Stops accepting connections, lets calls finish until the deadline, and closes the rest. */
+  /** Stops accepting connections, and ends the open calls with 503. Their answers have until the deadline to be read. */
   close(deadlineMs: number): Promise<void>;
 }
 
+const MAX_STREAMS = 100;
+/** How long a connection may stay silent before its first request. */
+const SILENT_MS = 30_000;
+
 /** Open it before the runtime starts, because the worker's URL needs the port. @throws FlotillaError LISTENER, INVALID_CONFIG */
-export async function openListener({ address, tls, log }: ListenerOptions): Promise<WorkerListener> {
-  // Provisional: it binds the port, and serves nothing yet.
-  const ports = await openPorts({ listeners: [{ name: 'worker', ...address }], protocols: () => [], tls: () => tls, log });
+export async function openListener(options: ListenerOptions): Promise<WorkerListener> {
+  const { address, tls, names, log } = options;
+  const site = new WorkerSite(options);
+  const connections = new HttpConnections({ routes: site.probes, names, log }, site);
+  const http: Protocol = {
+    name: 'HTTP',
+    recognizes: (first) => beginsWith(first, METHODS),
+    take: (socket) => connections.take(socket),
+    refuse: (socket, error) => refuseInHttp(socket, error.message),
+    close: () => connections.close(),
+  };
+  const http2: Protocol = {
+    name: 'HTTP/2',
+    recognizes: (first) => beginsWith(first, ['PRI ']),
+    take: (socket) => serveHttp2(socket, connections),
+    close: async () => {},
+  };
+  const settings = { maxIdleMs: SILENT_MS, max: site.maxConnections, maxPerAddress: site.maxConnections, maxByHost: new Map() };
+  const ports = await openPorts({
+    listeners: [{ name: 'worker', ...address }],
+    protocols: () => [http, http2],
+    tls: () => tls,
+    settings: () => settings,
+    log,
+  });
   return { port: Number(ports.addresses.get('worker')?.split(':').at(-1)), close: (deadlineMs) => ports.close(deadlineMs) };
+}
+
+function serveHttp2(socket: Socket, connections: HttpConnections): void {
+  const session = performServerHandshake(socket, { settings: { maxConcurrentStreams: MAX_STREAMS } });
+  const silent = setTimeout(() => session.destroy(), SILENT_MS);
+  const connection = { socket, claim: () => clearTimeout(silent), release: () => session.close() };
+  session.once('close', connection.claim);
+  // A session or a stream that fails also closes, which is all that its requests need to know.
+  session.on('error', () => {});
+  session.on('stream', (stream, headers) =>
+    connections.takeStream(
+      stream.on('error', () => {}),
+      headers,
+      connection,
+    ),
+  );
 }

@@ -1,0 +1,68 @@
+/** The open requests to a site. Each ends when its client is gone, or when the process stops. */
+import type { IncomingMessage } from 'node:http';
+import { FlotillaError } from '../base/errors.ts';
+import { nodeEnvironment } from '../platform/environment.ts';
+import { RequestMemory } from '../port/request-memory.ts';
+import { clientDisconnected, Exchange, type ExchangeLimits, MAX_HELD_BYTES, STALL_TIMEOUT_MS } from './exchange.ts';
+import type { HttpResponse } from './routes.ts';
+
+/** Everything that a listener serves besides its probes. */
+export interface Site {
+  /** How messages name the process. */
+  readonly role: 'broker' | 'worker';
+  readonly allowedOrigins: readonly string[];
+  readonly maxConnections: number;
+  has(url: string): boolean;
+  /** Whether a link on any other site may lead here. */
+  isPublic(request: IncomingMessage): boolean;
+  /** Tells a client that asked for an unknown path where to find what it probably wants. */
+  adviceFor(url: string): string;
+  /** `head` is set for a WebSocket request, and holds the bytes that followed the request. */
+  route(exchange: Exchange, head: Buffer | undefined): Promise<void>;
+  /** Answers a request that was refused, or whose `route` has thrown. */
+  fail(exchange: Exchange, thrown: unknown): void;
+}
+
+export class Exchanges {
+  readonly #site: Site;
+  readonly #bounds: ExchangeLimits = { memory: new RequestMemory(nodeEnvironment, () => MAX_HELD_BYTES), stallTimeoutMs: STALL_TIMEOUT_MS };
+  readonly #open = new Set<Exchange>();
+  #isClosed = false;
+
+  constructor(site: Site) {
+    this.#site = site;
+  }
+
+  /** Never rejects. */
+  async serve(request: IncomingMessage, response: HttpResponse, head: Buffer | undefined): Promise<void> {
+    const exchange = new Exchange(request, response, this.#bounds);
+    const { socket } = request;
+    // Listen on the socket, because Node does not close a pipelined response that is still waiting for its turn.
+    const gone = () => exchange.abort(clientDisconnected());
+    socket.once('close', gone);
+    this.#open.add(exchange);
+    try {
+      if (this.#isClosed) throw this.#stopping();
+      await this.#site.route(exchange, head);
+    } catch (error) {
+      this.#site.fail(exchange, error);
+    } finally {
+      socket.off('close', gone);
+      this.#open.delete(exchange);
+      exchange.release();
+    }
+  }
+
+  refuse(request: IncomingMessage, response: HttpResponse, error: FlotillaError): void {
+    this.#site.fail(new Exchange(request, response, this.#bounds), error);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const exchange of this.#open) exchange.abort(this.#stopping());
+  }
+
+  #stopping(): FlotillaError {
+    return new FlotillaError('BROKER_NOT_AVAILABLE', `This ${this.#site.role} is stopping. Try again, or ask another one.`);
+  }
+}

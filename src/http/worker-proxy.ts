@@ -1,0 +1,177 @@
+/**
+ * Passes Kafka Connect's calls on to a worker, with the caller's password or token. The worker checks them again, because it cannot tell a
+ * broker from any other caller. What it cannot see for itself, a certificate or the caller's address, is refused here.
+ */
+import { once } from 'node:events';
+import type { ClientRequest, IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http';
+import { connect, isIP, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+import { abortError } from '../base/abort.ts';
+import { CALLER_HEADER, CONNECT_CALL_MS, WORKER_HEADER } from '../base/connect-http.ts';
+import { FlotillaError, sentenceOf } from '../base/errors.ts';
+import { pause } from '../base/pause.ts';
+import { liveWorkers } from '../broker/operations/workers.ts';
+import { within } from '../broker/time/deadline.ts';
+import { isEncrypted } from '../port/tls.ts';
+import { isLoopback } from '../security/address.ts';
+import { HttpError } from './errors.ts';
+import type { Exchange } from './exchange.ts';
+import type { RequestContext } from './request-context.ts';
+import type { SiteOptions } from './routes.ts';
+import { nodeHttp } from './server.ts';
+
+type ProxyOptions = Pick<SiteOptions, 'workerTls' | 'needsWorker'>;
+
+/** How long a call waits for the workers' group while it has no coordinator, and for a worker that `flotilla dev` starts. */
+const LOOKUP_MS = 10_000;
+const START_MS = 30_000;
+const POLL_MS = 100;
+const CONNECT_MS = 3_000;
+const MAX_TRIED = 8;
+const MAX_REFUSAL_BYTES = 64 << 10;
+/** The worker's own deadline comes first, because it knows more about the reason. */
+const ANSWER_MS = CONNECT_CALL_MS + 15_000;
+
+const REQUEST_HEADERS = ['content-type', 'content-length'];
+const ANSWER_HEADERS = ['content-length', 'allow', 'warning', 'retry-after'];
+
+export async function passToWorker(exchange: Exchange, context: RequestContext, options: ProxyOptions): Promise<void> {
+  const { broker } = context.served;
+  const workers = await findWorkers(context, options, exchange.signal);
+  refuseUnseen(context, workers);
+  const authorization = context.login.mechanism === 'none' ? undefined : exchange.request.headers.authorization;
+  const failures: string[] = [];
+  for (const worker of workers.slice(0, MAX_TRIED)) {
+    const socket = await dial(worker, authorization !== undefined, options, exchange.signal).catch((error: unknown) => {
+      if (exchange.signal.aborted) throw error;
+      failures.push(`${worker.origin}: ${sentenceOf(error)}`);
+    });
+    if (socket === undefined) continue;
+    const caller = { [CALLER_HEADER]: encodeURIComponent(context.caller.principal), ...(authorization !== undefined && { authorization }) };
+    const what = `waiting for the worker ${worker.origin}, where a change may still take effect`;
+    // From here on the worker may apply the call, so no other one gets it.
+    const relayed = within(broker.environment, ANSWER_MS, exchange.signal, what, (signal) =>
+      relay(exchange, worker, socket, caller, signal),
+    );
+    return relayed.finally(() => socket.destroy());
+  }
+  throw new FlotillaError('BROKER_NOT_AVAILABLE', `This broker cannot reach a worker. ${failures.join(' ')}`);
+}
+
+/** Returns at least one, and always in the same order, so that successive calls about loggers reach the same worker. */
+async function findWorkers({ served }: RequestContext, { needsWorker }: ProxyOptions, signal: AbortSignal): Promise<URL[]> {
+  const { environment } = served.broker;
+  const endMs = environment.monotonicMs() + (needsWorker === undefined ? LOOKUP_MS : START_MS);
+  for (let hasAsked = false; ; await pause(environment, POLL_MS, signal, abortError)) {
+    const urls = await liveWorkers(served, { signal, timeoutMs: LOOKUP_MS }).catch((error: unknown) => {
+      if (error instanceof FlotillaError && error.retriable && environment.monotonicMs() < endMs) return undefined;
+      throw error;
+    });
+    if (urls === undefined) continue;
+    const workers = urls.flatMap((url) => (/^https?:\/\//.test(url) && URL.canParse(url) ? new URL(url) : []));
+    if (workers.length > 0) return workers;
+    if (needsWorker === undefined)
+      throw new FlotillaError(
+        'BROKER_NOT_AVAILABLE',
+        'No worker is running, and connectors run in workers. Start one with `flotilla worker`.',
+      );
+    if (environment.monotonicMs() >= endMs)
+      throw new FlotillaError(
+        'BROKER_NOT_AVAILABLE',
+        `No worker has started in ${START_MS / 1_000} s. See the output of \`flotilla dev\`.`,
+      );
+    if (!hasAsked) needsWorker();
+    hasAsked = true;
+  }
+}
+
+function refuseUnseen({ caller: { principal }, login, served }: RequestContext, workers: readonly URL[]): void {
+  const { config, metadata } = served.broker;
+  const refused = (why: string) =>
+    new HttpError(403, 'CLUSTER_AUTHORIZATION_FAILED', `${why} Call a worker's own port, such as ${workers[0]?.origin}.`);
+  if (login.mechanism === 'certificate') throw refused('A broker cannot pass a client certificate on to a worker.');
+  if (!config.security.hasAuthorizer || config.security.superUsers.has(principal)) return;
+  for (const [, acl] of metadata.image.security.acls)
+    if (acl.host !== '*' && (acl.principal === principal || acl.principal === 'User:*'))
+      throw refused(`An ACL of ${acl.principal} names a host, and a worker would see this broker's address in place of yours.`);
+}
+
+/** Each call has its own connection. On one that is reused, a failure would not tell whether the worker has received the call. */
+async function dial(
+  { protocol, hostname, port }: URL,
+  hasSecret: boolean,
+  { workerTls }: ProxyOptions,
+  signal: AbortSignal,
+): Promise<Socket> {
+  const [host, hasTls] = [hostname.replace(/^\[|\]$/g, ''), protocol === 'https:'];
+  if (hasSecret && !hasTls && !isLoopback(host))
+    throw new Error('A password or token is not sent to another machine without TLS. Give the worker TLS.');
+  const address = { host, port: Number(port || (hasTls ? 443 : 80)), noDelay: true };
+  const socket = hasTls
+    ? connectTls({ ...address, ...(isIP(host) === 0 && { servername: host }), ...workerTls?.(), rejectUnauthorized: true })
+    : connect(address);
+  socket.on('error', () => socket.destroy());
+  const timer = setTimeout(() => socket.destroy(new Error(`It accepted no connection in ${CONNECT_MS / 1_000} s.`)), CONNECT_MS);
+  try {
+    await once(socket, hasTls ? 'secureConnect' : 'connect', { signal });
+    return socket;
+  } catch (error) {
+    socket.destroy();
+    throw error;
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+async function relay(exchange: Exchange, worker: URL, socket: Socket, caller: OutgoingHttpHeaders, signal: AbortSignal): Promise<void> {
+  const { method, request: given } = exchange;
+  // Node would send the body of a DELETE or a GET without any framing.
+  const framing = given.headers['transfer-encoding'] === undefined ? {} : { 'transfer-encoding': 'chunked' };
+  const headers = { ...picked(given.headers, REQUEST_HEADERS), ...framing, ...caller, host: worker.host };
+  const request = nodeHttp.request({ method, path: given.url, headers, createConnection: () => socket });
+  const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
+  const lost = (why: string) => new HttpError(502, 'NETWORK_EXCEPTION', `The worker ${worker.origin} ${why}`);
+  request.on('error', () => reject(lost('closed the connection. The call may have taken effect, so check before you repeat it.')));
+  request.once('response', resolve);
+  const answered = new AbortController();
+  upload(exchange, request, AbortSignal.any([signal, answered.signal])).catch(reject);
+  const response = await promise.finally(() => answered.abort());
+  if (response.headers[WORKER_HEADER] === undefined) throw lost('is not at its address. Another server has answered.');
+  const path = response.headers.location?.replace(/^\w+:\/\/[^/]*/, '');
+  const origin = given.headers.host === undefined ? '' : `${isEncrypted(given.socket) ? 'https' : 'http'}://${given.headers.host}`;
+  // The type is fixed, because a page from a worker would have the origin of the console.
+  const shown = {
+    ...picked(response.headers, ANSWER_HEADERS),
+    'content-type': 'application/json',
+    ...(path && { location: origin + path }),
+  };
+  const status = response.statusCode ?? 502;
+  const chunks = withErrors(response, () => lost('broke off its answer.'));
+  const isShort = Number(response.headers['content-length']) <= MAX_REFUSAL_BYTES;
+  if (given.complete || !exchange.hasBody || !isShort) return exchange.stream(status, shown, chunks);
+  // The worker has refused the call before the end of its body. `send` drops the rest, so that the client can read the reason.
+  exchange.send(status, shown, Buffer.concat(await Array.fromAsync(chunks)));
+}
+
+async function upload(exchange: Exchange, request: ClientRequest, signal: AbortSignal): Promise<void> {
+  if (exchange.hasBody) {
+    for await (const chunk of exchange.chunks(signal)) {
+      if (!request.write(chunk)) await once(request, 'drain', { signal });
+      exchange.release();
+    }
+  }
+  request.end();
+}
+
+/** Node's own errors would be reported as those of a disk. */
+async function* withErrors(response: IncomingMessage, failure: () => Error): AsyncGenerator<Buffer> {
+  try {
+    yield* response;
+  } catch {
+    throw failure();
+  }
+}
+
+function picked(headers: IncomingHttpHeaders, names: readonly string[]): OutgoingHttpHeaders {
+  return Object.fromEntries(Object.entries(headers).filter(([name]) => names.includes(name)));
+}

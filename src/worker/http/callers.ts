@@ -1,0 +1,161 @@
+/** Finds out who is calling. A worker has no users of its own, so it tries the caller's login at the cluster. */
+import { createHash } from 'node:crypto';
+import { abortable } from '../../base/abort.ts';
+import { fromBase64 } from '../../base/base64.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Client, SaslOptions } from '../../client/index.ts';
+import { HttpError } from '../../http/errors.ts';
+import { nodeEnvironment } from '../../platform/environment.ts';
+import { ANONYMOUS, userPrincipal } from '../../security/principal.ts';
+import { type PrincipalMapper, principalMapper } from '../../security/principal-mapping.ts';
+import { bearerToken } from '../../security/sasl.ts';
+import type { ListenerOptions } from './options.ts';
+
+export interface Credentials {
+  readonly authorization: string | undefined;
+  /** The subject of a verified client certificate. */
+  readonly certificate: string | undefined;
+}
+
+/** A revoked login is accepted for at most this long. */
+export const REMEMBER_MS = 5_000;
+const MAX_REMEMBERED = 1_000;
+const MAX_WAITING = 32;
+const ASK_MS = 10_000;
+const CHALLENGES = { 'www-authenticate': ['Basic realm="flotilla", charset="UTF-8"', 'Bearer realm="flotilla"'] };
+
+export class Callers {
+  readonly #connectAs: ListenerOptions['connectAs'];
+  readonly #mapper: PrincipalMapper;
+  /** The cluster's answers, also its refusals, by question. The oldest comes first. */
+  readonly #answers = new Map<string, { readonly answer: Promise<unknown>; untilMs: number }>();
+  #waiting = 0;
+
+  /** @throws FlotillaError INVALID_CONFIG if the mapping rules are invalid */
+  constructor({ connectAs, tls }: Pick<ListenerOptions, 'connectAs' | 'tls'>) {
+    this.#connectAs = connectAs;
+    this.#mapper = principalMapper(tls?.principalMappingRules ?? 'DEFAULT');
+  }
+
+  /** `client` is the worker's own. @throws HttpError 401 or 403, or a retriable error if the cluster does not answer */
+  principalOf(credentials: Credentials, client: Client, signal: AbortSignal): Promise<string> {
+    return abortable(this.#identify(credentials, client), signal);
+  }
+
+  async #identify({ authorization, certificate }: Credentials, client: Client): Promise<string> {
+    if (authorization === undefined && certificate !== undefined) {
+      const name = this.#mapper(certificate);
+      if (name && userPrincipal(name) !== ANONYMOUS) return userPrincipal(name);
+      throw forbidden('ssl.principal.mapping.rules give the certificate no user name.');
+    }
+    const own = await this.#ask('own', async (signal) => (await client.admin.whoAmI({ signal })).principal);
+    const principal = own === ANONYMOUS ? own : await this.#whoIs(authorization);
+    if (principal === ANONYMOUS) {
+      if (!(await this.#ask('listeners', (signal) => hasLogins(client, signal)))) return ANONYMOUS;
+      throw forbidden('The cluster needs logins, but this worker uses a listener that does not. Connect it to one that does.');
+    }
+    if (principal !== own) return principal;
+    // The broker may have ignored the login, and gone by the worker's certificate. It then gives the same answer without a login.
+    const needsLogin = await this.#whoIs(undefined).then(() => false, isRefusal);
+    if (needsLogin) return principal;
+    throw forbidden(NEEDS_CERTIFICATE);
+  }
+
+  #whoIs(authorization: string | undefined): Promise<string> {
+    const login = authorization === undefined ? undefined : loginIn(authorization);
+    return this.#ask(
+      `login ${createHash('sha256')
+        .update(authorization ?? '')
+        .digest('hex')}`,
+      async (signal) => {
+        let client: Client | undefined;
+        try {
+          client = await this.#connectAs(login, signal);
+          return (await client.admin.whoAmI({ signal })).principal;
+        } catch (error) {
+          throw explained(error);
+        } finally {
+          void client?.close({ deadlineMs: 0 }).catch(() => {});
+        }
+      },
+    );
+  }
+
+  /** Calls that have the same question share one answer, so the question does not end with any one of them. */
+  #ask<Answer>(question: string, find: (signal: AbortSignal) => Promise<Answer>): Promise<Answer> {
+    const known = this.#answers.get(question);
+    if (known !== undefined && nodeEnvironment.monotonicMs() < known.untilMs) return known.answer as Promise<Answer>;
+    if (this.#waiting >= MAX_WAITING)
+      throw new FlotillaError('BROKER_NOT_AVAILABLE', 'Too many logins are waiting to be checked. Try again.');
+    this.#waiting++;
+    const signal = AbortSignal.timeout(ASK_MS);
+    const late = () => new FlotillaError('BROKER_NOT_AVAILABLE', 'This worker cannot check logins, because no broker answers. Try again.');
+    const answer = abortable(find(signal), signal).catch((error: unknown) => Promise.reject(signal.aborted ? late() : error));
+    const entry = { answer, untilMs: Number.POSITIVE_INFINITY };
+    const settled = (isKept: boolean) => {
+      this.#waiting--;
+      entry.untilMs = isKept ? nodeEnvironment.monotonicMs() + REMEMBER_MS : 0;
+    };
+    answer.then(
+      () => settled(true),
+      (error: unknown) => settled(error instanceof HttpError),
+    );
+    this.#answers.delete(question);
+    this.#answers.set(question, entry);
+    if (this.#answers.size > MAX_REMEMBERED) this.#answers.delete(this.#answers.keys().next().value as string);
+    return answer;
+  }
+}
+
+const NEEDS_CERTIFICATE =
+  "The cluster knows its users by their certificates. Set the worker's ssl.client.auth, and call its own port with a certificate.";
+
+/** Whether a listener of the cluster needs a login. The worker's port must not be a way around it. */
+async function hasLogins({ admin }: Client, signal: AbortSignal): Promise<boolean> {
+  const brokerId = (await admin.metadata({ signal })).brokers.find(({ alive }) => alive)?.brokerId ?? 0;
+  const { configs } = await admin.describeConfigs({ brokerId }, { signal });
+  const setting = (name: string) => configs.find(({ key }) => key.toLowerCase() === name.toLowerCase())?.value;
+  const pairs = (key: string) =>
+    (setting(key) ?? '').split(',').map((each) =>
+      each
+        .trim()
+        .toUpperCase()
+        .split(/\s*:\s*/),
+    );
+  const protocols = new Map(pairs('listener.security.protocol.map').map(([name, protocol]) => [name, protocol]));
+  return pairs('listeners').some(([name = '']) => {
+    const protocol = protocols.get(name) ?? name;
+    const clientAuth = setting(`listener.name.${name}.ssl.client.auth`) ?? setting('ssl.client.auth');
+    return protocol.startsWith('SASL') || (protocol === 'SSL' && clientAuth?.trim().toLowerCase() === 'required');
+  });
+}
+
+function loginIn(authorization: string): SaslOptions {
+  const token = bearerToken(authorization);
+  if (token !== undefined) return { token };
+  const bytes = fromBase64(/^Basic +(\S+)$/i.exec(authorization)?.[1] ?? '');
+  const [, username, password] = /^([^:]+):(.+)$/s.exec(Buffer.from(bytes ?? []).toString()) ?? [];
+  if (username !== undefined && password !== undefined) return { username, password };
+  throw unauthorized('The Authorization header needs a user name and a password (Basic), or a token (Bearer).');
+}
+
+function explained(error: unknown): unknown {
+  if (!(error instanceof FlotillaError)) return error;
+  if (error.code === 'SASL_AUTHENTICATION_FAILED') return unauthorized(error.message);
+  if (error.code === 'SSL_HANDSHAKE_FAILED') return forbidden(NEEDS_CERTIFICATE);
+  // The client does not send a login to another machine without TLS.
+  return error.code === 'INVALID_REQUEST' ? forbidden(`This worker cannot check the login. ${error.message}`) : error;
+}
+
+function isRefusal(error: unknown): true {
+  if (error instanceof HttpError && error.status === 401) return true;
+  throw error;
+}
+
+function unauthorized(message: string): HttpError {
+  return new HttpError(401, 'SASL_AUTHENTICATION_FAILED', message, { headers: CHALLENGES });
+}
+
+export function forbidden(message: string): HttpError {
+  return new HttpError(403, 'CLUSTER_AUTHORIZATION_FAILED', message);
+}

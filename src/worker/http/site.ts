@@ -1,0 +1,115 @@
+/** What a worker's port serves: Kafka Connect's REST API and the metrics to callers that it has identified, and the probes to all. */
+import { CALLER_HEADER, isConnectPath, WORKER_HEADER } from '../../base/connect-http.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Caller } from '../../connect/cluster/definition.ts';
+import { Rights } from '../../connect/cluster/rights.ts';
+import { answer, MAX_BODY_BYTES } from '../../connect/rest/api.ts';
+import type { RestParts } from '../../connect/rest/route.ts';
+import { connectErrorBody, errorHeaders, HttpError, statusOf } from '../../http/errors.ts';
+import type { Exchange } from '../../http/exchange.ts';
+import type { Site } from '../../http/exchanges.ts';
+import type { HttpRoutes } from '../../http/routes.ts';
+import { nodeEnvironment as environment } from '../../platform/environment.ts';
+import { certificateSubjectOf, isEncrypted } from '../../port/tls.ts';
+import { plainAddress } from '../../security/address.ts';
+import { Callers, forbidden } from './callers.ts';
+import { METRICS_TYPE, metricsOf } from './metrics.ts';
+import type { ListenerOptions, StartedWorker } from './options.ts';
+
+const JSON_ANSWER = { [WORKER_HEADER]: '1', 'content-type': 'application/json' };
+const HEALTHY = { status: 'healthy', message: 'Worker has completed startup and is ready to handle requests.' };
+const STARTING = { status: 'starting', message: 'Worker is still starting up.' };
+/** Prometheus gives up after this long. */
+const SCRAPE_MS = 10_000;
+
+export class WorkerSite implements Site {
+  readonly role = 'worker';
+  readonly maxConnections = 1_024;
+  readonly allowedOrigins: readonly string[];
+  readonly probes: HttpRoutes = {
+    '/livez': () => ({ status: 200, body: { status: 'alive' } }),
+    '/readyz': () =>
+      this.#options.started() ? { status: 200, body: { status: 'ready' } } : { status: 503, body: { status: 'not ready' } },
+  };
+  readonly #options: ListenerOptions;
+  readonly #callers: Callers;
+  readonly #logLevel: RestParts['logLevel'];
+
+  constructor(options: ListenerOptions) {
+    this.#options = options;
+    this.#callers = new Callers(options);
+    this.allowedOrigins = options.origins ?? [];
+    let changedMs: number | undefined;
+    this.#logLevel = {
+      get: () => ({ level: options.logLevel.get(), changedMs }),
+      set(level) {
+        options.logLevel.set(level);
+        changedMs = Date.now();
+      },
+    };
+  }
+
+  has(url: string): boolean {
+    const [path = ''] = url.split('?', 1);
+    return path === '/' || path === '/metrics' || isConnectPath(path);
+  }
+
+  isPublic(): boolean {
+    return false;
+  }
+
+  adviceFor(): string {
+    return "This is a worker. Kafka Connect's REST API is under /connectors and /connector-plugins, and the metrics are at /metrics.";
+  }
+
+  async route(exchange: Exchange): Promise<void> {
+    const { method, path, mediaType, request, signal } = exchange;
+    const { log } = this.#options;
+    const worker = this.#options.started();
+    if (/^\/health\/?$/.test(path)) return exchange.send(worker ? 200 : 503, JSON_ANSWER, JSON.stringify(worker ? HEALTHY : STARTING));
+    if (worker === undefined) throw new FlotillaError('BROKER_NOT_AVAILABLE', 'This worker is starting or stopping. Try again.');
+    const { runtime, inspector, client } = worker;
+    const caller = await this.#callerOf(exchange, worker);
+    if (path === '/metrics') {
+      const limited = AbortSignal.any([signal, AbortSignal.timeout(SCRAPE_MS)]);
+      await new Rights({ client, environment, log }, caller).require('describe', 'cluster', undefined, limited);
+      return exchange.send(200, { 'content-type': METRICS_TYPE }, metricsOf(runtime.jobs));
+    }
+    const parts = { client, environment, log, inspector, connectors: runtime.connectors, logLevel: this.#logLevel };
+    const text = await exchange.text(MAX_BODY_BYTES);
+    const { status, headers, body } = await answer(parts, { method, url: request.url ?? '/', mediaType, body: text, caller, signal });
+    const { location } = headers;
+    const origin = request.headers.host === undefined ? '' : `${isEncrypted(request.socket) ? 'https' : 'http'}://${request.headers.host}`;
+    exchange.send(status, { ...headers, [WORKER_HEADER]: '1', ...(location && { location: origin + location }) }, body);
+  }
+
+  fail(exchange: Exchange, thrown: unknown): void {
+    const cause = exchange.signal.aborted ? exchange.signal.reason : thrown;
+    const error = cause instanceof FlotillaError ? cause : this.#defect(cause);
+    if (exchange.response.headersSent) return void exchange.response.destroy();
+    exchange.send(statusOf(error), { ...errorHeaders(error), ...JSON_ANSWER }, JSON.stringify(connectErrorBody(error)));
+  }
+
+  async #callerOf({ request: { socket, headers }, signal }: Exchange, { client }: StartedWorker): Promise<Caller> {
+    const { authorization, [CALLER_HEADER]: expected } = headers;
+    const host = plainAddress(socket.remoteAddress ?? '');
+    if (expected === undefined)
+      return {
+        principal: await this.#callers.principalOf({ authorization, certificate: certificateSubjectOf(socket) }, client, signal),
+        host,
+      };
+    // The certificate of a call that was passed on is the broker's.
+    const principal = await this.#callers.principalOf({ authorization, certificate: undefined }, client, signal).catch((error: unknown) => {
+      if (!(error instanceof HttpError && error.status === 401)) throw error;
+    });
+    if (principal !== undefined && expected === encodeURIComponent(principal)) return { principal, host };
+    throw forbidden(
+      "The worker's listener does not know you as the broker's does. Call a listener that has the same logins as the worker's.",
+    );
+  }
+
+  #defect(error: unknown): FlotillaError {
+    this.#options.log.error('request.defect', { error });
+    return new FlotillaError('UNKNOWN_SERVER_ERROR', 'This is a defect of the worker. Its log has the details.');
+  }
+}
