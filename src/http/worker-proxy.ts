@@ -5,6 +5,7 @@
 import { once } from 'node:events';
 import type { ClientRequest, IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { connect, isIP, type Socket } from 'node:net';
+import { buffer } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 import { abortError } from '../base/abort.ts';
 import { CALLER_HEADER, CONNECT_CALL_MS, WORKER_HEADER } from '../base/connect-http.ts';
@@ -150,7 +151,7 @@ async function relay(exchange: Exchange, worker: URL, socket: Socket, caller: Ou
   const isShort = Number(response.headers['content-length']) <= MAX_REFUSAL_BYTES;
   if (given.complete || !exchange.hasBody || !isShort) return exchange.stream(status, shown, chunks);
   // The worker has refused the call before the end of its body. `send` drops the rest, so that the client can read the reason.
-  exchange.send(status, shown, Buffer.concat(await Array.fromAsync(chunks)));
+  exchange.send(status, shown, await buffer(chunks));
 }
 
 async function upload(exchange: Exchange, request: ClientRequest, signal: AbortSignal): Promise<void> {

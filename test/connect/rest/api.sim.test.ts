@@ -33,7 +33,12 @@ async function start() {
   const sources = { plugins: installed(plugins), defaults: undefined, provide: async () => '' };
   const inspector = inspectorOf({ ...access, ...sources, system: nodeSystem({ files: { roots: [] }, hosts: [] }) });
   let level: LogLevel = 'info';
-  const logLevel: RestParts['logLevel'] = { get: () => ({ level, changedMs: undefined }), set: (to) => void (level = to) };
+  const logLevel: RestParts['logLevel'] = {
+    get: () => ({ level, changedMs: undefined }),
+    set(to) {
+      level = to;
+    },
+  };
   /** A body that is not a string is sent as JSON. */
   const call = async (line: string, given: unknown = '', more: Partial<RestRequest> = {}) => {
     const [method = '', url = ''] = line.split(' ');

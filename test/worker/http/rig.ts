@@ -29,7 +29,12 @@ export async function openWorker({ cluster, plugins = [], fileRoots = [], ...opt
   const listener = await openListener({
     ...{ address: { host: '127.0.0.1', port: 0 }, names: ['worker.example'], log, started: () => started },
     connectAs: (sasl, signal) => connect({ ...cluster, sasl, signal, logger: log }),
-    logLevel: { get: () => level, set: (to) => void (level = to) },
+    logLevel: {
+      get: () => level,
+      set(to) {
+        level = to;
+      },
+    },
     ...options,
   });
   const url = `${options.tls ? 'https' : 'http'}://127.0.0.1:${listener.port}`;
