@@ -9,16 +9,22 @@ import { hostIn } from './respond.ts';
 /** Host names that no other site can use as its own. */
 const ADDRESS = /^(?:localhost|\d+(?:\.\d+){3}|\[[\da-f:.%]+\])$/i;
 
+/** The keys that allow more, in each kind of process. */
+const KEYS = {
+  broker: { hosts: 'flotilla.http.allowed.hosts', origins: 'flotilla.http.allowed.origins' },
+  worker: { hosts: 'flotilla.connect.host.names', origins: 'access.control.allow.origin' },
+};
+
 export class OriginPolicy {
   readonly #names: ReadonlySet<string>;
   readonly #origins: ReadonlySet<string>;
-  readonly #role: string;
+  readonly #role: keyof typeof KEYS;
 
   /**
    * `names` are this machine's host names. `origins` are the pages that may call. Their hosts count as names, because a proxy forwards its
    * own host name.
    */
-  constructor(names: readonly string[], origins: readonly string[] = [], role = 'broker') {
+  constructor(names: readonly string[], origins: readonly string[] = [], role: keyof typeof KEYS = 'broker') {
     this.#role = role;
     const ofOrigins = origins.map((origin) => hostIn(origin.replace(/^.*\/\//, '')));
     this.#names = new Set([...names, ...ofOrigins].map((name) => name.toLowerCase()));
@@ -28,14 +34,15 @@ export class OriginPolicy {
   /** Returns undefined if the request is allowed. With `isPublic`, a link on any site may lead to the requested path. */
   refusalOf(headers: IncomingHttpHeaders, scheme: 'http' | 'https', isPublic: boolean): string | undefined {
     const host = hostIn(headers.host).toLowerCase();
+    const keys = KEYS[this.#role];
     // A client that sends no Host header is not a browser.
     if (host !== '' && !ADDRESS.test(host) && !this.#names.has(host))
-      return `This ${this.#role} does not know itself as ${host}. Use its address, or add the name to flotilla.http.allowed.hosts.`;
+      return `This ${this.#role} does not know itself as ${host}. Use its address, or add the name to ${keys.hosts}.`;
     const { origin, 'sec-fetch-site': site = 'none', 'sec-fetch-dest': destination } = headers;
     if (origin !== undefined && this.#origins.has(origin)) return undefined;
     const isOwn = origin === undefined || origin === `${scheme}://${headers.host}`;
     if (isOwn && (site === 'none' || site === 'same-origin' || (isPublic && destination === 'document'))) return undefined;
-    return `Pages of other origins may not call this ${this.#role}. To allow ${origin ?? 'one'}, add it to flotilla.http.allowed.origins.`;
+    return `Pages of other origins may not call this ${this.#role}. To allow ${origin ?? 'one'}, add it to ${keys.origins}.`;
   }
 
   /** Returns the CORS headers that let a listed origin read a response, or undefined if the origin is not listed. */

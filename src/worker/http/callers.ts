@@ -46,7 +46,7 @@ export class Callers {
     if (authorization === undefined && certificate !== undefined) {
       const name = this.#mapper(certificate);
       if (name && userPrincipal(name) !== ANONYMOUS) return userPrincipal(name);
-      throw forbidden('ssl.principal.mapping.rules give the certificate no user name.');
+      throw forbidden('listeners.https.ssl.principal.mapping.rules give the certificate no user name.');
     }
     const own = await this.#ask('own', async (signal) => (await client.admin.whoAmI({ signal })).principal);
     const principal = own === ANONYMOUS ? own : await this.#whoIs(authorization);
@@ -108,7 +108,7 @@ export class Callers {
 }
 
 const NEEDS_CERTIFICATE =
-  "The cluster knows its users by their certificates. Set the worker's ssl.client.auth, and call its own port with a certificate.";
+  "The cluster knows its users by their certificates. Set the worker's listeners.https.ssl.client.auth, and call its own port with a certificate.";
 
 /** Whether a listener of the cluster needs a login. The worker's port must not be a way around it. */
 async function hasLogins({ admin }: Client, signal: AbortSignal): Promise<boolean> {

@@ -87,7 +87,7 @@ async function differs(line: string, body: unknown, statuses: readonly [kafka: n
 
 /** Waits until both answers match, and then compares them. */
 async function settles(line: string, pattern: RegExp, view?: View): Promise<void> {
-  for (const url of [kafka, ours]) await until(async () => pattern.test((await call(url, line)).text));
+  for (const url of [kafka, ours]) await expect.poll(async () => (await call(url, line)).text, { timeout: 60_000, interval: 200, message: `${line} at ${url}` }).toMatch(pattern);
   await same(line, undefined, view);
 }
 
@@ -131,12 +131,11 @@ test('the life of a source and of a sink', async () => {
     const at = `/connectors/${name}`;
     await same(`PUT ${at}/stop`);
     await stopped(name);
-    const wrong = [[], [{ ...change, offset: { position: 'x' } }], [{ partition: PARTITION, offset: { kafka_offset: -1 } }]];
-    for (const offsets of [[change], [{ ...change, offset: null }], [change], ...(name === 'in' ? [[]] : wrong.slice(0, 1))]) {
+    for (const offsets of [[change], [{ ...change, offset: null }], [change], []]) {
       await same(`PATCH ${at}/offsets`, { offsets });
       await same(`GET ${at}/offsets`);
     }
-    await differs(`PATCH ${at}/offsets`, { offsets: wrong[1] }, [name === 'in' ? 500 : 400, 400]);
+    await differs(`PATCH ${at}/offsets`, { offsets: [{ ...change, offset: { position: 'x' } }] }, [name === 'in' ? 500 : 400, 400]);
     for (const line of [`DELETE ${at}/offsets`, `GET ${at}/offsets`, `GET ${at}/tasks`, `GET ${at}`, `PUT ${at}/topics/reset`])
       await same(line);
     await settles(`GET ${at}/topics`, /\[\]/);

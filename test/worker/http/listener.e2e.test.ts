@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { createSecureContext } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { silentLogger } from '../../../src/base/environment.ts';
 import { connect } from '../../../src/client/connect.ts';
 import { MAX_BODY_BYTES } from '../../../src/connect/rest/api.ts';
 import { CLUSTER_SECRET, type InProcess, initialUsers, startInProcess } from '../../broker/access/secured-broker.ts';
@@ -68,7 +69,7 @@ describe('on a cluster without logins', () => {
       }
       expect(await ask(url, 'GET /connectors/x')).toMatchObject(refused(404, 'not found'));
       for (const headers of [{}, { 'transfer-encoding': 'chunked' }])
-        expect(await ask(url, put, { body: ' '.repeat(8 * MAX_BODY_BYTES), headers })).toMatchObject(refused(413, 'more than'));
+        expect(await ask(url, put, { body: ' '.repeat(2 * MAX_BODY_BYTES), headers })).toMatchObject(refused(413, 'more than'));
     }
   });
 
@@ -76,7 +77,7 @@ describe('on a cluster without logins', () => {
     const body = { name: 'page', config: SOURCE };
     for (const url of [worker.url, web.url])
       for (const headers of [{ origin: 'https://other.example' }, { 'sec-fetch-site': 'cross-site' }, { host: 'other.example' }])
-        expect(await ask(url, 'POST /connectors', { body, headers })).toMatchObject(refused(403, 'flotilla.http.allowed'));
+        expect(await ask(url, 'POST /connectors', { body, headers })).toMatchObject(refused(403, url === web.url ? 'his broker' : 'his worker'));
     const listed = await ask(worker.url, 'GET /connectors', { headers: { origin: 'https://tools.example', host: 'worker.example' } });
     expect(listed).toMatchObject({ text: '[]', headers: { 'access-control-allow-origin': 'https://tools.example' } });
   });
@@ -93,7 +94,7 @@ describe('on a cluster without logins', () => {
       ['paused', 0],
       ['failed', 0],
     ]);
-    expect(metrics.valueOf('flotilla_connect_task_waiting', { connector, task: '0' })).toBe(0);
+    expect((await ask(worker.url, 'GET /metrics')).text).toContain('flotilla_connect_task_waiting{connector="a\\"b\\\\",task="0"} 0\n');
   });
 });
 
@@ -187,7 +188,7 @@ describe('on a cluster with logins and ACLs', () => {
 
   it('lets nobody but a worker join the group of the workers', async () => {
     await worker.client.admin.acls.create({ principal: 'User:bob', operation: 'read', resourceType: 'group', resourceName: '*' });
-    await using bob = await connect(login('bob'));
+    await using bob = await connect({ ...login('bob'), logger: silentLogger });
     await expect(bob.shareTasks({ group: '__flotilla_workers' }, async () => {}).ended).rejects.toThrow('Only workers may join');
   });
 
