@@ -12,7 +12,7 @@ const UNLISTED: readonly KeyInfo['type'][] = ['prefix', 'ignored', 'unsupported'
 
 export const pluginRoutes: Routes = {
   '/connector-plugins': { GET: list },
-  '/connector-plugins/*/config': { GET: async (asked) => ok(definitionsOf((await described(asked, 404)).keys.filter(isListed))) },
+  '/connector-plugins/*/config': { GET: async (asked) => ok(definitionsOf((await described(asked)).keys.filter(isListed))) },
   '/connector-plugins/*/config/validate': { PUT: validate },
 };
 
@@ -26,15 +26,15 @@ async function list({ inspector, query, call, hasDetails }: Asked): Promise<Repl
   return ok(kinds.flatMap((kind) => all.filter(({ type }) => type === kind)).map(shown));
 }
 
-async function described({ inspector, name, call }: Asked, status: number) {
+async function described({ inspector, name, call }: Asked) {
   const plugin = await inspector.describe(name, call.signal);
   if (plugin !== undefined) return plugin;
-  throw new RestError(status, `Unknown plugin ${quoted(name)}. GET /connector-plugins?connectorsOnly=false lists them.`);
+  throw new RestError(400, `Unknown plugin ${quoted(name)}. GET /connector-plugins?connectorsOnly=false lists them.`);
 }
 
 async function validate(asked: Asked): Promise<Reply> {
   const config = { 'connector.class': asked.name, ...configIn(asked.body()) };
-  const { names, type } = await described(asked, 400);
+  const { names, type } = await described(asked);
   const given = config['connector.class'].trim();
   if (!names.includes(given))
     throw new RestError(400, `Included connector type ${quoted(given)} does not match request type ${asked.name}`);
@@ -96,7 +96,7 @@ function definitionsOf(keys: readonly KeyInfo[]) {
       width: 'NONE',
       display_name: key,
       dependents: [],
-      order,
+      order_in_group: order,
     };
   });
 }

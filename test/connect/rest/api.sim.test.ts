@@ -217,8 +217,8 @@ describe('plugins', () => {
     expect((await call('GET /connector-plugins?connectorsOnly=false')).body).toContain('JsonConverter');
     for (const name of ['mock-source', 'MockSource', 'MockSourceConnector', 'com.example.MockSourceConnector'])
       expect((await call(`GET /connector-plugins/${name}/config`)).json.slice(0, 2)).toMatchObject([
-        { name: 'topic', type: 'STRING', required: true, default_value: null, importance: 'HIGH', order: 1 },
-        { name: 'batch.size', type: 'INT', required: false, default_value: '10', order: 2 },
+        { name: 'topic', type: 'STRING', required: true, default_value: null, importance: 'HIGH', order_in_group: 1 },
+        { name: 'batch.size', type: 'INT', required: false, default_value: '10', order_in_group: 2 },
       ]);
   });
 
@@ -267,7 +267,7 @@ it('a wrong call is told what is wrong', async () => {
     ['PATCH /connectors/orders/offsets', { offsets: [] }, 400, 'use DELETE'],
     ['PATCH /connectors/orders/offsets', { offsets: [{ partition: {} }] }, 400, 'offsets[0].offset'],
     ['PATCH /connectors/orders/offsets', { offsets: [{ partition: {}, offset: {} }] }, 400, 'needs a position'],
-    ['GET /connector-plugins/none/config', '', 404, 'Unknown plugin'],
+    ['GET /connector-plugins/none/config', '', 400, 'Unknown plugin'],
     ['PUT /connector-plugins/MockSink/config/validate', SOURCE, 400, 'does not match'],
     ['PUT /connector-plugins/JsonConverter/config/validate', {}, 400, 'is a converter'],
     ['PUT /admin/loggers/root', { level: 'LOUD' }, 404, 'Use DEBUG'],

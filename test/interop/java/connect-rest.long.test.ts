@@ -1,12 +1,13 @@
 /** Sends the same calls to Kafka Connect and to a worker, and compares the answers. docs/connect/rest.md explains each difference. */
 import { writeFile } from 'node:fs/promises';
+import { delimiter, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fileSink, fileSource } from '../../../connectors/file/index.ts';
 import { startWebCluster } from '../../http/web-cluster.ts';
 import { freePorts, TemporaryDirectory, until } from '../../processes.ts';
 import { type Answer, ask, openWorker } from '../../worker/http/rig.ts';
 import { Running } from '../running.ts';
-import { javaCommand, KAFKA_VERSION } from './jvm.ts';
+import { JAVA, jarsOf, KAFKA_VERSION, kafkaJars } from './jvm.ts';
 
 const files = new TemporaryDirectory();
 const started = new AsyncDisposableStack();
@@ -42,9 +43,19 @@ afterAll(async () => {
   files[Symbol.dispose]();
 });
 
+/** Kafka Connect has loggers only with Log4j, so that comes first on the class path. */
+const LOG4J = `<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion><groupId>flotilla</groupId><artifactId>log4j</artifactId><version>1</version>
+  <dependencies>
+    <dependency><groupId>org.apache.logging.log4j</groupId><artifactId>log4j-slf4j-impl</artifactId><version>2.25.4</version></dependency>
+  </dependencies>
+</project>`;
+
 async function java(...args: string[]): Promise<Running> {
-  const [file = '', ...rest] = await javaCommand(KAFKA_VERSION, 'tools', ...args);
-  return new Running(file, rest);
+  await writeFile(files.join('pom.xml'), LOG4J);
+  const jars = [await jarsOf(files.join('pom.xml')), await kafkaJars(KAFKA_VERSION, 'tools')];
+  const [file, ...options] = JAVA;
+  return new Running(file, [...options, '-cp', jars.map((each) => join(each, '*')).join(delimiter), ...args]);
 }
 
 /** Kafka refuses calls while its workers rebalance. */
@@ -87,7 +98,10 @@ async function differs(line: string, body: unknown, statuses: readonly [kafka: n
 
 /** Waits until both answers match, and then compares them. */
 async function settles(line: string, pattern: RegExp, view?: View): Promise<void> {
-  for (const url of [kafka, ours]) await expect.poll(async () => (await call(url, line)).text, { timeout: 60_000, interval: 200, message: `${line} at ${url}` }).toMatch(pattern);
+  for (const url of [kafka, ours])
+    await expect
+      .poll(async () => (await call(url, line)).text, { timeout: 60_000, interval: 200, message: `${line} at ${url}` })
+      .toMatch(pattern);
   await same(line, undefined, view);
 }
 
@@ -105,9 +119,7 @@ test('the life of a source and of a sink', async () => {
     const at = `/connectors/${name}`;
     await inState(name, 'RUNNING');
     await settles(`GET ${at}/topics`, /lines/);
-    await settles(`GET ${at}/offsets`, /"position":6|"kafka_offset":3/, ({ offsets }) =>
-      offsets.map(name === 'in' ? positionOf : (each: object) => each),
-    );
+    await settles(`GET ${at}/offsets`, /"position":6|"kafka_offset":[34]/, ({ offsets }) => offsets.map(positionOf));
     for (const path of ['', '/', '/config', '/tasks/0/status']) await same(`GET ${at}${path}`);
     await same(`GET ${at}/tasks`, undefined, ([{ id, config }]) => [id, config.file]);
     await same(`PUT ${at}/pause`);
@@ -143,19 +155,20 @@ test('the life of a source and of a sink', async () => {
   }
 }, 600_000);
 
-/** Our file source stores more than the position, to notice a file that was replaced. */
-function positionOf({ partition, offset }: { partition: object; offset: { position: number } }) {
-  return { partition, position: offset.position };
+/** Our file source stores more than the position, and its transaction's marker takes up an offset of the topic. */
+function positionOf({ partition, offset }: { partition: object; offset: { position?: number; kafka_offset?: number } }) {
+  return { partition, position: offset.position, offset: typeof offset.kafka_offset };
 }
 
 test('names and initial states', async () => {
-  for (const name of ['a b', 'é+?', 'a/b']) {
+  for (const name of ['a b', 'é?#']) {
     await same('POST /connectors', { name, config: SINK, initial_state: 'stopped' }, withoutTasks);
     await stopped(encodeURIComponent(name));
   }
   await same('POST /connectors', { name: 'paused', config: SINK, initial_state: 'PAUSED' }, withoutTasks);
   await settles('GET /connectors/paused/status', /"PAUSED"/, ({ connector }) => connector);
   await same('GET /connectors', undefined, (names) => names.sort());
+  await differs('GET /connectors/a%2Fb', undefined, [400, 404]);
 }, 600_000);
 
 test('wrong calls', async () => {
@@ -169,21 +182,16 @@ test('wrong calls', async () => {
   await same('PUT /connectors/y/config', { ...SINK, name: 'z' });
   await same('POST /connectors', { name: 'x', config: SINK });
   await same('POST /connectors', { config: SINK });
-  await same('POST /connectors', { name: 'y', config: SINK, initial_state: 'OFF' });
+  await differs('POST /connectors', { name: 'y', config: SINK, initial_state: 'OFF' }, [500, 400]);
+  await same('POST /connectors', { name: 'y', config: { 'connector.class': 'None' } });
   await same('POST /connectors', 'name=y', undefined, { 'content-type': 'application/x-www-form-urlencoded' });
   for (const config of [{}, { ...SINK, topics: '' }, { ...SINK, 'tasks.max': 0 }, { ...SOURCE, topic: '' }, { ...SINK, transforms: 'a' }])
     await same('POST /connectors', { name: 'y', config });
-  for (const body of [
-    '{"name":',
-    '',
-    { name: 'y' },
-    { name: 'y', config: { ...SINK, topics: ['a'] } },
-    { name: 'y', config: { 'connector.class': 'None' } },
-  ])
+  for (const body of ['{"name":', '', { name: 'y' }, { name: 'y', config: { ...SINK, topics: ['a'] } }])
     await differs('POST /connectors', body, [500, 400]);
   await differs('POST /connectors', { name: 'y', config: SINK, initialState: 'PAUSED' }, [500, 400]);
   await differs('POST /connectors', { name: 'z', config: SINK, initial_state: 'STOPPED', tasks: [], type: 'sink' }, [500, 201]);
-  await differs('PUT /connectors/x/config', { ...SINK, other: null }, [200, 200]);
+  await differs('PUT /connectors/x/config', { ...SINK, other: null }, [400, 200]);
   await differs('GET /connectors/none/topics', undefined, [200, 404]);
   await differs('PUT /connectors/none/topics/reset', undefined, [202, 404]);
 }, 600_000);
@@ -197,7 +205,7 @@ test('plugins and loggers', async () => {
   const described: View = ({ name, type, required, default_value, ...rest }) => [name, type, required, default_value, fieldsOf(rest)];
   for (const name of [SOURCE_CLASS, 'FileStreamSourceConnector', 'FileStreamSource'])
     await same(`GET /connector-plugins/${name}/config`, undefined, (keys) =>
-      described(keys.find((key: { name: string }) => key.name === 'batch.size')),
+      described(keys.find((key: { name: string }) => key.name === 'topic')),
     );
   await same('GET /connector-plugins/None/config');
   const validated: View = ({ configs, groups, ...rest }) => {
@@ -220,7 +228,7 @@ test('plugins and loggers', async () => {
     SINK,
   ])
     await same(validate, { ...SOURCE, ...more }, validated);
-  await differs(validate, { name: 'v' }, [400, 200]);
+  await differs(validate, { name: 'v' }, [500, 200]);
   await differs('PUT /connector-plugins/None/config/validate', { 'connector.class': 'None' }, [500, 400]);
   await same('GET /admin/loggers', undefined, ({ root }) => fieldsOf(root));
   for (const body of [{}, { level: 'LOUD' }]) await same('PUT /admin/loggers/root', body);

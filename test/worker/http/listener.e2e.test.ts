@@ -77,7 +77,9 @@ describe('on a cluster without logins', () => {
     const body = { name: 'page', config: SOURCE };
     for (const url of [worker.url, web.url])
       for (const headers of [{ origin: 'https://other.example' }, { 'sec-fetch-site': 'cross-site' }, { host: 'other.example' }])
-        expect(await ask(url, 'POST /connectors', { body, headers })).toMatchObject(refused(403, url === web.url ? 'his broker' : 'his worker'));
+        expect(await ask(url, 'POST /connectors', { body, headers })).toMatchObject(
+          refused(403, url === web.url ? 'his broker' : 'his worker'),
+        );
     const listed = await ask(worker.url, 'GET /connectors', { headers: { origin: 'https://tools.example', host: 'worker.example' } });
     expect(listed).toMatchObject({ text: '[]', headers: { 'access-control-allow-origin': 'https://tools.example' } });
   });
