@@ -3,13 +3,13 @@
  *
  * - `@flotilla/client` is the SDK, for Node 20 and later. It bundles gRPC without the .proto loader, which the SDK never calls. The loader
  *   is the only dependency that would run an install script, so installing the SDK runs none.
- * - `flotilla` has the broker, the command line, the SDK and `flotilla/testing`. It runs on the installed Node, which must be 22 or later.
+ * - `flotilla` has the broker, the worker with its connectors, the command line, the SDK and the test kits. It needs Node 22 or later.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
 import { buildBundle } from '../src/cli/bundle/build.ts';
-import { BUNDLED_COMMANDS, shippedBundle } from '../src/cli/bundle/layout.ts';
+import { BUNDLES, shippedBundle } from '../src/cli/bundle/layout.ts';
 import { withoutTypes } from '../src/platform/web-files.ts';
 import { root, tool } from './repository.ts';
 
@@ -119,6 +119,8 @@ function manifestOfWhole({ name, version, description, license, dependencies }: 
       './client': entry('client/index'),
       './client/schemas': entry('client/schemas/index'),
       './browser': entry('browser/index'),
+      './connect': entry('connect/index'),
+      './connect/testing': entry('testing/connect/index'),
       './testing': entry('testing/index'),
       './client/lz4': entry('platform/compression/lz4'),
       './client/snappy': entry('platform/compression/snappy'),
@@ -134,6 +136,7 @@ Event streaming in TypeScript: every partition is a Raft group, and its replicat
 
 - \`npx flotilla dev\` starts three brokers on this machine. \`npx flotilla --help\` lists the other commands.
 - \`flotilla/client\` is the SDK. A service that only produces and consumes needs only the package \`@flotilla/client\`.
+- \`npx flotilla worker\` runs connectors. \`flotilla/connect\` is for writing one, and \`flotilla/connect/testing\` for testing it.
 - \`flotilla/testing\` runs a cluster of real brokers inside a unit test.
 `;
 
@@ -153,23 +156,22 @@ function buildClient(): string {
   return client;
 }
 
-/** Copies the console's files as a clone would serve them. No code imports them, so they need no declarations. */
-function copyConsole(): void {
-  const from = join(root, 'src/console');
+/** Copies a folder as JavaScript. Only browsers and workers load the console and the connectors, so they need no declarations. */
+function copyWithoutTypes(from: string, folder: string): void {
   for (const entry of readdirSync(from, { recursive: true, encoding: 'utf8' })) {
-    if (!/\.(?:ts|html|css|svg)$/.test(entry)) continue;
+    if (!/\.(?:ts|html|css|svg)$|connector\.json$/.test(entry)) continue;
     const text = readFileSync(join(from, entry), 'utf8');
-    const to = join(whole, 'console', entry.replace(/\.ts$/, '.js'));
+    const to = join(whole, folder, entry.replace(/\.ts$/, '.js'));
     mkdirSync(dirname(to), { recursive: true });
     writeFileSync(to, entry.endsWith('.ts') ? withJsImports(withoutTypes(text)) : text);
   }
 }
 
-/** Builds the bundles that `flotilla start` and `flotilla dev` run from, and collects the licenses of the bundled packages. */
+/** Builds the bundles that `flotilla start`, `dev` and `worker` run from, and collects the licenses of the bundled packages. */
 async function shipBundles(): Promise<void> {
   const code = whole + sep;
   const packages = new Set<string>();
-  for (const command of BUNDLED_COMMANDS) {
+  for (const command of BUNDLES) {
     for (const each of await buildBundle({ root: code, command, path: shippedBundle(code, command), isShipped: true })) packages.add(each);
   }
   const notices = [...packages].sort().map((folder) => {
@@ -184,7 +186,8 @@ async function shipBundles(): Promise<void> {
 export async function buildFullPackage(): Promise<string> {
   compile(whole, 'tsconfig.package.json');
   cpSync(join(root, 'bin'), join(whole, 'bin'), { recursive: true });
-  copyConsole();
+  copyWithoutTypes(join(root, 'src/console'), 'console');
+  copyWithoutTypes(join(root, 'connectors'), 'connectors');
   writeJson(join(whole, 'package.json'), manifestOfWhole(readManifest(root)));
   writeFileSync(join(whole, 'README.md'), ABOUT);
   await shipBundles();

@@ -103,6 +103,8 @@ const allowed: Record<string, readonly string[]> = {
     'schema',
     'values',
     'server',
+    'connect',
+    'worker',
   ],
 };
 /** Composition roots: the only file of a folder that may also import impure folders. */

@@ -4,6 +4,7 @@ import type { Flags } from './access/settings.ts';
 import { defineAccessOptions } from './arguments/access-options.ts';
 import { type Choose, examples, type Run } from './arguments/choose.ts';
 import { defineBalance, defineCluster, defineFeature } from './arguments/cluster-commands.ts';
+import { defineConnect, defineWorker } from './arguments/connect-commands.ts';
 import { defineController } from './arguments/controller-commands.ts';
 import { defineBench, defineConsume, defineLog, defineProduce, defineRaft } from './arguments/data-commands.ts';
 import { defineGroup } from './arguments/group-commands.ts';
@@ -73,6 +74,7 @@ export function defineProgram(streams: Pick<Streams, 'stdout' | 'stderr' | 'env'
   defineAccessOptions(program);
   defineDev(program, choose);
   defineStart(program, choose);
+  defineWorker(program, choose);
   defineSecuritySetup(program, choose);
   defineCluster(program, choose);
   defineFeature(program, choose);
@@ -85,6 +87,7 @@ export function defineProgram(streams: Pick<Streams, 'stdout' | 'stderr' | 'env'
   defineGroup(program, choose);
   defineTransactions(program, choose);
   defineSchema(program, choose);
+  defineConnect(program, choose);
   defineUser(program, choose);
   defineAcl(program, choose);
   defineQuota(program, choose);

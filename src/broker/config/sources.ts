@@ -168,7 +168,8 @@ function append(groups: Map<string, string[]>, explanation: string, name: string
   if (!names.includes(name)) names.push(name);
 }
 
-function flatten(file: unknown): Map<string, string> {
+/** Returns the values of a parsed file by their dotted keys. */
+export function flatten(file: unknown): Map<string, string> {
   const flat = new Map<string, string>();
   const visit = (prefix: string, value: unknown): void => {
     if (value === null || value === undefined) return;
@@ -257,7 +258,8 @@ function whatOf(name: string, value: string): string {
   return guess === undefined ? 'unknown' : `did you mean ${environmentName(guess)}?`;
 }
 
-function readAssignments(assignments: readonly string[]): Map<string, string> {
+/** Returns the values of `--set` by key. */
+export function readAssignments(assignments: readonly string[]): Map<string, string> {
   return new Map(
     assignments.map((assignment) => {
       const at = assignment.indexOf('=');

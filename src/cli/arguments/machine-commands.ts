@@ -12,7 +12,7 @@ export function defineDev(program: Command, choose: Choose): void {
     .option('--data <dir>', 'Directory to keep the data in (default: a temporary one, deleted on exit)')
     .option('--secure', 'Enables TLS, logins and ACLs, and prints how to log in as the administrator')
     .option('--demo', 'Sends records through a topic and shows the cluster live')
-    .option('--set <key=value>', 'Sets a configuration key on all brokers; can be repeated', value.assignment)
+    .option('--set <key=value>', 'Sets a configuration key on all brokers, or on the worker; can be repeated', value.assignment)
     .addHelpText(
       'after',
       examples(

@@ -8,22 +8,14 @@ import { isAbsolute, relative, resolve } from 'node:path';
 import { build, type OutputChunk, type Plugin } from 'rolldown';
 import { writeArchive } from './archive.ts';
 import { type Input, readInput } from './inputs.ts';
-import {
-  BUNDLED_COMMANDS,
-  type BundledCommand,
-  filesPart,
-  INPUTS_PART,
-  LINE_BYTES,
-  linesPart,
-  MAIN_PART,
-  ROOT,
-  shippedBundle,
-} from './layout.ts';
+import { BUNDLES, type BundleName, filesPart, INPUTS_PART, LINE_BYTES, linesPart, MAIN_PART, ROOT, shippedBundle } from './layout.ts';
 
 /** The modules that a command loads with `import()` on every run. They go into the main part, whose compiled code is cached. */
-const ALWAYS_LOADED: Readonly<Record<BundledCommand, readonly string[]>> = {
+const ALWAYS_LOADED: Readonly<Record<BundleName, readonly string[]>> = {
   start: ['cli/program', 'cli/session', 'cli/commands/start', 'server/run-broker', 'platform/state-store'],
   dev: ['cli/program', 'cli/session', 'cli/commands/dev'],
+  worker: ['cli/program', 'cli/session', 'cli/commands/worker', 'platform/crc32c'],
+  thread: ['platform/crc32c'],
 };
 
 /**
@@ -45,7 +37,7 @@ const META = '__importMeta';
 export interface BundleOptions {
   /** The folder that contains `cli`, with a trailing separator. */
   readonly root: string;
-  readonly command: BundledCommand;
+  readonly command: BundleName;
   readonly path: string;
   /**
    * A shipped bundle runs where files have different stamps and npm may have moved the packages, so only the contents of Flotilla's own
@@ -63,7 +55,9 @@ export async function buildBundle({ root, command, path, isShipped }: BundleOpti
   const entry = [
     ...ALWAYS_LOADED[command].map((name) => `import ${JSON.stringify(fileOf(name))};`),
     ...(command === 'start' ? ['import "yaml";'] : []),
-    `export { runLoaded } from ${JSON.stringify(fileOf('cli/main'))};`,
+    command === 'thread'
+      ? `export { serve } from ${JSON.stringify(fileOf('worker/threads/serve'))};`
+      : `export { runLoaded } from ${JSON.stringify(fileOf('cli/main'))};`,
   ];
   const { output } = await build({
     input: ENTRY,
@@ -112,7 +106,7 @@ function isOfPackage(path: string): boolean {
   return path.includes('node_modules/');
 }
 
-function isLeftOut(id: string, importer: string, command: BundledCommand): boolean {
+function isLeftOut(id: string, importer: string, command: BundleName): boolean {
   if (isOfPackage(importer)) return id === NEVER_USED;
   if (id === ENTRY || isAbsolute(id)) return false;
   if (!id.startsWith('.')) return !BUNDLED_PACKAGES.test(id);
@@ -154,7 +148,7 @@ function linesOf({ code, map }: OutputChunk): Buffer {
 
 if (import.meta.main) {
   const [name, path] = process.argv.slice(2);
-  const command = BUNDLED_COMMANDS.find((each) => each === name);
-  if (command === undefined) throw new Error(`Name one of the commands ${BUNDLED_COMMANDS.join(', ')}.`);
+  const command = BUNDLES.find((each) => each === name);
+  if (command === undefined) throw new Error(`Name one of the bundles ${BUNDLES.join(', ')}.`);
   await buildBundle({ root: ROOT, command, path: path ?? shippedBundle(ROOT, command), isShipped: path === undefined });
 }

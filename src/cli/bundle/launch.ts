@@ -7,9 +7,10 @@ import { tuneHeap } from '../../platform/process/heap.ts';
 import { Archive, checksum, writeArchive } from './archive.ts';
 import { cacheDirectory, isWritable, prune, USER } from './cache.ts';
 import { areUnchanged, type Input } from './inputs.ts';
-import { BUNDLED_COMMANDS, type BundledCommand, EXTENSION, INPUTS_PART, ROOT, shippedBundle } from './layout.ts';
+import { BUNDLED_COMMANDS, type BundledCommand, type BundleName, EXTENSION, INPUTS_PART, ROOT, shippedBundle } from './layout.ts';
 import { BundledProgram } from './program.ts';
 
+type Thread = typeof import('../../worker/threads/serve.ts');
 type Run = (argv: readonly string[]) => Promise<never>;
 
 /** Node options that hook into, patch, debug or watch modules, and so need the real modules. */
@@ -18,6 +19,9 @@ const NEEDS_MODULES =
 
 /** The large built-in modules that every broker loads. */
 const BUILT_INTO_NODE = ['crypto', 'dns', 'fs/promises', 'http2', 'perf_hooks', 'timers/promises', 'tls', 'worker_threads'];
+
+/** A command also builds the bundle of its processes or threads, so that they do not each build it. */
+const OF_CHILDREN: Partial<Record<BundledCommand, BundleName>> = { dev: 'start', worker: 'thread' };
 
 /** A build takes 2 s on an idle machine. */
 const BUILD_TIMEOUT_MS = 60_000;
@@ -41,28 +45,38 @@ export async function loadBundle(argv: readonly string[]): Promise<Run | undefin
   // Bundled code calls `require` on ES modules, which Node supports since 22.12.
   if (command === undefined || !process.features.require_module) return undefined;
   const cache = cacheDirectory();
-  // `dev` also builds the bundle for its brokers, so that they do not each build it.
-  const [archive, ofBrokers] = await Promise.all([obtain(command, cache), command === 'dev' ? obtain('start', cache) : undefined]);
-  ofBrokers?.close();
+  const children = OF_CHILDREN[command];
+  const [archive, ofChildren] = await Promise.all([obtain(command, cache), children && obtain(children, cache)]);
+  ofChildren?.close();
   if (archive === undefined) return undefined;
   if (command === 'start') {
     // V8 accepts compiled code only under the flags it was saved with: the defaults for Node's own code, the broker's flags for the bundle.
     for (const name of BUILT_INTO_NODE) process.getBuiltinModule(name);
     tuneHeap();
   }
+  return (load(command, archive, cache) as { runLoaded: Run }).runLoaded;
+}
+
+/** Returns the exports of a worker's thread from its bundle, or undefined if there is no current one. */
+export function loadThread(cache: string | undefined): Thread | undefined {
+  const archive = openFresh('thread', cache);
+  return archive && (load('thread', archive, cache) as Thread);
+}
+
+function load(command: BundleName, archive: Archive, cache: string | undefined): unknown {
   const path = cache && join(cache, `${command}-${archive.id}-${cachedDataVersionTag()}.compiled`);
   const program = new BundledProgram(archive, path === undefined ? undefined : readCompiled(path));
   if (cache !== undefined && path !== undefined && !program.wasCompiled) saveLater(program, cache, path);
   const format = Error.prepareStackTrace;
   Error.prepareStackTrace = (error, frames) => program.withSources(format(error, frames));
-  return (program.load() as { runLoaded: Run }).runLoaded;
+  return program.load();
 }
 
-function cachedBundle(cache: string, command: BundledCommand): string {
+function cachedBundle(cache: string, command: BundleName): string {
   return join(cache, `${command}-${checksum(Buffer.from(ROOT))}.bundle`);
 }
 
-function openFresh(command: BundledCommand, cache: string | undefined): Archive | undefined {
+function openFresh(command: BundleName, cache: string | undefined): Archive | undefined {
   const shipped = ifFresh(Archive.open(shippedBundle(ROOT, command)));
   return shipped ?? (cache === undefined ? undefined : ifFresh(Archive.open(cachedBundle(cache, command), USER)));
 }
@@ -75,7 +89,7 @@ function ifFresh(archive: Archive | undefined): Archive | undefined {
 }
 
 /** Builds in a child process, so that rolldown's memory is freed afterwards. */
-async function obtain(command: BundledCommand, cache: string | undefined): Promise<Archive | undefined> {
+async function obtain(command: BundleName, cache: string | undefined): Promise<Archive | undefined> {
   const fresh = openFresh(command, cache);
   if (fresh !== undefined || cache === undefined || !isWritable(cache) || !canBuild()) return fresh;
   const { spawn } = await import('node:child_process');

@@ -2,8 +2,11 @@
 import { fileURLToPath } from 'node:url';
 
 /** The commands that run from a bundle. Each has its own. */
-export const BUNDLED_COMMANDS = ['start', 'dev'] as const;
+export const BUNDLED_COMMANDS = ['start', 'dev', 'worker'] as const;
 export type BundledCommand = (typeof BUNDLED_COMMANDS)[number];
+/** The threads of a worker have one too. */
+export const BUNDLES = [...BUNDLED_COMMANDS, 'thread'] as const;
+export type BundleName = (typeof BUNDLES)[number];
 
 /** `src` of a clone, or the folder of the package. */
 export const ROOT_URL = new URL('../../', import.meta.url).href;
@@ -21,6 +24,6 @@ export const linesPart = (part: string): string => `${part}.lines`;
 export const LINE_BYTES = 4;
 
 /** Returns the path of the bundle that ships with the package or the Docker image. */
-export function shippedBundle(root: string, command: BundledCommand): string {
+export function shippedBundle(root: string, command: BundleName): string {
   return `${root}cli/bundle/${command}.bundle`;
 }

@@ -23,6 +23,7 @@ export async function dev(session: Session, options: DevOptions): Promise<void> 
   await using cluster = await DevCluster.start({
     ...options,
     onEvent: ({ id, what, detail }) => session.note(`broker ${id} ${what}${detail === undefined ? '' : ` (${detail})`}`),
+    onWorkerNote: (text) => session.note(text),
   });
   const { login } = cluster;
   await (session.json

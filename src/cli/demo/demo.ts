@@ -29,6 +29,7 @@ export async function demo(session: Session, options: DevClusterOptions): Promis
   await using cluster = await DevCluster.start({
     ...options,
     onEvent: ({ id, what, detail }) => run?.event(`broker ${id} ${what}${detail === undefined ? '' : ` (${detail})`}`),
+    onWorkerNote: (text) => run?.event(text),
   });
   await using client = await connectCluster(cluster.bootstrap, new AbortController().signal);
   run = await DemoRun.start(cluster, client, RATE, session.signal);

@@ -1,15 +1,18 @@
 /** The cluster of `flotilla dev`, with its directories, configuration and processes. */
 import { randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { DiskLock } from '../../base/environment.ts';
+import { messageOf } from '../../base/errors.ts';
 import type { BrokerId, ClusterId, ReplicaId } from '../../base/ids.ts';
 import { loadConfig, refuseZeroRetention } from '../../broker/config/config.ts';
 import { crc32 } from '../../platform/crc32.ts';
 import { NodeDisk } from '../../platform/disk/disk.ts';
 import { nodeEnvironment } from '../../platform/environment.ts';
 import { type BrokerEvent, BrokerProcess } from '../../server/processes/broker-process.ts';
+import type { ChildMessage } from '../../server/processes/parent.ts';
 import { formatDirectory, initDirectory } from '../../storage/directory/identity.ts';
 import { rejectKafkaDirectory } from '../../storage/directory/kafka.ts';
 import { Failure } from '../failures.ts';
@@ -17,6 +20,7 @@ import { type Setting, settingLines } from '../security/broker-files.ts';
 import { replaceFiles } from '../security/files.ts';
 import { checkPorts } from './ports.ts';
 import { type DevLogin, type DevSecurity, prepareSecurity } from './security.ts';
+import { DevWorker, isForWorker } from './worker.ts';
 
 export interface DevClusterOptions {
   readonly brokers: number;
@@ -24,11 +28,13 @@ export interface DevClusterOptions {
   readonly port: number;
   /** Default: a temporary directory that is removed at the end. */
   readonly data?: string | undefined;
-  /** `key=value`, for all brokers. */
+  /** `key=value`, for all brokers or for the worker. */
   readonly set?: readonly string[] | undefined;
   /** Enables TLS, logins and ACLs. Log in with {@link DevCluster.login}. */
   readonly secure?: boolean | undefined;
   readonly onEvent?: (event: BrokerEvent) => void;
+  /** Receives sentences about the worker. Without it, the cluster starts no worker. */
+  readonly onWorkerNote?: (text: string) => void;
 }
 
 /** Longer than shutdown.timeout.ms, so that a broker can exit by itself. */
@@ -41,7 +47,8 @@ export class DevCluster implements AsyncDisposable {
   /** Undefined if the cluster has no security. */
   readonly login: DevLogin | undefined;
   readonly #temporary: boolean;
-  #ended = false;
+  readonly #ending = new AbortController();
+  #worker: DevWorker | undefined;
 
   private constructor(brokers: readonly BrokerProcess[], directory: string, temporary: boolean, login: DevLogin | undefined) {
     this.brokers = brokers;
@@ -54,16 +61,22 @@ export class DevCluster implements AsyncDisposable {
   static async start(options: DevClusterOptions): Promise<DevCluster> {
     const ids = Array.from({ length: options.brokers }, (_, at) => at + 1);
     const addresses = ids.map((id) => `127.0.0.1:${options.port + id - 1}`);
+    const { set = [], onWorkerNote: note } = options;
+    const ofWorker = set.filter(isForWorker);
+    if (ofWorker.length > 0) await (await import('../worker/config.ts')).readWorkerConfig({ set: ofWorker }, {});
     await checkPorts(ids.map((id) => options.port + id - 1));
     const temporary = options.data === undefined;
     const directory = options.data === undefined ? await mkdtemp(join(tmpdir(), 'flotilla-')) : resolve(options.data);
+    const isKept = existsSync(join(directory, 'broker-1'));
     let login: DevLogin | undefined;
     try {
-      login = await prepare(directory, ids, addresses, options);
+      login = await prepare(directory, ids, addresses, { ...options, set: set.filter((each) => !isForWorker(each)) });
     } catch (error) {
       if (temporary) await rm(directory, { recursive: true, force: true });
       throw error;
     }
+    const worker = note && new DevWorker({ bootstrap: addresses.join(','), directory, login, set: ofWorker, note });
+    const onMessage = ({ type }: ChildMessage) => type === 'needs-worker' && worker?.start();
     const brokers = ids.map((id, at) => {
       const files = {
         config: configFile(directory, id),
@@ -71,15 +84,17 @@ export class DevCluster implements AsyncDisposable {
         log: join(directory, `broker-${id}.log`),
         groups: join(directory, `broker-${id}`, 'groups'),
       };
-      return new BrokerProcess(id, addresses[at] as string, files, options.onEvent ?? (() => {}));
+      return new BrokerProcess(id, addresses[at] as string, files, options.onEvent ?? (() => {}), { onMessage });
     });
     const cluster = new DevCluster(brokers, directory, temporary, login);
+    cluster.#worker = worker;
     try {
       await Promise.all(brokers.map((broker) => broker.start()));
     } catch (error) {
       await cluster.end();
       throw error;
     }
+    if (isKept && note !== undefined) void cluster.#resumeConnectors(note);
     return cluster;
   }
 
@@ -95,16 +110,27 @@ export class DevCluster implements AsyncDisposable {
     return this.brokers[id - 1];
   }
 
-  /** Stops all brokers: cleanly if the data is kept, immediately if it is removed. */
+  /** Stops the worker and all brokers: cleanly if the data is kept, immediately if it is removed. */
   async end(): Promise<void> {
-    if (this.#ended) return;
-    this.#ended = true;
+    if (this.#ending.signal.aborted) return;
+    this.#ending.abort();
+    // The worker goes first, and always cleanly: its sinks write to systems that outlive this cluster.
+    await this.#worker?.stop(STOP_TIMEOUT_MS);
     await Promise.all(this.brokers.map((broker) => (this.#temporary ? broker.kill() : broker.stop(STOP_TIMEOUT_MS))));
     if (this.#temporary) await rm(this.directory, { recursive: true, force: true, maxRetries: 3 });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.end();
+  }
+
+  async #resumeConnectors(note: (text: string) => void): Promise<void> {
+    const { signal } = this.#ending;
+    try {
+      if (await (await import('./kept-connectors.ts')).hasConnectors(this.bootstrap, this.login, signal)) this.#worker?.start();
+    } catch (error) {
+      if (!signal.aborted) note(`could not look for connectors to resume: ${messageOf(error)}`);
+    }
   }
 }
 

@@ -118,7 +118,7 @@ export function keysOf({ config, name }: Plugin): KeyInfo[] {
   return Object.entries(config).map(([key, setting]) => keyInfoOf({ key, setting, group: setting.group ?? name }));
 }
 
-function infoOf(plugin: Plugin): PluginInfo {
+export function infoOf(plugin: Plugin): PluginInfo {
   const { name, kind: type, version, doc } = plugin;
   const given = plugin.kind === 'source' || plugin.kind === 'sink' ? (plugin.guarantee ?? 'at-least-once') : undefined;
   return {

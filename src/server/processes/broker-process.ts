@@ -8,7 +8,7 @@ import { ProcessFailure } from './failure.ts';
 import type { ChildMessage, ParentMessage } from './parent.ts';
 
 /** The JavaScript entry point. With main.ts, each process would load Node's TypeScript compiler. */
-const MAIN = fileURLToPath(new URL(`../../${import.meta.url.endsWith('.ts') ? '../' : ''}bin/flotilla.js`, import.meta.url));
+export const MAIN = fileURLToPath(new URL(`../../${import.meta.url.endsWith('.ts') ? '../' : ''}bin/flotilla.js`, import.meta.url));
 
 export type BrokerState = 'starting' | 'serving' | 'stopping' | 'dead';
 

@@ -6,6 +6,8 @@ import type { ConfigSources } from '../../broker/config/sources.ts';
 
 export type ChildMessage =
   | { readonly type: 'ready' }
+  /** From the worker of `flotilla dev`: a sentence for the user. */
+  | { readonly type: 'note'; readonly text: string }
   | { readonly type: 'memory'; readonly residentBytes: number }
   /** The broker is about to exit with 1. `code` is the code of its FlotillaError. */
   | { readonly type: 'failed'; readonly message: string; readonly code?: string | undefined }

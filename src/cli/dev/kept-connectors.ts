@@ -1,0 +1,23 @@
+/** Whether the kept data of `flotilla dev` has connectors, which must run again without a call that asks for a worker. */
+import { silentLogger } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { CompactedLog } from '../../connect/cluster/compacted-log.ts';
+import { CONFIGS_TOPIC } from '../../connect/cluster/names.ts';
+import { nodeEnvironment } from '../../platform/environment.ts';
+import { connectCluster } from '../connect.ts';
+import { fileText } from '../io.ts';
+import type { DevLogin } from './security.ts';
+
+export async function hasConnectors(bootstrap: string, login: DevLogin | undefined, signal: AbortSignal): Promise<boolean> {
+  const access = login && { tls: { ca: await fileText(login.ca) }, sasl: { username: login.user, password: login.password } };
+  await using client = await connectCluster(bootstrap, signal, access);
+  try {
+    await client.admin.describeTopic(CONFIGS_TOPIC, { signal });
+  } catch (error) {
+    if (error instanceof FlotillaError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION') return false;
+    throw error;
+  }
+  const definitions = new CompactedLog({ client, environment: nodeEnvironment, log: silentLogger }, CONFIGS_TOPIC);
+  await definitions.sync(signal);
+  return definitions.entries.size > 0;
+}

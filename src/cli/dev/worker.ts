@@ -1,0 +1,103 @@
+/** The worker of `flotilla dev`. It is a child process that starts when it is first needed, and stops when its parent does. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { closeSync, openSync, readdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { kafkaKeyOf } from '../../broker/config/kafka.ts';
+import { rowOf } from '../../broker/config/sources.ts';
+import { brokerMallocSettings } from '../../platform/process/heap.ts';
+import { MAIN } from '../../server/processes/broker-process.ts';
+import type { ChildMessage } from '../../server/processes/parent.ts';
+import { workerSetting } from '../../worker/config/keys.ts';
+import { type DevLogin, PASSWORD_FILE } from './security.ts';
+
+export interface DevWorkerOptions {
+  readonly bootstrap: string;
+  /** The cluster's directory. It gets the worker's log. */
+  readonly directory: string;
+  readonly login: DevLogin | undefined;
+  /** `key=value`, for the worker. */
+  readonly set: readonly string[];
+  /** Receives sentences about the worker and its installations. */
+  note(text: string): void;
+}
+
+/** Calls may ask for a worker many times a second, and one that has just failed would fail again. */
+const RESTART_MS = 2_000;
+/** The variables by which the user's shell may name another cluster, or a broker's listeners. */
+const NOT_INHERITED = /^FLOTILLA_(?:BOOTSTRAP(?:_SERVERS)?|PROFILE|USER|PASSWORD(?:_FILE)?|TOKEN(?:_FILE)?|TLS|CA|CERT|KEY|LISTENERS)$/;
+
+/** Whether an assignment of `--set` is for the worker. A key that brokers have too, such as `listeners`, is theirs. */
+export function isForWorker(assignment: string): boolean {
+  const key = assignment.slice(0, assignment.indexOf('=')).trim();
+  const isBrokers = rowOf(key) !== undefined || kafkaKeyOf(key, '') !== undefined;
+  return !isBrokers && (key.startsWith('flotilla.connect.') || workerSetting(key) !== undefined);
+}
+
+export class DevWorker {
+  readonly #options: DevWorkerOptions;
+  #child: ChildProcess | undefined;
+  #exited: Promise<unknown> = Promise.resolve();
+  #notBeforeMs = 0;
+
+  constructor(options: DevWorkerOptions) {
+    this.#options = options;
+  }
+
+  /** Does nothing if the worker is running, has just ended, or was stopped. */
+  start(): void {
+    if (this.#child !== undefined || performance.now() < this.#notBeforeMs) return;
+    const { directory, note } = this.#options;
+    const file = join(directory, 'worker.log');
+    const log = openSync(file, 'a');
+    const inherited = Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name));
+    // As for a broker: Ctrl-C reaches only the parent, and the closing of the IPC channel tells the child that its parent has died.
+    const child = spawn(process.execPath, [MAIN, 'worker', ...this.#arguments()], {
+      env: { ...brokerMallocSettings, ...Object.fromEntries(inherited) },
+      stdio: ['ignore', log, log, 'ipc'],
+      detached: true,
+    });
+    closeSync(log);
+    this.#child = child;
+    note(`worker started (pid ${child.pid}, log ${file})`);
+    let lastWords = `see ${file}`;
+    child.on('message', (message: ChildMessage) => {
+      if (message.type === 'ready') note('worker serving');
+      else if (message.type === 'note') note(`worker: ${message.text}`);
+      else if (message.type === 'failed') lastWords = message.message;
+    });
+    child.on('error', (error) => {
+      lastWords = error.message;
+    });
+    this.#exited = new Promise((resolve) => child.once('close', resolve)).then(() => {
+      this.#child = undefined;
+      this.#notBeforeMs = Math.max(this.#notBeforeMs, performance.now() + RESTART_MS);
+      note(child.exitCode === 0 || child.killed ? 'worker stopped' : `worker failed (${child.signalCode ?? lastWords})`);
+    });
+  }
+
+  /** Stops it for good. It is killed after `timeoutMs`. */
+  async stop(timeoutMs: number): Promise<void> {
+    this.#notBeforeMs = Number.POSITIVE_INFINITY;
+    const child = this.#child;
+    child?.kill('SIGTERM');
+    const timer = setTimeout(() => child?.kill('SIGKILL'), timeoutMs);
+    await this.#exited;
+    clearTimeout(timer);
+  }
+
+  #arguments(): string[] {
+    const { bootstrap, directory, login, set } = this.#options;
+    const isRoot = directory === process.cwd();
+    // With `--data .`, the user's files lie beside the cluster's.
+    const data = isRoot ? readdirSync(directory).filter((name) => /^(?:broker-\d|dev-security$|worker\.log$)/.test(name)) : [directory];
+    const more = set.filter((each) => each.startsWith('flotilla.connect.forbidden.files=')).map((each) => each.replace(/^.*?=/, ''));
+    const settings = [
+      ...['listeners=http://127.0.0.1:0', 'flotilla.connect.file.roots=.', 'flotilla.connect.auto.install=true'],
+      ...set,
+      `flotilla.connect.forbidden.files=${[...data, ...more].join(',')}`,
+    ];
+    const password = login && join(dirname(login.ca), PASSWORD_FILE);
+    const access = login === undefined ? [] : [`--ca=${login.ca}`, `--user=${login.user}`, `--password-file=${password}`];
+    return [`--bootstrap=${bootstrap}`, ...access, ...settings.map((each) => `--set=${each}`)];
+  }
+}

@@ -1,0 +1,35 @@
+/** What `src/worker` needs from the command line, for a worker and for the commands that only look at plugins. */
+import nodeModule from 'node:module';
+import type { WorkerConfig } from '../../worker/config/config.ts';
+import type { WorkerParts } from '../../worker/thread-options.ts';
+import { cacheDirectory } from '../bundle/cache.ts';
+import { bundledCommand } from '../bundle/launch.ts';
+import { EXTENSION, ROOT_URL } from '../bundle/layout.ts';
+import { Failure } from '../failures.ts';
+import { parseProperties } from '../files/properties.ts';
+import { decodeText } from '../files/text.ts';
+import type { Session } from '../session.ts';
+import { pluginPlaces } from './config.ts';
+
+/** The variables that a thread keeps. They say where it is, and none of them is a login. */
+const KEPT = ['TZ', 'LANG', 'LC_ALL', 'NODE_ENV', 'TMPDIR', 'TEMP', 'SystemRoot'];
+
+/** @throws Failure if this Node is too old */
+export function workerParts({ streams: { env }, signal }: Session, config: WorkerConfig): Omit<WorkerParts, 'access' | 'log' | 'note'> {
+  if (typeof nodeModule.registerHooks !== 'function')
+    throw new Failure(`Connectors need Node 22.15 or newer, and this is Node ${process.versions.node}.`);
+  const cache = cacheDirectory();
+  // A thread does not inherit Node's compile cache. Without it, each would load the TypeScript compiler.
+  const compiled = env['NODE_DISABLE_COMPILE_CACHE'] ? undefined : env['NODE_COMPILE_CACHE'] || cache;
+  const kept = [...KEPT.map((name) => [name, env[name]]), ['NODE_COMPILE_CACHE', compiled]];
+  return {
+    ...{ config, signal, variables: env, places: pluginPlaces(config, env) },
+    entry: {
+      url: new URL(`cli/bundle/thread.${EXTENSION}`, ROOT_URL),
+      argv: [bundledCommand(['worker'], process) === undefined ? 'modules' : 'bundle', ...(cache === undefined ? [] : [cache])],
+      env: Object.fromEntries(kept.filter(([, value]) => value !== undefined)),
+    },
+    ownFiles: [cache, compiled].filter((path) => path !== undefined),
+    parseProperties: (bytes) => parseProperties(decodeText(bytes, 'The file'), 'The file'),
+  };
+}

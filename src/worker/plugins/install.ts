@@ -1,0 +1,74 @@
+/** Installs packages into a plugin directory with npm. No install script runs, and no shell. */
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
+import { delimiter, dirname, join } from 'node:path';
+import { quoted } from '../../base/format-value.ts';
+import { ConnectorError } from '../../connect/index.ts';
+import { libraryFolder, type ShippedConnector } from './shipped.ts';
+
+export interface InstallOptions {
+  readonly directory: string;
+  /** npm reads its registry and its proxy from these. */
+  readonly variables: Readonly<Record<string, string | undefined>>;
+  readonly signal: AbortSignal;
+}
+
+const INSTALL_MS = 300_000;
+/** A name of the registry, with a version, a simple range or a tag. npm would take anything else for a flag, a path or a URL. */
+const PACKAGE = /^(?<name>(?:@[a-z\d][\w.-]*\/)?[a-z\d][\w.-]*)(?:@[~^]?[a-z\d][\w.+-]*)?$/i;
+const ARCHIVE = /\.(?:tgz|tar|tar\.gz)$/i;
+/** Without --legacy-peer-deps, npm would fetch a second Flotilla for a plugin that names it as its peer. */
+const FLAGS = '--ignore-scripts --legacy-peer-deps --save --save-exact --global=false --no-audit --no-fund --no-update-notifier'.split(' ');
+
+/** Such as `pg@8.23.1`. */
+export function pinned({ dependencies }: ShippedConnector): string[] {
+  return Object.entries(dependencies).map(([name, version]) => `${name}@${version}`);
+}
+
+/** The folder appears whole or not at all, so that a running worker never loads half a library. @throws ConnectorError */
+export async function installLibraries(connector: ShippedConnector, options: InstallOptions): Promise<void> {
+  const folder = libraryFolder(options.directory, connector);
+  await mkdir(dirname(folder), { recursive: true });
+  const draft = await mkdtemp(`${folder}-`);
+  try {
+    await npmInstall(pinned(connector), { ...options, directory: join(draft, 'new') });
+    if (existsSync(folder)) await rename(folder, join(draft, 'old'));
+    await rename(join(draft, 'new'), folder);
+  } finally {
+    await rm(draft, { recursive: true, force: true });
+  }
+}
+
+/** Installs `NAME` or `NAME@VERSION`, and returns the name. @throws ConnectorError */
+export async function installPackage(wanted: string, options: InstallOptions): Promise<string> {
+  const name = ARCHIVE.test(wanted) || wanted.length > 300 ? undefined : PACKAGE.exec(wanted)?.groups?.['name'];
+  if (name === undefined)
+    throw new ConnectorError(`${quoted(wanted)} is not the name of an npm package. Give NAME or NAME@VERSION, not a path or a URL.`);
+  await npmInstall([wanted], options);
+  return name;
+}
+
+async function npmInstall(packages: readonly string[], { directory, variables, signal }: InstallOptions): Promise<void> {
+  await mkdir(directory, { recursive: true });
+  if (!existsSync(join(directory, 'package.json'))) await writeFile(join(directory, 'package.json'), '{ "private": true }\n');
+  const [file, ...before] = npmCommand(variables);
+  const args = [...before, 'install', ...FLAGS, '--loglevel=error', `--prefix=${directory}`, '--', ...packages];
+  const env = Object.fromEntries(Object.entries(variables).filter(([name]) => !name.startsWith('FLOTILLA_')));
+  await new Promise<void>((resolve, reject) => {
+    execFile(file, args, { cwd: directory, env, signal, timeout: INSTALL_MS }, (error, _, stderr) => {
+      if (error === null) return resolve();
+      const said = error.killed ? `It did not finish within ${INSTALL_MS / 1_000} s.` : stderr.trim().split('\n').slice(0, 6).join('\n');
+      const reason = error.code === 'ENOENT' ? 'npm is not on the PATH. Install it.' : said || error.message;
+      reject(new ConnectorError(`npm could not install ${packages.join(' and ')}:\n${reason}`));
+    });
+  });
+}
+
+/** On Windows, `npm` is a batch file that only a shell can run. */
+function npmCommand(variables: InstallOptions['variables']): [string, ...string[]] {
+  if (process.platform !== 'win32') return ['npm'];
+  const folders = [dirname(process.execPath), ...(variables['PATH'] ?? '').split(delimiter)];
+  const script = folders.map((folder) => join(folder, 'node_modules/npm/bin/npm-cli.js')).find(existsSync);
+  return script === undefined ? ['npm'] : [process.execPath, script];
+}

@@ -1,0 +1,54 @@
+/** What a worker does when a configuration names a shipped connector whose client library is not installed. */
+import { must } from '../../base/assert.ts';
+import type { Logger } from '../../base/environment.ts';
+import { messageOf } from '../../base/errors.ts';
+import { shellWord } from '../../base/format-value.ts';
+import { ConnectorError } from '../../connect/index.ts';
+import { type InstallOptions, installLibraries, pinned } from './install.ts';
+import type { PluginPlaces } from './modules.ts';
+import { librariesOf, type ShippedConnector, shippedConnectors } from './shipped.ts';
+
+export interface LibraryOptions extends Omit<InstallOptions, 'directory'> {
+  readonly places: PluginPlaces;
+  readonly mayInstall: boolean;
+  readonly log: Logger;
+  /** Receives sentences about the progress. */
+  note(text: string): void;
+}
+
+/** One call looks a connector up several times. They all get the outcome of one run of npm. */
+const REMEMBER_MS = 5_000;
+
+/** Implements `WorkerServices.needLibrary`. */
+export function missingLibraries(options: LibraryOptions): (connector: string) => Promise<void> {
+  const { places, mayInstall } = options;
+  const directory = must(places.path[0], 'a plugin directory');
+  const installs = new Map<string, Promise<void>>();
+  return async (name) => {
+    const connector = shippedConnectors(places).find((each) => each.name === name);
+    if (connector === undefined || librariesOf(places, connector) !== undefined) return;
+    if (!mayInstall) {
+      const command = `flotilla connect install ${name} --plugin-path ${shellWord(directory)}`;
+      throw new ConnectorError(`This connector needs ${pinned(connector).join(' and ')}. On each worker's machine, run \`${command}\`.`);
+    }
+    const forget = () => void setTimeout(() => installs.delete(name), REMEMBER_MS).unref();
+    if (!installs.has(name)) installs.set(name, install(connector, directory, options).finally(forget));
+    await installs.get(name);
+  };
+}
+
+async function install(connector: ShippedConnector, directory: string, options: LibraryOptions): Promise<void> {
+  const { log, note } = options;
+  const packages = pinned(connector).join(' and ');
+  log.info('library.installing', { packages, directory });
+  note(`installing ${packages} for the connector ${connector.name} …`);
+  try {
+    await installLibraries(connector, { ...options, directory });
+  } catch (error) {
+    log.error('library.not-installed', { packages, reason: messageOf(error) });
+    note(messageOf(error));
+    throw error;
+  }
+  log.info('library.installed', { packages, directory });
+  note(`installed ${packages} in ${directory}`);
+}

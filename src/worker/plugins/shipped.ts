@@ -1,0 +1,47 @@
+/** The connectors that ship with Flotilla, and their client libraries, which do not. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { RELEASE } from '../../base/release.ts';
+import { manifestIn, orMissing, type PluginModule, type PluginPlaces } from './modules.ts';
+
+export interface ShippedConnector extends PluginModule {
+  readonly description: string;
+  /** Exact versions, by package. */
+  readonly dependencies: Readonly<Record<string, string>>;
+}
+
+const IS_CLONE = import.meta.url.endsWith('.ts');
+/** The root of the clone or of the package. */
+export const HOME = fileURLToPath(new URL(IS_CLONE ? '../../..' : '../..', import.meta.url));
+export const SHIPPED = join(HOME, 'connectors');
+
+/** The broker's image has none. */
+export function shippedConnectors({ shipped }: PluginPlaces): ShippedConnector[] {
+  const names = (orMissing(() => readdirSync(shipped)) ?? []).filter((name) => existsSync(join(shipped, name, 'connector.json')));
+  return names.sort().map((name) => ({
+    dependencies: {},
+    ...JSON.parse(readFileSync(join(shipped, name, 'connector.json'), 'utf8')),
+    ...{ name, version: RELEASE, file: join(shipped, name, IS_CLONE ? 'index.ts' : 'index.js') },
+  }));
+}
+
+/** Where `flotilla connect install` puts a connector's libraries. Each has its own folder, so that no other plugin changes a version. */
+export function libraryFolder(pluginDirectory: string, { name }: ShippedConnector): string {
+  return join(pluginDirectory, '.libraries', name);
+}
+
+/** Returns a folder from which the pinned versions of a connector's libraries resolve, or undefined if they are not installed. */
+export function librariesOf(places: PluginPlaces, connector: ShippedConnector): string | undefined {
+  const versionFrom = (folder: string, name: string) =>
+    moduleFolders(folder)
+      .map((each) => manifestIn(join(each, name)))
+      .find((each) => each !== undefined)?.version;
+  const folders = [...places.path.map((each) => libraryFolder(each, connector)).filter(existsSync), dirname(connector.file)];
+  return folders.find((folder) => Object.entries(connector.dependencies).every(([name, version]) => versionFrom(folder, name) === version));
+}
+
+/** The folders in which Node looks for the packages that a module in `folder` imports. */
+export function moduleFolders(folder: string): string[] {
+  return [join(folder, 'node_modules'), ...(dirname(folder) === folder ? [] : moduleFolders(dirname(folder)))];
+}

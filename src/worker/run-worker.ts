@@ -1,0 +1,93 @@
+/** Runs a worker in this process: listens, waits for the cluster, runs connectors until it is told to stop, and stops them. */
+import { hostname } from 'node:os';
+import type { LogLevel } from '../base/environment.ts';
+import { connect, type SaslOptions } from '../client/index.ts';
+import { ConnectRuntime } from '../connect/cluster/runtime.ts';
+import { aborted } from '../connect/task/waits.ts';
+import { nodeEnvironment } from '../platform/environment.ts';
+import type { ProcessLogger } from '../platform/logger.ts';
+import { type ClusterAccess, connectWhenUp, whenUp } from './cluster.ts';
+import type { WorkerConfig } from './config/config.ts';
+import { type ListenerOptions, openListener, type StartedWorker } from './http/listener.ts';
+import { threadOptions, type WorkerParts } from './thread-options.ts';
+import { ThreadInspector } from './threads/inspector-thread.ts';
+import { JobThreads } from './threads/job-threads.ts';
+import { LOG_LEVELS } from './threads/protocol.ts';
+
+export interface WorkerRun extends WorkerParts {
+  readonly log: ProcessLogger;
+  /** Called once the worker answers calls. */
+  ready(url: string): void;
+}
+
+/** How long the calls in hand, and then the client, may take when the worker stops. */
+const CLOSE_MS = 2_000;
+
+/** Resolves after a clean stop. @throws FlotillaError LISTENER, INVALID_CONFIG, a refused login, or why the worker left its group */
+export async function runWorker(run: WorkerRun): Promise<void> {
+  const { config, access, log, signal } = run;
+  const threads = threadOptions(run);
+  const logLevel = sharedLevel(log, threads.settings.logLevel);
+  const inspector = new ThreadInspector(threads);
+  let started: StartedWorker | undefined;
+  const { host, port, scheme } = config.listener;
+  const listener = await openListener({
+    address: { host, port },
+    tls: scheme === 'https' ? await (await import('./listener-tls.ts')).openTls(config, log, signal) : undefined,
+    names: [advertisedHost(config), ...config.keys['flotilla.connect.host.names']],
+    origins: config.keys['access.control.allow.origin'],
+    connectAs: (login, calling) => connect({ ...accessAs(access, login), logger: log, signal: calling }),
+    ...{ started: () => started, logLevel, log },
+  });
+  const url = advertisedUrl(config, listener.port);
+  log.info('worker.listening', { host, port: listener.port, url });
+  try {
+    const client = await connectWhenUp(access, log, signal);
+    const common = { client, environment: nodeEnvironment, log, url, inspector, signal, replicas: config.replicas };
+    const options = { ...common, host: new JobThreads(threads), sessionTimeoutMs: threads.settings.sessionTimeoutMs };
+    const runtime = await whenUp(log, signal, () => ConnectRuntime.start(options));
+    started = { runtime, inspector, client };
+    log.info('worker.ready', { url, pid: process.pid });
+    run.ready(url);
+    await Promise.race([runtime.ended, aborted(signal)]);
+    started = undefined;
+    log.info('worker.stopping');
+    await Promise.all([listener.close(CLOSE_MS), runtime.close()]);
+    await client.close({ deadlineMs: CLOSE_MS });
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  }
+  inspector.close();
+  log.info('worker.stopped');
+}
+
+/** The threads read the level from shared memory, so that they send no line that would be dropped. */
+function sharedLevel(log: ProcessLogger, shared: Uint8Array): ListenerOptions['logLevel'] {
+  const get = () => LOG_LEVELS[shared[0] ?? 0] ?? 'info';
+  const set = (level: LogLevel) => {
+    shared[0] = LOG_LEVELS.indexOf(level);
+    log.setLevel(level);
+  };
+  set(get());
+  return { get, set };
+}
+
+/** If the worker logs in by its certificate, a connection with that certificate would give any caller the worker's rights. */
+function accessAs(access: ClusterAccess, login: SaslOptions | undefined): ClusterAccess {
+  const { tls, sasl } = access;
+  return {
+    ...access,
+    tls: sasl === undefined ? tls && { ca: tls.ca } : tls,
+    sasl: login && { ...login, allowPlaintext: sasl?.allowPlaintext },
+  };
+}
+
+function advertisedHost({ keys, listener }: WorkerConfig): string {
+  return keys['rest.advertised.host.name'] || (/^(?:0\.0\.0\.0|::)$/.test(listener.host) ? hostname() : listener.host);
+}
+
+function advertisedUrl(config: WorkerConfig, port: number): string {
+  const { keys, listener } = config;
+  const host = advertisedHost(config).replace(/^[^[]*:.*$/, '[$&]');
+  return `${keys['rest.advertised.listener'] ?? listener.scheme}://${host}:${keys['rest.advertised.port'] ?? port}`;
+}

@@ -1,0 +1,68 @@
+/** Puts together what a worker's threads start with, and what the main thread does for them. */
+import { join, resolve } from 'node:path';
+import type { Logger } from '../base/environment.ts';
+import type { SaslOptions } from '../client/index.ts';
+import type { ClusterAccess } from './cluster.ts';
+import type { WorkerConfig } from './config/config.ts';
+import { missingLibraries } from './plugins/missing-libraries.ts';
+import type { PluginPlaces } from './plugins/modules.ts';
+import { PluginScanner } from './plugins/scanner.ts';
+import { HOME, moduleFolders } from './plugins/shipped.ts';
+import { type ProviderSources, providerOf } from './providers.ts';
+import type { ThreadEntry, ThreadOptions } from './threads/plugin-thread.ts';
+import { LOG_LEVELS } from './threads/protocol.ts';
+
+export interface WorkerParts extends Pick<ProviderSources, 'variables' | 'parseProperties'> {
+  readonly config: WorkerConfig;
+  readonly access: ClusterAccess;
+  readonly places: PluginPlaces;
+  readonly entry: ThreadEntry;
+  /** The files with the worker's configuration and login, and its cache of compiled code. No connector may use them. */
+  readonly ownFiles: readonly string[];
+  readonly log: Logger;
+  /** Receives sentences about the progress of an installation. */
+  note(text: string): void;
+  /** Fires when the worker is to stop. */
+  readonly signal: AbortSignal;
+}
+
+export function threadOptions(parts: WorkerParts): ThreadOptions & { readonly scanner: PluginScanner } {
+  const { config, places, entry, log } = parts;
+  const { keys, defaults } = config;
+  const { sasl, ...cluster } = parts.access;
+  const files = { roots: keys['flotilla.connect.file.roots'].map((root) => resolve(root)), forbidden: forbiddenFiles(parts) };
+  const provide = providerOf({ ...parts, files, allowedVariables: keys['flotilla.connect.allowed.variables'] });
+  const logLevel = new Uint8Array(new SharedArrayBuffer(1)).fill(LOG_LEVELS.indexOf(keys['flotilla.log.level']));
+  const options: ThreadOptions = {
+    ...{ entry, log, memoryLimitMb: keys['flotilla.connect.memory.limit.mb'], stallTimeoutMs: keys['flotilla.connect.stall.timeout.ms'] },
+    settings: {
+      ...{ cluster, places, defaults, logLevel, sessionTimeoutMs: keys['session.timeout.ms'] },
+      login: sasl && { username: 'username' in sasl ? sasl.username : undefined, allowPlaintext: sasl.allowPlaintext },
+      limits: { files, hosts: keys['flotilla.connect.allowed.hosts'] },
+    },
+    services: {
+      secret: async () => (sasl === undefined ? '' : secretOf(sasl)),
+      provide: ({ provider, argument }) => provide(provider, argument),
+      modules: () => scanner.modules(),
+      needLibrary: missingLibraries({ ...parts, mayInstall: keys['flotilla.connect.auto.install'] }),
+    },
+  };
+  const scanner = new PluginScanner(options);
+  return { ...options, scanner };
+}
+
+/** A file sink must not write where the worker loads code from, and a file source must not read its keys or its environment. */
+function forbiddenFiles({ config: { keys }, places, ownFiles }: WorkerParts): string[] {
+  const stores = (['keystore', 'key', 'truststore'] as const).flatMap((store) => keys[`listeners.https.ssl.${store}.location`] || []);
+  // A clone is the usual working directory of `flotilla dev`, so its other files stay open.
+  const own = import.meta.url.endsWith('.ts') ? ['bin', 'src', 'package.json'].map((name) => join(HOME, name)) : [HOME];
+  const code = [...own, places.shipped, ...places.path, ...[HOME, ...places.path].flatMap(moduleFolders)];
+  const all = [...code, ...stores, ...ownFiles, ...keys['flotilla.connect.forbidden.files'], '/proc'];
+  return [...new Set(all.map((path) => resolve(path)))];
+}
+
+async function secretOf(sasl: SaslOptions): Promise<string> {
+  if ('oauthBearerProvider' in sasl) return (await sasl.oauthBearerProvider()).value;
+  const source = 'token' in sasl ? sasl.token : sasl.password;
+  return typeof source === 'string' ? source : source();
+}

@@ -1,0 +1,95 @@
+/** Calls between two threads, in both directions. Arguments and results are plain data, and an error keeps its code and its message. */
+import { onAbort, throwIfAborted } from '../../base/abort.ts';
+import { type ErrorCode, FlotillaError, messageOf } from '../../base/errors.ts';
+
+/** What one side offers. The signal fires when the caller's does. */
+export type Calls<Side> = { readonly [Name in keyof Side]: (argument: never, signal: AbortSignal) => unknown };
+type ArgumentOf<Side extends Calls<Side>, Name extends keyof Side> = Parameters<Side[Name]>[0];
+type ResultOf<Side extends Calls<Side>, Name extends keyof Side> = ReturnType<Side[Name]> extends Promise<infer Result> ? Result : never;
+
+type Message =
+  /** Without an id, it gets no answer. */
+  | { readonly type: 'call'; readonly id?: number; readonly name: string; readonly argument: unknown }
+  | { readonly type: 'abort'; readonly id: number }
+  | { readonly type: 'result'; readonly id: number; readonly value: unknown }
+  | { readonly type: 'error'; readonly id: number; readonly code: ErrorCode; readonly message: string };
+
+interface Port {
+  postMessage(message: Message): void;
+  on(event: 'message', listener: (message: Message) => void): unknown;
+}
+
+type Handler = (argument: unknown, signal?: AbortSignal) => unknown;
+
+export class Channel<Ours extends Calls<Ours>, Theirs extends Calls<Theirs>> {
+  readonly #port: Port;
+  readonly #ours: Readonly<Record<string, Handler>>;
+  readonly #shown: (text: string) => string;
+  readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
+  readonly #serving = new Map<number, AbortController>();
+  #lastId = 0;
+  #closed: Error | undefined;
+
+  /** @param shown hides the secrets in the message of an error before it is sent */
+  constructor(port: Port, ours: Ours, shown = (text: string) => text) {
+    this.#port = port;
+    this.#ours = ours as unknown as Record<string, Handler>;
+    this.#shown = shown;
+    port.on('message', (message) => this.#closed ?? this.#receive(message));
+  }
+
+  /** The signal only tells the other side, which still answers. @throws what the other side throws, or the reason of {@link close} */
+  async call<Name extends keyof Theirs & string>(
+    name: Name,
+    argument: ArgumentOf<Theirs, Name>,
+    signal?: AbortSignal,
+  ): Promise<ResultOf<Theirs, Name>> {
+    if (this.#closed !== undefined) throw this.#closed;
+    throwIfAborted(signal);
+    const id = ++this.#lastId;
+    const answer = Promise.withResolvers<unknown>();
+    this.#port.postMessage({ type: 'call', id, name, argument });
+    this.#waiting.set(id, answer);
+    const release = signal && onAbort(signal, () => this.#port.postMessage({ type: 'abort', id }));
+    try {
+      return (await answer.promise) as ResultOf<Theirs, Name>;
+    } finally {
+      this.#waiting.delete(id);
+      release?.();
+    }
+  }
+
+  /** Calls without waiting for an answer. The function on the other side gets no signal, and must not throw. */
+  notify<Name extends keyof Theirs & string>(name: Name, argument: ArgumentOf<Theirs, Name>): void {
+    this.#port.postMessage({ type: 'call', name, argument });
+  }
+
+  /** Fails the calls that wait, and aborts those that are being served. */
+  close(reason: Error): void {
+    this.#closed ??= reason;
+    for (const { reject } of this.#waiting.values()) reject(this.#closed);
+    for (const serving of this.#serving.values()) serving.abort();
+  }
+
+  /** A plugin's library may post messages of its own. They match no case. */
+  #receive(message: Message | undefined): void {
+    if (message?.type === 'result') this.#waiting.get(message.id)?.resolve(message.value);
+    else if (message?.type === 'error') this.#waiting.get(message.id)?.reject(new FlotillaError(message.code, message.message));
+    else if (message?.type === 'abort') this.#serving.get(message.id)?.abort();
+    else if (message?.type === 'call' && message.id === undefined) this.#ours[message.name]?.(message.argument);
+    else if (message?.type === 'call' && message.id !== undefined) void this.#serve(message.id, message.name, message.argument);
+  }
+
+  async #serve(id: number, name: string, argument: unknown): Promise<void> {
+    const serving = new AbortController();
+    this.#serving.set(id, serving);
+    try {
+      this.#port.postMessage({ type: 'result', id, value: await this.#ours[name]?.(argument, serving.signal) });
+    } catch (error) {
+      const code = error instanceof FlotillaError ? error.code : 'CONNECTOR_FAILED';
+      this.#port.postMessage({ type: 'error', id, code, message: this.#shown(messageOf(error)) });
+    } finally {
+      this.#serving.delete(id);
+    }
+  }
+}

@@ -1,0 +1,94 @@
+/** A thread that runs plugins, seen from the main thread. Whatever it does wrong ends it, and fails only the calls to it. */
+import { Worker, type WorkerOptions } from 'node:worker_threads';
+import type { Logger } from '../../base/environment.ts';
+import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { Channel } from './channel.ts';
+import { BEAT_MS, type SupervisorCalls, type ThreadCalls, type ThreadSettings, type WorkerCalls, type WorkerServices } from './protocol.ts';
+
+/** The file that a thread starts from. It has no variables but `env`, because libraries read theirs, such as PGPASSWORD. */
+export interface ThreadEntry extends Pick<WorkerOptions, 'argv'> {
+  readonly url: URL;
+  readonly env: Readonly<Record<string, string>>;
+}
+
+export interface ThreadOptions {
+  readonly entry: ThreadEntry;
+  readonly settings: ThreadSettings;
+  readonly services: WorkerServices;
+  readonly memoryLimitMb: number;
+  readonly stallTimeoutMs: number;
+  readonly log: Logger;
+}
+
+/** V8's default would let the new objects of each thread take 48 MB or more. */
+const YOUNG_GENERATION_MB = 6;
+/** Buffers that are garbage count until the next collection, so one look is not enough. */
+const BEATS_OVER_LIMIT = 3;
+/** A thread that has not begun to beat runs no plugin yet. It may be compiling on a busy machine. */
+const START_MS = 60_000;
+
+const NO_JOBS: SupervisorCalls = { report: () => {}, isCurrent: async () => false, plan: async () => {} };
+
+export class PluginThread {
+  readonly channel: Channel<WorkerCalls, ThreadCalls>;
+  hasEnded = false;
+  readonly #worker: Worker;
+  readonly #options: ThreadOptions;
+  readonly #watch: NodeJS.Timeout;
+  /** It is counted in ticks and not by the clock, so that a pause of the whole process is not held against the thread. */
+  #patienceMs = START_MS;
+  #beatsOverLimit = 0;
+
+  constructor(name: string, options: ThreadOptions, supervisors = NO_JOBS) {
+    const { entry, settings, services, memoryLimitMb, log } = options;
+    const { url, ...start } = entry;
+    const resourceLimits = { maxOldGenerationSizeMb: memoryLimitMb, maxYoungGenerationSizeMb: YOUNG_GENERATION_MB };
+    this.#options = options;
+    this.#worker = new Worker(url, { ...start, name, workerData: settings, resourceLimits });
+    this.channel = new Channel<WorkerCalls, ThreadCalls>(this.#worker, {
+      ...services,
+      ...supervisors,
+      beat: (bufferBytes) => this.#beat(bufferBytes),
+      log: ({ level, event, fields }) => log[level](event, fields),
+      crashed: (trace) => this.#fail(`The plugin threw an error that nothing caught, so its thread was ended.\n${trace}`),
+    });
+    this.#worker.on('exit', (code) => this.#fail(`The plugin ended its thread with process.exit(${code}).`));
+    this.#worker.on('error', (error: NodeJS.ErrnoException) => {
+      if (error.code === 'ERR_WORKER_OUT_OF_MEMORY') this.#failForMemory('objects');
+      // Once it runs a plugin, the thread reports its own errors, without their secrets.
+      else this.#fail(`The plugin's thread failed: ${this.#patienceMs > options.stallTimeoutMs ? sentenceOf(error) : `${error.name}.`}`);
+    });
+    this.#watch = setInterval(() => this.#tick(), BEAT_MS).unref();
+  }
+
+  /** Terminates the thread, which closes its sockets and files. The calls that wait reject with `reason`. */
+  end(reason: Error = new FlotillaError('CLOSED', 'The thread has ended.')): void {
+    if (this.hasEnded) return;
+    this.hasEnded = true;
+    clearInterval(this.#watch);
+    this.channel.close(reason);
+    void this.#worker.terminate();
+  }
+
+  #beat(bufferBytes: number): void {
+    this.#patienceMs = this.#options.stallTimeoutMs;
+    this.#beatsOverLimit = bufferBytes > this.#options.memoryLimitMb * 2 ** 20 ? this.#beatsOverLimit + 1 : 0;
+    if (this.#beatsOverLimit >= BEATS_OVER_LIMIT) this.#failForMemory('buffers');
+  }
+
+  #tick(): void {
+    this.#patienceMs -= BEAT_MS;
+    if (this.#patienceMs >= -BEAT_MS) return;
+    const advice = 'Look for an endless loop, or raise flotilla.connect.stall.timeout.ms.';
+    this.#fail(`The plugin blocked its thread for more than ${this.#options.stallTimeoutMs} ms, so the thread was ended. ${advice}`);
+  }
+
+  #failForMemory(what: string): void {
+    const advice = 'Look for a leak, use smaller batches, or raise flotilla.connect.memory.limit.mb.';
+    this.#fail(`The plugin's ${what} took more than ${this.#options.memoryLimitMb} MiB of memory, so its thread was ended. ${advice}`);
+  }
+
+  #fail(trace: string): void {
+    this.end(new FlotillaError('CONNECTOR_FAILED', trace));
+  }
+}

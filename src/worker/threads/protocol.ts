@@ -1,0 +1,62 @@
+/** What a worker's main thread and the threads with plugins say to each other. */
+import type { LogFields, LogLevel } from '../../base/environment.ts';
+import type { RawConfig } from '../../connect/index.ts';
+import type { Inspector, PluginInfo, Validation } from '../../connect/task/inspector.ts';
+import type { Job, Report } from '../../connect/task/job.ts';
+import type { ClusterAccess } from '../cluster.ts';
+import type { PluginModule, PluginPlaces, ScannedModule } from '../plugins/modules.ts';
+import type { SystemLimits } from '../system/system.ts';
+
+/** From the least to the most severe. */
+export const LOG_LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error'];
+
+/** What all threads of a worker start with. */
+export interface ThreadSettings {
+  readonly cluster: Omit<ClusterAccess, 'sasl'>;
+  /** The thread asks for the password or the token at each login, because its file may change. A token has no user. */
+  readonly login: { readonly username: string | undefined; readonly allowPlaintext: boolean | undefined } | undefined;
+  readonly limits: SystemLimits;
+  readonly places: PluginPlaces;
+  readonly defaults: RawConfig;
+  readonly sessionTimeoutMs: number;
+  /** Shared memory. Its one element is the place of the log's level in {@link LOG_LEVELS}. */
+  readonly logLevel: Uint8Array;
+}
+
+export const BEAT_MS = 500;
+
+export interface ThreadCalls {
+  run(call: { readonly id: number; readonly job: Job }, signal: AbortSignal): Promise<void>;
+  validate(call: { readonly config: RawConfig; readonly mayConnect: boolean }, signal: AbortSignal): Promise<Validation>;
+  plugins(call: undefined, signal: AbortSignal): Promise<PluginInfo[]>;
+  describe(name: string, signal: AbortSignal): ReturnType<Inspector['describe']>;
+  checkOffsets(call: { readonly config: RawConfig; readonly offsets: string }, signal: AbortSignal): Promise<string | undefined>;
+  /** Loads a module, and returns the plugins that it exports. */
+  scan(module: PluginModule): Promise<PluginInfo[]>;
+}
+
+/** What the main thread does for any thread. */
+export interface WorkerServices {
+  /** The worker's password or token. */
+  secret(): Promise<string>;
+  provide(call: { readonly provider: string; readonly argument: string }): Promise<string>;
+  /** The modules in `plugin.path` as they are now. */
+  modules(): Promise<readonly ScannedModule[]>;
+  /** Called if the client library of a shipped connector is missing. It installs it, or throws with the command that does. */
+  needLibrary(connector: string): Promise<void>;
+}
+
+/** The `Supervisor` of each job, by the id of its `run`. */
+export interface SupervisorCalls {
+  report(call: { readonly id: number; readonly report: Report }): void;
+  isCurrent(id: number): Promise<boolean>;
+  plan(call: { readonly id: number; readonly tasks: readonly RawConfig[] }): Promise<void>;
+}
+
+export interface WorkerCalls extends WorkerServices, SupervisorCalls {
+  /** Sent every {@link BEAT_MS}, with the bytes that the thread holds outside of its heap. */
+  beat(bufferBytes: number): void;
+  log(line: { readonly level: LogLevel; readonly event: string; readonly fields: LogFields }): void;
+  /** The thread's last message after an uncaught error. */
+  crashed(trace: string): void;
+}
