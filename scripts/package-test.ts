@@ -1,16 +1,18 @@
 /**
  * `npm run check -- package` installs Flotilla into an empty project, from the packed archive and from a git URL. It compiles and runs a
- * strict TypeScript program (test/package), and runs a JavaScript program, the command and three brokers. Then it tries older Node
- * versions.
+ * strict TypeScript program (test/package), and runs a JavaScript program, the command, three brokers and a worker. Then it tries
+ * older Node versions.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { loadConsole } from '../test/http/load-console.ts';
 import { freePorts } from '../test/processes.ts';
+import { create } from '../test/worker/processes.ts';
 import { root, tool } from './repository.ts';
 import { copyTracked } from './tracked.ts';
 
@@ -68,6 +70,7 @@ async function serves(project: string, node: string): Promise<void> {
   if (!/^ready /m.test(said)) throw new Error(`flotilla dev did not become ready:\n${said}`);
   try {
     await servesHttp(`http://127.0.0.1:${port}`);
+    await runsConnectors(project, `http://127.0.0.1:${port}`);
   } finally {
     child.kill('SIGTERM');
     await closed;
@@ -90,17 +93,31 @@ async function servesHttp(url: string): Promise<void> {
   }
 }
 
+/** The first call starts `flotilla worker`. A file then goes through a topic into another file. */
+async function runsConnectors(project: string, url: string): Promise<void> {
+  const name = `lines${Date.now()}`;
+  const copy = join(project, `${name}.out`);
+  writeFileSync(join(project, `${name}.in`), 'hello\n');
+  await create(url, `${name}-in`, { 'connector.class': 'FileStreamSource', file: `${name}.in`, topic: name });
+  await create(url, `${name}-out`, { 'connector.class': 'FileStreamSink', file: copy, topics: name });
+  for (const deadline = Date.now() + READY_WITHIN_MS; !existsSync(copy) || readFileSync(copy, 'utf8') !== 'hello\n'; await sleep(50))
+    if (Date.now() > deadline) throw new Error(`The line did not reach ${copy}.`);
+}
+
 async function works(project: string): Promise<void> {
   const [node = '', ...tsc] = tool('typescript', 'tsc');
   holds(project, /^$/, [node, ...tsc, '-p', '.']);
   holds(project, /^typed: function, function, 1\n$/, [process.execPath, 'built/typed.js']);
   holds(project, /^plain: hello, lz4\n$/, [process.execPath, 'plain.js']);
+  holds(project, /^connect: 1\n$/, [process.execPath, 'connector.js']);
+  holds(project, /^file-source +source .* yes /m, [process.execPath, COMMAND, 'connect', 'plugins']);
   holds(project, /flotilla topic create/, ['npx', 'flotilla', '--help']);
   holds(project, /^password: \w+$/m, [process.execPath, COMMAND, 'security', 'init']);
   await serves(project, process.execPath);
-  // Only a broker that ran from its bundle leaves this compiled code in the cache.
+  // Only a process that ran from its bundle leaves this compiled code in the cache.
   const saved = readdirSync(join(project, 'cache'), { recursive: true, encoding: 'utf8' });
-  if (!saved.some((name) => /start-.*\.compiled$/.test(name))) throw new Error('The brokers did not run from the bundle of the package.');
+  for (const bundle of ['start', 'worker'])
+    if (!saved.some((name) => new RegExp(`${bundle}-.*\\.compiled$`).test(name))) throw new Error(`The package's ${bundle}.bundle did not run.`);
 }
 
 /** Installs a major version of Node from the npm registry. */

@@ -1,0 +1,44 @@
+/** A worker's parts in the test's own process, with real threads. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { LogFields } from '../../src/base/environment.ts';
+import type { Session } from '../../src/cli/session.ts';
+import { workerParts } from '../../src/cli/worker/parts.ts';
+import { openLogger } from '../../src/platform/logger.ts';
+import { workerConfig } from '../../src/worker/config/config.ts';
+import { threadOptions } from '../../src/worker/thread-options.ts';
+
+export function writeFiles(directory: string, files: Readonly<Record<string, string | object>>): void {
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(directory, name)), { recursive: true });
+    writeFileSync(join(directory, name), typeof content === 'string' ? content : JSON.stringify(content));
+  }
+}
+
+/** The text of a module that defines a source. `more` is further members of its definition. */
+export function sourceModule(name: string, more = ''): string {
+  return `import { defineSource } from 'flotilla/connect';
+export default defineSource({ name: '${name}', doc: 'A test.', config: {}, async *read() {}, ${more} });`;
+}
+
+interface Given {
+  readonly keys: Readonly<Record<string, string>>;
+  readonly bootstrap?: string;
+  readonly shipped?: string;
+  readonly variables?: Readonly<Record<string, string>>;
+}
+
+export function threadsOf({ keys, bootstrap = '', shipped, variables }: Given) {
+  const lines: LogFields[] = [];
+  const notes: string[] = [];
+  const session = { streams: { env: { ...process.env, ...variables } }, signal: new AbortController().signal };
+  const parts = workerParts(session as unknown as Session, workerConfig(keys));
+  const options = threadOptions({
+    ...{ ...parts, access: { bootstrap }, places: { ...parts.places, ...(shipped !== undefined && { shipped }) } },
+    // The test runner's options would turn the bundle off.
+    entry: { ...parts.entry, argv: ['bundle', ...(parts.entry.argv ?? []).slice(1)] },
+    log: openLogger({ level: 'debug', format: 'json', write: (line) => lines.push(JSON.parse(line)) }),
+    note: (text) => notes.push(text),
+  });
+  return { options, lines, notes };
+}

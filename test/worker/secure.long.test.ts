@@ -1,0 +1,44 @@
+/** A worker with TLS and a login, under `flotilla dev --secure` and by itself. */
+import { existsSync, readFileSync } from 'node:fs';
+import { request } from 'node:https';
+import { text } from 'node:stream/consumers';
+import { expect, test } from 'vitest';
+import type { DevLogin } from '../../src/cli/dev/security.ts';
+import { freePorts, TemporaryDirectory } from '../processes.ts';
+import { writeFiles } from './parts.ts';
+import { Running } from './processes.ts';
+
+function call(url: string, ca: string, auth: string | undefined, config?: object): Promise<[number | undefined, string]> {
+  const options = { ca: readFileSync(ca), auth, method: config ? 'PUT' : 'GET', headers: { 'content-type': 'application/json' } };
+  return new Promise((resolve, reject) => {
+    request(url, options, async (answer) => resolve([answer.statusCode, await text(answer)]))
+      .on('error', reject)
+      .end(config && JSON.stringify(config));
+  });
+}
+
+test('the threads log in as their worker, the listener speaks TLS, and a wrong password ends a worker', async () => {
+  using directory = new TemporaryDirectory();
+  const port = await freePorts(1);
+  writeFiles(directory.path, { 'in.txt': 'a\n' });
+  const cwd = directory.path;
+  await using dev = new Running(['dev', '--secure', '--json', '--brokers=1', `--port=${port}`, '--data=data'], { cwd });
+  const { ca, user, password } = JSON.parse(await dev.says(/^(\{"ready".*)\n/m)) as DevLogin;
+  const put = (name: string, config: object) => call(`https://127.0.0.1:${port}/connectors/${name}/config`, ca, `${user}:${password}`, config);
+  expect(await put('in', { 'connector.class': 'FileStreamSource', file: 'in.txt', topic: 't' })).toEqual([201, expect.any(String)]);
+  expect(await put('out', { 'connector.class': 'FileStreamSink', file: 'out.txt', topics: 't' })).toEqual([201, expect.any(String)]);
+  await expect.poll(() => existsSync(directory.join('out.txt')) && readFileSync(directory.join('out.txt'), 'utf8')).toBe('a\n');
+  const own = await put('own', { 'connector.class': 'FileStreamSource', file: 'data/dev-security/client/password', topic: 't' });
+  expect(own).toEqual([400, expect.stringContaining('belongs to Flotilla itself')]);
+
+  const tls = ['listeners=https://127.0.0.1:0', 'listeners.https.ssl.keystore.location=data/dev-security/broker-1/keystore.pem'];
+  const argv = ['worker', `--bootstrap=127.0.0.1:${port}`, `--ca=${ca}`, `--user=${user}`, ...tls.map((each) => `--set=${each}`)];
+  await using worker = new Running(argv, { cwd, env: { FLOTILLA_PASSWORD: password } });
+  const url = `${await worker.ready()}/connectors`;
+  expect((await call(url, ca, undefined))[0]).toBe(401);
+  expect(await call(url, ca, `${user}:${password}`)).toEqual([200, expect.stringMatching(/"in".*"out"/)]);
+  expect(worker.said + readFileSync(directory.join('data/worker.log'), 'utf8')).not.toContain(password);
+
+  const wrong = new Running(argv, { cwd, env: { FLOTILLA_PASSWORD: 'wrong-password' } });
+  expect([await wrong.exitCode, wrong.said]).toEqual([1, expect.stringContaining('SASL_AUTHENTICATION_FAILED')]);
+});
