@@ -6,6 +6,7 @@ import { COMMON, SINK, SOURCE, STEP, TOPIC_RULE } from '../src/connect/config/co
 import { BUILT_IN, type Plugin } from '../src/connect/config/plugins.ts';
 import { isRequired } from '../src/connect/config/reader.ts';
 import type { Setting, Settings } from '../src/connect/index.ts';
+import { KAFKA_WORKER_KEYS, WORKER_KEYS } from '../src/worker/config/keys.ts';
 import { prose, table } from './markdown.ts';
 import { root } from './repository.ts';
 
@@ -30,6 +31,10 @@ export function connectorReference(): string {
 export function pluginReference(): string {
   const families = Map.groupBy(BUILT_IN, ({ kind, name, classes }) => `${kind} ${classes?.[0]?.replace(/\$\w+$/, '') ?? name}`);
   return [section('Every transform', 'These keys follow `transforms.ALIAS.`.', STEP), ...Array.from(families.values(), pluginSection)].join('\n');
+}
+
+export function workerReference(): string {
+  return [section('Every worker', '', WORKER_KEYS), section("Kafka's other keys", '', KAFKA_WORKER_KEYS)].join('\n');
 }
 
 function pluginSection(family: readonly Plugin[]): string {

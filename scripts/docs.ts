@@ -16,7 +16,7 @@ import { table as differenceTable } from '../test/interop/compare/differences.ts
 import { differences as methodDifferences } from '../test/interop/java/methods/differences.ts';
 import { mutantTable } from '../test/mutants/results.ts';
 import { cliReference } from './cli-reference.ts';
-import { connectorReference, pluginReference } from './connect-reference.ts';
+import { connectorReference, pluginReference, workerReference } from './connect-reference.ts';
 import { dashboard } from './dashboard.ts';
 import { errorReference } from './error-reference.ts';
 import { table } from './markdown.ts';
@@ -38,6 +38,7 @@ export function parts(): readonly Part[] {
     { page: 'docs/reference/group-keys.md', name: 'group configuration', text: groupTable() },
     { page: 'docs/reference/connector-keys.md', name: 'connector keys', text: connectorReference() },
     { page: 'docs/reference/plugin-keys.md', name: 'plugin keys', text: pluginReference() },
+    { page: 'docs/reference/worker-keys.md', name: 'worker keys', text: workerReference() },
     { page: 'docs/reference/cli.md', name: 'commands', text: cliReference() },
     { page: 'docs/reference/errors.md', name: 'errors', text: errorReference() },
     { page: 'docs/kafka-compatibility.md', name: "Kafka's APIs", text: apiTable() },

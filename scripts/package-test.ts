@@ -117,7 +117,8 @@ async function works(project: string): Promise<void> {
   // Only a process that ran from its bundle leaves this compiled code in the cache.
   const saved = readdirSync(join(project, 'cache'), { recursive: true, encoding: 'utf8' });
   for (const bundle of ['start', 'worker'])
-    if (!saved.some((name) => new RegExp(`${bundle}-.*\\.compiled$`).test(name))) throw new Error(`The package's ${bundle}.bundle did not run.`);
+    if (!saved.some((name) => new RegExp(`${bundle}-.*\\.compiled$`).test(name)))
+      throw new Error(`The package's ${bundle}.bundle did not run.`);
 }
 
 /** Installs a major version of Node from the npm registry. */

@@ -24,7 +24,11 @@ test('each call gets its own answer, also among foreign messages', async () => {
 });
 
 test('an error keeps its code and loses its secrets', async () => {
-  await expect(pair().caller.call('fail', undefined)).rejects.toMatchObject({ code: 'NETWORK_EXCEPTION', retriable: true, message: 'No ….' });
+  await expect(pair().caller.call('fail', undefined)).rejects.toMatchObject({
+    code: 'NETWORK_EXCEPTION',
+    retriable: true,
+    message: 'No ….',
+  });
 });
 
 test('a result that cannot cross fails its call', async () => {

@@ -46,7 +46,8 @@ describe("a worker's keys", () => {
   });
 
   test('come from YAML, then variables, then --set', async () => {
-    const yaml = 'session.timeout.ms: 2000\nbootstrap.servers: a:1\nflotilla:\n  connect:\n    file.roots: [/a, /b]\n    memory.limit.mb: 64\n';
+    const yaml =
+      'session.timeout.ms: 2000\nbootstrap.servers: a:1\nflotilla:\n  connect:\n    file.roots: [/a, /b]\n    memory.limit.mb: 64\n';
     const env = {
       ...{ FLOTILLA_SESSION_TIMEOUT_MS: '3000', FLOTILLA_CONNECT_MEMORY_LIMIT_MB: '128', FLOTILLA_BOOTSTRAP: 'b:1' },
       ...{ FLOTILLA_VALUE_CONVERTER_SCHEMAS_ENABLE: 'false', FLOTILLA_SSL_KEYSTORE_LOCATION: 'of a broker', FLOTILLA_CONNECT_ROOTS: '/' },

@@ -24,6 +24,7 @@ function inspect(given: Parameters<typeof threadsOf>[0]) {
 describe("users' plugins", () => {
   writeFiles(directory.join('users'), {
     'exits.js': 'process.exit(3);',
+    'rejects.js': `${sourceModule('rejects')} Promise.reject(new Error('No database.'));`,
     'syntax.js': 'export default {',
     'typed.ts': sourceModule('typed', 'check: (_: unknown): never[] => []'),
     'crashes.js': sourceModule('crashes', 'validate: () => process.exit(4)'),
@@ -42,8 +43,18 @@ describe("users' plugins", () => {
 
   test('all load with the API of the worker, and a broken one is only reported', async () => {
     const own = (await inspector.plugins(signal)).filter(({ doc }) => doc === 'A test.');
-    expect(own.map(({ name, version }) => [name, version])).toEqual([['common', undefined], ['crashes', undefined], ['typed', undefined], ['pager', '1.2.3']]);
-    expect(lines.filter(({ event }) => event === 'plugin.not-loaded').map(({ module }) => module)).toEqual(['exits.js', 'link.js', 'syntax.js']);
+    expect(own.map(({ name, version }) => [name, version])).toEqual([
+      ['common', undefined],
+      ['crashes', undefined],
+      ['typed', undefined],
+      ['pager', '1.2.3'],
+    ]);
+    expect(lines.filter(({ event }) => event === 'plugin.not-loaded').map(({ module }) => module)).toEqual([
+      'exits.js',
+      'link.js',
+      'rejects.js',
+      'syntax.js',
+    ]);
     expect(await problems({ 'connector.class': 'exits' })).toMatch(/exits.js cannot be loaded.*process.exit\(3\)/);
   });
 
@@ -79,7 +90,9 @@ describe('a shipped connector', () => {
   test('is refused without its library, with the command that installs it, and loads no other', async () => {
     const { inspector, problems } = inspect({ keys: { 'plugin.path': directory.join('empty') } });
     onTestFinished(() => inspector.close());
-    expect(await problems({ 'connector.class': 'store' })).toMatch(/needs store-client@1.0.0.*`flotilla connect install store --plugin-path /);
+    expect(await problems({ 'connector.class': 'store' })).toMatch(
+      /needs store-client@1.0.0.*`flotilla connect install store --plugin-path /,
+    );
   });
 
   test('gets its library at first use if the worker may install, and no install script runs', async () => {

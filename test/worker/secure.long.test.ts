@@ -24,7 +24,8 @@ test('the threads log in as their worker, the listener speaks TLS, and a wrong p
   const cwd = directory.path;
   await using dev = new Running(['dev', '--secure', '--json', '--brokers=1', `--port=${port}`, '--data=data'], { cwd });
   const { ca, user, password } = JSON.parse(await dev.says(/^(\{"ready".*)\n/m)) as DevLogin;
-  const put = (name: string, config: object) => call(`https://127.0.0.1:${port}/connectors/${name}/config`, ca, `${user}:${password}`, config);
+  const put = (name: string, config: object) =>
+    call(`https://127.0.0.1:${port}/connectors/${name}/config`, ca, `${user}:${password}`, config);
   expect(await put('in', { 'connector.class': 'FileStreamSource', file: 'in.txt', topic: 't' })).toEqual([201, expect.any(String)]);
   expect(await put('out', { 'connector.class': 'FileStreamSink', file: 'out.txt', topics: 't' })).toEqual([201, expect.any(String)]);
   await expect.poll(() => existsSync(directory.join('out.txt')) && readFileSync(directory.join('out.txt'), 'utf8')).toBe('a\n');

@@ -49,10 +49,15 @@ function start(connector: string, act: string, pin = 'hunter2') {
     () => 'stopped',
     (error: Error) => error.message,
   );
-  return { seen, ended, stop: () => (stop.abort(), ended) };
+  const stopped = () => {
+    stop.abort();
+    return ended;
+  };
+  return { seen, ended, stop: stopped };
 }
 
-const linesOf = (connector: string, event: string) => threads.lines.filter((line) => line['connector'] === connector && line['event'] === event);
+const linesOf = (connector: string, event: string) =>
+  threads.lines.filter((line) => line['connector'] === connector && line['event'] === event);
 
 beforeAll(async () => {
   writeFiles(directory.path, { 'actor.js': PLUGIN });
@@ -105,7 +110,9 @@ test("what a connector logs and prints reaches the worker's log at its current l
   // biome-ignore lint/suspicious/noTemplateCurlyInString: This is a placeholder of Connect.
   const talker = start('talk', 'talk', '${env:PGPASSWORD}');
   await expect.poll(() => talker.seen.reports.length).toBeGreaterThan(1);
-  expect(linesOf('talk', 'plugin.printed')).toMatchObject([{ text: expect.stringMatching(/^pin \[hidden\] (?!.*(PGPASSWORD|PATH|HOME))/) }]);
+  expect(linesOf('talk', 'plugin.printed')).toMatchObject([
+    { text: expect.stringMatching(/^pin \[hidden\] (?!.*(PGPASSWORD|PATH|HOME))/) },
+  ]);
   expect(linesOf('talk', 'test.ticked')).toEqual([]);
   threads.options.settings.logLevel[0] = 0;
   await expect.poll(() => linesOf('talk', 'test.ticked')[0]).toMatchObject({ pin: '[hidden]', big: '1' });

@@ -16,12 +16,13 @@ test("two workers wait for their cluster, and when one is killed the other store
   const bootstrap = `127.0.0.1:${port}`;
   const keys = [`bootstrap.servers=${bootstrap}`, 'group.id=a', 'session.timeout.ms=2000', STRINGS, 'plugin.path=plugins'];
   writeFiles(directory.path, { 'worker.properties': [...keys, 'flotilla.connect.file.roots=.'].join('\n'), 'in.txt': '' });
-  const start = (id: number) => new Running(['worker', 'worker.properties', `--set=listeners=http://127.0.0.1:${port + id}`], { cwd: directory.path });
+  const start = (id: number) =>
+    new Running(['worker', 'worker.properties', `--set=listeners=http://127.0.0.1:${port + id}`], { cwd: directory.path });
   await using first = start(1);
   await first.says(/group.id has no effect.*"worker.listening"/s);
   expect((await fetch(`http://127.0.0.1:${port + 1}/health`)).status).toBe(503);
   await using second = start(2);
-  await using dev = new Running(['dev', '--brokers=1', `--port=${port}`, '--set=group.consumer.min.session.timeout.ms=1000']);
+  await using dev = new Running(['dev', '--brokers=1', `--port=${port}`]);
   const [url = ''] = await Promise.all([first.ready(), second.ready()]);
 
   const lines: string[] = [];

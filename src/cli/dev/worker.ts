@@ -1,7 +1,7 @@
 /** The worker of `flotilla dev`. It is a child process that starts when it is first needed, and stops when its parent does. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, readdirSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { kafkaKeyOf } from '../../broker/config/kafka.ts';
 import { rowOf } from '../../broker/config/sources.ts';
 import { brokerMallocSettings } from '../../platform/process/heap.ts';
@@ -23,6 +23,7 @@ export interface DevWorkerOptions {
 
 /** Calls may ask for a worker many times a second, and one that has just failed would fail again. */
 const RESTART_MS = 2_000;
+const DEFAULTS = { FLOTILLA_CONNECT_FILE_ROOTS: '.', FLOTILLA_CONNECT_AUTO_INSTALL: 'true' };
 /** The variables by which the user's shell may name another cluster, or a broker's listeners. */
 const NOT_INHERITED = /^FLOTILLA_(?:BOOTSTRAP(?:_SERVERS)?|PROFILE|USER|PASSWORD(?:_FILE)?|TOKEN(?:_FILE)?|TLS|CA|CERT|KEY|LISTENERS)$/;
 
@@ -52,7 +53,7 @@ export class DevWorker {
     const inherited = Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name));
     // As for a broker: Ctrl-C reaches only the parent, and the closing of the IPC channel tells the child that its parent has died.
     const child = spawn(process.execPath, [MAIN, 'worker', ...this.#arguments()], {
-      env: { ...brokerMallocSettings, ...Object.fromEntries(inherited) },
+      env: { ...brokerMallocSettings, ...DEFAULTS, ...Object.fromEntries(inherited) },
       stdio: ['ignore', log, log, 'ipc'],
       detached: true,
     });
@@ -87,15 +88,13 @@ export class DevWorker {
 
   #arguments(): string[] {
     const { bootstrap, directory, login, set } = this.#options;
-    const isRoot = directory === process.cwd();
+    const place = relative('.', directory);
     // With `--data .`, the user's files lie beside the cluster's.
-    const data = isRoot ? readdirSync(directory).filter((name) => /^(?:broker-\d|dev-security$|worker\.log$)/.test(name)) : [directory];
+    const data = place === '' ? readdirSync('.').filter((name) => /^(?:broker-\d|dev-security$|worker\.log$)/.test(name)) : [place];
     const more = set.filter((each) => each.startsWith('flotilla.connect.forbidden.files=')).map((each) => each.replace(/^.*?=/, ''));
-    const settings = [
-      ...['listeners=http://127.0.0.1:0', 'flotilla.connect.file.roots=.', 'flotilla.connect.auto.install=true'],
-      ...set,
-      `flotilla.connect.forbidden.files=${[...data, ...more].join(',')}`,
-    ];
+    // A list cannot hold a path with a comma, so the directory around that name is closed too.
+    const closed = data.map((path) => (path.includes(',') ? dirname(path.replace(/,.*/s, '_')) : path));
+    const settings = [...set, 'listeners=http://127.0.0.1:0', `flotilla.connect.forbidden.files=${[...closed, ...more].join(',')}`];
     const password = login && join(dirname(login.ca), PASSWORD_FILE);
     const access = login === undefined ? [] : [`--ca=${login.ca}`, `--user=${login.user}`, `--password-file=${password}`];
     return [`--bootstrap=${bootstrap}`, ...access, ...settings.map((each) => `--set=${each}`)];

@@ -6,13 +6,16 @@ import { sentenceOf } from '../../base/errors.ts';
 import { PluginThread, type ThreadOptions } from '../threads/plugin-thread.ts';
 import { type FoundModule, findModules, type ScannedModule } from './modules.ts';
 
-/** A module that failed is tried again after this long, because the cause may have been in another file. */
-const RETRY_MS = 10_000;
+/**
+ * A module that failed is tried again, because the cause may have been in another file. Every lookup waits for a scan, so the pause is
+ * this many times as long as the scan was.
+ */
+const RETRY_FACTOR = 20;
 
 export class PluginScanner {
   readonly #options: ThreadOptions;
   /** By stamp. */
-  #known = new Map<string, { readonly module: ScannedModule; readonly scannedMs: number }>();
+  #known = new Map<string, { readonly module: ScannedModule; readonly dueMs: number }>();
   #scanning: Promise<ScannedModule[]> | undefined;
 
   constructor(options: ThreadOptions) {
@@ -27,35 +30,37 @@ export class PluginScanner {
     return this.#scanning;
   }
 
-  /** Loads each module in turn. One that fails gets a `problem`, and those after it get a new thread. */
+  /** Loads each module in turn. One that fails gets a `problem`. */
   async scan(modules: readonly FoundModule[]): Promise<ScannedModule[]> {
     const scanned: ScannedModule[] = [];
     let thread: PluginThread | undefined;
-    for (const module of modules) {
+    const load = async (module: FoundModule): Promise<ScannedModule> => {
+      const isAlone = thread?.hasEnded !== false;
+      if (thread === undefined || isAlone) thread = new PluginThread('scanner', this.#options);
       try {
-        if (module.problem !== undefined) throw new Error(module.problem);
-        if (thread?.hasEnded !== false) thread = new PluginThread('scanner', this.#options);
-        scanned.push({ ...module, plugins: await thread.channel.call('scan', module) });
+        return { ...module, plugins: await thread.channel.call('scan', module) };
       } catch (error) {
-        scanned.push({ ...module, plugins: [], problem: sentenceOf(error) });
+        // A timer of an earlier module may have ended the thread.
+        return thread.hasEnded && !isAlone ? load(module) : { ...module, plugins: [], problem: sentenceOf(error) };
       }
-    }
+    };
+    for (const module of modules) scanned.push(module.problem === undefined ? await load(module) : { ...module, plugins: [] });
     thread?.end();
     return scanned;
   }
 
   async #refresh(): Promise<ScannedModule[]> {
     const found = findModules(this.#options.settings.places);
-    const isDue = ({ stamp }: FoundModule) => {
-      const known = this.#known.get(stamp);
-      return known === undefined || (known.module.problem !== undefined && performance.now() - known.scannedMs > RETRY_MS);
-    };
-    for (const module of await this.scan(found.filter(isDue))) {
+    const startMs = performance.now();
+    const scanned = await this.scan(found.filter(({ stamp }) => (this.#known.get(stamp)?.dueMs ?? 0) <= startMs));
+    const retryMs = performance.now() + RETRY_FACTOR * (performance.now() - startMs);
+    for (const module of scanned) {
       if (module.problem !== undefined && module.problem !== this.#known.get(module.stamp)?.module.problem)
         this.#options.log.warn('plugin.not-loaded', { module: module.name, reason: module.problem });
-      this.#known.set(module.stamp, { module, scannedMs: performance.now() });
+      this.#known.set(module.stamp, { module, dueMs: module.problem === undefined ? Number.POSITIVE_INFINITY : retryMs });
     }
-    this.#known = new Map([...this.#known].filter(([stamp]) => found.some((module) => module.stamp === stamp)));
+    const stamps = new Set(found.map(({ stamp }) => stamp));
+    this.#known = new Map([...this.#known].filter(([stamp]) => stamps.has(stamp)));
     return found.flatMap(({ stamp }) => this.#known.get(stamp)?.module ?? []);
   }
 }

@@ -37,6 +37,7 @@ export class PluginThread {
   readonly #watch: NodeJS.Timeout;
   /** It is counted in ticks and not by the clock, so that a pause of the whole process is not held against the thread. */
   #patienceMs = START_MS;
+  #hasStarted = false;
   #beatsOverLimit = 0;
 
   constructor(name: string, options: ThreadOptions, supervisors = NO_JOBS) {
@@ -56,7 +57,7 @@ export class PluginThread {
     this.#worker.on('error', (error: NodeJS.ErrnoException) => {
       if (error.code === 'ERR_WORKER_OUT_OF_MEMORY') this.#failForMemory('objects');
       // Once it runs a plugin, the thread reports its own errors, without their secrets.
-      else this.#fail(`The plugin's thread failed: ${this.#patienceMs > options.stallTimeoutMs ? sentenceOf(error) : `${error.name}.`}`);
+      else this.#fail(`The plugin's thread failed: ${this.#hasStarted ? `${error.name}.` : sentenceOf(error)}`);
     });
     this.#watch = setInterval(() => this.#tick(), BEAT_MS).unref();
   }
@@ -71,6 +72,7 @@ export class PluginThread {
   }
 
   #beat(bufferBytes: number): void {
+    this.#hasStarted = true;
     this.#patienceMs = this.#options.stallTimeoutMs;
     this.#beatsOverLimit = bufferBytes > this.#options.memoryLimitMb * 2 ** 20 ? this.#beatsOverLimit + 1 : 0;
     if (this.#beatsOverLimit >= BEATS_OVER_LIMIT) this.#failForMemory('buffers');

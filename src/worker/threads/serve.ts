@@ -1,4 +1,5 @@
 /** A thread that runs plugins, seen from the inside. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { getHeapStatistics } from 'node:v8';
 import { parentPort, workerData } from 'node:worker_threads';
 import { abortable } from '../../base/abort.ts';
@@ -56,7 +57,8 @@ class Server {
       plugins: (_, signal) => inspector.plugins(signal),
       describe: (name, signal) => inspector.describe(name, signal),
       checkOffsets: async ({ config, offsets }, signal) => inspector.checkOffsets(await this.#learn(config), offsets, signal),
-      scan: async (module) => (await plugins.load(module)).map(infoOf),
+      // The next turn shows a rejection that the module left unhandled.
+      scan: async (module) => nextTurn((await plugins.load(module)).map(infoOf)),
     };
     this.#worker = new Channel(must(parentPort ?? undefined, 'the port to the main thread'), calls, this.#redact);
   }
