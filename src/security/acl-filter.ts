@@ -1,9 +1,15 @@
 /** Matches ACLs against a filter, by the rules of Kafka's AclBindingFilter. */
-import type { Acl, AclFilter } from './acl.ts';
+import { type Acl, type AclFilter, ownResourceTypes } from './acl.ts';
 import { plainAddress } from './address.ts';
 
+export interface AclSelection extends AclFilter {
+  /** If true, it selects only the ACLs that Kafka has numbers for. */
+  readonly isForKafka?: boolean;
+}
+
 /** A `*` in a filter is not a wildcard. It selects the ACLs that have a `*` there. An address selects all its spellings. */
-export function selectsAcl(filter: AclFilter, acl: Acl): boolean {
+export function selectsAcl(filter: AclSelection, acl: Acl): boolean {
+  if (filter.isForKafka && ownResourceTypes.some((type) => type === acl.resourceType)) return false;
   return (
     (filter.resourceType ?? acl.resourceType) === acl.resourceType &&
     (filter.principal ?? acl.principal) === acl.principal &&

@@ -6,6 +6,7 @@ import { type AccessDecision, type AccessRequest, type Acl, type AclOperation, a
 import { Host, HostAcls } from './host-acls.ts';
 import { PrefixTree } from './prefix-tree.ts';
 import { BROKER } from './principal.ts';
+import { isReserved } from './reserved-names.ts';
 
 export interface AuthorizerSettings {
   /** `super.users`. */
@@ -64,11 +65,14 @@ export class Authorizer {
     return principal === BROKER || this.#settings.superUsers.has(principal);
   }
 
-  /** A super user may do everything. Otherwise a matching DENY refuses the request, and failing that, a matching ALLOW permits it. */
+  /**
+   * A super user may do everything. Otherwise a matching DENY refuses the request, and failing that, a matching ALLOW permits it. For a
+   * resource that {@link isReserved}, only an ALLOW with a reserved name counts.
+   */
   decide(question: AccessRequest): AccessDecision {
     if (this.isSuperUser(question.principal)) return SUPER_USER;
     const patterns = this.#patternsOf(question, true);
-    if (patterns.length === 0) return this.#settings.allowsWithoutAcl ? NO_ACL : NO_MATCH;
+    if (patterns.length === 0) return this.#settings.allowsWithoutAcl && !isReserved(question) ? NO_ACL : NO_MATCH;
     return this.#decideBy(patterns, question);
   }
 
@@ -103,7 +107,8 @@ export class Authorizer {
     return patterns;
   }
 
-  #decideBy(patterns: readonly PatternAcls[], { principal, host, operation }: AccessRequest): AccessDecision {
+  #decideBy(patterns: readonly PatternAcls[], question: AccessRequest): AccessDecision {
+    const { principal, host, operation } = question;
     const from = this.#hostOf(host);
     const applying: (readonly Acl[])[] = [];
     for (const pattern of patterns) {
@@ -115,7 +120,7 @@ export class Authorizer {
       for (const acl of acls) {
         if (!covers(acl, operation)) continue;
         if (acl.permission === 'deny') return { allowed: false, reason: 'acl', acl };
-        allowing = acl;
+        if (!isReserved(question) || isReserved(acl)) allowing = acl;
       }
     }
     return allowing === undefined ? NO_MATCH : { allowed: true, reason: 'acl', acl: allowing };

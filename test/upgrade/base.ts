@@ -8,12 +8,12 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /**
- * The last commit at feature level 8. It is the newest that can be upgraded to this release, and downgraded to until level 9 is finalized.
+ * The last commit at feature level 9. It is the newest that can be upgraded to this release, and downgraded to until level 10 is raised.
  * When the feature level rises, change this to the last commit before the rise. That commit must work with the current node_modules.
  */
-export const BASE = 'c576a3ee4129d2a20b0ae98a9ada368060d87a01';
+export const BASE = 'ba718760d102b0c6dbdee37f0be1b46036daa154';
 /** The feature level of {@link BASE}. */
-export const BASE_LEVEL = 8;
+export const BASE_LEVEL = 9;
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 

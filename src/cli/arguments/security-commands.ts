@@ -40,7 +40,8 @@ export function defineUser(program: Command, choose: Choose): void {
     .action(() => choose(async (session) => (await load()).whoAmI(session)));
 }
 
-const RESOURCE = "Resources: topic:NAME, topic:'PREFIX*', group:NAME, cluster, transactional-id:NAME, delegation-token:ID or user:NAME";
+const RESOURCE =
+  "Resources: topic:NAME, topic:'PREFIX*', group:NAME, cluster, transactional-id:NAME, connector:NAME, delegation-token:ID or user:NAME";
 const OPERATIONS =
   'A role (producer, consumer) or comma-separated operations: read, write, create, delete, alter, describe, describe-configs, alter-configs, all, …';
 

@@ -50,8 +50,8 @@ export async function describeGroup(session: Session, name: string): Promise<voi
     instanceId === undefined ? memberId : `${memberId} (${instanceId})`,
     clientId || '-',
     host,
-    // Assignments in other protocols, such as Kafka Connect's, are opaque to the broker.
-    group.protocolType === 'consumer' ? assigned.length : '-',
+    // Assignments in other protocols, such as Kafka Connect's, and shared tasks are opaque to the broker.
+    group.protocolType === 'consumer' && group.assignor !== 'tasks' ? assigned.length : '-',
     revoking.length > 0 ? `lets go of ${revoking.length}` : connected ? 'connected' : 'not connected',
   ]);
   await session.out.line(`\n${table(['MEMBER', 'CLIENT', 'HOST', 'PARTITIONS', 'STATE'], rows, session.colour)}`);

@@ -59,7 +59,7 @@ function details(group: GroupProgress) {
   };
   const tabs = [
     { id: 'partitions', label: 'Partitions', draw: () => partitionTable(group) },
-    { id: 'members', label: 'Members', draw: () => memberTable(members) },
+    { id: 'members', label: 'Members', draw: () => memberTable(members, assignor === 'tasks') },
   ];
   return [
     group.reasons.map(reason),
@@ -123,18 +123,19 @@ function partitionsText(partitions: Member['assigned']): string {
   return Array.from(byTopic, ([topic, own]) => `${topic} ${own.map(({ partition }) => partition).join(', ')}`).join('; ');
 }
 
-function memberState({ connected, revoking, assigned }: Member) {
+function memberState({ connected, revoking, assigned }: Member, sharesTasks: boolean) {
   if (!connected) return h(Badge, { tone: 'bad' }, 'disconnected');
+  if (sharesTasks) return h(Badge, { tone: 'good' }, 'connected');
   if (revoking.length > 0) return h(Badge, { tone: 'warn' }, `gives up ${revoking.length}`);
   return assigned.length === 0 ? h(Badge, null, 'idle') : h(Badge, { tone: 'good' }, 'reading');
 }
 
-function memberTable(members: readonly Member[]) {
+function memberTable(members: readonly Member[], sharesTasks: boolean) {
   const columns: Column<Member>[] = [
     { title: 'Client', value: ({ clientId }) => clientId || undefined },
     { title: 'Host', value: ({ host }) => host },
     { title: 'Member', value: ({ instanceId, memberId }) => instanceId ?? memberId, isMinor: true },
-    { title: 'State', cell: memberState },
+    { title: 'State', cell: (member) => memberState(member, sharesTasks) },
     { title: 'Partitions', value: ({ assigned }) => partitionsText(assigned) },
   ];
   const empty = h(Empty, { title: 'The group has no members.' }, 'Its offsets stay until they expire or you delete them.');

@@ -1,7 +1,7 @@
 /** ACLs, in Kafka's spelling. The SDK parses that spelling and reports any errors in it. */
 import * as v from 'valibot';
 import type { AclSpec } from '../../client/index.ts';
-import type { Acl, AclFilter } from '../../security/acl.ts';
+import { type Acl, type AclFilter, kafkaResourceTypes } from '../../security/acl.ts';
 import { listOf } from '../api/admin/shapes.ts';
 import { clusterEndpoint, collection, resource, type View } from './resource.ts';
 
@@ -32,6 +32,11 @@ function filterOf(fields: Readonly<Partial<Record<Field, string | undefined>>>):
   return Object.fromEntries(fieldNames.filter((name) => fields[name] && !isAny(name)).map((name) => [sdkNames[name], fields[name]]));
 }
 
+/** Tools for Kafka do not know Flotilla's own resource types. So a filter selects their ACLs only if it names the type. */
+function kafkaFilters(wanted: AclFilter): AclFilter[] {
+  return wanted.resourceType === undefined ? kafkaResourceTypes.map((resourceType) => ({ ...wanted, resourceType })) : [wanted];
+}
+
 function specOf(fields: Readonly<Record<Field, string>>): AclSpec {
   return Object.fromEntries(fieldNames.map((name) => [sdkNames[name], fields[name]])) as unknown as AclSpec;
 }
@@ -60,7 +65,9 @@ export const aclEndpoints = [
     input: filter,
     response: collection('KafkaAclList', acl),
     handle: async (view, { input }) => {
-      const acls = await view.admin.acls.list(filterOf(input), view.call);
+      const wanted = filterOf(input);
+      const all = await view.admin.acls.list(wanted, view.call);
+      const acls = wanted.resourceType ? all : all.filter(({ resourceType }) => kafkaResourceTypes.some((type) => type === resourceType));
       return view.list(
         'KafkaAclList',
         acls.map((each) => aclData(view, each)),
@@ -93,9 +100,7 @@ export const aclEndpoints = [
     input: { ...v.entriesFromList(fieldNames, v.optional(filled)), ...v.entriesFromList(listed, filled) },
     response: v.object({ data: v.array(acl) }),
     handle: async (view, { input }) => {
-      const wanted = filterOf(input);
-      // The SDK refuses an empty filter. Here the caller has written ANY four times.
-      const filters = Object.keys(wanted).length > 0 ? [wanted] : ([{ permission: 'allow' }, { permission: 'deny' }] as const);
+      const filters = kafkaFilters(filterOf(input));
       return { data: (await view.admin.acls.delete(filters, view.call)).map((each) => aclData(view, each)) };
     },
   }),

@@ -1,6 +1,7 @@
 /** ACLs and ACL filters in Kafka's message format. */
 import { FlotillaError } from '../../base/errors.ts';
-import type { Acl, AclFilter } from '../../security/acl.ts';
+import type { Acl } from '../../security/acl.ts';
+import type { AclSelection } from '../../security/acl-filter.ts';
 import { kafkaNumbers, type Numbering } from '../../security/kafka-numbers.ts';
 import type { KafkaCall } from '../api.ts';
 import type { Read } from '../wire/codec.ts';
@@ -53,9 +54,10 @@ export function aclOf(creation: Read<typeof aclCreation>): Acl {
 }
 
 /** Errors: INVALID_REQUEST. */
-export function filterOf(filter: Read<typeof aclFilter>): AclFilter {
+export function filterOf(filter: Read<typeof aclFilter>): AclSelection {
   const anyOr = <Name>(numbering: Numbering<Name>, number: number) => (number === ANY ? undefined : nameOf(numbering, number));
   return {
+    isForKafka: true,
     resourceType: anyOr(kafkaNumbers.resourceType, filter.resourceTypeFilter),
     resourceName: filter.resourceNameFilter ?? undefined,
     patternType: filter.patternTypeFilter === MATCH ? 'match' : anyOr(kafkaNumbers.patternType, filter.patternTypeFilter),

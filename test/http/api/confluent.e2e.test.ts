@@ -89,7 +89,11 @@ test('ACLs are added, found and deleted in the spelling of Kafka', async () => {
   const any = 'resource_type=ANY&pattern_type=ANY&operation=ANY&permission=ANY';
   await expect(api.delete(`${root}/acls?${any}&principal=`)).rejects.toMatchObject({ status: 400 });
   expect(await api.delete(`${root}/acls?${any}&principal=User:ANY`)).toEqual({ data: [] });
+  const ofConnector = { ...write, resource_type: 'CONNECTOR', operation: 'ALTER' };
+  await api.post(`${root}/acls`, ofConnector);
   expect((await api.delete<List>(`${root}/acls?${any}`)).data).toHaveLength(2);
+  expect(await api.get(`${root}/acls`)).toMatchObject({ data: [] });
+  expect(await api.get(`${root}/acls?resource_type=CONNECTOR`)).toMatchObject({ data: [ofConnector] });
 });
 
 describe('records', () => {

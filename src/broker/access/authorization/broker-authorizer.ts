@@ -12,6 +12,7 @@ import { type AccessDecision, type AccessRequest, type Acl, CLUSTER_NAME, type R
 import { aclProblemFinder } from '../../../security/acl-problems.ts';
 import { Authorizer } from '../../../security/authorizer.ts';
 import { BROKER } from '../../../security/principal.ts';
+import { isReserved, RESERVED_PREFIX } from '../../../security/reserved-names.ts';
 import { configuredUsers, type SecurityConfig } from '../../config/security.ts';
 import type { Caller } from '../caller.ts';
 import { type Action, type ActionRow, actions, rowOfPermission } from './actions.ts';
@@ -154,7 +155,7 @@ export class BrokerAuthorizer {
     const { operation, resourceType, orOnCluster, orOnAnyTopic } = row;
     const authorizer = this.#current();
     const own = authorizer.decide({ principal, host, operation, resourceType, resourceName });
-    if (own.allowed) return own;
+    if (own.allowed || isReserved({ resourceType, resourceName })) return own;
     const other =
       (orOnCluster &&
         authorizer.decide({ principal, host, operation: orOnCluster, resourceType: 'cluster', resourceName: CLUSTER_NAME })) ??
@@ -202,6 +203,10 @@ function refused(
   target: Target = '',
 ): FlotillaError {
   const named = typeof target === 'string' ? `${resourceType} ${quoted(target)}` : `the topic with id ${target.topicId}`;
+  if (typeof target === 'string' && isReserved({ resourceType, resourceName: target })) {
+    const advice = `Only a rule whose own name begins with ${RESERVED_PREFIX} grants it.`;
+    return new FlotillaError(codes[resourceType], `${principal} needs the right ${operation} on ${named}. ${advice}`);
+  }
   const permissions = [
     `${operation} on ${resourceType === 'cluster' ? 'the cluster' : named}`,
     ...(orOnCluster === undefined ? [] : [`${orOnCluster} on the cluster`]),

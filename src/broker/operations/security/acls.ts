@@ -5,8 +5,8 @@ import { checkAclLevel } from '../../../controller/operations.ts';
 import { checkChangeCount } from '../../../controller/security.ts';
 import { checkPrincipal } from '../../../controller/security-policy.ts';
 import type { SecurityImage } from '../../../metadata/security.ts';
-import { type AccessDecision, type AccessRequest, type Acl, type AclFilter, CLUSTER_NAME } from '../../../security/acl.ts';
-import { selectsAcl } from '../../../security/acl-filter.ts';
+import { type AccessDecision, type AccessRequest, type Acl, CLUSTER_NAME } from '../../../security/acl.ts';
+import { type AclSelection, selectsAcl } from '../../../security/acl-filter.ts';
 import { addressBytes, plainAddress } from '../../../security/address.ts';
 import type { Caller } from '../../access/caller.ts';
 import type { Call } from '../call.ts';
@@ -18,7 +18,7 @@ import { type Batch, type Changed, changeEach, type Outcomes } from './change.ts
 const MAX_COMPARISONS = 5_000_000;
 
 /** Sorted by resource. Errors: CLUSTER_AUTHORIZATION_FAILED, and `filter` itself if it is an error. */
-export function listAcls(broker: BrokerContext, caller: Caller, filter: AclFilter | FlotillaError): Acl[] {
+export function listAcls(broker: BrokerContext, caller: Caller, filter: AclSelection | FlotillaError): Acl[] {
   broker.authorizer.require(caller, 'describe-acls');
   if (filter instanceof FlotillaError) throw filter;
   const selected = [...broker.metadata.image.security.acls].filter(([, acl]) => selectsAcl(filter, acl));
@@ -45,10 +45,10 @@ export async function createAcls(context: ControllerContext, call: Call, batch: 
 export async function deleteAcls(
   context: ControllerContext,
   call: Call,
-  batch: Batch<AclFilter>,
+  batch: Batch<AclSelection>,
 ): Promise<Changed<readonly (readonly Acl[] | FlotillaError)[]>> {
   context.broker.authorizer.require(call.caller, 'alter-acls');
-  let select: ((filter: AclFilter) => Acl[]) | undefined;
+  let select: ((filter: AclSelection) => Acl[]) | undefined;
   const { index, result } = await changeEach(context, call, 'deleting ACLs', batch, (filter, security) => {
     select ??= selectorOf(security);
     return select(filter).map((acl) => ({ type: 'removeAcl', acl }));
@@ -59,7 +59,7 @@ export async function deleteAcls(
 }
 
 /** Returns a function that applies the filters of one request and enforces the request's limits. */
-function selectorOf({ acls }: SecurityImage): (filter: AclFilter) => Acl[] {
+function selectorOf({ acls }: SecurityImage): (filter: AclSelection) => Acl[] {
   const all = [...acls.values()];
   const byName = Map.groupBy(all, ({ resourceName }) => resourceName);
   let comparisons = 0;

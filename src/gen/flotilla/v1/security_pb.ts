@@ -218,7 +218,7 @@ export const AlterUsersResponseSchema: GenMessage<AlterUsersResponse> = /*@__PUR
  */
 export type Acl = Message<"flotilla.v1.Acl"> & {
   /**
-   * topic, group, cluster, transactional-id, delegation-token or user.
+   * topic, group, cluster, transactional-id, delegation-token, user or connector. Creating an ACL on a connector needs feature level 10.
    *
    * @generated from field: string resource_type = 1;
    */

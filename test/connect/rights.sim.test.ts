@@ -1,0 +1,191 @@
+/** A worker on a cluster with an authorizer. Its login has exactly the rights that docs/connect/security.md gives it. */
+import { readFileSync } from 'node:fs';
+import { TestCluster } from 'flotilla/testing';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { silentLogger } from '../../src/base/environment.ts';
+import { aclsOf } from '../../src/cli/access/acl-words.ts';
+import { Client } from '../../src/client/client.ts';
+import type { Call, Connectors } from '../../src/connect/cluster/connectors.ts';
+import { RIGHTS_MS } from '../../src/connect/cluster/rights.ts';
+import { ConnectRuntime } from '../../src/connect/cluster/runtime.ts';
+import { installed } from '../../src/connect/config/plugins.ts';
+import { defineConverter, type RawConfig } from '../../src/connect/index.ts';
+import { inspectorOf } from '../../src/connect/task/inspector.ts';
+import { runJob } from '../../src/connect/task/run-job.ts';
+import { nodeSystem } from '../../src/worker/system/system.ts';
+import { MockSystem } from './mock-system.ts';
+
+const SETTINGS = {
+  'listener.security.protocol.map': 'CLIENT:SASL_PLAINTEXT',
+  'sasl.enabled.mechanisms': 'PLAIN',
+  'sasl.jaas.config': 'PlainLoginModule required user_admin="secret" user_worker="secret";',
+  'flotilla.cluster.secret': 'the secret of the cluster',
+  'authorizer.class.name': 'StandardAuthorizer',
+  'super.users': 'User:admin',
+  'offsets.topic.num.partitions': 1,
+  'transaction.state.log.num.partitions': 1,
+};
+const SOURCE = { 'connector.class': 'mock-source', topic: 'rows' };
+const SINK = { 'connector.class': 'mock-sink', topics: 'rows' };
+const DENIED = { code: 'CONNECTOR_AUTHORIZATION_FAILED' };
+
+const manual = readFileSync(new URL('../../docs/connect/security.md', import.meta.url), 'utf8');
+const WORKERS_RIGHTS = Array.from(manual.matchAll(/^flotilla acl add (worker .*)$/gm), ([, words = '']) => words);
+
+const loginOf = (username: string) => ({ username, password: 'secret', allowPlaintext: true });
+
+/** Parses the arguments of `flotilla acl add`. */
+function rulesOf(...lines: readonly string[]) {
+  return lines.flatMap((line) => {
+    const [user = '', operations = '', ...resources] = line.split(' ');
+    return aclsOf({ user, operations, resources });
+  });
+}
+
+/** A mock of a converter that uses the registry. */
+const registering = defineConverter({
+  name: 'registering',
+  doc: 'Registers a schema, and writes nothing.',
+  config: { subject: { type: 'string', default: '', doc: 'The subject.' } },
+  create: ({ subject }, { registry }) => ({
+    read: () => ({ value: null }),
+    write: () => registry.register(subject, { schema: '"string"' }).then(() => null),
+  }),
+});
+
+async function start(...rights: readonly string[]) {
+  const cluster = await TestCluster.start({ time: 'virtual', settings: SETTINGS });
+  const root = await cluster.client({ sasl: loginOf('admin') });
+  await root.admin.acls.create(rulesOf(...WORKERS_RIGHTS, 'alice all connector:a-*', ...rights));
+  for (const name of ['rows', 'rows-secret']) await root.admin.createTopic({ name, partitions: 1 });
+  const mock = new MockSystem();
+  const machine = cluster.world.client('worker');
+  const client = await cluster.clock.waitedFor(Client.open(machine, { bootstrap: cluster.bootstrap, sasl: loginOf('worker') }));
+  const system = nodeSystem({ files: { roots: [] }, hosts: [] });
+  const platform = {
+    ...{ client, environment: machine.environment, log: silentLogger, system, sessionTimeoutMs: 6_000 },
+    ...{ plugins: installed([...mock.plugins, registering]), defaults: undefined, provide: async () => '' },
+  };
+  const { signal } = new AbortController();
+  const runtime = await cluster.clock.waitedFor(
+    ConnectRuntime.start({
+      ...{ ...platform, signal, url: 'http://worker:8083', inspector: inspectorOf(platform) },
+      host: { run: (job, supervisor, stopping) => runJob(platform, job, supervisor, stopping) },
+    }),
+  );
+  onTestFinished(async () => {
+    await cluster.clock.waitedFor(runtime.close().then(() => client.close({ deadlineMs: 0 })));
+    system.close();
+    await cluster.close();
+  });
+  const as = <Result>(user: string, work: (connectors: Connectors, call: Call) => Promise<Result>) =>
+    cluster.clock.waitedFor(work(runtime.connectors, { caller: { principal: `User:${user}`, host: '10.0.0.7' }, signal }));
+  const create = (name: string, config: RawConfig) => as('alice', (all, call) => all.put(name, config, call));
+  const fails = (name: string, trace: string) =>
+    cluster.until(async () => {
+      const { tasks } = await as('alice', (all, call) => all.get(name, call));
+      expect(tasks).toMatchObject([{ state: 'FAILED', trace: expect.stringContaining(trace) }]);
+    });
+  const producer = root.producer();
+  const send = (topic: string, value: string) => producer.send(topic, { value: JSON.stringify(value) });
+  const endOf = async (topic: string) => (await root.admin.listOffsets([{ topic, partition: 0, at: 'end' }]))[0];
+  return { cluster, admin: root.admin, mock, as, create, fails, send, endOf };
+}
+
+describe('a caller', () => {
+  it('without rights is refused, and learns no name', async () => {
+    const { as, create } = await start();
+    await create('a-out', SINK);
+    expect(await as('eve', (all, call) => all.list(call))).toEqual([]);
+    for (const name of ['a-out', 'a-oot']) {
+      const calls: ((all: Connectors, call: Call) => Promise<unknown>)[] = [
+        (all, call) => all.get(name, call),
+        (all, call) => all.create(name, SINK, 'RUNNING', call),
+        (all, call) => all.put(name, SINK, call),
+        (all, call) => all.patch(name, {}, call),
+        (all, call) => all.validate({ ...SINK, name }, call),
+        (all, call) => all.setState(name, 'STOPPED', call),
+        (all, call) => all.restartTask(name, 0, call),
+        (all, call) => all.topics(name, call),
+        (all, call) => all.offsets(name, call),
+        (all, call) => all.alterOffsets(name, undefined, call),
+        (all, call) => all.delete(name, call),
+      ];
+      for (const work of calls) await expect(as('eve', work)).rejects.toMatchObject(DENIED);
+    }
+  });
+
+  it('who may describe a connector sees only that one, and cannot change it', async () => {
+    const { as, create } = await start('bob describe connector:a-one connector:a-twa');
+    for (const name of ['a-one', 'a-two']) await create(name, SINK);
+    expect(await as('bob', (all, call) => all.list(call))).toMatchObject([{ name: 'a-one' }]);
+    await expect(as('bob', (all, call) => all.get('a-twa', call))).rejects.toThrow(/^Connector a-twa not found$/);
+    await expect(as('bob', (all, call) => all.setState('a-one', 'PAUSED', call))).rejects.toMatchObject(DENIED);
+  });
+});
+
+describe('an owner', () => {
+  it("with the rights runs a source into a new topic and a sink out of it, and resets the sink's offsets", async () => {
+    const { cluster, admin, mock, as, create } = await start('alice read,write,create topic:new', 'alice read group:connect-a-out');
+    mock.insert('t', 1, 2);
+    await create('a-in', { ...SOURCE, topic: 'new', 'key.converter': 'registering', 'key.converter.subject': 'new-key' });
+    await create('a-out', { ...SINK, topics: 'new', 'key.converter': 'registering' });
+    await cluster.until(() => expect(mock.values).toHaveLength(2));
+    expect(await admin.schemas.get('new-key')).toMatchObject({ version: 1 });
+    await as('alice', (all, call) => all.setState('a-out', 'STOPPED', call));
+    await cluster.until(() => as('alice', (all, call) => all.alterOffsets('a-out', undefined, call)));
+    expect(await as('alice', (all, call) => all.offsets('a-out', call))).toEqual([]);
+    await as('alice', (all, call) => all.delete('a-in', call));
+  });
+
+  it('cannot write, create a topic or register a schema beyond its rights', async () => {
+    const { admin, mock, create, fails, endOf } = await start('alice write topic:rows topic:missing');
+    mock.insert('t', 1);
+    await create('a-write', { ...SOURCE, topic: 'rows-secret' });
+    await create('a-create', { ...SOURCE, topic: 'missing' });
+    await create('a-schema', { ...SOURCE, 'key.converter': 'registering', 'key.converter.subject': 'rows-secret-key' });
+    await fails('a-write', 'flotilla acl add User:alice write topic:rows-secret');
+    await fails('a-create', 'flotilla acl add User:alice create topic:missing');
+    await fails('a-schema', 'flotilla acl add User:alice write topic:rows-secret');
+    expect(await endOf('rows-secret')).toBe(0);
+    expect((await admin.listTopics()).map(({ name }) => name)).not.toContain('missing');
+    await expect(admin.schemas.get('rows-secret-key')).rejects.toThrow();
+  });
+
+  it('cannot read a topic or join a group beyond its rights', async () => {
+    const { admin, mock, create, fails, send } = await start('alice read topic:rows group:connect-*');
+    for (const topic of ['rows', 'rows-secret']) await send(topic, 'row');
+    await create('a-read', { ...SINK, topics: 'rows-secret' });
+    await create('a-join', { ...SINK, 'consumer.override.group.id': 'billing' });
+    await fails('a-read', 'flotilla acl add User:alice read topic:rows-secret');
+    await fails('a-join', 'flotilla acl add User:alice read group:billing');
+    expect(mock.values).toEqual([]);
+    expect((await admin.groups.list()).map(({ group }) => group)).toEqual(['__flotilla_workers']);
+  });
+
+  it('gets only the topics that it may read from topics.regex', async () => {
+    const { cluster, mock, create, send } = await start('alice read topic:rows group:connect-*');
+    for (const topic of ['rows-secret', 'rows']) await send(topic, topic);
+    await create('a-out', { 'connector.class': 'mock-sink', 'topics.regex': '.*' });
+    await cluster.until(() => mock.values.length > 0);
+    await cluster.clock.advance(12_000);
+    expect(mock.written.map(({ topic }) => topic)).toEqual(['rows']);
+  });
+
+  it('that loses a right has its tasks stopped', async () => {
+    const { cluster, admin, mock, create, fails, send, endOf } = await start('alice read,write topic:rows', 'alice read group:connect-*');
+    mock.insert('t', 1);
+    await create('a-in', SOURCE);
+    await create('a-out', SINK);
+    await cluster.until(() => expect(mock.values).toHaveLength(1));
+    await admin.acls.delete({ principal: 'alice', resourceType: 'topic' });
+    await cluster.clock.advance(RIGHTS_MS);
+    const end = await endOf('rows');
+    mock.insert('t', 2);
+    await fails('a-in', 'needs the right write');
+    expect(await endOf('rows')).toBe(end);
+    await send('rows', 'late');
+    await fails('a-out', 'needs the right read');
+    expect(mock.values).toHaveLength(1);
+  });
+});
