@@ -1,0 +1,88 @@
+/** The keys of the sink. */
+import type { ConfigOf, Problem, Settings } from 'flotilla/connect';
+import { CONNECTION, urlProblems, WAITED_OUT } from '../settings.ts';
+
+// biome-ignore lint/suspicious/noTemplateCurlyInString: the original's placeholder
+export const TOPIC = '${topic}';
+
+const notEmpty = (text: string) => (text === '' ? 'This key cannot be empty.' : undefined);
+
+export const SINK = {
+  ...CONNECTION,
+  'insert.mode': {
+    type: 'enum',
+    values: ['insert', 'upsert', 'update'],
+    default: 'insert',
+    importance: 'high',
+    doc: '`upsert` adds a row or changes the one with its key. `update` only changes rows. Both make repeats harmless.',
+  },
+  'pk.mode': {
+    type: 'enum',
+    values: ['none', 'kafka', 'record_key', 'record_value'],
+    default: 'none',
+    importance: 'high',
+    doc: "Where a row's key comes from. `kafka` is the record's topic, partition and offset.",
+  },
+  'pk.fields': {
+    type: 'list',
+    default: [],
+    importance: 'medium',
+    doc: 'The fields of the key. Default: all. It names the column for a key that has no fields, and the three columns for `kafka`.',
+  },
+  'delete.enabled': { type: 'boolean', default: false, importance: 'medium', doc: 'Whether a tombstone deletes the row with its key.' },
+  'table.name.format': {
+    type: 'string',
+    default: TOPIC,
+    check: notEmpty,
+    importance: 'medium',
+    doc: `The table, in which \`${TOPIC}\` is the topic. A dot ends a schema's name, except between double quotes.`,
+  },
+  'auto.create': { type: 'boolean', default: false, importance: 'medium', doc: 'Whether to create a missing table.' },
+  'auto.evolve': { type: 'boolean', default: false, importance: 'medium', doc: 'Whether to add missing columns.' },
+  'fields.whitelist': { type: 'list', default: [], doc: "The value's fields to write, besides those of the key. Default: all." },
+  'quote.sql.identifiers': {
+    type: 'enum',
+    values: ['always', 'never'],
+    default: 'always',
+    doc: 'With `never`, names are put in lower case, as PostgreSQL does with names that have no quotes.',
+  },
+  'replace.null.with.default': { type: 'boolean', default: true, doc: "Whether a null becomes the default in its field's schema." },
+  'string.output.value.column.name': {
+    type: 'string',
+    default: 'record_value',
+    check: notEmpty,
+    doc: 'The column for a value that is text.',
+  },
+  'timestamp.fields.list': { type: 'list', default: [], doc: 'The fields whose numbers are timestamps, counted from 1970.' },
+  'timestamp.precision.mode': {
+    type: 'enum',
+    values: ['microseconds', 'nanoseconds'],
+    default: 'microseconds',
+    doc: 'The unit of the fields in `timestamp.fields.list`.',
+  },
+  'batch.size': { type: 'int', default: 3_000, min: 0, doc: 'The most records in one transaction.' },
+  'retry.backoff.ms': { type: 'int', default: 250, min: 0, doc: 'The first wait after an outage, in milliseconds. It doubles.' },
+  'trim.sensitive.log': {
+    type: 'boolean',
+    default: false,
+    doc: "Leaves out PostgreSQL's message about a bad row, which may quote a value.",
+  },
+  'max.retries': { type: 'ignored', doc: `${WAITED_OUT} A bad row is not tried again.` },
+  'table.types': { type: 'ignored', doc: 'The sink writes to any table or view that takes rows.' },
+  'mssql.use.merge.holdlock': { type: 'ignored', doc: 'It is for SQL Server.' },
+} as const satisfies Settings;
+
+export type SinkConfig = ConfigOf<typeof SINK>;
+
+export function sinkProblems(config: SinkConfig): Problem[] {
+  const { 'pk.mode': keyMode, 'insert.mode': mode, 'pk.fields': keyFields } = config;
+  const problems = urlProblems(config);
+  if (mode !== 'insert' && keyMode === 'none')
+    problems.push({ key: 'pk.mode', message: `insert.mode=${mode} needs a key. Set pk.mode to record_key, record_value or kafka.` });
+  if (config['delete.enabled'] && keyMode !== 'record_key')
+    problems.push({ key: 'delete.enabled', message: 'A tombstone has only its key. Set pk.mode=record_key.' });
+  if (keyMode === 'kafka' && keyFields.length !== 0 && keyFields.length !== 3)
+    problems.push({ key: 'pk.fields', message: 'With pk.mode=kafka, name three columns: for the topic, the partition and the offset.' });
+  if (new Set(keyFields).size < keyFields.length) problems.push({ key: 'pk.fields', message: 'The list has a name twice.' });
+  return problems;
+}

@@ -1,0 +1,224 @@
+/** Chooses the type of a new column, and writes a value as text that its column's type reads. PostgreSQL checks that text. */
+import { type Data, DataError, Decimal, JsonNumber, LOGICAL, type Schema, type Struct, type Value } from 'flotilla/connect';
+import type { Column } from '../catalog.ts';
+import { dateText, floorDivide, INFINITE_DAYS, INFINITY, parseTimestamp, timestampText, timeText, type Zone } from '../time.ts';
+
+/** The logical types of the fields in `timestamp.fields.list`. */
+export const COUNTED = { microseconds: 'flotilla.MicroInstant', nanoseconds: 'flotilla.NanoInstant' } as const;
+
+/** A count of units. A `timestamp` is what a clock shows, and an `instant` is counted in UTC. */
+interface Counted {
+  readonly kind: 'date' | 'time' | 'timestamp' | 'instant' | 'interval';
+  /** The nanoseconds in a unit. */
+  readonly unit: bigint;
+}
+
+const [MILLIS, MICROS, NANOS] = [1_000_000n, 1_000n, 1n];
+const DAYS: Counted = { kind: 'date', unit: 86_400_000n * MILLIS };
+const TIME: Counted = { kind: 'time', unit: MILLIS };
+const INSTANT: Counted = { kind: 'instant', unit: MILLIS };
+const COUNTS = new Map<string | undefined, Counted>([
+  [LOGICAL.date, DAYS],
+  [LOGICAL.time, TIME],
+  [LOGICAL.timestamp, INSTANT],
+  [COUNTED.microseconds, { kind: 'instant', unit: MICROS }],
+  [COUNTED.nanoseconds, { kind: 'instant', unit: NANOS }],
+  ['io.debezium.time.Date', DAYS],
+  ['io.debezium.time.Time', TIME],
+  ['io.debezium.time.MicroTime', { kind: 'time', unit: MICROS }],
+  ['io.debezium.time.NanoTime', { kind: 'time', unit: NANOS }],
+  ['io.debezium.time.Timestamp', { kind: 'timestamp', unit: MILLIS }],
+  ['io.debezium.time.MicroTimestamp', { kind: 'timestamp', unit: MICROS }],
+  ['io.debezium.time.NanoTimestamp', { kind: 'timestamp', unit: NANOS }],
+  ['io.debezium.time.MicroDuration', { kind: 'interval', unit: MICROS }],
+  ['io.debezium.time.NanoDuration', { kind: 'interval', unit: NANOS }],
+]);
+/** How a number without a logical type is read, by its column's type. JsonConverter writes these units. */
+const PLAIN_COUNTS = new Map(Object.entries({ date: DAYS, time: TIME, timestamp: INSTANT, timestamptz: INSTANT }));
+/** The year 10000, in nanoseconds. A plain number beyond it has another unit. */
+const MAX_PLAIN = 253_402_300_800_000n * MILLIS;
+
+const VARIABLE_DECIMAL = 'io.debezium.data.VariableScaleDecimal';
+const JSON_TEXT = 'io.debezium.data.Json';
+const NAMED_TYPES = new Map<string | undefined, string>([
+  [LOGICAL.decimal, 'numeric'],
+  [VARIABLE_DECIMAL, 'numeric'],
+  [JSON_TEXT, 'jsonb'],
+  ['io.debezium.data.Uuid', 'uuid'],
+  ['io.debezium.time.ZonedTimestamp', 'timestamptz'],
+  ['io.debezium.time.ZonedTime', 'timetz'],
+  ['io.debezium.time.Interval', 'interval'],
+  ['io.debezium.time.IsoDate', 'date'],
+  ['io.debezium.time.IsoTime', 'time'],
+  ['io.debezium.time.IsoTimestamp', 'timestamp'],
+]);
+const TYPES: Readonly<Record<Schema['type'], string>> = {
+  ...{ boolean: 'bool', int8: 'int2', int16: 'int2', int32: 'int4', int64: 'int8', float: 'float4', double: 'float8' },
+  ...{ string: 'text', bytes: 'bytea', array: 'jsonb', map: 'jsonb', struct: 'jsonb' },
+};
+const NUMBER_TYPE = /^(?:int[248]|float[48]|numeric)$/;
+const INTEGER = /^-?\d{1,19}$/;
+const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
+const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+
+export type ColumnType = Pick<Column, 'type' | 'isArray'>;
+
+/** Returns the fields of a struct or the entries of a map, or undefined for any other value. */
+export function membersOf({ schema, value }: Data): Map<string, Data> | undefined {
+  if (value instanceof Map)
+    return new Map(
+      [...value].map(([key, each]) => [nameOf({ schema: schema?.keys, value: key }), { schema: schema?.values, value: each }]),
+    );
+  const isScalar = [Uint8Array, Decimal, JsonNumber, Date, Array].some((type) => value instanceof type);
+  if (typeof value !== 'object' || value === null || isScalar || schema?.name === VARIABLE_DECIMAL) return undefined;
+  const struct = value as Struct;
+  const fields = schema?.fields ?? Object.keys(struct).map((name) => ({ name, schema: undefined }));
+  return new Map(fields.map(({ name, schema }) => [name, { schema, value: Object.hasOwn(struct, name) ? (struct[name] ?? null) : null }]));
+}
+
+function nameOf(key: Data): string {
+  return typeof key.value === 'string' ? key.value : jsonOf(key).replace(/^"(.*)"$/, '$1');
+}
+
+/** Without a schema, the value must not be null. */
+export function columnTypeOf({ schema, value }: Data, isKey: boolean): ColumnType {
+  if (schema === undefined) return { type: inferredType(value, isKey), isArray: false };
+  const element = schema.items && typeOf(schema.items);
+  const isArray = element !== undefined && (element !== 'jsonb' || schema.items?.name === JSON_TEXT);
+  return { type: isArray ? element : typeOf(schema), isArray };
+}
+
+function typeOf({ name, type }: Schema): string {
+  return COUNTS.get(name)?.kind.replace('instant', 'timestamp') ?? NAMED_TYPES.get(name) ?? TYPES[type];
+}
+
+function inferredType(value: Value, isKey: boolean): string {
+  if (typeof value === 'string') return 'text';
+  if (typeof value === 'boolean') return 'bool';
+  if (value instanceof Uint8Array) return 'bytea';
+  if (value instanceof Date) return 'timestamptz';
+  const digits = digitsOf({ value });
+  if (digits === undefined) return 'jsonb';
+  // A price of 10 may be followed by one of 10.5, so only a key is taken for an integer.
+  return isKey && INTEGER.test(digits) && BigInt.asIntN(64, BigInt(digits)) === BigInt(digits) ? 'int8' : 'numeric';
+}
+
+/** @throws DataError */
+export function textOf(data: Data, { type, isArray }: ColumnType, zone: Zone): string | null {
+  const { schema, value } = data;
+  if (value === null) return null;
+  if (isArray && Array.isArray(value)) return arrayText(value, schema?.items, type, zone);
+  if (isArray && typeof value === 'string') return value;
+  if (type === 'json' || type === 'jsonb') return isJsonText(data) ? stringOf(value) : jsonOf(data);
+  if (value instanceof Date) return countText(BigInt(value.getTime()), INSTANT, type, zone);
+  const digits = digitsOf(data);
+  // The original makes an integer column for a logical type that it does not know, and its tables keep working.
+  const counted = NUMBER_TYPE.test(type) ? undefined : COUNTS.get(schema?.name);
+  const count = digits ?? (typeof value === 'string' && INTEGER.test(value) ? value : undefined);
+  if (counted !== undefined && count !== undefined) return countText(integerOf(count), counted, type, zone);
+  if (digits !== undefined) return plainNumberText(digits, type, zone);
+  if (type === 'bytea') return `\\x${bytesOf(data).toString('hex')}`;
+  if (typeof value !== 'string' && !(value instanceof Uint8Array)) return jsonOf(data);
+  const text = stringOf(value);
+  // Debezium ends these with Z although they have no zone.
+  if (schema?.name?.startsWith('io.debezium.time.Iso')) return text.replace(/Z$/, '');
+  // PostgreSQL would ignore the text's offset.
+  const reading = type === 'timestamp' ? parseTimestamp(text) : undefined;
+  return reading?.offset === undefined ? text : timestampText(zone.toLocal(reading.local - reading.offset));
+}
+
+function arrayText(values: readonly Value[], schema: Schema | undefined, type: string, zone: Zone): string {
+  const elements = values.map((value) => {
+    if (Array.isArray(value) && !type.startsWith('json')) return arrayText(value, schema?.items, type, zone);
+    const text = textOf({ schema, value }, { type, isArray: false }, zone);
+    return text === null ? 'NULL' : `"${text.replace(/["\\]/g, '\\$&')}"`;
+  });
+  return `{${elements.join(',')}}`;
+}
+
+/** Returns undefined if the value is not a number. */
+function digitsOf({ schema, value }: Data): string | undefined {
+  if (typeof value === 'number') return Object.is(value, -0) ? '-0' : String(value);
+  if (typeof value === 'bigint' || value instanceof Decimal) return String(value);
+  if (value instanceof JsonNumber) return value.text;
+  if (schema?.name !== VARIABLE_DECIMAL || value === null) return undefined;
+  const { scale, value: bytes } = value as Struct;
+  const decimal = bytes instanceof Uint8Array && Number.isInteger(scale) ? Decimal.fromBytes(bytes, scale as number) : undefined;
+  if (decimal === undefined) throw new DataError('The VariableScaleDecimal is incomplete, or has more than 1,000 digits.');
+  return String(decimal);
+}
+
+function integerOf(digits: string): bigint {
+  if (!INTEGER.test(digits)) throw new DataError('A date or a time must be text or a whole number.');
+  return BigInt(digits);
+}
+
+function plainNumberText(digits: string, type: string, zone: Zone): string {
+  const counted = PLAIN_COUNTS.get(type);
+  if (counted === undefined) return digits;
+  const count = integerOf(digits);
+  if ((count < 0n ? -count : count) * counted.unit >= MAX_PLAIN && !isInfinite(count, counted))
+    throw new DataError(
+      `The number is too large for ${counted === DAYS ? 'days' : 'milliseconds'}. For others, see timestamp.fields.list.`,
+    );
+  return countText(count, counted, type, zone);
+}
+
+function isInfinite(count: bigint, { kind }: Counted): boolean {
+  return (count < 0n ? -count : count) >= (kind === 'date' ? INFINITE_DAYS : INFINITY);
+}
+
+/** Without a zone, an instant is written in UTC. */
+function countText(count: bigint, counted: Counted, type: string, zone?: Zone): string {
+  const micros = floorDivide(count * counted.unit, MICROS);
+  if (counted.kind === 'interval') return `${micros} microseconds`;
+  if (counted.kind === 'time') return timeText(micros);
+  if (isInfinite(count, counted)) return count < 0n ? '-infinity' : 'infinity';
+  if (counted.kind === 'date') return dateText(Number(count));
+  const isLocal = zone !== undefined && ['timestamp', 'date', 'time'].includes(type);
+  if (counted.kind === 'instant' && !isLocal) return timestampText(micros, 'Z');
+  // PostgreSQL reads a time from a timestamp only if it has no T.
+  const text = timestampText(counted.kind === 'instant' && zone ? zone.toLocal(micros) : micros);
+  return type === 'time' ? text.replace('T', ' ') : text;
+}
+
+function stringOf(value: Value): string {
+  if (typeof value === 'string' && value.isWellFormed()) return value;
+  try {
+    return UTF8.decode(value as Uint8Array);
+  } catch {
+    throw new DataError('The value is not Unicode text.');
+  }
+}
+
+function bytesOf({ schema, value }: Data): Buffer {
+  if (value instanceof Uint8Array) return Buffer.from(value.buffer, value.byteOffset, value.length);
+  if (typeof value === 'string' && schema !== undefined) return Buffer.from(value);
+  if (typeof value === 'string' && value.length % 4 === 0 && BASE64.test(value)) return Buffer.from(value, 'base64');
+  throw new DataError('The value is neither bytes nor Base64.');
+}
+
+/** Whether the value is a document's text. Without a schema, only the text of an object or an array counts as one. */
+function isJsonText({ schema, value }: Data): boolean {
+  if (value instanceof Uint8Array) return true;
+  if (typeof value !== 'string') return false;
+  try {
+    return schema !== undefined || (/^[[{]/.test(value) && JSON.parse(value) !== null);
+  } catch {
+    return false;
+  }
+}
+
+/** Numbers keep their digits. Dates and times become ISO 8601, and bytes Base64. */
+function jsonOf(data: Data): string {
+  const { schema, value } = data;
+  const digits = digitsOf(data);
+  const counted = COUNTS.get(schema?.name);
+  if (digits !== undefined && counted !== undefined) return `"${countText(integerOf(digits), counted, 'json')}"`;
+  if (digits !== undefined) return /\d$/.test(digits) ? digits : `"${digits}"`;
+  if (value instanceof Uint8Array) return `"${bytesOf(data).toString('base64')}"`;
+  if (Array.isArray(value)) return `[${value.map((each) => jsonOf({ schema: schema?.items, value: each })).join(',')}]`;
+  const members = membersOf(data);
+  if (members === undefined) return JSON.stringify(value);
+  return `{${[...members].map(([name, member]) => `${JSON.stringify(name)}:${jsonOf(member)}`).join(',')}}`;
+}

@@ -1,0 +1,97 @@
+/**
+ * A row becomes visible when its transaction commits, but it got its timestamp or its id earlier. A source that reads past it meanwhile
+ * never sees it. The horizon is a time by the database's clock such that all transactions that began before it have ended.
+ */
+import type { SourceContext } from 'flotilla/connect';
+import type { Connection, Text } from '../connection.ts';
+import { parseTimestamp, type Reading } from '../time.ts';
+import type { SourceConfig } from './settings.ts';
+import { CLOCK, OPEN_TRANSACTIONS, PREPARED_TRANSACTIONS } from './sql.ts';
+
+/** Microseconds since 1970. */
+export interface Look {
+  readonly now: number;
+  /** Minus infinity while a transaction is open whose start is unknown. */
+  readonly horizon: number;
+}
+
+interface Open {
+  /** It began no earlier. */
+  readonly start: number;
+  /** Its age is counted from here. */
+  readonly since: number;
+  reported?: 'awaited' | 'passed';
+}
+
+const WARN_AFTER_MS = 60_000;
+/** A busy database always has open transactions, and most of them end within this time. */
+const SECOND_LOOK_MS = 50;
+const SECOND_LOOKS_APART = 1_000_000;
+
+/** Returns microseconds since 1970. */
+export function instantOf(text: Text | undefined): number {
+  const { local, offset = 0n } = parseTimestamp(text ?? '') as Reading;
+  return Number(local - offset);
+}
+
+export class Horizon {
+  /** How long the oldest transaction that is waited for had been open at the last look. */
+  heldMs = 0;
+  readonly #context: SourceContext<SourceConfig>;
+  readonly #connection: Connection;
+  #open = new Map<Text | undefined, Open>();
+  #last: Look = { now: Number.NEGATIVE_INFINITY, horizon: Number.NEGATIVE_INFINITY };
+  #secondLookAt = 0;
+
+  constructor(context: SourceContext<SourceConfig>, connection: Connection) {
+    this.#context = context;
+    this.#connection = connection;
+    if (connection.isStandby && context.config.mode !== 'bulk' && context.config['late.commit.wait.ms'] !== 0)
+      context.log.warn('jdbc.standby-read', { advice: 'A standby hides open transactions, so late rows may be missed. Read the primary.' });
+  }
+
+  /** A snapshot that is taken after this call has the rows of all transactions that began before the horizon. */
+  async look(): Promise<Look> {
+    const first = await this.#look();
+    if (first.horizon === first.now || first.now - this.#secondLookAt < SECOND_LOOKS_APART) return first;
+    this.#secondLookAt = first.now;
+    await this.#context.sleep(SECOND_LOOK_MS);
+    return this.#look();
+  }
+
+  async #look(): Promise<Look> {
+    const { mode, 'late.commit.wait.ms': maxMs } = this.#context.config;
+    const now = instantOf((await this.#connection.query(CLOCK)).rows[0]?.[0]);
+    if (maxMs === 0) return { now, horizon: now };
+    // `now()` is a transaction's start, so one that has only read so far can still write an old timestamp. It cannot draw an old id.
+    const running = await this.#connection.query(OPEN_TRANSACTIONS, [String(mode === 'incrementing')]);
+    // These come second, so that a transaction that is being prepared is in at least one list.
+    const prepared = await this.#connection.query(PREPARED_TRANSACTIONS);
+    const open = new Map<Text | undefined, Open>();
+    let horizon = now;
+    this.heldMs = 0;
+    for (const [id, pid, shown] of [...running.rows, ...prepared.rows]) {
+      // A new transaction began after the last look, but a prepared one may have been open then under another id.
+      const start = shown ? instantOf(shown) : pid ? this.#last.now : this.#last.horizon;
+      const transaction = this.#open.get(id) ?? { start, since: shown ? start : now };
+      open.set(id, transaction);
+      const openMs = Math.round((now - transaction.since) / 1_000);
+      const isPassed = maxMs > 0 && openMs > maxMs;
+      if (isPassed || openMs > WARN_AFTER_MS) this.#report(transaction, isPassed ? 'passed' : 'awaited', { process: pid ?? id, openMs });
+      if (isPassed) continue;
+      horizon = Math.min(horizon, transaction.start);
+      this.heldMs = Math.max(this.heldMs, openMs);
+    }
+    this.#open = open;
+    this.#last = { now, horizon };
+    return this.#last;
+  }
+
+  #report(transaction: Open, state: 'awaited' | 'passed', fields: { readonly process: Text | undefined; readonly openMs: number }): void {
+    const { log } = this.#context;
+    if (transaction.reported === state) return;
+    transaction.reported = state;
+    if (state === 'passed') log.warn('jdbc.transaction-passed', { ...fields, advice: 'The rows that it commits may be missed.' });
+    else log.warn('jdbc.transaction-awaited', { ...fields, advice: 'It holds back new rows. End it, or set late.commit.wait.ms.' });
+  }
+}

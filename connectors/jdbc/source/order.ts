@@ -1,0 +1,83 @@
+/** Chooses the columns by which a table or a query is read. */
+import { ConnectorError, compilePattern } from 'flotilla/connect';
+import type { Column } from '../catalog.ts';
+import { OID, type ResultColumn } from './columns.ts';
+import { parseMapping, type SourceConfig } from './settings.ts';
+import { type Order, WHOLE_ROW } from './sql.ts';
+
+export interface TypedOrder extends Order {
+  /** Whether the timestamps are instants, and not what a clock in `db.timezone` shows. */
+  readonly hasZone: boolean;
+  /** The microseconds to which the timestamps are rounded. */
+  readonly resolution: bigint;
+}
+
+/** A table or a query. */
+export interface Relation {
+  /** `schema.table`. Undefined for a query. */
+  readonly name: string | undefined;
+  readonly result: readonly ResultColumn[];
+  /** None for a query. */
+  readonly columns: readonly Column[];
+}
+
+/** @throws ConnectorError */
+export function orderOf(relation: Relation, config: SourceConfig): TypedOrder {
+  const times = config.mode.includes('timestamp') ? timestampsOf(relation, config) : [];
+  const id = config.mode.includes('incrementing') ? idOf(relation, config) : undefined;
+  const timestamps = times.map(({ name }) => name);
+  const required = relation.columns.filter(({ isRequired }) => isRequired).map(({ name }) => name);
+  if (config['validate.non.null'] && relation.name !== undefined)
+    for (const names of [timestamps, id === undefined ? [] : [id]])
+      if (names.length > 0 && !names.some((name) => required.includes(name)))
+        throw new ConnectorError(
+          `${titleOf(relation)} allows null in ${names.join(' and ')}, and such rows would never be read. ` +
+            'Make the column NOT NULL, or set validate.non.null=false.',
+        );
+  const key = relation.columns.filter(({ isKey }) => isKey).map(({ name }) => name);
+  const digits = Math.min(6, ...times.map(({ dataTypeModifier }) => (dataTypeModifier < 0 ? 6 : dataTypeModifier)));
+  return {
+    ...{ timestamps, id, tieBreakers: key.length > 0 ? key.filter((name) => name !== id) : [WHOLE_ROW] },
+    hasZone: times.some(({ dataTypeID }) => dataTypeID === OID.timestamptz),
+    resolution: 10n ** BigInt(6 - digits),
+  };
+}
+
+function timestampsOf(relation: Relation, config: SourceConfig): ResultColumn[] {
+  return (mapped(relation, config, 'timestamp.columns.mapping') ?? config['timestamp.column.name']).map((name) => {
+    const column = find(relation, name);
+    if (column.dataTypeID === OID.timestamp || column.dataTypeID === OID.timestamptz) return column;
+    throw new ConnectorError(`${titleOf(relation)} has no timestamps in ${name}. Choose another column, or cast it in a query.`);
+  });
+}
+
+function idOf(relation: Relation, config: SourceConfig): string {
+  const name =
+    mapped(relation, config, 'incrementing.column.mapping')?.[0] ??
+    (config['incrementing.column.name'] || relation.columns.find(({ isSerial }) => isSerial)?.name);
+  if (name === undefined)
+    throw new ConnectorError(`${titleOf(relation)} has no column that a sequence fills. Set incrementing.column.name.`);
+  const column = find(relation, name);
+  if ([OID.int2, OID.int4, OID.int8, OID.numeric].some((type) => type === column.dataTypeID)) return column.name;
+  throw new ConnectorError(`${titleOf(relation)} has no integers in ${name}. Choose another column, or mode=timestamp.`);
+}
+
+function mapped(relation: Relation, config: SourceConfig, key: 'timestamp.columns.mapping' | 'incrementing.column.mapping') {
+  const { name } = relation;
+  if (name === undefined || config[key].length === 0) return undefined;
+  const matching = config[key].map(parseMapping).filter(({ pattern }) => compilePattern(pattern).matches(name));
+  if (matching.length !== 1)
+    throw new ConnectorError(`${titleOf(relation)} matches ${matching.length} patterns of ${key}. It must match one.`);
+  return matching[0]?.columns;
+}
+
+function find(relation: Relation, name: string): ResultColumn {
+  const similar = relation.result.filter((column) => column.name.toLowerCase() === name.toLowerCase());
+  const found = similar.length === 1 ? similar[0] : similar.find((column) => column.name === name);
+  if (found !== undefined) return found;
+  throw new ConnectorError(`${titleOf(relation)} has no column ${name}. It has ${relation.result.map((each) => each.name).join(', ')}.`);
+}
+
+function titleOf({ name }: Relation): string {
+  return name === undefined ? 'The query' : `The table ${name}`;
+}

@@ -1,0 +1,194 @@
+/** Polls one table or query through a cursor. */
+import type { SourceBatch, SourceContext, Struct } from 'flotilla/connect';
+import { columnsOf } from '../catalog.ts';
+import { type Connection, Refusal, type Text } from '../connection.ts';
+import { targetOf } from '../settings.ts';
+import { qualified, type TableName } from '../sql.ts';
+import { floorDivide, type Zone } from '../time.ts';
+import { type Layout, layoutOf } from './columns.ts';
+import { type Horizon, instantOf, type Look } from './horizon.ts';
+import { boundText, idOf, offsetOf, partitionsOf, startOf } from './offsets.ts';
+import { orderOf, type TypedOrder } from './order.ts';
+import { queryOf, type SourceConfig } from './settings.ts';
+import { BEGIN, declareAll, declareNew, describe, END, fetch, highestId, type Start, subquery } from './sql.ts';
+import { dotted } from './tables.ts';
+
+type Row = readonly Text[];
+
+/** What the pollers of one task share. */
+export interface Session {
+  readonly context: SourceContext<SourceConfig>;
+  readonly connection: Connection;
+  readonly horizon: Horizon;
+  readonly zone: Zone;
+}
+
+const UNDEFINED_TABLE = '42P01';
+/** A fetch has about this many characters, going by the largest row of the one before. */
+const FETCH_SIZE = 4 << 20;
+const FIRST_FETCH_ROWS = 16;
+/** A transaction takes its start time a moment before others can see that it is open. */
+const MARGIN_MS = 100;
+const MAX_UNSETTLED_IDS = 100;
+
+export class Poller {
+  readonly #session: Session;
+  readonly #table: TableName | undefined;
+  readonly #from: string;
+  readonly #partition: Struct;
+  #offset: Struct | undefined;
+  #shape: { readonly signature: string; readonly layout: Layout; readonly order: TypedOrder | undefined } | undefined;
+  #fetchRows: number;
+  /** The highest id at earlier polls. Once the horizon passes `seenAt`, no lower id can appear. */
+  #unsettled: { readonly id: string; readonly seenAt: number }[] = [];
+  #settledId: string | undefined;
+
+  /** Without a table, it polls the configuration's query. */
+  constructor(session: Session, table: TableName | undefined) {
+    const { config, offset } = session.context;
+    const partitions = partitionsOf(table, targetOf(config).database);
+    this.#session = session;
+    this.#table = table;
+    this.#from = table ? qualified(table) : subquery(queryOf(config));
+    this.#partition = partitions[0];
+    this.#offset = partitions.map(offset).find(Boolean);
+    this.#fetchRows = Math.min(FIRST_FETCH_ROWS, config['batch.max.rows']);
+  }
+
+  /** Whether it has seen ids that an open transaction holds back. */
+  get isHeld(): boolean {
+    return this.#unsettled.length > 0;
+  }
+
+  /** `look` is given in the modes with timestamps. After an error, the session cannot be used. */
+  async *poll(look: Look | undefined): AsyncGenerator<SourceBatch> {
+    const { connection, context } = this.#session;
+    const initial = context.config['timestamp.initial'];
+    if (look !== undefined && initial !== undefined && this.#offset === undefined) {
+      // It is stored at once, or else a restart would move "now".
+      this.#offset = { timestamp: initial === -1 ? Math.floor(look.now / 1_000) : initial };
+      yield { records: [], partition: this.#partition, offset: this.#offset };
+    }
+    await connection.query(BEGIN);
+    const shape = await this.#describe();
+    if (shape !== undefined) yield* shape.order ? this.#readNew(shape.layout, shape.order, look) : this.#readAll(shape.layout);
+    await connection.query(END);
+  }
+
+  /** Its lock keeps the columns as they are until the poll ends. Returns undefined if the table was dropped. */
+  async #describe() {
+    const { connection, context, zone } = this.#session;
+    const table = this.#table;
+    const described = await connection.query(describe(this.#from), []).catch((error: unknown) => {
+      if (!(table && error instanceof Refusal && error.sqlState === UNDEFINED_TABLE)) throw error;
+    });
+    if (described === undefined) return undefined;
+    const result = described.fields;
+    const columns = (table && (await columnsOf(connection, table))) ?? [];
+    const signature = JSON.stringify([result, columns]);
+    if (this.#shape?.signature === signature) return this.#shape;
+    const required = columns.filter(({ isRequired }) => isRequired).map(({ name }) => name);
+    const layout = layoutOf(table?.name, result, required, context.config, zone);
+    const order = context.config.mode === 'bulk' ? undefined : orderOf({ name: table && dotted(table), result, columns }, context.config);
+    this.#shape = { signature, layout, order };
+    return this.#shape;
+  }
+
+  async *#readAll(layout: Layout): AsyncGenerator<SourceBatch> {
+    const { connection, context } = this.#session;
+    const { text, values } = declareAll(this.#from, queryOf(context.config), context.config['query.suffix']);
+    await connection.query(text, values);
+    for (let isLast = false; !isLast; ) {
+      const fetched = await this.#fetch(this.#fetchRows);
+      isLast = fetched.isLast;
+      yield { records: this.#recordsOf(layout, fetched.rows) };
+    }
+  }
+
+  /** A batch ends between rows that differ in timestamp or id if it can, so that its offset is one that the original understands. */
+  async *#readNew(layout: Layout, order: TypedOrder, look: Look | undefined): AsyncGenerator<SourceBatch> {
+    const { connection, context, zone } = this.#session;
+    const suffix = context.config['query.suffix'];
+    const start = startOf(this.#offset ?? {}, order, zone);
+    const end = look ? this.#timestampEnd(order, look) : await this.#idEnd(order, start);
+    if (end === undefined) return;
+    const { text, values } = declareNew(this.#from, order, start, end, suffix);
+    await connection.query(text, values);
+    const first = layout.schema.fields?.length ?? 0;
+    const tiesAt = first + Math.min(1, order.timestamps.length) + Number(order.id !== undefined);
+    const areEqual = (a: Row | undefined, b: Row | undefined, to: number) =>
+      a?.slice(first, to).join('\0') === b?.slice(first, to).join('\0');
+    let rows: Row[] = [];
+    for (let isLast = false; !isLast; ) {
+      const size = this.#fetchRows;
+      const fetched = await this.#fetch(Math.max(1, size + 1 - rows.length));
+      rows = rows.concat(fetched.rows);
+      isLast = fetched.isLast;
+      const boundary = isLast ? rows.length : rows.findLastIndex((row) => !areEqual(row, rows.at(-1), tiesAt)) + 1;
+      // Equal rows are kept together until there are as many as a batch may have.
+      if (boundary === 0 && (isLast || this.#fetchRows > size)) continue;
+      const batch = rows.splice(0, boundary || rows.length - 1);
+      const terms = batch.at(-1)?.slice(first) ?? [];
+      // A suffix may have ended the cursor among equal rows.
+      const mayGoOn = isLast ? suffix !== '' && order.tieBreakers.length > 0 : boundary === 0;
+      const copies = batch.length - 1 - batch.findLastIndex((row) => !areEqual(row, batch.at(-1), Number.POSITIVE_INFINITY));
+      this.#offset = mayGoOn ? this.#offsetAmongEquals(terms, copies, order) : offsetOf(terms, undefined, order, zone);
+      yield { records: this.#recordsOf(layout, batch), partition: this.#partition, offset: this.#offset };
+    }
+  }
+
+  /** Without a primary key, rows can be equal in every column, and the batch before may have had some of them. */
+  #offsetAmongEquals(terms: Row, copies: number, order: TypedOrder): Struct {
+    const { zone } = this.#session;
+    const offset = offsetOf(terms, copies, order, zone);
+    const before = startOf(this.#offset ?? {}, order, zone);
+    const isSameRow = before.values.join('\0') === startOf(offset, order, zone).values.join('\0');
+    return isSameRow && Number.isFinite(before.read) ? { ...offset, copies: before.read + copies } : offset;
+  }
+
+  #timestampEnd(order: TypedOrder, { horizon }: Look): string | undefined {
+    const { context, zone } = this.#session;
+    if (!Number.isFinite(horizon)) return undefined;
+    const instant = BigInt(horizon) - BigInt(Math.max(MARGIN_MS, context.config['timestamp.delay.interval.ms'])) * 1_000n;
+    const count = order.hasZone ? instant : zone.lowestFrom(instant);
+    // A column with fewer digits may round a later time down.
+    return boundText(floorDivide(count, order.resolution) * order.resolution, order);
+  }
+
+  /** Whoever holds a lower id than a visible row's drew it earlier. So that transaction was open or over when the row was seen. */
+  async #idEnd(order: TypedOrder, start: Start): Promise<string | undefined> {
+    const { connection, horizon } = this.#session;
+    const { text, values } = highestId(this.#from, order, start);
+    const [highest, seenAt] = (await connection.query(text, values)).rows[0] ?? [];
+    if (!highest) {
+      this.#unsettled = [];
+      return undefined;
+    }
+    const id = String(idOf(highest, order));
+    if (this.#unsettled.at(-1)?.id !== id) this.#unsettled.splice(MAX_UNSETTLED_IDS - 1, 1, { id, seenAt: instantOf(seenAt) });
+    const look = await horizon.look();
+    this.#settledId = this.#unsettled.findLast((each) => each.seenAt < look.horizon)?.id ?? this.#settledId;
+    this.#unsettled = this.#unsettled.filter((each) => each.seenAt >= look.horizon);
+    return this.#settledId;
+  }
+
+  async #fetch(count: number): Promise<{ readonly rows: readonly Row[]; readonly isLast: boolean }> {
+    const { connection, context } = this.#session;
+    const { rows } = await connection.query(fetch(count));
+    const largest = rows.reduce(
+      (most, row) =>
+        Math.max(
+          most,
+          row.reduce((sum, text) => sum + (text?.length ?? 0), 1),
+        ),
+      0,
+    );
+    if (largest > 0) this.#fetchRows = Math.min(context.config['batch.max.rows'], Math.ceil(FETCH_SIZE / largest));
+    return { rows, isLast: rows.length < count };
+  }
+
+  #recordsOf({ schema, read }: Layout, rows: readonly Row[]): SourceBatch['records'] {
+    const topic = this.#session.context.config['topic.prefix'] + (this.#table?.name ?? '');
+    return rows.map((row) => ({ topic, valueSchema: schema, value: read(row) }));
+  }
+}

@@ -1,0 +1,40 @@
+import { defineSource } from 'flotilla/connect';
+import { Connection, loginProblems } from '../connection.ts';
+import { Zone } from '../time.ts';
+import { Horizon } from './horizon.ts';
+import { offsetProblem } from './offsets.ts';
+import { Poller } from './poller.ts';
+import { queryOf, SOURCE, sourceProblems } from './settings.ts';
+import { divideTables, tablesOf } from './tables.ts';
+
+export const jdbcSource = defineSource<typeof SOURCE>({
+  name: 'jdbc-source',
+  classes: ['io.confluent.connect.jdbc.JdbcSourceConnector'],
+  doc: 'Polls tables or a query in PostgreSQL for new and changed rows.',
+  config: SOURCE,
+  guarantee: (config) => (config.mode === 'bulk' ? 'at-least-once' : 'exactly-once'),
+  check: sourceProblems,
+  validate: loginProblems,
+  checkOffset: offsetProblem,
+  tasks: divideTables,
+  tasksIntervalMs: (config) => (queryOf(config) === '' ? config['table.poll.interval.ms'] : undefined),
+  async *read(context) {
+    const { config, share, sleep, reportLag } = context;
+    const connection = await Connection.open(context, 'any');
+    try {
+      const horizon = new Horizon(context, connection);
+      const session = { context, connection, horizon, zone: new Zone(config['db.timezone']) };
+      const pollers = (queryOf(config) === '' ? tablesOf(share) : [undefined]).map((table) => new Poller(session, table));
+      for (;;) {
+        const look = config.mode.includes('timestamp') ? await horizon.look() : undefined;
+        for (const poller of pollers) yield* poller.poll(look);
+        reportLag(look !== undefined || pollers.some(({ isHeld }) => isHeld) ? horizon.heldMs : 0);
+        // This tells the worker that an outage is over, even if there was no row.
+        yield { records: [] };
+        await sleep(config['poll.interval.ms']);
+      }
+    } finally {
+      connection.close();
+    }
+  },
+});

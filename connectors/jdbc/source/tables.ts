@@ -1,0 +1,59 @@
+/** Finds the tables that a configuration chooses, and divides them among the tasks. */
+import { ConnectorError, type Context, compilePattern, type RawConfig } from 'flotilla/connect';
+import { Connection } from '../connection.ts';
+import { qualified, type TableName } from '../sql.ts';
+import { queryOf, type SourceConfig } from './settings.ts';
+import { TABLES } from './sql.ts';
+
+interface Found extends TableName {
+  /** The ways in which a list may name it. */
+  readonly spellings: readonly string[];
+}
+
+/** How patterns and offsets name a table. */
+export function dotted({ schema, name }: TableName): string {
+  return `${schema}.${name}`;
+}
+
+export async function divideTables(context: Context<SourceConfig>, maxTasks: number): Promise<RawConfig[]> {
+  const { config, log } = context;
+  if (queryOf(config) !== '') return [{}];
+  const tables = chosen(await listTables(context), config);
+  const missing = config['table.whitelist'].filter((name) => !tables.some(({ spellings }) => spellings.includes(name)));
+  if (tables.length === 0 || missing.length > 0)
+    log.warn('jdbc.tables-missing', { missing, advice: 'Check the names and their letter case, schema.pattern and table.types.' });
+  const namesakes = [...Map.groupBy(tables, ({ name }) => name).values()].find((group) => group.length > 1);
+  if (namesakes !== undefined)
+    throw new ConnectorError(
+      `The tables ${namesakes.map(dotted).join(' and ')} would share a topic. Choose one with schema.pattern or a list of tables.`,
+    );
+  const shares = Map.groupBy(tables, (_, at) => at % maxTasks);
+  return [...shares.values()].map((share) => ({ tables: JSON.stringify(share.map(({ schema, name }) => [schema, name])) }));
+}
+
+/** Returns none for a query. */
+export function tablesOf(share: RawConfig): TableName[] {
+  return (JSON.parse(share.tables ?? '[]') as [string, string][]).map(([schema, name]) => ({ schema, name }));
+}
+
+async function listTables(context: Context<SourceConfig>): Promise<Found[]> {
+  const types = context.config['table.types'].map((type) => type.toUpperCase().replace('_', ' '));
+  const connection = await Connection.open(context, 'any');
+  const { rows } = await connection.query(TABLES, [context.config['schema.pattern'] || '%']).finally(connection.close);
+  return (rows as [string, string, string, string][]).flatMap(([schema, name, database, type]) => {
+    const table = { schema, name };
+    return types.includes(type) ? { ...table, spellings: [name, dotted(table), qualified(table), `${database}.${dotted(table)}`] } : [];
+  });
+}
+
+function chosen(tables: readonly Found[], config: SourceConfig): Found[] {
+  const [named, unwanted] = [new Set(config['table.whitelist']), new Set(config['table.blacklist'])];
+  const [included, excluded] = [config['table.include.list'], config['table.exclude.list']].map((list) =>
+    list.map((pattern) => compilePattern(pattern)),
+  );
+  return tables.filter((table) => {
+    const isIn = (names: Set<string>) => table.spellings.some((name) => names.has(name));
+    const matches = (patterns: typeof included) => patterns?.some((pattern) => pattern.matches(dotted(table)));
+    return (named.size === 0 || isIn(named)) && (included?.length === 0 || matches(included)) && !isIn(unwanted) && !matches(excluded);
+  });
+}

@@ -1,0 +1,42 @@
+/** The SQL text that the sink and the source share. Names from outside reach a statement only through {@link quoted}. */
+
+export interface TableName {
+  readonly schema: string;
+  readonly name: string;
+}
+
+export function quoted(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`;
+}
+
+export function qualified({ schema, name }: TableName): string {
+  return `${quoted(schema)}.${quoted(name)}`;
+}
+
+/**
+ * Takes the time zone and the search path, and returns whether the server is a standby. It fixes the forms in which values arrive, and
+ * makes a commit wait for the disk.
+ */
+export const START_SESSION = `
+  SELECT pg_is_in_recovery(), set_config('TimeZone', $1, false),
+    set_config('search_path', coalesce($2, current_setting('search_path')), false),
+    set_config('DateStyle', 'ISO', false), set_config('extra_float_digits', '3', false), set_config('bytea_output', 'hex', false),
+    set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'local'), false)`;
+
+/**
+ * Takes a schema and a table, and returns a row for each column, or one of nulls if the table has none. A type is known by its output
+ * function, because a domain has that of the type below it.
+ */
+export const COLUMNS = `
+  SELECT a.attname, t.typoutput, e.typoutput, a.attnotnull, a.attnum = ANY (k.conkey),
+    a.attidentity <> '' OR pg_get_expr(d.adbin, d.adrelid) LIKE 'nextval(%'
+  FROM pg_class c
+    JOIN pg_namespace n ON n.oid = c.relnamespace
+    LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
+    LEFT JOIN pg_type t ON t.oid = a.atttypid
+    LEFT JOIN pg_type b ON b.oid = t.typbasetype
+    LEFT JOIN pg_type e ON e.oid = coalesce(b.typelem, t.typelem) AND t.typcategory = 'A'
+    LEFT JOIN pg_attrdef d ON d.adrelid = c.oid AND d.adnum = a.attnum
+    LEFT JOIN pg_constraint k ON k.conrelid = c.oid AND k.contype = 'p'
+  WHERE n.nspname = $1 AND c.relname = $2
+  ORDER BY a.attnum`;
