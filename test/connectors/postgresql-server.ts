@@ -1,11 +1,11 @@
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import pg from 'pg';
+import { freePorts } from '../processes.ts';
 
 const DEBIAN = '/usr/lib/postgresql';
 
@@ -28,7 +28,7 @@ export class PostgresqlServer implements AsyncDisposable {
 
   /** @param settings Settings of the server, such as `{ wal_level: 'replica' }`. */
   static async start(settings: Readonly<Record<string, string>> = {}): Promise<PostgresqlServer> {
-    const server = new PostgresqlServer(await freePort());
+    const server = new PostgresqlServer(await freePorts(1));
     try {
       await server.#create();
       await server.restart(settings);
@@ -132,12 +132,4 @@ function findOwner(): { uid: number; gid: number } | undefined {
   if (process.getuid?.() !== 0) return undefined;
   const idOf = (option: string) => Number(execFileSync('id', [option, 'nobody'], { encoding: 'utf8' }));
   return { uid: idOf('-u'), gid: idOf('-g') };
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), 'close');
-  return port;
 }

@@ -1,0 +1,166 @@
+/** What the system catalogs say about the server, its tables and their types. */
+import { ConnectorError } from 'flotilla/connect';
+import type { Connection } from './connection.ts';
+import type { Filters, TableName } from './filters.ts';
+import type { Relation } from './pgoutput.ts';
+
+export interface Server {
+  /** The major version. */
+  readonly version: number;
+  readonly walLevel: string;
+  readonly senderTimeoutMs: number;
+  /** The fraction digits of money, which depend on lc_monetary. */
+  readonly moneyScale: number;
+}
+
+export interface ListedTable extends TableName {
+  readonly oid: number;
+  readonly isPartitioned: boolean;
+  readonly isLogged: boolean;
+  /** The OIDs of the partitioned tables that it is a part of. */
+  readonly ancestors: readonly number[];
+}
+
+/** A domain is described as its base type. */
+export interface ColumnType {
+  readonly name: string;
+  /** Such as a precision, or -1. */
+  readonly modifier: number;
+  readonly isDomain?: boolean;
+  /** Set for an enum. */
+  readonly labels?: readonly string[];
+  /** Set for an array. */
+  readonly element?: ColumnType;
+}
+
+export interface Column {
+  readonly name: string;
+  readonly type: ColumnType;
+  readonly isOptional: boolean;
+  /** Whether the old row of an update or a delete has this column. */
+  readonly isIdentity: boolean;
+  /** The default, as SQL. */
+  readonly expression: string | null;
+}
+
+export interface TableDescription extends TableName {
+  readonly columns: readonly Column[];
+  /** The columns of the primary key, or else of a unique index. */
+  readonly key: readonly string[];
+}
+
+interface Attribute {
+  readonly name: string;
+  readonly type: number;
+  readonly modifier: number;
+  readonly isRequired: boolean;
+  readonly expression: string | null;
+}
+
+interface TypeRow {
+  readonly oid: number;
+  readonly name: string;
+  readonly base: number;
+  readonly modifier: number;
+  readonly element: number;
+  readonly labels: string[] | null;
+}
+
+const MIN_VERSION = 13;
+
+export async function describeServer(sql: Connection): Promise<Server> {
+  const [server] = await sql.query<Server>(
+    "read the server's settings",
+    `SELECT current_setting('server_version_num')::int / 10000 AS version, current_setting('wal_level') AS "walLevel",
+       setting::int AS "senderTimeoutMs", scale(0::money::numeric) AS "moneyScale" FROM pg_settings WHERE name = 'wal_sender_timeout'`,
+  );
+  if (server === undefined || server.version < MIN_VERSION) throw new ConnectorError(`This needs PostgreSQL ${MIN_VERSION} or later.`);
+  return server;
+}
+
+export function walLevelProblem({ walLevel }: Server): string | undefined {
+  if (walLevel === 'logical') return undefined;
+  return `The server's wal_level is ${walLevel}. Run ALTER SYSTEM SET wal_level = logical, and restart the server.`;
+}
+
+/** Returns the captured tables, in the order of their OIDs. */
+export async function listTables(sql: Connection, filters: Filters): Promise<ListedTable[]> {
+  const tables = await sql.query<ListedTable>(
+    'list the tables',
+    `SELECT c.oid, n.nspname AS schema, c.relname AS name, c.relkind = 'p' AS "isPartitioned", c.relpersistence = 'p' AS "isLogged",
+       ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid) AS ancestors
+     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.relkind IN ('r', 'p') ORDER BY c.oid`,
+  );
+  return tables.filter(filters.table);
+}
+
+/** Of a partitioned table and its partitions, keeps those under whose names the changes arrive. */
+export function withoutOverlap(tables: readonly ListedTable[], isViaRoot: boolean): ListedTable[] {
+  const [all, parents] = [new Set(tables.map(({ oid }) => oid)), new Set(tables.flatMap(({ ancestors }) => ancestors))];
+  return tables.filter(({ oid, ancestors }) => (isViaRoot ? !ancestors.some((each) => all.has(each)) : !parents.has(oid)));
+}
+
+/**
+ * Describes a table. A relation of the stream says which columns the table had at the time of a change, and their types. The catalogs,
+ * which may have changed since, only add what it lacks.
+ */
+export async function describeTable(sql: Connection, table: ListedTable | Relation): Promise<TableDescription> {
+  const attributes = await sql.query<Attribute>(
+    'read the columns of a table',
+    `SELECT attname AS name, atttypid AS type, atttypmod AS modifier, attnotnull OR t.typnotnull AS "isRequired",
+       CASE WHEN attgenerated = '' THEN pg_get_expr(adbin, adrelid) END AS expression
+     FROM pg_attribute JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
+     WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum`,
+    [table.oid],
+  );
+  const byName = new Map(attributes.map((attribute) => [attribute.name, attribute]));
+  const given = 'columns' in table ? table.columns : attributes.map((attribute) => ({ ...attribute, isIdentity: true }));
+  const types = await readTypes(sql, given);
+  const sentKey = 'columns' in table && table.identity !== 'f' ? given.filter(({ isIdentity }) => isIdentity).map(({ name }) => name) : [];
+  const columns = given.map(({ name, type, modifier, isIdentity }): Column => {
+    const now = byName.get(name);
+    const isOptional = !now?.isRequired && !sentKey.includes(name);
+    return { name, type: resolve(types, type, modifier), isIdentity, isOptional, expression: now?.type === type ? now.expression : null };
+  });
+  const key = await readKey(sql, table.oid);
+  const isOutdated =
+    'columns' in table && table.identity === 'd' && sentKey.length > 0
+      ? key.length !== sentKey.length || key.some((name) => !sentKey.includes(name))
+      : key.length === 0 || key.some((name) => !columns.some((column) => column.name === name));
+  return { schema: table.schema, name: table.name, columns, key: isOutdated ? sentKey : key };
+}
+
+async function readKey(sql: Connection, oid: number): Promise<string[]> {
+  const [index] = await sql.query<{ names: string[] }>(
+    'read the key of a table',
+    `SELECT ARRAY(SELECT attname::text FROM unnest(indkey) WITH ORDINALITY k(number, place), pg_attribute
+       WHERE attrelid = indrelid AND attnum = number AND place <= indnkeyatts ORDER BY place) AS names
+     FROM pg_index JOIN pg_class c ON c.oid = indexrelid
+     WHERE indrelid = $1 AND indisunique AND indisvalid AND indpred IS NULL AND indexprs IS NULL
+     ORDER BY indisprimary DESC, indisreplident DESC, c.relname LIMIT 1`,
+    [oid],
+  );
+  return index?.names ?? [];
+}
+
+async function readTypes(sql: Connection, columns: readonly { readonly type: number }[]): Promise<Map<number, TypeRow>> {
+  const rows = await sql.query<TypeRow>(
+    'read the types of a table',
+    `WITH RECURSIVE used(oid) AS (
+       SELECT unnest($1::oid[]) UNION SELECT unnest(ARRAY[typbasetype, typelem]) FROM pg_type JOIN used USING (oid))
+     SELECT t.oid, typname AS name, typbasetype AS base, typtypmod AS modifier, CASE WHEN typcategory = 'A' THEN typelem ELSE 0 END AS element,
+       CASE WHEN typtype = 'e' THEN ARRAY(SELECT enumlabel::text FROM pg_enum WHERE enumtypid = t.oid ORDER BY enumsortorder) END AS labels
+     FROM pg_type t JOIN used USING (oid)`,
+    [columns.map(({ type }) => type)],
+  );
+  return new Map(rows.map((row) => [row.oid, row]));
+}
+
+function resolve(types: ReadonlyMap<number, TypeRow>, oid: number, modifier: number): ColumnType {
+  const row = types.get(oid);
+  // The type was dropped after the change. Its values are still text.
+  if (row === undefined) return { name: 'text', modifier: -1 };
+  if (row.base !== 0) return { ...resolve(types, row.base, row.modifier), isDomain: true };
+  if (row.element !== 0) return { name: row.name, modifier, element: resolve(types, row.element, modifier) };
+  return { name: row.name, modifier, ...(row.labels && { labels: row.labels }) };
+}

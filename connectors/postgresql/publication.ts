@@ -1,0 +1,77 @@
+/** The publication, which says whose changes the server sends. */
+import { ConnectorError, type Context } from 'flotilla/connect';
+import type { ListedTable } from './catalog.ts';
+import type { Config } from './config.ts';
+import { type Connection, qualified, quoted } from './connection.ts';
+import { dotted } from './filters.ts';
+import { START_OVER } from './slot.ts';
+
+interface Publication {
+  readonly isForAll: boolean;
+  readonly isViaRoot: boolean;
+  /** The OIDs of the tables that it names. */
+  readonly members: readonly number[];
+}
+
+const MAX_NAMED = 20;
+
+/**
+ * Creates or changes the publication as `publication.autocreate.mode` says. Do this before the slot is created.
+ * Returns whether a partition's changes arrive as those of its partitioned table.
+ */
+export async function preparePublication(context: Context<Config>, sql: Connection, tables: readonly ListedTable[], isResuming: boolean) {
+  const { 'publication.name': name, 'publication.autocreate.mode': mode, 'publish.via.partition.root': isViaRoot } = context.config;
+  const [found] = await sql.query<Publication>(
+    'look for the publication',
+    `SELECT puballtables AS "isForAll", pubviaroot AS "isViaRoot", ARRAY(SELECT prrelid FROM pg_publication_rel WHERE prpubid = p.oid) AS members
+     FROM pg_publication p WHERE pubname = $1`,
+    [name],
+  );
+  if (found === undefined && isResuming)
+    throw new ConnectorError(`The publication ${name} does not exist, and a new one cannot deliver earlier changes. ${START_OVER}`);
+  if (found === undefined && mode === 'disabled')
+    throw new ConnectorError(`The publication ${name} does not exist. Create it, or change publication.autocreate.mode.`);
+  const logged = tables.filter(({ isLogged }) => isLogged);
+  const list = logged.map((table) => `ONLY ${qualified(table)}`).join(', ');
+  if (mode === 'filtered' && list === '')
+    throw new ConnectorError('No table matches the include and exclude lists. A table is matched as schema.table, such as public.orders.');
+  if (found === undefined) {
+    const target = mode === 'filtered' ? `FOR TABLE ${list}` : mode === 'all_tables' ? 'FOR ALL TABLES' : '';
+    const hint = mode === 'all_tables' ? ' for all tables (publication.autocreate.mode=filtered needs no superuser)' : '';
+    const command = `CREATE PUBLICATION ${quoted(name)} ${target} WITH (publish_via_partition_root = ${isViaRoot})`;
+    await sql.query(`create the publication ${name}${hint}`, command);
+  } else if (mode === 'filtered' && !found.isForAll) {
+    const members = new Set(found.members);
+    if (members.size !== logged.length || logged.some(({ oid }) => !members.has(oid)))
+      await sql.query(`set the tables of the publication ${name}`, `ALTER PUBLICATION ${quoted(name)} SET TABLE ${list}`);
+  }
+  return found?.isViaRoot ?? isViaRoot;
+}
+
+/** Warns about published tables that can no longer be updated, and about captured tables whose changes do not arrive. */
+export async function warnAboutPublication({ config, log }: Context<Config>, sql: Connection, tables: readonly ListedTable[]) {
+  const published = await sql.query<{ oid: number; schema: string; name: string; isBlocked: boolean }>(
+    'list the published tables',
+    `SELECT c.oid, n.nspname AS schema, c.relname AS name, (p.pubupdate OR p.pubdelete) AND c.relreplident <> 'f' AND NOT EXISTS (
+       SELECT FROM pg_index i WHERE i.indrelid = c.oid AND i.indimmediate
+         AND CASE c.relreplident WHEN 'd' THEN i.indisprimary WHEN 'i' THEN i.indisreplident END) AS "isBlocked"
+     FROM pg_publication p, pg_get_publication_tables(p.pubname::text) t, pg_class c, pg_namespace n
+     WHERE p.pubname = $1 AND c.oid = t.relid AND n.oid = c.relnamespace ORDER BY c.oid`,
+    [config['publication.name']],
+  );
+  const warn = (event: string, about: readonly { schema: string; name: string }[], advice: string) => {
+    if (about.length > 0) log.warn(event, { count: about.length, tables: about.slice(0, MAX_NAMED).map(dotted).join(', '), advice });
+  };
+  warn(
+    'postgresql.table-without-key',
+    published.filter(({ isBlocked }) => isBlocked),
+    'PostgreSQL refuses UPDATE and DELETE on a published table without a key. Add a primary key, set REPLICA IDENTITY FULL, ' +
+      'or take the table out of the publication.',
+  );
+  const oids = new Set(published.map(({ oid }) => oid));
+  warn(
+    'postgresql.table-not-published',
+    tables.filter(({ oid }) => !oids.has(oid)),
+    'Their changes do not arrive. Add them to the publication. A partitioned table needs publish_via_partition_root.',
+  );
+}

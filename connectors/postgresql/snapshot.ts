@@ -1,0 +1,83 @@
+/** Reads the rows that exist. */
+import { OutageError, type SourceBatch, type SourceRecord } from 'flotilla/connect';
+import { describeTable, type ListedTable, listTables, withoutOverlap } from './catalog.ts';
+import { OVERRIDES } from './config.ts';
+import { type Connection, qualified, quoted, type Row, stateOf } from './connection.ts';
+import { dotted } from './filters.ts';
+import { type Int64, offsetOf } from './position.ts';
+import type { Session } from './session.ts';
+import { Table } from './table.ts';
+
+export interface Snapshot {
+  /** It is in the transaction that sees the state at `lsn`. */
+  readonly reader: Connection;
+  readonly lsn: Int64;
+  /** The tables with lower OIDs are done. */
+  readonly from: number;
+  readonly isViaRoot: boolean;
+}
+
+interface Held {
+  readonly oid: number;
+  readonly table: Table;
+  readonly row: Row;
+  /** Its `source.snapshot`, unless it is the last of something. */
+  readonly mark: string;
+}
+
+/** Each batch's offset says which table is being read. The last one says that the snapshot is complete. */
+export async function* readSnapshot(session: Session, { reader, lsn, from, isViaRoot }: Snapshot): AsyncGenerator<SourceBatch> {
+  const { config, filters, events, partition, log } = session;
+  const captured = withoutOverlap(await listTables(reader, filters), isViaRoot);
+  const tables = captured.filter((table) => table.oid >= from && filters.snapshot(table));
+  if (config['snapshot.locking.mode'] === 'shared') for (const table of tables) await lock(reader, table);
+  log.info('postgresql.snapshot-started', { tables: tables.length });
+  const [state] = await reader.query<{ id: string }>('begin the snapshot', 'SELECT pg_snapshot_xmax(pg_current_snapshot())::xid AS id');
+  const transaction = { id: Number(state?.id), time: events.readClock(), previous: null };
+  const recordOf = ({ table, row }: Held, mark: string) =>
+    events.read(table, row, events.source(table.description, transaction, lsn, mark));
+  // A row's mark depends on what follows it, so the latest row is held back.
+  let held: Held | undefined;
+  for (const listed of tables) {
+    await lock(reader, listed);
+    const table = new Table(await describeTable(reader, listed), session);
+    for await (const rows of reader.rows(`read ${dotted(listed)}`, selectOf(session, listed, table)).batches(config['max.batch.size'])) {
+      const records: SourceRecord[] = [];
+      events.readClock();
+      for (const row of rows) {
+        const isNext = held?.table === table;
+        if (held !== undefined) records.push(recordOf(held, isNext || held.mark === 'first' ? held.mark : 'last_in_data_collection'));
+        held = { oid: listed.oid, table, row, mark: isNext ? 'true' : held === undefined ? 'first' : 'first_in_data_collection' };
+      }
+      if (records.length > 0) yield { records, partition, offset: offsetOf({ commit: lsn, snapshotFrom: listed.oid }) };
+    }
+  }
+  yield { records: held === undefined ? [] : [recordOf(held, 'last')], partition, offset: offsetOf({ commit: lsn }) };
+  log.info('postgresql.snapshot-completed', { tables: tables.length });
+}
+
+/** Keeps a table from being altered. A table that was rewritten since the snapshot began would look empty, so that is an outage. */
+async function lock(reader: Connection, table: ListedTable): Promise<void> {
+  const changed = new OutageError(`The table ${dotted(table)} was altered during the snapshot. The snapshot goes on from a newer state.`);
+  await reader.query(`read ${dotted(table)}`, `SELECT FROM ${sourceOf(table)} LIMIT 0`).catch((error: unknown) => {
+    throw stateOf(error) === '42P01' || stateOf(error) === '3F000' ? changed : error;
+  });
+  // The rows of pg_class are the snapshot's. The functions see the present.
+  const rewritten = await reader.query(
+    `read ${dotted(table)}`,
+    `SELECT FROM pg_class WHERE oid = ANY (ARRAY(SELECT relid::oid FROM pg_partition_tree($1::oid)) || $1::oid)
+       AND (relfilenode <> pg_relation_filenode(oid) OR $2::regclass <> $1::oid)`,
+    [table.oid, qualified(table)],
+  );
+  if (rewritten.length > 0) throw changed;
+}
+
+/** A table that inherits from another one has its own topic. */
+const sourceOf = (table: ListedTable) => `${table.isPartitioned ? '' : 'ONLY '}${qualified(table)}`;
+
+/** The user needs no right to read the columns that are left out. */
+function selectOf({ config }: Session, listed: ListedTable, { description, used }: Table): string {
+  const columns = description.columns.map(({ name }, at) => (used.has(at) ? quoted(name) : 'NULL'));
+  const override = config[OVERRIDES].includes(dotted(listed)) ? config[`${OVERRIDES}.`][dotted(listed)] : undefined;
+  return `SELECT ${columns.join(', ')} FROM ${override === undefined ? sourceOf(listed) : `(${override.trim().replace(/;$/, '')}\n) AS chosen`}`;
+}

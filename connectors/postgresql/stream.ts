@@ -1,0 +1,157 @@
+/**
+ * Turns the replication stream into batches. The server sends a transaction again from its start, unless its commit is before the LSN that
+ * we ask for. So a batch may end anywhere: its offset says how much of the open transaction to skip the next time.
+ */
+import { ConnectorError, type SourceBatch, type SourceRecord } from 'flotilla/connect';
+import { type Transaction, timeOf } from './events.ts';
+import type { Change, Message } from './pgoutput.ts';
+import { type Int64, offsetOf, type Position } from './position.ts';
+import { Relations } from './relations.ts';
+import { Replication } from './replication.ts';
+import type { Session } from './session.ts';
+import { findSlot, gapOf, START_OVER } from './slot.ts';
+
+/** Yields the changes from a position on. With `until`, it ends after the last transaction that was committed before that LSN. */
+export async function* streamChanges(session: Session, from: Position, until?: Int64): AsyncGenerator<SourceBatch> {
+  const { context, config, sql, partition, events } = session;
+  using replication = await Replication.start(context, session.server, from.commit);
+  // The server would silently start at the slot's position. Nobody else can move the slot now.
+  const gap = await gapOf(sql, config, await findSlot(sql, config), from);
+  if (gap !== undefined) throw new ConnectorError(`${gap} ${START_OVER}`);
+  const decoder = new Decoder(session, from, until);
+  const batchOf = (records: readonly SourceRecord[], position: Position): SourceBatch => ({
+    ...{ records, partition, offset: offsetOf(position) },
+    onStored: () => replication.confirm(position.commit),
+  });
+  yield batchOf([], from);
+  let yielded = { commit: from.commit, atMs: context.clock.monotonicMs() };
+  let heartbeatMs = -Infinity;
+  for await (const messages of replication.batches()) {
+    const [now, nowMs] = [events.readClock(), context.clock.monotonicMs()];
+    const records = await decoder.decode(messages);
+    const { position, lastChangeMs } = decoder;
+    context.reportLag(lastChangeMs === undefined ? 0 : now.ms - lastChangeMs);
+    if (config['heartbeat.interval.ms'] > 0 && nowMs - heartbeatMs >= config['heartbeat.interval.ms']) {
+      heartbeatMs = nowMs;
+      if (config['heartbeat.action.query'] !== '') await sql.query('run heartbeat.action.query', config['heartbeat.action.query']);
+      records.push(events.heartbeat());
+    }
+    // A position without records is stored too, so that the slot moves on. A server that shuts down waits for that, and asks for it.
+    const isDue = nowMs - yielded.atMs >= config['status.update.interval.ms'] || messages.some(wantsReply) || decoder.isDone;
+    if (records.length > 0 || (isDue && position.commit > yielded.commit)) {
+      yielded = { commit: position.commit, atMs: nowMs };
+      yield batchOf(records, position);
+    }
+    if (decoder.isDone) return;
+  }
+}
+
+const wantsReply = (message: Message) => message.kind === 'KEEPALIVE' && message.wantsReply;
+
+class Decoder {
+  /** The time of the last commit in the latest messages, if they had one. */
+  lastChangeMs: number | undefined;
+  readonly #session: Session;
+  readonly #relations: Relations;
+  readonly #snapshotFrom: number | undefined;
+  readonly #until: Int64;
+  #commit: Int64;
+  #partial: Position['partial'];
+  #previous: Int64 | null;
+  #transaction: Transaction | undefined;
+  /** The LSN of the latest change, and how many changes have had it. */
+  #lsn: Int64 = 0;
+  #count = 0;
+
+  constructor(session: Session, from: Position, until: Int64 = Infinity) {
+    this.#session = session;
+    this.#relations = new Relations(session);
+    this.#snapshotFrom = from.snapshotFrom;
+    this.#until = until;
+    this.#commit = from.commit;
+    this.#partial = from.partial;
+    this.#previous = from.commit;
+  }
+
+  /** Where to go on after the records so far. */
+  get position(): Position {
+    return { commit: this.#commit, partial: this.#partial, snapshotFrom: this.#snapshotFrom };
+  }
+
+  get isDone(): boolean {
+    return this.#commit >= this.#until;
+  }
+
+  async decode(messages: readonly Message[]): Promise<SourceRecord[]> {
+    const records: SourceRecord[] = [];
+    this.lastChangeMs = this.#transaction?.time.ms;
+    for (const message of messages) {
+      if (this.isDone) break;
+      switch (message.kind) {
+        case 'BEGIN':
+          if (message.commitStart >= this.#until) this.#advance(this.#until);
+          this.#transaction = { id: message.txId, time: timeOf(message.timeUs), previous: this.#previous };
+          this.lastChangeMs = this.#transaction.time.ms;
+          this.#lsn = 0;
+          break;
+        case 'ORIGIN':
+          this.#transaction &&= { ...this.#transaction, origin: message };
+          break;
+        case 'COMMIT':
+          if (this.#partial?.txId === this.#transaction?.id) this.#partial = undefined;
+          this.#transaction = undefined;
+          this.#previous = message.end;
+          this.#advance(message.end);
+          break;
+        case 'KEEPALIVE':
+          // The server has sent each transaction that was committed before this.
+          if (this.#transaction === undefined) this.#advance(message.end);
+          break;
+        case 'RELATION':
+          await this.#relations.learn(message, this.#transaction?.id ?? null);
+          break;
+        default:
+          if (!this.#isNew(message)) break;
+          if ('after' in message && message.after !== undefined && this.#relations.get(message.oid)?.fits(message.after) === false)
+            await this.#relations.adapt(message.oid, this.#transaction?.id ?? null, message.after);
+          this.#add(records, message);
+      }
+    }
+    return records;
+  }
+
+  #advance(lsn: Int64): void {
+    if (lsn > this.#commit) this.#commit = lsn < this.#until ? lsn : this.#until;
+  }
+
+  /** Moves the position past a change. Returns false if it was past it already. */
+  #isNew({ kind, lsn }: Change): boolean {
+    const txId = this.#transaction?.id;
+    if (typeof txId !== 'number') {
+      // Only a message can be outside of a transaction. Its LSN is its end.
+      this.#advance(lsn);
+      return lsn <= this.#until;
+    }
+    // A message has the LSN of its end, which is also the LSN of the change after it. They are counted together.
+    this.#count = lsn === this.#lsn ? this.#count + 1 : 1;
+    this.#lsn = lsn;
+    const done = this.#partial;
+    if (done?.txId === txId && (lsn < done.lsn || (lsn === done.lsn && this.#count <= done.count))) return false;
+    this.#partial = { txId, lsn, count: this.#count, kind };
+    return true;
+  }
+
+  #add(records: SourceRecord[], change: Change): void {
+    const { events, filters } = this.#session;
+    const transaction = this.#transaction ?? { id: null, time: events.readClock(), previous: this.#previous };
+    if (change.kind === 'MESSAGE') {
+      if (filters.message(change.prefix)) records.push(events.message(change.prefix, change.content, change.lsn, transaction));
+    } else if (change.kind === 'TRUNCATE') {
+      for (const table of change.oids.map((oid) => this.#relations.get(oid)))
+        if (table) events.truncate(records, table, change.lsn, transaction);
+    } else {
+      const table = this.#relations.get(change.oid);
+      if (table !== undefined) events.change(records, table, change, transaction);
+    }
+  }
+}

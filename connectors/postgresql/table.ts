@@ -1,0 +1,159 @@
+/** A table's topic and schemas, and the readers that turn its tuples into keys and rows. They are compiled once for each description. */
+import { ConnectorError, type Context, type Schema, type Struct, type Value } from 'flotilla/connect';
+import type { Column, TableDescription } from './catalog.ts';
+import type { Config } from './config.ts';
+import { adjusted, envelopeSchema, topicOf } from './envelope.ts';
+import { dotted, type Filters } from './filters.ts';
+import type { Tuple } from './pgoutput.ts';
+import { type Codec, Unfit } from './types/codec.ts';
+import { defaultOf } from './types/defaults.ts';
+import { codecOf, placeholderOf, type TypeOptions } from './types/index.ts';
+
+export interface TableOptions extends TypeOptions, Pick<Context<Config>, 'log'> {
+  readonly filters: Filters;
+}
+
+interface FieldReader {
+  readonly name: string;
+  readonly schema: Schema;
+  readonly column: Column;
+  /** The column's place in a tuple. */
+  readonly at: number;
+  readonly read: Codec['read'];
+  /** Stands for NULL, and for a column that an old row lacks. */
+  readonly absent: Value;
+  readonly unchanged: Value;
+}
+
+export class Table {
+  readonly description: TableDescription;
+  readonly topic: string;
+  readonly keySchema: Schema | undefined;
+  readonly valueSchema: Schema;
+  /** Whether the old row of an update or a delete says which key it had. */
+  readonly hasOldKey: boolean;
+  /** The places of the columns that keys or rows have. */
+  readonly used: ReadonlySet<number>;
+  readonly #options: TableOptions;
+  readonly #key: readonly FieldReader[];
+  readonly #row: readonly FieldReader[];
+  readonly #emptyKey: Struct;
+  readonly #emptyRow: Struct;
+  readonly #constrained: readonly { readonly at: number; readonly isRequired: boolean; readonly labels: Set<string> | undefined }[];
+  readonly #warned = new Set<FieldReader>();
+
+  constructor(description: TableDescription, options: TableOptions) {
+    const { config, filters } = options;
+    const { columns } = description;
+    const chosen = filters.key(
+      description,
+      Array.from(columns, ({ name }) => name),
+    );
+    const key = chosen.length > 0 ? chosen : description.key;
+    const isInRow = (column: Column) => filters.column(description, column.name);
+    this.description = description;
+    this.#options = options;
+    const readers = columns.flatMap((column, at) => (key.includes(column.name) || isInRow(column) ? this.#readerOf(column, at, key) : []));
+    this.#key = key.flatMap((name) => readers.filter(({ column }) => column.name === name));
+    this.#row = readers.filter(({ column }) => isInRow(column));
+    if (new Set(readers.map(({ name }) => name)).size < readers.length)
+      throw new ConnectorError(`Two columns of ${dotted(description)} get the same field name. Change field.name.adjustment.mode.`);
+    [this.#emptyKey, this.#emptyRow] = [emptyOf(this.#key), emptyOf(this.#row)];
+    this.#constrained = readers
+      .map(({ at, column: { isOptional, type } }) => ({ at, isRequired: !isOptional, labels: type.labels && new Set(type.labels) }))
+      .filter(({ isRequired, labels }) => isRequired || labels);
+    this.used = new Set(readers.map(({ at }) => at));
+    this.hasOldKey = this.#key.every(({ column }) => column.isIdentity);
+    this.topic = topicOf(config, description);
+    const nameOf = (suffix: string) => adjusted(`${this.topic}.${suffix}`, config['schema.name.adjustment.mode'], true);
+    const structOf = (suffix: string, fields: readonly FieldReader[]): Schema => ({
+      ...{ type: 'struct', name: nameOf(suffix) },
+      fields: fields.map(({ name, schema }) => ({ name, schema })),
+    });
+    this.keySchema = key.length === 0 ? undefined : structOf('Key', this.#key);
+    this.valueSchema = envelopeSchema(nameOf('Envelope'), { ...structOf('Value', this.#row), optional: true });
+  }
+
+  key(tuple: Tuple): Struct | null {
+    return this.keySchema === undefined ? null : this.#read(this.#key, this.#emptyKey, tuple);
+  }
+
+  row(tuple: Tuple): Struct {
+    return this.#read(this.#row, this.#emptyRow, tuple);
+  }
+
+  isSameKey(before: Tuple, after: Tuple): boolean {
+    return this.#key.every(({ at }) => before[at] === after[at]);
+  }
+
+  isSameRow(before: Tuple, after: Tuple): boolean {
+    return this.#row.every(({ at, column }) => column.isIdentity && before[at] === after[at]);
+  }
+
+  /** False if a new row has NULL in a required column or an unknown label of an enum. The catalogs were different at its time then. */
+  fits(tuple: Tuple): boolean {
+    for (const { at, isRequired, labels } of this.#constrained) {
+      const text = tuple[at];
+      if (text === null ? isRequired : text !== undefined && labels?.has(text) === false) return false;
+    }
+    return true;
+  }
+
+  #read(readers: readonly FieldReader[], empty: Struct, tuple: Tuple): Struct {
+    // The copy has each field as its own, so even `__proto__` can be assigned.
+    const struct: Record<string, Value> = { ...empty };
+    for (const reader of readers) {
+      const text = tuple[reader.at];
+      try {
+        struct[reader.name] = typeof text === 'string' ? reader.read(text) : text === null ? reader.absent : reader.unchanged;
+      } catch (error) {
+        if (!(error instanceof Unfit)) throw error;
+        this.#giveUp(reader, error, readers === this.#key);
+      }
+    }
+    return struct;
+  }
+
+  /** Leaves the field null, if that is allowed. */
+  #giveUp(reader: FieldReader, error: Unfit, isKey: boolean): void {
+    const mode = this.#options.config['event.converting.failure.handling.mode'];
+    const reason = `The column ${dotted(this.description)}.${reader.column.name} has ${error.message}`;
+    if (mode === 'fail' || isKey || !reader.schema.optional) throw new ConnectorError(reason);
+    if (mode === 'warn' && !this.#warned.has(reader)) this.#options.log.warn('postgresql.value-dropped', { reason });
+    this.#warned.add(reader);
+  }
+
+  #readerOf(column: Column, at: number, key: readonly string[]): FieldReader[] {
+    const { config, log } = this.#options;
+    const codec = codecOf(column.type, this.#options);
+    if (codec === undefined) {
+      const reason = `The column ${dotted(this.description)}.${column.name} has the unknown type ${column.type.name}.`;
+      const advice = 'Set include.unknown.datatypes=true to capture its text.';
+      // Without it, different rows would have the same key.
+      if (key.includes(column.name)) throw new ConnectorError(`${reason} It is a part of the key. ${advice}`);
+      log.warn('postgresql.column-left-out', { reason, advice });
+      return [];
+    }
+    const fallback = defaultOf(column, codec);
+    const schema = { ...codec.schema, ...(column.isOptional && { optional: true }), ...(fallback !== undefined && { default: fallback }) };
+    const absent = column.isOptional ? null : (fallback ?? codec.read(codec.zero));
+    const name = adjusted(column.name, config['field.name.adjustment.mode'], false);
+    return [{ name, schema, column, at, read: codec.read, absent, unchanged: placeholderOf(column.type, schema, config) ?? absent }];
+  }
+}
+
+/** Returns a description that this new row fits. */
+export function widened(description: TableDescription, tuple: Tuple): TableDescription {
+  const columns = description.columns.map((column, at) => {
+    const [text, { labels }] = [tuple[at], column.type];
+    if (text === null) return column.isOptional ? column : { ...column, isOptional: true, expression: null };
+    return text === undefined || (labels?.includes(text) ?? true)
+      ? column
+      : { ...column, type: { ...column.type, labels: [...(labels ?? []), text] } };
+  });
+  return { ...description, columns };
+}
+
+function emptyOf(readers: readonly FieldReader[]): Struct {
+  return Object.fromEntries(readers.map(({ name }) => [name, null]));
+}

@@ -1,0 +1,31 @@
+/** A column's default in its schema. */
+import type { Value } from 'flotilla/connect';
+import type { Column } from '../catalog.ts';
+import { type Codec, Unfit } from './codec.ts';
+
+const WITH_DEFAULTS = new Set(
+  'bit varbit bool bpchar varchar text numeric float4 float8 int2 int4 int8 json jsonb xml uuid date time timestamp timestamptz interval'.split(
+    ' ',
+  ),
+);
+const COMPUTED = /^\(?[\w.]+\(|^(?:current_(?:timestamp|time|date)|localtime|localtimestamp)$/i;
+const CONSTANT = /^\(?(?:'((?:[^']|'')*)'|([\d.]+|true|false))\)?(?:::[\w ."]+(?:\([\d,]+\)[a-z ]*)?)?$/;
+const COMPUTED_TEXTS = new Map(Object.entries({ json: '{}', jsonb: '{}', uuid: '00000000-0000-0000-0000-000000000000' }));
+/** A constant of another type, such as a date for a timestamp, is not in the form that the codec reads. */
+const FORMS = new Map(Object.entries({ int: /^-?\d+$/, timestamp: /infinity|^\d+-\d\d-\d\d \d\d:/ }));
+
+/** As in Debezium, a default that a function computes, such as `now()` or that of a serial, is the type's zero. */
+export function defaultOf({ type, expression }: Column, codec: Codec): Value | undefined {
+  if (expression === null || type.isDomain || codec.schema.type === 'struct') return undefined;
+  if (type.labels === undefined && !WITH_DEFAULTS.has(type.name)) return undefined;
+  if (COMPUTED.test(expression)) return type.labels === undefined ? codec.read(COMPUTED_TEXTS.get(type.name) ?? codec.zero) : undefined;
+  const [, inQuotes, bare] = CONSTANT.exec(expression) ?? [];
+  const text = inQuotes?.replaceAll("''", "'") ?? bare;
+  if (text === undefined || FORMS.get(type.name.replace(/(?:\d|tz)$/, ''))?.test(text) === false) return undefined;
+  try {
+    return codec.read(text);
+  } catch (error) {
+    if (error instanceof Unfit) return undefined;
+    throw error;
+  }
+}

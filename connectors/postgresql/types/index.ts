@@ -1,0 +1,164 @@
+/** Debezium's schema and value for each of PostgreSQL's types. */
+import { createHash } from 'node:crypto';
+import type { Schema, Value } from 'flotilla/connect';
+import type { ColumnType } from '../catalog.ts';
+import type { Config } from '../config.ts';
+import { int64 } from '../position.ts';
+import { type Codec, fieldsOf, logical, optional, Unfit } from './codec.ts';
+import { parseArray, parseHstore } from './collections.ts';
+import { moneyCodec, numericCodec } from './decimals.ts';
+import { GEOMETRIC } from './geometry.ts';
+import { dateCodec, intervalCodec, timeCodec, timestampCodec, ZONED_TIME, zonedTimestampCodec } from './times.ts';
+
+export interface TypeOptions {
+  readonly config: Config;
+  readonly moneyScale: number;
+}
+
+const textual = (schema: Schema, zero = ''): Codec => ({ schema, zero, read: (text) => text });
+const numeric = (type: Schema['type'], read: Codec['read'] = Number): Codec => ({ schema: { type }, zero: '0', read });
+const readFloat = (text: string) => Math.fround(Number(text));
+const vector = (name: string, type: Schema['type'], read: Codec['read']): Codec => ({
+  schema: logical('array', name, { items: { type } }),
+  zero: '[]',
+  read: (text) => (text === '[]' ? [] : text.slice(1, -1).split(',').map(read)),
+});
+
+const STRING = textual({ type: 'string' });
+const JSON_TEXT = textual(logical('string', 'data.Json'));
+const INT64 = numeric('int64', (text) => (text.length < 16 ? Number(text) : int64(BigInt(text))));
+const STRINGS =
+  'text varchar bpchar char name citext isbn inet cidr macaddr macaddr8 int4range int8range numrange tsrange tstzrange daterange';
+const SPARSE_VECTOR = logical('struct', 'data.SparseDoubleVector', {
+  doc: 'Sparse double vector',
+  fields: fieldsOf({ dimensions: { type: 'int16' }, vector: { type: 'map', keys: { type: 'int16' }, values: { type: 'double' } } }),
+});
+
+/** The types that no key and no modifier changes. */
+const FIXED = new Map<string, Codec>([
+  ...STRINGS.split(' ').map((name) => [name, STRING] as const),
+  ...Object.entries<Codec>({
+    bool: { schema: { type: 'boolean' }, zero: 'f', read: (text) => text[0] === 't' },
+    ...{ int2: numeric('int16'), int4: numeric('int32'), int8: INT64, oid: INT64 },
+    ...{ float4: numeric('float', readFloat), float8: numeric('double') },
+    ...{ json: JSON_TEXT, jsonb: JSON_TEXT, xml: textual(logical('string', 'data.Xml')), uuid: textual(logical('string', 'data.Uuid')) },
+    ...{ ltree: textual(logical('string', 'data.Ltree')), tsvector: textual(logical('string', 'data.Tsvector')), timetz: ZONED_TIME },
+    ...{ vector: vector('data.DoubleVector', 'double', Number), halfvec: vector('data.FloatVector', 'float', readFloat) },
+    sparsevec: { schema: SPARSE_VECTOR, zero: '{}/0', read: readSparseVector },
+    ...GEOMETRIC,
+  }),
+]);
+/** Debezium has no schema for arrays of these. */
+const NO_ARRAYS = new Set(['money', 'name', 'interval', 'bit', 'varbit', 'xml', 'point']);
+const DELIMITERS = new Map(Object.entries({ box: ';', geometry: ':', geography: ':' }));
+
+/** Returns undefined if columns of this type are left out. */
+export function codecOf(type: ColumnType, options: TypeOptions): Codec | undefined {
+  const { element } = type;
+  const known = element === undefined ? scalarCodec(type, options) : NO_ARRAYS.has(element.name) ? undefined : arrayCodec(element, options);
+  if (known !== undefined || !options.config['include.unknown.datatypes']) return known;
+  return binaryCodec(options.config, (text) => Buffer.from(text));
+}
+
+function scalarCodec({ name, modifier, labels }: ColumnType, { config, moneyScale }: TypeOptions): Codec | undefined {
+  if (labels !== undefined) return textual(logical('string', 'data.Enum', { parameters: { allowed: labels.join() } }));
+  switch (name) {
+    case 'numeric':
+      return numericCodec(config['decimal.handling.mode'], modifier);
+    case 'money':
+      return moneyCodec(config['decimal.handling.mode'], config['money.fraction.digits'], moneyScale);
+    case 'date':
+      return dateCodec(config['time.precision.mode']);
+    case 'time':
+      return timeCodec(config['time.precision.mode'], modifier);
+    case 'timestamp':
+      return timestampCodec(config['time.precision.mode'], modifier);
+    case 'timestamptz':
+      return zonedTimestampCodec(modifier);
+    case 'interval':
+      return intervalCodec(config['interval.handling.mode']);
+    case 'bytea':
+      return binaryCodec(config, (text) => Buffer.from(text.slice(2), 'hex'));
+    case 'bit':
+    case 'varbit':
+      return bitsCodec(modifier < 0 ? 2 ** 31 - 1 : modifier);
+    case 'hstore':
+      return hstoreCodec(config['hstore.handling.mode']);
+    default:
+      return FIXED.get(name);
+  }
+}
+
+function arrayCodec(type: ColumnType, options: TypeOptions): Codec | undefined {
+  const codec = codecOf(type, options);
+  if (codec === undefined) return undefined;
+  // Debezium's schema has no room for null among enums.
+  const items = { ...codec.schema, optional: type.labels === undefined };
+  const readElement = (text: string | null) => {
+    if (text === null && !items.optional) throw new Unfit('NULL in an array of enums. Leave the column out with column.exclude.list.');
+    return text === null ? null : codec.read(text);
+  };
+  const delimiter = DELIMITERS.get(type.name);
+  return { schema: { type: 'array', items }, zero: '{}', read: (text) => parseArray(text, delimiter).map(readElement) };
+}
+
+/** Applies `binary.handling.mode` to bytes. */
+export function binaryForm(config: Config): { readonly schema: Schema; encode(bytes: Buffer): Value } {
+  const mode = config['binary.handling.mode'];
+  if (mode === 'bytes') return { schema: { type: 'bytes' }, encode: (bytes) => bytes };
+  // Node's base64url has no padding, and Java's has.
+  const urlSafe = (bytes: Buffer) => bytes.toString('base64').replaceAll('+', '-').replaceAll('/', '_');
+  return { schema: { type: 'string' }, encode: mode === 'base64-url-safe' ? urlSafe : (bytes) => bytes.toString(mode) };
+}
+
+function binaryCodec(config: Config, bytesOf: (text: string) => Buffer): Codec {
+  const { schema, encode } = binaryForm(config);
+  return { schema, zero: '', read: (text) => encode(bytesOf(text)) };
+}
+
+/** The bits are a little-endian number without leading zeros. */
+function bitsCodec(length: number): Codec {
+  if (length === 1) return { schema: { type: 'boolean' }, zero: '0', read: (text) => text === '1' };
+  const read = (text: string) => {
+    const bits = text.replace(/^0+/, '');
+    const byteAt = (_: unknown, at: number) => Number.parseInt(bits.substring(bits.length - 8 * at - 8, bits.length - 8 * at), 2);
+    return Uint8Array.from({ length: Math.ceil(bits.length / 8) }, byteAt);
+  };
+  return { schema: logical('bytes', 'data.Bits', { parameters: { length: String(length) } }), zero: '0', read };
+}
+
+function hstoreCodec(mode: Config['hstore.handling.mode']): Codec {
+  if (mode === 'map') return { schema: { type: 'map', keys: STRING.schema, values: optional('string') }, zero: '', read: parseHstore };
+  return { schema: JSON_TEXT.schema, zero: '', read: (text) => JSON.stringify(Object.fromEntries(parseHstore(text))) };
+}
+
+/** Reads `{1:0.5,3:2}/5`. */
+function readSparseVector(text: string): Value {
+  const dimensions = Number(text.slice(text.indexOf('/') + 1));
+  if (dimensions >= 2 ** 15) throw new Unfit('a vector with more than 32,767 dimensions. Leave the column out with column.exclude.list.');
+  return { dimensions, vector: new Map(Array.from(text.matchAll(/(\d+):([^,}]+)/g), ([, at, value]) => [Number(at), Number(value)])) };
+}
+
+/** Returns what stands for an unchanged TOAST value, or undefined if the schema has no room for a placeholder. */
+export function placeholderOf(type: ColumnType, schema: Schema, config: Config): Value | undefined {
+  const given = config['unavailable.value.placeholder'];
+  const bytes = given.startsWith('hex:') ? Buffer.from(given.slice(4), 'hex') : Buffer.from(given);
+  const text = bytes.toString();
+  if (schema.items !== undefined) {
+    if (/^(?:int\d+|float|double)$/.test(schema.items.type)) return [...Int8Array.from(bytes)];
+    const element = type.element && placeholderOf(type.element, schema.items, config);
+    return element === undefined ? undefined : [element];
+  }
+  if (type.name === 'hstore') return schema.type === 'map' ? new Map([[text, text]]) : JSON.stringify({ [text]: text });
+  if (type.name === 'uuid') return nameUuidOf(bytes);
+  if (schema.type === 'string') return text;
+  return schema.type === 'bytes' && type.name !== 'numeric' && type.name !== 'money' ? bytes : undefined;
+}
+
+/** A UUID of version 3, as Java's `UUID.nameUUIDFromBytes` makes it. */
+function nameUuidOf(bytes: Buffer): string {
+  const hash = createHash('md5').update(bytes).digest();
+  hash.writeUInt8((hash.readUInt8(6) & 0x0f) | 0x30, 6);
+  hash.writeUInt8((hash.readUInt8(8) & 0x3f) | 0x80, 8);
+  return hash.toString('hex').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+}

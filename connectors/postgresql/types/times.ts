@@ -1,0 +1,156 @@
+/** Dates, times and intervals, as a session with DateStyle=ISO, IntervalStyle=postgres and TimeZone=UTC prints them. */
+import { LOGICAL, type Schema } from 'flotilla/connect';
+import type { Config } from '../config.ts';
+import { type Int64, int64 } from '../position.ts';
+import { type Codec, logical, Unfit } from './codec.ts';
+
+type Mode = Config['time.precision.mode'];
+/** The fraction digits of a unit. */
+type Digits = 3 | 6 | 9;
+
+const DAY_SECONDS = 86_400;
+/** A twelfth of 365.25 days, as in Debezium. */
+const MONTH_SECONDS = 2_629_800n;
+const EPOCH = '1970-01-01 00:00:00';
+const PREFIXES = { 3: '', 6: 'Micro', 9: 'Nano' } as const;
+/** The numbers by which Debezium and the JDBC driver mean infinity and -infinity. */
+const INFINITE = {
+  days: [-2_147_472_692, -2_147_472_691],
+  3: [9_223_372_036_825_200n, -9_223_372_036_832_400n].map(int64),
+  6: [9_223_372_036_825_200_000n, -9_223_372_036_832_400_000n],
+  9: [2n ** 63n - 1n, -(2n ** 63n)],
+} as const;
+const INTERVAL = /^(?:(\S+) years? ?)?(?:(\S+) mons? ?)?(?:(\S+) days? ?)?(?:([+-]?)(\d+):(\d+):(\d+)(?:\.(\d+))?)?$/;
+
+const isInfinite = (text: string) => text.endsWith('infinity');
+const infinite = (text: string, values: readonly Int64[]) => values[text === 'infinity' ? 0 : 1] as Int64;
+const twoDigits = (text: string, at: number) => (text.charCodeAt(at) - 48) * 10 + text.charCodeAt(at + 1) - 48;
+const connect = (type: Schema['type'], name: string): Schema => ({ type, name, version: 1 });
+
+/** The year 1 BC is 0. */
+function yearOf(text: string): number {
+  const year = Number.parseInt(text, 10);
+  return text.endsWith('BC') ? 1 - year : year;
+}
+
+/** Days since 1970 in the proleptic Gregorian calendar. A Date does not reach PostgreSQL's last year. */
+function daysOf(text: string): number {
+  const dash = text.indexOf('-');
+  const month = twoDigits(text, dash + 1);
+  // A year that starts in March ends with its leap day.
+  const year = yearOf(text) - Number(month <= 2);
+  const dayOfYear = Math.floor((153 * ((month + 9) % 12) + 2) / 5) + twoDigits(text, dash + 4) - 1;
+  return 365 * year + Math.floor(year / 4) - Math.floor(year / 100) + Math.floor(year / 400) + dayOfYear - 719_468;
+}
+
+/** `at` is where the hours start. */
+function secondsOf(text: string, at: number): number {
+  return twoDigits(text, at) * 3_600 + twoDigits(text, at + 3) * 60 + twoDigits(text, at + 6);
+}
+
+/** Returns the digits after the point. */
+function fractionOf(text: string, at: number): string {
+  let end = at + 9;
+  if (text[at + 8] === '.') while (text.charCodeAt(end) >= 48) end++;
+  return text.slice(at + 9, end);
+}
+
+/** Counts the units in `days` and the time that starts at `at`. */
+function unitsOf(days: number, text: string, at: number, digits: Digits): Int64 {
+  const seconds = days * DAY_SECONDS + secondsOf(text, at);
+  const fraction = Number(fractionOf(text, at).padEnd(digits, '0').slice(0, digits));
+  const whole = seconds * 10 ** digits;
+  if (Math.abs(whole) < 9e15) return whole + fraction;
+  return checked(BigInt(seconds) * 10n ** BigInt(digits) + BigInt(fraction), 'time.precision.mode=isostring');
+}
+
+function checked(value: bigint, remedy: string): Int64 {
+  if (BigInt.asIntN(64, value) !== value) throw new Unfit(`a time that does not fit into 64 bits. Set ${remedy}.`);
+  return int64(value);
+}
+
+function isoDateOf(text: string): string {
+  const [year, dash] = [yearOf(text), text.indexOf('-')];
+  return `${year < 0 ? '-' : year > 9_999 ? '+' : ''}${String(Math.abs(year)).padStart(4, '0')}${text.slice(dash, dash + 6)}`;
+}
+
+/** The fraction has at least `digits` digits. */
+function isoTimestampOf(text: string, digits: number): string {
+  if (isInfinite(text)) return text;
+  const at = text.indexOf(' ') + 1;
+  const fraction = fractionOf(text, at).padEnd(digits, '0');
+  return `${isoDateOf(text)}T${text.slice(at, at + 8)}${fraction && `.${fraction}`}Z`;
+}
+
+/** Moves a time to UTC, if it has an offset. */
+function isoTimeOf(text: string): string {
+  const [, sign, hours = 0, minutes = 0, rest = 0] = /([+-])(\d+)(?::(\d+))?(?::(\d+))?$/.exec(text) ?? [];
+  const offset = (sign === '-' ? -1 : 1) * (Number(hours) * 3_600 + Number(minutes) * 60 + Number(rest));
+  const clock = offset === 0 ? text.slice(0, 8) : new Date((secondsOf(text, 0) - offset) * 1_000).toISOString().slice(11, 19);
+  const fraction = fractionOf(text, 0);
+  return `${clock}${fraction && `.${fraction}`}Z`;
+}
+
+function digitsOf(mode: Mode, precision: number): Digits {
+  if (mode === 'nanoseconds') return 9;
+  return mode === 'connect' || (mode !== 'microseconds' && precision >= 0 && precision <= 3) ? 3 : 6;
+}
+
+export function dateCodec(mode: Mode): Codec {
+  const zero = '1970-01-01';
+  if (mode === 'isostring')
+    return { schema: logical('string', 'time.IsoDate'), zero, read: (text) => (isInfinite(text) ? text : `${isoDateOf(text)}Z`) };
+  const schema = mode === 'connect' ? connect('int32', LOGICAL.date) : logical('int32', 'time.Date');
+  return { schema, zero, read: (text) => (isInfinite(text) ? infinite(text, INFINITE.days) : daysOf(text)) };
+}
+
+export function timeCodec(mode: Mode, precision: number): Codec {
+  const zero = '00:00:00';
+  if (mode === 'isostring') return { schema: logical('string', 'time.IsoTime'), zero, read: isoTimeOf };
+  const digits = mode === 'adaptive_time_microseconds' ? 6 : digitsOf(mode, precision);
+  const type = digits === 3 ? 'int32' : 'int64';
+  const schema = mode === 'connect' ? connect(type, LOGICAL.time) : logical(type, `time.${PREFIXES[digits]}Time`);
+  return { schema, zero, read: (text) => unitsOf(0, text, 0, digits) };
+}
+
+export function timestampCodec(mode: Mode, precision: number): Codec {
+  if (mode === 'isostring') return { schema: logical('string', 'time.IsoTimestamp'), zero: EPOCH, read: (text) => isoTimestampOf(text, 0) };
+  const digits = digitsOf(mode, precision);
+  return {
+    schema: mode === 'connect' ? connect('int64', LOGICAL.timestamp) : logical('int64', `time.${PREFIXES[digits]}Timestamp`),
+    zero: EPOCH,
+    read: (text) => (isInfinite(text) ? infinite(text, INFINITE[digits]) : unitsOf(daysOf(text), text, text.indexOf(' ') + 1, digits)),
+  };
+}
+
+export function zonedTimestampCodec(precision: number): Codec {
+  return {
+    schema: logical('string', 'time.ZonedTimestamp'),
+    zero: EPOCH,
+    read: (text) => isoTimestampOf(text, precision < 0 ? 6 : precision),
+  };
+}
+
+export const ZONED_TIME: Codec = { schema: logical('string', 'time.ZonedTime'), zero: '00:00:00+00', read: isoTimeOf };
+
+export function intervalCodec(mode: Config['interval.handling.mode']): Codec {
+  const read = (text: string) => {
+    const parts = INTERVAL.exec(text);
+    if (parts === null && mode === 'string') return text;
+    if (parts === null) throw new Unfit('an infinite interval. Set interval.handling.mode=string.');
+    const [, years = '0', months = '0', days = '0', sign = '', hours = '0', minutes = '0', seconds = '0', fraction = ''] = parts;
+    const factor = sign === '-' ? -1n : 1n;
+    const [y, mo, d, h, mi] = [BigInt(years), BigInt(months), BigInt(days), factor * BigInt(hours), factor * BigInt(minutes)];
+    const micros = factor * BigInt(seconds + fraction.padEnd(6, '0'));
+    if (mode === 'string') return `P${y}Y${mo}M${d}DT${h}H${mi}M${micros < 0n ? '-' : ''}${Number(seconds)}${fraction && `.${fraction}`}S`;
+    return checked(
+      ((y * 12n + mo) * MONTH_SECONDS + ((d * 24n + h) * 60n + mi) * 60n) * 1_000_000n + micros,
+      'interval.handling.mode=string',
+    );
+  };
+  return {
+    schema: mode === 'string' ? logical('string', 'time.Interval') : logical('int64', 'time.MicroDuration'),
+    zero: '00:00:00',
+    read,
+  };
+}
