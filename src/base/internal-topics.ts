@@ -12,9 +12,6 @@ export const SCHEMAS_TOPIC = '_schemas';
 /** The group in which the workers share their tasks. Each member's client id is its URL, to which brokers pass Connect's calls on. */
 export const WORKERS_GROUP = '__flotilla_workers';
 
-/** One partition. It holds the connectors' definitions (src/connect/cluster/definition.ts). */
-export const CONFIGS_TOPIC = '__flotilla_connect_configs';
-
 /** A legal name that no topic should have. Clients request its metadata to get only the list of brokers. */
 export const NO_TOPIC = '__none';
 

@@ -1,7 +1,9 @@
 /** What the workers keep in the cluster. These names are part of the stored format. */
 
-export { CONFIGS_TOPIC, WORKERS_GROUP } from '../../base/internal-topics.ts';
+export { WORKERS_GROUP } from '../../base/internal-topics.ts';
 
+/** One partition. It holds the connectors' definitions (`definition.ts`). */
+export const CONFIGS_TOPIC = '__flotilla_connect_configs';
 /** It holds the sources' offsets (`source-offsets.ts`). */
 export const OFFSETS_TOPIC = '__flotilla_connect_offsets';
 /** One partition. It holds the states of connectors and tasks (`status-log.ts`). */

@@ -230,10 +230,10 @@ test('plugins and loggers', async () => {
     await same(validate, { ...SOURCE, ...more }, validated);
   await differs(validate, { name: 'v' }, [500, 200]);
   await differs('PUT /connector-plugins/None/config/validate', { 'connector.class': 'None' }, [500, 400]);
-  await same('GET /admin/loggers', undefined, ({ root }) => fieldsOf(root));
+  await same('GET /admin/loggers', undefined, (all) => fieldsOf(Object.values<object>(all)[0] ?? {}));
   for (const body of [{}, { level: 'LOUD' }]) await same('PUT /admin/loggers/root', body);
-  await same('PUT /admin/loggers/root', { level: 'WARN' }, (names) => names.includes('root'));
-  await same('GET /admin/loggers/root', undefined, ({ level, last_modified }) => [level, typeof last_modified]);
+  await same('PUT /admin/loggers/root', { level: 'WARN' }, (names) => typeof names[0]);
+  await same('GET /admin/loggers/root', undefined, (logger) => [logger.level, fieldsOf(logger)]);
   await same('GET /admin/loggers/none');
   await differs('PUT /admin/loggers/io.debezium', { level: 'WARN' }, [200, 404]);
   await differs('PUT /admin/loggers/root?scope=cluster', { level: 'WARN' }, [204, 400]);

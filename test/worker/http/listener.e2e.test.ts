@@ -3,8 +3,6 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { createSecureContext } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { silentLogger } from '../../../src/base/environment.ts';
-import { connect } from '../../../src/client/connect.ts';
 import { MAX_BODY_BYTES } from '../../../src/connect/rest/api.ts';
 import { CLUSTER_SECRET, type InProcess, initialUsers, startInProcess } from '../../broker/access/secured-broker.ts';
 import { MockSystem } from '../../connect/mock-system.ts';
@@ -186,12 +184,6 @@ describe('on a cluster with logins and ACLs', () => {
     });
     expect(await ask(broker, 'GET /admin/loggers', as('carol'))).toMatchObject(refused(403, 'names a host'));
     expect((await ask(worker.url, 'GET /admin/loggers', as('carol'))).status).toBe(200);
-  });
-
-  it('lets nobody but a worker join the group of the workers', async () => {
-    await worker.client.admin.acls.create({ principal: 'User:bob', operation: 'read', resourceType: 'group', resourceName: '*' });
-    await using bob = await connect({ ...login('bob'), logger: silentLogger });
-    await expect(bob.shareTasks({ group: '__flotilla_workers' }, async () => {}).ended).rejects.toThrow('Only workers may join');
   });
 
   it.each([

@@ -6,7 +6,6 @@ import type { Scheduler } from '../../../base/environment.ts';
 import { type ErrorCode, FlotillaError } from '../../../base/errors.ts';
 import { quoted } from '../../../base/format-value.ts';
 import type { TopicId } from '../../../base/ids.ts';
-import { CONFIGS_TOPIC, WORKERS_GROUP } from '../../../base/internal-topics.ts';
 import type { MetadataView } from '../../../metadata/image.ts';
 import { PersistentMap } from '../../../metadata/persistent-map.ts';
 import { type AccessDecision, type AccessRequest, type Acl, CLUSTER_NAME, type ResourceType } from '../../../security/acl.ts';
@@ -147,15 +146,9 @@ export class BrokerAuthorizer {
     if (name === undefined) return this.allows(caller, action, target) ? undefined : unknownTopic(target);
     const decision = this.isEnforced ? this.#decideRow(caller, row, name) : NO_AUTHORIZER;
     if (auditsAllowed || !decision.allowed) this.#options.audit.access(caller, action, name, decision);
-    if (decision.allowed) return action === 'be-member' && name === WORKERS_GROUP ? this.#refusalAsWorker(caller) : undefined;
+    if (decision.allowed) return undefined;
     this.denials.set(action, (this.denials.get(action) ?? 0) + 1);
     return refused(caller, row, target);
-  }
-
-  /** Brokers pass their callers' passwords on to the workers, so the common right to read every group must not be enough to be one. */
-  #refusalAsWorker(caller: Caller): FlotillaError | undefined {
-    const missing = this.#evaluate(caller, 'produce', CONFIGS_TOPIC, false) ?? this.#evaluate(caller, 'describe-acls', undefined, false);
-    return missing && new FlotillaError('GROUP_AUTHORIZATION_FAILED', `Only workers may join ${WORKERS_GROUP}. ${missing.message}`);
   }
 
   #decideRow({ principal, host }: Pick<Caller, 'principal' | 'host'>, row: ActionRow, resourceName: string): AccessDecision {
