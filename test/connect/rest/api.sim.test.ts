@@ -1,7 +1,7 @@
 import { defineSource } from 'flotilla/connect';
 import { TestConnect } from 'flotilla/connect/testing';
 import { TestCluster } from 'flotilla/testing';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type LogLevel, silentLogger } from '../../../src/base/environment.ts';
 import { installed } from '../../../src/connect/config/plugins.ts';
 import { answer, type RestRequest } from '../../../src/connect/rest/api.ts';
@@ -49,7 +49,7 @@ async function start() {
   };
   const reaches = (name: string, status: object) =>
     cluster.until(async () => expect((await call(`GET /connectors/${name}/status?details=true`)).json).toMatchObject(status));
-  return { system, cluster, connect, call, reaches, producer: access.client.producer() };
+  return { system, cluster, connect, inspector, call, reaches, producer: access.client.producer() };
 }
 
 describe('connectors', () => {
@@ -281,8 +281,13 @@ it('a wrong call is told what is wrong', async () => {
   expect((await call('POST /connectors', 'a=b', { mediaType: 'application/x-www-form-urlencoded' })).status).toBe(415);
 });
 
-it('a call ends at its deadline while the brokers are out of reach', async () => {
-  const { call, connect } = await start();
+it('a call ends while the brokers are out of reach, and while a plugin hangs', async () => {
+  const { call, connect, inspector } = await start();
+  vi.spyOn(inspector, 'plugins').mockReturnValue(new Promise(() => {}));
+  expect((await call('GET /connector-plugins')).json).toEqual({
+    error_code: 504,
+    message: expect.stringContaining('timed out after 90 s'),
+  });
   onTestFinished(connect.cutOff(1));
-  expect((await call('GET /connectors/in')).json).toEqual({ error_code: 504, message: expect.stringContaining('timed out after 90 s') });
+  expect((await call('GET /connectors/in')).status).toBe(503);
 });
