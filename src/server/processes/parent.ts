@@ -6,6 +6,8 @@ import type { ConfigSources } from '../../broker/config/sources.ts';
 
 export type ChildMessage =
   | { readonly type: 'ready' }
+  /** From the worker of `flotilla dev`: a sentence for the user. */
+  | { readonly type: 'note'; readonly text: string }
   | { readonly type: 'memory'; readonly residentBytes: number }
   /** The broker is about to exit with 1. `code` is the code of its FlotillaError. */
   | { readonly type: 'failed'; readonly message: string; readonly code?: string | undefined }
@@ -15,7 +17,9 @@ export type ChildMessage =
    */
   | { readonly type: 'status'; readonly reasons: readonly string[]; readonly takenIds: readonly number[] }
   /** Sent to a supervisor when the cluster has removed this broker, which is about to exit. */
-  | { readonly type: 'removed' };
+  | { readonly type: 'removed' }
+  /** Sent to `flotilla dev` when a call needs a worker and none is running. It may repeat. The call waits for the worker meanwhile. */
+  | { readonly type: 'needs-worker' };
 
 /** A message from a supervisor. */
 export type ParentMessage =
