@@ -48,6 +48,9 @@ const OLDER_RECORDS: readonly string[] = [
   'recoverPartition',
   'clusterSeparated',
   'brokerMachine',
+  'schemaIds',
+  'laggingReplicas',
+  'groupConfigs',
 ];
 const PASS_MS = 30_000;
 /** Each group has an offset in every topic that was created since the group was. */

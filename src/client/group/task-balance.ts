@@ -1,6 +1,6 @@
 /**
- * Divides named tasks among members. Pure. The members' counts differ by at most one, and as few tasks move as that allows. Within these two
- * rules, it spreads each family of tasks: those whose names are the same up to the last `/`.
+ * Divides named tasks among members. Pure. The members' counts differ by at most one, and as few tasks move as that allows. Within these
+ * two rules, it spreads each family of tasks: those whose names are the same up to the last `/`.
  */
 import { must } from '../../base/assert.ts';
 
