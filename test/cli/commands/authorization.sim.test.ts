@@ -84,6 +84,13 @@ it('ACLs are added, checked and removed with the same syntax', async () => {
   expect((await run('acl list --for-user dave --json')).json).toMatchObject([{ permission: 'deny' }, { permission: 'deny' }]);
 });
 
+it('a connector is a resource, with its own operations', async () => {
+  await run('acl add frank alter connector:orders');
+  expect((await run('acl check frank describe connector:orders')).out).toContain('"allow User:frank alter connector:orders" applies');
+  expect((await run('acl add frank read connector:orders')).err).toContain('A connector has no operation read.');
+  expect((await run('acl remove frank alter connector:orders')).code).toBe(0);
+});
+
 it('control characters in a resource name are escaped', async () => {
   await run('acl add eve read group:a\u202eb');
   expect((await run('acl list --for-user eve')).out).toContain('group:a\\u{202e}b');
