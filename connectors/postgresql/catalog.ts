@@ -148,7 +148,8 @@ async function readTypes(sql: Connection, columns: readonly { readonly type: num
     'read the types of a table',
     `WITH RECURSIVE used(oid) AS (
        SELECT unnest($1::oid[]) UNION SELECT unnest(ARRAY[typbasetype, typelem]) FROM pg_type JOIN used USING (oid))
-     SELECT t.oid, typname AS name, typbasetype AS base, typtypmod AS modifier, CASE WHEN typcategory = 'A' THEN typelem ELSE 0 END AS element,
+     SELECT t.oid, CASE WHEN typtype = 'c' THEN 'record' ELSE typname END AS name, typbasetype AS base, typtypmod AS modifier,
+       CASE WHEN typinput = 'array_in'::regproc THEN typelem ELSE 0 END AS element,
        CASE WHEN typtype = 'e' THEN ARRAY(SELECT enumlabel::text FROM pg_enum WHERE enumtypid = t.oid ORDER BY enumsortorder) END AS labels
      FROM pg_type t JOIN used USING (oid)`,
     [columns.map(({ type }) => type)],

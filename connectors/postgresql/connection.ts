@@ -163,9 +163,14 @@ export class Connection implements Disposable {
 function optionsOf(config: Config, host: string, ssl: ConnectionOptions | false, purpose: 'sql' | 'replication'): ClientConfig {
   return {
     ...{ host, port: config['database.port'], database: config['database.dbname'], user: config['database.user'] },
-    password: () => config['database.password']?.reveal() ?? '',
+    password: async () => config['database.password']?.reveal() || Promise.reject(noPassword()),
     ...{ ssl, sslnegotiation: 'postgres', client_encoding: 'utf8', replication: purpose === 'sql' ? 'false' : 'database' },
     ...{ application_name: 'Flotilla Connect', options: SESSION.map((setting) => `-c ${setting}`).join(' ') },
     ...{ connectionTimeoutMillis: CONNECT_TIMEOUT_MS, keepAlive: config['database.tcpKeepAlive'], keepAliveInitialDelayMillis: 30_000 },
   };
+}
+
+/** The error looks like the server's answer to a wrong password. */
+function noPassword(): Error {
+  return Object.assign(new Error('The server asks for a password.'), { severity: 'FATAL', code: '28P01' });
 }

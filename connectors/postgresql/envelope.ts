@@ -47,7 +47,10 @@ export function topicOf(config: Config, { schema, name }: TableName): string {
 /** Replaces the characters that Avro forbids in a name. A schema's name may have dots. */
 export function adjusted(name: string, mode: Config['schema.name.adjustment.mode'], mayHaveDots: boolean): string {
   if (mode === 'none') return name;
-  if (mayHaveDots) return name.replace(/[^.]+/g, (part) => adjusted(part, mode, false));
-  if (mode === 'avro') return name.replace(/\W/g, '_').replace(/^\d/, '_$&');
-  return name.replace(/^\d|[\W_]/g, (character) => `_u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  const replace = (character: string) => {
+    if (character === '.' && mayHaveDots) return character;
+    if (mode === 'avro_unicode') return `_u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+    return /\d/.test(character) ? `_${character}` : '_';
+  };
+  return name.replace(/^\d|[\W_]/g, replace);
 }

@@ -90,7 +90,6 @@ export class Events {
   /** Adds the records for a change of a row to `records`. */
   change(records: SourceRecord[], table: Table, { kind, before, after: sent, lsn }: RowChange, transaction: Transaction): void {
     const operation = OPERATIONS[kind];
-    if (this.#skipped.has(operation)) return;
     const source = this.source(table.description, transaction, lsn);
     if (sent === undefined) {
       // A key with made-up values would delete another row downstream.
@@ -102,13 +101,14 @@ export class Events {
     if (before !== undefined && this.#config['skip.messages.without.change'] && table.isSameRow(before, after)) return;
     const key = table.key(after);
     if (before === undefined || !table.hasOldKey || table.isSameKey(before, after)) {
+      if (this.#skipped.has(operation)) return;
       records.push(this.#record(table, key, operation, before === undefined ? null : table.row(before), table.row(after), source));
       return;
     }
     const oldKey = table.key(before);
     const headersOf = (name: string, value: Value) => [{ key: `__debezium.${name}`, schema: table.keySchema, value }, ...this.#headers];
     this.#delete(records, table, oldKey, before, source, headersOf('newkey', key));
-    records.push(this.#record(table, key, 'c', null, table.row(after), source, headersOf('oldkey', oldKey)));
+    if (!this.#skipped.has('c')) records.push(this.#record(table, key, 'c', null, table.row(after), source, headersOf('oldkey', oldKey)));
   }
 
   truncate(records: SourceRecord[], table: Table, lsn: Int64, transaction: Transaction): void {
@@ -130,6 +130,7 @@ export class Events {
   }
 
   #delete(records: SourceRecord[], table: Table, key: Value, before: Tuple, source: Struct, headers: readonly Header[]): void {
+    if (this.#skipped.has('d')) return;
     const record = this.#record(table, key, 'd', table.row(before), null, source, headers);
     records.push(record);
     if (this.#config['tombstones.on.delete'] && table.hasOldKey) records.push({ ...record, valueSchema: undefined, value: null });

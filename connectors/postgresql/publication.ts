@@ -14,6 +14,7 @@ interface Publication {
 }
 
 const MAX_NAMED = 20;
+const NO_TABLES = 'No table matches the include and exclude lists. A table is matched as schema.table, such as public.orders.';
 
 /**
  * Creates or changes the publication as `publication.autocreate.mode` says. Do this before the slot is created.
@@ -33,8 +34,8 @@ export async function preparePublication(context: Context<Config>, sql: Connecti
     throw new ConnectorError(`The publication ${name} does not exist. Create it, or change publication.autocreate.mode.`);
   const logged = tables.filter(({ isLogged }) => isLogged);
   const list = logged.map((table) => `ONLY ${qualified(table)}`).join(', ');
-  if (mode === 'filtered' && list === '')
-    throw new ConnectorError('No table matches the include and exclude lists. A table is matched as schema.table, such as public.orders.');
+  if (mode === 'filtered' && list === '') throw new ConnectorError(NO_TABLES);
+  if (list === '') context.log.warn('postgresql.no-tables', { reason: NO_TABLES });
   if (found === undefined) {
     const target = mode === 'filtered' ? `FOR TABLE ${list}` : mode === 'all_tables' ? 'FOR ALL TABLES' : '';
     const hint = mode === 'all_tables' ? ' for all tables (publication.autocreate.mode=filtered needs no superuser)' : '';

@@ -27,9 +27,9 @@ export class Relations {
     if (!filters.table(relation)) return void this.#known.delete(relation.oid);
     await this.#untilVisible(txId);
     const current = await describeTable(sql, relation);
-    const description = row === undefined ? current : widened(current, row);
-    // Converters keep their work for as long as a schema is the same object.
     const old = this.get(relation.oid);
+    const description = row === undefined || old === undefined ? current : widened(current, old.description, row);
+    // Converters keep their work for as long as a schema is the same object.
     const table = old !== undefined && isDeepStrictEqual(old.description, description) ? old : new Table(description, this.#session);
     this.#known.set(relation.oid, { relation, table });
     if (table === old || table.hasOldKey) return;

@@ -29,7 +29,7 @@ export async function findSlot(sql: Connection, config: Config): Promise<Slot | 
   const name = config['slot.name'];
   const [row] = await sql.query<{ plugin: string | null; here: boolean; active: boolean; lsn: string | null; invalid: boolean }>(
     'look for the replication slot',
-    // Older servers lack the column `conflicting` and `invalidation_reason`.
+    // Older servers lack the columns `conflicting` and `invalidation_reason`.
     `SELECT plugin, database = current_database() AS here, active, confirmed_flush_lsn AS lsn,
        wal_status = 'lost' OR restart_lsn IS NULL OR to_jsonb(s)->>'conflicting' = 'true'
          OR to_jsonb(s)->>'invalidation_reason' IS NOT NULL AS invalid
@@ -71,6 +71,7 @@ export async function dropSlot(sql: Connection, config: Config): Promise<void> {
 export async function createSlot(context: Context<Config>, reader?: Connection, isTemporary = false): Promise<Int64> {
   using replication = await Connection.open(context, 'replication');
   const name = isTemporary ? `flotilla_snapshot_${randomBytes(8).toString('hex')}` : context.config['slot.name'];
+  context.log.info('postgresql.creating-slot', { slot: name });
   const [created] = await replication.query<{ consistent_point: string; snapshot_name: string }>(
     `create the replication slot ${name}`,
     `CREATE_REPLICATION_SLOT ${quoted(name)} ${isTemporary ? 'TEMPORARY' : ''} LOGICAL pgoutput ${reader ? '' : 'NO'}EXPORT_SNAPSHOT`,

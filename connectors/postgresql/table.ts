@@ -136,22 +136,21 @@ export class Table {
     }
     const fallback = defaultOf(column, codec);
     const schema = { ...codec.schema, ...(column.isOptional && { optional: true }), ...(fallback !== undefined && { default: fallback }) };
-    const absent = column.isOptional ? null : (fallback ?? codec.read(codec.zero));
+    const absent = column.isOptional ? null : (fallback ?? codec.absent ?? codec.read(codec.zero));
     const name = adjusted(column.name, config['field.name.adjustment.mode'], false);
     return [{ name, schema, column, at, read: codec.read, absent, unchanged: placeholderOf(column.type, schema, config) ?? absent }];
   }
 }
 
-/** Returns a description that this new row fits. */
-export function widened(description: TableDescription, tuple: Tuple): TableDescription {
-  const columns = description.columns.map((column, at) => {
-    const [text, { labels }] = [tuple[at], column.type];
-    if (text === null) return column.isOptional ? column : { ...column, isOptional: true, expression: null };
-    return text === undefined || (labels?.includes(text) ?? true)
-      ? column
-      : { ...column, type: { ...column.type, labels: [...(labels ?? []), text] } };
+/** Returns the current description, changed so that a new row fits, and all rows that fit the old one. */
+export function widened(current: TableDescription, old: TableDescription, tuple: Tuple): TableDescription {
+  const columns = current.columns.map((column, at): Column => {
+    const [text, before, { labels }] = [tuple[at], old.columns[at], column.type];
+    const isLoosened = !column.isOptional && (text === null || before?.isOptional === true);
+    const all = labels && [...new Set([...labels, ...(before?.type.labels ?? []), ...(typeof text === 'string' ? [text] : [])])];
+    return { ...column, ...(isLoosened && { isOptional: true, expression: null }), ...(all && { type: { ...column.type, labels: all } }) };
   });
-  return { ...description, columns };
+  return { ...current, columns };
 }
 
 function emptyOf(readers: readonly FieldReader[]): Struct {

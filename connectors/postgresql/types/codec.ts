@@ -5,8 +5,10 @@ export interface Codec {
   readonly schema: Schema;
   /** @throws Unfit */
   read(text: string): Value;
-  /** The text of the value that stands in for a required column that the server did not send. */
+  /** The text of the value that stands in for a computed default, and for a required column that the server did not send. */
   readonly zero: string;
+  /** Set if such a column has another value than the zero. */
+  readonly absent?: Value;
 }
 
 /** The schema cannot hold a value. The message completes "The column has …", and says what to do. */

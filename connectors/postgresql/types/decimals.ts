@@ -42,7 +42,9 @@ export function numericCodec(mode: Mode, modifier: number): Codec {
   const scale = Math.max(0, declared);
   const zero = new Decimal(0n, scale).toString();
   if (mode === 'double') return { schema: { type: 'double' }, zero, read: Number };
-  if (mode === 'string') return { schema: { type: 'string' }, zero, read: (text) => SPECIAL.get(text) ?? text };
+  // Only a column's default can have another scale than the column.
+  const scaled = (text: string) => (modifier < 0 || text.at(-scale - 1) === '.' ? text : rounded(decimalOf(text), scale).toString());
+  if (mode === 'string') return { schema: { type: 'string' }, zero, read: (text) => SPECIAL.get(text) ?? scaled(text) };
   if (modifier < 0) return { schema: VARIABLE_SCALE, zero, read: readVariable };
   const precision = String(((modifier - 4) >> 16) + scale - declared);
   return {

@@ -14,7 +14,7 @@ const struct = (name: string, doc: string, fields: Record<string, Schema>, more:
 
 const POINT = struct('Point', 'Geometry (POINT)', { x: DOUBLE, y: DOUBLE, wkb: optional('bytes'), srid: optional('int32') }, {});
 const GEOMETRY = struct('Geometry', 'Geometry', { ...SHAPE, extensions: EXTENSIONS }, { optional: true, version: 2 });
-const GEOGRAPHY = struct('Geography', 'Geography', SHAPE);
+const GEOGRAPHY = struct('Geography', 'Geography', SHAPE, {});
 const CIRCLE = struct('Circle', 'Geometry (CIRCLE)', { center: POINT, radius: DOUBLE });
 const LINE = struct('Line', 'Geometry (LINE)', { a: DOUBLE, b: DOUBLE, c: DOUBLE });
 
@@ -43,6 +43,10 @@ function readBox(text: string) {
   return shapeOf('box', [x1, y1, x1, y2, x2, y2, x2, y1, x1, y1]);
 }
 
+function readPath(text: string) {
+  return shapeOf('path', numbersOf(text), { closed: String(text[0] === '(') });
+}
+
 function readPolygon(text: string) {
   const ring = numbersOf(text);
   return shapeOf('polygon', ring[0] === ring.at(-2) && ring[1] === ring.at(-1) ? ring : [...ring, ...ring.slice(0, 2)]);
@@ -66,7 +70,7 @@ export const GEOMETRIC: Readonly<Record<string, Codec>> = {
   point: { schema: POINT, zero: '0,0', read: (text) => pointOf(numbersOf(text)) },
   box: { schema: GEOMETRY, zero: '0,0,1,1', read: readBox },
   lseg: { schema: GEOMETRY, zero: '0,0,1,0', read: (text) => shapeOf('lseg', numbersOf(text)) },
-  path: { schema: GEOMETRY, zero: '0,0,1,0', read: (text) => shapeOf('path', numbersOf(text), { closed: String(text[0] === '(') }) },
+  path: { schema: GEOMETRY, zero: '0,0,1,0', absent: shapeOf('path', [0, 0, 1, 0]), read: readPath },
   polygon: { schema: GEOMETRY, zero: '0,0,1,0,0,1', read: readPolygon },
   circle: { schema: CIRCLE, zero: '0,0,0', read: (text) => ({ center: pointOf(numbersOf(text)), radius: numbersOf(text)[2] ?? 0 }) },
   line: { schema: LINE, zero: '0,1,0', read: readLine },

@@ -13,11 +13,11 @@ const DAY_SECONDS = 86_400;
 const MONTH_SECONDS = 2_629_800n;
 const EPOCH = '1970-01-01 00:00:00';
 const PREFIXES = { 3: '', 6: 'Micro', 9: 'Nano' } as const;
-/** The numbers by which Debezium and the JDBC driver mean infinity and -infinity. */
+/** The numbers by which Debezium means infinity and -infinity. */
 const INFINITE = {
-  days: [-2_147_472_692, -2_147_472_691],
-  3: [9_223_372_036_825_200n, -9_223_372_036_832_400n].map(int64),
-  6: [9_223_372_036_825_200_000n, -9_223_372_036_832_400_000n],
+  days: [2_146_033_979, -2_147_472_691],
+  3: [9_223_372_036_825_200_000n, -9_223_372_036_832_400_000n],
+  6: [2n ** 63n - 1n, -(2n ** 63n)],
   9: [2n ** 63n - 1n, -(2n ** 63n)],
 } as const;
 const INTERVAL = /^(?:(\S+) years? ?)?(?:(\S+) mons? ?)?(?:(\S+) days? ?)?(?:([+-]?)(\d+):(\d+):(\d+)(?:\.(\d+))?)?$/;
@@ -126,6 +126,7 @@ export function timestampCodec(mode: Mode, precision: number): Codec {
 export function zonedTimestampCodec(precision: number): Codec {
   return {
     schema: logical('string', 'time.ZonedTimestamp'),
+    absent: '1970-01-01T00:00:00Z',
     zero: EPOCH,
     read: (text) => isoTimestampOf(text, precision < 0 ? 6 : precision),
   };
