@@ -24,7 +24,8 @@ export async function preparePublication(context: Context<Config>, sql: Connecti
   const { 'publication.name': name, 'publication.autocreate.mode': mode, 'publish.via.partition.root': isViaRoot } = context.config;
   const [found] = await sql.query<Publication>(
     'look for the publication',
-    `SELECT puballtables AS "isForAll", pubviaroot AS "isViaRoot", ARRAY(SELECT prrelid FROM pg_publication_rel WHERE prpubid = p.oid) AS members
+    `SELECT puballtables AS "isForAll", pubviaroot AS "isViaRoot",
+       ARRAY(SELECT prrelid FROM pg_publication_rel WHERE prpubid = p.oid) AS members
      FROM pg_publication p WHERE pubname = $1`,
     [name],
   );

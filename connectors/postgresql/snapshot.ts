@@ -79,5 +79,6 @@ const sourceOf = (table: ListedTable) => `${table.isPartitioned ? '' : 'ONLY '}$
 function selectOf({ config }: Session, listed: ListedTable, { description, used }: Table): string {
   const columns = description.columns.map(({ name }, at) => (used.has(at) ? quoted(name) : 'NULL'));
   const override = config[OVERRIDES].includes(dotted(listed)) ? config[`${OVERRIDES}.`][dotted(listed)] : undefined;
-  return `SELECT ${columns.join(', ')} FROM ${override === undefined ? sourceOf(listed) : `(${override.trim().replace(/;$/, '')}\n) AS chosen`}`;
+  const source = override === undefined ? sourceOf(listed) : `(${override.trim().replace(/;$/, '')}\n) AS chosen`;
+  return `SELECT ${columns.join(', ')} FROM ${source}`;
 }

@@ -3,11 +3,7 @@ import type { Value } from 'flotilla/connect';
 import type { Column } from '../catalog.ts';
 import { type Codec, Unfit } from './codec.ts';
 
-const WITH_DEFAULTS = new Set(
-  'bit varbit bool bpchar varchar text numeric float4 float8 int2 int4 int8 json jsonb xml uuid date time timestamp timestamptz interval'.split(
-    ' ',
-  ),
-);
+const WITH_DEFAULTS = /^(?:bit|varbit|bool|bpchar|varchar|text|numeric|float\d|int\d|jsonb?|xml|uuid|date|time|timestamp(?:tz)?|interval)$/;
 const COMPUTED = /^\(?[\w.]+\(|^(?:current_(?:timestamp|time|date)|localtime|localtimestamp)$/i;
 const CONSTANT = /^\(?(?:'((?:[^']|'')*)'|([\d.]+|true|false))\)?(?:::[\w ."]+(?:\([\d,]+\)[a-z ]*)?)?$/;
 const COMPUTED_TEXTS = new Map(Object.entries({ json: '{}', jsonb: '{}', uuid: '00000000-0000-0000-0000-000000000000' }));
@@ -17,7 +13,7 @@ const FORMS = new Map(Object.entries({ int: /^-?\d+$/, timestamp: /infinity|^\d+
 /** As in Debezium, a default that a function computes, such as `now()` or that of a serial, is the type's zero. */
 export function defaultOf({ type, expression }: Column, codec: Codec): Value | undefined {
   if (expression === null || type.isDomain || codec.schema.type === 'struct') return undefined;
-  if (type.labels === undefined && !WITH_DEFAULTS.has(type.name)) return undefined;
+  if (type.labels === undefined && !WITH_DEFAULTS.test(type.name)) return undefined;
   if (COMPUTED.test(expression)) return type.labels === undefined ? codec.read(COMPUTED_TEXTS.get(type.name) ?? codec.zero) : undefined;
   const [, inQuotes, bare] = CONSTANT.exec(expression) ?? [];
   const text = inQuotes?.replaceAll("''", "'") ?? bare;

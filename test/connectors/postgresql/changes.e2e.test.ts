@@ -6,7 +6,8 @@ test('a snapshot, then changes, and nothing lost or repeated over a crash', asyn
   await using server = await PostgresqlServer.start();
   const { sql, connect, start, changes, records, until, slot, offset } = await setUp(
     server,
-    `CREATE TABLE orders (id int PRIMARY KEY, item text NOT NULL, price numeric(6, 2)); INSERT INTO orders VALUES (1, 'tea', 2.5), (2, 'jam', NULL)`,
+    `CREATE TABLE orders (id int PRIMARY KEY, item text NOT NULL, price numeric(6, 2));
+     INSERT INTO orders VALUES (1, 'tea', 2.5), (2, 'jam', NULL)`,
   );
   await start({ 'decimal.handling.mode': 'string' });
   await sql(`UPDATE orders SET price = 3 WHERE id = 2; DELETE FROM orders WHERE id = 1`);

@@ -8,7 +8,11 @@ import { moneyCodec, numericCodec } from '../../../connectors/postgresql/types/d
 import { dateCodec, intervalCodec, timestampCodec, zonedTimestampCodec } from '../../../connectors/postgresql/types/times.ts';
 import { SEED } from '../../seeds.ts';
 
-const check = <Value>(values: fc.Arbitrary<Value>, holds: (value: Value) => void) => fc.assert(fc.property(values, holds), { seed: SEED });
+const check = <Value>(values: fc.Arbitrary<Value>, holds: (value: Value) => void) =>
+  fc.assert(
+    fc.property(values, (value) => void holds(value)),
+    { seed: SEED },
+  );
 const lsns = fc.oneof(fc.bigInt(0n, 2n ** 63n - 1n), fc.bigInt(0n, 2n ** 40n)).map(int64);
 const texts = fc.string({ unit: fc.constantFrom(...'a\\"{},=> é', 'NULL') });
 const inQuotes = (text: string | null) => (text === null ? 'NULL' : `"${text.replace(/["\\]/g, '\\$&')}"`);

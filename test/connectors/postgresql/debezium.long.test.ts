@@ -132,17 +132,21 @@ const TABLES = `${SETUP}
 const CHANGES = [
   'UPDATE zz_end SET id = id WHERE id = 1',
   `${insertAll('types', TYPES, 11)}; ${insertAll('extremes', EXTREMES, 1)}; UPDATE types SET id = id WHERE id < 11`,
-  'INSERT INTO defaults VALUES (2); DELETE FROM defaults; DELETE FROM required WHERE id = 1; UPDATE "1 odd-näme" SET "the id" = "the id" + 10',
+  'INSERT INTO defaults VALUES (2); DELETE FROM defaults; DELETE FROM required WHERE id = 1',
+  'UPDATE "1 odd-näme" SET "the id" = "the id" + 10',
   `UPDATE indexed SET c = 2; UPDATE indexed SET a = 2; DELETE FROM indexed; UPDATE keyless SET b = 'b'; DELETE FROM keyless`,
-  `UPDATE pairs SET c = 2; UPDATE pairs SET b = 'b c'; DELETE FROM pairs; INSERT INTO part VALUES (1), (2); UPDATE part SET id = 11 WHERE id = 1`,
+  `UPDATE pairs SET c = 2; UPDATE pairs SET b = 'b c'; DELETE FROM pairs`,
+  `INSERT INTO part VALUES (1), (2); UPDATE part SET id = 11 WHERE id = 1`,
   `INSERT INTO toasted SELECT 1, 1, l, l::bytea, to_jsonb(l), ARRAY[l], array_fill(1, '{2000}'), hstore('k', l),
      array_fill('a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'::uuid, '{500}') FROM ${LARGE} AS large(l); UPDATE toasted SET n = 2`,
-  `INSERT INTO whole VALUES (1, 1, 'a', ${LARGE}); UPDATE whole SET n = 2; UPDATE whole SET note = 'b'; UPDATE whole SET id = 2; DELETE FROM whole`,
+  `INSERT INTO whole VALUES (1, 1, 'a', ${LARGE}); UPDATE whole SET n = 2; UPDATE whole SET note = 'b'`,
+  `UPDATE whole SET id = 2; DELETE FROM whole`,
   `ALTER TABLE pairs ADD d text DEFAULT 'new', DROP c; INSERT INTO pairs VALUES (5, 'e')`,
   `COPY keyless (a) FROM PROGRAM 'seq 3'`,
   'TRUNCATE pairs, keyless',
   `SELECT pg_replication_origin_create('far')`,
-  `SELECT pg_replication_origin_session_setup('far'); SELECT pg_replication_origin_xact_setup('0/AB', now()); INSERT INTO pairs VALUES (6, 'f')`,
+  `SELECT pg_replication_origin_session_setup('far'); SELECT pg_replication_origin_xact_setup('0/AB', now());
+   INSERT INTO pairs VALUES (6, 'f')`,
   `SELECT pg_logical_emit_message(true, 'outbox', 'hello')`,
 ];
 

@@ -304,11 +304,11 @@ describe('the slot', () => {
     const { start, stop, connect, resume, failure } = await setUp(server, TABLE);
     await start();
     await stop();
-    const setOffset = (lsn: string | bigint) =>
+    const setOffset = (lsn: string | number) =>
       connect.ask((all, call) => all.alterOffsets(NAME, [{ partition: { server: 'db' }, offset: { lsn } }], call));
     await expect(setOffset('0/1')).rejects.toThrow('whole numbers');
-    await setOffset(2n ** 60n + 1n);
+    await setOffset(2 ** 52 + 1);
     await resume();
-    expect(await failure()).toContain('before the stored offset 10000000/1. This is another server');
+    expect(await failure()).toContain('before the stored offset 100000/1. This is another server');
   });
 });

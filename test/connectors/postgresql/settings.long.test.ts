@@ -11,7 +11,8 @@ import { PostgresqlServer } from '../postgresql-server.ts';
 import { brief, NAME, setUp } from './capture.ts';
 
 const TABLE = 'CREATE TABLE t (id int PRIMARY KEY, note text); INSERT INTO t VALUES (1);';
-const PARTITIONED = `CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE low PARTITION OF t FOR VALUES FROM (0) TO (10);
+const PARTITIONED = `CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id);
+  CREATE TABLE low PARTITION OF t FOR VALUES FROM (0) TO (10);
   CREATE TABLE high PARTITION OF t DEFAULT; INSERT INTO t VALUES (1), (11)`;
 
 let server: PostgresqlServer;
@@ -63,8 +64,8 @@ describe('the publication', () => {
   const published = 'SELECT tablename FROM pg_publication_tables ORDER BY 1';
 
   test('follows the lists when it is filtered, for a user who only owns the tables', async () => {
-    const owned =
-      'CREATE SCHEMA other; CREATE TABLE other.t (id int); CREATE TABLE u (id int PRIMARY KEY); ALTER TABLE t OWNER TO ann; ALTER TABLE u OWNER TO ann';
+    const owned = `CREATE SCHEMA other; CREATE TABLE other.t (id int); CREATE TABLE u (id int PRIMARY KEY);
+      ALTER TABLE t OWNER TO ann; ALTER TABLE u OWNER TO ann`;
     const { sql, database, create, start, failure, changes, until } = await setUp(
       server,
       `CREATE ROLE ann LOGIN REPLICATION PASSWORD 'of-ann'; ${TABLE} ${owned}`,
@@ -155,7 +156,8 @@ describe('records', () => {
     await stop();
     await sql(`CREATE TABLE gone (id int PRIMARY KEY, m mood); INSERT INTO gone VALUES (7, 'ok'); INSERT INTO t VALUES (2, NULL)`);
     await sql(
-      `UPDATE t SET note = 'a' WHERE id = 2; DELETE FROM t WHERE id = 1; ALTER TABLE t ALTER note SET NOT NULL; DROP TABLE gone; DROP TYPE mood`,
+      `UPDATE t SET note = 'a' WHERE id = 2; DELETE FROM t WHERE id = 1; ALTER TABLE t ALTER note SET NOT NULL;
+       DROP TABLE gone; DROP TYPE mood`,
     );
     await sql(`ALTER TABLE t RENAME id TO number; INSERT INTO t VALUES (3, 'b')`);
     await resume();
