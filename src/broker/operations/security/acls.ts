@@ -1,11 +1,12 @@
 /** Lists, creates, deletes and evaluates ACLs. This also works without an authorizer, so that operators can prepare ACLs. */
 import { FlotillaError } from '../../../base/errors.ts';
 import { quoted } from '../../../base/format-value.ts';
+import { checkAclLevel } from '../../../controller/operations.ts';
 import { checkChangeCount } from '../../../controller/security.ts';
 import { checkPrincipal } from '../../../controller/security-policy.ts';
 import type { SecurityImage } from '../../../metadata/security.ts';
-import { type AccessDecision, type AccessRequest, type Acl, type AclFilter, CLUSTER_NAME } from '../../../security/acl.ts';
-import { selectsAcl } from '../../../security/acl-filter.ts';
+import { type AccessDecision, type AccessRequest, type Acl, CLUSTER_NAME } from '../../../security/acl.ts';
+import { type AclSelection, selectsAcl } from '../../../security/acl-filter.ts';
 import { addressBytes, plainAddress } from '../../../security/address.ts';
 import type { Caller } from '../../access/caller.ts';
 import type { Call } from '../call.ts';
@@ -17,7 +18,7 @@ import { type Batch, type Changed, changeEach, type Outcomes } from './change.ts
 const MAX_COMPARISONS = 5_000_000;
 
 /** Sorted by resource. Errors: CLUSTER_AUTHORIZATION_FAILED, and `filter` itself if it is an error. */
-export function listAcls(broker: BrokerContext, caller: Caller, filter: AclFilter | FlotillaError): Acl[] {
+export function listAcls(broker: BrokerContext, caller: Caller, filter: AclSelection | FlotillaError): Acl[] {
   broker.authorizer.require(caller, 'describe-acls');
   if (filter instanceof FlotillaError) throw filter;
   const selected = [...broker.metadata.image.security.acls].filter(([, acl]) => selectsAcl(filter, acl));
@@ -26,11 +27,15 @@ export function listAcls(broker: BrokerContext, caller: Caller, filter: AclFilte
 
 /**
  * An ACL that already exists is not an error. Errors: CLUSTER_AUTHORIZATION_FAILED, those of changeSecurity. Errors per item:
- * INVALID_REQUEST.
+ * INVALID_REQUEST, UNSUPPORTED_VERSION.
  */
 export async function createAcls(context: ControllerContext, call: Call, batch: Batch<Acl>): Promise<Changed<Outcomes>> {
   context.broker.authorizer.require(call.caller, 'alter-acls');
-  return changeEach(context, call, 'creating ACLs', batch, (acl) => [{ type: 'addAcl', acl }]);
+  return changeEach(context, call, 'creating ACLs', batch, (acl) => {
+    // The controller checks this too, but one of an earlier release could not even read the request.
+    checkAclLevel(context.broker.metadata.image, acl);
+    return [{ type: 'addAcl', acl }];
+  });
 }
 
 /**
@@ -40,10 +45,10 @@ export async function createAcls(context: ControllerContext, call: Call, batch: 
 export async function deleteAcls(
   context: ControllerContext,
   call: Call,
-  batch: Batch<AclFilter>,
+  batch: Batch<AclSelection>,
 ): Promise<Changed<readonly (readonly Acl[] | FlotillaError)[]>> {
   context.broker.authorizer.require(call.caller, 'alter-acls');
-  let select: ((filter: AclFilter) => Acl[]) | undefined;
+  let select: ((filter: AclSelection) => Acl[]) | undefined;
   const { index, result } = await changeEach(context, call, 'deleting ACLs', batch, (filter, security) => {
     select ??= selectorOf(security);
     return select(filter).map((acl) => ({ type: 'removeAcl', acl }));
@@ -54,7 +59,7 @@ export async function deleteAcls(
 }
 
 /** Returns a function that applies the filters of one request and enforces the request's limits. */
-function selectorOf({ acls }: SecurityImage): (filter: AclFilter) => Acl[] {
+function selectorOf({ acls }: SecurityImage): (filter: AclSelection) => Acl[] {
   const all = [...acls.values()];
   const byName = Map.groupBy(all, ({ resourceName }) => resourceName);
   let comparisons = 0;
