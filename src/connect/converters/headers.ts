@@ -78,7 +78,8 @@ function timeText(date: Date): string {
   return ms % DAY_MS === 0 ? date.toISOString().slice(0, -14) : date.toISOString();
 }
 
-function readHeader(bytes: Uint8Array | null): Data {
+/** Returns the value that a header stands for. */
+export function readHeader(bytes: Uint8Array | null): Data {
   if (bytes === null) return { value: null };
   let text: string;
   try {

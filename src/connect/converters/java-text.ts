@@ -5,8 +5,8 @@ import { MAX_DEPTH } from '../../schema/types.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { tooDeep } from '../../values/errors.ts';
 import type { Schema, Struct, Value } from '../api/record.ts';
+import { decimalText, doubleText, floatText } from '../java/numbers.ts';
 import { dataError, fieldOf, instantOf, kindOf } from './fit.ts';
-import { doubleText, floatText } from './numbers.ts';
 
 /**
  * Returns what Java's `toString` gives: `Struct{a=1,b=x}` for a struct, `{a=1, b=x}` for a map or an object without a schema, `[1, 2]`
@@ -49,12 +49,6 @@ export function isTemporal(schema: Schema | undefined): schema is Schema {
 export function numberText(schema: Schema | undefined, value: number): string {
   if (schema?.type === 'float') return floatText(Math.fround(value));
   return schema?.type !== 'double' && Number.isSafeInteger(value) ? String(value) : doubleText(value);
-}
-
-/** `BigDecimal.toString`, which has an exponent below 0.000001. */
-export function decimalText(value: Decimal): string {
-  const exponent = value.scale > 6 ? value.precision - 1 - value.scale : 0;
-  return exponent >= -6 ? String(value) : `${new Decimal(value.unscaled, value.precision - 1)}E${exponent}`;
 }
 
 function dateText(date: Date): string {

@@ -8,10 +8,9 @@ import { BITS, isInteger } from '../../../values/scalars.ts';
 import { structWriter } from '../../../values/structs.ts';
 import type { Struct as ModelStruct } from '../../../values/types.ts';
 import type { Schema, Value } from '../../api/record.ts';
+import { decimalText, doubleText, floatText } from '../../java/numbers.ts';
 import { byIdentity } from '../cache.ts';
 import { dataError, decimalBytes, instantOf, isStruct, kindOf, mapItems, ownOnly, refuse, scaleOf } from '../fit.ts';
-import { decimalText } from '../java-text.ts';
-import { doubleText, floatText } from '../numbers.ts';
 
 export interface JsonStyle {
   /** Natural JSON spells numbers and strings as JavaScript does, has times as ISO 8601, and takes a null anywhere. */
@@ -41,6 +40,12 @@ function escaped(character: string): string {
 
 function naturalString(text: string): string {
   return ESCAPED.test(text) ? JSON.stringify(text) : `"${text}"`;
+}
+
+/** Most floats have six digits or fewer, and those are quick to find. */
+function shortestFloat(value: number): number {
+  const short = Number(value.toPrecision(6));
+  return Math.fround(short) === value ? short : Number(floatText(value));
 }
 
 export class JsonWriter {
@@ -110,7 +115,10 @@ export class JsonWriter {
   #float(given: number, isShort: boolean): string {
     const value = isShort ? Math.fround(given) : given;
     if (!Number.isFinite(value)) return `"${value}"`;
-    if (this.#style.isNatural) return String(isShort ? Number(floatText(value)) : value);
+    const shortest = isShort ? shortestFloat(value) : value;
+    if (this.#style.isNatural) return `${shortest}`;
+    // Here Java differs from JavaScript only by its `.0`.
+    if (Math.abs(shortest) >= 1e-3 && Math.abs(shortest) < 1e7) return Number.isInteger(shortest) ? `${shortest}.0` : `${shortest}`;
     return isShort ? floatText(value) : doubleText(value);
   }
 

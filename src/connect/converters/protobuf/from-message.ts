@@ -1,5 +1,13 @@
 /** Turns a Protobuf message's type into one of Connect's schemas, and its messages into Connect's values. */
-import { type DescEnum, type DescField, type DescMessage, type DescOneof, getExtension, type Registry, ScalarType } from '@bufbuild/protobuf';
+import {
+  type DescEnum,
+  type DescField,
+  type DescMessage,
+  type DescOneof,
+  getExtension,
+  type Registry,
+  ScalarType,
+} from '@bufbuild/protobuf';
 import type { ReflectMessage } from '@bufbuild/protobuf/reflect';
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
 import { structReader } from '../../../values/structs.ts';
@@ -102,7 +110,9 @@ export class FromMessage {
   #item(field: DescField): Mapped {
     if (field.enum !== undefined) return this.#enum(field.enum);
     const extension = this.#registry.getExtension('confluent.field_meta');
-    const { params = {} } = ((extension && field.proto.options && getExtension(field.proto.options as never, extension)) ?? {}) as { readonly params?: Record<string, string> };
+    const { params = {} } = ((extension && field.proto.options && getExtension(field.proto.options as never, extension)) ?? {}) as {
+      readonly params?: Record<string, string>;
+    };
     if (field.message === undefined) return scalarOf(field.scalar, params);
     if (this.#config['wrapper.for.nullables'] && isWrapper(field.message)) return unwrapped(field.message, params);
     const logical = logicalMessageOf(field.message);
