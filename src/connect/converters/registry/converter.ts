@@ -7,7 +7,7 @@ import { sourceOf } from '../../../schema/sources.ts';
 import { MAX_DEPTH, type ParsedSchema, type SchemaSource } from '../../../schema/types.ts';
 import { converterOf } from '../../../values/converters.ts';
 import { parseText } from '../../../values/json/format.ts';
-import { ConnectorError, DataError } from '../../api/errors.ts';
+import { ConnectorError, DataError, isOutage } from '../../api/errors.ts';
 import type { Converter, ConverterContext } from '../../api/plugin.ts';
 import type { Data, Schema, Value } from '../../api/record.ts';
 import { BoundedCache, byIdentity } from '../cache.ts';
@@ -84,8 +84,18 @@ export class RegistryConverter implements Converter {
       throw new DataError(`The schema ${id} has the type ${stored.type}. Set ${this.#part}.converter=${CLASSES[stored.type]}.`);
     const source = await this.#sourceOf(stored, subject ?? '');
     const parsed = this.#mapping.format.parse(source);
-    const found = subject === undefined ? undefined : await ifFound(this.#registry.lookUp(subject, stored, { deleted: true }));
-    return this.#readers.set(`${id} ${topic}`, this.#mapping.reader(parsed, source, found?.version), stored.schema.length);
+    const version = subject === undefined ? undefined : await this.#versionIn(subject, stored);
+    return this.#readers.set(`${id} ${topic}`, this.#mapping.reader(parsed, source, version), stored.schema.length);
+  }
+
+  /** A record is readable without its version, as when it was copied from another topic. */
+  async #versionIn(subject: string, stored: RegisteredSchema): Promise<number | undefined> {
+    try {
+      return (await this.#registry.lookUp(subject, stored, { deleted: true })).version;
+    } catch (error) {
+      if (isOutage(error) || !(error instanceof FlotillaError)) throw error;
+      return undefined;
+    }
   }
 
   async #writer(topic: string, schema: Schema): Promise<Write> {
