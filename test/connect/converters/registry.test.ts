@@ -202,6 +202,16 @@ describe('Protobuf', () => {
     expect((await read(frame(1, BODY))).value).toMatchObject({ s: null, n: 0, color: 7 });
   });
 
+  it("reads wrappers and the keys of maps as Confluent's converter does", async () => {
+    const spec = proto(
+      'import "google/protobuf/wrappers.proto"; message M { google.protobuf.StringValue w = 1; map<string, bool> m = 2; }',
+    );
+    const body = frame(1, Uint8Array.of(0, 10, 3, 10, 1, 97));
+    expect((await (await open('protobuf', {}, spec)).read(body)).value).toEqual({ w: 'a', m: new Map() });
+    const { schema } = await (await open('protobuf', { 'optional.for.nullables': true }, spec)).read(body);
+    expect(schema?.fields?.[1]?.schema.keys).toEqual({ type: 'string', parameters: { 'io.confluent.connect.protobuf.Tag': '1' } });
+  });
+
   it('refuses what Protobuf cannot hold', async () => {
     const { write } = await open('protobuf');
     const list: Schema = { type: 'array', items: TEXT };

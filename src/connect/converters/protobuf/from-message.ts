@@ -37,7 +37,7 @@ export class FromMessage {
 
   /** @throws Indescribable */
   root(type: DescMessage): Mapped<ReflectMessage> {
-    return this.#config['wrapper.for.raw.primitives'] && isWrapper(type) ? unwrapped(type, {}) : this.#message(type);
+    return this.#config['wrapper.for.raw.primitives'] && isWrapper(type) ? unwrapped(type) : this.#message(type);
   }
 
   #message(type: DescMessage): Mapped<ReflectMessage> {
@@ -69,21 +69,30 @@ export class FromMessage {
     const hasKeyword =
       field.presence === FeatureSet_FieldPresence.EXPLICIT && (field.proto.proto3Optional || config['optional.for.proto2']);
     const mayBeUnset = field.oneof !== undefined || (!config['generate.struct.for.nulls'] && (field.fieldKind === 'message' || hasKeyword));
-    const isOptional = mayBeUnset || field.fieldKind !== 'scalar' || !(config['optional.for.nullables'] || config['wrapper.for.nullables']);
     return {
       name: field.name,
-      schema: withParameters({ ...schema, ...(isOptional && { optional: true }) }, { [TAG]: String(field.number) }),
+      schema: this.#tagged(schema, field.number, mayBeUnset || field.fieldKind !== 'scalar'),
       convert: (message) => (mayBeUnset && !message.isSet(field) ? null : convert(message.get(field))),
     };
+  }
+
+  /** Unless nullables are marked in some way, any field may have been a null. */
+  #tagged(schema: Schema, tag: number, mayBeNull: boolean): Schema {
+    const isOptional = mayBeNull || !(this.#config['optional.for.nullables'] || this.#config['wrapper.for.nullables']);
+    return withParameters({ ...schema, ...(isOptional && { optional: true }) }, { [TAG]: String(tag) });
   }
 
   #collection(field: DescField): Mapped | undefined {
     if (field.fieldKind === 'map') {
       const [key, item] = [scalarOf(field.mapKey, {}), this.#item(field)];
-      const part = ({ schema }: Mapped, tag: string) => withParameters({ ...schema, optional: true }, { [TAG]: tag });
       const name = this.#config['enhanced.protobuf.schema.support'] ? `${field.parent.typeName}.${field.name}` : field.name;
       return {
-        schema: { type: 'map', name, keys: part(key, '1'), values: part(item, '2') },
+        schema: {
+          type: 'map',
+          name,
+          keys: this.#tagged(key.schema, 1, false),
+          values: this.#tagged(item.schema, 2, field.mapKind !== 'scalar'),
+        },
         convert: (map: Iterable<[unknown, unknown]>) =>
           new Map(mapItems(map, (each) => [key.convert(each[0]), item.convert(each[1])] as const)),
       };
@@ -114,7 +123,8 @@ export class FromMessage {
       readonly params?: Record<string, string>;
     };
     if (field.message === undefined) return scalarOf(field.scalar, params);
-    if (this.#config['wrapper.for.nullables'] && isWrapper(field.message)) return unwrapped(field.message, params);
+    const unwraps = this.#config['wrapper.for.nullables'] || this.#config['wrapper.for.raw.primitives'];
+    if (unwraps && isWrapper(field.message)) return unwrapped(field.message);
     const logical = logicalMessageOf(field.message);
     if (logical === undefined) return this.#message(field.message);
     const { scale = '0', precision } = params;
@@ -154,10 +164,10 @@ function structOf(name: string, members: readonly Member[]): Mapped<ReflectMessa
   };
 }
 
-function unwrapped({ fields }: DescMessage, params: Readonly<Record<string, string>>): Mapped<ReflectMessage> {
+function unwrapped({ fields }: DescMessage): Mapped<ReflectMessage> {
   const [field] = fields;
   if (field?.fieldKind !== 'scalar') throw new Indescribable();
-  const { schema, convert } = scalarOf(field.scalar, params);
+  const { schema, convert } = scalarOf(field.scalar, {});
   return { schema, convert: (message) => convert(message.get(field)) };
 }
 

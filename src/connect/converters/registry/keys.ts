@@ -134,7 +134,7 @@ export const PROTOBUF_KEYS = {
   'optional.for.nullables': flag(false, 'Marks optional fields `optional`. Without this or wrappers, a null scalar is read as its zero.'),
   'optional.for.proto2': flag(true, 'Reads an unset optional field of proto2 as null, and not as its default.'),
   'wrapper.for.nullables': flag(false, 'Optional scalars are wrappers such as `google.protobuf.StringValue`.'),
-  'wrapper.for.raw.primitives': flag(true, 'Reads a record that is only a wrapper as its scalar.'),
+  'wrapper.for.raw.primitives': flag(true, 'Reads a wrapper as its scalar, also if it is the whole record.'),
   'generate.struct.for.nulls': flag(false, 'Reads an unset field as its default or as an empty message, and not as null.'),
   'generate.index.for.unions': flag(true, "Adds its position to the name of a oneof's field, as in `choice_0`."),
   'flatten.unions': flag(false, 'Reads the members of a oneof as fields of their message.'),
