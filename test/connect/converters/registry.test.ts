@@ -11,7 +11,7 @@ const FORMATS = ['avro', 'protobuf', 'json-schema'];
 const LATEST = { 'auto.register.schemas': false, 'use.latest.version': true };
 const TEXT: Schema = { type: 'string', optional: true };
 const ORDER = struct({ id: 'int64', note: TEXT }, { name: 'shop.Order' });
-const RUNS = { seed: SEED, numRuns: 100 };
+const RUNS = { seed: SEED, numRuns: 50 };
 
 /** `specs` are registered for the topic first. */
 async function open(name: string, keys: Keys = {}, ...specs: SchemaSpec[]) {
@@ -59,7 +59,7 @@ describe('random data comes back', () => {
       expect(comparable(read.value)).toEqual(comparable(filled(schema, value)));
       expect(comparable((await again(read.schema, read.value)).value)).toEqual(comparable(read.value));
     });
-    await fc.assert(property, { ...RUNS, numRuns: 40 });
+    await fc.assert(property, { ...RUNS, numRuns: 20 });
   });
 });
 

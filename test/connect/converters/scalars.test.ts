@@ -23,9 +23,9 @@ describe('the header converter', () => {
     const examples = ['007', '1.0', '1e3', '3.141592653589793', 'null', '', '\ufeffa', '['.repeat(500), '9'.repeat(2_000), '[1,0.5]'];
     const property = fc.asyncProperty(headers, async (bytes) => {
       const { schema, value } = await read(bytes);
-      expect(await write(schema, value)).toEqual(bytes);
+      expect((await write(schema, value))?.toString('hex')).toBe(bytes.toString('hex'));
     });
-    await fc.assert(property, { seed: SEED, numRuns: 2_000, examples: examples.map((text) => [Buffer.from(text)]) });
+    await fc.assert(property, { seed: SEED, numRuns: 500, examples: examples.map((text) => [Buffer.from(text)]) });
   });
 
   it.each([

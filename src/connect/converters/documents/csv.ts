@@ -6,7 +6,7 @@ import { ConnectorError, DataError } from '../../api/errors.ts';
 import type { Converter, ConverterContext } from '../../api/plugin.ts';
 import type { Schema, Struct, Value } from '../../api/record.ts';
 import { fieldOf } from '../fit.ts';
-import type { CsvConfig } from './definitions.ts';
+import type { CsvConfig } from './keys.ts';
 import { inferredType, naturalJsonOf, schemaOfContent, typeOf, writeJson } from './types.ts';
 
 const TEXT: Schema = { type: 'string', optional: true };

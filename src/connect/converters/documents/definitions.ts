@@ -1,43 +1,6 @@
 /** The converters for which a record is one row of CSV or one XML document. */
 import { type ConverterDefinition, defineConverter } from '../../api/plugin.ts';
-import type { ConfigOf, Settings } from '../../api/settings.ts';
-import { contentProblem } from '../json/schema.ts';
-import { COMMON_KEYS } from '../keys.ts';
-
-const CONTENT = {
-  type: 'string',
-  default: '',
-  check: contentProblem,
-  importance: 'medium',
-  doc: "The schema by which it reads and writes, as in the JSON converter's envelope. Without it, all that it reads is text.",
-} as const;
-
-const CSV_KEYS = {
-  ...COMMON_KEYS,
-  columns: {
-    type: 'list',
-    default: [],
-    check: (names) => (new Set(names).size < names.length ? 'The list has a name twice.' : undefined),
-    importance: 'high',
-    doc: "The names of the cells, in their order. Default: the fields of `schema.content`, or else of the record's schema.",
-  },
-  'schema.content': CONTENT,
-  separator: { type: 'enum', values: [',', ';', '|', 'tab'], default: ',', doc: 'What stands between the cells.' },
-} as const satisfies Settings;
-
-const XML_KEYS = {
-  ...COMMON_KEYS,
-  'schema.content': CONTENT,
-  root: {
-    type: 'string',
-    default: 'value',
-    check: (name) => (/^[A-Za-z_][\w.-]*$/.test(name) ? undefined : 'Give a name of letters, digits, "_", "." and "-".'),
-    doc: 'The name of the root element that it writes.',
-  },
-} as const satisfies Settings;
-
-export type CsvConfig = ConfigOf<typeof CSV_KEYS>;
-export type XmlConfig = ConfigOf<typeof XML_KEYS>;
+import { CSV_KEYS, XML_KEYS } from './keys.ts';
 
 export const documentConverters: readonly ConverterDefinition[] = [
   defineConverter({

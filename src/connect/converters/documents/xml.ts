@@ -2,7 +2,7 @@
 import { xmlFormat } from '../../../values/xml/format.ts';
 import type { Converter } from '../../api/plugin.ts';
 import type { Value } from '../../api/record.ts';
-import type { XmlConfig } from './definitions.ts';
+import type { XmlConfig } from './keys.ts';
 import { inferredType, naturalJsonOf, schemaOfContent, typeOf, writeJson } from './types.ts';
 
 export function xmlConverter(config: XmlConfig): Converter {
