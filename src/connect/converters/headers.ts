@@ -78,6 +78,7 @@ function timeText(date: Date): string {
   return ms % DAY_MS === 0 ? date.toISOString().slice(0, -14) : date.toISOString();
 }
 
+/** Returns the value that a header stands for. */
 export function readHeader(bytes: Uint8Array | null): Data {
   if (bytes === null) return { value: null };
   let text: string;
