@@ -297,6 +297,7 @@ describe('the house is in order', () => {
       ...broker,
       ...client,
       'connect/task/attempt.ts',
+      'connect/transforms/timestamp-converter.ts',
       'controller/controller.ts',
     ];
     const readers = sources

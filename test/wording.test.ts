@@ -14,7 +14,7 @@ function filesIn(...folders: string[]): { path: string; text: string }[] {
     .map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }));
 }
 
-const sources = filesIn('src');
+const sources = filesIn('src', 'connectors');
 
 /** The numbers of the lines that are too wide and hold a comment. */
 function wideComments(text: string): number[] {
@@ -42,7 +42,7 @@ function fragmentsIn(text: string): string[] {
 
 describe('comments', () => {
   test('are no wider than code', () => {
-    const files = filesIn('src', 'test', 'bench', 'scripts', 'examples', 'bin', 'proto');
+    const files = filesIn('src', 'connectors', 'test', 'bench', 'scripts', 'examples', 'bin', 'proto');
     expect(files.flatMap(({ path, text }) => wideComments(text).map((line) => `${path}:${line}`))).toEqual([]);
   });
 

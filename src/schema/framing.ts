@@ -49,6 +49,11 @@ export function subjectOf(topic: string, part: RecordPart): string {
   return `${topic}-${part}`;
 }
 
+/** `orders-value` and `orders-key` belong to the topic `orders`. Any other subject counts as a topic of its own name, context included. */
+export function topicOfSubject(subject: string): string {
+  return subject.replace(/^:\.:/, '').replace(/(?<=.)-(?:key|value)$/s, '');
+}
+
 function split(bytes: Uint8Array): Framed | undefined {
   if (bytes[0] === 0 && bytes.length >= ID_BYTES)
     return { name: { id: new DataView(bytes.buffer, bytes.byteOffset).getInt32(1) }, body: bytes.subarray(ID_BYTES) };

@@ -42,13 +42,15 @@ function rulesOf(...lines: readonly string[]) {
   });
 }
 
+const idIn = (bytes: Uint8Array): string => JSON.parse(new TextDecoder().decode(bytes));
+
 /** A mock of a converter that uses the registry. */
 const registering = defineConverter({
   name: 'registering',
-  doc: 'Registers a schema, and writes nothing.',
+  doc: 'Registers a schema and writes nothing, or reads the schema whose id it is given.',
   config: { subject: { type: 'string', default: '', doc: 'The subject.' } },
   create: ({ subject }, { registry }) => ({
-    read: () => ({ value: null }),
+    read: (_, bytes) => (bytes === null ? { value: null } : registry.byId(idIn(bytes)).then(({ schema }) => ({ value: schema }))),
     write: () => registry.register(subject, { schema: '"string"' }).then(() => null),
   }),
 });
@@ -150,6 +152,24 @@ describe('an owner', () => {
     expect(await endOf('rows-secret')).toBe(0);
     expect((await admin.listTopics()).map(({ name }) => name)).not.toContain('missing');
     await expect(admin.schemas.get('rows-secret-key')).rejects.toThrow();
+  });
+
+  it('reads a schema by its id only with a right on one of its subjects', async () => {
+    const { cluster, admin, mock, create, fails, send } = await start('alice read topic:rows group:connect-*');
+    const own = await admin.schemas.register('rows-value', { schema: '"int"' });
+    const foreign = await admin.schemas.register('rows-secret-value', { schema: '"long"' });
+    for (const { id } of [own, foreign]) await send('rows', String(id));
+    await create('a-out', { ...SINK, 'value.converter': 'registering', 'batch.size': '1', 'errors.tolerance': 'all' });
+    await fails('a-out', `may not read the schema ${foreign.id}`);
+    await cluster.until(() => expect(mock.values).toEqual(['"int"']));
+  });
+
+  it("cannot get around a denial by naming a subject's default context", async () => {
+    const { admin, mock, create, fails } = await start('alice write topic:*');
+    await admin.acls.create([{ principal: 'alice', operation: 'all', resourceType: 'topic', resourceName: 'rows-secret', permission: 'deny' }]);
+    mock.insert('t', 1);
+    await create('a-schema', { ...SOURCE, 'key.converter': 'registering', 'key.converter.subject': ':.:rows-secret-key' });
+    await fails('a-schema', 'needs the right write');
   });
 
   it('cannot read a topic or join a group beyond its rights', async () => {

@@ -1,4 +1,5 @@
 /** Schema registry operations for a caller. Kafka's ACLs have no subjects, so a subject uses the ACLs of its topic. */
+import { topicOfSubject } from '../../schema/framing.ts';
 import type {
   FoundSchema,
   RegistryAccess,
@@ -18,11 +19,6 @@ const ofSubjects: Readonly<Record<SubjectPermission, Action>> = {
   register: 'register-schema',
   alter: 'alter-subject',
 };
-
-/** `orders-value` and `orders-key` belong to the topic `orders`. Any other subject counts as a topic of its own name, context included. */
-export function topicOfSubject(subject: string): string {
-  return subject.replace(/^:\.:/, '').replace(/(?<=.)-(?:key|value)$/s, '');
-}
 
 export class SchemaOperations {
   readonly #context: BrokerContext;

@@ -74,7 +74,7 @@ export class Connectors {
   async create(name: string, config: RawConfig, state: TargetState, call: Call): Promise<ConnectorView> {
     await this.#require('create', name, call);
     const make = (current: Definition | undefined) => {
-      if (current !== undefined) throw new FlotillaError('DUPLICATE_RESOURCE', `Connector ${name} already exists`);
+      if (current !== undefined) throw new FlotillaError('DUPLICATE_RESOURCE', `Connector ${name} already exists.`);
       return config;
     };
     return (await this.#configure(name, make, state, call)).view;

@@ -10,7 +10,7 @@ import type { ConfigLog } from './config-log.ts';
 import type { Caller, Definition } from './definition.ts';
 import { OFFSETS_TOPIC } from './names.ts';
 import { Rights } from './rights.ts';
-import { offsetRecord, readOffsets } from './source-offsets.ts';
+import { canonicalJson, offsetRecord, readOffsets } from './source-offsets.ts';
 
 /** For a sink, the partition is `{ kafka_topic, kafka_partition }` and the offset `{ kafka_offset }`. Null removes an offset. */
 export interface OffsetChange {
@@ -51,7 +51,7 @@ export async function alterOffsets(
   requireStopped(name, definition, definition);
   if (changes?.length === 0) throw invalid('The list of offsets is empty. To remove all offsets, use DELETE.');
   if (definition.group !== undefined) return alterGroup(parts, definition.group, changes, call);
-  const problem = changes && (await parts.inspector.checkOffsets(definition.config, JSON.stringify(changes), signal));
+  const problem = changes && (await parts.inspector.checkOffsets(definition.config, canonicalJson(changes), signal));
   if (problem !== undefined) throw invalid(problem);
   await parts.configs.fenceTasks(name, definition, signal);
   const all = changes ?? [...(await readOffsets(parts, name, signal)).values()].map(({ partition }) => ({ partition, offset: null }));

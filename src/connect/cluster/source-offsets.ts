@@ -22,12 +22,12 @@ export interface SourceOffset {
 }
 
 export function offsetKey(connector: string, partition: Struct): string {
-  return canonical([connector, partition]);
+  return canonicalJson([connector, partition]);
 }
 
 /** Null removes the offset. */
 export function offsetRecord(connector: string, partition: Struct, offset: Struct | null): RecordToSend & { readonly key: string } {
-  const value = offset === null ? null : canonical(offset);
+  const value = offset === null ? null : canonicalJson(offset);
   return { key: offsetKey(connector, partition), value, partition: partitionOf(connector) };
 }
 
@@ -65,14 +65,15 @@ function partitionOf(connector: string): number {
   return (hash >>> 16) % OFFSETS_PARTITIONS;
 }
 
-function canonical(value: unknown): string {
+/** JSON with all digits, and with the members of each object sorted by name. */
+export function canonicalJson(value: unknown): string {
   if (typeof value === 'bigint') return String(value);
   if (value instanceof JsonNumber) return value.text;
-  if (Array.isArray(value)) return `[${value.map(canonical).join()}]`;
+  if (Array.isArray(value)) return `[${value.map(canonicalJson).join()}]`;
   if (!isObject(value) || typeof value['toJSON'] === 'function') return JSON.stringify(value ?? null);
   const names = Object.keys(value).filter((name) => value[name] !== undefined);
   return `{${names
     .sort()
-    .map((name) => `${JSON.stringify(name)}:${canonical(value[name])}`)
+    .map((name) => `${JSON.stringify(name)}:${canonicalJson(value[name])}`)
     .join()}}`;
 }

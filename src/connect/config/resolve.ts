@@ -171,11 +171,20 @@ class Resolver {
     if (this.reader.problems.length > before) return sink;
     const { topics, 'topics.regex': pattern, 'errors.deadletterqueue.topic.name': deadLetters } = sink;
     if (topics.length > 0 === (pattern !== '')) this.#problem('topics', 'A sink needs either `topics` or `topics.regex`.');
-    if (deadLetters !== '' && (topics.includes(deadLetters) || (pattern !== '' && compilePattern(pattern).matches(deadLetters))))
+    if (deadLetters !== '' && (topics.includes(deadLetters) || this.#matches(pattern, deadLetters)))
       this.#problem('errors.deadletterqueue.topic.name', 'The sink would read its own dead letters. Choose another topic.');
     if (deadLetters !== '' && common['errors.tolerance'] === 'none')
       this.reader.warnings.push({ key: 'errors.tolerance', message: 'A bad record becomes a dead letter only with errors.tolerance=all.' });
     return sink;
+  }
+
+  #matches(pattern: string, topic: string): boolean {
+    try {
+      return pattern !== '' && compilePattern(pattern).matches(topic);
+    } catch (error) {
+      this.#problem('topics.regex', sentenceOf(error));
+      return false;
+    }
   }
 
   async #steps({ predicates: predicateAliases = [], transforms = [] }: CommonConfig): Promise<Step[]> {

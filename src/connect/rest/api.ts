@@ -44,6 +44,7 @@ const PATTERNS = Object.entries(ROUTES).map(([path, methods]) => ({ pattern: seg
 const STATUSES: Partial<Record<ErrorCode, number>> = {
   INVALID_CONFIG: 400,
   INVALID_REQUEST: 400,
+  POLICY_VIOLATION: 400,
   INVALID_TOPIC_EXCEPTION: 400,
   UNKNOWN_TOPIC_OR_PARTITION: 400,
   RESOURCE_NOT_FOUND: 404,

@@ -1,7 +1,7 @@
 /** Tells callers which actions they may take, so that a user interface can hide the others. */
 import * as v from 'valibot';
 import { type Action, actions } from '../../broker/access/authorization/actions.ts';
-import { topicOfSubject } from '../../broker/operations/schemas.ts';
+import { topicOfSubject } from '../../schema/framing.ts';
 import { endpoint } from './endpoint.ts';
 
 const MAX_QUESTIONS = 1_000;

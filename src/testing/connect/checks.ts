@@ -1,5 +1,6 @@
 /** Runs a connector through the faults that it will meet, and checks what it promises. */
 import { FlotillaError } from '../../base/errors.ts';
+import type { RecordToSend } from '../../client/index.ts';
 import { classOf } from '../../connect/config/plugins.ts';
 import type { SinkDefinition, SourceDefinition } from '../../connect/index.ts';
 import type { Duration } from '../clock.ts';
@@ -72,7 +73,7 @@ export async function checkSink(check: SinkCheck): Promise<void> {
   const producer = client.producer();
   const bad = [{ value: '{not JSON' }, ...(check.badRecords ?? [])];
   const add = async (ids: readonly number[]) => {
-    const records = ids.map(recordOf);
+    const records: RecordToSend[] = ids.map(recordOf);
     await producer.sendBatch(topic, ids[0] === 0 ? records.toSpliced(ids.length >> 1, 0, ...bad) : records);
   };
   const written = async () => check.written();

@@ -36,7 +36,7 @@ export class PluginThread {
   readonly #options: ThreadOptions;
   readonly #watch: NodeJS.Timeout;
   /** It is counted in ticks and not by the clock, so that a pause of the whole process is not held against the thread. */
-  #patienceMs = START_MS;
+  #remainingMs = START_MS;
   #hasStarted = false;
   #beatsOverLimit = 0;
 
@@ -73,14 +73,14 @@ export class PluginThread {
 
   #beat(bufferBytes: number): void {
     this.#hasStarted = true;
-    this.#patienceMs = this.#options.stallTimeoutMs;
+    this.#remainingMs = this.#options.stallTimeoutMs;
     this.#beatsOverLimit = bufferBytes > this.#options.memoryLimitMb * 2 ** 20 ? this.#beatsOverLimit + 1 : 0;
     if (this.#beatsOverLimit >= BEATS_OVER_LIMIT) this.#failForMemory('buffers');
   }
 
   #tick(): void {
-    this.#patienceMs -= BEAT_MS;
-    if (this.#patienceMs >= -BEAT_MS) return;
+    this.#remainingMs -= BEAT_MS;
+    if (this.#remainingMs >= -BEAT_MS) return;
     const advice = 'Look for an endless loop, or raise flotilla.connect.stall.timeout.ms.';
     this.#fail(`The plugin blocked its thread for more than ${this.#options.stallTimeoutMs} ms, so the thread was ended. ${advice}`);
   }

@@ -2,7 +2,7 @@
 import { create } from '@bufbuild/protobuf';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CallerChannels, ON_BEHALF_HEADER } from '../../../src/broker/access/brokers/on-behalf.ts';
-import { topicOfSubject } from '../../../src/broker/operations/schemas.ts';
+import { topicOfSubject } from '../../../src/schema/framing.ts';
 import { createAcls } from '../../../src/broker/operations/security/acls.ts';
 import { Client } from '../../../src/client/client.ts';
 import { Logins, RenewRequestSchema } from '../../../src/gen/flotilla/v1/login_pb.ts';
