@@ -8,6 +8,8 @@ import { RELEASE } from './release.ts';
 export const CALLER_HEADER = 'flotilla-caller';
 /** Marks a worker's answers. A broker passes no other answer on. */
 export const WORKER_HEADER = 'flotilla-worker';
+/** Marks a call that only looks. `flotilla dev` starts no worker for it. */
+export const PASSIVE_HEADER = 'flotilla-passive';
 /** How long a worker works on one call, as in Kafka. */
 export const CONNECT_CALL_MS = 90_000;
 

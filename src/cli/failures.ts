@@ -15,6 +15,9 @@ export class Failure extends Error {
   override readonly name = 'Failure';
 }
 
+/** A cluster's error whose message has its own next step, because the usual one for its code would mislead. */
+export class AdvisedError extends FlotillaError {}
+
 /** Sending stopped at an invalid or rejected line. The message says what was acknowledged, so that the user can resume from there. */
 export class StoppedAtLine extends Error {
   override readonly name = 'StoppedAtLine';
@@ -64,6 +67,7 @@ const nextSteps: Partial<Record<ErrorCode, string>> = {
 /** Formats an error and its next step as lines for stderr. */
 export function explain(error: unknown): string {
   const reason = error instanceof StoppedAtLine ? error.reason : error;
+  if (reason instanceof AdvisedError) return messageOf(error);
   if (reason instanceof FlotillaError) {
     // A non-retriable network error means that a broker advertises a wrong address. Its message already says what to do.
     const next = reason.code === 'NETWORK_EXCEPTION' && !reason.retriable ? undefined : nextSteps[reason.code];

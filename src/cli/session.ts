@@ -21,6 +21,12 @@ export function callUntil(signal: AbortSignal): Call {
   return { signal, timeoutMs: CALL_TIMEOUT_MS };
 }
 
+/** The cluster's address, and how to log in there. */
+export interface Target {
+  readonly bootstrap: string;
+  readonly access: Access;
+}
+
 export interface GlobalOptions {
   readonly flags: Flags;
   readonly json: boolean;
@@ -38,7 +44,7 @@ export class Session {
   exitCode: number = Exit.done;
   readonly #stop = new AbortController();
   #interrupted = false;
-  #target: { readonly bootstrap: string; readonly access: Access } | undefined;
+  #target: Target | undefined;
 
   constructor(streams: Streams, connect: Connect, options: GlobalOptions) {
     this.streams = streams;
@@ -68,21 +74,27 @@ export class Session {
     this.#stop.abort();
   }
 
-  /** Only the first call reads profiles and asks for a password. */
   async connect(): Promise<Client> {
-    const way = this.#target ?? (await this.#resolveTarget());
-    this.#target = way;
-    return this.#connect(way.bootstrap, this.signal, way.access, (text) => this.#printNote(text));
+    const { bootstrap, access } = await this.target();
+    return this.#connect(bootstrap, this.signal, access, (text) => this.warn(text));
+  }
+
+  /** Only the first call reads profiles and asks for a password. */
+  async target(): Promise<Target> {
+    const target = this.#target ?? (await this.#resolveTarget());
+    this.#target = target;
+    return target;
   }
 
   async #resolveTarget() {
     const [{ chooseSettings }, { accessOf }] = await Promise.all([import('./access/sources.ts'), import('./access/access.ts')]);
     const chosen = await chooseSettings(this.flags, this.streams.env);
-    for (const note of chosen.notes) this.#printNote(note);
+    for (const note of chosen.notes) this.warn(note);
     return { bootstrap: chosen.bootstrap, access: await accessOf(chosen, this.streams, this.signal) };
   }
 
-  #printNote(note: string): void {
+  /** Like {@link note}, but with the program's name, or as JSON. */
+  warn(note: string): void {
     this.note(this.json ? JSON.stringify({ note }) : `flotilla: ${note}`);
   }
 

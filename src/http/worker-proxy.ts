@@ -8,7 +8,7 @@ import { connect, isIP, type Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 import { abortError } from '../base/abort.ts';
-import { CALLER_HEADER, CONNECT_CALL_MS, WORKER_HEADER } from '../base/connect-http.ts';
+import { CALLER_HEADER, CONNECT_CALL_MS, PASSIVE_HEADER, WORKER_HEADER } from '../base/connect-http.ts';
 import { FlotillaError, sentenceOf } from '../base/errors.ts';
 import { pause } from '../base/pause.ts';
 import { liveWorkers } from '../broker/operations/workers.ts';
@@ -38,7 +38,8 @@ const ANSWER_HEADERS = ['content-length', 'allow', 'warning', 'retry-after'];
 
 export async function passToWorker(exchange: Exchange, context: RequestContext, options: ProxyOptions): Promise<void> {
   const { broker } = context.served;
-  const workers = await findWorkers(context, options, exchange.signal);
+  const isPassive = exchange.request.headers[PASSIVE_HEADER] !== undefined;
+  const workers = await findWorkers(context, isPassive ? {} : options, exchange.signal);
   refuseUnseen(context, workers);
   const authorization = context.login.mechanism === 'none' ? undefined : exchange.request.headers.authorization;
   const failures: string[] = [];

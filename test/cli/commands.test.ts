@@ -113,6 +113,7 @@ describe('exit codes', () => {
     'cluster describe',
     'cluster balance',
     ...['list', 'get', 'register', 'check', 'delete', 'diff', 'compatibility'].map((verb) => `schema ${verb}`),
+    ...'create validate config list status pause resume stop restart delete offsets'.split(' ').map((verb) => `connect ${verb}`),
     'reassign plan',
     'reassign apply',
     'reassign status',

@@ -29,17 +29,22 @@ const WORDS = [
   ['null', null],
 ] as const;
 
-/** Skips comments. If a key occurs twice, the last one wins. Throws SyntaxError with the line and column, or {@link TooDeep}. */
-export function parseTree(text: string, maxDepth: number): JsonNode {
-  return new JsonReader(text, maxDepth).whole();
+/**
+ * Skips comments. If a key occurs twice, the last one wins, and `onRepeat` is called. Throws SyntaxError with the line and column, or
+ * {@link TooDeep}.
+ */
+export function parseTree(text: string, maxDepth: number, onRepeat?: (key: string) => void): JsonNode {
+  return new JsonReader(text, maxDepth, onRepeat).whole();
 }
 
 class JsonReader {
   readonly #text: string;
   readonly #maxDepth: number;
+  readonly #onRepeat: ((key: string) => void) | undefined;
   #at = 0;
 
-  constructor(text: string, maxDepth: number) {
+  constructor(text: string, maxDepth: number, onRepeat: ((key: string) => void) | undefined) {
+    this.#onRepeat = onRepeat;
     this.#text = text;
     this.#maxDepth = maxDepth;
   }
@@ -83,6 +88,7 @@ class JsonReader {
     do {
       const key = this.#peek() === '"' ? this.#string() : this.#expected('a key in double quotes');
       if (!this.#take(':')) this.#expected("':'");
+      if (this.#onRepeat !== undefined && members.has(key)) this.#onRepeat(key);
       members.set(key, this.#value(depth));
     } while (this.#take(','));
     return this.#take('}') ? members : this.#expected("',' or '}'");

@@ -18,7 +18,7 @@ function defineHealth(cluster: Command, choose: Choose): void {
     .command('health')
     .description('Lists problems and how to fix them. Exits with 0 if healthy, 1 if degraded, 2 if unavailable')
     .option('--watch', 'Repeats the check until you press Ctrl-C')
-    .option('--wait', 'Waits until the cluster is healthy')
+    .option('--wait', 'Waits until the cluster is healthy, and ignores connectors')
     .option('--timeout <seconds>', 'How long --wait waits before it exits with the current status', value.integer(0, 86_400), 300)
     .addHelpText(
       'after',

@@ -1,5 +1,5 @@
 /** Defines `worker` and the `connect` commands for program.ts. */
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import { type Choose, examples } from './choose.ts';
 import * as value from './options.ts';
 
@@ -25,7 +25,123 @@ export function defineWorker(program: Command, choose: Choose): void {
 
 export function defineConnect(program: Command, choose: Choose): void {
   const connect = program.command('connect').description('Manages connectors, which move data between topics and other systems');
+  defineConfiguration(connect, choose);
+  defineStatus(connect, choose);
+  defineStates(connect, choose);
+  defineOffsets(connect, choose);
   definePlugins(connect, choose);
+}
+
+/** A command that calls the REST API. */
+function calling(connect: Command, name: string): Command {
+  return connect.command(name).option('--url <url>', 'Calls this worker instead of a broker, such as https://worker-1:8083', workerUrl);
+}
+
+function named(connect: Command, name: string): Command {
+  return calling(connect, name).argument('<name>', 'Connector name', value.filled);
+}
+
+function waiting(command: Command): Command {
+  return command.option('--timeout <seconds>', 'How long to wait for the tasks; 0 does not wait (default: 30)', value.integer(0, 86_400));
+}
+
+function defineConfiguration(connect: Command, choose: Choose): void {
+  const load = () => import('../commands/connect-config.ts');
+  const reading = (name: string) =>
+    calling(connect, name)
+      .argument('<file>', 'The configuration as JSON, YAML or Java properties, or - for stdin', value.filled)
+      .option('--name <name>', 'Connector name (default: the one in the file)', value.filled)
+      .option('--set <key=value>', 'Overrides a key of the file; can be repeated', value.keyValue);
+  waiting(reading('create'))
+    .description('Creates a connector from a file, and waits until its tasks run. Exits with 1 if one fails')
+    .option('--replace', 'Replaces the configuration if the connector exists. It keeps its offsets')
+    .addHelpText(
+      'after',
+      examples(
+        'flotilla connect create orders.json',
+        'flotilla connect create connect-file-source.properties --name lines --set file=lines.txt',
+        'flotilla connect create orders.yaml --replace',
+      ),
+    )
+    .action((file, options) => choose(async (session) => (await load()).createConnector(session, file, options)));
+  reading('validate')
+    .description('Lists the problems of a configuration, and changes nothing. Exits with 1 if it has any')
+    .addHelpText('after', examples('flotilla connect validate orders.json', 'flotilla connect validate orders.yaml --json | jq .problems'))
+    .action((file, options) => choose(async (session) => (await load()).validateConnector(session, file, options)));
+  waiting(named(connect, 'config'))
+    .description('Shows a connector’s configuration without its secrets, or changes some keys')
+    .option('--set <key=value>', 'Sets a key; can be repeated', value.keyValue)
+    .option('--unset <key>', 'Removes a key; can be repeated', value.each)
+    .addHelpText(
+      'after',
+      examples('flotilla connect config orders --json > orders.json', 'flotilla connect config orders --set tasks.max=4'),
+    )
+    .action((name, options) => choose(async (session) => (await load()).connectorConfig(session, name, options)));
+}
+
+function defineStatus(connect: Command, choose: Choose): void {
+  const load = () => import('../commands/connect-status.ts');
+  calling(connect, 'list')
+    .description('Lists the connectors with their state, rate and lag')
+    .addHelpText(
+      'after',
+      examples('flotilla connect list', 'flotilla connect list --json | jq -r \'.[] | select(.state == "failed").name\''),
+    )
+    .action((options) => choose(async (session) => (await load()).listConnectors(session, options)));
+  calling(connect, 'status')
+    .argument('[name]', 'Connector name (default: all)', value.filled)
+    .description('Shows each task with its worker and its counts, why it has failed, and what it waits for')
+    .addHelpText('after', examples('flotilla connect status', 'flotilla connect status orders --json | jq .tasks'))
+    .action((name, options) => choose(async (session) => (await load()).showStatus(session, name, options)));
+}
+
+function defineStates(connect: Command, choose: Choose): void {
+  const load = () => import('../commands/connect-state.ts');
+  for (const [verb, description] of [
+    ['pause', 'Pauses a connector. Its tasks stay with their workers'],
+    ['resume', 'Resumes a paused or stopped connector, and waits until its tasks run'],
+    ['stop', 'Stops a connector and removes its tasks. Its offsets can then be changed'],
+  ] as const)
+    waiting(named(connect, verb))
+      .description(description)
+      .addHelpText('after', examples(`flotilla connect ${verb} orders`))
+      .action((name, options) => choose(async (session) => (await load()).setState(session, name, verb, options)));
+  waiting(named(connect, 'restart'))
+    .description('Restarts a connector and its tasks, and waits until they run')
+    .option('--only-failed', 'Restarts only what has failed')
+    .option('--task <n>', 'Restarts only this task', value.integer(0, 999_999_999))
+    .addHelpText('after', examples('flotilla connect restart orders --only-failed', 'flotilla connect restart orders --task 2'))
+    .action((name, options) => choose(async (session) => (await load()).restartConnector(session, name, options)));
+  named(connect, 'delete')
+    .description('Deletes a connector and its configuration. Its offsets and topics remain')
+    .option('--yes', 'Skips the confirmation prompt, for scripts')
+    .addHelpText('after', examples('flotilla connect delete orders', 'flotilla connect delete orders --yes'))
+    .action((name, options) => choose(async (session) => (await load()).deleteConnector(session, name, options)));
+}
+
+function defineOffsets(connect: Command, choose: Choose): void {
+  const load = () => import('../commands/connect-offsets.ts');
+  named(connect, 'offsets')
+    .argument('[topic/partition=offset...]', 'For a sink: the next offsets to read')
+    .description('Shows a connector’s offsets. Sets or resets those of a stopped connector')
+    .option('--file <file>', 'Sets the offsets from JSON, as --json prints it, or - for stdin', value.filled)
+    .option('--reset', 'Removes all offsets, so that the connector starts like a new one')
+    .option('--yes', 'Skips the confirmation prompt of --reset, for scripts')
+    .addHelpText(
+      'after',
+      examples(
+        'flotilla connect offsets orders --json > offsets.json',
+        'flotilla connect stop orders && flotilla connect offsets orders --file offsets.json',
+        'flotilla connect offsets search orders/0=1500 orders/1=0',
+        'flotilla connect offsets search --reset',
+      ),
+    )
+    .action((name, given, options) => choose(async (session) => (await load()).connectorOffsets(session, name, given, options)));
+}
+
+function workerUrl(text: string): string {
+  if (/^https?:\/\/[^/]/i.test(text) && URL.canParse(text)) return text;
+  throw new InvalidArgumentError('Give a URL such as http://worker-1:8083 or https://worker-1:8083.');
 }
 
 function definePlugins(connect: Command, choose: Choose): void {

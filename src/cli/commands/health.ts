@@ -8,8 +8,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createColors } from 'picocolors';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
-import { type Admin, type ClusterHealth, type HealthFinding, type HealthStatus, UnreachableBrokerError } from '../../client/index.ts';
+import {
+  type Admin,
+  type Client,
+  type ClusterHealth,
+  type HealthFinding,
+  type HealthStatus,
+  UnreachableBrokerError,
+} from '../../client/index.ts';
 import { machineColumn } from '../cluster/brokers.ts';
+import { withConnectors } from '../connectors/health.ts';
 import { byteSize, count } from '../output/format.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
@@ -52,13 +60,13 @@ export async function clusterHealth(session: Session, options: HealthOptions): P
 
 async function* once(session: Session): AsyncGenerator<PollResult> {
   await using cluster = new HealthPoller(session);
-  yield await cluster.poll();
+  yield await cluster.pollWithConnectors();
 }
 
 async function* watch(session: Session): AsyncGenerator<PollResult> {
   await using cluster = new HealthPoller(session);
   while (!session.signal.aborted) {
-    yield await cluster.poll();
+    yield await cluster.pollWithConnectors();
     await paused(session);
   }
 }
@@ -107,12 +115,22 @@ export class HealthPoller implements AsyncDisposable {
     }
   }
 
+  /** Those who wait use {@link poll}, because a failed connector must not hold up the restart of a broker. */
+  async pollWithConnectors(): Promise<PollResult> {
+    const result = await this.poll();
+    return result.status === 'unavailable' ? result : withConnectors(result, await this.#connected(), this.#session);
+  }
+
   async admin(): Promise<Admin> {
+    return (await this.#connected()).admin;
+  }
+
+  #connected(): Promise<Client> {
     this.#client ??= this.#session.connect().catch((error: unknown) => {
       this.#client = undefined;
       throw error;
     });
-    return (await this.#client).admin;
+    return this.#client;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -17,10 +17,10 @@ const SECRET = /password|secret|jaas|keystore\.key|initial\.users/i;
 const LETTERS: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f: '\f' };
 
 /**
- * Returns the values by key. If a key repeats, the last value wins. `name` is the file's name in errors. @throws Failure with the line
- * number
+ * Returns the values by key. If a key repeats, the last value wins, and `onRepeat` is called. `name` is the file's name in errors.
+ * @throws Failure with the line number
  */
-export function parseProperties(text: string, name: string): ReadonlyMap<string, string> {
+export function parseProperties(text: string, name: string, onRepeat?: (key: string) => void): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
   const lines = text.split(/\r\n|\n|\r/);
   // After the first secret, an invalid line may be part of a secret, so errors must not show it.
@@ -39,6 +39,7 @@ export function parseProperties(text: string, name: string): ReadonlyMap<string,
         `${where}, ${hidesLines ? HIDDEN : quoted(line)}, is not a setting. Write one key=value per line, such as node.id=1.`,
       );
     }
+    if (found.has(unescaped(key))) onRepeat?.(unescaped(key));
     found.set(unescaped(key), readValue(value, where, SECRET.test(key)));
   }
   return found;

@@ -1,0 +1,136 @@
+/**
+ * Reads a connector's configuration: JSON or YAML as `{name, config}`, as flat keys or as Strimzi's KafkaConnector, or Java properties.
+ * Every value stays the text that was written. It also reads a connector's offsets.
+ */
+import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
+import { quoted } from '../../base/format-value.ts';
+import { type JsonNode, type JsonObject, parseTree, TooDeep } from '../../base/json/tree.ts';
+import type { RawConfig } from '../../connect/api/settings.ts';
+import type { OffsetChange } from '../../connect/cluster/offset-changes.ts';
+import { configIn, offsetsIn, textAt } from '../../connect/rest/bodies.ts';
+import { Failure } from '../failures.ts';
+import { parseProperties } from './properties.ts';
+import { parseYaml } from './yaml.ts';
+
+export interface ConnectorFile {
+  /** The name beside the configuration. The configuration may have one too. */
+  readonly name: string | undefined;
+  readonly config: RawConfig;
+  /** The state in which it starts, such as `PAUSED`. */
+  readonly state: string | undefined;
+  readonly warnings: readonly string[];
+}
+
+/** A worker takes no larger body. */
+const MAX_LENGTH = 1 << 20;
+const MAX_DEPTH = 32;
+/** The last four are in the answer to `GET /connectors/NAME`, which people save. */
+const FIELDS = ['name', 'config', 'initial_state', 'tasks', 'type', 'owner', 'warnings'];
+const STRIMZI_FIELDS = ['class', 'tasksMax', 'config', 'state', 'pause'];
+/** The first line that is neither blank nor a comment. */
+const FIRST_LINE = /^[^\S\r\n]*([^\s#!].*)/m;
+
+/** `file` is the name in messages. The content decides the format, and the ending does so only where that is ambiguous. @throws Failure */
+export async function parseConnector(text: string, file: string): Promise<ConnectorFile> {
+  checkLength(text, file);
+  const repeated = new Set<string>();
+  const tree = await treeOf(text, file, (key) => repeated.add(key));
+  if (!(tree instanceof Map) || tree.size === 0)
+    throw new Failure(`${file} must contain the keys of one connector, such as "connector.class", as JSON, YAML or key=value lines.`);
+  const form = tree.has('apiVersion') && tree.has('kind') ? fromStrimzi : tree.get('config') instanceof Map ? fromRequest : fromKeys;
+  const read = within(file, () => form(tree));
+  const warnings = [...[...repeated].map((key) => `${quoted(key)} is set more than once. The last value counts.`), ...read.warnings];
+  return { ...read, warnings: warnings.map((warning) => `${file}: ${warning}`) };
+}
+
+/** Reads `{"offsets": […]}`, or only the list. Numbers keep all their digits. @throws Failure */
+export function parseConnectorOffsets(text: string, file: string): OffsetChange[] {
+  checkLength(text, file);
+  const tree = jsonOf(text, file, (key) => {
+    throw new Failure(`${file}: ${quoted(key)} is set more than once in one object.`);
+  });
+  return within(file, () => offsetsIn(tree instanceof Map ? tree : new Map([['offsets', tree]])));
+}
+
+function checkLength(text: string, file: string): void {
+  if (text.length > MAX_LENGTH) throw new Failure(`${file} has more than ${MAX_LENGTH >> 20} MiB, which no worker accepts.`);
+}
+
+function within<Result>(file: string, read: () => Result): Result {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof FlotillaError || error instanceof Failure)) throw error;
+    throw new Failure(`${file}: ${error.message.replace(/^The body/, 'It')}`);
+  }
+}
+
+async function treeOf(text: string, file: string, onRepeat: (key: string) => void): Promise<JsonNode> {
+  const first = FIRST_LINE.exec(text)?.[1] ?? '';
+  if (/^(?:[{[]|\/[/*])/.test(first) && !/\.ya?ml$/i.test(file)) return jsonOf(text, file, onRepeat);
+  if (/^[\w.-]+\s*=/.test(first) || /\.properties$/i.test(file)) return new Map(parseProperties(text, file, onRepeat));
+  // The parser throws if aliases multiply the content.
+  const { content, error } = await parseYaml(text, onRepeat).catch((thrown) => ({ content: undefined, error: messageOf(thrown) }));
+  if (error?.includes('multiple documents')) throw new Failure(`${file} has several YAML documents. Give one connector in each file.`);
+  if (error !== undefined) throw new Failure(`${file} is not valid YAML: ${sentenceOf(error)}`);
+  return nodeOf(content, 0);
+}
+
+function jsonOf(text: string, file: string, onRepeat: (key: string) => void): JsonNode {
+  // Text from a web page may be indented with non-breaking spaces. No JSON string spans lines, so this changes none.
+  const plain = text.replaceAll(/\r\n?/g, '\n').replaceAll(/^[ \t\u00a0]+/gm, (blanks) => ' '.repeat(blanks.length));
+  try {
+    return parseTree(plain, MAX_DEPTH, onRepeat);
+  } catch (error) {
+    if (error instanceof TooDeep) throw new Failure(`${file} has more than ${MAX_DEPTH} levels.`);
+    if (!(error instanceof SyntaxError)) throw error;
+    // The text that was found may be a password.
+    throw new Failure(`${file} is not valid JSON: ${error.message.replace(/, found .*/s, '')}.`);
+  }
+}
+
+/** Nothing that is read lies below `spec.config.KEY`, and an alias may form a cycle. */
+function nodeOf(value: unknown, depth: number): JsonNode {
+  if (value === null || value === undefined) return null;
+  if (typeof value !== 'object') return String(value);
+  if (Array.isArray(value)) return [];
+  return new Map(depth > 2 ? [] : Object.entries(value).map(([key, each]) => [key, nodeOf(each, depth + 1)]));
+}
+
+function fromKeys(keys: JsonObject): ConnectorFile {
+  if (keys.get('config') === null) throw new Failure('config is empty. Indent its keys below it.');
+  return { name: undefined, config: configIn(keys), state: undefined, warnings: [] };
+}
+
+function fromRequest(request: JsonObject): ConnectorFile {
+  const stray = [...request.keys()].find((field) => !FIELDS.includes(field));
+  if (stray !== undefined) throw new Failure(`${quoted(stray)} is outside of config. Move it there.`);
+  const config = configIn(objectAt(request, 'config'));
+  return { name: fieldAt(request, 'name'), config, state: fieldAt(request, 'initial_state'), warnings: [] };
+}
+
+function fromStrimzi(resource: JsonObject): ConnectorFile {
+  const kind = fieldAt(resource, 'kind') ?? '';
+  if (kind !== 'KafkaConnector') throw new Failure(`This is a Kubernetes resource of the kind ${quoted(kind)}. Give a KafkaConnector.`);
+  const spec = objectAt(resource, 'spec');
+  const keys = new Map(objectAt(spec, 'config'));
+  for (const [field, key] of Object.entries({ class: 'connector.class', tasksMax: 'tasks.max' }))
+    if (spec.has(field)) keys.set(key, spec.get(field) ?? null);
+  const ignored = [...spec.keys()].filter((field) => !STRIMZI_FIELDS.includes(field));
+  return {
+    name: fieldAt(objectAt(resource, 'metadata'), 'name'),
+    config: configIn(keys),
+    state: fieldAt(spec, 'state') ?? (fieldAt(spec, 'pause')?.toLowerCase() === 'true' ? 'PAUSED' : undefined),
+    warnings: ignored.map((field) => `${quoted(`spec.${field}`)} is for Strimzi's operator, and has no effect here.`),
+  };
+}
+
+function fieldAt(object: JsonObject, field: string): string | undefined {
+  return textAt(object.get(field), field) ?? undefined;
+}
+
+function objectAt(object: JsonObject, field: string): JsonObject {
+  const value = object.get(field) ?? new Map();
+  if (value instanceof Map) return value;
+  throw new Failure(`${field} must contain keys with values.`);
+}

@@ -1,0 +1,152 @@
+/** The `connect` commands and `cluster health` against the real REST function and a simulated worker, behind a mock of the port. */
+import { PassThrough } from 'node:stream';
+import { TestConnect } from 'flotilla/connect/testing';
+import { TestCluster } from 'flotilla/testing';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { PASSIVE_HEADER } from '../../../src/base/connect-http.ts';
+import { silentLogger } from '../../../src/base/environment.ts';
+import { aclsOf } from '../../../src/cli/access/acl-words.ts';
+import { installed } from '../../../src/connect/config/plugins.ts';
+import { answer } from '../../../src/connect/rest/api.ts';
+import { inspectorOf } from '../../../src/connect/task/inspector.ts';
+import { nodeSystem } from '../../../src/worker/system/system.ts';
+import { MockSystem } from '../../connect/mock-system.ts';
+import { flotilla, type Setting } from '../fake.ts';
+import { mockWorker } from '../mock-worker.ts';
+import { useVirtualClock } from '../virtual-clock.ts';
+
+const SOURCE = 'name=in\nconnector.class=mock-source\ntopic=rows';
+const SINK = 'name: out\nconnector.class: mock-sink\ntopics: rows\nlogin: open-sesame';
+
+async function start() {
+  useVirtualClock();
+  const system = new MockSystem();
+  const { plugins } = system;
+  const cluster = await TestCluster.start({ time: 'virtual', topics: [{ name: 'rows', partitions: 1 }] });
+  const connect = await TestConnect.start({ cluster, plugins });
+  onTestFinished(() => connect.close().finally(() => cluster.close()));
+  const access = { client: await cluster.client(), environment: cluster.world.client('rest').environment, log: silentLogger };
+  const sources = { plugins: installed(plugins), defaults: undefined, provide: async () => '' };
+  const inspector = inspectorOf({ ...access, ...sources, system: nodeSystem({ files: { roots: [] }, hosts: [] }) });
+  const parts = { ...access, inspector, logLevel: { get: () => ({ level: 'info' as const, changedMs: undefined }), set() {} } };
+  const { address, received } = await mockWorker(async ({ headers, ...request }) => {
+    await cluster.clock.advance(200);
+    const mediaType = headers['content-type'] ?? '';
+    return connect.ask((connectors, call) => answer({ ...parts, connectors }, { ...call, ...request, mediaType }));
+  });
+  const setting = { env: { FLOTILLA_BOOTSTRAP: address }, connect: () => cluster.client() };
+  const run = (line: string, stdin: Setting['stdin'] = '') => flotilla(['connect', ...line.split(' ')], { ...setting, stdin });
+  const health = (...flags: string[]) => flotilla(['cluster', 'health', ...flags], setting);
+  return { system, cluster, connect, run, health, received };
+}
+
+function terminal(typed: string) {
+  const stdin = Object.assign(new PassThrough(), { isTTY: true });
+  stdin.write(`${typed}\n`);
+  return stdin;
+}
+
+it('creates, changes, pauses and deletes a connector', async () => {
+  const { run } = await start();
+  const wrong = '--set batch.size=0 --set delay.ms=soon';
+  const problems = expect.stringMatching(/\n {2}batch\.size: .*\n {2}delay\.ms: /);
+  expect(await run(`validate - ${wrong}`, SINK)).toMatchObject({ code: 1, out: problems });
+  expect(await run(`create - ${wrong}`, SINK)).toMatchObject({ code: 1, err: problems });
+  expect((await run('validate - --json', SOURCE)).json).toMatchObject({ valid: true, guarantee: 'exactly-once' });
+  expect(await run('create - --set batch.sise=5', SINK)).toMatchObject({
+    code: 0,
+    out: 'Created connector out.\n1 task is running.\n',
+    err: expect.stringMatching(/Warning: batch\.sise: .*batch\.size/),
+  });
+  expect(await run('create -', SINK)).toMatchObject({ code: 1, err: expect.stringContaining('Add --replace') });
+  expect((await run('config out --set batch.size=5 --unset batch.sise')).code).toBe(0);
+  const saved = await run('config out --json');
+  expect(saved.json).toEqual({ name: 'out', 'connector.class': 'mock-sink', topics: 'rows', login: '[hidden]', 'batch.size': '5' });
+  expect((await run('create - --replace --json', saved.out)).json).toMatchObject({ action: 'changed', state: 'running' });
+  expect((await run('pause out --json')).json).toMatchObject({ state: 'paused', tasks: [{ state: 'paused' }] });
+  expect(await run('restart out')).toMatchObject({ code: 1, err: expect.stringContaining('connect resume out') });
+  expect((await run('resume out')).out).toBe('Resumed connector out.\n1 task is running.\n');
+  expect(await run('delete out')).toMatchObject({ code: 1, err: expect.stringContaining('Add --yes') });
+  expect(await run('delete out', terminal('y'))).toMatchObject({ code: 1, err: expect.stringContaining('Nothing was changed') });
+  expect((await run('delete out', terminal('out'))).code).toBe(0);
+  expect(await run('status out')).toMatchObject({ code: 1, err: expect.stringContaining('flotilla connect list') });
+});
+
+it("sets and resets offsets, and keeps a number's digits", async () => {
+  const { run } = await start();
+  const stopped = { initial_state: 'stopped', config: { 'connector.class': 'mock-source', topic: 'rows' } };
+  expect((await run('create - --name in --replace', JSON.stringify(stopped))).out).toBe('Created connector in.\nIt is stopped.\n');
+  const offsets = '{"offsets":[{"partition":{"table":"a"},"offset":{"position":1,"lsn":9223372036854775807}}]}\n';
+  expect(await run('offsets in --file - --json', offsets)).toMatchObject({ code: 0, out: offsets });
+  expect((await run('offsets in')).out).toContain('9223372036854775807');
+  expect(await run('offsets in rows/0=1')).toMatchObject({ code: 1, err: expect.stringContaining('is a source') });
+  expect((await run('offsets in --reset')).code).toBe(1);
+  expect((await run('offsets in --reset --yes --json')).json).toEqual({ offsets: [] });
+  await run('create -', SINK);
+  expect(await run('offsets out rows/0=0')).toMatchObject({ code: 1, err: expect.stringContaining('`flotilla connect stop out`') });
+  expect((await run('stop out')).out).toBe('Stopped connector out.\n');
+  expect((await run('offsets out rows/0=0')).out).toMatch(/^rows +0 +0$/m);
+  for (const usage of ['rows=0', 'rows/0=0 --reset']) expect((await run(`offsets out ${usage}`)).code).toBe(2);
+});
+
+describe('cluster health', () => {
+  it('reports a failed task, an outage and the lack of a worker, and `--wait` ignores them', async () => {
+    const { system, cluster, connect, run, health, received } = await start();
+    expect(await health()).toMatchObject({ code: 0, out: expect.not.stringMatching(/connector|worker/) });
+    system.insert('a', 'poison');
+    await run('create -', SOURCE);
+    expect(await run('create -', SINK)).toMatchObject({ code: 1, err: expect.stringContaining('Task 0 has failed') });
+    system.isDown = true;
+    await cluster.until(async () => (await connect.status('in')).tasks[0]?.waiting !== undefined);
+    const calls = received.length;
+    const { code, out } = await health();
+    expect([code, received.length]).toEqual([1, calls]);
+    expect(out).toMatch(/DEGRADED {2}1 connector has failed\.\n {2}out \(task 0: .*\n.*`flotilla connect restart --only-failed out`/);
+    expect(out).toMatch(/NOTE {2}1 connector waits out an outage\.\n {2}in \(task 0: .*The mock system is down/);
+    expect((await health('--wait', '--timeout', '0')).code).toBe(0);
+
+    await run('stop in');
+    system.isDown = false;
+    expect((await run('restart out --task 0')).code).toBe(1);
+    // Without the bad record, a restart that includes the task cures it.
+    await (await cluster.client()).admin.deleteRecords([{ topic: 'rows', partition: 0, before: 'end' }]);
+    expect(await run('restart out')).toMatchObject({ code: 0, out: 'Restarted connector out.\n1 task is running.\n' });
+    expect((await run('restart out --only-failed')).out).toContain('Nothing has failed');
+    expect((await health()).code).toBe(0);
+
+    connect.kill(1);
+    await cluster.clock.advance(10_000);
+    const lack = expect.objectContaining({ kind: 'no-worker', named: ['out'] });
+    expect((await health('--json')).json).toMatchObject({ status: 'degraded', findings: expect.arrayContaining([lack]) });
+  });
+
+  it('asks a worker for a user who may describe connectors, and nobody for one who may not', async () => {
+    const settings = {
+      'listener.security.protocol.map': 'CLIENT:SASL_PLAINTEXT',
+      'sasl.enabled.mechanisms': 'PLAIN',
+      'sasl.jaas.config': 'PlainLoginModule required user_admin="secret" user_monitor="secret" user_eve="secret";',
+      'flotilla.cluster.secret': 'the secret of the cluster',
+      'authorizer.class.name': 'StandardAuthorizer',
+      'super.users': 'User:admin',
+    };
+    await using cluster = await TestCluster.start({ time: 'virtual', settings });
+    const clientOf = (username: string) => cluster.client({ sasl: { username, password: 'secret', allowPlaintext: true } });
+    await (await clientOf('admin')).admin.acls.create([
+      ...aclsOf({ user: 'monitor', operations: 'describe', resources: ['cluster', 'connector:*'] }),
+      ...aclsOf({ user: 'eve', operations: 'describe', resources: ['cluster'] }),
+    ]);
+    const status = { name: 'out', connector: { state: 'FAILED', trace: 'First line\nSecond line' }, tasks: [] };
+    let reply = { status: 200, body: JSON.stringify({ out: { status } }) };
+    const { address, received } = await mockWorker(() => reply);
+    const health = (user: string) => {
+      const env = { FLOTILLA_BOOTSTRAP: address, FLOTILLA_USER: user, FLOTILLA_PASSWORD: 'secret' };
+      return flotilla(['cluster', 'health'], { env, connect: () => clientOf(user) });
+    };
+    for (const user of ['admin', 'eve']) expect(await health(user)).toMatchObject({ code: 0, err: '' });
+    expect(received).toEqual([]);
+    expect(await health('monitor')).toMatchObject({ code: 1, out: expect.stringContaining('out (the connector: First line)') });
+    expect(received).toMatchObject([{ headers: { [PASSIVE_HEADER]: '1' } }]);
+    reply = { status: 503, body: '{"message": "No worker is running."}' };
+    expect(await health('monitor')).toMatchObject({ code: 0, err: '' });
+  });
+});
