@@ -72,7 +72,7 @@ export async function checkSink(check: SinkCheck): Promise<void> {
   const producer = client.producer();
   const bad = [{ value: '{not JSON' }, ...(check.badRecords ?? [])];
   const add = async (ids: readonly number[]) => {
-    const records = ids.map(recordOf);
+    const records: typeof bad = ids.map(recordOf);
     await producer.sendBatch(topic, ids[0] === 0 ? records.toSpliced(ids.length >> 1, 0, ...bad) : records);
   };
   const written = async () => check.written();
