@@ -7,6 +7,7 @@ import { workerParts } from '../../src/cli/worker/parts.ts';
 import { openLogger } from '../../src/platform/logger.ts';
 import { workerConfig } from '../../src/worker/config/config.ts';
 import { threadOptions } from '../../src/worker/thread-options.ts';
+import { ThreadInspector } from '../../src/worker/threads/inspector-thread.ts';
 
 export function writeFiles(directory: string, files: Readonly<Record<string, string | object>>): void {
   for (const [name, content] of Object.entries(files)) {
@@ -41,4 +42,15 @@ export function threadsOf({ keys, bootstrap = '', shipped, variables }: Given) {
     note: (text) => notes.push(text),
   });
   return { options, lines, notes };
+}
+
+/** `problems` validates a configuration, and joins the messages. */
+export function inspectorWith(given: Given) {
+  const threads = threadsOf(given);
+  const inspector = new ThreadInspector(threads.options);
+  const problems = async (config: Record<string, string>) => {
+    const validation = await inspector.validate({ name: 'a', ...config }, { mayConnect: true }, new AbortController().signal);
+    return validation.problems.map(({ message }) => message).join();
+  };
+  return { ...threads, inspector, problems };
 }

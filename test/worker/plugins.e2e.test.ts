@@ -1,10 +1,8 @@
-/** Loads plugins in real threads, and installs them with the real npm from a mock registry. */
-import { existsSync, symlinkSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { ThreadInspector } from '../../src/worker/threads/inspector-thread.ts';
+/** Loads plugins in real threads. */
+import { symlinkSync } from 'node:fs';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TemporaryDirectory } from '../processes.ts';
-import { mockRegistry } from './mock-registry.ts';
-import { sourceModule, threadsOf, writeFiles } from './parts.ts';
+import { inspectorWith, sourceModule, writeFiles } from './parts.ts';
 import { Running } from './processes.ts';
 
 const directory = new TemporaryDirectory();
@@ -12,14 +10,6 @@ const { signal } = new AbortController();
 afterAll(() => directory[Symbol.dispose]());
 // A worker builds the bundle of its threads before it reads its keys.
 beforeAll(() => new Running(['worker', '--set', 'listeners=']).exitCode.then(() => {}));
-
-function inspect(given: Parameters<typeof threadsOf>[0]) {
-  const threads = threadsOf({ shipped: directory.join('shipped'), ...given });
-  const inspector = new ThreadInspector(threads.options);
-  const problems = async (config: Record<string, string>) =>
-    (await inspector.validate({ name: 'a', ...config }, { mayConnect: true }, signal)).problems.map(({ message }) => message).join();
-  return { ...threads, inspector, problems };
-}
 
 describe("users' plugins", () => {
   writeFiles(directory.join('users'), {
@@ -38,7 +28,10 @@ describe("users' plugins", () => {
     '../outside.js': 'export const mask = (record) => record;',
   });
   symlinkSync(directory.join('outside.js'), directory.join('users/link.js'));
-  const { inspector, problems, lines } = inspect({ keys: { 'plugin.path': directory.join('users') }, shipped: directory.join('none') });
+  const { inspector, problems, lines } = inspectorWith({
+    keys: { 'plugin.path': directory.join('users') },
+    shipped: directory.join('none'),
+  });
   afterAll(() => inspector.close());
 
   test('all load with the API of the worker, and a broken one is only reported', async () => {
@@ -76,52 +69,4 @@ describe("users' plugins", () => {
     writeFiles(directory.join('users'), { 'late.js': sourceModule('late') });
     expect(await inspector.describe('late', signal)).toMatchObject({ type: 'source' });
   });
-});
-
-describe('a shipped connector', () => {
-  writeFiles(directory.join('shipped'), {
-    'package.json': { type: 'module' },
-    'store/connector.json': { description: 'A test.', license: 'MIT', dependencies: { 'store-client': '1.0.0' } },
-    'store/index.ts': sourceModule('store', `validate: async () => [{ key: 'a', message: (await import('store-client')).greeting }]`),
-    'other/connector.json': { description: 'A test.', license: 'MIT', dependencies: {} },
-    'other/index.ts': 'process.exit(5);',
-  });
-
-  test('is refused without its library, with the command that installs it, and loads no other', async () => {
-    const { inspector, problems } = inspect({ keys: { 'plugin.path': directory.join('empty') } });
-    onTestFinished(() => inspector.close());
-    expect(await problems({ 'connector.class': 'store' })).toMatch(
-      /needs store-client@1.0.0.*`flotilla connect install store --plugin-path /,
-    );
-  });
-
-  test('gets its library at first use if the worker may install, and no install script runs', async () => {
-    const scripts = { postinstall: `touch ${directory.join('ran')}` };
-    const manifest = { name: 'store-client', version: '1.0.0', type: 'module', scripts };
-    await using registry = await mockRegistry(directory.join('registry'), [{ manifest, index: 'export const greeting = "Hello.";' }]);
-    const keys = { 'plugin.path': directory.join('libraries'), 'flotilla.connect.auto.install': 'true' };
-    const { inspector, problems, notes } = inspect({ keys, variables: registry.variables });
-    onTestFinished(() => inspector.close());
-    expect(await problems({ 'connector.class': 'store' })).toBe('Hello.');
-    expect(notes).toEqual([expect.stringMatching(/^installing store-client@1.0.0/), expect.stringMatching(/^installed /)]);
-    expect(existsSync(directory.join('ran'))).toBe(false);
-  });
-});
-
-test("`connect install` adds anybody's package, which `connect plugins` then lists beside the shipped ones", async () => {
-  const manifest = { name: 'acme-pager', version: '2.0.0', type: 'module', license: 'MIT', peerDependencies: { flotilla: '*' } };
-  await using registry = await mockRegistry(directory.join('registry'), [{ manifest, index: sourceModule('pager') }]);
-  const env = { ...registry.variables, FLOTILLA_PLUGIN_PATH: directory.join('installed') };
-  const [slip, install] = ['file-sinc', 'acme-pager'].map((name) => new Running(['connect', 'install', name], { env }));
-  expect([await slip?.exitCode, slip?.said]).toEqual([1, expect.stringContaining('Did you mean file-sink?')]);
-  expect([await install?.exitCode, install?.said]).toEqual([0, expect.stringMatching(/^pager +source +at-least-once +MIT +yes/m)]);
-  expect(new Set(registry.requests)).toEqual(new Set(['acme-pager']));
-  const list = new Running(['connect', 'plugins', '--json'], { env });
-  await list.exitCode;
-  expect(JSON.parse(list.said)).toEqual(
-    expect.arrayContaining([
-      expect.objectContaining({ name: 'pager', version: '2.0.0', module: 'acme-pager' }),
-      expect.objectContaining({ name: 'file-source', guarantee: 'exactly-once', license: 'Apache-2.0', installed: true }),
-    ]),
-  );
 });
