@@ -3,7 +3,7 @@
  * Every value stays the text that was written. It also reads a connector's offsets.
  */
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
-import { quoted } from '../../base/format-value.ts';
+import { quoted, unquoted } from '../../base/format-value.ts';
 import { type JsonNode, type JsonObject, parseTree, TooDeep } from '../../base/json/tree.ts';
 import type { RawConfig } from '../../connect/api/settings.ts';
 import type { OffsetChange } from '../../connect/cluster/offset-changes.ts';
@@ -33,14 +33,13 @@ const FIRST_LINE = /^[^\S\r\n]*([^\s#!].*)/m;
 /** `file` is the name in messages. The content decides the format, and the ending does so only where that is ambiguous. @throws Failure */
 export async function parseConnector(text: string, file: string): Promise<ConnectorFile> {
   checkLength(text, file);
-  const repeated = new Set<string>();
-  const tree = await treeOf(text, file, (key) => repeated.add(key));
+  const doubts = new Set<string>();
+  const tree = await treeOf(text, file, doubts);
   if (!(tree instanceof Map) || tree.size === 0)
     throw new Failure(`${file} must contain the keys of one connector, such as "connector.class", as JSON, YAML or key=value lines.`);
   const form = tree.has('apiVersion') && tree.has('kind') ? fromStrimzi : tree.get('config') instanceof Map ? fromRequest : fromKeys;
   const read = within(file, () => form(tree));
-  const warnings = [...[...repeated].map((key) => `${quoted(key)} is set more than once. The last value counts.`), ...read.warnings];
-  return { ...read, warnings: warnings.map((warning) => `${file}: ${warning}`) };
+  return { ...read, warnings: [...doubts, ...read.warnings].map((warning) => `${file}: ${warning}`) };
 }
 
 /** Reads `{"offsets": […]}`, or only the list. Numbers keep all their digits. @throws Failure */
@@ -65,10 +64,17 @@ function within<Result>(file: string, read: () => Result): Result {
   }
 }
 
-async function treeOf(text: string, file: string, onRepeat: (key: string) => void): Promise<JsonNode> {
+async function treeOf(text: string, file: string, warnings: Set<string>): Promise<JsonNode> {
+  const onRepeat = (key: string) => warnings.add(`${quoted(key)} is set more than once. The last value counts.`);
   const first = FIRST_LINE.exec(text)?.[1] ?? '';
   if (/^(?:[{[]|\/[/*])/.test(first) && !/\.ya?ml$/i.test(file)) return jsonOf(text, file, onRepeat);
-  if (/^[\w.-]+\s*=/.test(first) || /\.properties$/i.test(file)) return new Map(parseProperties(text, file, onRepeat));
+  if (/^[\w.-]+\s*=/.test(first) || /\.properties$/i.test(file)) {
+    const keys = new Map(parseProperties(text, file, onRepeat));
+    // Kafka keeps them too, and some values need them, such as the name of a column.
+    for (const [key, value] of keys)
+      if (unquoted(value) !== value.trim()) warnings.add(`The quotes around the value of ${quoted(key)} are part of the value.`);
+    return keys;
+  }
   // The parser throws if aliases multiply the content.
   const { content, error } = await parseYaml(text, onRepeat).catch((thrown) => ({ content: undefined, error: messageOf(thrown) }));
   if (error?.includes('multiple documents')) throw new Failure(`${file} has several YAML documents. Give one connector in each file.`);

@@ -76,7 +76,7 @@ it("sets and resets offsets, and keeps a number's digits", async () => {
   const { run } = await start();
   const stopped = { initial_state: 'stopped', config: { 'connector.class': 'mock-source', topic: 'rows' } };
   expect((await run('create - --name in --replace', JSON.stringify(stopped))).out).toBe('Created connector in.\nIt is stopped.\n');
-  const offsets = '{"offsets":[{"partition":{"table":"a"},"offset":{"position":1,"lsn":9223372036854775807}}]}\n';
+  const offsets = '{"offsets":[{"partition":{"table":"a"},"offset":{"lsn":9223372036854775807,"position":1}}]}\n';
   expect(await run('offsets in --file - --json', offsets)).toMatchObject({ code: 0, out: offsets });
   expect((await run('offsets in')).out).toContain('9223372036854775807');
   expect(await run('offsets in rows/0=1')).toMatchObject({ code: 1, err: expect.stringContaining('is a source') });

@@ -40,6 +40,13 @@ it.each(['{"a.b": 1, "__proto__": "x", "a.b": 2}', 'a.b: 1\n__proto__: x\na.b: 2
   },
 );
 
+it('keeps the quotes in properties, as Java does, and says so', async () => {
+  expect(await parseConnector('password="x"\nquery="a" = "b"', 'f')).toMatchObject({
+    config: { password: '"x"' },
+    warnings: ["f: The quotes around the value of 'password' are part of the value."],
+  });
+});
+
 it("reads Strimzi's resource", async () => {
   const spec = ['class: FileStreamSink', 'tasksMax: 2', 'state: paused', 'autoRestart: {enabled: true}', 'config:', '  topics: 007'];
   const text = `apiVersion: kafka.strimzi.io/v1\nkind: KafkaConnector\nmetadata:\n  name: out\nspec:\n${indented(spec, '  ')}`;

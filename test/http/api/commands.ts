@@ -1,6 +1,7 @@
 /** For each command of the CLI: the ids of the operations that do the same over REST, or why there are none. */
 const LOCAL = 'It works on the files or processes of the machine where it runs.';
 const REGISTRY = "The schema registry has Confluent's paths, which the description leaves to Confluent's.";
+const CONNECT = "Connectors have Kafka Connect's paths, which docs/connect/rest.md describes.";
 const MEASURES = 'It measures the SDK.';
 
 export const restOfCommands: Readonly<Record<string, readonly string[] | string>> = {
@@ -8,10 +9,14 @@ export const restOfCommands: Readonly<Record<string, readonly string[] | string>
     [
       ...['dev', 'demo', 'start', 'format', 'completion', 'security init', 'security issue', 'controller recover'],
       ...['profile add', 'profile list', 'profile show', 'profile remove', 'log describe', 'log verify', 'log dump'],
+      ...['worker', 'connect plugins', 'connect install'],
     ].map((command) => [command, LOCAL]),
   ),
   ...Object.fromEntries(
     ['list', 'get', 'check', 'diff', 'register', 'delete', 'compatibility'].map((verb) => [`schema ${verb}`, REGISTRY]),
+  ),
+  ...Object.fromEntries(
+    'create validate config list status pause resume stop restart delete offsets'.split(' ').map((verb) => [`connect ${verb}`, CONNECT]),
   ),
   ...Object.fromEntries(['produce', 'consume', 'latency'].map((what) => [`bench ${what}`, MEASURES])),
   'cluster roll': 'It runs a shell command for each broker. Its other steps are changeBrokerState and clusterHealth.',
