@@ -31,7 +31,7 @@ function endsOf(action: Change['action']): readonly ShownState[] {
   return action === 'resumed' ? ['running', 'waiting', 'failed'] : ['running', 'waiting', 'failed', 'paused', 'stopped'];
 }
 
-/** Sets the exit code 1 if a task has failed. The change itself has succeeded, so neither a timeout nor an unreadable status is an error. */
+/** Sets the exit code 1 if a task has failed. The change has succeeded, so neither a timeout nor an unreadable status is an error. */
 export async function showOutcome(session: Session, api: ConnectApi, change: Change, { timeout = DEFAULT_SECONDS }: WaitOptions) {
   const { name, action, task } = change;
   const done = `${action[0]?.toUpperCase()}${action.slice(1)} ${task === undefined ? 'connector' : `task ${task} of`} ${printable(name)}.`;
