@@ -27,8 +27,8 @@ export class Refusal extends ConnectorError {
   }
 }
 
-/** Lost connections, deadlocks, lack of resources, shutdowns and timeouts, busy locks, and a primary that has become a standby. */
-const PASSING = /^(?:08|40|53|57|58|55P03|55006|25006|25P0[34])/;
+/** Lost connections, deadlocks, lack of resources, shutdowns and timeouts, and busy locks. */
+const PASSING = /^(?:08|40|53|57|58|55P03|55006|25P0[34])/;
 const AS_TEXT = { getTypeParser: () => (text: string) => text };
 const NO_TLS = 'The server does not support SSL connections';
 const KEEP_ALIVE_MS = 30_000;
@@ -55,7 +55,7 @@ export class Connection {
     const target = targetOf(context.config);
     const type = target.serverType ?? byDefault;
     const wantsStandby = /secondary/i.test(type);
-    let failure: unknown;
+    const failures: Error[] = [];
     let secondBest: Connection | undefined;
     for (const host of target.hosts) {
       try {
@@ -66,14 +66,14 @@ export class Connection {
         }
         if (type.startsWith('prefer') && secondBest === undefined) secondBest = connection;
         else connection.close();
-        failure ??= new OutageError(`${connection.#place} is not a ${wantsStandby ? 'standby' : 'primary'}.`);
+        failures.push(new OutageError(`${connection.#place} is not a ${wantsStandby ? 'standby' : 'primary'}.`));
       } catch (error) {
-        // A host that is down may be the right one, so its outage counts for more than another host's refusal.
-        if (!isOutage(failure)) failure = error;
+        failures.push(error as Error);
       }
     }
-    if (secondBest === undefined) throw failure;
-    return secondBest;
+    if (secondBest !== undefined) return secondBest;
+    // A host that is down may be the right one, so its outage counts for more than another host's refusal.
+    throw failures.some(isOutage) ? new OutageError(failures.map(({ message }) => message).join(' ')) : failures[0];
   }
 
   static async #toHost(context: Context<ConnectionConfig>, target: Target, host: Host): Promise<Connection> {

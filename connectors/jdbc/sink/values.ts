@@ -117,6 +117,7 @@ export function textOf(data: Data, { type, isArray }: ColumnType, zone: Zone): s
   const count = digits ?? (typeof value === 'string' && INTEGER.test(value) ? value : undefined);
   if (counted !== undefined && count !== undefined) return countText(integerOf(count), counted, type, zone);
   if (digits !== undefined) return plainNumberText(digits, type, zone);
+  if (type === 'bit' && typeof value === 'boolean') return value ? '1' : '0';
   if (type === 'bytea') return `\\x${bytesOf(data).toString('hex')}`;
   if (typeof value !== 'string' && !(value instanceof Uint8Array)) return jsonOf(data);
   const text = stringOf(value);
@@ -139,6 +140,8 @@ function arrayText(values: readonly Value[], schema: Schema | undefined, type: s
 /** Returns undefined if the value is not a number. */
 function digitsOf({ schema, value }: Data): string | undefined {
   if (typeof value === 'number') return Object.is(value, -0) ? '-0' : String(value);
+  // The source gives 127 digits after the point to a `numeric` that declares none. The zeros were never in the table.
+  if (value instanceof Decimal && value.scale === 127) return String(value).replace(/\.?0+$/, '');
   if (typeof value === 'bigint' || value instanceof Decimal) return String(value);
   if (value instanceof JsonNumber) return value.text;
   if (schema?.name !== VARIABLE_DECIMAL || value === null) return undefined;

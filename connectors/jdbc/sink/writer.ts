@@ -1,5 +1,5 @@
 /** Writes each batch in one transaction, without its bad rows. */
-import { ConnectorError, DataError, type SinkContext, type SinkRecord } from 'flotilla/connect';
+import { ConnectorError, DataError, OutageError, type SinkContext, type SinkRecord } from 'flotilla/connect';
 import { Connection, Refusal } from '../connection.ts';
 import { qualified, type TableName } from '../sql.ts';
 import { Zone } from '../time.ts';
@@ -19,6 +19,8 @@ type Bad = Map<SinkRecord, Error>;
 
 /** One key in two spellings, a wrong value, a broken constraint or check option, a value past a limit, and a trigger's objection. */
 const ABOUT_A_ROW = /^(?:21|22|23|44|54|P0)/;
+/** The primary has become a standby, or its provider has stopped all writes for now. */
+const READ_ONLY = '25006';
 const ADVICE: Readonly<Record<string, string>> = {
   '23505': 'If records may come again or change a row, set insert.mode=upsert.',
   '42P10': "An upsert needs a primary key or a unique index on exactly the key's columns. Check pk.fields.",
@@ -78,6 +80,7 @@ export class Writer {
       return bad;
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
+      if (error.sqlState === READ_ONLY) throw new OutageError(error.message);
       const next = PASSES[PASSES.indexOf(pass) + 1];
       if (next === undefined || (pass !== 'whole' && !ABOUT_A_ROW.test(error.sqlState))) throw new ConnectorError(advised(error));
       await connection.query(ROLLBACK);

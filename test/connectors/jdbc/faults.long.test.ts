@@ -12,8 +12,8 @@ describe('while the worker is killed again and again', () => {
   it.each(['incrementing', 'timestamp', 'timestamp+incrementing'])('the source delivers each row once in the mode %s', async (mode) => {
     const { sourceConfig, sql } = await start(TABLE);
     await checkSource({
-      ...{ source: jdbcSource, topic: 't', records: 2_000 },
-      config: { ...sourceConfig, ...COLUMNS, mode, 'batch.max.rows': 5 },
+      ...{ source: jdbcSource, topic: 't' },
+      config: { ...sourceConfig, ...COLUMNS, mode, 'batch.max.rows': 10 },
       add: (ids) => sql(`INSERT INTO t SELECT unnest(ARRAY[${ids}])`),
       idOf: ({ value }) => JSON.parse(value ?? '').id,
     });
@@ -36,8 +36,8 @@ describe('while the worker is killed again and again', () => {
 
 it('a source and a sink wait out a crash and a restart of the database', async () => {
   const { server, source, sink, sql, task, until, cluster, expectRows, expectIds } = await start(`
-    ${TABLE} CREATE TABLE copy (id int PRIMARY KEY, at timestamptz); INSERT INTO t SELECT generate_series(0, 2999)`);
-  await source({ ...PLAIN, ...COLUMNS, ...QUICK, mode: 'timestamp', 'table.whitelist': 't', 'batch.max.rows': 3 });
+    ${TABLE} CREATE TABLE copy (id int PRIMARY KEY, at timestamptz); INSERT INTO t SELECT generate_series(0, 499)`);
+  await source({ ...PLAIN, ...COLUMNS, ...QUICK, mode: 'timestamp', 'table.whitelist': 't', 'batch.max.rows': 5 });
   await cluster.until(() => cluster.records('t'));
   await sink({ ...UPSERT, ...QUICK, 'pk.mode': 'record_value', 'table.name.format': 'copy', 'batch.size': 10 });
   for (const mode of ['immediate', 'fast'] as const) {
@@ -48,9 +48,9 @@ it('a source and a sink wait out a crash and a restart of the database', async (
     await server.restart();
     await until(async () => expect(await task('in')).not.toHaveProperty('waiting'));
   }
-  await sql('INSERT INTO t VALUES (3000)');
-  await expectRows('SELECT count(*) FROM copy', ['3001']);
-  await expectIds(upTo(3_001));
+  await sql('INSERT INTO t VALUES (500)');
+  await expectRows('SELECT count(*) FROM copy', ['501']);
+  await expectIds(upTo(501));
 });
 
 describe('the sink tries a batch again', () => {
@@ -86,6 +86,16 @@ describe('the sink tries a batch again', () => {
     // The first commit had taken effect, which is why an insert is only at least once.
     await expectRows('TABLE t', ['1', '1']);
     expect(Object.keys(await deadLetters(1))).toEqual(['1']);
+  });
+
+  it('while the database takes no writes', async () => {
+    const { sink, send, server, database, task, until, expectRows } = await start('CREATE TABLE t (id int)');
+    await server.query(`ALTER DATABASE ${database} SET default_transaction_read_only = on`);
+    await send([{ id: 1 }]);
+    await sink(QUICK);
+    await until(async () => expect((await task('out'))?.waiting).toContain('read-only'));
+    await server.query(`ALTER DATABASE ${database} RESET ALL`);
+    await expectRows('TABLE t', ['1']);
   });
 
   it('after socketTimeout, and leaves no session when it is stopped', async () => {

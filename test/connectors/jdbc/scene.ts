@@ -57,7 +57,7 @@ async function sceneOn(server: PostgresqlServer, database: string, options: Part
       }
       return trace !== undefined || check();
     });
-    expect(trace).toBeUndefined();
+    if (trace !== undefined) throw new Error(trace);
   };
   /** Each row as PostgreSQL's text, with `|` between its columns. */
   const rows = async (sql: string) => {

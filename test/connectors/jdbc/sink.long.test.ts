@@ -160,8 +160,10 @@ describe('keys', () => {
 describe('a batch', () => {
   it('is one transaction, also beyond the limit of parameters', async () => {
     const { sink, send, expectRows } = await start();
-    await send(upTo(1_000).map((n) => Object.fromEntries(upTo(70).map((at) => [`c${at}`, n % 10]))));
-    await sink(AUTO);
+    // The records are small enough to arrive together, and their schema gives each 70 columns.
+    const { schema } = envelope(Object.fromEntries(upTo(70).map((at) => [`c${at}`, [{ type: 'int8' }, null] as const])));
+    await send(upTo(1_000).map((n) => ({ c69: n % 10 })));
+    await sink({ ...AUTO, 'value.converter': 'JsonConverter', 'value.converter.schema.content': JSON.stringify(schema) });
     await expectRows('SELECT count(*), sum(c69), count(DISTINCT xmin::text), count(DISTINCT cmin::text) FROM t', ['1000|4500|1|2']);
   });
 
@@ -253,8 +255,8 @@ describe('tables', () => {
     await client.admin.createTopic({ name: 't', partitions: 6 });
     await sink({ ...UPSERT, ...AUTO, 'tasks.max': 3 });
     await until(async () => {
-      const { members } = await client.admin.describeGroup('connect-out');
-      return members.length === 3 && members.every(({ assignment }) => assignment.length > 0);
+      const { members } = await client.admin.groups.describe('connect-out');
+      return members.length === 3 && members.every(({ assigned }) => assigned.length > 0);
     });
     for (const round of upTo(2)) {
       await gate.query('SELECT pg_advisory_lock(1)');

@@ -153,14 +153,11 @@ describe('offsets', () => {
   });
 
   it('keep an id that a double would change', async () => {
-    const { source, sql, setState, cluster, polled } = await start(
-      'CREATE TABLE t (id numeric PRIMARY KEY); INSERT INTO t VALUES (2^53 + 1)',
-    );
-    await sql('UPDATE t SET id = 9007199254740993');
+    const { source, sql, setState, cluster, polled } = await start('CREATE TABLE t AS SELECT 9007199254740993 AS id');
     await source({
       ...PLAIN,
       mode: 'incrementing',
-      query: 'SELECT id::bigint FROM t;',
+      query: 'SELECT id FROM t;',
       'topic.prefix': 't',
       'incrementing.column.name': 'id',
     });

@@ -14,6 +14,7 @@ const TYPES: readonly (readonly [string, string, ...string[]])[] = [
   ['float4', 'real', '0.1', '3.4028235e38', '1e-45'],
   ['float8', 'double precision', '0.30000000000000004', '1.7976931348623157e308', '5e-324'],
   ['numeric(40,10)', 'numeric', '-123456789012345678901234567890.0123456789', '0'],
+  ['numeric', 'numeric', '100', '0', '-0.105'],
   ['numeric(5,-2)', 'numeric', '1234500'],
   ['text', 'text', '', '\'"\\\n😀', 'NULL'],
   ['varchar(5)', 'text', 'héllo'],
@@ -92,9 +93,9 @@ it.each([
 });
 
 it('a decimal that is not a number is a bad record', async () => {
-  const { source, connect, expectIds } = await start("CREATE TABLE t (id int, n numeric); INSERT INTO t VALUES (1, 'NaN'), (2, 1)");
+  const { source, connect, expectIds } = await start("CREATE TABLE t (id int, price numeric); INSERT INTO t VALUES (1, 'NaN'), (2, 1)");
   await source({ ...ONCE, ...PLAIN });
-  expect(await connect.failure('in')).toMatch(/NaN.*errors.tolerance=all/);
+  expect(await connect.failure('in')).toMatch(/price.*errors.tolerance=all/);
   await source({ ...ONCE, ...PLAIN, 'errors.tolerance': 'all' });
   await connect.cluster.until(async () => (await connect.status('in')).tasks[0]?.state === 'RUNNING');
   await expectIds([2]);
