@@ -15,8 +15,7 @@ it('copies new and changed rows from one table to another', async () => {
   });
   await sink({
     ...UPSERT,
-    topics: '',
-    'topics.regex': 'orders',
+    topics: 'orders',
     'pk.mode': 'record_value',
     'table.name.format': 'copy',
     'auto.create': true,
