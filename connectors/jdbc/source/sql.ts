@@ -1,4 +1,4 @@
-/** The source's SQL text. `from` is a table's qualified name, or a query in parentheses. Only `query` and `query.suffix` are the user's SQL. */
+/** The source's SQL text. `from` is a table's qualified name, or a query in parentheses. The query and the suffix are the user's SQL. */
 import type { Text } from '../connection.ts';
 import { quoted } from '../sql.ts';
 
