@@ -30,7 +30,9 @@ export function connectorReference(): string {
 /** The forms of a transform for keys and for values share a section. */
 export function pluginReference(): string {
   const families = Map.groupBy(BUILT_IN, ({ kind, name, classes }) => `${kind} ${classes?.[0]?.replace(/\$\w+$/, '') ?? name}`);
-  return [section('Every transform', 'These keys follow `transforms.ALIAS.`.', STEP), ...Array.from(families.values(), pluginSection)].join('\n');
+  return [section('Every transform', 'These keys follow `transforms.ALIAS.`.', STEP), ...Array.from(families.values(), pluginSection)].join(
+    '\n',
+  );
 }
 
 export function workerReference(): string {
@@ -40,7 +42,11 @@ export function workerReference(): string {
 function pluginSection(family: readonly Plugin[]): string {
   const { doc, config } = family.at(-1) as Plugin;
   const classes = family.flatMap((plugin) => plugin.classes ?? []).map(code);
-  return section(family.map(({ name }) => name).join(', '), `${doc}${classes.length > 0 ? ` Classes: ${classes.join(', ')}.` : ''}`, config);
+  return section(
+    family.map(({ name }) => name).join(', '),
+    `${doc}${classes.length > 0 ? ` Classes: ${classes.join(', ')}.` : ''}`,
+    config,
+  );
 }
 
 function section(title: string, text: string, settings: Settings): string {
@@ -49,7 +55,12 @@ function section(title: string, text: string, settings: Settings): string {
   const rows = all
     .filter(([, { type }]) => type !== 'ignored')
     .sort(([, a], [, b]) => Number(a.type === 'unsupported') - Number(b.type === 'unsupported'))
-    .map(([key, setting]) => [[key, ...(setting.aliases ?? [])].map(named).join(', '), defaultOf(setting), allowedOf(setting), setting.doc]);
+    .map(([key, setting]) => [
+      [key, ...(setting.aliases ?? [])].map(named).join(', '),
+      defaultOf(setting),
+      allowedOf(setting),
+      setting.doc,
+    ]);
   const blocks = [
     `## ${title}\n`,
     text && `${prose(text)}\n`,

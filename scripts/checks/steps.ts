@@ -23,6 +23,7 @@ export interface Step {
 }
 
 const { cc, cxx, java, python, go, kcat, chromium, nginx, haproxy, caddy, systemd, helm, mount, namespaces, docker, kubernetes } = TOOLS;
+const { postgresql, search } = TOOLS;
 const CLIENTS = [java, python, go, kcat];
 const SIM = 'node test/sim/main.ts';
 const JEPSEN = 'node test/jepsen-lite/main.ts';
@@ -47,7 +48,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'test', commands: ['node scripts/test.ts'], reads: ['docs', 'bench', 'tests'] },
   ],
   ci: [
-    { name: 'sim', tests: { tier: 'sim', prefix: '' } },
+    { name: 'sim', tests: { tier: 'sim', prefix: '' }, reads: ['docs'] },
     // SEED changes with each commit. The runs that start from a small number always run the same seeds.
     {
       name: 'seeds-raft',
@@ -68,6 +69,8 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'kill-all', commands: [`node test/jepsen-lite/kill-all.ts --kills 3 --seed ${SEED}`] },
     { name: 'upgrade', commands: ['node test/upgrade/main.ts'] },
     { name: 'interop', tests: e2e('test/interop/'), needs: CLIENTS },
+    { name: 'worker', tests: e2e('test/worker/') },
+    { name: 'connectors', tests: e2e('test/connectors/'), needs: [postgresql] },
     { name: 'languages', tests: e2e('test/languages/'), needs: [python, go] },
     { name: 'console', tests: e2e('test/console/'), needs: [chromium], reads: ['docs'] },
     { name: 'proxies', tests: e2e('test/proxies/'), needs: [nginx, haproxy, caddy, chromium] },
@@ -92,6 +95,9 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'long-security', tests: long('test/interop/security/'), needs: CLIENTS },
     { name: 'long-flink', tests: long('test/interop/flink/'), needs: [java] },
     { name: 'long-spark', tests: long('test/interop/spark/'), needs: [java, python] },
+    { name: 'long-worker', tests: long('test/worker/') },
+    { name: 'long-connectors', tests: long('test/connectors/'), needs: [java, postgresql] },
+    { name: 'long-search', tests: long('test/connectors/elasticsearch/'), needs: [search] },
     { name: 'long-docker', tests: long('test/docker/'), needs: [docker] },
     { name: 'long-install', commands: ['node scripts/install-test.ts --container'], needs: [docker] },
     { name: 'long-kubernetes', tests: long('test/kubernetes/'), needs: [helm, kubernetes] },

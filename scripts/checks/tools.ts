@@ -1,6 +1,6 @@
 /** The programs that steps need besides Node. A step whose tool is missing fails, and says how to get it. */
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, globSync } from 'node:fs';
 import { missingCompiler } from '../../test/faults/preload.ts';
 import { SmallFileSystem } from '../../test/faults/small-file-system.ts';
 import { Namespaces } from '../../test/jepsen-lite/namespaces.ts';
@@ -32,6 +32,7 @@ export const TOOLS = {
   nginx: debian('nginx libnginx-mod-stream', () => serverWorks('nginx') && existsSync('/usr/lib/nginx/modules/ngx_stream_module.so')),
   haproxy: debian('haproxy', () => serverWorks('haproxy')),
   caddy: debian('caddy', () => works('caddy', 'version')),
+  postgresql: debian('postgresql', () => works('initdb', '--version') || globSync('/usr/lib/postgresql/*/bin/initdb').length > 0),
   systemd: debian('systemd', () => works('systemd-analyze', '--version')),
   // The command fails if the module needs a newer Go.
   go: { isPresent: () => works('go', '-C', 'test/interop/go', 'list', '-m'), remedy: 'Install Go 1.26 or later from https://go.dev/dl.' },
@@ -41,6 +42,10 @@ export const TOOLS = {
   docker: {
     isPresent: () => works('docker', 'info') && (works('docker', 'compose', 'version') || works('docker-compose', 'version')),
     remedy: 'Start a Docker engine and install compose. On Debian, .ci/install does both.',
+  },
+  search: {
+    isPresent: () => !!process.env['OPENSEARCH_URL'] && !!process.env['ELASTICSEARCH_URL'],
+    remedy: 'Start both servers without a login, and name them in OPENSEARCH_URL and ELASTICSEARCH_URL.',
   },
   kubernetes: {
     isPresent: () => {

@@ -166,7 +166,9 @@ describe('an owner', () => {
 
   it("cannot get around a denial by naming a subject's default context", async () => {
     const { admin, mock, create, fails } = await start('alice write topic:*');
-    await admin.acls.create([{ principal: 'alice', operation: 'all', resourceType: 'topic', resourceName: 'rows-secret', permission: 'deny' }]);
+    await admin.acls.create([
+      { principal: 'alice', operation: 'all', resourceType: 'topic', resourceName: 'rows-secret', permission: 'deny' },
+    ]);
     mock.insert('t', 1);
     await create('a-schema', { ...SOURCE, 'key.converter': 'registering', 'key.converter.subject': ':.:rows-secret-key' });
     await fails('a-schema', 'needs the right write');

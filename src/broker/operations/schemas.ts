@@ -1,5 +1,5 @@
 /** Schema registry operations for a caller. Kafka's ACLs have no subjects, so a subject uses the ACLs of its topic. */
-import { topicOfSubject } from '../../schema/framing.ts';
+
 import type {
   FoundSchema,
   RegistryAccess,
@@ -9,6 +9,7 @@ import type {
   SubjectPermission,
 } from '../../registry/types.ts';
 import type { SchemaName } from '../../schema/framing.ts';
+import { topicOfSubject } from '../../schema/framing.ts';
 import type { Action } from '../access/authorization/actions.ts';
 import type { Caller } from '../access/caller.ts';
 import { type Call, withCallTimeout } from './call.ts';

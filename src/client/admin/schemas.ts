@@ -160,8 +160,10 @@ export class SchemaAdmin {
   /** Lists the subjects that have the schema with this id or GUID, and that the caller may see. Soft-deleted ones are included. */
   async subjectsOf(id: number | string, options?: Options<'subject'>): Promise<string[]> {
     const { subject, ...call } = this.#read('subjectsOf', options, 'subject');
-    const get = <Answer>(path: (string | number)[], query = {}) => callRegistry<Answer>(this.#cluster, { method: 'GET', path, query }, call);
-    const ofId = (each: number, within: string | undefined) => get<string[]>(['schemas', 'ids', each, 'subjects'], { subject: within, deleted: true });
+    const get = <Answer>(path: (string | number)[], query = {}) =>
+      callRegistry<Answer>(this.#cluster, { method: 'GET', path, query }, call);
+    const ofId = (each: number, within: string | undefined) =>
+      get<string[]>(['schemas', 'ids', each, 'subjects'], { subject: within, deleted: true });
     if (typeof id !== 'string' || /^\d*$/.test(id)) return ofId(integer(-(2 ** 31))(id, 'id'), subject);
     const places = await get<{ context: string; id: number }[]>(['schemas', 'guids', id, 'ids']);
     return (await Promise.all(places.map((place) => ofId(place.id, `:${place.context}:`)))).flat();

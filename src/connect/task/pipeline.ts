@@ -1,7 +1,7 @@
 /** Takes one record through the converters and the transforms. It makes no promise for a record unless one of them does. */
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
-import { topicOfSubject } from '../../schema/framing.ts';
 import type { RecordToSend, Record as StoredRecord } from '../../client/index.ts';
+import { topicOfSubject } from '../../schema/framing.ts';
 import { ConnectorError, DataError, isOutage } from '../api/errors.ts';
 import type { Converter, ConverterContext, Transform } from '../api/plugin.ts';
 import type { ConnectRecord, Data, Header, SinkRecord } from '../api/record.ts';
@@ -206,8 +206,7 @@ function isDenial(error: unknown): boolean {
 /** A subject has the rights of its topic. */
 function converterContextOf({ client, rights, system, signal }: Attempt, part: Part): ConverterContext {
   const { schemas } = client.admin;
-  const require = (operation: 'describe' | 'write', subject: string) =>
-    rights.require(operation, 'topic', topicOfSubject(subject), signal);
+  const require = (operation: 'describe' | 'write', subject: string) => rights.require(operation, 'topic', topicOfSubject(subject), signal);
   // As at a broker, any one subject of the schema is enough.
   const byId: ConverterContext['registry']['byId'] = async (id, options) => {
     const schema = await schemas.byId(id, { ...options, signal });

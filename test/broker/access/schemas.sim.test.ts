@@ -2,7 +2,6 @@
 import { create } from '@bufbuild/protobuf';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CallerChannels, ON_BEHALF_HEADER } from '../../../src/broker/access/brokers/on-behalf.ts';
-import { topicOfSubject } from '../../../src/schema/framing.ts';
 import { createAcls } from '../../../src/broker/operations/security/acls.ts';
 import { Client } from '../../../src/client/client.ts';
 import { Logins, RenewRequestSchema } from '../../../src/gen/flotilla/v1/login_pb.ts';
@@ -11,6 +10,7 @@ import { ReadSchemasRequestSchema, SchemaPeers } from '../../../src/gen/flotilla
 import { Clients } from '../../../src/http/api/clients.ts';
 import { SCHEMAS_LEVEL } from '../../../src/metadata/records.ts';
 import type { RpcChannel } from '../../../src/rpc/types.ts';
+import { topicOfSubject } from '../../../src/schema/framing.ts';
 import { recordSchema, requestRegistry } from '../schemas/schema-world.ts';
 import { ALICE, basic } from './closed-cluster.ts';
 import { aclOf, asBob, GuardedCluster } from './guarded-cluster.ts';
