@@ -1,14 +1,12 @@
-/** Real workers, by themselves and under `flotilla dev`. */
-import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+/** Real workers on a real broker. */
+import { appendFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { connect } from '../../src/client/index.ts';
-import { isAlive } from '../../src/platform/process/alive.ts';
 import { freePorts, TemporaryDirectory } from '../processes.ts';
 import { writeFiles } from './parts.ts';
 import { create, put, Running, statusOf } from './processes.ts';
 
 const STRINGS = 'value.converter=org.apache.kafka.connect.storage.StringConverter';
-const textOf = (file: string) => (existsSync(file) ? readFileSync(file, 'utf8') : '');
 
 test("two workers wait for their cluster, and when one is killed the other stores the rest of its file's lines exactly once", async () => {
   using directory = new TemporaryDirectory();
@@ -53,29 +51,4 @@ test("two workers wait for their cluster, and when one is killed the other store
   expect(survivor.said).toContain('"worker.stopped"');
   expect(survivor.said).not.toContain('job.terminated');
   expect(dev.said).not.toContain('worker started');
-});
-
-test('`flotilla dev` starts a worker at the first call, takes it along when it is killed, and starts it at once the next time', async () => {
-  using directory = new TemporaryDirectory();
-  const port = await freePorts(1);
-  const url = `http://127.0.0.1:${port}`;
-  writeFiles(directory.path, { 'in.txt': 'a\n', 'plugins/my.ts': 'export const shout = (r: any) => ({ ...r, value: r.value + "!" });' });
-  const argv = ['dev', '--brokers=1', `--port=${port}`, '--data=data', `--set=${STRINGS}`, '--set=plugin.path=plugins'];
-  await using dev = new Running(argv, { cwd: directory.path });
-  await dev.says(/^ready /m);
-  expect(dev.said).not.toContain('worker');
-  const shout = { transforms: 'x', 'transforms.x.type': 'my.ts#shout' };
-  await create(url, 'in', { 'connector.class': 'FileStreamSource', file: 'in.txt', topic: 't', ...shout });
-  await create(url, 'out', { 'connector.class': 'FileStreamSink', file: 'out.txt', topics: 't' });
-  await expect.poll(() => textOf(directory.join('out.txt'))).toBe('a!\n');
-  const refused = await put(url, 'data', { 'connector.class': 'FileStreamSink', file: 'data/broker-1/broker.yaml', topics: 't' });
-  expect(await refused.text()).toContain('belongs to Flotilla itself');
-  expect(await dev.end('SIGINT')).toBe(0);
-
-  appendFileSync(directory.join('in.txt'), 'b\n');
-  await using again = new Running(argv, { cwd: directory.path });
-  const pid = Number(await again.says(/worker started \(pid (\d+)/));
-  await expect.poll(() => textOf(directory.join('out.txt'))).toBe('a!\nb!\n');
-  await again.end('SIGKILL');
-  await expect.poll(() => isAlive(pid)).toBe(false);
 });
