@@ -256,6 +256,22 @@ describe('the house is in order', () => {
     expect(Object.keys(allowed).filter((folder) => allowed[folder]?.includes('testing'))).toEqual([]);
   });
 
+  test("a connector imports only Connect's API, Node, its own files and the libraries that it pins", () => {
+    const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+    const wrong = readdirSync(join(root, 'connectors')).flatMap((name) => {
+      const folder = join(root, 'connectors', name);
+      const { dependencies = {} } = JSON.parse(readFileSync(join(folder, 'connector.json'), 'utf8'));
+      const isPinned = (target: string) => target in dependencies && dependencies[target] === devDependencies[target];
+      return files(folder).flatMap((path) => {
+        const targets = [...readFileSync(path, 'utf8').matchAll(/(?:\bfrom |\bimport\()'([^' ]+)'[;)]/g)].map(([, target = '']) => target);
+        const isOwn = (target: string) => target.startsWith('.') && resolve(dirname(path), target).startsWith(folder);
+        const foreign = targets.filter((target) => !(/^(?:flotilla\/connect$|node:)/.test(target) || isOwn(target) || isPinned(target)));
+        return foreign.map((target) => `${relative(root, path)} imports ${target}`);
+      });
+    });
+    expect(wrong).toEqual([]);
+  });
+
   test('every folder is in the import table', () => {
     expect([...new Set(sources.map(folderOf))].filter((folder) => allowed[folder] === undefined)).toEqual([]);
   });
@@ -342,7 +358,10 @@ describe('the house is in order', () => {
   });
 
   test('files stay readable: 600 lines at most', () => {
-    const long = [...sources.filter((path) => folderOf(path) !== 'gen'), ...files(join(root, 'test'))]
+    const long = [
+      ...sources.filter((path) => folderOf(path) !== 'gen'),
+      ...['test', 'connectors'].flatMap((each) => files(join(root, each))),
+    ]
       .map((path) => ({ path: relative(root, path), lines: readFileSync(path, 'utf8').split('\n').length }))
       .filter(({ lines }) => lines > 600);
     expect(long).toEqual([]);

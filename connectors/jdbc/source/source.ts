@@ -7,7 +7,7 @@ import { Poller } from './poller.ts';
 import { queryOf, SOURCE, sourceProblems } from './settings.ts';
 import { divideTables, tablesOf } from './tables.ts';
 
-export const jdbcSource = defineSource<typeof SOURCE>({
+export const jdbcSource = defineSource({
   name: 'jdbc-source',
   classes: ['io.confluent.connect.jdbc.JdbcSourceConnector'],
   doc: 'Polls tables or a query in PostgreSQL for new and changed rows.',

@@ -123,14 +123,14 @@ export interface SinkDefinition<Declared extends Settings = Settings, State = un
  * ```
  */
 export function defineSource<const Declared extends Settings>(
-  definition: Omit<SourceDefinition<Declared>, 'kind'>,
+  definition: { readonly config: Declared } & Omit<SourceDefinition<NoInfer<Declared>>, 'kind' | 'config'>,
 ): SourceDefinition<Settings> {
   return { ...definition, kind: 'source' } as unknown as SourceDefinition;
 }
 
 /** Defines a sink connector. Export it from a module in the worker's `plugin.path`. */
 export function defineSink<const Declared extends Settings, State = undefined>(
-  definition: Omit<SinkDefinition<Declared, State>, 'kind'>,
+  definition: { readonly config: Declared } & Omit<SinkDefinition<NoInfer<Declared>, State>, 'kind' | 'config'>,
 ): SinkDefinition<Settings> {
   return { ...definition, kind: 'sink' } as unknown as SinkDefinition;
 }

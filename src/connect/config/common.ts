@@ -58,7 +58,10 @@ export const COMMON = {
   },
   'errors.retry.delay.max.ms': { type: 'long', default: 10_000, min: 1, group: ERRORS, doc: 'The longest wait between two attempts.' },
   'errors.log.enable': { type: 'boolean', default: false, group: ERRORS, doc: 'Logs each skipped record, and not only the first.' },
-  'errors.log.include.messages': { type: 'ignored', doc: "The log always has a record's place, and never its content." },
+  'errors.log.include.messages': {
+    type: 'ignored',
+    doc: "The log has a record's place and the reason, which may quote the value of one field.",
+  },
   'tasks.max.enforce': { type: 'ignored', doc: '`tasks.max` is always enforced.' },
   'config.action.reload': { type: 'ignored', doc: 'A task reads its files and variables when it starts.' },
   'connector.plugin.version': { type: 'ignored', doc: 'A worker has one version of each plugin.' },
@@ -74,7 +77,10 @@ export const SOURCE = {
   },
   'transaction.boundary': { type: 'ignored', doc: 'A transaction holds all batches that arrived during the one before.' },
   'transaction.boundary.interval.ms': { type: 'ignored', doc: 'See `transaction.boundary`.' },
-  'offsets.storage.topic': { type: 'unsupported', doc: "All offsets are in the workers' topic. Set them with `flotilla connect offsets`." },
+  'offsets.storage.topic': {
+    type: 'unsupported',
+    doc: "All offsets are in the workers' topic. Set them with `flotilla connect offsets NAME`.",
+  },
   'topic.creation.groups': {
     type: 'list',
     default: [],

@@ -8,7 +8,7 @@ export const PLACEHOLDER = /\$\{(file|directory|env):([^${}]*)\}/g;
 
 /** A misspelled key is not declared, and its value is a secret all the same. */
 const LIKE_A_SECRET =
-  /(?:pas+(?:w[ord]{1,3}|or?d|phrase)|\bpass|pwd|secret|token|credentials?|jaas\.config|user\.info|(?:private|api|secret\.access)[._]?key)$/i;
+  /(?:pas+(?:w[ord]{1,3}|or?d|phrase)|\bpass|pwd|authorization|secret|token|credentials?|jaas\.config|user\.info|(?:private|api|secret\.access)[._]?key)$/i;
 const IN_A_URL = [/(?<=:\/\/[^\s/:@]{0,200}:)[^\s/]+(?=@)/g, /(?<=[?&;](?:\w{0,20}(?:password|token|secret)|api_?key|key|sig)=)[^\s&;]+/gi];
 /** A shorter secret is replaced only where it is a whole word, so that the message stays readable. */
 const SHORT = 4;

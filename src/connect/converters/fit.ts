@@ -19,7 +19,7 @@ export function kindOf({ type, name }: Schema): Kind {
 }
 
 /** The message names the kind of the value and not the value, because a log must not hold a record's content. */
-export function misfit(wanted: string, given: unknown): Mismatch {
+export function mismatch(wanted: string, given: unknown): Mismatch {
   if (given === null || given === undefined) return new Mismatch(`expected ${wanted}, got null. The schema is not optional`);
   const isNumber = typeof given === 'number' || typeof given === 'bigint' || given instanceof JsonNumber;
   const name = typeof given === 'object' ? (given.constructor?.name ?? 'Object') : typeof given;
@@ -27,7 +27,7 @@ export function misfit(wanted: string, given: unknown): Mismatch {
 }
 
 export function refuse(wanted: string, given: unknown): never {
-  throw misfit(wanted, given);
+  throw mismatch(wanted, given);
 }
 
 /** Returns the error to throw to the task. */
@@ -72,7 +72,7 @@ export function scaleOf({ parameters }: Schema): number {
 
 /** Returns the unscaled value in two's complement, in at least `size` bytes. */
 export function decimalBytes(value: Value, scale: number, size = 1): Uint8Array {
-  if (!(value instanceof Decimal)) throw misfit('a decimal', value);
+  if (!(value instanceof Decimal)) throw mismatch('a decimal', value);
   const scaled = value.withScale(scale);
   if (scaled === undefined) throw new Mismatch(`the decimal has more digits than the scale ${scale} of its schema allows`);
   return scaled.toBytes(size);

@@ -113,7 +113,7 @@ describe('a reserved name', () => {
     await guarded.until(() => group.holds('t'));
     // As in Kafka, DescribeGroups knows only classic groups.
     expect((await guarded.kafka.ask(describeGroups, 5, { groups: [NAME] })).groups).toMatchObject([{ errorCode: 0, members: [] }]);
-    const { groups } = await guarded.kafka.ask(consumerGroupDescribe, 0, { groupIds: [NAME] });
+    const { groups } = await guarded.kafka.ask(consumerGroupDescribe, 0, { groupIds: [NAME], includeAuthorizedOperations: false });
     expect(groups).toMatchObject([{ errorCode: 0, groupState: 'Stable', members: [{ clientId: 'http://worker:8083' }] }]);
   });
 });

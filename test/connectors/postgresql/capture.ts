@@ -15,7 +15,7 @@ export interface Change {
 }
 
 export const NAME = 'changes';
-export const PATIENCE = '2m';
+export const TIMEOUT = '2m';
 const PLAIN = { 'key.converter.schemas.enable': false, 'value.converter.schemas.enable': false };
 let databases = 0;
 
@@ -48,7 +48,7 @@ export async function setUp(server: PostgresqlServer, statements: string, option
     ...{ 'database.hostname': server.host, 'database.port': server.port, 'database.dbname': database },
     ...{ 'database.user': server.user, 'database.password': server.password },
   };
-  const until = (condition: () => unknown) => cluster.until(condition, PATIENCE);
+  const until = (condition: () => unknown) => cluster.until(condition, TIMEOUT);
   const slot = async () =>
     (
       await sql<{ active: boolean; lsn: string }>(
@@ -65,8 +65,8 @@ export async function setUp(server: PostgresqlServer, statements: string, option
   };
   const setState = (state: 'RUNNING' | 'STOPPED') => connect.ask((all, call) => all.setState(NAME, state, call));
   const records = async (topic: string, count?: number) => {
-    await until(async () => void (await cluster.records(topic, { count: 1, within: PATIENCE })));
-    return cluster.records(topic, { count, within: PATIENCE });
+    await until(async () => void (await cluster.records(topic, { count: 1, within: TIMEOUT })));
+    return cluster.records(topic, { count, within: TIMEOUT });
   };
   return {
     ...{ database, sql, warnings, connect, cluster, login, until, slot, create, offset, records },
@@ -82,7 +82,7 @@ export async function setUp(server: PostgresqlServer, statements: string, option
       await until(async () => (await connect.status(NAME)).tasks.length === 0 && !(await slot())?.active);
     },
     resume: () => setState('RUNNING'),
-    failure: () => connect.failure(NAME, PATIENCE),
+    failure: () => connect.failure(NAME, TIMEOUT),
     waiting: async () => (await connect.status(NAME)).tasks[0]?.waiting,
     /** Without a count, returns the changes that are there. */
     changes: async (table: string, count?: number) =>

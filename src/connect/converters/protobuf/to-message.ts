@@ -4,7 +4,7 @@ import { isFieldError, type ReflectList, type ReflectMap, type ReflectMessage, r
 import { Mismatch, within } from '../../../schema/mismatch.ts';
 import { isInteger } from '../../../values/scalars.ts';
 import type { Field, Schema, Struct, Value } from '../../api/record.ts';
-import { fieldOf, isStruct, kindOf, mapItems, misfit, refuse } from '../fit.ts';
+import { fieldOf, isStruct, kindOf, mapItems, mismatch, refuse } from '../fit.ts';
 import type { ProtobufConfig } from '../registry/keys.ts';
 import { fallbackOf } from '../registry/mapping.ts';
 import { isUnion, isWrapper, logicalMessageOf } from './messages.ts';
@@ -44,7 +44,7 @@ function structFiller(fields: readonly Field[], type: DescMessage, config: Proto
         if (value !== null) fill(message, value);
         else if (!isOptional) refuse('a value', value);
       } catch (error) {
-        throw within(name, isFieldError(error) ? misfit("the type of the message's field", value) : error);
+        throw within(name, isFieldError(error) ? mismatch("the type of the message's field", value) : error);
       }
     }
   };
