@@ -135,6 +135,40 @@ it('a task on a frozen worker cannot write once its connector is deleted', async
   expect((await cluster.records('rows')).map(({ value }) => value)).toEqual(['1']);
 });
 
+describe('a task that was cut off with rows in hand, and comes back while its successor connects', () => {
+  const SLOW = { ...SOURCE, 'connect.ms': 3_000 };
+
+  async function cutOffWithRow(task: string, tasks: number) {
+    const world = await start(2);
+    const { system, cluster, connect, placement } = world;
+    for (const table of ['a', 'b']) system.insert(table, `${table}1`);
+    await connect.create('in', { ...SLOW, 'tasks.max': tasks });
+    await cluster.until(() => system.acknowledged.size === 2);
+    const holder = (await placement(tasks))[task] === 'worker-1:8083' ? 1 : 2;
+    const heal = connect.cutOff(holder);
+    system.insert('b', 'b2');
+    await cluster.clock.advance(100);
+    const comeBack = async () => {
+      await cluster.until(() => system.opened === tasks + 1);
+      heal();
+      await cluster.clock.advance('20s');
+      return (await cluster.records('rows')).map(({ value }) => JSON.parse(value ?? '')).sort();
+    };
+    return { ...world, other: 3 - holder, comeBack };
+  }
+
+  it('cannot store them if the task has moved', async () => {
+    const { comeBack } = await cutOffWithRow('in/0', 1);
+    expect(await comeBack()).toEqual(['a1', 'b1', 'b2']);
+  });
+
+  it('cannot store them if its table has gone to another task', async () => {
+    const { connect, other, comeBack } = await cutOffWithRow('in/1', 2);
+    await connect.ask((all, call) => all.patch('in', { 'tasks.max': '1' }, call), other);
+    expect(await comeBack()).toEqual(['a1', 'b1', 'b2']);
+  });
+});
+
 describe('a hidden secret', () => {
   it('is kept when its owner sends it back, and must be given again by anybody else', async () => {
     const { cluster, connect } = await start();

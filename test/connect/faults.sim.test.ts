@@ -10,7 +10,14 @@ const WORKERS = [1, 2, 3];
 const SESSION_MS = 2_000;
 const FAULTS = 10;
 const PLAIN = { 'key.converter.schemas.enable': false, 'value.converter.schemas.enable': false };
-const sourceOf = (tasks: number) => ({ 'connector.class': 'mock-source', topic: 'rows', 'tasks.max': tasks, 'batch.size': 3, ...PLAIN });
+const sourceOf = (tasks: number) => ({
+  'connector.class': 'mock-source',
+  topic: 'rows',
+  'tasks.max': tasks,
+  'batch.size': 3,
+  'connect.ms': 700,
+  ...PLAIN,
+});
 const sinkOf = (tasks: number) => ({ 'connector.class': 'mock-sink', topics: 'rows', 'tasks.max': tasks, 'delay.ms': 30, ...PLAIN });
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 

@@ -12,6 +12,8 @@ export class MockSystem {
   readonly acknowledged = new Map<string, number>();
   /** The sources and sinks that are open. */
   open = 0;
+  /** How often a source was opened. */
+  opened = 0;
   isDown = false;
 
   insert(table: string, ...rows: Value[]): void {
@@ -40,6 +42,7 @@ export class MockSystem {
       config: {
         topic: { type: 'string', doc: 'The topic.' },
         'batch.size': { type: 'int', default: 10, min: 1, doc: 'Rows in a batch.' },
+        'connect.ms': { type: 'int', default: 0, doc: 'How long it takes to connect, after it has read its offsets.' },
         replayable: { type: 'boolean', default: true, doc: 'Whether it promises exactly once.' },
         login: { type: 'password', default: null, doc: 'A secret.' },
       },
@@ -54,7 +57,9 @@ export class MockSystem {
         const tables = share['tables']?.split(',').filter(Boolean) ?? [];
         const positions = new Map(tables.map((table) => [table, Number(offset({ table })?.['position'] ?? 0)]));
         system.open++;
+        system.opened++;
         try {
+          await sleep(config['connect.ms']);
           for (;;) {
             system.#reach();
             for (const [table, from] of positions) {

@@ -42,7 +42,7 @@ function rulesOf(...lines: readonly string[]) {
   });
 }
 
-const idIn = (bytes: Uint8Array): string => JSON.parse(new TextDecoder().decode(bytes));
+const idIn = (bytes: Uint8Array) => Number(JSON.parse(new TextDecoder().decode(bytes)));
 
 /** A mock of a converter that uses the registry. */
 const registering = defineConverter({
