@@ -1,4 +1,5 @@
 /** Tests serdes whose schemas refer to others, across subjects, versions and contexts. */
+import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Client, defineTopic, type Serde } from '../../../src/client/index.ts';
 import { jsonSchema } from '../../../src/client/schemas/index.ts';
@@ -57,4 +58,19 @@ test("a writer's references are fetched by context, subject and version", async 
   const { references } = await sourceOf(await schemas.get(':.a:root'), ':.a:root', (name, which) => schemas.get(name, which));
   const sources = [...references, ...references.at(-1)!.source.references].map(({ source }) => JSON.parse(source.schema));
   expect(sources).toEqual(['x1', 'x2', 'y1', 'via', 'foreign'].map(titled));
+});
+
+test('the subjects of a schema are found by its id and by its GUID, in each context', async () => {
+  const { schemas } = client.admin;
+  const spec = { type: 'JSON', schema: titled('twice') } as const;
+  const { id, schema } = await schemas.register('first', spec);
+  await schemas.register('second', spec);
+  await schemas.register(':.eu:third', spec);
+  await schemas.delete('second');
+  const guid = createHash('md5')
+    .update(schema)
+    .digest('hex')
+    .replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+  expect((await schemas.subjectsOf(id)).sort()).toEqual(['first', 'second']);
+  expect((await schemas.subjectsOf(guid)).sort()).toEqual([':.eu:third', 'first', 'second']);
 });
