@@ -74,7 +74,7 @@ export class Connectors {
   async create(name: string, config: RawConfig, state: TargetState, call: Call): Promise<ConnectorView> {
     await this.#require('create', name, call);
     const make = (current: Definition | undefined) => {
-      if (current !== undefined) throw new FlotillaError('DUPLICATE_RESOURCE', `Connector ${name} already exists.`);
+      if (current !== undefined) throw new FlotillaError('DUPLICATE_RESOURCE', kafkasWords(name, 'already exists'));
       return config;
     };
     return (await this.#configure(name, make, state, call)).view;
@@ -230,8 +230,13 @@ function found(name: string, definition: Definition | undefined, hint = ''): Def
   return definition;
 }
 
+/** Scripts match on these messages of Kafka Connect, so they keep its exact text. */
+function kafkasWords(name: string, what: 'already exists' | 'not found'): string {
+  return `Connector ${name} ${what}`;
+}
+
 function missing(name: string, hint = ''): FlotillaError {
-  return new FlotillaError('RESOURCE_NOT_FOUND', `Connector ${name} not found${hint}`);
+  return new FlotillaError('RESOURCE_NOT_FOUND', kafkasWords(name, 'not found') + hint);
 }
 
 function stop(current: Definition, stamp: number): Definition {
