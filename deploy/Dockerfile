@@ -12,7 +12,8 @@ RUN npm ci --omit=dev --no-audit --no-fund && rm -rf node_modules/node-linux-* n
   && find node_modules -type f \( -name '*.d.ts' -o -name '*.d.[cm]ts' -o -name '*.map' \) -delete
 # Remove LevelDB's sources and its binaries for other systems.
 RUN rm -rf node_modules/classic-level/deps node_modules/classic-level/prebuilds/android-* node_modules/classic-level/prebuilds/darwin-* \
-  node_modules/classic-level/prebuilds/win32-*
+  node_modules/classic-level/prebuilds/win32-* \
+  && find node_modules -type f \( -iname 'readme*.md' -o -iname 'changelog*.md' \) -delete
 
 # Build the bundle that `flotilla start` runs (see src/cli/README.md). The bundler stays in this stage.
 FROM ${BASE} AS bundle
