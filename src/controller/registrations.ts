@@ -129,7 +129,7 @@ export interface BrokerAddresses {
 }
 
 /** Reports whether a broker is still where it registered. Advertising a different one of its listeners to peers is not a move. */
-export function isStillAt({ peerAddress }: BrokerRegistration, here: BrokerAddresses): boolean {
+export function isStillAt({ peerAddress }: Pick<BrokerRegistration, 'peerAddress'>, here: BrokerAddresses): boolean {
   return peerAddress === here.peerAddress || here.addresses?.includes(peerAddress) === true;
 }
 

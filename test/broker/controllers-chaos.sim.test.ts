@@ -76,7 +76,7 @@ class Chaos {
   }
 }
 
-test.each(SEEDS === undefined ? seeds([1, 2], 2) : seeds([], Number(SEEDS)))(
+test.each(SEEDS === undefined ? seeds([1, 2, 948722], 2) : seeds([], Number(SEEDS)))(
   'acknowledged decisions survive random faults, and all brokers agree: seed %i',
   async (seed) => {
     await using world = await ControllersWorld.start({ seed });

@@ -56,6 +56,12 @@ export function allAddresses(image: MetadataImage, localBroker: LocalBroker): re
   return [...new Set([...controllerAddresses(image, localBroker), ...configuredAddresses(localBroker), ...known])];
 }
 
+/** Returns the trusted addresses that the other brokers have registered. */
+export function registeredAddresses(image: MetadataImage, localBroker: LocalBroker): readonly string[] {
+  const others = [...trustedRegistrations(image, localBroker).values()].filter(({ brokerId }) => brokerId !== localBroker.nodeId);
+  return others.flatMap(({ peerAddress }) => peerAddress || []);
+}
+
 /** Returns the addresses of the other brokers in the configuration. */
 export function configuredAddresses({ nodeId, voters, bootstrapServers }: Omit<LocalBroker, 'peerAddress'>): readonly string[] {
   return [...voters.filter(({ brokerId }) => brokerId !== nodeId).map(({ address }) => address), ...bootstrapServers];

@@ -33,6 +33,7 @@ import { until } from '../time/image-wait.ts';
 import { allAddresses, configuredAddresses, controllerAddresses, type LocalBroker } from './controllers.ts';
 import { identify } from './data-directory.ts';
 import type { MetadataReplicaState } from './readiness.ts';
+import { StoredAddresses } from './stored-addresses.ts';
 
 /**
  * The number of log segments that are kept. A broker that was offline only briefly can then replay the changes instead of loading a
@@ -98,6 +99,7 @@ interface Member {
 
 export class MetadataQuorum {
   readonly #options: MetadataQuorumOptions;
+  readonly #stored: StoredAddresses;
   #binding: MetadataReplicaBinding = { replicaId: 0, held: false, generation: 0 };
   /** The time of the last check of whether the quorum was re-formed. */
   #generationCheckedMs = 0;
@@ -115,11 +117,13 @@ export class MetadataQuorum {
   #checked: ReplicaId | undefined;
   #changing: Promise<void> | undefined;
   #trimming: Promise<void> | undefined;
+  #storing = Promise.resolve();
   readonly #stopping = new AbortController();
   #stopped = false;
 
   constructor(options: MetadataQuorumOptions) {
     this.#options = options;
+    this.#stored = new StoredAddresses(options.store, options.localBroker);
   }
 
   /** Undefined if no replica of the metadata log is open on this broker. */
@@ -159,6 +163,7 @@ export class MetadataQuorum {
     const { access, host, metadata, config, log, hasLog, environment } = this.#options;
     const identity = must(await readDirectory(access), 'the directory is open');
     this.#binding = metadataReplicaOf(identity);
+    await this.#stored.load();
     // A crash may have left the data of a removed replica behind.
     if (!this.#binding.held && hasLog) await host.remove(METADATA_GROUP);
     else if (this.#binding.held) await this.#removeIfSuperseded(configuredAddresses(config));
@@ -168,7 +173,8 @@ export class MetadataQuorum {
       if (!config.roles.controller) log.warn('controller.role-missing', { advice });
       await this.#open(replicaId as ReplicaId);
     }
-    this.#unsubscribe = metadata.subscribe(({ changedControllers }) => {
+    this.#unsubscribe = metadata.subscribe(({ changedControllers, changedBrokers, removedBrokers }) => {
+      if (changedBrokers.length + removedBrokers.length > 0) void this.#storeAddresses();
       if (changedControllers) environment.soon(() => this.#reconcile());
     });
     this.#watch();
@@ -180,7 +186,7 @@ export class MetadataQuorum {
     this.#unsubscribe?.();
     this.#timer?.cancel();
     this.#follower?.stop();
-    await Promise.all([this.#changing, this.#trimming]);
+    await Promise.all([this.#changing, this.#trimming, this.#storing]);
     await this.#member?.controller.close();
   }
 
@@ -241,6 +247,16 @@ export class MetadataQuorum {
         await this.#open(named);
       } else if (held && this.#member === undefined) await this.#open(last as ReplicaId);
     }
+  }
+
+  /** Never rejects, because the addresses are only a hint. The next change of a broker tries again. */
+  #storeAddresses(): Promise<void> {
+    const { metadata, log } = this.#options;
+    const update = () => this.#stored.update(metadata.image, this.#isRegisteredIn(metadata.image));
+    this.#storing = this.#storing
+      .then(update)
+      .catch((error: unknown) => log.debug('metadata.addresses-not-stored', { error: messageOf(error) }));
+    return this.#storing;
   }
 
   #isRegisteredIn({ brokers }: MetadataImage): boolean {
@@ -386,6 +402,8 @@ export class MetadataQuorum {
     const { host, store, log } = this.#options;
     const controller = this.#member?.controller;
     this.#member = undefined;
+    // The next start has no checkpoint to take the addresses from.
+    await this.#storeAddresses();
     await this.#bind({ held: false });
     await controller?.close();
     await host.remove(METADATA_GROUP);
@@ -424,7 +442,10 @@ export class MetadataQuorum {
     return new MetadataFollower({
       brokerId: config.nodeId,
       clusterId: cluster.clusterId,
-      addresses: (failures) => (failures < TRIES_OF_KNOWN ? controllerAddresses : allAddresses)(metadata.image, localBroker),
+      addresses: (failures) =>
+        failures < TRIES_OF_KNOWN
+          ? controllerAddresses(metadata.image, localBroker)
+          : [...new Set([...allAddresses(metadata.image, localBroker), ...this.#stored.addresses])],
       connect,
       metadata: store,
       environment,

@@ -220,3 +220,18 @@ test('every broker knows the controller, even a broker outside the quorum, and a
   expect([1, 2, 3].filter((id) => id !== first)).toContain(next);
   expect(await named()).toEqual([next, next, next, next]);
 });
+
+test('a broker without metadata finds controllers that its configuration does not name', async () => {
+  await using world = await ControllersWorld.start();
+  await world.change([4, 5], [1, 2, 3]);
+  await world.controllersAre(4, 5);
+  for (const id of [1, 2, 3]) world.cluster.powerCut(id);
+  await world.settle(world.cluster.start(1));
+  await world.settle(world.cluster.start(2));
+  await world.ready(1);
+  await world.ready(2);
+  // An empty directory has only its configuration, and learns the rest from those two.
+  world.cluster.wipe(3);
+  await world.restart(3);
+  await world.controllersAre(4, 5);
+});
