@@ -20,7 +20,7 @@ export interface TextOptions {
 
 /** Stored offsets depend on this number. */
 const FINGERPRINT_BYTES = 1_024;
-const READ_BYTES = 256 << 10;
+const READ_BYTES = 64 << 10;
 /** No text has this many zero bytes in a row. */
 const HOLE = Buffer.alloc(4);
 

@@ -5,8 +5,6 @@ import { dirname } from 'node:path';
 import { ConnectorError, type Context, defineSink, javaText } from 'flotilla/connect';
 import { fileError, fileSetting, type OpenFile, openFile, readAt, statFile, validateFile } from './regular-file.ts';
 
-/** Each batch costs a sync, so batches are large. */
-const BATCH_SIZE = 20_000;
 /** How long another task may take to finish a write that is under way. */
 const SETTLE_MS = 100;
 const LF = 0x0a;
@@ -17,10 +15,9 @@ export const fileSink = defineSink({
   doc: "Appends each record's value to a file, as a line.",
   config: { file: fileSetting('The file to append to. It is created if it is missing.') },
   validate: validateFile,
-  batchSize: () => BATCH_SIZE,
   async open(context) {
     const appender = new Appender(context);
-    await appender.append('');
+    await appender.flush();
     return appender;
   },
   write(records, { reject }, appender) {
@@ -33,8 +30,9 @@ export const fileSink = defineSink({
       }
     }
     lines.push('');
-    return appender.append(lines.join('\n'));
+    appender.add(lines.join('\n'));
   },
+  flush: (_, appender) => appender.flush(),
   close: (appender) => appender.close(),
 });
 
@@ -43,20 +41,27 @@ class Appender {
   #file: OpenFile | undefined;
   /** The size of the file after the last write, unless somebody else has changed it. */
   #size = 0;
+  #unwritten: Buffer[] = [];
 
   constructor(context: Context<{ readonly file: string }>) {
     this.#context = context;
   }
 
-  /** Resolves once the text is on the disk. */
-  async append(text: string): Promise<void> {
+  add(text: string): void {
+    if (text !== '') this.#unwritten.push(Buffer.from(text));
+  }
+
+  /** Resolves once all text is on the disk. */
+  async flush(): Promise<void> {
+    const parts = this.#unwritten.splice(0);
     const path = await this.#context.realPath(this.#context.config.file);
     try {
       const stats = await statFile(path);
       const file = this.#file !== undefined && this.#file.inode === stats?.ino ? this.#file : await this.#open(path);
-      if (text === '') return;
+      if (parts.length === 0) return;
       const size = Number(stats?.size ?? 0);
-      const bytes = Buffer.from(size !== this.#size && (await this.#endsInHalfALine(file, size)) ? `\n${text}` : text);
+      if (size !== this.#size && (await this.#endsInHalfALine(file, size))) parts.unshift(Buffer.of(LF));
+      const bytes = Buffer.concat(parts);
       this.#context.signal.throwIfAborted();
       // One write keeps the lines of several tasks apart. `appendFile` would make several.
       for (let done = 0; done < bytes.length; ) {

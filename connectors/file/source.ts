@@ -30,7 +30,7 @@ export const fileSource = defineSource({
       doc: 'With `fail`, the task stops at a line that has invalid bytes or NUL. With `replace`, invalid bytes become U+FFFD.',
     },
     'max.line.bytes': { type: 'int', default: 1 << 20, min: 16, max: 64 << 20, doc: 'The task stops at a line that has more bytes.' },
-    'batch.size': { type: 'ignored', doc: 'A batch has the lines of one read, of about 256 KiB.' },
+    'batch.size': { type: 'ignored', doc: 'A batch has the lines of one read, of about 64 KiB.' },
   },
   validate: validateFile,
   checkOffset({ filename }, { position }) {

@@ -94,13 +94,18 @@ export interface SinkDefinition<Declared extends Settings = Settings, State = un
   readonly kind: 'sink';
   /** The most records in one call of `write`. The worker never waits to fill a batch. Default: 500. */
   batchSize?(config: ConfigOf<Declared>): number;
-  /** Connects. The result is passed to `write` and `close`. */
+  /** Connects. The result is passed to `write`, `flush` and `close`. */
   open?(context: SinkContext<ConfigOf<Declared>>): State | Promise<State>;
   /**
    * Resolves once the other system has the records durably. Calls do not overlap, and each partition's records come in order. After a
    * failure, records come again.
    */
   write(records: readonly SinkRecord[], context: SinkContext<ConfigOf<Declared>>, state: State): void | Promise<void>;
+  /**
+   * If a sink has this, `write` may only collect the records, and this makes them durable. The worker calls it when it has no more records
+   * at hand, and at the latest after 8 MiB. Only `write` can reject a record.
+   */
+  flush?(context: SinkContext<ConfigOf<Declared>>, state: State): void | Promise<void>;
   close?(state: State): void | Promise<void>;
 }
 

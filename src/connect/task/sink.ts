@@ -109,14 +109,16 @@ class SinkWriter {
   readonly #batchSize: number;
   #opening: Promise<unknown> | undefined;
   #state: unknown;
-  /** The next write, with the stored form of each record. */
+  /** The next write. */
   #records: SinkRecord[] = [];
-  #stored: StoredRecord[] = [];
-  #bytes = 0;
-  #positions: Map<SinkRecord['origin'], number> | undefined;
+  /** The stored form of each of those records. It is decoded again for the first rejection, because keeping it would be costly. */
+  #stored: Map<SinkRecord['origin'], StoredRecord | undefined> | undefined;
   /** A sink that retries a write may reject a record again. */
   readonly #rejected = new Set<StoredRecord>();
-  /** The batches whose last records are in the next write. */
+  /** The records that the sink has taken, and the bytes that were converted, since the last flush. */
+  #taken = 0;
+  #bytes = 0;
+  /** The batches whose last records are in the next flush. */
   #converted: ReceivedBatch[] = [];
   /** The batch that is being converted, and the offset up to which it is written. */
   #current: { readonly batch: ReceivedBatch; written: number | undefined } | undefined;
@@ -173,7 +175,9 @@ class SinkWriter {
     const { topic, partition } = batch;
     this.#current = { batch, written: undefined };
     for (const stored of batch.records) {
-      if (this.#records.length >= this.#batchSize || this.#bytes >= MAX_WRITE_BYTES) await this.#flush(stored.offset);
+      if (this.#bytes >= MAX_WRITE_BYTES) await this.#flush(stored.offset);
+      else if (this.#records.length >= this.#batchSize)
+        await (this.#plugin.flush === undefined || this.#attempt.stopping.aborted ? this.#flush(stored.offset) : this.#write());
       let record: SinkRecord | null | Promise<SinkRecord | null>;
       try {
         record = this.#pipeline.fromBytes(topic, partition, stored);
@@ -182,9 +186,7 @@ class SinkWriter {
         record = await this.#recover(batch, stored, error);
       }
       this.#bytes += (stored.key?.length ?? 0) + (stored.value?.length ?? 0);
-      if (record === null) continue;
-      this.#records.push(record);
-      this.#stored.push(stored);
+      if (record !== null) this.#records.push(record);
     }
     this.#converted.push(batch);
     this.#current = undefined;
@@ -199,21 +201,29 @@ class SinkWriter {
     return null;
   }
 
-  /** `next` is the first offset of the current batch that is not converted. */
-  async #flush(next?: number): Promise<void> {
-    const { progress, signal, stopping } = this.#attempt;
+  async #write(): Promise<void> {
+    const { signal } = this.#attempt;
     throwIfAborted(signal);
     if (this.#isStale()) throw new OutageError('A partition has moved to another task.');
     if (this.#records.length > 0) await abortable(Promise.resolve(this.#plugin.write(this.#records, this.#context, this.#state)), signal);
+    this.#taken += this.#records.length - this.#rejected.size;
+    [this.#records, this.#stored] = [[], undefined];
+    this.#rejected.clear();
+  }
+
+  /** Makes all converted records durable, and acknowledges them. `next` is the first offset of the current batch that is not converted. */
+  async #flush(next?: number): Promise<void> {
+    const { progress, signal, stopping } = this.#attempt;
+    await this.#write();
+    if (this.#plugin.flush !== undefined) await abortable(Promise.resolve(this.#plugin.flush(this.#context, this.#state)), signal);
     await this.#deadLetters.flush();
-    progress.succeeded(this.#records.length - this.#rejected.size);
+    progress.succeeded(this.#taken);
     for (const batch of this.#converted.splice(0)) {
       batch.ack();
       this.unwritten -= batch.header.recordCount;
     }
     if (this.#current !== undefined) this.#current.written = next;
-    [this.#records, this.#stored, this.#bytes, this.#positions] = [[], [], 0, undefined];
-    this.#rejected.clear();
+    [this.#taken, this.#bytes] = [0, 0];
     // A slow sink may have minutes of work in hand. Stopping between two writes repeats nothing.
     throwIfAborted(next === undefined ? undefined : stopping);
   }
@@ -223,11 +233,18 @@ class SinkWriter {
   }
 
   #reject({ origin }: SinkRecord, error: Error, isTolerated: boolean): void {
-    this.#positions ??= new Map(this.#records.map((record, at) => [record.origin, at]));
-    const stored = this.#stored[this.#positions.get(origin) ?? -1];
+    this.#stored ??= this.#decodeAgain();
+    const stored = this.#stored.get(origin);
     if (stored === undefined) throw new ConnectorError('The sink rejected a record that is not in the batch that it is writing.');
     if (this.#rejected.has(stored)) return;
     this.#deadLetters.add(origin, stored, { stage: 'TASK_PUT', className: classOf(this.#plugin), title: 'The sink', error, isTolerated });
     this.#rejected.add(stored);
+  }
+
+  #decodeAgain(): Map<SinkRecord['origin'], StoredRecord | undefined> {
+    const keyOf = ({ topic, partition }: Omit<SinkRecord['origin'], 'offset'>, offset: number) => `${topic} ${partition} ${offset}`;
+    const batches = this.#current === undefined ? this.#converted : [...this.#converted, this.#current.batch];
+    const all = new Map(batches.flatMap((batch) => batch.records.map((stored) => [keyOf(batch, stored.offset), stored])));
+    return new Map(this.#records.map(({ origin }) => [origin, all.get(keyOf(origin, origin.offset))]));
   }
 }

@@ -16,17 +16,18 @@ import { topicProblem } from '../config/common.ts';
 import { type Attempt, cleanUp, taskContextOf } from './attempt.ts';
 import { Backlog } from './backlog.ts';
 import { Destinations, specByRules } from './destinations.ts';
+import { headerBytes, type PackedRecord, PackedRecords } from './packed-records.ts';
 import { type Failure, NO_HEADERS, type Outgoing, Pipeline, tolerate } from './pipeline.ts';
 
 interface Converted {
-  readonly records: readonly Outgoing[];
+  readonly records: PackedRecords;
   readonly offset: (RecordToSend & { readonly key: string }) | undefined;
   readonly onStored: SourceBatch['onStored'];
 }
 
 const MAX_BACKLOG_BYTES = 2 << 20;
-/** What a record or an empty batch costs in memory, besides its bytes. */
-const OVERHEAD = 100;
+/** What an empty batch costs in memory. */
+const OVERHEAD = 1_000;
 /** A batch's header and a record's framing, which count towards `max.message.bytes`. */
 const FRAMING = 100;
 /** If a worker dies and no other takes over, its open transaction holds up readers for this long. */
@@ -81,20 +82,26 @@ async function takeOver(attempt: Attempt, producer: Producer): Promise<SourceCon
 }
 
 async function read(attempt: Attempt, batches: AsyncIterator<SourceBatch>, pipeline: Pipeline, backlog: Backlog<Converted>): Promise<void> {
+  let bytesPerRecord = 0;
   for (let next = await batches.next(); !next.done; next = await batches.next()) {
     const batch = next.value;
     if (!Array.isArray(batch?.records)) throw new ConnectorError('The source yielded something other than `{ records: [...], offset }`.');
     const { partition = {}, offset, onStored } = batch;
     const stored = offset === undefined ? undefined : offsetRecord(attempt.job.connector, partition, offset);
-    const records = await convert(attempt, pipeline, batch.records, stored);
-    let weight = OVERHEAD;
-    for (const { key, value, headers } of records) weight += OVERHEAD + (key?.length ?? 0) + (value?.length ?? 0) + headerBytes(headers);
-    if (!(await backlog.add({ records, offset: stored, onStored }, weight))) return;
+    const records = new PackedRecords(Math.min(MAX_BACKLOG_BYTES, Math.ceil(1.05 * bytesPerRecord * batch.records.length)));
+    await convert(attempt, pipeline, batch.records, records, stored);
+    if (batch.records.length > 0) bytesPerRecord = records.size / batch.records.length;
+    if (!(await backlog.add({ records, offset: stored, onStored }, OVERHEAD + records.weight))) return;
   }
 }
 
-async function convert(attempt: Attempt, pipeline: Pipeline, given: readonly SourceRecord[], offset: Converted['offset']) {
-  const records: Outgoing[] = [];
+async function convert(
+  attempt: Attempt,
+  pipeline: Pipeline,
+  given: readonly SourceRecord[],
+  into: PackedRecords,
+  offset: Converted['offset'],
+) {
   for (const each of given) {
     const record = complete(each);
     let outgoing: Outgoing | null | Promise<Outgoing | null>;
@@ -106,9 +113,8 @@ async function convert(attempt: Attempt, pipeline: Pipeline, given: readonly Sou
       if (!('result' in outcome)) skip(attempt, outcome, record.topic, offset);
       outgoing = 'result' in outcome ? outcome.result : null;
     }
-    if (outgoing !== null) records.push(outgoing);
+    if (outgoing !== null) into.add(outgoing);
   }
-  return records;
 }
 
 function complete({
@@ -138,7 +144,7 @@ async function store(attempt: Attempt, producer: Producer, backlog: Backlog<Conv
   for (let batches = await backlog.take(); batches.length > 0; batches = await backlog.take()) {
     const limits = new Map<string, number>();
     for (const { records } of batches)
-      for (const { topic } of records)
+      for (const topic of records.topics)
         if (!limits.has(topic)) limits.set(topic, topicProblem(topic) ? 0 : await destinations.prepare(topic));
     const isEmpty = limits.size === 0 && batches.every(({ offset }) => offset === undefined);
     progress.succeeded(isEmpty ? 0 : await producer.transaction((tx) => send(attempt, tx, batches, limits), { signal }));
@@ -179,16 +185,9 @@ async function send(
 }
 
 /** A broker's refusal would abort the whole transaction, and could not say which record to skip. */
-function checkFit({ topic, key, value, headers }: Outgoing, limit: number, isCompressed: boolean): void {
+function checkFit({ topic, key, value, headers }: PackedRecord, limit: number, isCompressed: boolean): void {
   if (limit === 0) throw new DataError(topicProblem(topic) ?? '');
-  if (isCompressed || 3 * ((key?.length ?? 0) + (value?.length ?? 0) + headerBytes(headers)) + FRAMING <= limit) return;
-  const bytesOf = (data: Outgoing['key']) => (typeof data === 'string' ? new TextEncoder().encode(data) : data)?.length ?? 0;
-  const size = bytesOf(key) + bytesOf(value) + headerBytes(headers);
-  if (size + FRAMING > limit) throw new DataError(`The record has ${size} bytes, and the topic's max.message.bytes is ${limit}.`);
-}
-
-function headerBytes(headers: Outgoing['headers']): number {
-  let bytes = 0;
-  for (const { key, value } of headers) bytes += key.length + (value?.length ?? 0);
-  return bytes;
+  const size = (key?.length ?? 0) + (value?.length ?? 0) + headerBytes(headers);
+  if (!isCompressed && size + FRAMING > limit)
+    throw new DataError(`The record has ${size} bytes, and the topic's max.message.bytes is ${limit}.`);
 }

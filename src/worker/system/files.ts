@@ -14,12 +14,33 @@ export interface FileLimits {
 /** Linux's limit. */
 const MAX_LINKS = 40;
 
-/** Implements `System.realPath`. A refusal does not tell whether the file exists, or where a link leads. */
-export async function realPathWithin({ roots, forbidden = [] }: FileLimits, path: string): Promise<string> {
+const TRUST_MS = 5_000;
+
+/**
+ * Implements `System.realPath`. A connector asks at each poll, and resolving the limits takes dozens of system calls. So a real path that
+ * was allowed stays allowed for a few seconds. The connector's own path is resolved every time.
+ */
+export function realPathOf(limits: FileLimits, monotonicMs: () => number): (path: string) => Promise<string> {
+  const allowed = new Set<string>();
+  let sinceMs = monotonicMs();
+  return async (path) => {
+    if (monotonicMs() - sinceMs > TRUST_MS) {
+      allowed.clear();
+      sinceMs = monotonicMs();
+    }
+    const real = await realPathWithin(limits, path, allowed);
+    allowed.add(real);
+    return real;
+  };
+}
+
+/** `allowed` has real paths that need no check. A refusal does not tell whether the file exists, or where a link leads. */
+export async function realPathWithin({ roots, forbidden = [] }: FileLimits, path: string, allowed?: ReadonlySet<string>): Promise<string> {
   const advice = "The worker's operator can add a directory to flotilla.connect.file.roots.";
   const [first] = roots;
   if (first === undefined) throw new ConnectorError(`Connectors may not use files on this worker. ${advice}`);
   const real = await resolveLinks(resolve(first, path), MAX_LINKS).catch(() => undefined);
+  if (real !== undefined && allowed?.has(real)) return real;
   const isBelow = async (directories: readonly string[]) => {
     const resolved = await Promise.all(directories.map((each) => resolveLinks(resolve(each), MAX_LINKS)));
     return resolved.some((directory) => contains(directory, real ?? ''));

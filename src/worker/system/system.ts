@@ -1,7 +1,7 @@
 /** A connector's way to the files and hosts of this machine. */
 import { must } from '../../base/assert.ts';
 import type { System } from '../../connect/index.ts';
-import { type FileLimits, realPathWithin } from './files.ts';
+import { type FileLimits, realPathOf } from './files.ts';
 import { HostLimits } from './hosts.ts';
 import { HttpClient } from './http-client.ts';
 
@@ -17,7 +17,7 @@ export function nodeSystem(limits: SystemLimits): System & { close(): void } {
   const client = new HttpClient(hosts);
   let turn = 0;
   return {
-    realPath: (path) => realPathWithin(limits.files, path),
+    realPath: realPathOf(limits.files, () => performance.now()),
     // Taking turns lets a retry reach another of the host's addresses.
     address: async (host, port) => {
       const all = await hosts.addresses(host, port);

@@ -1,7 +1,7 @@
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { realPathWithin } from '../../../src/worker/system/files.ts';
+import { realPathOf, realPathWithin } from '../../../src/worker/system/files.ts';
 import { temporaryDirectory } from '../../connectors/kit.ts';
 
 /** All links lead to places within the test's own directory. */
@@ -27,7 +27,7 @@ function tree() {
   };
   for (const [link, target] of Object.entries(links)) symlinkSync(target, at(link));
   const limits = { roots: [at('root'), at('second')], forbidden: [at('root/data')] };
-  return { at, resolve: (path: string) => realPathWithin(limits, path) };
+  return { at, limits, resolve: (path: string) => realPathWithin(limits, path) };
 }
 
 it.each([
@@ -82,4 +82,20 @@ it('a root and a forbidden directory may be links, or may not exist yet', async 
 
 it('without roots, no file is allowed', async () => {
   await expect(realPathWithin({ roots: [] }, tree().at('root/file'))).rejects.toThrow('may not use files on this worker');
+});
+
+it('an allowed path is refused at once if it leads elsewhere, and within seconds if a limit moves to it', async () => {
+  const { at, limits } = tree();
+  let nowMs = 0;
+  const resolve = realPathOf(limits, () => nowMs);
+  const link = (path: string, target: string) => {
+    rmSync(at(path), { recursive: true });
+    symlinkSync(target, at(path));
+  };
+  expect(await resolve('to-file')).toBe(at('root/file'));
+  link('root/to-file', '../outside/file');
+  await expect(resolve('to-file')).rejects.toThrow('is not below');
+  link('root/data', 'file');
+  nowMs += 5_001;
+  await expect(resolve('file')).rejects.toThrow('belongs to Flotilla');
 });
