@@ -46,11 +46,12 @@ export class Events {
     const { config } = context;
     const about = { connectorLogicalName: config['topic.prefix'], taskId: '0', connectorName: 'postgresql', runId: randomUUID() };
     const headers = Object.entries(about).map(
-      ([name, value]): Header => ({ key: `__debezium.context.${name}`, schema: { type: 'string' }, value }),
+      ([name, value]): Header => Object.freeze({ key: `__debezium.context.${name}`, schema: { type: 'string' as const }, value }),
     );
     this.#context = context;
     this.#config = config;
-    this.#headers = config['extended.headers.enabled'] ? headers : [];
+    // The worker converts frozen headers only once.
+    this.#headers = config['extended.headers.enabled'] ? Object.freeze(headers) : [];
     this.#skipped = new Set(config['skipped.operations']);
     this.#binary = binaryForm(config);
     this.#messageSchema = messageSchema(this.#binary.schema);

@@ -41,6 +41,22 @@ describe('a source', () => {
     expect(await connect.ask((all, call) => all.topics('in', call))).toEqual(['rows']);
   });
 
+  it('stores the headers that each record had, whether their list is frozen or changes', async () => {
+    const frozen = (value: string) => Object.freeze([Object.freeze({ key: 'h', value })]);
+    const [a, b, changing] = [frozen('a'), frozen('b'), [{ key: 'h', value: 'c' }]];
+    const headed = defineSource({
+      ...{ name: 'headed', doc: 'Yields headers.', config: {} },
+      async *read() {
+        yield { records: [a, a, b, a, changing].map((headers) => ({ topic: 'rows', value: 1, headers })) };
+        changing[0] = { key: 'h', value: 'd' };
+        yield { records: [{ topic: 'rows', value: 1, headers: changing }] };
+      },
+    });
+    const { cluster, connect } = await start({ plugins: [headed] });
+    await connect.create('in', { 'connector.class': 'headed' });
+    expect((await cluster.records('rows', { count: 6 })).map(({ headers }) => headers['h'])).toEqual([...'aabacd']);
+  });
+
   it('repeats nothing after its worker is killed', async () => {
     const { system, connect, cluster, values } = await start();
     system.insert('a', ...upTo(300));

@@ -39,6 +39,8 @@ export class Pipeline {
   readonly #steps: readonly { readonly apply: Transform; readonly stage: Stage }[];
   /** The stage that is running. */
   #stage: Stage;
+  /** Some sources give every record the same headers. They are converted once. */
+  #constant: { readonly topic: string; readonly given: readonly Header[]; readonly written: Outgoing['headers'] } | undefined;
 
   private constructor(attempt: Attempt, converters: Readonly<Record<Part, Converter>>) {
     const { resolved, environment: clock } = attempt;
@@ -134,17 +136,14 @@ export class Pipeline {
     key: Outgoing['key'],
     value: Outgoing['key'],
   ): Eventually<Outgoing> {
+    if (this.#constant?.given === headers && this.#constant.topic === topic)
+      return { topic, key, value, headers: this.#constant.written, timestamp, partition };
     this.#stage = this.#stages.header;
     const values = headers.map((header) => this.#converters.header.write(topic, header.schema, header.value));
     const finish = (all: readonly Outgoing['key'][]) => {
-      return {
-        topic,
-        key,
-        value,
-        headers: headers.map((header, at) => ({ key: header.key, value: all[at] ?? null })),
-        timestamp,
-        partition,
-      };
+      const written = headers.map((header, at) => ({ key: header.key, value: all[at] ?? null }));
+      if (isConstant(headers)) this.#constant = { topic, given: headers, written };
+      return { topic, key, value, headers: written, timestamp, partition };
     };
     return values.some((each) => each instanceof Promise) ? Promise.all(values).then(finish) : finish(values as Outgoing['key'][]);
   }
@@ -185,6 +184,10 @@ export class Pipeline {
     const record = this.#transform(read, 0);
     return record instanceof Promise ? record.then((each) => withOrigin(each, read)) : withOrigin(record, read);
   }
+}
+
+function isConstant(headers: readonly Header[]): boolean {
+  return Object.isFrozen(headers) && headers.every((header) => Object.isFrozen(header) && typeof header.value !== 'object');
 }
 
 /** A user's transform may build a new record, and leave out where it came from. */
