@@ -18,19 +18,19 @@ export interface Sample {
 }
 
 /** Whether, for every rate, the median of the last minute is at most 5% above the median of the minute before. */
-export function hasStoppedRising(samples: readonly Sample[]): boolean {
-  const last = lastWindow(samples);
-  const previous = last && lastWindow(samples.slice(0, -last.length));
+export function hasStoppedRising(samples: readonly Sample[], windowSeconds = WINDOW_SECONDS): boolean {
+  const last = lastWindow(samples, windowSeconds);
+  const previous = last && lastWindow(samples.slice(0, -last.length), windowSeconds);
   if (last === undefined || previous === undefined) return false;
   const medianOf = (window: readonly Sample[], at: number) => median(window.map(({ rates }) => rates[at] ?? Number.NaN));
   return (last[0]?.rates ?? []).every((_, at) => medianOf(last, at) <= TOLERANCE * medianOf(previous, at));
 }
 
 /** Returns undefined if the samples do not fill a window. */
-function lastWindow(samples: readonly Sample[]): readonly Sample[] | undefined {
+function lastWindow(samples: readonly Sample[], windowSeconds: number): readonly Sample[] | undefined {
   for (let count = MIN_WINDOW_SAMPLES; count <= samples.length; count++) {
     const window = samples.slice(-count);
-    if (sum(window.map(({ seconds }) => seconds)) >= WINDOW_SECONDS) return window;
+    if (sum(window.map(({ seconds }) => seconds)) >= windowSeconds) return window;
   }
   return undefined;
 }
@@ -38,6 +38,8 @@ function lastWindow(samples: readonly Sample[]): readonly Sample[] | undefined {
 export interface WarmUp {
   /** No further run starts after this time. */
   readonly maxSeconds: number;
+  /** Replaces the minute of the rule. Never shorten it for a JVM. */
+  readonly windowSeconds?: number | undefined;
   /** Receives one line with the outcome. */
   readonly print: (line: string) => void;
   readonly nowMs?: () => number;
@@ -47,7 +49,7 @@ export interface WarmUp {
 export async function warmUp(
   system: string,
   run: () => Promise<readonly number[]>,
-  { maxSeconds, print, nowMs = () => performance.now() }: WarmUp,
+  { maxSeconds, windowSeconds, print, nowMs = () => performance.now() }: WarmUp,
 ): Promise<void> {
   const samples: Sample[] = [];
   const elapsed = () => sum(samples.map(({ seconds }) => seconds));
@@ -55,8 +57,8 @@ export async function warmUp(
     const startMs = nowMs();
     const rates = await run();
     samples.push({ seconds: (nowMs() - startMs) / 1000, rates });
-  } while (!hasStoppedRising(samples) && elapsed() < maxSeconds);
-  const outcome = hasStoppedRising(samples) ? 'warm after' : 'NOT WARM at the limit, after';
+  } while (!hasStoppedRising(samples, windowSeconds) && elapsed() < maxSeconds);
+  const outcome = hasStoppedRising(samples, windowSeconds) ? 'warm after' : 'NOT WARM at the limit, after';
   const curve = samples.map(({ rates }) => rates.map(Math.round).join('/')).join(' ');
   print(`${system}: ${outcome} ${Math.round(elapsed())} s (rates: ${curve})`);
 }

@@ -177,6 +177,12 @@ function kill(pid: number): void {
   }
 }
 
+/** Suspends a process during `run`. */
+export async function whileFrozen(pid: number, run: () => Promise<void>): Promise<void> {
+  process.kill(pid, 'SIGSTOP');
+  await run().finally(() => process.kill(pid, 'SIGCONT'));
+}
+
 /** The total CPU time that these processes have used so far. */
 export function cpuSecondsOf(pids: readonly number[]): number {
   return sum(pids.map((pid) => usageOf(pid)?.cpuSeconds ?? Number.NaN));

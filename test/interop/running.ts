@@ -49,6 +49,10 @@ export class Running implements AsyncDisposable {
     });
   }
 
+  get pid(): number {
+    return this.#child.pid ?? Number.NaN;
+  }
+
   get out(): string {
     return this.#out;
   }

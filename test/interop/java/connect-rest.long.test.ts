@@ -8,6 +8,7 @@ import { freePorts, TemporaryDirectory, until } from '../../processes.ts';
 import { type Answer, ask, openWorker } from '../../worker/http/rig.ts';
 import { Running } from '../running.ts';
 import { JAVA, jarsOf, KAFKA_VERSION, kafkaJars } from './jvm.ts';
+import { CONNECT_DISTRIBUTED, connectSettings } from './real-connect.ts';
 
 const files = new TemporaryDirectory();
 const started = new AsyncDisposableStack();
@@ -27,13 +28,12 @@ beforeAll(async () => {
   for (const { client } of [theirs, own]) await client.admin.createTopic({ name: 'lines', partitions: 1 });
   kafka = `http://127.0.0.1:${await freePorts(1)}`;
   const settings = [
-    ...[`bootstrap.servers=${theirs.bootstrap}`, 'group.id=oracle', `listeners=${kafka}`, 'plugin.discovery=service_load'],
-    ...['config', 'offset', 'status'].flatMap((each) => [`${each}.storage.topic=${each}`, `${each}.storage.replication.factor=1`]),
-    ...['offset.storage.partitions=1', 'status.storage.partitions=1', 'offset.flush.interval.ms=500'],
+    ...connectSettings(theirs.bootstrap, kafka, 1),
+    'offset.flush.interval.ms=500',
     ...Object.entries(CONVERTERS).map((pair) => pair.join('=')),
   ];
   await writeFile(files.join('worker.properties'), settings.join('\n'));
-  started.use(await java('org.apache.kafka.connect.cli.ConnectDistributed', files.join('worker.properties')));
+  started.use(await java(CONNECT_DISTRIBUTED, files.join('worker.properties')));
   const cluster = { bootstrap: own.bootstrap };
   ours = (await started.use(await openWorker({ cluster, plugins: [fileSource, fileSink], fileRoots: [files.join('.')] })).start()).url;
   await until(async () => (await ask(kafka, 'GET /health').catch(() => undefined))?.status === 200);
