@@ -22,6 +22,11 @@ describe('a rate has stopped rising', () => {
     expect([80, 105, 106].map(after)).toEqual([true, true, false]);
   });
 
+  test('within shorter windows, if they are asked for', () => {
+    const samples = Array.from({ length: 6 }, () => ({ seconds: 5, rates: [100] }));
+    expect([hasStoppedRising(samples), hasStoppedRising(samples, 15)]).toEqual([false, true]);
+  });
+
   test('not because one run stalled, or one early run was lucky', () => {
     expect(hasStoppedRising(samplesOf([80, 80, 80, 100, 100, 1]))).toBe(false);
     expect(hasStoppedRising(samplesOf([80, 200, 80, 100, 100, 100]))).toBe(false);
