@@ -29,13 +29,17 @@ export class FileCopy {
   }
 
   /** Resolves once a first line has passed through. */
-  static async start(worker: Worker, converters: Config): Promise<FileCopy> {
+  static async start(worker: Worker, converters: Config, { isSinkFirst = false } = {}): Promise<FileCopy> {
     const copy = new FileCopy(worker);
     const topic = copy.#topic;
     for (const file of [copy.#input, copy.#output]) writeFileSync(file, '');
     await worker.side.observer.request('create', topic);
-    await worker.create(copy.source, { 'connector.class': 'FileStreamSource', file: copy.#input, topic, ...converters });
-    await worker.create(copy.sink, { 'connector.class': 'FileStreamSink', file: copy.#output, topics: topic, ...converters });
+    const connectors: [string, Config][] = [
+      [copy.source, { 'connector.class': 'FileStreamSource', file: copy.#input, topic }],
+      [copy.sink, { 'connector.class': 'FileStreamSink', file: copy.#output, topics: topic }],
+    ];
+    for (const [name, config] of isSinkFirst ? connectors.toReversed() : connectors)
+      await worker.create(name, { ...config, ...converters });
     copy.append(1);
     await copy.#arrival();
     return copy;

@@ -131,7 +131,8 @@ export async function noteKill(side: Side, plan: Plan, output: Output): Promise<
   await using first = await Worker.start(side);
   await using second = await Worker.start(side);
   const copy = await FileCopy.start(first, plan.converters.file);
-  const copies = [copy, await FileCopy.start(first, plan.converters.file)];
+  // The workers get new tasks in turn, so this order gives each a source and a sink.
+  const copies = [copy, await FileCopy.start(first, plan.converters.file, { isSinkFirst: true })];
   const appendToAll = () => {
     for (const each of copies) each.append(1);
   };

@@ -5,7 +5,8 @@ import type { Status } from '../../test/worker/processes.ts';
 import { cpuSecondsOf, PeerError, pause } from '../peers/system.ts';
 import type { Side } from './sides.ts';
 
-const WITHIN_MS = 120_000;
+/** Long enough for a JVM to start on a busy machine. */
+const WITHIN_MS = 300_000;
 const STOP_WITHIN_MS = 20_000;
 const KEPT_LOG_CHARACTERS = 3000;
 
