@@ -1,6 +1,6 @@
 /** A file source and a file sink, with a topic between them. */
 import { appendFileSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
-import { PeerError, pause, whileFrozen } from '../peers/system.ts';
+import { pause, whileFrozen } from '../peers/system.ts';
 import { firstMissing, LINE_BYTES, lines } from './lines.ts';
 import type { Config, Round, Worker } from './worker.ts';
 
@@ -72,8 +72,9 @@ export class FileCopy {
   async check(): Promise<void> {
     await this.#arrival();
     const count = this.#written - this.#checked;
-    if (!readFileSync(this.#output).equals(lines(this.#checked, count)))
-      throw new PeerError(`${this.#worker.side.name}'s copy of lines ${this.#checked} to ${this.#written} differs from the original.`);
+    const copy = readFileSync(this.#output);
+    if (!copy.equals(lines(this.#checked, count)))
+      throw this.#worker.failure(`The copy of ${count} lines differs from the original, and has ${copy.length / LINE_BYTES}`);
     this.#checked = this.#written;
     truncateSync(this.#output);
     await this.#worker.side.observer.request('trim', this.#topic);

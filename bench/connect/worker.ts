@@ -69,12 +69,14 @@ export class Worker implements AsyncDisposable {
   async until(what: string, condition: () => boolean | Promise<boolean>, everyMs = 5): Promise<void> {
     const deadline = performance.now() + WITHIN_MS;
     while (!(await condition())) {
-      if (this.#process.hasEnded || performance.now() > deadline) {
-        const log = this.#process.said.slice(-KEPT_LOG_CHARACTERS);
-        throw new PeerError(`Waited in vain for ${what} at ${this.side.name}'s worker. Its log ends with:\n${log}`);
-      }
+      if (this.#process.hasEnded || performance.now() > deadline) throw this.failure(`Waited in vain for ${what}`);
       await pause(everyMs);
     }
+  }
+
+  /** Returns an error with the end of the worker's log. */
+  failure(problem: string): PeerError {
+    return new PeerError(`${problem}. The log of ${this.side.name}'s worker ends with:\n${this.#process.said.slice(-KEPT_LOG_CHARACTERS)}`);
   }
 
   /** Counts the time, and the CPU time of the worker and the brokers, until `arrival` of the records. */
