@@ -16,6 +16,8 @@ export interface Server {
 export interface ListedTable extends TableName {
   readonly oid: number;
   readonly isPartitioned: boolean;
+  /** Whether it has partitions, or tables that inherit from it. */
+  readonly hasChildren: boolean;
   readonly isLogged: boolean;
   /** The OIDs of the partitioned tables that it is a part of. */
   readonly ancestors: readonly number[];
@@ -88,7 +90,7 @@ export async function listTables(sql: Connection, filters: Filters): Promise<Lis
   const tables = await sql.query<ListedTable>(
     'list the tables',
     `SELECT c.oid, n.nspname AS schema, c.relname AS name, c.relkind = 'p' AS "isPartitioned", c.relpersistence = 'p' AS "isLogged",
-       ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid) AS ancestors
+       c.relhassubclass AS "hasChildren", ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid) AS ancestors
      FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.relkind IN ('r', 'p') ORDER BY c.oid`,
   );
   return tables.filter(filters.table);

@@ -21,7 +21,9 @@ const NO_TABLES = 'No table matches the include and exclude lists. A table is ma
  * Returns whether a partition's changes arrive as those of its partitioned table.
  */
 export async function preparePublication(context: Context<Config>, sql: Connection, tables: readonly ListedTable[], isResuming: boolean) {
-  const { 'publication.name': name, 'publication.autocreate.mode': mode, 'publish.via.partition.root': isViaRoot } = context.config;
+  const { 'publication.name': name, 'publication.autocreate.mode': mode } = context.config;
+  // A publication of all tables may serve other connectors too, which expect the partitions' names.
+  const isViaRoot = context.config['publish.via.partition.root'] || (mode === 'filtered' && hasOnlyRoots(tables));
   const [found] = await sql.query<Publication>(
     'look for the publication',
     `SELECT puballtables AS "isForAll", pubviaroot AS "isViaRoot",
@@ -48,6 +50,11 @@ export async function preparePublication(context: Context<Config>, sql: Connecti
       await sql.query(`set the tables of the publication ${name}`, `ALTER PUBLICATION ${quoted(name)} SET TABLE ${list}`);
   }
   return found?.isViaRoot ?? isViaRoot;
+}
+
+/** Whether a partitioned table is captured and no partition is. Changes under the partitions' names would all be dropped. */
+function hasOnlyRoots(tables: readonly ListedTable[]): boolean {
+  return tables.some((table) => table.isPartitioned && table.hasChildren) && tables.every(({ ancestors }) => ancestors.length === 0);
 }
 
 /** Warns about published tables that can no longer be updated, and about captured tables whose changes do not arrive. */

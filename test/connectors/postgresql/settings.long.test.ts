@@ -114,6 +114,18 @@ describe('the publication', () => {
     await capture.until(async () => expect(await topicsOf(capture)).toHaveLength(Object.keys(expected).length));
     expect(capture.warnings).toEqual([]);
   });
+
+  // https://github.com/spiceai/spiceai/issues/11290
+  test('has the changes of a partitioned table whose partitions are not in the lists', async () => {
+    const { start, stop, resume, sql, changes, warnings } = await setUp(server, PARTITIONED);
+    await start({ 'publication.autocreate.mode': 'filtered', 'table.include.list': 'public.t' });
+    expect(warnings).toEqual([]);
+    await sql('INSERT INTO t VALUES (2)');
+    await stop();
+    await resume();
+    await sql('INSERT INTO t VALUES (12)');
+    expect(brief(await changes('t', 4))).toEqual(['r:1', 'r:11', 'c:2', 'c:12']);
+  });
 });
 
 describe('records', () => {
