@@ -57,7 +57,7 @@ function hasOnlyRoots(tables: readonly ListedTable[]): boolean {
   return tables.some((table) => table.isPartitioned && table.hasChildren) && tables.every(({ ancestors }) => ancestors.length === 0);
 }
 
-/** Warns about published tables that can no longer be updated, and about captured tables whose changes do not arrive. */
+/** Warns about published tables that can no longer be updated, and about captured tables whose changes are missing or mislead. */
 export async function warnAboutPublication({ config, log }: Context<Config>, sql: Connection, tables: readonly ListedTable[]) {
   const published = await sql.query<{ oid: number; schema: string; name: string; isBlocked: boolean }>(
     'list the published tables',
@@ -82,5 +82,11 @@ export async function warnAboutPublication({ config, log }: Context<Config>, sql
     'postgresql.table-not-published',
     tables.filter(({ oid }) => !oids.has(oid)),
     'Their changes do not arrive. Add them to the publication. A partitioned table needs publish_via_partition_root.',
+  );
+  warn(
+    'postgresql.key-deferrable',
+    tables.filter(({ hasDeferrableKey }) => hasDeferrableKey),
+    'If two rows share a key for a moment, a consumer that keeps the latest record of each key loses one. ' +
+      'Make the key NOT DEFERRABLE, or choose another with message.key.columns.',
   );
 }

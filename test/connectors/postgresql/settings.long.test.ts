@@ -126,6 +126,15 @@ describe('the publication', () => {
     await sql('INSERT INTO t VALUES (12)');
     expect(brief(await changes('t', 4))).toEqual(['r:1', 'r:11', 'c:2', 'c:12']);
   });
+
+  test('gives a warning for a deferrable key, whose changes can end with the delete of a row that exists', async () => {
+    const table = 'CREATE TABLE t (id int PRIMARY KEY DEFERRABLE); ALTER TABLE t REPLICA IDENTITY FULL; INSERT INTO t VALUES (1), (2)';
+    const { start, sql, changes, warnings } = await setUp(server, `${table}; CREATE TABLE other (id int PRIMARY KEY)`);
+    await start();
+    expect(warnings).toMatchObject([{ event: 'postgresql.key-deferrable', tables: 'public.t' }]);
+    await sql('UPDATE t SET id = id + 1');
+    expect(brief(await changes('t', 8)).slice(4)).toEqual(['c:2', 'd:2', 'tombstone', 'c:3']);
+  });
 });
 
 describe('records', () => {
