@@ -19,6 +19,8 @@ export interface ListedTable extends TableName {
   /** Whether it has partitions, or tables that inherit from it. */
   readonly hasChildren: boolean;
   readonly hasDeferrableKey: boolean;
+  /** Whether policies choose the rows that this user can read. */
+  readonly hasRowSecurity: boolean;
   readonly isLogged: boolean;
   /** The OIDs of the partitioned tables that it is a part of. */
   readonly ancestors: readonly number[];
@@ -92,6 +94,7 @@ export async function listTables(sql: Connection, filters: Filters): Promise<Lis
     'list the tables',
     `SELECT c.oid, n.nspname AS schema, c.relname AS name, c.relkind = 'p' AS "isPartitioned", c.relpersistence = 'p' AS "isLogged",
        EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND NOT indimmediate) AS "hasDeferrableKey",
+       row_security_active(c.oid) AS "hasRowSecurity",
        c.relhassubclass AS "hasChildren", ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid) AS ancestors
      FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.relkind IN ('r', 'p') ORDER BY c.oid`,
   );

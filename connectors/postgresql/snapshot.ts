@@ -25,6 +25,8 @@ interface Held {
   readonly mark: string;
 }
 
+const ROW_SECURITY = 'The snapshot has only the rows that policies show to database.user. Give it BYPASSRLS, and take a new snapshot.';
+
 /** Each batch's offset says which table is being read. The last one says that the snapshot is complete. */
 export async function* readSnapshot(session: Session, { reader, lsn, from, isViaRoot }: Snapshot): AsyncGenerator<SourceBatch> {
   const { config, filters, events, partition, log } = session;
@@ -40,6 +42,7 @@ export async function* readSnapshot(session: Session, { reader, lsn, from, isVia
   let held: Held | undefined;
   for (const listed of tables) {
     await lock(reader, listed);
+    if (listed.hasRowSecurity) log.warn('postgresql.row-security', { table: dotted(listed), advice: ROW_SECURITY });
     const table = new Table(await describeTable(reader, listed), session);
     for await (const rows of reader.rows(`read ${dotted(listed)}`, selectOf(session, listed, table)).batches(config['max.batch.size'])) {
       const records: SourceRecord[] = [];

@@ -42,6 +42,18 @@ describe('snapshot.mode', () => {
     expect(brief(await changes('t', expected.length))).toEqual(expected);
   });
 
+  test('initial gives a warning if row security hides rows from it', async () => {
+    const { start, changes, warnings } = await setUp(
+      server,
+      `${TABLE} INSERT INTO t VALUES (2); CREATE TABLE open (id int PRIMARY KEY); CREATE PUBLICATION dbz_publication FOR ALL TABLES;
+       CREATE USER tenant REPLICATION PASSWORD 'of-tenant'; GRANT SELECT ON t, open TO tenant;
+       ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON t USING (id = 1)`,
+    );
+    await start({ 'database.user': 'tenant', 'database.password': 'of-tenant' });
+    expect(brief(await changes('t'))).toEqual(['r:1']);
+    expect(warnings).toMatchObject([{ event: 'postgresql.row-security', table: 'public.t' }]);
+  });
+
   test('initial_only leaves no slot and no publication, and can read with a statement of yours', async () => {
     const capture = await setUp(server, `${TABLE} INSERT INTO t VALUES (2); CREATE TABLE u AS SELECT 1 AS id`);
     const overrides = {
