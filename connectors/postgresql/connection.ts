@@ -1,7 +1,7 @@
 /** A connection to PostgreSQL. Its errors say whether waiting can help. */
 import type { ConnectionOptions } from 'node:tls';
 import { ConnectorError, type Context, isOutage, OutageError } from 'flotilla/connect';
-import type { Client, ClientConfig, Submittable } from 'pg';
+import type { Client, ClientConfig, QueryConfig, Submittable } from 'pg';
 import type { Config } from './config.ts';
 import type { TableName } from './filters.ts';
 import { Inbox } from './inbox.ts';
@@ -15,6 +15,8 @@ const SESSION = [
   ...['DateStyle=ISO', 'IntervalStyle=postgres', 'TimeZone=UTC', 'bytea_output=hex', 'extra_float_digits=3'],
   ...['standard_conforming_strings=on', 'statement_timeout=0', 'idle_in_transaction_session_timeout=0'],
 ];
+/** Older servers lack these two, and would refuse a login that names them. */
+const NO_TIMEOUTS = `SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('idle_session_timeout', 'transaction_timeout')`;
 /** Lost connections, lack of resources, shutdowns, conflicts, and objects that are in use. */
 const PASSING_STATE = /^(?:080|53[0-3]|57|40|55006|55P03)/;
 /** pg's own errors have no codes. */
@@ -73,6 +75,7 @@ export class Connection implements Disposable {
       const connection = new Connection(new pg.Client(optionsOf(context.config, host, tls, purpose)), context);
       try {
         await connection.#client.connect();
+        await connection.#client.query({ text: NO_TIMEOUTS, query_timeout: CONNECT_TIMEOUT_MS } as QueryConfig);
         return connection;
       } catch (error) {
         connection.close();

@@ -54,6 +54,17 @@ describe('snapshot.mode', () => {
     expect(warnings).toMatchObject([{ event: 'postgresql.row-security', table: 'public.t' }]);
   });
 
+  test('initial and the stream outlast idle_session_timeout', async () => {
+    const { database, start, sql, until, changes, warnings } = await setUp(server, TABLE);
+    await sql(`CREATE USER idler SUPERUSER PASSWORD 'of-idler'; ALTER USER idler SET idle_session_timeout = '1s'`);
+    await start({ 'database.user': 'idler', 'database.password': 'of-idler' });
+    const sessions = `SELECT FROM pg_stat_activity WHERE datname = '${database}' AND usename = 'idler' AND backend_type = 'client backend'`;
+    await until(async () => (await sql(`${sessions} AND state_change > now() - interval '1.5s'`)).length === 0);
+    await sql('INSERT INTO t VALUES (2)');
+    expect(brief(await changes('t', 2))).toEqual(['r:1', 'c:2']);
+    expect(warnings).toEqual([]);
+  });
+
   test('initial_only leaves no slot and no publication, and can read with a statement of yours', async () => {
     const capture = await setUp(server, `${TABLE} INSERT INTO t VALUES (2); CREATE TABLE u AS SELECT 1 AS id`);
     const overrides = {
