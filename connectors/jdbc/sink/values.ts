@@ -1,7 +1,7 @@
 /** Chooses the type of a new column, and writes a value as text that its column's type reads. PostgreSQL checks that text. */
 import { type Data, DataError, Decimal, JsonNumber, LOGICAL, type Schema, type Struct, type Value } from 'flotilla/connect';
 import type { Column } from '../catalog.ts';
-import { dateText, floorDivide, INFINITE_DAYS, INFINITY, parseTimestamp, timestampText, timeText, type Zone } from '../time.ts';
+import { dateText, floorDivide, INFINITY, parseTimestamp, timestampText, timeText, type Zone } from '../time.ts';
 
 /** The logical types of the fields in `timestamp.fields.list`. */
 export const COUNTED = { microseconds: 'flotilla.MicroInstant', nanoseconds: 'flotilla.NanoInstant' } as const;
@@ -37,6 +37,8 @@ const COUNTS = new Map<string | undefined, Counted>([
 const PLAIN_COUNTS = new Map(Object.entries({ date: DAYS, time: TIME, timestamp: INSTANT, timestamptz: INSTANT }));
 /** The year 10000, in nanoseconds. A plain number beyond it has another unit. */
 const MAX_PLAIN = 253_402_300_800_000n * MILLIS;
+/** Debezium's `infinity`. Its `-infinity` and the JDBC driver's two are further from 1970, and PostgreSQL's last day is nearer. */
+const MIN_INFINITE_DAYS = 2_146_033_979;
 
 const VARIABLE_DECIMAL = 'io.debezium.data.VariableScaleDecimal';
 const JSON_TEXT = 'io.debezium.data.Json';
@@ -168,7 +170,7 @@ function plainNumberText(digits: string, type: string, zone: Zone): string {
 }
 
 function isInfinite(count: bigint, { kind }: Counted): boolean {
-  return (count < 0n ? -count : count) >= (kind === 'date' ? INFINITE_DAYS : INFINITY);
+  return (count < 0n ? -count : count) >= (kind === 'date' ? MIN_INFINITE_DAYS : INFINITY);
 }
 
 /** Without a zone, an instant is written in UTC. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { columnsOf, PLAIN, withPostgresql } from './scene.ts';
+import { columnsOf, envelope, PLAIN, withPostgresql } from './scene.ts';
 
 // The connectors must not depend on how the server prints values.
 const start = withPostgresql({ datestyle: 'German', bytea_output: 'escape', extra_float_digits: '-3', timezone: 'America/Caracas' });
@@ -99,4 +99,14 @@ it('a decimal that is not a number is a bad record', async () => {
   await source({ ...ONCE, ...PLAIN, 'errors.tolerance': 'all' });
   await connect.cluster.until(async () => (await connect.status('in')).tasks[0]?.state === 'RUNNING');
   await expectIds([2]);
+});
+
+const debezium = (type: string, name: string) => ({ type, name: `io.debezium.time.${name}` });
+
+// https://github.com/debezium/debezium-connector-jdbc/pull/85
+it("Debezium's infinite dates stay infinite, and the last day stays a day", async () => {
+  const { send, sink, expectRows } = await start();
+  await send([-2_147_472_691, 2_145_042_905, 2_146_033_979].map((days) => envelope({ day: [debezium('int32', 'Date'), days] })));
+  await sink({ 'auto.create': true });
+  await expectRows('SELECT to_json(day) FROM t ORDER BY day', ['"-infinity"', '"5874897-12-31"', '"infinity"']);
 });
