@@ -47,6 +47,14 @@ export function parseTimestamp(text: string): Reading | undefined {
   return { local: BigInt(date.getTime() / DAY_MS + cycles * CYCLE_DAYS) * DAY + time.local, offset: time.offset };
 }
 
+/** ISO 8601 has a year 0, and a sign on the years before it and after 9999. PostgreSQL reads neither. Other text stays as it is. */
+export function withEra(text: string): string {
+  const [, digits, rest] = /^([+-]\d{4,7}|0000)(-\d\d-\d\d.*)$/.exec(text) ?? [];
+  if (digits === undefined) return text;
+  const year = Number(digits);
+  return `${String(year > 0 ? year : 1 - year).padStart(4, '0')}${rest}${year > 0 ? '' : ' BC'}`;
+}
+
 /** `rest` goes between the day and the era. */
 export function dateText(days: number, rest = ''): string {
   const cycles = Math.floor(days / CYCLE_DAYS);

@@ -1,7 +1,7 @@
 /** Chooses the type of a new column, and writes a value as text that its column's type reads. PostgreSQL checks that text. */
 import { type Data, DataError, Decimal, JsonNumber, LOGICAL, type Schema, type Struct, type Value } from 'flotilla/connect';
 import type { Column } from '../catalog.ts';
-import { dateText, floorDivide, INFINITY, parseTimestamp, timestampText, timeText, type Zone } from '../time.ts';
+import { dateText, floorDivide, INFINITY, parseTimestamp, timestampText, timeText, withEra, type Zone } from '../time.ts';
 
 /** The logical types of the fields in `timestamp.fields.list`. */
 export const COUNTED = { microseconds: 'flotilla.MicroInstant', nanoseconds: 'flotilla.NanoInstant' } as const;
@@ -122,9 +122,9 @@ export function textOf(data: Data, { type, isArray }: ColumnType, zone: Zone): s
   if (type === 'bit' && typeof value === 'boolean') return value ? '1' : '0';
   if (type === 'bytea') return `\\x${bytesOf(data).toString('hex')}`;
   if (typeof value !== 'string' && !(value instanceof Uint8Array)) return jsonOf(data);
-  const text = stringOf(value);
   // Debezium ends these with Z although they have no zone.
-  if (schema?.name?.startsWith('io.debezium.time.Iso')) return text.replace(/Z$/, '');
+  const given = schema?.name?.startsWith('io.debezium.time.Iso') ? stringOf(value).replace(/Z$/, '') : stringOf(value);
+  const text = type === 'date' || type === 'timestamp' || type === 'timestamptz' ? withEra(given) : given;
   // PostgreSQL would ignore the text's offset.
   const reading = type === 'timestamp' ? parseTimestamp(text) : undefined;
   return reading?.offset === undefined ? text : timestampText(zone.toLocal(reading.local - reading.offset));

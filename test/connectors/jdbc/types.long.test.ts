@@ -110,3 +110,23 @@ it("Debezium's infinite dates stay infinite, and the last day stays a day", asyn
   await sink({ 'auto.create': true });
   await expectRows('SELECT to_json(day) FROM t ORDER BY day', ['"-infinity"', '"5874897-12-31"', '"infinity"']);
 });
+
+// https://github.com/risingwavelabs/risingwave/issues/16895
+it("Debezium's years with a sign, and its year 0, are PostgreSQL's years", async () => {
+  const { send, sink, expectRows } = await start('CREATE TABLE t (zoned timestamptz, local timestamp, day date, words text)');
+  const rowOf = (day: string) =>
+    envelope({
+      zoned: [debezium('string', 'ZonedTimestamp'), `${day}T10:00:00.000000Z`],
+      local: [debezium('string', 'IsoTimestamp'), `${day}T10:00:00Z`],
+      day: [debezium('string', 'IsoDate'), `${day}Z`],
+      words: [debezium('string', 'ZonedTimestamp'), `${day}T10:00:00Z`],
+    });
+  await send(['-0043-03-15', '0000-02-29', '0001-01-01', '+12000-01-01'].map(rowOf));
+  await sink();
+  await expectRows(`SELECT to_json(day), zoned AT TIME ZONE 'UTC' - day, local - day, words FROM t ORDER BY day`, [
+    '"0044-03-15 BC"|10:00:00|10:00:00|-0043-03-15T10:00:00Z',
+    '"0001-02-29 BC"|10:00:00|10:00:00|0000-02-29T10:00:00Z',
+    '"0001-01-01"|10:00:00|10:00:00|0001-01-01T10:00:00Z',
+    '"12000-01-01"|10:00:00|10:00:00|+12000-01-01T10:00:00Z',
+  ]);
+});
