@@ -56,7 +56,9 @@ export function statementOf({ action, table, columns, key }: Shape, rowCount: nu
   const others = columns.filter((name) => !key.includes(name));
   const rows = Array.from({ length: rowCount }, (_, row) => columns.map((_, at) => `$${row * columns.length + at + 1}`).join(','));
   if (action !== 'update' && action !== 'delete') {
-    const insert = `INSERT INTO ${target} AS t (${listOf(columns)}) VALUES (${rows.join('),(')})`;
+    // A copy of a table may generate its key as the original does. The record's key must count, or later changes would miss the row.
+    const overriding = key.length > 0 ? ' OVERRIDING SYSTEM VALUE' : '';
+    const insert = `INSERT INTO ${target} AS t (${listOf(columns)})${overriding} VALUES (${rows.join('),(')})`;
     if (action === 'insert') return insert;
     const changes = action === 'upsert' ? others.map((name) => `${quoted(name)} = EXCLUDED.${quoted(name)}`) : [];
     return `${insert} ON CONFLICT (${listOf(key)}) DO ${changes.length > 0 ? `UPDATE SET ${changes.join(', ')}` : 'NOTHING'}`;

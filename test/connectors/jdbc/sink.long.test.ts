@@ -282,3 +282,16 @@ describe('tables', () => {
     await expectRows('TABLE t', ['3']);
   });
 });
+
+// https://github.com/debezium/debezium/pull/7849
+it('a key goes into a column that is GENERATED ALWAYS AS IDENTITY, and without a key that column stays guarded', async () => {
+  const { send, sink, connect, expectRows } = await start('CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, note text)');
+  await send([[7, { id: 7, note: 'old' }]]);
+  await sink();
+  expect(await connect.failure('out')).toContain('428C9');
+  await sink(UPSERT);
+  await connect.cluster.until(async () => (await connect.status('out')).tasks[0]?.state === 'RUNNING');
+  await expectRows('SELECT * FROM t', ['7|old']);
+  await send([[7, { id: 7, note: 'new' }]]);
+  await expectRows('SELECT * FROM t', ['7|new']);
+});
