@@ -33,7 +33,8 @@ export function targetOf(config: Config, topic: string): Target {
     throw new DataError(`${JSON.stringify(index)} cannot be the name of an index. Rename the topic with the transform RegexRouter.`);
   const isMapped = !config['schema.ignore'] && !config['topic.schema.ignore'].includes(topic);
   const ignoresKey = config['key.ignore'] || config['topic.key.ignore'].includes(topic);
-  return { index: index.toWellFormed(), ignoresKey, form: { isMapped, compactsMaps: config['compact.map.entries'] } };
+  const form = { isMapped, compactsMaps: config['compact.map.entries'], keepsNulls: !config['replace.null.with.default'] };
+  return { index: index.toWellFormed(), ignoresKey, form };
 }
 
 function indexOf(config: Config, topic: string): string {

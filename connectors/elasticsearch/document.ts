@@ -5,6 +5,8 @@ export interface Form {
   /** Whether the index may have the mapping of {@link mappingOf}. Otherwise a value has the form that JsonConverter gives it. */
   readonly isMapped: boolean;
   readonly compactsMaps: boolean;
+  /** Whether a null in an optional field stays one, although the field has a default. */
+  readonly keepsNulls: boolean;
 }
 
 const TYPES = { boolean: 'boolean', int8: 'byte', int16: 'short', int32: 'integer', int64: 'long', float: 'float', double: 'double' };
@@ -13,7 +15,7 @@ const TEXT = { type: 'text', fields: { keyword: { type: 'keyword', ignore_above:
 /** Returns a value that needs no schema. A decimal stays one, and so becomes a number with all its digits. @throws DataError */
 export function documentOf(schema: Schema | undefined, given: Value | undefined, form: Form): Value {
   if (schema === undefined) return given ?? null;
-  const value = given ?? schema.default ?? null;
+  const value = given ?? defaultOf(schema, form);
   if (value === null) return null;
   switch (schema.type) {
     case 'struct': {
@@ -45,7 +47,7 @@ export function documentOf(schema: Schema | undefined, given: Value | undefined,
 export function mappingOf(schema: Schema | undefined, form: Form, outer: readonly Schema[] = []): Struct {
   if (schema === undefined || outer.includes(schema)) return { type: 'object' };
   const inner = (each: Schema | undefined) => mappingOf(each, form, [...outer, schema]);
-  const scalar = (type: string) => ({ type, ...(schema.default != null && { null_value: documentOf(schema, null, form) }) });
+  const scalar = (type: string) => ({ type, ...(defaultOf(schema, form) !== null && { null_value: documentOf(schema, null, form) }) });
   if (schema.name === LOGICAL.decimal) return scalar('double');
   if (schema.name === LOGICAL.date || schema.name === LOGICAL.time || schema.name === LOGICAL.timestamp) return scalar('date');
   switch (schema.type) {
@@ -62,6 +64,10 @@ export function mappingOf(schema: Schema | undefined, form: Form, outer: readonl
     default:
       return scalar(TYPES[schema.type]);
   }
+}
+
+function defaultOf(schema: Schema, { keepsNulls }: Form): Value {
+  return keepsNulls && schema.optional ? null : (schema.default ?? null);
 }
 
 function isObject(map: Schema, { isMapped, compactsMaps }: Form): boolean {

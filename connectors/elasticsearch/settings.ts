@@ -56,6 +56,12 @@ export const SETTINGS = {
     group: DOCUMENTS,
     doc: 'Writes a map with string keys as an object. Other maps are lists of `{key, value}`.',
   },
+  'replace.null.with.default': {
+    type: 'boolean',
+    default: true,
+    group: DOCUMENTS,
+    doc: "Whether a null becomes the default in its field's schema, in documents and as `null_value` in a new mapping.",
+  },
   'write.method': {
     type: 'enum',
     values: ['insert', 'upsert'],

@@ -61,6 +61,20 @@ describe.each(['OPENSEARCH_URL', 'ELASTICSEARCH_URL'])('%s', (variable) => {
     expect(await call('POST', `/${index}/_count`, { query: { range: { day: { gte: '2022-01-08' } } } })).toMatchObject({ count: 1 });
   });
 
+  // https://github.com/debezium/debezium/pull/6039
+  it.each([
+    [true, { paid: false }, 1],
+    [false, { paid: null }, 0],
+  ])('stores and finds a null as its default only if replace.null.with.default is true: %s', async (replaces, document, count) => {
+    const { run, done, call, documents, index } = await start(variable);
+    const schema = { type: 'struct', fields: [{ field: 'paid', type: 'boolean', optional: true, default: false }] };
+    const config = { 'value.converter.replace.null.with.default': false, 'replace.null.with.default': replaces };
+    await run([{ key: 'a', value: JSON.stringify({ schema, payload: { paid: null } }) }], config);
+    await done({ records: 1 });
+    expect(await documents(index)).toEqual({ a: document });
+    expect(await call('GET', `/${index}/_count?q=paid:false`)).toMatchObject({ count });
+  });
+
   it("keeps an index's own mapping, and makes dead letters of the documents that do not fit", async () => {
     const { run, done, call, documents, index, cluster } = await start(variable);
     await call('PUT', `/${index}`, { mappings: { dynamic: 'strict', properties: { n: { type: 'integer' } } } });
