@@ -1,8 +1,14 @@
 /** Sends actions with `_bulk`, which answers 200 with a result for each. */
 import { ConnectorError, DataError, OutageError, type SinkContext } from 'flotilla/connect';
 import type { Action } from './action.ts';
+import type { Indices } from './indices.ts';
 import { isPassing, reasonOf, type Server, type ServerError } from './server.ts';
 import { type Config, MAX_REQUEST_BYTES } from './settings.ts';
+
+export interface Cluster {
+  readonly server: Server;
+  readonly indices: Indices;
+}
 
 interface Result {
   readonly status: number;
@@ -10,37 +16,41 @@ interface Result {
 }
 
 const PATH = '/_bulk?filter_path=items.*.status,items.*.error.type,items.*.error.reason';
+const NO_INDEX = 'index_not_found_exception';
 const CURRENT_VERSION = /current version \[(\d+)\] is higher/;
 
-export function retrying<Done>({ config, retry }: SinkContext<Config>, work: () => Promise<Done>): Promise<Done> {
+function retrying<Done>({ config, retry }: SinkContext<Config>, work: () => Promise<Done>): Promise<Done> {
   return retry(work, { backoffMs: Math.max(1, config['retry.backoff.ms']) });
 }
 
 /** Resolves once each action is done or given up. Requests go one after another, which keeps the changes to a document in order. */
-export async function sendAll(context: SinkContext<Config>, server: Server, actions: readonly Action[]): Promise<void> {
+export async function sendAll(context: SinkContext<Config>, cluster: Cluster, actions: readonly Action[]): Promise<void> {
   const given = context.config['bulk.size.bytes'];
   const limit = given < 0 ? MAX_REQUEST_BYTES : Math.min(given, MAX_REQUEST_BYTES);
   let [start, bytes] = [0, 0];
   for (const [at, { lines }] of actions.entries()) {
     const size = Buffer.byteLength(lines);
     if (bytes + size > limit && at > start) {
-      await send(context, server, actions.slice(start, at));
+      await send(context, cluster, actions.slice(start, at));
       [start, bytes] = [at, 0];
     }
     bytes += size;
   }
-  if (start < actions.length) await send(context, server, actions.slice(start));
+  if (start < actions.length) await send(context, cluster, actions.slice(start));
 }
 
-async function send(context: SinkContext<Config>, server: Server, actions: readonly Action[]): Promise<void> {
+async function send(context: SinkContext<Config>, cluster: Cluster, actions: readonly Action[]): Promise<void> {
+  const { server, indices } = cluster;
   let pending = actions;
   const refusal = await retrying(context, async () => {
+    await indices.prepare(pending);
     const { status, json, error, summary } = await server.request('POST', PATH, pending.map(({ lines }) => lines).join(''));
     if (status === 413 || (status === 400 && error !== undefined)) return summary;
     const items = Array.isArray(json?.['items']) ? json['items'] : [];
     const results = pending.map(({ verb }, at): Result => items[at]?.[verb]);
     if (status !== 200 || results.some((result) => typeof result?.status !== 'number'))
       throw new ConnectorError(`${summary}, and no result for each document. Check connection.url and the user's rights.`);
+    for (const [at, { target }] of pending.entries()) if (results[at]?.error?.type === NO_INDEX) indices.forget(target.index);
     const { again, reason } = settle(context, pending, results);
     pending = again;
     if (again.length > 0) throw new OutageError(reason);
@@ -51,8 +61,8 @@ async function send(context: SinkContext<Config>, server: Server, actions: reado
   const [only] = pending;
   if (only !== undefined && pending.length === 1) return refuse(context, only, `${refusal}.`);
   const half = pending.length >> 1;
-  await send(context, server, pending.slice(0, half));
-  await send(context, server, pending.slice(half));
+  await send(context, cluster, pending.slice(0, half));
+  await send(context, cluster, pending.slice(half));
 }
 
 /**
@@ -89,7 +99,7 @@ function settle(context: SinkContext<Config>, actions: readonly Action[], result
 
 function outcomeOf({ verb, version }: Action, { status, error }: Result): 'done' | 'again' | 'conflict' | 'malformed' | 'failed' {
   if ((status >= 200 && status < 300) || (status === 404 && verb === 'delete')) return 'done';
-  if (isPassing(status, error)) return 'again';
+  if (isPassing(status, error) || error?.type === NO_INDEX) return 'again';
   if (status === 409 && verb === 'create') return 'done';
   if (status === 409) return version === undefined ? 'again' : 'conflict';
   // `validation_exception` says that the cluster has too many shards for a new index.

@@ -30,6 +30,11 @@ export class Indices {
     }
   }
 
+  /** Call it when an index has been deleted, so that it is created again. */
+  forget(index: string): void {
+    this.#known.delete(index);
+  }
+
   async #prepare(index: string, mapping: string | undefined): Promise<void> {
     const path = `/${encodeURIComponent(index)}`;
     let found = await this.#server.request('GET', `${path}/_mapping`);

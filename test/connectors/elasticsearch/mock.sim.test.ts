@@ -61,6 +61,25 @@ const keyed = (...keys: string[]) => keys.map((key, at) => ({ key, value: `{"n":
 const failure = (type: string) => JSON.stringify({ error: { type, reason: 'Because.' } });
 
 describe('documents', () => {
+  it('go to a new index with a mapping if theirs was deleted under the request', async () => {
+    let isGone = false;
+    const { run, done, sent, requests } = await start({
+      item: (_, bulk) => {
+        isGone = bulk === 1;
+        return isGone && [404, 'index_not_found_exception'];
+      },
+      request: ({ method }, response) => {
+        if (method === 'PUT') isGone = false;
+        return isGone && method === 'GET' && response.writeHead(404).end('{}');
+      },
+    });
+    await run([{ key: 'a', value: ORDER }]);
+    await done({ records: 1 });
+    expect(sent()).toEqual([['index a@0'], ['index a@0']]);
+    const puts = requests.filter(({ method }) => method === 'PUT').map(({ url }) => url);
+    expect(puts).toEqual(['/docs', '/docs/_mapping', '/docs', '/docs/_mapping']);
+  });
+
   // https://github.com/confluentinc/kafka-connect-elasticsearch/issues/662
   it('come from the well-known example on plain JSON, and have no _type', async () => {
     const { connect, send, done, url, bulks } = await start({}, { defaults: undefined });
