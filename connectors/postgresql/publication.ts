@@ -21,7 +21,9 @@ const NO_TABLES = 'No table matches the include and exclude lists. A table is ma
  * Returns whether a partition's changes arrive as those of its partitioned table.
  */
 export async function preparePublication(context: Context<Config>, sql: Connection, tables: readonly ListedTable[], isResuming: boolean) {
-  const { 'publication.name': name, 'publication.autocreate.mode': mode, 'publish.via.partition.root': isViaRoot } = context.config;
+  const { 'publication.name': name, 'publication.autocreate.mode': mode } = context.config;
+  // A publication of all tables may serve other connectors too, which expect the partitions' names.
+  const isViaRoot = context.config['publish.via.partition.root'] || (mode === 'filtered' && hasOnlyRoots(tables));
   const [found] = await sql.query<Publication>(
     'look for the publication',
     `SELECT puballtables AS "isForAll", pubviaroot AS "isViaRoot",
@@ -50,7 +52,12 @@ export async function preparePublication(context: Context<Config>, sql: Connecti
   return found?.isViaRoot ?? isViaRoot;
 }
 
-/** Warns about published tables that can no longer be updated, and about captured tables whose changes do not arrive. */
+/** Whether a partitioned table is captured and no partition is. Changes under the partitions' names would all be dropped. */
+function hasOnlyRoots(tables: readonly ListedTable[]): boolean {
+  return tables.some((table) => table.isPartitioned && table.hasChildren) && tables.every(({ ancestors }) => ancestors.length === 0);
+}
+
+/** Warns about published tables that can no longer be updated, and about captured tables whose changes are missing or mislead. */
 export async function warnAboutPublication({ config, log }: Context<Config>, sql: Connection, tables: readonly ListedTable[]) {
   const published = await sql.query<{ oid: number; schema: string; name: string; isBlocked: boolean }>(
     'list the published tables',
@@ -75,5 +82,11 @@ export async function warnAboutPublication({ config, log }: Context<Config>, sql
     'postgresql.table-not-published',
     tables.filter(({ oid }) => !oids.has(oid)),
     'Their changes do not arrive. Add them to the publication. A partitioned table needs publish_via_partition_root.',
+  );
+  warn(
+    'postgresql.key-deferrable',
+    tables.filter(({ hasDeferrableKey }) => hasDeferrableKey),
+    'If two rows share a key for a moment, a consumer that keeps the latest record of each key loses one. ' +
+      'Make the key NOT DEFERRABLE, or choose another with message.key.columns.',
   );
 }

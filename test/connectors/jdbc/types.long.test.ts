@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { columnsOf, PLAIN, withPostgresql } from './scene.ts';
+import { columnsOf, envelope, PLAIN, withPostgresql } from './scene.ts';
 
 // The connectors must not depend on how the server prints values.
 const start = withPostgresql({ datestyle: 'German', bytea_output: 'escape', extra_float_digits: '-3', timezone: 'America/Caracas' });
@@ -99,4 +99,34 @@ it('a decimal that is not a number is a bad record', async () => {
   await source({ ...ONCE, ...PLAIN, 'errors.tolerance': 'all' });
   await connect.cluster.until(async () => (await connect.status('in')).tasks[0]?.state === 'RUNNING');
   await expectIds([2]);
+});
+
+const debezium = (type: string, name: string) => ({ type, name: `io.debezium.time.${name}` });
+
+// https://github.com/debezium/debezium-connector-jdbc/pull/85
+it("Debezium's infinite dates stay infinite, and the last day stays a day", async () => {
+  const { send, sink, expectRows } = await start();
+  await send([-2_147_472_691, 2_145_042_905, 2_146_033_979].map((days) => envelope({ day: [debezium('int32', 'Date'), days] })));
+  await sink({ 'auto.create': true });
+  await expectRows('SELECT to_json(day) FROM t ORDER BY day', ['"-infinity"', '"5874897-12-31"', '"infinity"']);
+});
+
+// https://github.com/risingwavelabs/risingwave/issues/16895
+it("Debezium's years with a sign, and its year 0, are PostgreSQL's years", async () => {
+  const { send, sink, expectRows } = await start('CREATE TABLE t (zoned timestamptz, local timestamp, day date, words text)');
+  const rowOf = (day: string) =>
+    envelope({
+      zoned: [debezium('string', 'ZonedTimestamp'), `${day}T10:00:00.000000Z`],
+      local: [debezium('string', 'IsoTimestamp'), `${day}T10:00:00Z`],
+      day: [debezium('string', 'IsoDate'), `${day}Z`],
+      words: [debezium('string', 'ZonedTimestamp'), `${day}T10:00:00Z`],
+    });
+  await send(['-0043-03-15', '0000-02-29', '0001-01-01', '+12000-01-01'].map(rowOf));
+  await sink();
+  await expectRows(`SELECT to_json(day), zoned AT TIME ZONE 'UTC' - day, local - day, words FROM t ORDER BY day`, [
+    '"0044-03-15 BC"|10:00:00|10:00:00|-0043-03-15T10:00:00Z',
+    '"0001-02-29 BC"|10:00:00|10:00:00|0000-02-29T10:00:00Z',
+    '"0001-01-01"|10:00:00|10:00:00|0001-01-01T10:00:00Z',
+    '"12000-01-01"|10:00:00|10:00:00|+12000-01-01T10:00:00Z',
+  ]);
 });

@@ -42,6 +42,29 @@ describe('snapshot.mode', () => {
     expect(brief(await changes('t', expected.length))).toEqual(expected);
   });
 
+  test('initial gives a warning if row security hides rows from it', async () => {
+    const { start, changes, warnings } = await setUp(
+      server,
+      `${TABLE} INSERT INTO t VALUES (2); CREATE TABLE open (id int PRIMARY KEY); CREATE PUBLICATION dbz_publication FOR ALL TABLES;
+       CREATE USER tenant REPLICATION PASSWORD 'of-tenant'; GRANT SELECT ON t, open TO tenant;
+       ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON t USING (id = 1)`,
+    );
+    await start({ 'database.user': 'tenant', 'database.password': 'of-tenant' });
+    expect(brief(await changes('t'))).toEqual(['r:1']);
+    expect(warnings).toMatchObject([{ event: 'postgresql.row-security', table: 'public.t' }]);
+  });
+
+  test('initial and the stream outlast idle_session_timeout', async () => {
+    const { database, start, sql, until, changes, warnings } = await setUp(server, TABLE);
+    await sql(`CREATE USER idler SUPERUSER PASSWORD 'of-idler'; ALTER USER idler SET idle_session_timeout = '1s'`);
+    await start({ 'database.user': 'idler', 'database.password': 'of-idler' });
+    const sessions = `SELECT FROM pg_stat_activity WHERE datname = '${database}' AND usename = 'idler' AND backend_type = 'client backend'`;
+    await until(async () => (await sql(`${sessions} AND state_change > now() - interval '1.5s'`)).length === 0);
+    await sql('INSERT INTO t VALUES (2)');
+    expect(brief(await changes('t', 2))).toEqual(['r:1', 'c:2']);
+    expect(warnings).toEqual([]);
+  });
+
   test('initial_only leaves no slot and no publication, and can read with a statement of yours', async () => {
     const capture = await setUp(server, `${TABLE} INSERT INTO t VALUES (2); CREATE TABLE u AS SELECT 1 AS id`);
     const overrides = {
@@ -113,6 +136,27 @@ describe('the publication', () => {
     for (const [table, changes] of Object.entries(expected)) expect(brief(await capture.changes(table, changes.length))).toEqual(changes);
     await capture.until(async () => expect(await topicsOf(capture)).toHaveLength(Object.keys(expected).length));
     expect(capture.warnings).toEqual([]);
+  });
+
+  // https://github.com/spiceai/spiceai/issues/11290
+  test('has the changes of a partitioned table whose partitions are not in the lists', async () => {
+    const { start, stop, resume, sql, changes, warnings } = await setUp(server, PARTITIONED);
+    await start({ 'publication.autocreate.mode': 'filtered', 'table.include.list': 'public.t' });
+    expect(warnings).toEqual([]);
+    await sql('INSERT INTO t VALUES (2)');
+    await stop();
+    await resume();
+    await sql('INSERT INTO t VALUES (12)');
+    expect(brief(await changes('t', 4))).toEqual(['r:1', 'r:11', 'c:2', 'c:12']);
+  });
+
+  test('gives a warning for a deferrable key, whose changes can end with the delete of a row that exists', async () => {
+    const table = 'CREATE TABLE t (id int PRIMARY KEY DEFERRABLE); ALTER TABLE t REPLICA IDENTITY FULL; INSERT INTO t VALUES (1), (2)';
+    const { start, sql, changes, warnings } = await setUp(server, `${table}; CREATE TABLE other (id int PRIMARY KEY)`);
+    await start();
+    expect(warnings).toMatchObject([{ event: 'postgresql.key-deferrable', tables: 'public.t' }]);
+    await sql('UPDATE t SET id = id + 1');
+    expect(brief(await changes('t', 8)).slice(4)).toEqual(['c:2', 'd:2', 'tombstone', 'c:3']);
   });
 });
 
