@@ -84,9 +84,12 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'long-seeds', commands: [`${SIM} --seeds 12 --from ${SEED + 8}`], isCpuBound: true },
     { name: 'long-model', commands: ['node test/model/main.ts --minutes 0.08'], isCpuBound: true },
     {
-      // Only five brokers can form a ring, and lose two of their number.
       name: 'long-jepsen',
-      commands: ['ring --seconds 15', 'all --seconds 60'].map((faults) => `${JEPSEN} --brokers 5 --nemesis ${faults} --seed ${SEED}`),
+      commands: [
+        // Only five brokers can form a ring, and lose two of their number.
+        ...['ring --seconds 15', 'all --seconds 60'].map((faults) => `${JEPSEN} --brokers 5 --nemesis ${faults} --seed ${SEED}`),
+        `${JEPSEN} --workload connect --nemesis all --seconds 70 --seed ${SEED}`,
+      ],
       needs: [cc, namespaces],
       shows: /^left out: /,
     },

@@ -4,6 +4,7 @@
  * time and keeps a few bytes per record.
  */
 import { Bounds } from './checker/bounds.ts';
+import { Connectors } from './checker/connectors.ts';
 import type { Allowed } from './checker/cycles.ts';
 import { ANOMALIES, type Anomaly, type Evidence, Findings } from './checker/findings.ts';
 import { Groups } from './checker/groups.ts';
@@ -51,6 +52,7 @@ export class Checker {
   readonly #topics = new Topics(this.#findings);
   readonly #transactions = new Transactions(this.#findings, this.#records);
   readonly #outputs = new Outputs(this.#findings, this.#records);
+  readonly #connectors = new Connectors(this.#findings, this.#records);
 
   /** The number of distinct values read so far. */
   get read(): number {
@@ -113,6 +115,12 @@ export class Checker {
       case 'drained':
         this.#outputs.drained(line);
         break;
+      case 'delivered':
+      case 'connector-change':
+      case 'connector-read':
+      case 'connector-status':
+        this.#connectors.add(line);
+        break;
     }
   }
 
@@ -123,6 +131,7 @@ export class Checker {
     const allowed = this.#transactions.finish();
     this.#keys.finish();
     this.#topics.finish();
+    if (exceptions.torn !== true) this.#connectors.finish();
     const { counts, evidence } = this.#findings;
     const { sends, read } = this.#records;
     const textsOf = (name: Anomaly) => evidence.filter(({ anomaly }) => anomaly === name).map(({ text }) => text);

@@ -54,6 +54,8 @@ export class Cluster implements AsyncDisposable {
   readonly crashes: string[] = [];
   /** Brokers that a clone has acted as. The later trace of the original process does not follow from its earlier trace. */
   readonly spokenFor = new Set<number>();
+  /** The pids of the clients that can be cut off alone, by their nodes in {@link network}. */
+  readonly singleClients = new Map<number, number>();
   /** Whether to keep the cluster's directory for debugging. */
   keep = false;
   /** Undefined if the cluster is not secure. */
@@ -303,7 +305,9 @@ export class Cluster implements AsyncDisposable {
   async #open(ports: Ports, id: number): Promise<void> {
     await this.#openToPeers(ports, id);
     const target = { host: this.hostOf(id), port: ports.client };
-    await this.network.listen(ports.clientProxy, id, target, (socket) => (this.#isStranger(socket, id) ? undefined : CLIENTS));
+    await this.network.listen(ports.clientProxy, id, target, (socket) =>
+      this.#isStranger(socket, id) ? undefined : this.#whichClient(socket),
+    );
   }
 
   async #openToPeers({ peer, peerProxy }: Ports, id: number): Promise<void> {
@@ -317,6 +321,10 @@ export class Cluster implements AsyncDisposable {
     const what = `a broker of the backup connected to broker ${to}`;
     if (!this.crashes.includes(what)) this.crashes.push(what);
     return true;
+  }
+
+  #whichClient(socket: Socket): number {
+    return this.singleClients.size === 0 ? CLIENTS : (openedBy(socket, this.singleClients) ?? CLIENTS);
   }
 
   #whoOpened(socket: Socket): number | undefined {

@@ -43,7 +43,7 @@ interface Sent extends Span {
 }
 
 export type Send =
-  /** Offset -1: acknowledged as a duplicate whose offset the broker no longer knows. */
+  /** Offset -1: acknowledged as a duplicate whose offset the broker no longer knows, or appended to a source's file. */
   | (Sent & { readonly outcome: 'ok'; readonly offset: number })
   /** `fail` means certainly not written. `info` means unknown. */
   | (Sent & { readonly outcome: 'info' | 'fail' });
@@ -178,6 +178,43 @@ export interface TopicCall {
   readonly ended: number;
 }
 
+/** All lines of a sink's file, after the sink has had time for every record that was sent. */
+export interface Delivered {
+  readonly type: 'delivered';
+  readonly sink: string;
+  readonly values: readonly string[];
+}
+
+export type TargetState = 'RUNNING' | 'PAUSED' | 'STOPPED';
+
+/** A call that changes a connector. A restart has neither a setting nor a state. */
+export interface ConnectorChange extends Required<Span> {
+  readonly type: 'connector-change';
+  readonly connector: string;
+  /** A number in the configuration. Each change has a new one. */
+  readonly setting?: number;
+  readonly state?: TargetState;
+  readonly outcome: 'ok' | 'info' | 'fail';
+}
+
+/** What a worker's answer, or a record of the connector, says about it. */
+export interface ConnectorRead extends Required<Span> {
+  readonly type: 'connector-read';
+  readonly connector: string;
+  /** -1 if the connector is missing. */
+  readonly setting: number;
+  /** The connector is in one of these states. */
+  readonly states?: readonly TargetState[];
+}
+
+/** The status of a connector after all faults were healed, it was resumed, and it has had time to start. */
+export interface ConnectorStatus {
+  readonly type: 'connector-status';
+  readonly connector: string;
+  readonly state: string;
+  readonly tasks: readonly string[];
+}
+
 export type Operation =
   | Send
   | Poll
@@ -192,7 +229,11 @@ export type Operation =
   | Output
   | Drained
   | Survivors
-  | TopicCall;
+  | TopicCall
+  | Delivered
+  | ConnectorChange
+  | ConnectorRead
+  | ConnectorStatus;
 
 /** A fault. The line is written when the fault is healed. */
 export interface FaultLine {

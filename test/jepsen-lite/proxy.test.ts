@@ -192,3 +192,23 @@ test('dropped connections are reset', async () => {
   proxy.drop([[BROKER, CLIENTS]], 1);
   expect(await client.closed).toBe('ECONNRESET');
 });
+
+test('a single client is cut off alone, and also with all clients', async () => {
+  const SINGLE = -1;
+  const port = await proxy.listen(0, BROKER, { host: '127.0.0.1', port: (echo.address() as AddressInfo).port }, () => SINGLE);
+  const [single, other] = [new Peer(port), new Peer(address)];
+  const healSingle = proxy.break([[SINGLE, BROKER]], { mode: 'hold' });
+  single.say('a');
+  other.say('a');
+  await other.hears('a');
+  await roundTrips();
+  expect(single.heard).toBe('');
+  const healAll = proxy.break([[BROKER, CLIENTS]], { mode: 'hold' });
+  healSingle();
+  await roundTrips();
+  expect(single.heard).toBe('');
+  healAll();
+  await single.hears('a');
+  proxy.drop([[CLIENTS, BROKER]], 1);
+  expect(await single.closed).toBe('ECONNRESET');
+});

@@ -1,6 +1,7 @@
 /**
  * A TCP proxy for all connections between the processes. Each direction between two nodes is a link that can be broken. Brokers are nodes
- * 1, 2, …, and {@link CLIENTS} stands for all clients.
+ * 1, 2, …, and {@link CLIENTS} stands for all clients. A client that can be cut off alone is a node below 0, and the faults of {@link CLIENTS}
+ * hit it too.
  *
  * A TCP connection cannot lose individual bytes, so a broken link imitates how a broken network looks through TCP:
  * - `hold`: packet loss. Nothing arrives, neither end is notified, and the sender's buffers fill. The data arrives after the link heals.
@@ -30,15 +31,25 @@ export interface LinkFault {
 /** A direction and its active faults. The most severe one applies. */
 class Link {
   readonly faults = new Set<LinkFault>();
+  /** For a single client, the same direction for all clients. Otherwise the link itself. */
+  readonly shared: Link;
+
+  constructor(shared?: Link) {
+    this.shared = shared ?? this;
+  }
 
   get mode(): LinkMode {
-    const modes = [...this.faults].map(({ mode }) => mode);
+    const modes = this.#active.map(({ mode }) => mode);
     return WORST_FIRST.find((mode) => modes.includes(mode)) ?? 'flow';
   }
 
   /** The delay for the next chunk. */
   get delayMs(): number {
-    return Math.max(0, ...[...this.faults].map(({ delayMs = 0, jitterMs = 0 }) => delayMs + Math.random() * jitterMs));
+    return Math.max(0, ...this.#active.map(({ delayMs = 0, jitterMs = 0 }) => delayMs + Math.random() * jitterMs));
+  }
+
+  get #active(): LinkFault[] {
+    return this.shared === this ? [...this.faults] : [...this.faults, ...this.shared.faults];
   }
 }
 
@@ -125,14 +136,14 @@ export class TcpProxy {
 
   #between(directions: readonly Direction[]): Connection[] {
     const links = new Set(directions.map(([from, to]) => this.#link(from, to)));
-    return [...this.#connections].filter(({ there, back }) => links.has(there) || links.has(back));
+    return [...this.#connections].filter(({ there, back }) => [there, back, there.shared, back.shared].some((link) => links.has(link)));
   }
 
   #link(from: number, to: number): Link {
     const name = `${from}>${to}`;
     let link = this.#links.get(name);
     if (link === undefined) {
-      link = new Link();
+      link = new Link(from < CLIENTS || to < CLIENTS ? this.#link(Math.max(from, CLIENTS), Math.max(to, CLIENTS)) : undefined);
       this.#links.set(name, link);
     }
     return link;

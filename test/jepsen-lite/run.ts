@@ -86,6 +86,8 @@ export async function run(options: RunOptions): Promise<boolean> {
   const workload = await startWorkload(options.workload, {
     bootstrap: cluster.bootstrap,
     login: cluster.login,
+    cluster,
+    say,
     gaps,
     history,
     random: random.fork(),

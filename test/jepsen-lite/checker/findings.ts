@@ -31,6 +31,9 @@ export const ANOMALIES = [
   'lost-key',
   'old-value',
   'topic-not-linearizable',
+  'undelivered',
+  'lost-change',
+  'not-running',
 ] as const;
 export type Anomaly = (typeof ANOMALIES)[number];
 
@@ -65,6 +68,9 @@ export const MEANING: Readonly<Record<Anomaly, string>> = {
   'lost-key': 'the newest value of a key is gone from a compacted topic',
   'old-value': 'an overwritten or deleted value of a key is back',
   'topic-not-linearizable': 'the responses to calls that create, change and delete a topic contradict each other',
+  undelivered: "a record is missing from a sink's file",
+  'lost-change': 'a connector has a setting or a state that an acknowledged change had replaced, or that nobody gave it',
+  'not-running': 'a connector or one of its tasks does not run after all faults were healed',
 };
 
 /** Locates an anomaly, so that nearby operations can be shown. */

@@ -150,6 +150,17 @@ const plants: Readonly<Record<Anomaly, Plant>> = {
   'lost-key': (history) => [...history, ...keyed(['8.1'], [])],
   'old-value': (history) => [...history, ...keyed(['8.1', '8.2'], ['8.1'])],
   'topic-not-linearizable': (history) => [...history, called('create', 1, 2), called('delete', 3, 4), called('read', 5, 6)],
+  undelivered: (history, random) => {
+    const values = acknowledged(history).map(({ value }) => value);
+    return [...history, { type: 'delivered', sink: 's', values: values.toSpliced(random.below(values.length), 1) }];
+  },
+  'lost-change': (history) => [
+    ...history,
+    { type: 'connector-change', connector: 'c', setting: 1, outcome: 'ok', begun: 1, ended: 2 },
+    { type: 'connector-change', connector: 'c', setting: 2, outcome: 'ok', begun: 3, ended: 4 },
+    { type: 'connector-read', connector: 'c', setting: 1, begun: 5, ended: 6 },
+  ],
+  'not-running': (history) => [...history, { type: 'connector-status', connector: 'c', state: 'RUNNING', tasks: ['FAILED'] }],
   'two-leaders': (history) => [...history, { type: 'leader', partition: 0, leader: 2, epoch: 1, at: end }],
 };
 

@@ -118,12 +118,12 @@ function someLinks(world: World): Direction[] {
   return between(world.random.chance(0.5) ? [anyBroker(world)] : world.cluster.ids, [...everyone(world), CLIENTS]);
 }
 
-function anyMode({ random }: World): LinkMode {
+export function anyMode({ random }: Pick<World, 'random'>): LinkMode {
   return random.pick(['hold', 'swallow', 'cut']);
 }
 
 /** Both directions between every node in `one` and every node in `other`. */
-function between(one: readonly number[], other: readonly number[]): Direction[] {
+export function between(one: readonly number[], other: readonly number[]): Direction[] {
   const pairs = one.flatMap((a) => other.map((b): Direction => [a, b])).filter(([a, b]) => a !== b);
   const links = pairs.flatMap(([a, b]): Direction[] => [
     [a, b],

@@ -2,6 +2,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { javaProgram, sdkProgram } from '../workers/programs.ts';
 import { CompactionWorkload } from './compaction.ts';
+import { ConnectWorkload } from './connect.ts';
 import { GroupsWorkload } from './groups.ts';
 import { kafkajsLog } from './kafkajs-log.ts';
 import { LogWorkload } from './log.ts';
@@ -33,6 +34,7 @@ const workloads: Readonly<Record<string, StartWorkload>> = {
   kafkajs: (setting) => LogWorkload.start(setting, { open: kafkajsLog, burst: setting.burst ?? BURST, restMs: setting.restMs }),
   txn: (setting) => TxnWorkload.start(setting, { open: flotillaLog, program: sdkProgram }),
   process: (setting) => ProcessWorkload.start(setting, { open: flotillaLog, program: sdkProgram }),
+  connect: (setting) => ConnectWorkload.start(setting),
   'txn-java': async (setting) => TxnWorkload.start(setting, { open: flotillaLog, program: await javaProgram() }),
   'process-java': async (setting) => ProcessWorkload.start(setting, { open: flotillaLog, program: await javaProgram() }),
 };

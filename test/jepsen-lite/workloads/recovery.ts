@@ -7,13 +7,17 @@ export const RECOVER_WITHIN_MS = 30_000;
 const SHARE = 0.8;
 const POLL_INTERVAL_MS = 50;
 
-/** Waits until nothing is missing. Returns a failure message for whatever is still missing after {@link RECOVER_WITHIN_MS}. */
-export async function recovers(what: string, missing: () => readonly string[] | Promise<readonly string[]>): Promise<string[]> {
-  const deadline = performance.now() + RECOVER_WITHIN_MS;
+/** Waits until nothing is missing. Returns a failure message for whatever is still missing after `withinMs`. */
+export async function recovers(
+  what: string,
+  missing: () => readonly string[] | Promise<readonly string[]>,
+  withinMs = RECOVER_WITHIN_MS,
+): Promise<string[]> {
+  const deadline = performance.now() + withinMs;
   for (;;) {
     const left = await missing();
     if (left.length === 0) return [];
-    if (performance.now() > deadline) return [`${what} ${RECOVER_WITHIN_MS / 1000} s after everything was healed: ${left.join(', ')}`];
+    if (performance.now() > deadline) return [`${what} ${withinMs / 1000} s after everything was healed: ${left.join(', ')}`];
     await setTimeout(POLL_INTERVAL_MS);
   }
 }

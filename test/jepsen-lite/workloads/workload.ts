@@ -1,6 +1,7 @@
 /** A workload is what clients do during faults. All workloads share one interface, so that any nemesis can run with any workload. */
 
 import type { SeededRandom } from '../../../src/testing/world/random.ts';
+import type { Cluster } from '../cluster.ts';
 import type { Gaps } from '../gaps.ts';
 import type { HistoryWriter } from '../history.ts';
 import type { ClientLogin } from '../security.ts';
@@ -14,6 +15,10 @@ export interface WorkloadContext {
   readonly bootstrap: string;
   /** Not set if the cluster is not secure. */
   readonly login?: ClientLogin | undefined;
+  /** For `connect`, which keeps files in the cluster's directory and breaks the links of its workers. */
+  readonly cluster?: Cluster | undefined;
+  /** Prints a line of progress. */
+  readonly say?: ((text: string) => void) | undefined;
   /** Is notified of each acknowledgement, by partition. */
   readonly gaps: Gaps;
   /** Receives each operation when it ends or is known to get no response. If not set, operations are checked but not saved. */
