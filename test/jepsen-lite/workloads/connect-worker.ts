@@ -1,11 +1,13 @@
 /** A `flotilla worker` process that can be killed, paused and cut off, and calls to its REST API. */
-import { appendFileSync, writeFileSync } from 'node:fs';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Running } from '../../worker/processes.ts';
 import type { Cluster } from '../cluster.ts';
 import { between } from '../faults/network.ts';
 import type { LinkMode } from '../proxy.ts';
 
+const MAIN = join(import.meta.dirname, '../../../bin/flotilla.js');
 export const SESSION_MS = 6_000;
 /** Long enough for a busy machine to start the thread that validates a configuration. */
 const CALL_MS = 15_000;
@@ -22,7 +24,7 @@ export interface WorkerOptions {
   readonly port: number;
   /** The directory of the connectors' files. */
   readonly files: string;
-  /** Gets what must not happen: an exit, a failed task, or an error that faults do not explain. */
+  /** Gets what must not happen: an exit, or an error that faults do not explain. */
   readonly onFailure: (text: string) => void;
 }
 
@@ -31,45 +33,52 @@ export class ConnectWorker {
   readonly id: string;
   readonly name: string;
   readonly #options: WorkerOptions;
-  #running: Running | undefined;
+  readonly #log: string;
+  #child: ChildProcess | undefined;
   #ended: Promise<void> = Promise.resolve();
 
   constructor(options: WorkerOptions) {
     this.#options = options;
     this.id = `127.0.0.1:${options.port}`;
     this.name = `worker-${options.number}`;
+    this.#log = join(options.cluster.directory, `${this.name}.log`);
   }
 
-  /** Does not wait until it serves. Its log is added to a file in the cluster's directory when it ends. */
+  /** Does not wait until it serves. */
   start(): void {
     const { cluster, number, files, onFailure } = this.#options;
     const keys = { listeners: `http://${this.id}`, 'session.timeout.ms': SESSION_MS, 'flotilla.connect.file.roots': files };
     const argv = ['worker', `--bootstrap=${cluster.bootstrap}`, ...Object.entries(keys).map(([key, value]) => `--set=${key}=${value}`)];
     // Turn off the tracing that is meant for brokers.
-    const running = new Running(argv, { env: { NODE_OPTIONS: '', FLOTILLA_TRACE: '', ...this.#login() } });
-    this.#running = running;
-    cluster.singleClients.set(-number, running.child.pid as number);
-    const kill = () => running.child.kill('SIGKILL');
+    const env = { ...process.env, NODE_OPTIONS: '', FLOTILLA_TRACE: '', ...this.#login() };
+    const log = openSync(this.#log, 'a');
+    // Like a broker, it is detached, so that Ctrl-C ends only the faults. It exits when the IPC channel closes, unless it is paused.
+    const child = spawn(process.execPath, [MAIN, ...argv], { env, detached: true, stdio: ['ignore', log, log, 'ipc'] });
+    closeSync(log);
+    this.#child = child;
+    cluster.singleClients.set(-number, child.pid as number);
+    const kill = () => child.kill('SIGKILL');
     process.once('exit', kill);
-    this.#ended = running.exitCode.then((code) => {
+    this.#ended = once(child, 'exit').then(([code, signal]) => {
       process.off('exit', kill);
-      appendFileSync(join(cluster.directory, `${this.name}.log`), running.said);
-      const lines = running.said.trimEnd().split('\n');
-      if (this.#running === running) onFailure(`${this.name} ended by itself (${code}): ${lines.at(-1)}`);
-      // A restart or a takeover would hide a failed task from the statuses at the end.
-      for (const line of lines) if (line.includes('"connect.failed"')) onFailure(`a task failed on ${this.name}: ${line}`);
+      if (this.#child === child) onFailure(`${this.name} ended by itself (${code ?? signal}): ${this.#logged().at(-1)}`);
     });
   }
 
   /** kill -9. Resolves when it has ended. */
   kill(): Promise<void> {
-    this.#running?.child.kill('SIGKILL');
-    this.#running = undefined;
+    this.#child?.kill('SIGKILL');
+    this.#child = undefined;
     return this.#ended;
   }
 
   signal(name: 'SIGSTOP' | 'SIGCONT'): void {
-    this.#running?.child.kill(name);
+    this.#child?.kill(name);
+  }
+
+  /** Returns the failures of tasks in its log. A restart or a takeover would hide them from the statuses at the end. */
+  failedTasks(): string[] {
+    return this.#logged().flatMap((line) => (line.includes('"connect.failed"') ? [`a task failed on ${this.name}: ${line}`] : []));
   }
 
   /** Breaks its links to all brokers until the returned function is called. Callers still reach it. */
@@ -97,6 +106,10 @@ export class ConnectWorker {
     if (answer.ok) return { outcome: 'ok', body: text === '' ? undefined : JSON.parse(text) };
     if (!UNAVAILABLE.includes(answer.status)) onFailure(`${this.name} answered ${method} ${path} with ${answer.status}: ${text}`);
     return { outcome: 'info' };
+  }
+
+  #logged(): string[] {
+    return readFileSync(this.#log, 'utf8').trimEnd().split('\n');
   }
 
   #login(): Record<string, string> {

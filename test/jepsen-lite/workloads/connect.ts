@@ -96,6 +96,7 @@ export class ConnectWorkload implements Workload {
     clearInterval(this.#appending);
     await this.#drain();
     await Promise.all(this.#workers.map((worker) => worker.kill()));
+    failures.push(...this.#workers.flatMap((worker) => worker.failedTasks()));
     this.#stopFollowing.abort();
     await this.#following;
     recorder.record({ type: 'read-back', consumer: READS_BACK, is: 'begun', at: recorder.now() });
