@@ -16,6 +16,8 @@ const STATE_AFTER = { pause: 'PAUSED', stop: 'STOPPED', resume: 'RUNNING' } as c
 const ASK_EVERY_MS = 300;
 /** On a busy machine, three workers and their threads take long to start. */
 const START_WITHIN_MS = 120_000;
+/** A dead source's transaction may stay open for 30 s, and a task may wait 10 s before it tries again. */
+export const SETTLE_WITHIN_MS = 60_000;
 
 type Change = (typeof CHANGES)[number] | 'resume';
 export type Config = Readonly<Record<string, string>>;
@@ -92,7 +94,7 @@ export class Operator {
     return [...failures, ...(await this.#changeAll('resume')), ...(await this.#allRun())];
   }
 
-  async #allRun(withinMs?: number): Promise<string[]> {
+  async #allRun(withinMs = SETTLE_WITHIN_MS): Promise<string[]> {
     const { shown, failures } = await this.#until('connectors that do not run', (_, state) => state === 'RUNNING', withinMs);
     for (const [connector, { status }] of Object.entries(shown)) {
       const tasks = status.tasks.map(({ state }) => state);
@@ -102,7 +104,7 @@ export class Operator {
   }
 
   /** Waits until every worker shows each connector in a wanted state. Also returns the last answer. */
-  async #until(what: string, isWanted: (connector: string, state: TargetState) => boolean, withinMs?: number) {
+  async #until(what: string, isWanted: (connector: string, state: TargetState) => boolean, withinMs = SETTLE_WITHIN_MS) {
     let shown: Readonly<Record<string, Shown>> = {};
     const missing = async () => {
       await setTimeout(ASK_EVERY_MS);
@@ -123,7 +125,7 @@ export class Operator {
   }
 
   /** Repeats the change of each connector until it is acknowledged. */
-  #changeAll(change: Change, withinMs?: number): Promise<string[]> {
+  #changeAll(change: Change, withinMs = SETTLE_WITHIN_MS): Promise<string[]> {
     const left = new Set(this.#configs.keys());
     const missing = async () => {
       await setTimeout(ASK_EVERY_MS);

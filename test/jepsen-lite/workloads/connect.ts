@@ -13,7 +13,7 @@ import { freePorts } from '../../processes.ts';
 import { missingProof, WORKER_FAULTS, type WorkerFault } from '../checker/connectors.ts';
 import type { Cluster } from '../cluster.ts';
 import { anyMode } from '../faults/network.ts';
-import { type Config, Operator, SETTING_HEADER } from './connect-operator.ts';
+import { type Config, Operator, SETTING_HEADER, SETTLE_WITHIN_MS } from './connect-operator.ts';
 import { ConnectWorker, SESSION_MS } from './connect-worker.ts';
 import { leaderOf } from './leader.ts';
 import { Recorder } from './recorder.ts';
@@ -29,7 +29,9 @@ const WORKERS = 3;
 const APPEND_EVERY_MS = 20;
 const FAULT_EVERY_MS = [2_000, 5_000] as const;
 /** A fault of a worker lasts longer than its session, and until the takeover. Faults of brokers may delay that. */
-const FAULT_MS = { least: SESSION_MS + 1_000, most: 20_000 };
+const FAULT_MS = { least: SESSION_MS + 1_000, most: 40_000 };
+/** If the watched source has not stored a row for this long, a fault hits any worker, and counts as no takeover. */
+const AIM_MS = 5_000;
 const ASK_EVERY_MS = 300;
 /** Consumer numbers in the history. */
 const FOLLOWS = 1;
@@ -91,7 +93,7 @@ export class ConnectWorkload implements Workload {
     this.#stopChanges.abort();
     await this.#changing;
     // The run may have been too short for a takeover of each kind, or the brokers may have been down for too long.
-    for (const name of WORKER_FAULTS) if (!this.#takeovers.includes(name)) await this.#inflict(name);
+    for (const name of WORKER_FAULTS) if (!this.#takeovers.includes(name)) await this.#inflict(name, FAULT_MS.most);
     failures.push(...(await this.#operator.settle()));
     clearInterval(this.#appending);
     await this.#drain();
@@ -173,12 +175,12 @@ export class ConnectWorkload implements Workload {
   async #drain(): Promise<void> {
     const begun = this.#recorder.now();
     this.#append();
-    const late = await recovers('rows that have not arrived', async () => {
+    const missing = async () => {
       await setTimeout(ASK_EVERY_MS);
       const topics = SOURCES.filter((_, at) => this.#newest[at]?.row !== this.#rows - 1);
       return [...topics, ...SINKS.filter((sink) => new Set(this.#linesOf(sink)).size < SOURCES.length * this.#rows)];
-    });
-    this.#failures.push(...late);
+    };
+    this.#failures.push(...(await recovers('rows that have not arrived', missing, SETTLE_WITHIN_MS)));
     for (const [at, connector] of SOURCES.entries()) {
       const { row, setting } = must(this.#newest[at], "a source's newest row");
       if (row === this.#rows - 1) this.#recorder.record({ type: 'connector-read', connector, setting, begun, ended: this.#recorder.now() });
@@ -196,25 +198,25 @@ export class ConnectWorkload implements Workload {
     for (let turn = random.below(WORKER_FAULTS.length); ; turn++) {
       await setTimeout(random.between(...FAULT_EVERY_MS), undefined, { signal }).catch(() => {});
       if (signal.aborted) return;
-      await this.#inflict(WORKER_FAULTS[turn % WORKER_FAULTS.length] as WorkerFault);
+      await this.#inflict(WORKER_FAULTS[turn % WORKER_FAULTS.length] as WorkerFault, AIM_MS);
     }
   }
 
-  /** Resolves when the fault is healed. Does nothing if no worker is found to run the watched source. */
-  async #inflict(name: WorkerFault): Promise<void> {
-    const { gaps, history, say } = this.#setting;
-    const victim = await this.#writerAmong(this.#workers);
-    if (victim === undefined) return;
+  /** Resolves when the fault is healed. `aimMs` limits the search for the worker that runs the watched source. */
+  async #inflict(name: WorkerFault, aimMs: number): Promise<void> {
+    const { gaps, history, random, say } = this.#setting;
+    const holder = await this.#writerAmong(this.#workers, aimMs);
+    const victim = holder ?? random.pick(this.#workers);
     const begun = this.#recorder.now();
     const end = gaps.begin(name);
     say?.(`${name}: ${victim.name}`);
     const heal = await this.#break(name, victim);
     const others = this.#workers.filter((worker) => worker !== victim);
-    const [successor] = await Promise.all([this.#writerAmong(others), setTimeout(FAULT_MS.least)]);
+    const [successor] = await Promise.all([holder && this.#writerAmong(others, FAULT_MS.most), setTimeout(FAULT_MS.least)]);
     heal();
     end();
     if (successor !== undefined) this.#takeovers.push(name);
-    const details = `${successor?.name ?? 'no worker'} took over ${WATCHED} from ${victim.name}`;
+    const details = `${victim.name}; ${successor === undefined ? 'no takeover was seen' : `${successor.name} took over ${WATCHED}`}`;
     history?.write({ type: 'fault', name, details, begun, ended: this.#recorder.now() });
     say?.(`${name} is over: ${details}`);
   }
@@ -231,9 +233,9 @@ export class ConnectWorkload implements Workload {
   }
 
   /** Waits until the topic has a row that was appended after this call, and one of the workers runs the watched source. Returns that worker. */
-  async #writerAmong(workers: readonly ConnectWorker[]): Promise<ConnectWorker | undefined> {
+  async #writerAmong(workers: readonly ConnectWorker[], withinMs: number): Promise<ConnectWorker | undefined> {
     const row = this.#rows;
-    for (let turn = 0, deadline = performance.now() + FAULT_MS.most; performance.now() < deadline; turn++) {
+    for (let turn = 0, deadline = performance.now() + withinMs; performance.now() < deadline; turn++) {
       await setTimeout(ASK_EVERY_MS);
       if ((this.#newest[0]?.row ?? -1) < row) continue;
       const holder = await this.#operator.holderOf(WATCHED, workers[turn % workers.length] as ConnectWorker);
