@@ -1,7 +1,7 @@
 /**
  * A TCP proxy for all connections between the processes. Each direction between two nodes is a link that can be broken. Brokers are nodes
- * 1, 2, …, and {@link CLIENTS} stands for all clients. A client that can be cut off alone is a node below 0, and the faults of {@link CLIENTS}
- * hit it too.
+ * 1, 2, …, and {@link CLIENTS} stands for all clients. A client that can be cut off alone is a node below 0, and the faults of all
+ * clients hit it too.
  *
  * A TCP connection cannot lose individual bytes, so a broken link imitates how a broken network looks through TCP:
  * - `hold`: packet loss. Nothing arrives, neither end is notified, and the sender's buffers fill. The data arrives after the link heals.

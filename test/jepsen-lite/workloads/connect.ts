@@ -168,7 +168,8 @@ export class ConnectWorkload implements Workload {
     if (consumer !== FOLLOWS) return;
     const setting = textOf(headers.find(({ key }) => key === SETTING_HEADER)?.value);
     this.#newest[partition] = { row: Number(value.split('.')[1]), setting: Number(setting || -1) };
-    this.#setting.gaps.acknowledged(partition);
+    // The other sources have gaps whenever they are paused.
+    if (topic === WATCHED) this.#setting.gaps.acknowledged(partition);
   }
 
   /** Appends the last rows, and waits for them. Their headers show that the sources' tasks run with the acknowledged settings. */
@@ -232,7 +233,7 @@ export class ConnectWorkload implements Workload {
     return () => worker.start();
   }
 
-  /** Waits until the topic has a row that was appended after this call, and one of the workers runs the watched source. Returns that worker. */
+  /** Waits until the watched source stores a row that was appended after this call, and one of these workers runs it. Returns that one. */
   async #writerAmong(workers: readonly ConnectWorker[], withinMs: number): Promise<ConnectWorker | undefined> {
     const row = this.#rows;
     for (let turn = 0, deadline = performance.now() + withinMs; performance.now() < deadline; turn++) {
