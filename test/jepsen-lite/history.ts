@@ -182,7 +182,7 @@ export interface TopicCall {
 export interface Delivered {
   readonly type: 'delivered';
   readonly sink: string;
-  readonly values: readonly string[];
+  readonly rows: readonly string[];
 }
 
 export type TargetState = 'RUNNING' | 'PAUSED' | 'STOPPED';

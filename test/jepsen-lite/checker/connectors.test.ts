@@ -14,8 +14,8 @@ describe('rows', () => {
   const moved = (topic: readonly string[], sink: readonly string[]): Operation[] => [
     ...ROWS.map((value): Operation => ({ type: 'send', partition: 0, producer: 0, value, outcome: 'ok', offset: -1 })),
     { type: 'poll', consumer: 1, partition: 0, records: topic.map((value, at) => ({ value, offset: 2 * at })) },
-    { type: 'delivered', sink: 'complete', values: ROWS },
-    { type: 'delivered', sink: 'other', values: sink },
+    { type: 'delivered', sink: 'complete', rows: ROWS },
+    { type: 'delivered', sink: 'other', rows: sink },
   ];
 
   test.each([

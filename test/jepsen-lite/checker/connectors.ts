@@ -33,7 +33,7 @@ export class Connectors {
         const own = (changes.get(connector) ?? []).filter((change) => change[field] !== undefined);
         const allowed = new Set(visibleTo(read, own).map((change) => change[field]));
         if (shown.some((value) => allowed.has(value))) return;
-        const text = `${connector} had the ${field} ${shown.join(' or ')} at ${begun} ms, and its changes allow only [${[...allowed].join(', ')}]`;
+        const text = `${connector} had the ${field} ${shown.join(' or ')} at ${begun} ms, not one of [${[...allowed].join(', ')}]`;
         this.#findings.found('lost-change', text, { value: connector });
       };
       check('setting', [setting]);
@@ -41,8 +41,8 @@ export class Connectors {
     }
   }
 
-  #delivered({ sink, values }: Delivered): void {
-    const written = new Set(values);
+  #delivered({ sink, rows }: Delivered): void {
+    const written = new Set(rows);
     for (const value of this.#rows.existing()) {
       if (!written.has(value)) this.#findings.found('undelivered', `${sink} did not write ${value}`, { value });
     }

@@ -152,7 +152,7 @@ const plants: Readonly<Record<Anomaly, Plant>> = {
   'topic-not-linearizable': (history) => [...history, called('create', 1, 2), called('delete', 3, 4), called('read', 5, 6)],
   undelivered: (history, random) => {
     const values = acknowledged(history).map(({ value }) => value);
-    return [...history, { type: 'delivered', sink: 's', values: values.toSpliced(random.below(values.length), 1) }];
+    return [...history, { type: 'delivered', sink: 's', rows: values.toSpliced(random.below(values.length), 1) }];
   },
   'lost-change': (history) => [
     ...history,

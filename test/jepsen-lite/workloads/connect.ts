@@ -108,9 +108,9 @@ export class ConnectWorkload implements Workload {
     else recorder.record({ type: 'read-back', consumer: READS_BACK, is: 'done', at: recorder.now() });
     await this.#client.close();
     const repeats = SINKS.map((sink) => {
-      const values = this.#linesOf(sink);
-      recorder.record({ type: 'delivered', sink, values });
-      return `${sink} wrote ${values.length} lines, ${values.length - new Set(values).size} of them again`;
+      const rows = this.#linesOf(sink);
+      recorder.record({ type: 'delivered', sink, rows });
+      return `${sink} wrote ${rows.length} lines, ${rows.length - new Set(rows).size} of them again`;
     });
     const faults = [...this.#setting.gaps.counts.keys()];
     failures.push(...missingProof({ faults, takeovers: this.#takeovers, changes: this.#operator.acknowledged }));
