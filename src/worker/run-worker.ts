@@ -1,6 +1,5 @@
 /** Runs a worker in this process: listens, waits for the cluster, runs connectors until it is told to stop, and stops them. */
 import { hostname } from 'node:os';
-import type { LogLevel } from '../base/environment.ts';
 import { connect, type SaslOptions } from '../client/index.ts';
 import { ConnectRuntime } from '../connect/cluster/runtime.ts';
 import { aborted } from '../connect/task/waits.ts';
@@ -45,7 +44,7 @@ export async function runWorker(run: WorkerRun): Promise<void> {
     const client = await connectWhenUp(access, log, signal);
     const common = { client, environment: nodeEnvironment, log, url, inspector, signal, replicas: config.replicas };
     const options = { ...common, host: new JobThreads(threads), sessionTimeoutMs: threads.settings.sessionTimeoutMs };
-    const runtime = await whenUp(log, signal, () => ConnectRuntime.start(options));
+    const runtime = await whenUp(log, signal, () => ConnectRuntime.start({ ...options, setLogLevel: logLevel.set }));
     started = { runtime, inspector, client };
     log.info('worker.ready', { url, pid: process.pid });
     run.ready(url);
@@ -63,13 +62,17 @@ export async function runWorker(run: WorkerRun): Promise<void> {
 
 /** The threads read the level from shared memory, so that they send no line that would be dropped. */
 function sharedLevel(log: ProcessLogger, shared: Uint8Array): ListenerOptions['logLevel'] {
-  const get = () => LOG_LEVELS[shared[0] ?? 0] ?? 'info';
-  const set = (level: LogLevel) => {
-    shared[0] = LOG_LEVELS.indexOf(level);
-    log.setLevel(level);
+  const current = () => LOG_LEVELS[shared[0] ?? 0] ?? 'info';
+  let changedMs: number | undefined;
+  log.setLevel(current());
+  return {
+    get: () => ({ level: current(), changedMs }),
+    set(level) {
+      shared[0] = LOG_LEVELS.indexOf(level);
+      log.setLevel(level);
+      changedMs = Date.now();
+    },
   };
-  set(get());
-  return { get, set };
 }
 
 /** If the worker logs in by its certificate, a connection with that certificate would give any caller the worker's rights. */

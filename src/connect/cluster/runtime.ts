@@ -1,4 +1,5 @@
 /** Connect on one worker. It joins the workers' group, runs its share of the tasks, and answers calls about all connectors. */
+import type { LogLevel } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TaskGroup } from '../../client/index.ts';
 import type { Inspector } from '../task/inspector.ts';
@@ -6,6 +7,7 @@ import type { JobHost } from '../task/job.ts';
 import type { Access } from './compacted-log.ts';
 import { ConfigLog } from './config-log.ts';
 import { Connectors } from './connectors.ts';
+import { statusEnd, watchLogLevel } from './log-level.ts';
 import { CONFIGS_TOPIC, OFFSETS_TOPIC, STATUS_TOPIC, WORKERS_GROUP } from './names.ts';
 import { holdTask, taskNames } from './scheduler.ts';
 import { OFFSETS_PARTITIONS } from './source-offsets.ts';
@@ -20,6 +22,8 @@ export interface RuntimeOptions extends Access {
   readonly sessionTimeoutMs?: number | undefined;
   /** The replicas of the workers' topics, if this worker creates them. Default: the cluster's `default.replication.factor`. */
   readonly replicas?: number | undefined;
+  /** Receives each level that a caller sets for all workers. */
+  readonly setLogLevel?: ((level: LogLevel) => void) | undefined;
   /** Ends the start. */
   readonly signal: AbortSignal;
 }
@@ -36,11 +40,12 @@ export class ConnectRuntime {
   readonly #group: TaskGroup;
   readonly #closing = new AbortController();
 
-  private constructor(options: RuntimeOptions, configs: ConfigLog) {
+  private constructor(options: RuntimeOptions, configs: ConfigLog, statusStart: number) {
     const { client, environment, log, url, host, inspector, sessionTimeoutMs = SESSION_TIMEOUT_MS } = options;
     const statuses = new StatusLog(options);
     this.workerId = url.replace(/^\w+:\/\//, '');
     this.#statuses = statuses;
+    if (options.setLogLevel !== undefined) watchLogLevel(statuses, statusStart, options.setLogLevel);
     const parts = { client, environment, log, configs, statuses, host, inspector, workerId: this.workerId };
     this.connectors = new Connectors(parts);
     const holds = (task: string) => this.#group.holds(task);
@@ -58,8 +63,8 @@ export class ConnectRuntime {
     const topics = { [CONFIGS_TOPIC]: 1, [STATUS_TOPIC]: 1, [OFFSETS_TOPIC]: OFFSETS_PARTITIONS };
     await Promise.all(Object.entries(topics).map(([name, partitions]) => createTopic(options, name, partitions)));
     const configs = new ConfigLog(options);
-    await configs.sync(options.signal);
-    return new ConnectRuntime(options, configs);
+    const [statusStart] = await Promise.all([statusEnd(options.client, options.signal), configs.sync(options.signal)]);
+    return new ConnectRuntime(options, configs, statusStart);
   }
 
   /** Resolves after {@link close}. Rejects if the worker cannot stay in the group, and must then end. */

@@ -1,6 +1,7 @@
 /** The calls under `/admin/loggers`. A worker has one logger, `root`. */
 import type { LogLevel } from '../../base/environment.ts';
 import { quoted } from '../../base/format-value.ts';
+import { announceLogLevel } from '../cluster/log-level.ts';
 import { Rights } from '../cluster/rights.ts';
 import { textAt } from './bodies.ts';
 import { type Asked, ok, type Reply, RestError, type Routes } from './route.ts';
@@ -43,9 +44,12 @@ async function setLevel(asked: Asked): Promise<Reply> {
   const level = LEVELS.get(given.toUpperCase());
   if (level === undefined) throw new RestError(404, `There is no level ${quoted(given)}. Use DEBUG, INFO, WARN or ERROR.`);
   requireRoot(name);
-  if (query.get('scope')?.[0]?.toLowerCase() === 'cluster')
-    throw new RestError(400, "scope=cluster is not supported. Leave it out, and call each worker's own port.");
-  log.warn('connect.log-level-set', { to: level, principal: call.caller.principal });
+  const scope = query.get('scope')?.[0]?.toLowerCase() === 'cluster' ? 'cluster' : 'worker';
+  log.warn('connect.log-level-set', { to: level, scope, principal: call.caller.principal });
+  if (scope === 'cluster') {
+    await announceLogLevel(asked.client, level, call.signal);
+    return { status: 204 };
+  }
   logLevel.set(level);
   return ok(['root']);
 }

@@ -1,7 +1,8 @@
 /** What a worker's listener needs from its process. */
-import type { Logger, LogLevel } from '../../base/environment.ts';
+import type { Logger } from '../../base/environment.ts';
 import type { Client, SaslOptions } from '../../client/index.ts';
 import type { ConnectRuntime } from '../../connect/cluster/runtime.ts';
+import type { RestParts } from '../../connect/rest/route.ts';
 import type { Inspector } from '../../connect/task/inspector.ts';
 import type { ServerTls } from '../../port/handshake.ts';
 
@@ -34,6 +35,6 @@ export interface ListenerOptions {
   /** Returns undefined while the worker starts or stops. Calls then get 503. */
   readonly started: () => StartedWorker | undefined;
   /** The level of the worker's log, for `/admin/loggers`. */
-  readonly logLevel: { get(): LogLevel; set(level: LogLevel): void };
+  readonly logLevel: RestParts['logLevel'];
   readonly log: Logger;
 }

@@ -4,7 +4,6 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { Caller } from '../../connect/cluster/definition.ts';
 import { Rights } from '../../connect/cluster/rights.ts';
 import { answer, MAX_BODY_BYTES } from '../../connect/rest/api.ts';
-import type { RestParts } from '../../connect/rest/route.ts';
 import { connectErrorBody, errorHeaders, HttpError, statusOf } from '../../http/errors.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import type { Site } from '../../http/exchanges.ts';
@@ -33,20 +32,11 @@ export class WorkerSite implements Site {
   };
   readonly #options: ListenerOptions;
   readonly #callers: Callers;
-  readonly #logLevel: RestParts['logLevel'];
 
   constructor(options: ListenerOptions) {
     this.#options = options;
     this.#callers = new Callers(options);
     this.allowedOrigins = options.origins ?? [];
-    let changedMs: number | undefined;
-    this.#logLevel = {
-      get: () => ({ level: options.logLevel.get(), changedMs }),
-      set(level) {
-        options.logLevel.set(level);
-        changedMs = Date.now();
-      },
-    };
   }
 
   has(url: string): boolean {
@@ -64,7 +54,7 @@ export class WorkerSite implements Site {
 
   async route(exchange: Exchange): Promise<void> {
     const { method, path, mediaType, request, signal } = exchange;
-    const { log } = this.#options;
+    const { log, logLevel } = this.#options;
     const worker = this.#options.started();
     if (/^\/health\/?$/.test(path)) return exchange.send(worker ? 200 : 503, JSON_ANSWER, JSON.stringify(worker ? HEALTHY : STARTING));
     if (worker === undefined) throw new FlotillaError('BROKER_NOT_AVAILABLE', 'This worker is starting or stopping. Try again.');
@@ -75,7 +65,7 @@ export class WorkerSite implements Site {
       await new Rights({ client, environment, log }, caller).require('describe', 'cluster', undefined, limited);
       return exchange.send(200, { 'content-type': METRICS_TYPE }, metricsOf(runtime.jobs));
     }
-    const parts = { client, environment, log, inspector, connectors: runtime.connectors, logLevel: this.#logLevel };
+    const parts = { client, environment, log, inspector, connectors: runtime.connectors, logLevel };
     const text = await exchange.text(MAX_BODY_BYTES);
     const { status, headers, body } = await answer(parts, { method, url: request.url ?? '/', mediaType, body: text, caller, signal });
     const { location } = headers;

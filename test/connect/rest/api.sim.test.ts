@@ -2,7 +2,8 @@ import { defineSource } from 'flotilla/connect';
 import { TestConnect } from 'flotilla/connect/testing';
 import { TestCluster } from 'flotilla/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { type LogLevel, silentLogger } from '../../../src/base/environment.ts';
+import { type Logger, type LogLevel, silentLogger } from '../../../src/base/environment.ts';
+import { ConnectRuntime } from '../../../src/connect/cluster/runtime.ts';
 import { installed } from '../../../src/connect/config/plugins.ts';
 import { answer, type RestRequest } from '../../../src/connect/rest/api.ts';
 import type { RestParts } from '../../../src/connect/rest/route.ts';
@@ -22,11 +23,11 @@ const bookmark = defineSource({
   async *read() {},
 });
 
-async function start() {
+async function start(log = silentLogger) {
   const system = new MockSystem();
   const plugins = [...system.plugins, bookmark];
   const cluster = await TestCluster.start({ time: 'virtual', topics: [{ name: 'rows', partitions: 1 }] });
-  const connect = await TestConnect.start({ cluster, plugins });
+  const connect = await TestConnect.start({ cluster, plugins, log });
   onTestFinished(() => connect.close().finally(() => cluster.close()));
   const { environment } = cluster.world.client('rest');
   const access = { client: await cluster.client(), environment, log: silentLogger };
@@ -242,6 +243,42 @@ it('the level of the log is shown and set', async () => {
   expect((await call('GET /admin/loggers/ROOT/')).json.level).toBe('DEBUG');
 });
 
+it('scope=cluster sets the level of each running worker once, and not that of a later one', async () => {
+  const complaints: string[] = [];
+  const log: Logger = { ...silentLogger, error: (event) => void complaints.push(event), child: () => log };
+  // The kit's own worker does not watch the level, like one of an earlier release.
+  const { call, connect, inspector } = await start(log);
+  const { cluster } = connect;
+  const runtimes: ConnectRuntime[] = [];
+  const startWorker = async (name: string) => {
+    const levels: LogLevel[] = [];
+    const access = { client: await cluster.client(), environment: cluster.world.client(name).environment, log };
+    const own = { url: `http://${name}:8083`, host: { run: async () => {} }, setLogLevel: (level: LogLevel) => levels.push(level) };
+    runtimes.push(
+      await cluster.clock.waitedFor(ConnectRuntime.start({ ...access, ...own, inspector, signal: new AbortController().signal })),
+    );
+    return levels;
+  };
+  const set = async (level: string) => {
+    expect(await call('PUT /admin/loggers/root?scope=CLUSTER', { level })).toMatchObject({ status: 204, body: '' });
+    await cluster.clock.advance(1_000);
+  };
+  const early = await startWorker('early');
+  await set('DEBUG');
+  const late = await startWorker('late');
+  await cluster.clock.advance(1_000);
+  expect([early, late]).toEqual([['debug'], []]);
+  for (const level of ['WARN', 'WARN']) await set(level);
+  await (await cluster.client()).producer().send('__flotilla_connect_status', { key: '["topic","a","b"]', value: '{"version":1}' });
+  await cluster.clock.advance(1_000);
+  expect([early, late]).toEqual([
+    ['debug', 'warn', 'warn'],
+    ['warn', 'warn'],
+  ]);
+  expect([(await call('GET /connectors')).json, complaints]).toEqual([[], []]);
+  await cluster.clock.waitedFor(Promise.all(runtimes.map((each) => each.close())));
+});
+
 it('a wrong call is told what is wrong', async () => {
   const { call } = await start();
   await call('POST /connectors', { name: 'orders', config: SOURCE, initial_state: 'STOPPED' });
@@ -272,7 +309,6 @@ it('a wrong call is told what is wrong', async () => {
     ['PUT /connector-plugins/JsonConverter/config/validate', {}, 400, 'is a converter'],
     ['PUT /admin/loggers/root', { level: 'LOUD' }, 404, 'Use DEBUG'],
     ['PUT /admin/loggers/io.debezium', { level: 'INFO' }, 404, 'one logger'],
-    ['PUT /admin/loggers/root?scope=cluster', { level: 'INFO' }, 400, 'not supported'],
   ];
   for (const [line, body, status, message] of cases) {
     const got = await call(line, body);

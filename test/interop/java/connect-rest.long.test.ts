@@ -236,7 +236,7 @@ test('plugins and loggers', async () => {
   await same('GET /admin/loggers/root', undefined, (logger) => [logger.level, fieldsOf(logger)]);
   await same('GET /admin/loggers/none');
   await differs('PUT /admin/loggers/io.debezium', { level: 'WARN' }, [200, 404]);
-  await differs('PUT /admin/loggers/root?scope=cluster', { level: 'WARN' }, [204, 400]);
+  await same('PUT /admin/loggers/root?scope=cluster', { level: 'WARN' });
 }, 600_000);
 
 const READ_ENTITIES = `

@@ -30,7 +30,7 @@ export async function openWorker({ cluster, plugins = [], fileRoots = [], ...opt
     ...{ address: { host: '127.0.0.1', port: 0 }, names: ['worker.example'], log, started: () => started },
     connectAs: (sasl, signal) => connect({ ...cluster, sasl, signal, logger: log }),
     logLevel: {
-      get: () => level,
+      get: () => ({ level, changedMs: undefined }),
       set(to) {
         level = to;
       },

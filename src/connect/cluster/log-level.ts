@@ -1,0 +1,40 @@
+/**
+ * A level of the log for all workers that are running (KIP-976). It is in the status topic, where a worker that does not know the key never
+ * looks at it. In the topic of definitions, such a worker would take it for a connector.
+ */
+import type { LogLevel } from '../../base/environment.ts';
+import type { Client } from '../../client/index.ts';
+import type { CompactedLog } from './compacted-log.ts';
+import { STATUS_TOPIC } from './names.ts';
+
+interface Announcement {
+  readonly version: 1;
+  readonly level: LogLevel;
+  /** The end of the topic before this record. A worker that saw a later end at its start keeps its own level. */
+  readonly end: number;
+}
+
+const KEY = JSON.stringify(['logger', 'root']);
+const DELIVERY_MS = 10_000;
+
+export async function statusEnd(client: Client, signal: AbortSignal): Promise<number> {
+  const [end = 0] = await client.admin.listOffsets([{ topic: STATUS_TOPIC, partition: 0, at: 'end' }], { signal });
+  return end;
+}
+
+/** Resolves when the level is stored. The workers take it as they read it. */
+export async function announceLogLevel(client: Client, level: LogLevel, signal: AbortSignal): Promise<void> {
+  const announcement: Announcement = { version: 1, level, end: await statusEnd(client, signal) };
+  await using producer = client.producer({ deliveryTimeoutMs: DELIVERY_MS });
+  await producer.send(STATUS_TOPIC, { key: KEY, value: JSON.stringify(announcement) }, { signal });
+}
+
+/** Calls `set` for the levels that are announced after `start`, which is a result of {@link statusEnd}. */
+export function watchLogLevel(statuses: CompactedLog<unknown>, start: number, set: (level: LogLevel) => void): void {
+  let last: Announcement | undefined;
+  statuses.watch(() => {
+    const next = statuses.entries.get(KEY) as Announcement | undefined;
+    if (next !== undefined && next !== last && next.end >= start) set(next.level);
+    last = next;
+  });
+}
