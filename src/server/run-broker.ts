@@ -17,6 +17,8 @@ export interface BrokerRun {
   readonly config: BrokerConfig;
   readonly log: ProcessLogger;
   readonly parent: Parent | undefined;
+  /** Asks `flotilla dev` for a worker. */
+  readonly needsWorker: (() => void) | undefined;
   /** Fires when the broker is to stop. */
   readonly signal: AbortSignal;
   /** Not set if there is no supervisor. */
@@ -39,8 +41,7 @@ export async function runBroker(run: BrokerRun): Promise<void> {
   try {
     const guard = new HttpGuard(config.security);
     const probes = await Probes.open(config, guard, supervision?.others);
-    const needsWorker = parent === undefined || supervision !== undefined ? undefined : () => parent.send({ type: 'needs-worker' });
-    const broker = await composeBroker(config, log, fatal, guard, probes, needsWorker);
+    const broker = await composeBroker(config, log, fatal, guard, probes, run.needsWorker);
     supervision?.started(broker);
     const ready = broker.ready(signal).then(
       () => {

@@ -19,9 +19,10 @@ export async function runMachine({ sources, log, parent, signal }: MachineRun): 
   const plan = planThisMachine(config);
   const [first = config] = plan.processes.map((planned) => configOf(sources, planned));
   for (const { event, reason } of [...readSettings(sources).warnings, ...plan.warnings]) log.warn(event, { reason });
+  const needsWorker = parent && (() => parent.send({ type: 'needs-worker' }));
   // Imported here so that a supervisor does not load the broker's code.
-  if (!plan.isSupervised) return (await import('./run-broker.ts')).runBroker({ config: first, log, parent, signal });
+  if (!plan.isSupervised) return (await import('./run-broker.ts')).runBroker({ config: first, log, parent, needsWorker, signal });
   const { Supervisor } = await import('./processes/supervisor.ts');
   log.setLevel(config.logLevel);
-  await new Supervisor({ plan, config, sources, log, ready: () => parent?.ready() }).run(signal);
+  await new Supervisor({ plan, config, sources, log, needsWorker, ready: () => parent?.ready() }).run(signal);
 }

@@ -46,6 +46,22 @@ test('`flotilla dev` starts a worker at the first call, takes it along when it i
   await expect.poll(() => isAlive(pid)).toBe(false);
 });
 
+test('`flotilla dev` starts a worker for any process of a broker that has several, and the worker takes a level for the cluster', async () => {
+  using directory = new TemporaryDirectory();
+  const port = await freePorts(2);
+  await using dev = new Running(['dev', '--brokers=1', `--port=${port}`, '--set=broker.processes=2'], { cwd: directory.path });
+  await dev.says(/^ready /m);
+  const url = `http://127.0.0.1:${port + 1}`;
+  expect(await (await fetch(`${url}/connectors`)).text()).not.toContain('No worker is running');
+  await dev.says(/worker serving/);
+  expect(await (await fetch(`${url}/connectors`)).json()).toEqual([]);
+  const request = { method: 'PUT', headers: { 'content-type': 'application/json' }, body: '{"level": "WARN"}' };
+  expect((await fetch(`${url}/admin/loggers/root?scope=cluster`, request)).status).toBe(204);
+  const shown = async () => (await fetch(`${url}/admin/loggers/root`)).json();
+  await expect.poll(shown).toEqual({ level: 'WARN', last_modified: expect.any(Number) });
+  expect(await dev.end('SIGINT')).toBe(0);
+});
+
 test('the threads log in as their worker, the listener speaks TLS, and a wrong password ends a worker', async () => {
   using directory = new TemporaryDirectory();
   const port = await freePorts(1);

@@ -24,7 +24,13 @@ export type ChildMessage =
 /** A message from a supervisor. */
 export type ParentMessage =
   /** The first message. Settings are sent this way because they may include secrets, which a command line would expose. */
-  | { readonly type: 'settings'; readonly sources: ConfigSources; readonly others: readonly string[] }
+  | {
+      readonly type: 'settings';
+      readonly sources: ConfigSources;
+      readonly others: readonly string[];
+      /** Whether the supervisor passes `needs-worker` on to `flotilla dev`. */
+      readonly mayAskForWorker: boolean;
+    }
   /** Tells the machine's first process why the other processes are not ready. */
   | { readonly type: 'others'; readonly others: readonly string[] };
 

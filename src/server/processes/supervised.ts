@@ -4,10 +4,9 @@
  */
 import type { Broker } from '../../broker/broker.ts';
 import { type BrokerConfig, loadConfig } from '../../broker/config/config.ts';
-import type { ConfigSources } from '../../broker/config/sources.ts';
 import { openLogger } from '../../platform/logger.ts';
 import { endWith, runBroker, type Supervision } from '../run-broker.ts';
-import type { Parent } from './parent.ts';
+import type { Parent, ParentMessage } from './parent.ts';
 import { ID_STEP } from './plan.ts';
 
 const STATUS_MS = 250;
@@ -15,23 +14,24 @@ const STATUS_MS = 250;
 /** Resolves after a clean stop. Any error exits the process. */
 export async function runSupervised(id: number, parent: Parent, signal: AbortSignal): Promise<void> {
   const log = openLogger({ fields: { nodeId: id } });
-  const settings = Promise.withResolvers<ConfigSources | undefined>();
+  const settings = Promise.withResolvers<Extract<ParentMessage, { type: 'settings' }> | undefined>();
   let others: readonly string[] = [];
   parent.listen((message) => {
     others = message.others;
-    if (message.type === 'settings') settings.resolve(message.sources);
+    if (message.type === 'settings') settings.resolve(message);
   });
   signal.addEventListener('abort', () => settings.resolve(undefined), { once: true });
-  const sources = signal.aborted ? undefined : await settings.promise;
-  if (sources === undefined) return;
+  const given = signal.aborted ? undefined : await settings.promise;
+  if (given === undefined) return;
   try {
-    const config = loadConfig(sources);
+    const config = loadConfig(given.sources);
     const supervision: Supervision = {
       others: () => others,
       started: (broker) => void setInterval(() => reportStatus(parent, broker, config), STATUS_MS).unref(),
       removed: () => parent.send({ type: 'removed' }),
     };
-    await runBroker({ config, log, parent, signal, supervision });
+    const needsWorker = given.mayAskForWorker ? () => parent.send({ type: 'needs-worker' }) : undefined;
+    await runBroker({ config, log, parent, needsWorker, signal, supervision });
   } catch (error) {
     endWith(error, { log, parent });
   }

@@ -19,6 +19,8 @@ export interface SupervisorOptions {
   readonly log: Logger;
   /** Called once, when all processes are ready. */
   readonly ready: () => void;
+  /** Asks `flotilla dev` for a worker. Without it, a call that finds no worker is refused at once. */
+  readonly needsWorker?: (() => void) | undefined;
   /** Default: a real process. */
   readonly makeChild?: MakeChild;
 }
@@ -60,12 +62,13 @@ export class Supervisor {
   }
 
   #start(planned: PlannedProcess): void {
-    const { sources, log, makeChild = makeProcess } = this.#options;
+    const { sources, log, needsWorker, makeChild = makeProcess } = this.#options;
     const watched = new SupervisedProcess({
       planned,
       sources: sourcesOf(sources, planned),
       log,
       makeChild,
+      needsWorker,
       changed: () => this.#changed(),
       removed: () => this.#removed(planned.id),
       failed: (why) => this.#end(why),

@@ -32,6 +32,7 @@ export interface WatchOptions {
   /** Called after every message or event from the process. */
   readonly changed: () => void;
   readonly removed: () => void;
+  readonly needsWorker: (() => void) | undefined;
   /** Called when the process has failed and will not be restarted. */
   readonly failed: (why: string) => void;
 }
@@ -115,6 +116,7 @@ export class SupervisedProcess {
     if (message.type === 'ready') runState.readyAtMs = performance.now();
     else if (message.type === 'failed') runState.code = message.code;
     else if (message.type === 'removed') this.#isRemoved = true;
+    else if (message.type === 'needs-worker') this.#options.needsWorker?.();
     else if (message.type === 'status' && runState.readyAtMs !== undefined) runState.takenIds = message.takenIds;
     if (message.type === 'status') runState.reasons = message.reasons;
     this.#options.changed();
@@ -123,7 +125,8 @@ export class SupervisedProcess {
   #handleEvent({ what, detail }: BrokerEvent): void {
     if (what === 'started') {
       this.#runState = { reasons: ['its process is starting'] };
-      this.#child.send({ type: 'settings', sources: this.#options.sources, others: this.#others });
+      const { sources, needsWorker } = this.#options;
+      this.#child.send({ type: 'settings', sources, others: this.#others, mayAskForWorker: needsWorker !== undefined });
     } else if (what !== 'serving') this.#ended(what === 'stopped', detail ?? 'it was stopped');
   }
 
