@@ -1,10 +1,11 @@
 /** Change data capture for PostgreSQL. docs/connect/postgresql-changes.md is its manual, and `capture.ts` is the place to start reading. */
-import { ConnectorError, type Context, defineSource, type Problem } from 'flotilla/connect';
+import { ConnectorError, type Context, defineSource, type Findings, type Problem } from 'flotilla/connect';
 import { capture } from './capture.ts';
 import { describeServer, walLevelProblem } from './catalog.ts';
 import { type Config, checkConfig, SETTINGS } from './config.ts';
 import { Connection, stateOf } from './connection.ts';
 import { positionOf } from './position.ts';
+import { keyWarnings } from './publication.ts';
 
 const KEYS_BY_STATE = new Map(Object.entries({ '28P01': 'database.password', '28000': 'database.user', '3D000': 'database.dbname' }));
 
@@ -23,14 +24,16 @@ export const postgresqlChanges = defineSource({
   },
 });
 
-async function validate(context: Context<Config>): Promise<Problem[]> {
+async function validate(context: Context<Config>): Promise<Findings> {
   const problems: Problem[] = [];
+  let warnings: Problem[] = [];
   let isLoggedIn = false;
   try {
     using sql = await Connection.open(context);
     const message = walLevelProblem(await describeServer(sql));
-    if (context.config['snapshot.mode'] === 'initial_only') return [];
+    if (context.config['snapshot.mode'] === 'initial_only') return {};
     if (message !== undefined) problems.push({ key: 'database.hostname', message });
+    warnings = await keyWarnings(context, sql);
     isLoggedIn = true;
     // Hosted services grant the right in their own ways, so trying is the only sure check.
     (await Connection.open(context, 'replication')).close();
@@ -40,5 +43,5 @@ async function validate(context: Context<Config>): Promise<Problem[]> {
     if (isLoggedIn) problems.push({ key: 'database.user', message: `${error.message} ${advice}` });
     else problems.push({ key: KEYS_BY_STATE.get(stateOf(error) ?? '') ?? 'database.hostname', message: error.message });
   }
-  return problems;
+  return { problems, warnings };
 }

@@ -1,9 +1,9 @@
 /** The publication, which says whose changes the server sends. */
-import { ConnectorError, type Context } from 'flotilla/connect';
+import { ConnectorError, type Context, type Problem } from 'flotilla/connect';
 import type { ListedTable } from './catalog.ts';
 import type { Config } from './config.ts';
 import { type Connection, qualified, quoted } from './connection.ts';
-import { dotted } from './filters.ts';
+import { dotted, filtersOf, type TableName } from './filters.ts';
 import { START_OVER } from './slot.ts';
 
 interface Publication {
@@ -15,6 +15,12 @@ interface Publication {
 
 const MAX_NAMED = 20;
 const NO_TABLES = 'No table matches the include and exclude lists. A table is matched as schema.table, such as public.orders.';
+/** A condition on `pg_class c`. */
+const LACKS_KEY = `c.relreplident <> 'f' AND NOT EXISTS (SELECT FROM pg_index i WHERE i.indrelid = c.oid AND i.indimmediate
+  AND CASE c.relreplident WHEN 'd' THEN i.indisprimary WHEN 'i' THEN i.indisreplident END)`;
+const KEY_ADVICE =
+  'PostgreSQL refuses UPDATE and DELETE on a published table without a key. Add a primary key, set REPLICA IDENTITY FULL, ' +
+  'or take the table out of the publication.';
 
 /**
  * Creates or changes the publication as `publication.autocreate.mode` says. Do this before the slot is created.
@@ -54,9 +60,7 @@ export async function preparePublication(context: Context<Config>, sql: Connecti
 export async function warnAboutPublication({ config, log }: Context<Config>, sql: Connection, tables: readonly ListedTable[]) {
   const published = await sql.query<{ oid: number; schema: string; name: string; isBlocked: boolean }>(
     'list the published tables',
-    `SELECT c.oid, n.nspname AS schema, c.relname AS name, (p.pubupdate OR p.pubdelete) AND c.relreplident <> 'f' AND NOT EXISTS (
-       SELECT FROM pg_index i WHERE i.indrelid = c.oid AND i.indimmediate
-         AND CASE c.relreplident WHEN 'd' THEN i.indisprimary WHEN 'i' THEN i.indisreplident END) AS "isBlocked"
+    `SELECT c.oid, n.nspname AS schema, c.relname AS name, (p.pubupdate OR p.pubdelete) AND ${LACKS_KEY} AS "isBlocked"
      FROM pg_publication p, pg_get_publication_tables(p.pubname::text) t, pg_class c, pg_namespace n
      WHERE p.pubname = $1 AND c.oid = t.relid AND n.oid = c.relnamespace ORDER BY c.oid`,
     [config['publication.name']],
@@ -67,8 +71,7 @@ export async function warnAboutPublication({ config, log }: Context<Config>, sql
   warn(
     'postgresql.table-without-key',
     published.filter(({ isBlocked }) => isBlocked),
-    'PostgreSQL refuses UPDATE and DELETE on a published table without a key. Add a primary key, set REPLICA IDENTITY FULL, ' +
-      'or take the table out of the publication.',
+    KEY_ADVICE,
   );
   const oids = new Set(published.map(({ oid }) => oid));
   warn(
@@ -76,4 +79,25 @@ export async function warnAboutPublication({ config, log }: Context<Config>, sql
     tables.filter(({ oid }) => !oids.has(oid)),
     'Their changes do not arrive. Add them to the publication. A partitioned table needs publish_via_partition_root.',
   );
+}
+
+/** Names the tables without a key that are published, or will be once the connector runs. It changes nothing. */
+export async function keyWarnings({ config }: Context<Config>, sql: Connection): Promise<Problem[]> {
+  // The server's own tables have OIDs below 16384, and are never published.
+  const keyless = await sql.query<TableName & { isPublished: boolean; hasPublication: boolean }>(
+    'list the tables without a key',
+    `SELECT n.nspname AS schema, c.relname AS name, EXISTS (SELECT FROM pg_publication WHERE pubname = $1) AS "hasPublication",
+       c.oid IN (SELECT t.relid FROM pg_publication p, pg_get_publication_tables(p.pubname::text) t
+         WHERE p.pubname = $1 AND (p.pubupdate OR p.pubdelete)) AS "isPublished"
+     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+     WHERE c.relkind = 'r' AND c.relpersistence = 'p' AND c.oid >= 16384 AND ${LACKS_KEY} ORDER BY c.oid`,
+    [config['publication.name']],
+  );
+  const [mode, filters] = [config['publication.autocreate.mode'], filtersOf(config)];
+  const names = keyless
+    .filter((table) => table.isPublished || (mode === 'filtered' ? filters.table(table) : mode === 'all_tables' && !table.hasPublication))
+    .map(dotted);
+  if (names.length === 0) return [];
+  const list = names.slice(0, MAX_NAMED).join(', ') + (names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '');
+  return [{ key: 'publication.autocreate.mode', message: `There is no key or replica identity in ${list}. ${KEY_ADVICE}` }];
 }

@@ -29,6 +29,25 @@ async function start(options: Partial<TestConnectOptions> = {}) {
   return { system, cluster, connect, client, send, task, setState, values };
 }
 
+it("a connector's validate gives problems as a list, or problems and warnings, without secrets", async () => {
+  const picky = defineSource({
+    name: 'picky',
+    doc: 'Finds what it is told to.',
+    config: { finds: { type: 'string', doc: 'What.' }, login: { type: 'password', default: 'none', doc: 'A secret.' } },
+    validate({ config: { finds, login } }) {
+      const found = [{ key: 'login', message: `${login.reveal()} is weak.` }];
+      return finds === 'list' ? found : { [finds]: found };
+    },
+    async *read() {},
+  });
+  const { connect } = await start({ plugins: [picky] });
+  const config = (finds: string) => ({ 'connector.class': 'picky', login: 'hunter2', finds });
+  const found = [{ key: 'login', message: '[hidden] is weak.' }];
+  for (const finds of ['list', 'problems']) expect(await connect.validate(config(finds))).toMatchObject({ problems: found, warnings: [] });
+  expect(await connect.validate(config('warnings'))).toMatchObject({ problems: [], warnings: found });
+  expect(await connect.create('in', config('warnings'))).toMatchObject({ name: 'in' });
+});
+
 describe('a source', () => {
   it('stores its records with their offset, and only then acknowledges them', async () => {
     const { system, cluster, connect, values, task } = await start();

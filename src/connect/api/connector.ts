@@ -2,7 +2,7 @@
 import type { Clock, Logger } from '../../base/environment.ts';
 import type { PluginDefinition } from './plugin.ts';
 import type { SinkRecord, SourceRecord, Struct } from './record.ts';
-import type { ConfigOf, Problem, RawConfig, Settings } from './settings.ts';
+import type { ConfigOf, Findings, Problem, RawConfig, Settings } from './settings.ts';
 import type { System } from './system.ts';
 
 export interface Context<Config> extends System {
@@ -69,8 +69,11 @@ interface ConnectorDefinition<Declared extends Settings> extends PluginDefinitio
    * configuration. Default: `at-least-once`.
    */
   readonly guarantee?: Guarantee | ((config: ConfigOf<Declared>) => Guarantee);
-  /** Checks what the keys cannot check one by one. It runs if each key is right, and has 10 seconds. An outage is only a warning. */
-  validate?(context: Context<ConfigOf<Declared>>): readonly Problem[] | Promise<readonly Problem[]>;
+  /**
+   * Checks what the keys cannot check one by one. It runs if each key is right, and has 10 seconds. An outage is only a warning.
+   * A list stands for `{ problems }`.
+   */
+  validate?(context: Context<ConfigOf<Declared>>): readonly Problem[] | Findings | Promise<readonly Problem[] | Findings>;
   /**
    * Divides the work into at most `maxTasks` shares, one for each task. A share is stored and shown, so keep secrets out of it.
    * Default: one task for a source, and `maxTasks` for a sink.

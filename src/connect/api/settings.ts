@@ -73,3 +73,11 @@ export interface Problem {
   /** What is wrong, and what to do. */
   readonly message: string;
 }
+
+/** What a connector's `validate` has found. */
+export interface Findings {
+  /** Any of these refuses the configuration. Default: none. */
+  readonly problems?: readonly Problem[] | undefined;
+  /** The user sees these, and the configuration is accepted. Default: none. */
+  readonly warnings?: readonly Problem[] | undefined;
+}

@@ -5,7 +5,7 @@ import { parseText } from '../../values/json/format.ts';
 import type { Guarantee } from '../api/connector.ts';
 import { isOutage } from '../api/errors.ts';
 import type { Struct } from '../api/record.ts';
-import type { Problem, RawConfig, Setting } from '../api/settings.ts';
+import type { Findings, Problem, RawConfig, Setting } from '../api/settings.ts';
 import type { System } from '../api/system.ts';
 import { groupOf } from '../config/common.ts';
 import { BUILT_IN, classOf, findPlugin, namesOf, type Plugin } from '../config/plugins.ts';
@@ -154,7 +154,10 @@ async function askPlugin(platform: InspectorPlatform, resolved: Resolved, redact
   const shown = (key: string, message: string) => ({ key, message: redact(message) });
   try {
     const ask = (signal: AbortSignal) => resolved.plugin.validate?.(contextOf({ resolved, system, environment, log, signal })) ?? [];
-    return { problems: (await within(environment, VALIDATE_MS, parent, ask)).map(({ key, message }) => shown(key, message)) };
+    const found = await within<readonly Problem[] | Findings>(environment, VALIDATE_MS, parent, ask);
+    const { problems = [], warnings = [] }: Findings = 'length' in found ? { problems: found } : found;
+    const all = (list: readonly Problem[]) => list.map(({ key, message }) => shown(key, message));
+    return { problems: all(problems), warnings: all(warnings) };
   } catch (error) {
     if (parent.aborted) throw error;
     const isLate = (error as { readonly code?: unknown } | undefined)?.code === 'ABORTED';

@@ -104,6 +104,24 @@ describe('the publication', () => {
   });
 
   test.each([
+    ['all_tables', '', 'public.keyless, public.nothing, public.other'],
+    ['filtered', '', 'public.keyless, public.nothing'],
+    ['all_tables', 'CREATE PUBLICATION dbz_publication FOR TABLE t, other', 'public.other'],
+    ['disabled', "CREATE PUBLICATION dbz_publication FOR ALL TABLES WITH (publish = 'insert')", undefined],
+    ['no_tables', '', undefined],
+  ])('is checked for tables without a key by validation, with %s %s', async (mode, publication, tables) => {
+    const { connect, login } = await setUp(
+      server,
+      `${TABLE} CREATE TABLE keyless (id int); CREATE TABLE whole (id int); ALTER TABLE whole REPLICA IDENTITY FULL;
+       CREATE TABLE nothing (id int PRIMARY KEY); ALTER TABLE nothing REPLICA IDENTITY NOTHING;
+       CREATE UNLOGGED TABLE scratch (id int); CREATE TABLE other (id int); ${publication}`,
+    );
+    const found = await connect.validate({ ...login, 'publication.autocreate.mode': mode, 'table.exclude.list': 'public.other' });
+    const warnings = tables === undefined ? [] : [{ message: expect.stringContaining(`identity in ${tables}. PostgreSQL refuses`) }];
+    expect(found).toMatchObject({ problems: [], warnings });
+  });
+
+  test.each([
     [false, { low: ['r:1', 'c:2'], high: ['r:11', 'c:12'] }],
     [true, { t: ['r:1', 'r:11', 'c:2', 'c:12'] }],
   ])('has each row of a partitioned table once, with publish.via.partition.root=%s', async (isViaRoot, expected) => {
