@@ -1,6 +1,6 @@
 /** Transforms, predicates and converters, and what all plugins have in common. */
 import type { Clock } from '../../base/environment.ts';
-import type { SchemaAdmin } from '../../client/index.ts';
+import type { RecordHeader, SchemaAdmin } from '../../client/index.ts';
 import type { ConnectRecord, Data, Schema, Value } from './record.ts';
 import type { ConfigOf, Problem, Settings } from './settings.ts';
 import type { System } from './system.ts';
@@ -36,8 +36,8 @@ export interface PredicateDefinition<Declared extends Settings = Settings> exten
 
 /** Turns data into bytes and back. Return a promise only when there is something to wait for, such as a new schema. */
 export interface Converter {
-  /** The bytes are a view of a larger buffer, and must not be changed. */
-  read(topic: string, bytes: Uint8Array | null): Data | Promise<Data>;
+  /** The bytes are a view of a larger buffer, and must not be changed. For a key or a value, `headers` are those of its record. */
+  read(topic: string, bytes: Uint8Array | null, headers?: readonly RecordHeader[]): Data | Promise<Data>;
   /** A string is sent as UTF-8. */
   write(topic: string, schema: Schema | undefined, value: Value): Uint8Array | string | null | Promise<Uint8Array | string | null>;
 }

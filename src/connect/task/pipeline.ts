@@ -76,7 +76,7 @@ export class Pipeline {
   /** Like {@link toBytes}. */
   fromBytes(topic: string, partition: number, stored: StoredRecord): Eventually<SinkRecord | null> {
     this.#stage = this.#stages.key;
-    const key = this.#converters.key.read(topic, stored.key);
+    const key = this.#converters.key.read(topic, stored.key, stored.headers);
     if (key instanceof Promise) return key.then((each) => this.#readValue(topic, partition, stored, each));
     return this.#readValue(topic, partition, stored, key);
   }
@@ -151,7 +151,7 @@ export class Pipeline {
 
   #readValue(topic: string, partition: number, stored: StoredRecord, key: Data): Eventually<SinkRecord | null> {
     this.#stage = this.#stages.value;
-    const value = this.#converters.value.read(topic, stored.value);
+    const value = this.#converters.value.read(topic, stored.value, stored.headers);
     if (value instanceof Promise) return value.then((each) => this.#readHeaders(topic, partition, stored, key, each));
     return this.#readHeaders(topic, partition, stored, key, value);
   }

@@ -30,6 +30,13 @@ const record = (name: string, fields: Record<string, unknown>, more = {}) => ({
 });
 const proto = (text: string): SchemaSpec => ({ type: 'PROTOBUF', schema: `syntax = "proto3"; ${text}` });
 
+it('PrefixSchemaIdDeserializer ignores a header that names a schema', async () => {
+  const keys = { 'value.schema.id.deserializer': 'io.confluent.kafka.serializers.schema.id.PrefixSchemaIdDeserializer' };
+  const { converter } = await open('avro', keys, { schema: '"int"' });
+  const stale = [{ key: '__value_schema_id', value: frame(99, new Uint8Array()) }];
+  expect(await converter.read('t', frame(1, Uint8Array.of(14)), stale)).toMatchObject({ value: 7 });
+});
+
 describe('random data comes back', () => {
   it.each([
     ['avro', {}, false],

@@ -1,8 +1,8 @@
 /** What Confluent's converters share: subjects, registration, framing and caches. Only the first record of a schema waits. */
 import { FlotillaError } from '../../../base/errors.ts';
 import { quoted } from '../../../base/format-value.ts';
-import type { RegisteredSchema } from '../../../client/index.ts';
-import { frame, unframe } from '../../../schema/framing.ts';
+import type { RecordHeader, RegisteredSchema } from '../../../client/index.ts';
+import { frame, type RecordPart, subjectOf, unframe } from '../../../schema/framing.ts';
 import { sourceOf } from '../../../schema/sources.ts';
 import { MAX_DEPTH, type ParsedSchema, type SchemaSource } from '../../../schema/types.ts';
 import { converterOf } from '../../../values/converters.ts';
@@ -32,7 +32,10 @@ export class RegistryConverter implements Converter {
   readonly #config: RegistryConfig;
   readonly #registry: Registry;
   readonly #part: ConverterContext['part'];
+  /** A header counts as a value. */
+  readonly #side: RecordPart;
   readonly #strategy: string;
+  readonly #readsHeaders: boolean;
   /** By topic and id, because the version depends on the subject. */
   readonly #readers = new BoundedCache<string, Read>();
   readonly #schemaless: Writers = new BoundedCache();
@@ -48,7 +51,9 @@ export class RegistryConverter implements Converter {
     this.#config = config;
     this.#registry = config['schema.registry.url'].length === 0 ? context.registry : new RemoteRegistry(config, context);
     this.#part = context.part;
-    this.#strategy = config[context.part === 'key' ? 'key.subject.name.strategy' : 'value.subject.name.strategy'].replace(/.*\./, '');
+    this.#side = context.part === 'key' ? 'key' : 'value';
+    this.#strategy = config[`${this.#side}.subject.name.strategy`].replace(/.*\./, '');
+    this.#readsHeaders = !config[`${this.#side}.schema.id.deserializer`].endsWith('PrefixSchemaIdDeserializer');
   }
 
   write(topic: string, schema: Schema | undefined, value: Value): Uint8Array | null | Promise<Uint8Array> {
@@ -60,12 +65,14 @@ export class RegistryConverter implements Converter {
     return made.then((each) => writers.set(topic, each, 0)(value)).catch(rethrow);
   }
 
-  read(topic: string, bytes: Uint8Array | null): Data | Promise<Data> {
+  read(topic: string, bytes: Uint8Array | null, headers?: readonly RecordHeader[]): Data | Promise<Data> {
     if (bytes === null) return NO_DATA;
-    const framed = unframe(bytes);
+    const framed = unframe(bytes, this.#side, this.#readsHeaders ? headers : undefined);
     if (framed === undefined) {
       const other = bytes[0] === 0x7b || bytes[0] === 0x5b ? 'JsonConverter, since it looks like JSON' : 'StringConverter if it is text';
-      throw new DataError(`The ${this.#part} does not begin with the id of a registered schema. Set ${this.#part}.converter=${other}.`);
+      throw new DataError(
+        `The ${this.#part} does not begin with the id of a registered schema, and no header has it. Set ${this.#part}.converter=${other}.`,
+      );
     }
     const id = 'id' in framed.name ? framed.name.id : framed.name.guid;
     const read = this.#readers.get(`${id} ${topic}`);
@@ -160,7 +167,7 @@ export class RegistryConverter implements Converter {
   }
 
   #subject(topic: string, name: string | undefined): string {
-    if (this.#strategy === 'TopicNameStrategy') return `${topic}-${this.#part === 'key' ? 'key' : 'value'}`;
+    if (this.#strategy === 'TopicNameStrategy') return subjectOf(topic, this.#side);
     if (name === undefined)
       throw new DataError(`${this.#strategy} needs a struct with a schema. Name it with the transform SetSchemaMetadata.`);
     return this.#strategy === 'RecordNameStrategy' ? name : `${topic}-${name}`;

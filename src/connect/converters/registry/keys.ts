@@ -25,6 +25,11 @@ function strategy(parts: string) {
   return { type: 'enum', values, default: 'TopicNameStrategy', doc } as const;
 }
 
+function idPlace(part: string) {
+  const doc = `The header \`__${part}_schema_id\` names the schema, or else the start of the ${part}. \`PrefixSchemaIdDeserializer\` ignores the header.`;
+  return { type: 'string', default: 'DualSchemaIdDeserializer', doc } as const;
+}
+
 function urlProblem(urls: readonly string[]): string | undefined {
   return urls.every((url) => /^https?:\/\//i.test(url) && URL.canParse(url))
     ? undefined
@@ -91,6 +96,8 @@ export const REGISTRY_KEYS = {
   'id.compatibility.strict': flag(true, "Refuses a record if the schema of `use.schema.id` cannot read the record's own schema."),
   'key.subject.name.strategy': strategy('keys'),
   'value.subject.name.strategy': strategy('values'),
+  'key.schema.id.deserializer': idPlace('key'),
+  'value.schema.id.deserializer': idPlace('value'),
   'ignore.default.for.nullables': flag(false, "Writes the null in an optional field, and not the field's default."),
   'generalized.sum.type.support': only('false', "Unions and enums have their format's own names."),
   'latest.cache.ttl.sec': only('-1', 'Restart the task to use a newer version.'),
@@ -106,10 +113,7 @@ export const REGISTRY_KEYS = {
     { type: 'ignored', doc: 'A task remembers its last 1,000 schemas.' },
     'schemas.cache.config max.schemas.per.subject latest.cache.size',
   ),
-  ...alike(
-    { type: 'ignored', doc: 'It reads the id or the GUID at the start of the record, and makes no Java objects.' },
-    'key.schema.id.deserializer value.schema.id.deserializer schema.format schema.reflection',
-  ),
+  ...alike({ type: 'ignored', doc: 'It makes no Java objects.' }, 'schema.format schema.reflection'),
 } as const satisfies Settings;
 
 const SCRUB = flag(false, 'Replaces the characters that the format does not allow in a name.');
