@@ -1,5 +1,7 @@
 /** `flotilla/connect/testing` runs connectors inside a unit test. */
-export type { ConnectorView, JobView, TaskView } from '../../connect/cluster/view.ts';
-export type { Validation } from '../../connect/task/inspector.ts';
+export type { OffsetChange } from '../../connect/cluster/offset-changes.ts';
+export type { ConnectorView, JobView, State, TaskView } from '../../connect/cluster/view.ts';
+export type { Plugin } from '../../connect/config/plugins.ts';
+export type { KeyInfo, PluginInfo, Validation } from '../../connect/task/inspector.ts';
 export { checkSink, checkSource, type SinkCheck, type SourceCheck } from './checks.ts';
 export { type GivenConfig, TestConnect, type TestConnectOptions } from './test-connect.ts';
