@@ -48,10 +48,13 @@ const idIn = (bytes: Uint8Array) => Number(JSON.parse(new TextDecoder().decode(b
 const registering = defineConverter({
   name: 'registering',
   doc: 'Registers a schema and writes nothing, or reads the schema whose id it is given.',
-  config: { subject: { type: 'string', default: '', doc: 'The subject.' } },
-  create: ({ subject }, { registry }) => ({
+  config: {
+    subject: { type: 'string', default: '', doc: 'The subject.' },
+    call: { type: 'enum', values: ['register', 'lookUp', 'get'], default: 'register', doc: 'What it asks when it writes.' },
+  },
+  create: ({ subject, call }, { registry }) => ({
     read: (_, bytes) => (bytes === null ? { value: null } : registry.byId(idIn(bytes)).then(({ schema }) => ({ value: schema }))),
-    write: () => registry.register(subject, { schema: '"string"' }).then(() => null),
+    write: () => (call === 'get' ? registry.get(subject) : registry[call](subject, { schema: '"string"' })).then(() => null),
   }),
 });
 
@@ -183,6 +186,39 @@ describe('an owner', () => {
     await fails('a-join', 'flotilla acl add User:alice read group:billing');
     expect(mock.values).toEqual([]);
     expect((await admin.groups.list()).map(({ group }) => group)).toEqual(['__flotilla_workers']);
+  });
+
+  it("cannot write dead letters, look up a schema or set a sink's offsets beyond its rights", async () => {
+    const { cluster, admin, mock, as, create, fails, send, endOf } = await start(
+      'alice read,write topic:rows',
+      'alice read group:connect-*',
+    );
+    await admin.schemas.register('rows-secret-key', { schema: '"string"' });
+    await send('rows', 'poison');
+    await create('a-dead', { ...SINK, 'errors.tolerance': 'all', 'errors.deadletterqueue.topic.name': 'rows-secret' });
+    await fails('a-dead', 'flotilla acl add User:alice write topic:rows-secret');
+    expect(await endOf('rows-secret')).toBe(0);
+    mock.insert('t', 1);
+    for (const call of ['get', 'lookUp']) {
+      await create(`a-${call}`, {
+        ...SOURCE,
+        'key.converter': 'registering',
+        'key.converter.subject': 'rows-secret-key',
+        'key.converter.call': call,
+      });
+      await fails(`a-${call}`, 'flotilla acl add User:alice describe topic:rows-secret');
+    }
+    await as('alice', (all, call) => all.create('a-other', { ...SINK, 'consumer.override.group.id': 'billing' }, 'STOPPED', call));
+    const reset = () => as('alice', (all, call) => all.alterOffsets('a-other', undefined, call));
+    await cluster.until(() => expect(reset()).rejects.toThrow('read group:billing'));
+  });
+
+  it("cannot read the workers' topics or join their group, even with the right", async () => {
+    const { mock, create, fails } = await start('alice read topic:rows group:connect-* topic:__flotilla_* group:__flotilla_*');
+    await create('a-read', { ...SINK, topics: '__flotilla_connect_configs' });
+    await create('a-join', { ...SINK, 'consumer.override.group.id': '__flotilla_workers' });
+    for (const name of ['a-read', 'a-join']) await fails(name, 'belongs to the workers');
+    expect(mock.values).toEqual([]);
   });
 
   it('gets only the topics that it may read from topics.regex', async () => {

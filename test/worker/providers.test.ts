@@ -22,6 +22,7 @@ const { options } = threadsOf({
     'flotilla.connect.file.roots': `${directory.join('root')},${HOME}`,
     'flotilla.connect.allowed.variables': 'DB_*,ONE,FLOT*,constructor',
     'flotilla.connect.forbidden.files': directory.join('root/private'),
+    'flotilla.connect.allowed.hosts': 'db:5432',
     'plugin.path': directory.join('root/plugins'),
     listeners: 'https://:0',
     'listeners.https.ssl.keystore.location': directory.join('root/keystore.pem'),
@@ -61,6 +62,10 @@ describe('a placeholder', () => {
   ])('%s is refused', async (placeholder, message) => {
     await expect(provide(placeholder)).rejects.toThrow(message);
   });
+});
+
+test("the threads get the operator's list of hosts, and the ban on /proc", () => {
+  expect(options.settings.limits).toMatchObject({ hosts: ['db:5432'], files: { forbidden: expect.arrayContaining(['/proc']) } });
 });
 
 describe('within a root, connectors', () => {

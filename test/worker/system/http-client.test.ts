@@ -5,6 +5,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import type { HttpRequest } from '../../../src/connect/index.ts';
 import { HostLimits, type Lookup } from '../../../src/worker/system/hosts.ts';
 import { HttpClient } from '../../../src/worker/system/http-client.ts';
+import { nodeSystem } from '../../../src/worker/system/system.ts';
 import { mockServer } from '../../connectors/kit.ts';
 import { TestAuthority } from '../../security/certificates.ts';
 
@@ -25,6 +26,19 @@ it('sends a request to the address of a name, returns any status, and follows no
   expect([answer.status, answer.headers['location'], String(answer.body)]).toEqual([307, '/other', 'moved']);
   const headers = { host: `api.test:${port}`, 'x-a': 'b', 'content-length': '2' };
   expect(requests).toMatchObject([{ method: 'DELETE', url: '/a?b=c', body: 'é', headers }]);
+});
+
+it('does not connect to a host that is not allowed, by its address or by its name', async () => {
+  const { server, port } = await mockServer((_, response) => response.end());
+  let connections = 0;
+  server.on('connection', () => connections++);
+  const system = nodeSystem({ files: { roots: [] }, hosts: ['db'] });
+  onTestFinished(() => system.close());
+  for (const host of ['127.0.0.1', 'localhost']) {
+    await expect(system.http({ url: `http://${host}:${port}` })).rejects.toMatchObject(failure('flotilla.connect.allowed.hosts'));
+    await expect(system.address(host, port)).rejects.toMatchObject(failure('flotilla.connect.allowed.hosts'));
+  }
+  expect(connections).toBe(0);
 });
 
 it('keeps its connection', async () => {
