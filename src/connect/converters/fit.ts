@@ -41,6 +41,10 @@ export function isStruct(value: unknown): value is Struct {
   return prototype === Object.prototype || prototype === null;
 }
 
+export function mapOf(value: Value): ReadonlyMap<Value, Value> {
+  return value instanceof Map ? value : refuse('a Map', value);
+}
+
 /** A missing field is null, also if it is called `constructor`. */
 export function fieldOf(struct: Struct, name: string): Value {
   return Object.hasOwn(struct, name) ? (struct[name] ?? null) : null;

@@ -47,7 +47,7 @@ export function isTemporal(schema: Schema | undefined): schema is Schema {
 
 /** Without a schema, a whole number is a long. */
 export function numberText(schema: Schema | undefined, value: number): string {
-  if (schema?.type === 'float') return floatText(Math.fround(value));
+  if (schema?.type === 'float') return floatText(value);
   return schema?.type !== 'double' && Number.isSafeInteger(value) ? String(value) : doubleText(value);
 }
 

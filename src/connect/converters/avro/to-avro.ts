@@ -4,11 +4,11 @@ import { BITS, isInteger, toLatin1 } from '../../../values/scalars.ts';
 import { structMapper } from '../../../values/structs.ts';
 import { type Value as AvroValue, Variant } from '../../../values/types.ts';
 import type { Field, Schema, Value } from '../../api/record.ts';
-import { decimalBytes, fieldOf, isStruct, kindOf, mapItems, ownOnly, refuse, scaleOf } from '../fit.ts';
+import { decimalBytes, fieldOf, isStruct, kindOf, mapItems, mapOf, ownOnly, refuse, scaleOf } from '../fit.ts';
 import { numberText } from '../java-text.ts';
 import { identityOf } from '../json/schema.ts';
 import type { AvroConfig } from '../registry/keys.ts';
-import { fallbackOf, freeName, PRECISION, symbolsOf, validName } from '../registry/mapping.ts';
+import { entryFields, fallbackOf, freeName, PRECISION, symbolsOf, validName } from '../registry/mapping.ts';
 import * as names from './names.ts';
 
 type Convert = (value: Value) => AvroValue;
@@ -83,11 +83,9 @@ export class ToAvro {
     return { type, name: fullName.replace(/.*\./, ''), namespace: parts.slice(0, -1).join('.'), ...members(fullName) };
   }
 
-  #entry({ name, keys, values }: Schema): unknown {
-    const fields = [
-      { name: 'key', schema: keys as Schema },
-      { name: 'value', schema: values as Schema },
-    ];
+  #entry(schema: Schema): unknown {
+    const { name } = schema;
+    const fields = entryFields(schema);
     return this.#named({ type: 'struct', name: `${names.MAP_ENTRY} ${name}`, fields }, 'record', name ?? names.MAP_ENTRY, (fullName) => ({
       fields: fields.map((field) => this.#field(field, undefined)),
       'connect.internal.type': fullName === names.MAP_ENTRY ? undefined : 'MapEntry',
@@ -143,9 +141,8 @@ export class ToAvro {
     }
     if (kind !== 'map') return (value) => (value ?? null) as AvroValue;
     const [key, item] = [this.converter(schema.keys as Schema), this.converter(schema.values as Schema)];
-    const entries = (value: Value) => (value instanceof Map ? value : refuse('a Map', value));
-    if (this.#isAvroMap(schema)) return (value) => new Map(mapItems(entries(value), (entry) => [key(entry[0]), item(entry[1])] as const));
-    return (value) => mapItems(entries(value), (entry) => ({ key: key(entry[0]), value: item(entry[1]) }));
+    if (this.#isAvroMap(schema)) return (value) => new Map(mapItems(mapOf(value), (entry) => [key(entry[0]), item(entry[1])] as const));
+    return (value) => mapItems(mapOf(value), (entry) => ({ key: key(entry[0]), value: item(entry[1]) }));
   }
 
   #structConverter({ fields = [] }: Schema): Convert {

@@ -2,7 +2,7 @@
 import { isObject } from '../../../base/json/exact.ts';
 import { Mismatch } from '../../../schema/mismatch.ts';
 import type { Field, Schema } from '../../api/record.ts';
-import { fieldOf, isStruct, mapItems, refuse } from '../fit.ts';
+import { fieldOf, isStruct, mapItems, mapOf, refuse } from '../fit.ts';
 import { jsonReader, type Read, type ReadStyle } from '../json/read.ts';
 import type { JsonWriter, Write } from '../json/write.ts';
 
@@ -23,8 +23,7 @@ export function hasEntries({ type, keys }: Schema): boolean {
 export function specialWriter(schema: Schema, writer: JsonWriter): Write | undefined {
   if (hasEntries(schema)) {
     const [key, item] = [writer.of(schema.keys), writer.of(schema.values)];
-    const entries = (value: unknown) => (value instanceof Map ? value : refuse('a Map', value));
-    return (value) => `[${mapItems(entries(value), (entry) => `{"key":${key(entry[0])},"value":${item(entry[1])}}`).join(',')}]`;
+    return (value) => `[${mapItems(mapOf(value), (entry) => `{"key":${key(entry[0])},"value":${item(entry[1])}}`).join(',')}]`;
   }
   if (!isUnion(schema)) return undefined;
   return (value) => {

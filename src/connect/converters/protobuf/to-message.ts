@@ -4,9 +4,9 @@ import { isFieldError, type ReflectList, type ReflectMap, type ReflectMessage, r
 import { Mismatch, within } from '../../../schema/mismatch.ts';
 import { isInteger } from '../../../values/scalars.ts';
 import type { Field, Schema, Struct, Value } from '../../api/record.ts';
-import { fieldOf, isStruct, kindOf, mapItems, mismatch, refuse } from '../fit.ts';
+import { fieldOf, isStruct, kindOf, mapItems, mapOf, mismatch, refuse } from '../fit.ts';
 import type { ProtobufConfig } from '../registry/keys.ts';
-import { fallbackOf } from '../registry/mapping.ts';
+import { entryFields, fallbackOf } from '../registry/mapping.ts';
 import { isUnion, isWrapper, logicalMessageOf } from './messages.ts';
 import { protoName } from './to-proto.ts';
 
@@ -51,25 +51,21 @@ function structFiller(fields: readonly Field[], type: DescMessage, config: Proto
 }
 
 function fieldFiller(schema: Schema, field: DescField, config: ProtobufConfig): Fill {
-  const { type, keys, values } = schema;
-  const entries = (value: Value) => (value instanceof Map ? value : refuse('a Map', value));
+  const { type, values } = schema;
   if (field.fieldKind === 'map' && type === 'map') {
     const item = itemConverter(values as Schema, field, config);
     const key = scalarConverter(field.mapKey);
     return (message, value) =>
-      void mapItems(entries(value), (entry) => (message.get(field) as ReflectMap).set(key(entry[0]), item(entry[1])));
+      void mapItems(mapOf(value), (entry) => (message.get(field) as ReflectMap).set(key(entry[0]), item(entry[1])));
   }
   if (field.fieldKind === 'map' || (field.fieldKind === 'list') !== (type === 'array' || type === 'map'))
     throw new Mismatch(`the field ${field.name} is a ${field.fieldKind} in the message, and a ${type} in the record`);
-  const entry = [
-    { name: 'key', schema: keys as Schema },
-    { name: 'value', schema: values as Schema },
-  ];
+  const entry = entryFields(schema);
   const item = itemConverter(type === 'map' ? { type: 'struct', fields: entry } : (schema.items ?? schema), field, config);
   if (field.fieldKind !== 'list') return (message, value) => message.set(field, item(value));
   return (message, value) => {
     const list = message.get(field) as ReflectList;
-    const items = type === 'map' ? Array.from(entries(value), ([key, value]) => ({ key, value })) : value;
+    const items = type === 'map' ? Array.from(mapOf(value), ([key, value]) => ({ key, value })) : value;
     mapItems(Array.isArray(items) ? items : refuse('an array', value), (each: Value) => {
       if (each === null) throw new Mismatch('a list in Protobuf cannot hold null');
       list.add(item(each));

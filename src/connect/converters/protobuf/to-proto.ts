@@ -5,7 +5,7 @@ import type { Field, Schema } from '../../api/record.ts';
 import { kindOf } from '../fit.ts';
 import { identityOf } from '../json/schema.ts';
 import type { ProtobufConfig } from '../registry/keys.ts';
-import { freeName, PRECISION, symbolsOf, validName } from '../registry/mapping.ts';
+import { entryFields, freeName, PRECISION, symbolsOf, validName } from '../registry/mapping.ts';
 import { ENUM, isUnion, LOGICAL_MESSAGES, scalarTypeOf, TAG, UNION, WRAPPERS } from './messages.ts';
 
 /** A message that is being written. */
@@ -87,10 +87,7 @@ export class ToProto {
     if (type === 'struct')
       return this.#declare(scope, { type, name, fields }, this.#shortName(name), '', (free) => this.#message(free, fields));
     if (type === 'map') {
-      const entry = [
-        { name: 'key', schema: keys as Schema },
-        { name: 'value', schema: values as Schema },
-      ];
+      const entry = entryFields(schema);
       const title = this.#shortName(name).replace(/(?:^|_)([a-z])/g, (_, letter: string) => letter.toUpperCase());
       return this.#declare(scope, { type, name, keys, values }, title, 'Entry', (free) => this.#message(free, entry));
     }

@@ -2,7 +2,7 @@
 import { quoted } from '../../../base/format-value.ts';
 import { MAX_DEPTH, type ParsedSchema, type SchemaFormat, type SchemaSource } from '../../../schema/types.ts';
 import { DataError } from '../../api/errors.ts';
-import { type Data, LOGICAL, type Schema, type Value } from '../../api/record.ts';
+import { type Data, type Field, LOGICAL, type Schema, type Value } from '../../api/record.ts';
 
 /** A body is what follows the schema's id. Writers and readers may throw a `Mismatch`. */
 export interface Mapping {
@@ -55,6 +55,14 @@ export function logicalSchema(kind: keyof typeof LOGICAL): Schema {
 
 export function withParameters(schema: Schema, more: Readonly<Record<string, string>>): Schema {
   return Object.keys(more).length === 0 ? schema : { ...schema, parameters: { ...schema.parameters, ...more } };
+}
+
+/** The fields of a struct that stands for one entry of a map. */
+export function entryFields({ keys, values }: Schema): Field[] {
+  return [
+    { name: 'key', schema: keys as Schema },
+    { name: 'value', schema: values as Schema },
+  ];
 }
 
 /** An enum is a string with one parameter for each symbol. Returns each symbol with its parameter's value. */
