@@ -37,6 +37,16 @@ it('PrefixSchemaIdDeserializer ignores a header that names a schema', async () =
   expect(await converter.read('t', frame(1, Uint8Array.of(14)), stale)).toMatchObject({ value: 7 });
 });
 
+it('a record that is not JSON is not quoted', async () => {
+  const { read } = await open('json-schema', {}, { type: 'JSON', schema: '{"type":"string"}' });
+  const error = await read(frame(1, Buffer.from('hunter2'))).catch((error) => error);
+  expect([error instanceof DataError, error.message]).toEqual([true, 'The value is not JSON in UTF-8.']);
+});
+
+it('a login in the address of a registry must be percent-encoded, or each record would count as bad', async () => {
+  await expect(configured('avro', { 'schema.registry.url': 'http://ann:50%off@a.invalid' })).rejects.toThrow('write % as %25');
+});
+
 describe('random data comes back', () => {
   it.each([
     ['avro', {}, false],

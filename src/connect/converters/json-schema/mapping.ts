@@ -4,7 +4,7 @@ import type { ParsedSchema } from '../../../schema/types.ts';
 import { parseText } from '../../../values/json/format.ts';
 import { utf8Bytes, utf8Of } from '../../../values/primitives.ts';
 import { DataError } from '../../api/errors.ts';
-import { jsonReader } from '../json/read.ts';
+import { jsonReader, whyNotJson } from '../json/read.ts';
 import { JsonWriter } from '../json/write.ts';
 import type { JsonSchemaConfig } from '../registry/keys.ts';
 import { ifDescribable, type Mapping } from '../registry/mapping.ts';
@@ -24,6 +24,12 @@ export function jsonSchemaMapping(config: JsonSchemaConfig): Mapping {
     if (mismatch !== undefined) throw new DataError(`The value does not fit its JSON Schema: ${mismatch}`);
     return body;
   };
+  // Parsing comes first, so that only JSON reaches the validator.
+  const checked = (parsed: ParsedSchema, body: Uint8Array) => {
+    const json = jsonIn(body);
+    valid(parsed, body);
+    return json;
+  };
   return {
     format: jsonFormat,
     describe: (schema) => ({ text: JSON.stringify(toJsonSchema(schema, config, writer)), name: schema.name }),
@@ -35,7 +41,16 @@ export function jsonSchemaMapping(config: JsonSchemaConfig): Mapping {
       const described = ifDescribable(() => new FromJsonSchema(source, config).root());
       const schema = described?.version === undefined && version !== undefined ? described && { ...described, version } : described;
       const read = jsonReader(schema, { ...READ_STYLE, replacesNull: !config['ignore.default.for.nullables'] });
-      return (body) => ({ schema, value: read(parseText(utf8Of(valid(parsed, body)))) });
+      return (body) => ({ schema, value: read(checked(parsed, body)) });
     },
   };
+}
+
+/** The parser's message is left out, because it quotes the record. */
+function jsonIn(body: Uint8Array): unknown {
+  try {
+    return parseText(utf8Of(body));
+  } catch (error) {
+    throw new DataError(`The value is ${whyNotJson(error)}.`);
+  }
 }

@@ -1,5 +1,4 @@
 /** Kafka's JsonConverter. */
-import { messageOf } from '../../../base/errors.ts';
 import { exactNumber, isObject } from '../../../base/json/exact.ts';
 import { Mismatch } from '../../../schema/mismatch.ts';
 import { parseText } from '../../../values/json/format.ts';
@@ -11,7 +10,7 @@ import type { ConfigOf, Settings } from '../../api/settings.ts';
 import { BoundedCache, byIdentity } from '../cache.ts';
 import { dataError } from '../fit.ts';
 import { COMMON_KEYS, framingAdvice } from '../keys.ts';
-import { jsonReader, type Read } from './read.ts';
+import { jsonReader, type Read, whyNotJson } from './read.ts';
 import { contentProblem, looksLikeSchema, parseSchema, schemaText } from './schema.ts';
 import { JsonWriter } from './write.ts';
 
@@ -160,9 +159,8 @@ class JsonConverter implements Converter {
     try {
       return parse(given);
     } catch (error) {
-      const what = /nested deeper/.test(messageOf(error)) ? 'nested too deeply' : 'not JSON in UTF-8';
       const advice = `For text, set ${this.#part}.converter=StringConverter. For any bytes, set it to ByteArrayConverter.`;
-      throw new DataError(`The ${this.#part} is ${what}. ${advice}`);
+      throw new DataError(`The ${this.#part} is ${whyNotJson(error)}. ${advice}`);
     }
   }
 }

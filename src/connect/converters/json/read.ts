@@ -1,5 +1,6 @@
 /** Reads parsed JSON by one of Connect's schemas. Kafka turns a value of the wrong type into 0, false or null. Here it is refused. */
 import { fromLenientBase64 } from '../../../base/base64.ts';
+import { messageOf } from '../../../base/errors.ts';
 import { isObject } from '../../../base/json/exact.ts';
 import { JsonNumber } from '../../../base/json/tree.ts';
 import { Decimal } from '../../../values/decimal.ts';
@@ -94,4 +95,9 @@ function mapReader({ keys, values }: Schema, style: ReadStyle): Read {
     if (keys?.type === 'string' && isObject(json)) return new Map(mapItems(Object.entries(json), entry));
     return Array.isArray(json) ? new Map(mapItems(json, entry)) : refuse(keys?.type === 'string' ? 'an object' : 'a list of pairs', json);
   };
+}
+
+/** Says why a record could not be parsed, without quoting it. */
+export function whyNotJson(error: unknown): string {
+  return /nested deeper/.test(messageOf(error)) ? 'nested too deeply' : 'not JSON in UTF-8';
 }

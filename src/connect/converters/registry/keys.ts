@@ -31,9 +31,13 @@ function idPlace(part: string) {
 }
 
 function urlProblem(urls: readonly string[]): string | undefined {
-  return urls.every((url) => /^https?:\/\//i.test(url) && URL.canParse(url))
-    ? undefined
-    : 'Each address must begin with http:// or https://.';
+  if (!urls.every((url) => /^https?:\/\//i.test(url) && URL.canParse(url))) return 'Each address must begin with http:// or https://.';
+  try {
+    for (const { username, password } of urls.map((url) => new URL(url))) decodeURIComponent(`${username}:${password}`);
+    return undefined;
+  } catch {
+    return 'In the login of an address, write % as %25. Or set basic.auth.user.info.';
+  }
 }
 
 const CONNECTION = {
