@@ -105,6 +105,35 @@ describe('resolving a connector', () => {
     });
   });
 
+  it.each([
+    ['long', `s3cret-${'x'.repeat(200)}`],
+    ['from a file that ends with a line break', 's3cret\n'],
+    ['with a tab', 's3cret\u001b\tx'],
+  ])('shows no part of a provided value that is %s', async (_, value) => {
+    const config = { name: 'test', topics: 'rows', 'connector.class': 'strict', pin: 'a${env:PIN}' };
+    const { problems } = await resolveConfig(config, { plugins, provide: async () => value });
+    expect(problems).toEqual([{ key: 'pin', message: expect.stringMatching(/^Expected a whole number, not 'a\[hidden]…?'\.$/) }]);
+  });
+
+  it('stops at placeholders whose values are too large together, and at the first that fails in a key', async () => {
+    const large = await resolveConfig(
+      { name: 'test', ...SINK, login: '${env:A}'.repeat(9) },
+      { plugins, provide: async () => 'x'.repeat(1 << 19) },
+    );
+    expect(large.problems).toEqual([{ key: 'login', message: expect.stringContaining('more than 4 MiB') }]);
+    expect((await resolve({ ...SINK, login: '${file:a:b}'.repeat(3) })).problems).toHaveLength(1);
+  });
+
+  it.each(['key', 'connector.class'])('turns a check that throws into a problem of %s, without secrets', async (key) => {
+    const fail = (): never => {
+      throw new Error('Cannot parse hunter2');
+    };
+    const config = { key: { type: 'password', doc: 'A key.', ...(key === 'key' && { check: fail }) } } as const;
+    const throwing = installed([defineSink({ name: 'throwing', doc: 'Throws.', config, check: fail, write() {} })]);
+    const given = { name: 'test', topics: 'rows', 'connector.class': 'throwing', key: 'hunter2' };
+    expect((await resolveConfig(given, { plugins: throwing, provide })).problems).toEqual([{ key, message: 'Cannot parse [hidden].' }]);
+  });
+
   it("uses the worker's converter with its keys, unless the connector names its own", async () => {
     const defaults = { 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': 'false' };
     const enabled = async (config: RawConfig) =>
@@ -121,6 +150,11 @@ describe('secrets', () => {
     ['database.password', 'x', '[hidden]'],
     ['database.password', '${env:PASSWORD}', '${env:PASSWORD}'],
     ['declared', 'x', '[hidden]'],
+    ['value.converter.request.header.X-Api-Key', 'x', '[hidden]'],
+    ['value.converter.request.header.Cookie', 'x', '[hidden]'],
+    ['consumer.override.ssl.keystore.key', 'x', '[hidden]'],
+    ['aws.secret.key', 'x', '[hidden]'],
+    ['http.api.url', 'https://a/?api-key=x&page=1', 'https://a/?api-key=[hidden]&page=1'],
     ['oauth2.token.url', 'https://login/token', 'https://login/token'],
     ['connection.url', 'http://ann:p@ss@a:9200,http://bob:word@b:9200', 'http://ann:[hidden]@a:9200,http://bob:[hidden]@b:9200'],
     [

@@ -1,4 +1,5 @@
 /** Reads the keys of one configuration by their declarations, and collects all that is wrong with them. */
+import { sentenceOf } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import { nearest } from '../../base/nearest.ts';
 import { Secret } from '../../base/secret.ts';
@@ -66,8 +67,8 @@ export class ConfigReader {
     try {
       return checkedValue(setting, text);
     } catch (error) {
-      if (!(error instanceof Wrong)) throw error;
-      this.problems.push({ key, message: error.message });
+      // A plugin's own check may throw, and quote the value. As a problem, its message loses the secrets.
+      this.problems.push({ key, message: error instanceof Wrong ? error.message : sentenceOf(error) });
       return undefined;
     }
   }

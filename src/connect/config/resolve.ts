@@ -59,6 +59,8 @@ export interface Resolution {
 }
 
 const DEFAULT_CONVERTERS = { key: 'JsonConverter', value: 'JsonConverter', header: 'SimpleHeaderConverter' } as const;
+/** A short configuration can name a large file many times. */
+const MAX_PROVIDED = 4 << 20;
 const PARTS = ['key', 'value', 'header'] as const;
 
 export async function resolveConfig(given: RawConfig, sources: ConfigSources): Promise<Resolution> {
@@ -104,16 +106,24 @@ function withDefaults(given: RawConfig, defaults: RawConfig): RawConfig {
 async function withProvided(given: RawConfig, sources: ConfigSources) {
   const values = new Map<string, string>();
   const failures: Problem[] = [];
+  const filled = new Map(Object.entries(given));
+  let size = 0;
   for (const [key, text] of Object.entries(given)) {
-    for (const [whole, provider = '', argument = ''] of text.matchAll(PLACEHOLDER)) {
-      try {
-        if (!values.has(whole)) values.set(whole, await sources.provide(provider, argument));
-      } catch (error) {
-        failures.push({ key, message: sentenceOf(error) });
+    try {
+      for (const [whole, provider = '', argument = ''] of text.matchAll(PLACEHOLDER)) {
+        if (size <= MAX_PROVIDED && !values.has(whole)) values.set(whole, await sources.provide(provider, argument));
+        size += values.get(whole)?.length ?? 0;
+        if (size > MAX_PROVIDED)
+          throw new FlotillaError('INVALID_CONFIG', `The values of the placeholders have more than ${MAX_PROVIDED >> 20} MiB together.`);
       }
+      filled.set(
+        key,
+        text.replaceAll(PLACEHOLDER, (whole) => values.get(whole) ?? whole),
+      );
+    } catch (error) {
+      failures.push({ key, message: sentenceOf(error) });
     }
   }
-  const filled = Object.entries(given).map(([key, text]) => [key, text.replaceAll(PLACEHOLDER, (whole) => values.get(whole) ?? whole)]);
   return { config: Object.fromEntries(filled) as RawConfig, provided: [...values.values()], failures };
 }
 
@@ -142,7 +152,7 @@ class Resolver {
       const key = `${part}.converter` as const;
       converters[part] = await this.#configured('converter', key, common[key] || DEFAULT_CONVERTERS[part], `${key}.`, 'Converters');
     }
-    const config = this.#read(plugin, '', plugin.name);
+    const config = this.#read(plugin, 'connector.class', '', plugin.name);
     reader.finish();
     if (
       reader.problems.length === 0 &&
@@ -213,16 +223,21 @@ class Resolver {
 
   async #configured<R extends Role>(role: R, key: string, name: string | undefined, prefix: string, group: string) {
     const plugin = await this.#find(role, key, name);
-    if (plugin !== undefined) return { plugin, config: this.#read(plugin, prefix, group) };
+    if (plugin !== undefined) return { plugin, config: this.#read(plugin, key, prefix, group) };
     this.reader.skip(prefix);
     return undefined;
   }
 
-  #read(plugin: PluginByRole[Role], prefix: string, group: string): ConfigOf<Settings> {
+  /** `chosenBy` is the key that names the plugin. */
+  #read(plugin: PluginByRole[Role], chosenBy: string, prefix: string, group: string): ConfigOf<Settings> {
     const before = this.reader.problems.length;
     const config = this.reader.read(plugin.config, group, prefix);
-    if (this.reader.problems.length === before)
+    if (this.reader.problems.length > before) return config;
+    try {
       for (const { key, message } of plugin.check?.(config) ?? []) this.#problem(prefix + key, message);
+    } catch (error) {
+      this.#problem(chosenBy, sentenceOf(error));
+    }
     return config;
   }
 

@@ -1,5 +1,6 @@
 /** Keeps secrets out of answers, logs, traces and dead letters. */
 import type { LogFields, Logger } from '../../base/environment.ts';
+import { printable } from '../../base/format-value.ts';
 import { HIDDEN } from '../../base/secret.ts';
 import type { RawConfig } from '../api/settings.ts';
 
@@ -8,10 +9,15 @@ export const PLACEHOLDER = /\$\{(file|directory|env):([^${}]*)\}/g;
 
 /** A misspelled key is not declared, and its value is a secret all the same. */
 const LIKE_A_SECRET =
-  /(?:pas+(?:w[ord]{1,3}|or?d|phrase)|\bpass|pwd|authorization|secret|token|credentials?|jaas\.config|user\.info|(?:private|api|secret\.access)[._]?key)$/i;
-const IN_A_URL = [/(?<=:\/\/[^\s/:@]{0,200}:)[^\s/]+(?=@)/g, /(?<=[?&;](?:\w{0,20}(?:password|token|secret)|api_?key|key|sig)=)[^\s&;]+/gi];
+  /(?:pas+(?:w[ord]{1,3}|or?d|phrase)|\bpass|pwd|authorization|secret|token|credentials?|jaas\.config|user\.info|cookie|(?:private|api|secret|secret\.access|keystore)[._-]?key)$/i;
+const IN_A_URL = [
+  /(?<=:\/\/[^\s/:@]{0,200}:)[^\s/]+(?=@)/g,
+  /(?<=[?&;](?:\w{0,20}(?:password|token|secret)|api[_-]?key|key|sig)=)[^\s&;]+/gi,
+];
 /** A shorter secret is replaced only where it is a whole word, so that the message stays readable. */
 const SHORT = 4;
+/** Messages cut what they quote at fewer characters than this. */
+const MAX_QUOTED = 500;
 
 /** Returns the secrets within one value. A placeholder is none: it says where the secret is. */
 function secretsIn(key: string, value: string, secretKeys: ReadonlySet<string>): string[] {
@@ -37,16 +43,24 @@ export function masked(config: RawConfig, secretKeys: ReadonlySet<string>): RawC
 
 export type Redact = (text: string) => string;
 
-/** Returns a function that hides these secrets, also as they are spelled in a URL or in JSON. */
+/** Returns a function that hides these secrets, also trimmed, cut short, and as they are spelled in a URL, in JSON or in a message. */
 export function redactor(secrets: readonly string[]): Redact {
-  const spellings = secrets.flatMap((each) => [
-    each,
-    encodeURIComponent(each.toWellFormed()),
-    decoded(each),
-    JSON.stringify(each).slice(1, -1),
-  ]);
+  const spellings = secrets
+    .flatMap((each) => [each, each.trim()])
+    .flatMap((each) => [each, encodeURIComponent(each.toWellFormed()), decoded(each), JSON.stringify(each).slice(1, -1), printable(each)]);
   const longestFirst = [...new Set(spellings)].filter((each) => each !== '').sort((a, b) => b.length - a.length);
-  return (text) => longestFirst.reduce(without, text);
+  const hideEnd = (part: string) => longestFirst.reduce(withoutStart, part);
+  return (text) => {
+    const parts = longestFirst.reduce(without, text).split('…');
+    return parts.map((part, at) => (at < parts.length - 1 ? hideEnd(part) : part)).join('…');
+  };
+}
+
+/** Hides the start of a secret at the end of a text that was cut short. */
+function withoutStart(text: string, secret: string): string {
+  for (let length = Math.min(text.length, secret.length, MAX_QUOTED); length >= SHORT; length--)
+    if (text.endsWith(secret.slice(0, length))) return text.slice(0, -length) + HIDDEN;
+  return text;
 }
 
 function without(text: string, secret: string): string {
