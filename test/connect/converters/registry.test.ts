@@ -30,6 +30,23 @@ const record = (name: string, fields: Record<string, unknown>, more = {}) => ({
 });
 const proto = (text: string): SchemaSpec => ({ type: 'PROTOBUF', schema: `syntax = "proto3"; ${text}` });
 
+it('PrefixSchemaIdDeserializer ignores a header that names a schema', async () => {
+  const keys = { 'value.schema.id.deserializer': 'io.confluent.kafka.serializers.schema.id.PrefixSchemaIdDeserializer' };
+  const { converter } = await open('avro', keys, { schema: '"int"' });
+  const stale = [{ key: '__value_schema_id', value: frame(99, new Uint8Array()) }];
+  expect(await converter.read('t', frame(1, Uint8Array.of(14)), stale)).toMatchObject({ value: 7 });
+});
+
+it('a record that is not JSON is not quoted', async () => {
+  const { read } = await open('json-schema', {}, { type: 'JSON', schema: '{"type":"string"}' });
+  const error = await read(frame(1, Buffer.from('hunter2'))).catch((error) => error);
+  expect([error instanceof DataError, error.message]).toEqual([true, 'The value is not JSON in UTF-8.']);
+});
+
+it('a login in the address of a registry must be percent-encoded, or each record would count as bad', async () => {
+  await expect(configured('avro', { 'schema.registry.url': 'http://ann:50%off@a.invalid' })).rejects.toThrow('write % as %25');
+});
+
 describe('random data comes back', () => {
   it.each([
     ['avro', {}, false],
