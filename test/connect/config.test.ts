@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { installed } from '../../src/connect/config/plugins.ts';
 import { ConfigReader } from '../../src/connect/config/reader.ts';
 import { resolveConfig } from '../../src/connect/config/resolve.ts';
-import { masked, redactor } from '../../src/connect/config/secrets.ts';
+import { masked, redactor, secretsOf } from '../../src/connect/config/secrets.ts';
 import { MockSystem } from './mock-system.ts';
 
 const SETTINGS = {
@@ -170,4 +170,9 @@ describe('secrets', () => {
   it('are hidden in a message in each spelling, and a short one only as a word', () => {
     expect(redactor(['a"b c', 'on'])('a"b c, a%22b%20c, a\\"b c, connection on')).toBe('[hidden], [hidden], [hidden], connection [hidden]');
   });
+});
+
+it('a password that is also the name of the user is not given away by hiding that name', () => {
+  const config = { 'database.user': 'postgres', 'database.password': 'postgres', 'ssl.password': 'other', 'key.password': 'other' };
+  expect(secretsOf(config, new Set())).toEqual(['other', 'other']);
 });

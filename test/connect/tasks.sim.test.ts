@@ -76,6 +76,13 @@ describe('a source', () => {
     expect((await cluster.records('rows', { count: 6 })).map(({ headers }) => headers['h'])).toEqual([...'aabacd']);
   });
 
+  it('says in its status that it has found nothing to do', async () => {
+    const idle = defineSource({ name: 'idle', doc: 'Has no tasks.', config: {}, tasks: () => [], async *read() {} });
+    const { cluster, connect } = await start({ plugins: [idle] });
+    await connect.create('in', { 'connector.class': 'idle' });
+    await cluster.until(async () => expect((await connect.status('in')).connector.waiting).toMatch('has found nothing to do'));
+  });
+
   it('repeats nothing after its worker is killed', async () => {
     const { system, connect, cluster, values } = await start();
     system.insert('a', ...upTo(300));

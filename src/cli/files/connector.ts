@@ -67,6 +67,7 @@ function within<Result>(file: string, read: () => Result): Result {
 async function treeOf(text: string, file: string, warnings: Set<string>): Promise<JsonNode> {
   const onRepeat = (key: string) => warnings.add(`${quoted(key)} is set more than once. The last value counts.`);
   const first = FIRST_LINE.exec(text)?.[1] ?? '';
+  if (first.startsWith('```')) throw new Failure(`${file} begins with a Markdown fence. Remove the lines with \`\`\`.`);
   if (/^(?:[{[]|\/[/*])/.test(first) && !/\.ya?ml$/i.test(file)) return jsonOf(text, file, onRepeat);
   if (/^[\w.-]+\s*=/.test(first) || /\.properties$/i.test(file)) {
     const keys = new Map(parseProperties(text, file, onRepeat));

@@ -26,8 +26,11 @@ function secretsIn(key: string, value: string, secretKeys: ReadonlySet<string>):
   return parts.filter((part) => part.replaceAll(PLACEHOLDER, '') !== '');
 }
 
+/** Leaves out a password that is also the whole value of an open key, such as the user's name. Hiding that name would give it away. */
 export function secretsOf(config: RawConfig, secretKeys: ReadonlySet<string>): string[] {
-  return Object.entries(config).flatMap(([key, value]) => secretsIn(key, value, secretKeys));
+  const found = Object.entries(config).map(([key, value]) => ({ value, secrets: secretsIn(key, value, secretKeys) }));
+  const open = new Set(found.flatMap(({ value, secrets }) => (secrets.length === 0 ? value : [])));
+  return found.flatMap(({ secrets }) => secrets.filter((secret) => !open.has(secret)));
 }
 
 /** Returns the configuration as an answer shows it. */

@@ -8,6 +8,7 @@ import { type Attempt, contextOf } from './attempt.ts';
 const MIN_INTERVAL_MS = 100;
 /** The job's previous holder may have withdrawn the tasks in its last moment, so an unchanged plan is confirmed this often. */
 const CONFIRM_MS = 10_000;
+const NO_WORK = "It has found nothing to do, so it has no tasks. Check the names in its configuration, and the worker's log.";
 
 export async function planTasks(attempt: Attempt): Promise<void> {
   const { resolved, supervisor, progress, environment, stopping } = attempt;
@@ -16,7 +17,8 @@ export async function planTasks(attempt: Attempt): Promise<void> {
     const tasks = await abortable(sharesOf(attempt), stopping);
     for (let leftMs = intervalMs; leftMs > 0 && !stopping.aborted; leftMs -= CONFIRM_MS) {
       await supervisor.plan(tasks);
-      progress.succeeded(0);
+      if (tasks.length > 0) progress.succeeded(0);
+      else progress.waiting = NO_WORK;
       await pause(environment, Math.min(leftMs, CONFIRM_MS), stopping);
     }
   }

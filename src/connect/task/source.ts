@@ -186,7 +186,7 @@ async function send(
 
 /** A broker's refusal would abort the whole transaction, and could not say which record to skip. */
 function checkFit({ topic, key, value, headers }: PackedRecord, limit: number, isCompressed: boolean): void {
-  if (limit === 0) throw new DataError(topicProblem(topic) ?? '');
+  if (limit === 0) throw new DataError(`${topicProblem(topic)} Rename it with the transform RegexRouter.`);
   const size = (key?.length ?? 0) + (value?.length ?? 0) + headerBytes(headers);
   if (!isCompressed && size + FRAMING > limit)
     throw new DataError(`The record has ${size} bytes, and the topic's max.message.bytes is ${limit}.`);

@@ -67,6 +67,7 @@ it.each([
   ['topics: [a, b]', /'topics' .* one string with commas/],
   ['a: &x\n  b: *x', /'a' .* nested keys with dots/],
   ['a: 1\n---\na: 2', /several YAML documents/],
+  ['```json\n{"a": "b"}\n```', /Markdown fence/],
   ['apiVersion: v1\nkind: Secret', /kind 'Secret'/],
   ['name=a\nfile=C:\\in.txt', /line 2, has a path with single backslashes/],
 ])('refuses %j', async (text, message) => {
