@@ -33,6 +33,7 @@ export const fileSource = defineSource({
     'batch.size': { type: 'ignored', doc: 'A batch has the lines of one read, of about 256 KiB.' },
   },
   validate: validateFile,
+  canPreview: () => true,
   checkOffset({ filename }, { position }) {
     if (typeof filename !== 'string') return 'The partition needs a `filename`, which is the value of the key `file`.';
     return Number.isSafeInteger(position) && Number(position) >= 0 ? undefined : 'The offset needs a `position` in bytes, from 0.';

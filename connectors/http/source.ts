@@ -69,6 +69,7 @@ export const httpSource = defineSource({
   config: SETTINGS,
   guarantee: (config) => (templatesOf(config).some((template) => template.includes(OFFSET)) ? 'exactly-once' : 'at-least-once'),
   check: problemsOf,
+  canPreview: (config) => config['http.request.method'] === 'GET',
   tasks({ config }, maxTasks) {
     const entities = entitiesOf(config);
     const count = Math.min(maxTasks, entities.length);

@@ -16,6 +16,8 @@ export const jdbcSource = defineSource({
   check: sourceProblems,
   validate: loginProblems,
   checkOffset: offsetProblem,
+  // A user's query may call a function that writes.
+  canPreview: (config) => queryOf(config) === '',
   tasks: divideTables,
   tasksIntervalMs: (config) => (queryOf(config) === '' ? config['table.poll.interval.ms'] : undefined),
   async *read(context) {

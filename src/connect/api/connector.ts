@@ -86,6 +86,8 @@ export interface SourceDefinition<Declared extends Settings = Settings> extends 
   readonly kind: 'source';
   /** Reads from the stored offsets on. The worker stops calling `next` while too much is unstored. Release resources in `finally`. */
   read(context: SourceContext<ConfigOf<Declared>>): AsyncIterable<SourceBatch>;
+  /** Whether `tasks` and `read` change nothing in the other system, so that a preview may take a first record. Default: false. */
+  canPreview?(config: ConfigOf<Declared>): boolean;
   /** Returns what is wrong with an offset that a user wants to set, or undefined if it is right. */
   checkOffset?(partition: Struct, offset: Struct, config: ConfigOf<Declared>): string | undefined;
 }
