@@ -1,0 +1,274 @@
+/** Shows one record before and after each transform. It stores no record, offset or schema, and never opens a sink. */
+import { must } from '../../base/assert.ts';
+import { toBase64 } from '../../base/base64.ts';
+import type { Environment, Logger } from '../../base/environment.ts';
+import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { JsonNumber } from '../../base/json/tree.ts';
+import type { Client, Record as StoredRecord } from '../../client/index.ts';
+import { Decimal } from '../../values/decimal.ts';
+import { utf8Bytes } from '../../values/primitives.ts';
+import type { SourceBatch, SourceDefinition } from '../api/connector.ts';
+import { defineTransform } from '../api/plugin.ts';
+import type { ConnectRecord } from '../api/record.ts';
+import type { RawConfig } from '../api/settings.ts';
+import type { System } from '../api/system.ts';
+import type { Caller } from '../cluster/definition.ts';
+import { Rights } from '../cluster/rights.ts';
+import { type ConfigSources, invalidConfig, type Resolved, resolveConfig, type Step } from '../config/resolve.ts';
+import { type Redact, redacting } from '../config/secrets.ts';
+import { compilePattern } from '../java/pattern.ts';
+import { type Attempt, cleanUp, contextOf } from './attempt.ts';
+import { Pipeline } from './pipeline.ts';
+import { Progress } from './progress.ts';
+import { within } from './waits.ts';
+
+/** Without an offset, it is the newest record. */
+export interface Place {
+  readonly topic: string;
+  readonly partition?: number | undefined;
+  readonly offset?: number | undefined;
+}
+
+/** The key and the value are JSON, plain or in Connect's envelope. */
+export interface GivenRecord {
+  readonly topic: string;
+  readonly key: string | null;
+  readonly value: string | null;
+  readonly headers: readonly { readonly key: string; readonly value: string | null }[];
+}
+
+/** Without `record` and `from`, the record comes from a sink's topics or from the source. */
+export interface PreviewRequest {
+  readonly config: RawConfig;
+  readonly caller: Caller;
+  readonly record?: GivenRecord | undefined;
+  readonly from?: Place | undefined;
+}
+
+/** The texts are JSON, unless they are cut or a secret was hidden in them. */
+export interface ShownRecord extends Pick<ConnectRecord, 'topic' | 'partition' | 'offset' | 'timestamp'> {
+  readonly key: string;
+  readonly value: string;
+  readonly headers: string;
+  readonly keySchema: string | undefined;
+  readonly valueSchema: string | undefined;
+  readonly isCut: boolean;
+}
+
+export interface PreviewStep {
+  /** The transform's alias. Null in the first step, which has the record before all transforms. */
+  readonly transform: string | null;
+  /** Null if the step has dropped the record or has failed. It is then the last one. */
+  readonly record: ShownRecord | null;
+  readonly error?: string;
+}
+
+export interface Preview {
+  readonly steps: readonly PreviewStep[];
+  /** Why there is no record. `steps` is then empty. */
+  readonly reason?: string;
+}
+
+export interface PreviewPlatform extends ConfigSources {
+  readonly client: Client;
+  readonly environment: Environment;
+  readonly log: Logger;
+  readonly system: System;
+}
+
+const SOURCE_MS = 5_000;
+const MAX_TRANSFORMS = 50;
+const MAX_RECORD_BYTES = 1 << 20;
+const MAX_TEXT = 20_000;
+const MAX_TOPICS = 20;
+/** The last offsets of a partition may be transaction markers or aborted records. */
+const TAIL = 20;
+const ELSE = 'Paste a record, or pick one from a topic.';
+const NO_SUPERVISOR = { report() {}, isCurrent: async () => false, plan: async () => {} };
+
+type Input = { readonly topic: string; readonly partition: number; readonly stored: StoredRecord } | { readonly record: ConnectRecord };
+
+/** `signal` must fire at some time. @throws FlotillaError INVALID_CONFIG, INVALID_REQUEST, TOPIC_AUTHORIZATION_FAILED */
+export async function preview(platform: PreviewPlatform, request: PreviewRequest, signal: AbortSignal): Promise<Preview> {
+  const { client, environment, system } = platform;
+  const config = { ...request.config, name: request.config['name']?.trim() || 'preview' };
+  const { resolved: own, problems, redact } = await resolveConfig(config, platform);
+  if (own === undefined) throw invalidConfig(problems);
+  if (own.steps.length > MAX_TRANSFORMS) throw new FlotillaError('INVALID_REQUEST', `A preview has at most ${MAX_TRANSFORMS} transforms.`);
+  const converters = request.record === undefined ? own.converters : await jsonConverters(config, platform);
+  const attempt: Attempt = {
+    ...{ client, environment, system, redact, signal, stopping: signal, end() {}, sessionTimeoutMs: 0, supervisor: NO_SUPERVISOR },
+    resolved: { ...own, converters, common: { ...own.common, 'errors.retry.timeout': 0 } },
+    job: { connector: config.name, config, owner: request.caller, task: undefined },
+    log: redacting(platform.log, redact),
+    rights: new Rights(platform, request.caller),
+    progress: new Progress(environment, NO_SUPERVISOR),
+  };
+  try {
+    const input = await inputOf(attempt, request);
+    return typeof input === 'string' ? { steps: [], reason: redact(input) } : { steps: await stepsOf(attempt, input) };
+  } catch (error) {
+    const isOwn = error instanceof FlotillaError && (signal.aborted || error.code.endsWith('_AUTHORIZATION_FAILED'));
+    throw new FlotillaError(isOwn ? error.code : 'INVALID_REQUEST', redact(sentenceOf(error)).slice(0, MAX_TEXT));
+  } finally {
+    attempt.progress.close();
+  }
+}
+
+/** Nobody can type Avro's bytes, so a given record is JSON whatever the connector's converters are. */
+async function jsonConverters(config: RawConfig, platform: PreviewPlatform): Promise<Resolved['converters']> {
+  const others = Object.entries(config).filter(([key]) => !/^(?:key|value|header)\.converter(?:\.|$)/.test(key));
+  const { resolved, problems } = await resolveConfig(Object.fromEntries(others), { ...platform, defaults: undefined });
+  if (resolved === undefined) throw invalidConfig(problems);
+  return resolved.converters;
+}
+
+/** Returns a record, or why there is none. */
+async function inputOf(attempt: Attempt, { record, from }: PreviewRequest): Promise<Input | string> {
+  const { plugin, sink } = attempt.resolved;
+  if (record !== undefined) {
+    const bytes = (text: string | null) => (text === null ? null : utf8Bytes(text));
+    const headers = record.headers.map(({ key, value }) => ({ key, value: bytes(value) }));
+    const timestamp = contextOf(attempt).clock.wallMs();
+    return {
+      topic: record.topic,
+      partition: 0,
+      stored: { key: bytes(record.key), value: bytes(record.value), headers, offset: 0, timestamp },
+    };
+  }
+  if (from !== undefined) return (await fromTopic(attempt, from)) ?? `The topic ${from.topic} has no such record.`;
+  if (plugin.kind === 'source') return fromSource(attempt, plugin);
+  for (const topic of await topicsOf(attempt, must(sink, "a sink's configuration"))) {
+    const found = await fromTopic(attempt, { topic });
+    if (found !== undefined) return found;
+  }
+  return `No record was found in the sink's topics. ${ELSE}`;
+}
+
+async function topicsOf({ client, rights, signal }: Attempt, sink: NonNullable<Resolved['sink']>): Promise<readonly string[]> {
+  if (sink['topics.regex'] === '') return sink.topics.slice(0, MAX_TOPICS);
+  const pattern = compilePattern(sink['topics.regex']);
+  const topics: string[] = [];
+  for (const { name } of await client.admin.listTopics({ signal }))
+    if (topics.length < MAX_TOPICS && pattern.matches(name) && (await rights.allows('read', 'topic', name, signal))) topics.push(name);
+  return topics;
+}
+
+async function fromTopic({ client, rights, signal }: Attempt, { topic, partition: wanted, offset }: Place): Promise<Input | undefined> {
+  await rights.require('read', 'topic', topic, signal);
+  const described = await client.admin.describeTopic(topic, { signal }).catch((error: unknown) => {
+    if (!(error instanceof FlotillaError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION')) throw error;
+  });
+  const partitions = [...(described?.partitions.keys() ?? [])].filter((each) => each === (wanted ?? each));
+  if (partitions.length === 0) return undefined;
+  const [isolation, places] = ['read_committed', partitions.map((partition) => ({ topic, partition }))] as const;
+  const offsetsAt = (at: 'beginning' | 'end') =>
+    client.admin.listOffsets(
+      places.map((place) => ({ ...place, at })),
+      { signal, isolation },
+    );
+  const [starts, ends] = await Promise.all([offsetsAt('beginning'), offsetsAt('end')]);
+  for (const [at, partition] of partitions.entries()) {
+    const [start, end] = [starts[at] ?? 0, ends[at] ?? 0];
+    const first = offset ?? Math.max(start, end - TAIL);
+    if (first < start || first >= end) continue;
+    const topics = [{ topic, partitions: [partition] }];
+    await using consumer = client.consumer({ topics, from: { offset: first }, until: 'end', isolation, creditBytes: 1 << 20, signal });
+    let stored: StoredRecord | undefined;
+    for await (const each of consumer) {
+      stored = each;
+      if (offset !== undefined) break;
+    }
+    if (stored === undefined || stored.offset !== (offset ?? stored.offset)) continue;
+    if (
+      [stored.key, stored.value, ...stored.headers.map(({ value }) => value)].reduce((sum, part) => sum + (part?.length ?? 0), 0) >
+      MAX_RECORD_BYTES
+    )
+      throw new Error(`The record at offset ${stored.offset} of ${topic}-${partition} has more than 1 MiB. Pick another one.`);
+    return { topic, partition, stored };
+  }
+  return undefined;
+}
+
+/** It reads as a task without offsets would, and acknowledges nothing. */
+async function fromSource(attempt: Attempt, plugin: SourceDefinition): Promise<Input | string> {
+  if (plugin.canPreview?.(attempt.resolved.config) !== true) return `Reading from this source may change the other system. ${ELSE}`;
+  let batches: AsyncIterator<SourceBatch> | undefined;
+  const first = async (signal: AbortSignal): Promise<Input | string> => {
+    const context = contextOf({ ...attempt, signal });
+    const [share] = (await plugin.tasks?.(context, 1)) ?? [{}];
+    if (share === undefined) return `The source has nothing to read. ${ELSE}`;
+    const reading = plugin.read({ ...context, task: 0, share, retry: (work) => work(), offset: () => undefined, reportLag() {} });
+    batches = reading[Symbol.asyncIterator]();
+    for (let next = await batches.next(); !next.done; next = await batches.next()) {
+      const [found] = next.value.records;
+      if (found !== undefined) {
+        const { topic, partition, timestamp, keySchema, key = null, valueSchema, value, headers = [] } = found;
+        return { record: { topic, partition, offset: undefined, timestamp, keySchema, key, valueSchema, value, headers } };
+      }
+      await context.sleep(1);
+    }
+    return `The source has no record. ${ELSE}`;
+  };
+  try {
+    return await within(attempt.environment, SOURCE_MS, attempt.signal, first);
+  } catch (error) {
+    if (attempt.signal.aborted) throw error;
+    const isLate = error instanceof FlotillaError && error.code === 'ABORTED';
+    return `${isLate ? `The source gave no record within ${SOURCE_MS / 1_000} s.` : sentenceOf(error)} ${ELSE}`;
+  } finally {
+    await cleanUp(attempt, () => batches?.return?.());
+  }
+}
+
+/** It runs a task's own pipeline, with a probe around each transform. The last probe drops the record, so no converter registers a schema. */
+async function stepsOf(attempt: Attempt, input: Input): Promise<PreviewStep[]> {
+  const { resolved, redact } = attempt;
+  const aliases = [null, ...resolved.steps.map(({ alias }) => alias)];
+  const seen: PreviewStep[] = [];
+  const look = (record: ConnectRecord) => {
+    seen.push({ transform: aliases[seen.length] ?? null, record: shown(record, redact) });
+    return seen.length < aliases.length ? record : null;
+  };
+  const plugin = defineTransform({ name: 'preview', doc: 'Notes the record.', config: {}, create: () => look });
+  const probe: Step = { plugin, config: {}, alias: 'preview', predicate: undefined, negate: false };
+  const steps = [probe, ...resolved.steps.flatMap((step) => [step, probe])];
+  const pipeline = await Pipeline.open({ ...attempt, resolved: { ...resolved, steps } });
+  const last = () => ({ transform: aliases[seen.length] ?? null, record: null });
+  try {
+    await ('record' in input ? pipeline.toBytes(input.record) : pipeline.fromBytes(input.topic, input.partition, input.stored));
+    return seen.length < aliases.length ? [...seen, last()] : seen;
+  } catch (error) {
+    const failure = await pipeline.recover(error, () => null);
+    const message = `${'title' in failure ? failure.title : 'It'} failed: ${sentenceOf(error)}`;
+    return [...seen, { ...last(), error: redact(message).slice(0, MAX_TEXT) }];
+  }
+}
+
+function shown(record: ConnectRecord, redact: Redact): ShownRecord {
+  const { topic, partition, offset, timestamp, key, value, keySchema, valueSchema } = record;
+  let isCut = false;
+  // Secrets go first, because a cut may leave a part of one.
+  const limited = (given: string) => {
+    const text = redact(given);
+    isCut ||= text.length > MAX_TEXT;
+    return text.slice(0, MAX_TEXT).toWellFormed();
+  };
+  const json = (given: unknown) => limited(JSON.stringify(given ?? null, readable));
+  const texts = {
+    ...{ topic: limited(topic), key: json(key), value: json(value) },
+    headers: json(record.headers.map((header) => ({ key: header.key, value: header.value }))),
+    ...{ keySchema: keySchema && json(keySchema), valueSchema: valueSchema && json(valueSchema) },
+  };
+  return { ...texts, partition, offset, timestamp, isCut };
+}
+
+/** Numbers keep their digits, bytes become base64, and a map whose keys are not all strings becomes a list of pairs. */
+function readable(this: Readonly<Record<string, unknown>>, name: string, converted: unknown): unknown {
+  const value = this[name];
+  if (typeof value === 'bigint' || value instanceof Decimal) return new JsonNumber(String(value)).toJSON();
+  if (typeof value === 'number' && !Number.isFinite(value)) return String(value);
+  if (value instanceof Uint8Array) return toBase64(value);
+  if (value instanceof Map) return [...value.keys()].every((key) => typeof key === 'string') ? Object.fromEntries(value) : [...value];
+  return converted;
+}
