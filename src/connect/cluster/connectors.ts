@@ -9,6 +9,7 @@ import { nameProblem } from '../config/common.ts';
 import { invalidConfig } from '../config/resolve.ts';
 import { masked } from '../config/secrets.ts';
 import type { Inspector, Validation } from '../task/inspector.ts';
+import type { Preview, PreviewRequest } from '../task/preview.ts';
 import type { Access } from './compacted-log.ts';
 import type { ConfigLog } from './config-log.ts';
 import { type Caller, type Definition, type TargetState, withdrawn } from './definition.ts';
@@ -56,7 +57,20 @@ export class Connectors {
   }
 
   /** It calls hosts and reads files as the connector would, so it needs the right to create or to alter it. */
-  async validate(given: RawConfig, call: Call): Promise<Validation> {
+  async validate(given: RawConfig, call: Call, mayConnect = true): Promise<Validation> {
+    const { config, problems } = await this.#toTry(given, call);
+    const validation = await this.#parts.inspector.validate(config, { mayConnect: mayConnect && problems.length === 0 }, call.signal);
+    return { ...validation, problems: [...problems, ...validation.problems] };
+  }
+
+  /** It needs the rights of {@link validate}, and the right to read the record's topic. @throws INVALID_CONFIG, INVALID_REQUEST */
+  async preview(request: Omit<PreviewRequest, 'caller'>, call: Call): Promise<Preview> {
+    const { config, problems } = await this.#toTry(request.config, call);
+    if (problems.length > 0) throw invalidConfig(problems);
+    return this.#parts.inspector.preview({ ...request, config, caller: call.caller }, call.signal);
+  }
+
+  async #toTry(given: RawConfig, call: Call) {
     checkSize(given);
     const name = given['name']?.trim() ?? '';
     // A form validates before the connector has a name.
@@ -65,9 +79,7 @@ export class Connectors {
     if (!(await rights.allows('alter', 'connector', resource, call.signal)))
       await rights.require('create', 'connector', resource, call.signal);
     await this.#parts.configs.sync(call.signal);
-    const { config, problems } = withStoredSecrets(given, this.#parts.configs.entries.get(name), call.caller);
-    const validation = await this.#parts.inspector.validate(config, { mayConnect: problems.length === 0 }, call.signal);
-    return { ...validation, problems: [...problems, ...validation.problems] };
+    return withStoredSecrets(given, this.#parts.configs.entries.get(name), call.caller);
   }
 
   /** @throws DUPLICATE_RESOURCE, INVALID_CONFIG */

@@ -1,6 +1,8 @@
 /** Questions that need a plugin's code but no task. Like a job's, the arguments and the results are plain data. */
+import { must } from '../../base/assert.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import { sentenceOf } from '../../base/errors.ts';
+import type { Client } from '../../client/index.ts';
 import { parseText } from '../../values/json/format.ts';
 import type { Guarantee } from '../api/connector.ts';
 import { isOutage } from '../api/errors.ts';
@@ -13,6 +15,7 @@ import { type DeclaredKey, isRequired } from '../config/reader.ts';
 import { type ConfigSources, guaranteeOf, invalidConfig, type Resolved, resolveConfig } from '../config/resolve.ts';
 import { masked, type Redact, redacting } from '../config/secrets.ts';
 import { contextOf } from './attempt.ts';
+import { type Preview, type PreviewRequest, preview } from './preview.ts';
 import { within } from './waits.ts';
 
 export interface PluginInfo {
@@ -64,12 +67,15 @@ export interface Inspector {
   describe(name: string, signal: AbortSignal): Promise<(PluginInfo & { readonly keys: readonly KeyInfo[] }) | undefined>;
   /** Returns what is wrong with offsets for a source, or undefined. `offsets` is the JSON of a list of `{ partition, offset }`. */
   checkOffsets(config: RawConfig, offsets: string, signal: AbortSignal): Promise<string | undefined>;
+  preview(request: PreviewRequest, signal: AbortSignal): Promise<Preview>;
 }
 
 export interface InspectorPlatform extends ConfigSources {
   readonly environment: Environment;
   readonly log: Logger;
   readonly system: System;
+  /** Only `preview` needs it. */
+  readonly client?: Client;
 }
 
 const VALIDATE_MS = 10_000;
@@ -93,6 +99,7 @@ export function inspectorOf(platform: InspectorPlatform): Inspector {
         group: resolved?.sink && groupOf(resolved.common.name, resolved.sink['consumer.override.group.id']),
       };
     },
+    preview: (request, signal) => preview({ ...platform, client: must(platform.client, 'a client') }, request, signal),
     plugins: async () => [...(await platform.plugins.all()), ...BUILT_IN].map(infoOf),
     async describe(name) {
       for (const role of ['converter', 'transformation', 'predicate', 'connector'] as const) {

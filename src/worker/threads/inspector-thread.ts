@@ -28,6 +28,8 @@ export class ThreadInspector implements Inspector {
   readonly checkOffsets: Inspector['checkOffsets'] = (config, offsets, signal) =>
     this.#ask(signal, (channel) => channel.call('checkOffsets', { config, offsets }, signal));
 
+  readonly preview: Inspector['preview'] = (request, signal) => this.#ask(signal, (channel) => channel.call('preview', request, signal));
+
   close(): void {
     clearTimeout(this.#idle);
     this.#thread?.end();

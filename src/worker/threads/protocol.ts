@@ -31,6 +31,7 @@ export interface ThreadCalls {
   plugins(call: undefined, signal: AbortSignal): Promise<PluginInfo[]>;
   describe(name: string, signal: AbortSignal): ReturnType<Inspector['describe']>;
   checkOffsets(call: { readonly config: RawConfig; readonly offsets: string }, signal: AbortSignal): Promise<string | undefined>;
+  preview: Inspector['preview'];
   /** Loads a module, and returns the plugins that it exports. */
   scan(module: PluginModule): Promise<PluginInfo[]>;
 }

@@ -57,6 +57,10 @@ class Server {
       plugins: (_, signal) => inspector.plugins(signal),
       describe: (name, signal) => inspector.describe(name, signal),
       checkOffsets: async ({ config, offsets }, signal) => inspector.checkOffsets(await this.#learn(config), offsets, signal),
+      preview: async (request, signal) => {
+        const [client] = await abortable(Promise.all([this.#connect(), this.#learn(request.config)]), signal);
+        return inspectorOf({ ...this.#platform, client }).preview(request, signal);
+      },
       // The next turn shows a rejection that the module left unhandled.
       scan: async (module) => nextTurn((await plugins.load(module)).map(infoOf)),
     };
