@@ -68,7 +68,7 @@ export function textAt(value: JsonNode | undefined, key: string): string | null 
   throw invalid(`The value of ${quoted(key)} must be a string, a number or a boolean. ${advice}`);
 }
 
-function objectAt(value: JsonNode | undefined, what: string): JsonObject {
+export function objectAt(value: JsonNode | undefined, what: string): JsonObject {
   if (value instanceof Map) return value;
   throw invalid(`${what} must be a JSON object.`);
 }

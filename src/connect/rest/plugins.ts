@@ -3,6 +3,7 @@ import { quoted } from '../../base/format-value.ts';
 import { RELEASE } from '../../base/release.ts';
 import type { KeyInfo, PluginInfo, Validation } from '../task/inspector.ts';
 import { configIn } from './bodies.ts';
+import { preview } from './preview.ts';
 import { type Asked, flagOf, ok, type Reply, RestError, type Routes } from './route.ts';
 
 /** Kafka lists plugins in this order. */
@@ -14,6 +15,7 @@ export const pluginRoutes: Routes = {
   '/connector-plugins': { GET: list },
   '/connector-plugins/*/config': { GET: async (asked) => ok(definitionsOf((await described(asked)).keys.filter(isListed))) },
   '/connector-plugins/*/config/validate': { PUT: validate },
+  '/connector-plugins/*/preview': { POST: preview },
 };
 
 async function list({ inspector, query, call, hasDetails }: Asked): Promise<Reply> {
@@ -39,7 +41,7 @@ async function validate(asked: Asked): Promise<Reply> {
   if (!names.includes(given))
     throw new RestError(400, `Included connector type ${quoted(given)} does not match request type ${asked.name}`);
   if (type !== 'source' && type !== 'sink') throw new RestError(400, `${asked.name} is a ${type}. Validate a connector that uses it.`);
-  const validation = await asked.connectors.validate(config, asked.call);
+  const validation = await asked.connectors.validate(config, asked.call, flagOf(asked.query, 'connect', true));
   const { problems, warnings, guarantee } = validation;
   const keys = keysOf(validation);
   const errors = Map.groupBy(problems, ({ key }) => key);
