@@ -1,5 +1,8 @@
 /** A connector as the topic of configurations stores it: the key is its name, and the value is a `Definition` as JSON. */
+import type { Run } from '../../base/connect-state.ts';
 import type { Problem, RawConfig } from '../api/settings.ts';
+
+export { type Run, runOf } from '../../base/connect-state.ts';
 
 /** A principal, and the address that it called from. */
 export interface Caller {
@@ -48,23 +51,6 @@ export function slotCount(definition: Definition | undefined): number {
 /** `stamp` is a number that no earlier change has had. */
 export function withdrawn(definition: Definition, stamp: number): Definition {
   return { ...definition, generation: stamp, tasks: null, unfenced: taskCount(definition) };
-}
-
-/** Identifies one run of a task, or of the connector itself if `task` is undefined. A job starts again when this changes. */
-export interface Run {
-  /** The generation for a task, and the revision for a connector. */
-  readonly epoch: number;
-  readonly restarts: number;
-  readonly isPaused: boolean;
-}
-
-/** Returns undefined if there is nothing to run. */
-export function runOf(definition: Definition | undefined, task: number | undefined): Run | undefined {
-  if (definition === undefined || definition.state === 'STOPPED') return undefined;
-  const isPaused = definition.state === 'PAUSED';
-  const restarts = definition.restarts[task ?? 'connector'] ?? 0;
-  if (task === undefined) return { epoch: definition.revision, restarts, isPaused };
-  return definition.tasks?.[task] === undefined ? undefined : { epoch: definition.generation, restarts, isPaused };
 }
 
 export function isSameRun(a: Run | undefined, b: Run | undefined): boolean {

@@ -4,6 +4,7 @@
  *
  * A worker that has lost a job may still write a late status. The job's holder then sees that the log differs, and writes its own again.
  */
+import { statusKey } from '../../base/connect-state.ts';
 import { pause } from '../../base/pause.ts';
 import type { Producer } from '../../client/index.ts';
 import type { Report } from '../task/job.ts';
@@ -24,9 +25,7 @@ export interface Status extends Partial<Omit<Report, 'topics'>> {
 /** How often changed counts are written. A changed state is written at once. */
 const REFRESH_MS = 2_000;
 
-export function statusKey(connector: string, task: number | undefined): string {
-  return JSON.stringify(task === undefined ? ['connector', connector] : ['task', connector, task]);
-}
+export { statusKey };
 
 export class StatusLog extends CompactedLog<Status> {
   /** The statuses of this worker's jobs. */

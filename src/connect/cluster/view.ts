@@ -1,10 +1,11 @@
 /** A connector as a caller sees it: its definition without secrets, and the statuses that belong to it. */
+import { type State, stateWithout } from '../../base/connect-state.ts';
 import type { Problem, RawConfig } from '../api/settings.ts';
 import { masked } from '../config/secrets.ts';
 import { type Definition, runOf } from './definition.ts';
 import { type Status, statusKey } from './status-log.ts';
 
-export type State = 'UNASSIGNED' | 'RUNNING' | 'PAUSED' | 'STOPPED' | 'FAILED' | 'RESTARTING';
+export type { State };
 
 export interface JobView extends Omit<Status, 'version' | 'run' | 'state'> {
   readonly state: State;
@@ -30,11 +31,12 @@ export interface ConnectorView {
 export function viewOf(name: string, definition: Definition, statuses: ReadonlyMap<string, Status>, worker: string): ConnectorView {
   const { type, config, secretKeys, owner, warnings, tasks } = definition;
   const jobOf = (task: number | undefined): JobView => {
-    const [wanted, status] = [runOf(definition, task), statuses.get(statusKey(name, task))];
-    if (wanted === undefined) return { state: 'STOPPED', worker };
-    if (status?.run.epoch !== wanted.epoch) return { state: 'UNASSIGNED', worker };
-    const { version: _, run, ...view } = status;
-    return run.restarts === wanted.restarts ? view : { state: 'RESTARTING', worker: status.worker };
+    const status = statuses.get(statusKey(name, task));
+    const state = stateWithout(runOf(definition, task), status?.run);
+    if (state === 'RESTARTING') return { state, worker: status?.worker ?? worker };
+    if (state !== undefined || status === undefined) return { state: state ?? 'UNASSIGNED', worker };
+    const { version: _, run: __, ...view } = status;
+    return view;
   };
   const hidden = new Set(secretKeys);
   return {
