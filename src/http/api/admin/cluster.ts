@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import { byId } from '../../../admin/brokers.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { endpoint } from '../endpoint.ts';
+import { healthOf } from './health.ts';
 import * as s from './shapes.ts';
 
 const tag = 'Cluster';
@@ -117,7 +118,7 @@ export const clusterEndpoints = [
     summary: "Report the cluster's problems and how to fix them",
     description: 'Asks every broker. The HTTP status is 200 regardless of the findings.',
     response: clusterHealth,
-    handle: ({ client, signal }) => client.admin.clusterHealth({ signal }),
+    handle: (request) => healthOf(request, { signal: request.signal }),
   }),
   endpoint({
     id: 'listBrokers',
