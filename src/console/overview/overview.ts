@@ -12,7 +12,7 @@ import { byteRate, bytes, count } from '../parts/format.ts';
 import { Card, Page } from '../parts/layout.ts';
 import { Empty } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
-import { SummaryCards } from './summary-cards.ts';
+import { isAboutConnectors, SummaryCards } from './summary-cards.ts';
 
 const tones = { notice: 'info', degraded: 'warn', unavailable: 'bad' } as const;
 
@@ -38,15 +38,18 @@ export function OverviewPage() {
 }
 
 function finding({ kind, severity, message, remedy, named, count: all }: ClusterHealth['findings'][number]) {
+  const isConnectors = isAboutConnectors({ kind });
   const linked = (text: string) => {
+    if (isConnectors) return text;
     const [place, topic = '', partition = ''] = /^([\w.-]+)\/(\d+)(?![\w/])/.exec(text) ?? [];
     return place === undefined ? text : [h('a', { href: href(['raft', topic, partition]) }, place), text.slice(place.length)];
   };
   const items = [...named.map(linked), ...(all > named.length && named.length > 0 ? [`and ${count(all - named.length)} more`] : [])];
   const list = items.map((item) => h('li', null, item));
   // The message of a finding about brokers already contains their ids.
-  const addsSomething = named.some((text) => !/^\d+$/.test(text));
-  return h(Finding, { key: kind, tone: tones[severity], message, remedy }, addsSomething && h('ul', { class: 'named' }, list));
+  const addsSomething = named.some((text) => isConnectors || !/^\d+$/.test(text));
+  const link = isConnectors && h('a', { href: href(['connectors']) }, 'Show the connectors');
+  return h(Finding, { key: kind, tone: tones[severity], message, remedy }, addsSomething && h('ul', { class: 'named' }, list), link);
 }
 
 function figures({ history, furthestBehind, busiest, silent, groups }: Overview) {

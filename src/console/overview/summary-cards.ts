@@ -21,12 +21,17 @@ interface Summary {
 const ofYours = () => (session().hasAuthorizer ? ' that you may see' : '');
 const link = (section: string, name: string) => h('a', { href: href([section, name]) }, name);
 
-function safety({ status, partitions, brokers }: ClusterHealth, singleCopies = 0): Summary {
+export const isAboutConnectors = ({ kind }: { readonly kind: string }) => kind === 'no-worker' || kind.startsWith('connector');
+
+function safety({ status, partitions, brokers, findings }: ClusterHealth, singleCopies = 0): Summary {
   const up = brokers.filter(({ state }) => state !== 'down' && state !== 'silent').length;
   const whole = `${count(partitions.healthy)} of ${plural(partitions.total, 'partition')} ${partitions.total === 1 ? 'has' : 'have'} all replicas in sync.`;
   const detail = `${partitions.total === 0 ? 'There are no partitions yet.' : whole} ${up} of ${plural(brokers.length, 'broker')} up.`;
   if (status === 'unavailable') return { tone: 'bad', verdict: 'Some is unavailable', detail };
-  if (status === 'degraded') return { tone: 'warn', verdict: 'Available, but at risk', detail };
+  // A connector that does not run puts no stored record at risk.
+  const degraded = findings.filter(({ severity }) => severity === 'degraded');
+  const isOnlyConnectors = degraded.length > 0 && degraded.every(isAboutConnectors);
+  if (status === 'degraded' && !isOnlyConnectors) return { tone: 'warn', verdict: 'Available, but at risk', detail };
   if (singleCopies === 0) return { tone: 'good', verdict: 'Yes', detail };
   const single = `${plural(singleCopies, 'partition has', 'partitions have')} only one replica, and would be lost in a disk failure.`;
   return { tone: 'info', verdict: 'Unless a disk fails', detail: `${single} ${up} of ${plural(brokers.length, 'broker')} up.` };

@@ -8,6 +8,8 @@ interface FieldProps<Value = string> {
   readonly onChange: (value: Value) => void;
   readonly hint?: ComponentChildren;
   readonly disabled?: boolean;
+  /** The hint should say why. */
+  readonly isInvalid?: boolean;
 }
 
 interface TextProps extends FieldProps {
@@ -35,7 +37,7 @@ function field(id: string, label: string, hint: ComponentChildren, ...control: C
   return h('div', { class: 'field' }, h('label', { for: id }, label), ...control, hint && h('small', { id: `${id}-hint` }, hint));
 }
 
-export function TextField({ label, hint, onChange, suggestions, ...rest }: TextProps) {
+export function TextField({ label, hint, onChange, suggestions, isInvalid, ...rest }: TextProps) {
   const id = useId();
   const offered = suggestions?.filter((each) => each.includes(rest.value)).slice(0, MAX_SUGGESTIONS);
   const control = h(rest.rows === undefined ? 'input' : 'textarea', {
@@ -44,6 +46,7 @@ export function TextField({ label, hint, onChange, suggestions, ...rest }: TextP
     autocapitalize: 'off',
     spellcheck: false,
     'aria-describedby': hint ? `${id}-hint` : undefined,
+    'aria-invalid': isInvalid,
     list: offered && `${id}-list`,
     step: rest.type === 'datetime-local' ? 1 : undefined,
     onInput: (event: Event) => onChange(textOf(event)),
@@ -53,10 +56,10 @@ export function TextField({ label, hint, onChange, suggestions, ...rest }: TextP
   return field(id, label, hint, control, list && h('datalist', { id: `${id}-list` }, list));
 }
 
-export function SelectField({ label, hint, value, onChange, options, disabled }: FieldProps & { readonly options: Options }) {
+export function SelectField({ label, hint, value, onChange, options, disabled, isInvalid }: FieldProps & { readonly options: Options }) {
   const id = useId();
   const items = entriesOf(options).map(([each, text]) => h('option', { value: each }, text));
-  const props = { id, value, disabled, 'aria-describedby': hint ? `${id}-hint` : undefined };
+  const props = { id, value, disabled, 'aria-invalid': isInvalid, 'aria-describedby': hint ? `${id}-hint` : undefined };
   return field(id, label, hint, h('select', { ...props, onChange: (event: Event) => onChange(textOf(event)) }, items));
 }
 

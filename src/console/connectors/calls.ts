@@ -1,0 +1,110 @@
+/** Connect's REST API, which the broker passes on to a worker with the user's login. */
+import { useEffect, useState } from 'preact/hooks';
+import { PASSIVE_HEADER } from '../../base/connect-http.ts';
+import { ApiError, api, asError, path } from '../frame/api.ts';
+import { changes, type Loading, useLoad } from '../frame/load.ts';
+import { session } from '../frame/session.ts';
+import { useStore } from '../frame/store.ts';
+import type { Config } from './config.ts';
+
+export interface Problem {
+  readonly key: string;
+  readonly message: string;
+}
+
+export interface ConnectorInfo {
+  readonly config: Config;
+  readonly owner: string;
+  readonly warnings: readonly Problem[];
+}
+
+export interface Plugin {
+  readonly name: string;
+  readonly names: readonly string[];
+  readonly type: 'source' | 'sink' | 'transformation' | 'predicate' | 'converter';
+  readonly documentation: string;
+}
+
+export interface Key {
+  readonly definition: {
+    readonly name: string;
+    readonly type: string;
+    readonly required: boolean;
+    readonly default_value: string | null;
+    readonly importance: 'HIGH' | 'MEDIUM' | 'LOW';
+    readonly documentation: string;
+    readonly group: string;
+  };
+  readonly value: { readonly value: string | null; readonly recommended_values: readonly string[]; readonly errors: readonly string[] };
+}
+
+export interface Validation {
+  readonly configs: readonly Key[];
+  readonly warnings: readonly Problem[];
+  readonly guarantee?: string;
+}
+
+/** Workers write their counts this often. */
+const POLL_MS = 2_000;
+const DETAILS = { details: true };
+/** With these headers, `flotilla dev` starts no worker. */
+export const PASSIVE = { [PASSIVE_HEADER]: '1' };
+
+/** A passive GET with details. */
+export function look<Answer>(to: string, signal: AbortSignal, expand?: readonly string[]): Promise<Answer> {
+  return api<Answer>('GET', to, { query: { ...DETAILS, expand }, headers: PASSIVE, signal });
+}
+
+/** Connect's errors have a status and a message, but no code. */
+export function lacksWorker(error: Error | undefined): boolean {
+  return error instanceof ApiError && error.status === 503 && error.message.startsWith('No worker is running');
+}
+
+/** Without `connect`, the worker checks only the keys, and calls no other system. */
+export function validate(plugin: string, config: Config, connect: boolean, signal: AbortSignal): Promise<Validation> {
+  return api('PUT', path`connector-plugins/${plugin}/config/validate`, { query: { ...DETAILS, connect }, body: config, signal });
+}
+
+export function usePlugins(): Loading<readonly Plugin[]> {
+  return useLoad((signal) => api<Plugin[]>('GET', 'connector-plugins', { query: { ...DETAILS, connectorsOnly: false }, signal }), []);
+}
+
+/** Loads again and again while the tab is visible. After a failure that may pass, it returns the last data with the error. */
+export function usePolled<T>(load: (signal: AbortSignal, last: T | undefined) => Promise<T>): Loading<T> {
+  const [state, setState] = useState<Loading<T>>({});
+  useEffect(() => {
+    const leaving = new AbortController();
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    let data = state.data;
+    const poll = async (isFirst = false) => {
+      if (isFirst || !document.hidden) {
+        let error: Error | undefined;
+        try {
+          data = await load(leaving.signal, data);
+        } catch (thrown) {
+          error = asError(thrown);
+          if (error instanceof ApiError && (error.status === 403 || error.status === 404)) data = undefined;
+        }
+        if (leaving.signal.aborted) return;
+        setState({ data, error });
+      }
+      timer = setTimeout(poll, POLL_MS);
+    };
+    void poll(true);
+    return () => {
+      leaving.abort();
+      clearTimeout(timer);
+    };
+  }, [useStore(changes)]);
+  return state;
+}
+
+/** False until the broker has answered. If it cannot answer, nothing is hidden. */
+export function useConnectorRight(operation: 'alter' | 'delete', resourceName: string): boolean {
+  const { principal, hasAuthorizer } = session();
+  const query = { principal, operation, resourceType: 'connector', resourceName };
+  const ask = async (signal: AbortSignal) =>
+    hasAuthorizer && (await api<{ allowed: boolean }>('GET', 'api/acls/check', { query, signal })).allowed;
+  const { data, error } = useLoad(ask, [operation, resourceName]);
+  return !hasAuthorizer || (data ?? error !== undefined);
+}

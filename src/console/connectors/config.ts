@@ -1,0 +1,74 @@
+/** A configuration as the form edits it. Each function returns a copy. */
+
+import { jsonProblem, membersOf } from '../../base/json/text.ts';
+import { HIDDEN } from '../../base/secret.ts';
+
+export type Config = Readonly<Record<string, string>>;
+
+export function textOf(config: Config, key: string): string {
+  return Object.hasOwn(config, key) ? (config[key] ?? '') : '';
+}
+
+/** An empty value removes the key, so that its default applies. */
+export function withKey(config: Config, key: string, value: string): Config {
+  return value === '' ? without(config, (each) => each === key) : { ...config, [key]: value };
+}
+
+function without(config: Config, isRemoved: (key: string) => boolean): Config {
+  return Object.fromEntries(Object.entries(config).filter(([key]) => !isRemoved(key)));
+}
+
+export function listOf(config: Config, key: string): string[] {
+  const items = textOf(config, key).split(',');
+  return [...new Set(items.map((item) => item.trim()).filter(Boolean))];
+}
+
+/** Returns the transform that a key belongs to. An alias may have dots, so the longest one wins. */
+export function aliasOf(config: Config, key: string): string | undefined {
+  const aliases = key.startsWith('transforms.') ? listOf(config, 'transforms') : [];
+  return aliases.filter((alias) => key.startsWith(`transforms.${alias}.`)).sort((a, b) => b.length - a.length)[0];
+}
+
+/** The new transform comes last. Its alias is made from its type. */
+export function withTransform(config: Config, type: string): Config {
+  const aliases = listOf(config, 'transforms');
+  const stem = type.replace(/^.*#/, '').replaceAll(/\W+/g, '-') || 'transform';
+  const isTaken = (alias: string) => aliases.includes(alias) || Object.keys(config).some((key) => key.startsWith(`transforms.${alias}.`));
+  let alias = stem;
+  for (let number = 2; isTaken(alias); number++) alias = `${stem}-${number}`;
+  return { ...config, transforms: [...aliases, alias].join(), [`transforms.${alias}.type`]: type };
+}
+
+export function withoutTransform(config: Config, alias: string): Config {
+  const rest = without(config, (key) => aliasOf(config, key) === alias);
+  const others = listOf(config, 'transforms').filter((each) => each !== alias);
+  return withKey(rest, 'transforms', others.join());
+}
+
+export function withTransformAt(config: Config, alias: string, at: number): Config {
+  const others = listOf(config, 'transforms').filter((each) => each !== alias);
+  return withKey(config, 'transforms', others.toSpliced(at, 0, alias).join());
+}
+
+export function jsonOf(config: Config, secretKeys: ReadonlySet<string>): string {
+  const shown = Object.entries(config).map(([key, value]) => [key, secretKeys.has(key) && !value.includes(HIDDEN) ? HIDDEN : value]);
+  return JSON.stringify(Object.fromEntries(shown), null, 2);
+}
+
+/**
+ * Reads the keys, or `{ name, config }`. Numbers keep their digits, and a value that is still hidden keeps its value in `before`.
+ * @throws RangeError
+ */
+export function configOf(json: string, before: Config): Config {
+  const problem = jsonProblem(json) ?? (json.trimStart().startsWith('{') ? undefined : 'It must be an object.');
+  if (problem !== undefined) throw new RangeError(`This is not a configuration in JSON. ${problem}`);
+  const outer = membersOf(json);
+  const inner = outer.get('config');
+  const members = inner?.startsWith('{') ? [['name', outer.get('name') ?? 'null'] as const, ...membersOf(inner)] : [...outer];
+  const entries = members.flatMap(([key = '', text]) => {
+    if (/^[[{]/.test(text)) throw new RangeError(`The value of ${key} must be a string, a number or a boolean.`);
+    const value: string = text.startsWith('"') ? JSON.parse(text) : text;
+    return text === 'null' ? [] : [[key, value === HIDDEN ? textOf(before, key) || HIDDEN : value]];
+  });
+  return Object.fromEntries(entries);
+}

@@ -1,0 +1,168 @@
+/** The form for a new or an existing connector. Its fields are the keys that the latest validation lists. */
+
+import { h } from 'preact';
+import { useRef, useState } from 'preact/hooks';
+import { HIDDEN } from '../../base/secret.ts';
+import { href, navigate } from '../frame/address.ts';
+import { api, asError, path } from '../frame/api.ts';
+import { afterTyping, reload, useLoad } from '../frame/load.ts';
+import { ActionDialog } from '../parts/action.ts';
+import { openDialog } from '../parts/dialog.ts';
+import { Choice, TextField } from '../parts/fields.ts';
+import { sentence } from '../parts/finding.ts';
+import { plural } from '../parts/format.ts';
+import { Button, Card } from '../parts/layout.ts';
+import { Failure, Notice, Spinner } from '../parts/states.ts';
+import { type Problem, usePlugins, type Validation, validate } from './calls.ts';
+import { type Config, configOf, jsonOf, textOf, withKey } from './config.ts';
+import { type Editing, Groups } from './keys.ts';
+import { Preview } from './preview.ts';
+import { Transforms } from './transforms.ts';
+
+interface FormProps {
+  readonly initial: Config;
+  /** The connector's name, unless it is new. */
+  readonly existing?: string;
+}
+
+const TYPING_MS = 300;
+const MAX_LISTED = 8;
+
+/** The other system is called only for `settled`. Otherwise it would get half-typed passwords, and half-typed hosts would get whole ones. */
+function useValidation(config: Config, settled: Config) {
+  const isSettled = config === settled;
+  const { data, error } = useLoad(
+    async (signal) => {
+      await afterTyping(signal, TYPING_MS);
+      return validate(textOf(config, 'connector.class').trim() || '-', config, isSettled, signal);
+    },
+    [config, isSettled],
+  );
+  const latest = useRef<{ readonly validation: Validation; readonly config: Config } | undefined>(undefined);
+  if (data !== undefined) latest.current = { validation: data, config };
+  return { validation: latest.current?.validation, isCurrent: latest.current?.config === config, isChecking: data === undefined, error };
+}
+
+export function ConnectorForm({ initial, existing }: FormProps) {
+  const [config, setConfig] = useState(initial);
+  const [settled, setSettled] = useState(initial);
+  const [view, setView] = useState('form');
+  const [isStrict, setStrict] = useState(existing !== undefined);
+  const [syntax, setSyntax] = useState<string>();
+  const plugins = usePlugins().data ?? [];
+  const { validation, isCurrent, isChecking, error } = useValidation(config, settled);
+  if (validation === undefined) return error === undefined ? h(Spinner, null) : h(Failure, { error, retry: reload });
+  const problems = validation.configs.flatMap(({ definition, value }) =>
+    value.errors.map((message) => ({ key: definition.name, message })),
+  );
+  const editing: Editing = { config, validation, plugins, isStrict, isNew: existing === undefined, setConfig };
+  const plugin = plugins.find(({ names }) => names.includes(textOf(config, 'connector.class').trim()));
+  const save = () => {
+    setStrict(true);
+    // The cause of a problem may be in the other system, and may be gone.
+    if (isCurrent && problems.length > 0) reload();
+    else if (syntax === undefined) openDialog(h(Save, { config, existing }));
+  };
+  const onView = (next: string) => {
+    setView(next);
+    setSyntax(undefined);
+  };
+  const fromJson = (next: Config) => setConfig(existing === undefined ? next : withKey(next, 'name', existing));
+  const isValid = problems.length === 0 && error === undefined && syntax === undefined;
+  const bar = h(
+    'div',
+    { class: 'card form-bar' },
+    h(Choice, { label: 'View', value: view, onChange: onView, options: { form: 'Form', json: 'JSON' } }),
+    h('span', { role: 'status' }, verdict(validation, problems.length + Number(syntax !== undefined), isChecking, error)),
+    h(
+      Button,
+      { look: 'primary', onClick: save, disabled: existing !== undefined && config === initial },
+      existing === undefined ? 'Create…' : 'Save…',
+    ),
+  );
+  const left = view === 'json' ? h(Card, null, h(JsonView, { editing, syntax, setSyntax, onChange: fromJson })) : h(Groups, { editing });
+  return h(
+    'div',
+    { class: 'stack', onFocusOut: () => setSettled(config) },
+    plugin && h('p', { class: 'muted' }, sentence(plugin.documentation)),
+    bar,
+    error && h(Failure, { error, retry: reload }),
+    (isStrict || view === 'json') && listed('bad', problems),
+    listed('warn', validation.warnings),
+    h(
+      'div',
+      { class: 'columns connector-form' },
+      left,
+      h(
+        'div',
+        { class: 'stack' },
+        view === 'form' && h(Transforms, { editing }),
+        h(Preview, { config, isValid, isCurrent, type: plugin?.type }),
+      ),
+    ),
+  );
+}
+
+function verdict({ guarantee }: Validation, problems: number, isChecking: boolean, error: Error | undefined) {
+  if (error !== undefined) return h('span', { class: 'dot bad' }, 'Not checked');
+  if (isChecking) return h('span', { class: 'dot plain' }, 'Checking…');
+  if (problems > 0) return h('span', { class: 'dot warn' }, `${plural(problems, 'key needs', 'keys need')} attention`);
+  return h('span', { class: 'dot good' }, `Valid. It delivers ${guarantee?.replaceAll('-', ' ')}.`);
+}
+
+function listed(tone: 'bad' | 'warn', problems: readonly Problem[]) {
+  const lines = problems.slice(0, MAX_LISTED).map(({ key, message }) => h('div', null, h('code', null, key), ': ', sentence(message)));
+  return problems.length > 0 && h(Notice, { tone }, lines, problems.length > MAX_LISTED && `And ${problems.length - MAX_LISTED} more.`);
+}
+
+interface JsonProps {
+  readonly editing: Editing;
+  readonly syntax: string | undefined;
+  readonly setSyntax: (problem: string | undefined) => void;
+  readonly onChange: (config: Config) => void;
+}
+
+function JsonView({ editing: { config, validation }, syntax, setSyntax, onChange }: JsonProps) {
+  const [before] = useState(config);
+  const [text, setText] = useState(() => {
+    const isSecret = ({ definition: { name, type }, value }: Validation['configs'][number]) =>
+      value.value?.includes(HIDDEN) || (type === 'PASSWORD' && !/^\$\{[^}]*\}$/.test(textOf(config, name)));
+    return jsonOf(config, new Set(validation.configs.filter(isSecret).map(({ definition }) => definition.name)));
+  });
+  const onText = (next: string) => {
+    setText(next);
+    try {
+      onChange(configOf(next, before));
+      setSyntax(undefined);
+    } catch (thrown) {
+      setSyntax(asError(thrown).message);
+    }
+  };
+  const hint =
+    syntax === undefined
+      ? `You can paste the JSON of a Kafka connector. A value of ${HIDDEN} keeps its secret.`
+      : h('span', { class: 'toned bad' }, syntax);
+  return h(TextField, { label: 'Configuration as JSON', rows: 22, value: text, onChange: onText, hint, isInvalid: syntax !== undefined });
+}
+
+function Save({ config, existing }: { readonly config: Config; readonly existing: string | undefined }) {
+  const isNew = existing === undefined;
+  const name = existing ?? textOf(config, 'name').trim();
+  const run = async () => {
+    // A PUT would replace another connector of the same name.
+    if (isNew) await api('POST', 'connectors', { body: { name, config } });
+    else await api('PUT', path`connectors/${name}/config`, { body: config });
+    navigate(href(['connectors', name]));
+    return `${isNew ? 'Created' : 'Changed'} the connector ${name}.`;
+  };
+  const command = { words: 'connect create', args: ['connector.json'], options: { replace: !isNew } };
+  const effect = isNew
+    ? 'It starts at once, and runs with your rights.'
+    : 'Its tasks start again from their offsets, and run with your rights from now on.';
+  return h(
+    ActionDialog,
+    { title: `${isNew ? 'Create' : 'Change'} ${name}`, verb: isNew ? 'Create connector' : 'Save changes', command, run },
+    h('p', null, effect),
+    h('p', { class: 'muted' }, 'For the command, save the JSON view as connector.json, with your secrets.'),
+  );
+}

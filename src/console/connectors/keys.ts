@@ -1,0 +1,121 @@
+/** The fields of a configuration's keys, by the groups that its plugins declare. */
+
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import { HIDDEN } from '../../base/secret.ts';
+import { SelectField, TextField } from '../parts/fields.ts';
+import { sentence } from '../parts/finding.ts';
+import { plural } from '../parts/format.ts';
+import { Card } from '../parts/layout.ts';
+import type { Key, Plugin, Validation } from './calls.ts';
+import { aliasOf, type Config, listOf, textOf, withKey } from './config.ts';
+
+export interface Editing {
+  readonly config: Config;
+  readonly setConfig: (config: Config) => void;
+  /** It may be that of an earlier `config`. */
+  readonly validation: Validation;
+  readonly plugins: readonly Plugin[];
+  /** Whether empty fields show their errors too. */
+  readonly isStrict: boolean;
+  readonly isNew: boolean;
+}
+
+/** The worker's own groups. The connector's come before all but the first. */
+const LATE_GROUPS = /^(?:Converters|Error Handling|Topic Creation|Predicates|Other)/;
+
+/** Adds the keys that are set but not listed, such as those under a prefix and misspelled ones. */
+export function useKeys({ config, validation }: Editing): Key[] {
+  // Such a field must stay while the user empties it.
+  const [seen] = useState(() => new Set<string>());
+  const listed = new Set(validation.configs.map(({ definition }) => definition.name));
+  for (const name of Object.keys(config)) seen.add(name);
+  for (const name of listed) seen.delete(name);
+  const others = [...seen].filter((name) => Object.hasOwn(config, name) || !name.startsWith('transforms.'));
+  const other = (name: string): Key => ({
+    definition: { name, type: 'STRING', required: false, default_value: null, importance: 'HIGH', documentation: '', group: 'Other' },
+    value: { value: null, recommended_values: [], errors: [] },
+  });
+  return [...validation.configs, ...others.map(other)];
+}
+
+export function Groups({ editing }: { readonly editing: Editing }) {
+  const { config, isNew } = editing;
+  const isElsewhere = ({ definition: { name, group } }: Key) =>
+    name === 'transforms' || (name === 'name' && !isNew) || group.startsWith('Transforms: ') || aliasOf(config, name) !== undefined;
+  const keys = useKeys(editing).filter((key) => !isElsewhere(key));
+  const groups = [...Map.groupBy(keys, ({ definition }) => definition.group)];
+  const sections = groups
+    .sort(([a], [b]) => Number(LATE_GROUPS.test(a)) - Number(LATE_GROUPS.test(b)))
+    .map(([title, own]) => h('section', { key: title, class: 'key-group stack' }, h('h2', null, title), h(Fields, { keys: own, editing })));
+  return h(Card, null, sections);
+}
+
+interface FieldsProps {
+  readonly keys: readonly Key[];
+  readonly editing: Editing;
+  /** Left out of the labels. */
+  readonly prefix?: string;
+  /** Whether a key is shown at first. Default: by its importance. */
+  readonly isMain?: (key: Key) => boolean;
+}
+
+const isImportant = ({ definition: { name, importance, group } }: Key) =>
+  (importance !== 'LOW' || group === 'Other') && name !== 'connector.class';
+
+/** The minor keys are folded away, unless they were set at the start. An error unfolds them. */
+export function Fields({ keys, editing, prefix = '', isMain = isImportant }: FieldsProps) {
+  const [first] = useState(editing.config);
+  const [isOpen, setOpen] = useState(false);
+  const isShown = (key: Key) =>
+    isMain(key) || (!/(?:^connector\.class|\.type)$/.test(key.definition.name) && textOf(first, key.definition.name) !== '');
+  const minor = keys.filter((key) => !isShown(key));
+  const fields = (some: readonly Key[]) => some.map((each) => h(KeyField, { key: each.definition.name, field: each, editing, prefix }));
+  const onToggle = (event: Event) => setOpen((event.currentTarget as HTMLDetailsElement).open);
+  const open = isOpen || minor.some((key) => errorsOf(key, editing).length > 0);
+  const summary = h('summary', { class: 'muted' }, plural(minor.length, minor.length < keys.length ? 'more key' : 'key'));
+  return h(
+    'div',
+    { class: 'stack' },
+    fields(keys.filter(isShown)),
+    minor.length > 0 && h('details', { open, onToggle }, summary, h('div', { class: 'stack' }, fields(minor))),
+  );
+}
+
+function errorsOf({ definition, value }: Key, { config, isStrict }: Editing): readonly string[] {
+  return isStrict || !definition.required || textOf(config, definition.name) !== '' ? value.errors : [];
+}
+
+function KeyField({ field, editing, prefix }: { readonly field: Key; readonly editing: Editing; readonly prefix: string }) {
+  const { name, type, required, default_value: fallback, documentation } = field.definition;
+  const value = textOf(editing.config, name);
+  const errors = errorsOf(field, editing);
+  const hint = [
+    errors.map((message) => h('span', { class: 'toned bad key-error' }, sentence(message))),
+    required && h('strong', null, 'Required. '),
+    documentation !== '' && sentence(documentation),
+    value.includes(HIDDEN) && ' The stored secret stays if you own the connector and leave this as it is.',
+  ];
+  const onChange = (next: string) => editing.setConfig(withKey(editing.config, name, next));
+  const props = { label: name.slice(prefix.length), value, onChange, hint, isInvalid: errors.length > 0 };
+  const choices = type === 'BOOLEAN' ? ['true', 'false'] : field.value.recommended_values;
+  if (choices.length > 0) {
+    const options = Object.fromEntries([
+      ['', fallback ? `Default: ${fallback}` : 'Not set'],
+      ...[...choices, value].filter(Boolean).map((each) => [each, each]),
+    ]);
+    return h(SelectField, { ...props, options });
+  }
+  if (type === 'PASSWORD') return h(TextField, { ...props, type: 'password', autocomplete: 'new-password' });
+  // An input would drop the line breaks of a query or a template.
+  if (value.includes('\n')) return h(TextField, { ...props, rows: 4 });
+  const suggestions = suggestionsFor(name, editing);
+  return h(TextField, { ...props, placeholder: fallback ?? '', ...(suggestions && { suggestions }) });
+}
+
+function suggestionsFor(key: string, { plugins, config }: Editing): string[] | undefined {
+  const named = (kind: Plugin['type']) => plugins.filter(({ type }) => type === kind).map(({ name }) => name);
+  if (/^(?:key|value|header)\.converter$/.test(key)) return named('converter');
+  if (/^predicates\..+\.type$/.test(key)) return named('predicate');
+  return /^transforms\..+\.predicate$/.test(key) ? listOf(config, 'predicates') : undefined;
+}
