@@ -313,6 +313,7 @@ describe('the house is in order', () => {
       ...broker,
       ...client,
       'connect/task/attempt.ts',
+      'connect/task/preview.ts',
       'connect/transforms/timestamp-converter.ts',
       'controller/controller.ts',
     ];

@@ -19,12 +19,12 @@ test('a user fills in the form of a sink, previews a transform, and sees the sin
   await user.fill({ name: 'out', topics: 'no such topic' });
   await user.sees("is not a topic's name");
   await user.fill({ topics: 'rows' });
-  await user.field('New transform').selectOption('HoistField$Value');
+  await user.field('New transform').selectOption('hoist-field-value');
   await user.press('Add');
   await user.fill({ field: 'wrapped' });
   await user.sees('Valid.');
   await user.press('Show preview');
-  const after = await user.field('After HoistField-Value: value').innerText();
+  const after = await user.field('After hoist-field-value: value').innerText();
   expect(JSON.parse(after)).toEqual({ wrapped: { note: MARKUP } });
   await tab.check('connector-form');
   await user.press('Create…');

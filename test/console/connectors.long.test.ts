@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fileSink, fileSource } from '../../connectors/file/index.ts';
 import { aclsOf } from '../../src/cli/access/acl-words.ts';
 import { CLUSTER_SECRET, initialUsers } from '../broker/access/secured-broker.ts';
 import { MockSystem } from '../connect/mock-system.ts';
@@ -11,7 +12,9 @@ import { openWorker } from '../worker/http/rig.ts';
 import { create, Running } from '../worker/processes.ts';
 import { launchChromium, PHONE, visit } from './chromium.ts';
 import { startProxy } from './proxy.ts';
-import { inShell, MARKUP, userAt } from './user-actions.ts';
+import { MARKUP, userAt } from './user-actions.ts';
+
+const SMALL = ['offsets.topic.num.partitions=1', 'transaction.state.log.num.partitions=1'];
 
 let browser: Browser;
 beforeAll(async () => {
@@ -19,7 +22,7 @@ beforeAll(async () => {
 });
 afterAll(() => browser.close());
 
-test('under `flotilla dev`, a user creates, repairs, rewinds and deletes connectors', async () => {
+test('`flotilla dev` starts its worker only for a new connector, and that worker previews a record', async () => {
   using directory = new TemporaryDirectory();
   const port = await freePorts(1);
   const url = `http://127.0.0.1:${port}`;
@@ -37,25 +40,44 @@ test('under `flotilla dev`, a user creates, repairs, rewinds and deletes connect
 
   await user.press('New connector');
   await user.sees('Sinks read topics');
-  await tab.check('connector-plugins');
+  await user.follow('file-source');
+  await user.fill({ name: 'in', file: 'in.txt', topic: 'lines' });
+  await user.sees('Valid.');
+  await user.press('Show preview');
+  expect(JSON.parse(await user.field('Before the transforms: value').innerText())).toBe(MARKUP);
+});
+
+test('a user creates, rewinds, deletes and repairs connectors', async () => {
+  using directory = new TemporaryDirectory();
+  const file = directory.join('in.txt');
+  writeFileSync(file, `${MARKUP}\ntwo\n`);
+  await using cluster = await startWebCluster({ settings: SMALL });
+  const { url, bootstrap } = cluster;
+  await using worker = await openWorker({ cluster: { bootstrap }, plugins: [fileSource, fileSink], fileRoots: [directory.path] });
+  await worker.start();
+  await using tab = await visit(browser, url);
+  const user = userAt(tab.page);
   await tab.open('#/connectors');
   await user.sees('No connectors.');
-  await tab.open('#/connectors/new/file-source');
+  await user.press('New connector');
+  await user.sees('Sinks read topics');
+  await tab.check('connector-plugins');
+  await user.follow('file-source');
   await user.press('Create…');
   await tab.page.getByRole('alert').getByText('topic', { exact: true }).waitFor();
   const name = `a/${MARKUP}`;
-  await user.fill({ name, file: 'in.txt', topic: 'lines' });
-  for (const type of ['InsertField$Value', 'Filter', 'HoistField$Value']) {
+  await user.fill({ name, file, topic: 'lines' });
+  for (const type of ['insert-field-value', 'filter', 'hoist-field-value']) {
     await user.field('New transform').selectOption(type);
     await user.press('Add');
   }
-  await user.press('Remove Filter');
-  await user.press('Move HoistField-Value up');
-  expect(await tab.page.locator(':focus').innerText()).toBe('1. HoistField-Value');
+  await user.press('Remove filter');
+  await user.press('Move hoist-field-value up');
+  expect(await tab.page.locator(':focus').innerText()).toBe('1. hoist-field-value');
   await user.fill({ field: 'line', 'static.field': 'shop', 'static.value': 'north' });
   await user.sees('Valid. It delivers exactly once.');
   await user.press('Show preview');
-  expect(JSON.parse(await user.field('After InsertField-Value: value').innerText())).toEqual({ line: MARKUP, shop: 'north' });
+  expect(JSON.parse(await user.field('After insert-field-value: value').innerText())).toEqual({ line: MARKUP, shop: 'north' });
   expect((await fetch(`${url}/api/topics/lines`)).status).toBe(404);
   await tab.page.setViewportSize({ width: 1280, height: 1900 });
   await tab.check('connector-new');
@@ -65,7 +87,7 @@ test('under `flotilla dev`, a user creates, repairs, rewinds and deletes connect
   await expect.poll(() => user.column('tasks', 4)).toEqual(['2']);
 
   await user.press('Pause');
-  await inShell(await user.command());
+  expect(await user.command()).toContain(`flotilla connect pause '${name}'`);
   await user.confirm('Pause');
   await user.button('Resume').waitFor();
   await user.press('Stop');
@@ -86,7 +108,12 @@ test('under `flotilla dev`, a user creates, repairs, rewinds and deletes connect
   await user.confirm('Delete connector');
   await user.sees('No connectors.');
 
-  await create(url, 'out', { 'connector.class': 'FileStreamSink', file: 'out.txt', topics: 'lines', 'value.converter': 'LongConverter' });
+  await create(url, 'out', {
+    'connector.class': 'FileStreamSink',
+    file: directory.join('out.txt'),
+    topics: 'lines',
+    'value.converter': 'LongConverter',
+  });
   await tab.open();
   await user.sees('1 connector has failed.');
   expect(await tab.page.getByText('Available, but at risk').count()).toBe(0);
@@ -119,7 +146,7 @@ test("with logins, the pages have the user's rights and keep secrets hidden, als
   const settings = ([open, secured]: readonly number[]) => [
     `listeners=PLAINTEXT://127.0.0.1:${open},SASL_PLAINTEXT://127.0.0.1:${secured}`,
     ...['sasl.enabled.mechanisms=SCRAM-SHA-256', 'authorizer.class.name=StandardAuthorizer', 'super.users=User:ANONYMOUS'],
-    ...['offsets.topic.num.partitions=1', 'transaction.state.log.num.partitions=1', CLUSTER_SECRET, users],
+    ...[...SMALL, CLUSTER_SECRET, users],
   ];
   await using cluster = await startWebCluster({ settings });
   const url = cluster.secondUrls[0]!;

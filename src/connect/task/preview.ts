@@ -221,7 +221,7 @@ async function fromSource(attempt: Attempt, plugin: SourceDefinition): Promise<I
   }
 }
 
-/** It runs a task's own pipeline, with a probe around each transform. The last probe drops the record, so no converter registers a schema. */
+/** It runs a task's pipeline with a probe around each transform. The last one drops the record, so no converter registers a schema. */
 async function stepsOf(attempt: Attempt, input: Input): Promise<PreviewStep[]> {
   const { resolved, redact } = attempt;
   const aliases = [null, ...resolved.steps.map(({ alias }) => alias)];

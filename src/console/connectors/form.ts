@@ -28,7 +28,7 @@ interface FormProps {
 const TYPING_MS = 300;
 const MAX_LISTED = 8;
 
-/** The other system is called only for `settled`. Otherwise it would get half-typed passwords, and half-typed hosts would get whole ones. */
+/** The other system is called only for `settled`, so that a half-typed host does not get the password. */
 function useValidation(config: Config, settled: Config) {
   const isSettled = config === settled;
   const { data, error } = useLoad(

@@ -21,6 +21,7 @@ export interface Editing {
   readonly isNew: boolean;
 }
 
+const CONVERTER = /^(?:key|value|header)\.converter$/;
 /** The worker's own groups. The connector's come before all but the first. */
 const LATE_GROUPS = /^(?:Converters|Error Handling|Topic Creation|Predicates|Other)/;
 
@@ -44,7 +45,7 @@ export function Groups({ editing }: { readonly editing: Editing }) {
   const isElsewhere = ({ definition: { name, group } }: Key) =>
     name === 'transforms' || (name === 'name' && !isNew) || group.startsWith('Transforms: ') || aliasOf(config, name) !== undefined;
   const keys = useKeys(editing).filter((key) => !isElsewhere(key));
-  const groups = [...Map.groupBy(keys, ({ definition }) => definition.group)];
+  const groups = [...Map.groupBy(keys, ({ definition: { name, group } }) => (CONVERTER.test(name) ? 'Converters' : group))];
   const sections = groups
     .sort(([a], [b]) => Number(LATE_GROUPS.test(a)) - Number(LATE_GROUPS.test(b)))
     .map(([title, own]) => h('section', { key: title, class: 'key-group stack' }, h('h2', null, title), h(Fields, { keys: own, editing })));
@@ -115,7 +116,7 @@ function KeyField({ field, editing, prefix }: { readonly field: Key; readonly ed
 
 function suggestionsFor(key: string, { plugins, config }: Editing): string[] | undefined {
   const named = (kind: Plugin['type']) => plugins.filter(({ type }) => type === kind).map(({ name }) => name);
-  if (/^(?:key|value|header)\.converter$/.test(key)) return named('converter');
+  if (CONVERTER.test(key)) return named('converter');
   if (/^predicates\..+\.type$/.test(key)) return named('predicate');
   return /^transforms\..+\.predicate$/.test(key) ? listOf(config, 'predicates') : undefined;
 }
