@@ -47,7 +47,7 @@ test('`flotilla dev` starts its worker only for a new connector, and that worker
   expect(JSON.parse(await user.field('Before the transforms: value').innerText())).toBe(MARKUP);
 });
 
-test('a user creates, rewinds, deletes and repairs connectors', async () => {
+test('a user creates, rewinds and deletes a source', async () => {
   using directory = new TemporaryDirectory();
   const file = directory.join('in.txt');
   writeFileSync(file, `${MARKUP}\ntwo\n`);
@@ -107,7 +107,17 @@ test('a user creates, rewinds, deletes and repairs connectors', async () => {
   await user.fill({ [`Type ${name} to confirm`]: name });
   await user.confirm('Delete connector');
   await user.sees('No connectors.');
+});
 
+test('a user finds a failed sink, repairs it, and reads its dead letters', async () => {
+  using directory = new TemporaryDirectory();
+  await using cluster = await startWebCluster({ settings: SMALL });
+  const { url, bootstrap, client } = cluster;
+  await using worker = await openWorker({ cluster: { bootstrap }, plugins: [fileSink], fileRoots: [directory.path] });
+  await Promise.all([worker.start(), client.admin.createTopic({ name: 'lines', partitions: 1, replicas: 1 })]);
+  await client.producer().sendBatch('lines', [{ value: MARKUP }, { value: 'two' }]);
+  await using tab = await visit(browser, url);
+  const user = userAt(tab.page);
   await create(url, 'out', {
     'connector.class': 'FileStreamSink',
     file: directory.join('out.txt'),
