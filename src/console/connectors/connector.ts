@@ -45,7 +45,9 @@ export function ConnectorPage({ name }: { readonly name: string }) {
   const live = usePolled<Sample>((signal, last) => sample(name, signal, last));
   const mayAlter = useConnectorRight('alter', name);
   const status = live.error === undefined ? live.data?.status : undefined;
-  const badges = status && [stateBadge(worstState(jobsOf(status))), h(Badge, null, status.type)];
+  const owner = live.data?.info.owner.replace(/^User:/, '');
+  const runsAs = owner !== 'ANONYMOUS' && h('span', { class: 'muted anywhere' }, `runs as ${owner}`);
+  const badges = status && [stateBadge(worstState(jobsOf(status))), h(Badge, null, status.type), runsAs];
   const isBare = lacksWorker(live.error) && live.data === undefined;
   return h(
     Page,
@@ -64,7 +66,6 @@ function details(data: Sample, mayAlter: boolean) {
     Records: count(counts.records),
     Skipped: count(counts.skipped),
     'Dead letters': type === 'sink' ? count(counts.deadLetters) : undefined,
-    Owner: info.owner.replace(/^User:/, ''),
   };
   const json = () => h(Code, { text: JSON.stringify(info.config, null, 2), label: 'Configuration', isJson: true });
   const form = () => h(ConnectorForm, { key: JSON.stringify(info.config), initial: info.config, existing: name });
