@@ -75,6 +75,11 @@ function defineIssue(security: Command, choose: Choose): void {
         .argParser(plainUserName)
         .conflicts(['broker', 'host', 'names']),
     )
+    .addOption(
+      new Option('--worker <host,…>', 'Issues a certificate for a worker with these names and addresses')
+        .argParser(certificateNames)
+        .conflicts(['broker', 'host', 'names', 'client']),
+    )
     .addOption(days())
     .addHelpText(
       'after',

@@ -11,13 +11,15 @@ import { type PlannedFile, replaceFiles } from './files.ts';
 import { podCertificateFiles, refuseIds } from './kubernetes-files.ts';
 import { copyLine, createSecretCommand, startLines } from './next-steps.ts';
 import { withBroker } from './plan.ts';
-import { addressOf, certify, type SecureCluster } from './secure-cluster.ts';
+import { addressOf, certify, OWN_MACHINE, type SecureCluster } from './secure-cluster.ts';
 
 export interface IssueOptions {
   readonly broker?: 'all' | readonly number[];
   readonly host?: readonly GivenHost[];
   readonly names?: readonly string[];
   readonly client?: string;
+  /** The hosts in a worker's certificate. */
+  readonly worker?: readonly string[];
   readonly days: number;
 }
 
@@ -31,17 +33,13 @@ interface Issued {
 const DAY_MS = 86_400_000;
 
 export async function issue(session: Session, given: string, options: IssueOptions): Promise<void> {
-  const { broker, client } = options;
-  if (broker === undefined && client === undefined)
-    throw new UsageError('Choose who gets a certificate with --broker ID, --broker all or --client NAME.');
+  if ((options.broker ?? options.client ?? options.worker) === undefined)
+    throw new UsageError('Choose who gets a certificate with --broker ID, --broker all, --worker HOST or --client NAME.');
   const directory = resolve(given);
   const cluster = await readCluster(directory);
   const days = Math.min(options.days, daysLeft(directory, cluster));
   if (days < options.days) session.note(`The authority expires in ${days} days, so the certificates expire then too.`);
-  const forServers = cluster.kubernetes === undefined ? forBrokers : forPods;
-  const { files, changed, steps } = await (client === undefined
-    ? forServers(directory, cluster, { ...options, days })
-    : forClient(cluster, client, days));
+  const { files, changed, steps } = await forChosen(directory, cluster, { ...options, days });
   // Write the record first, so that running the same command after a crash finishes the work.
   await replaceFiles(directory, [...(changed === undefined ? [] : [recordFile(changed)]), ...files]);
   const paths = files.map(({ path }) => join(directory, path));
@@ -58,6 +56,26 @@ function daysLeft(directory: string, { authority }: SecureCluster): number {
       `The authority in ${directory} is valid only until ${validTo}. Create a new one, as described in docs/security/setup.md.`,
     );
   return days;
+}
+
+function forChosen(directory: string, cluster: SecureCluster, options: IssueOptions): Promise<Issued> {
+  if (options.client !== undefined) return forClient(cluster, options.client, options.days);
+  if (options.worker !== undefined) return forWorker(cluster, options.worker, options.days);
+  return (cluster.kubernetes === undefined ? forBrokers : forPods)(directory, cluster, options);
+}
+
+/** The files have the names that a broker's have, in a Secret or in its folder. */
+async function forWorker(cluster: SecureCluster, hosts: readonly string[], days: number): Promise<Issued> {
+  if (hosts.some((host) => host.includes('{id}'))) throw new UsageError('A worker has no {id}. List its names, or use a wildcard.');
+  const { key, certificate } = await certify(cluster, 'flotilla-worker', union(hosts, OWN_MACHINE), days);
+  const authority = cluster.authority.certificate;
+  const texts = cluster.kubernetes
+    ? { 'tls.key': key, 'tls.crt': certificate }
+    : { 'keystore.pem': key + certificate, 'ca.pem': authority };
+  return {
+    files: Object.entries(texts).map(([name, text]) => ({ path: join('worker', name), text, isSecret: text.includes(key) })),
+    steps: ['Give the files to the worker. A running worker reloads them within seconds.'],
+  };
 }
 
 async function forClient(cluster: SecureCluster, name: string, days: number): Promise<Issued> {

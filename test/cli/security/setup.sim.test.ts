@@ -230,6 +230,16 @@ describe('security issue', () => {
     expect((await issue('--client', '../ca')).code).toBe(2);
   });
 
+  test("a worker's certificate has the worker's names, and changes no other file", async () => {
+    await init();
+    const before = contents();
+    await issue('--worker', 'worker-1.example.com');
+    expect(changedSince(before)).toEqual(['worker/ca.pem', 'worker/keystore.pem']);
+    expect(certificate('worker/keystore.pem').subjectAltName).toMatch(/^DNS:worker-1\.example\.com, DNS:localhost, IP/);
+    expect((await issue('--worker', 'worker-{id}')).code).toBe(2);
+    expect((await issue('--worker', 'worker-1', '--broker', 'all')).code).toBe(2);
+  });
+
   test('Kubernetes pods share one certificate, and a renewal changes only that certificate and its key', async () => {
     await init('--kubernetes', 'events');
     const before = contents();
