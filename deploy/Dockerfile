@@ -1,6 +1,9 @@
 # Flotilla's broker and command line in one image: `docker build -f deploy/Dockerfile -t flotilla .`
+# The same with a worker and the shipped connectors: `docker build -f deploy/Dockerfile --target worker -t flotilla-worker .`
 # BASE can be any Debian image with Node 24 and npm.
 ARG BASE=node:24-bookworm-slim
+ARG VERSION=0.1.0
+ARG REVISION=unknown
 
 FROM ${BASE} AS modules
 WORKDIR /flotilla
@@ -48,33 +51,68 @@ RUN flotilla security init /tmp/first --hosts 127.0.0.1 --password-file /tmp/fir
 RUN flotilla start --config /tmp/first/broker-1/broker.yaml & \
   flotilla cluster health --profile /tmp/first/client/profile.yaml --wait --timeout 120 && kill $! && wait $! && rm -r /tmp/first
 
-# Copy everything into one layer, so that the files removed above take no space.
-FROM scratch
+# Copy everything into one layer, so that the files removed above take no space. Both images share that layer.
+FROM scratch AS common
 COPY --from=root / /
-ARG VERSION=0.1.0
-ARG REVISION=unknown
+ENV PATH=/usr/local/bin:/usr/bin:/bin NODE_COMPILE_CACHE=/flotilla/compiled
+WORKDIR /flotilla
+USER node
+STOPSIGNAL SIGTERM
+ENTRYPOINT ["flotilla"]
+
+FROM common AS broker
+ARG VERSION
+ARG REVISION
 LABEL org.opencontainers.image.title="Flotilla" \
   org.opencontainers.image.description="Kafka-class event streaming on Raft: broker and command line" \
   org.opencontainers.image.licenses="Apache-2.0" \
   org.opencontainers.image.version="${VERSION}" \
   org.opencontainers.image.revision="${REVISION}"
-ENV PATH=/usr/local/bin:/usr/bin:/bin \
-  NODE_COMPILE_CACHE=/flotilla/compiled \
-  # Keep the young generation small and return freed buffers to the system, as `flotilla dev` does (src/platform/process/heap.ts).
-  NODE_OPTIONS=--max-semi-space-size=2 \
+# Keep the young generation small and return freed buffers to the system, as `flotilla dev` does (src/platform/process/heap.ts).
+ENV NODE_OPTIONS=--max-semi-space-size=2 \
   MALLOC_MMAP_THRESHOLD_=4194304 \
   MALLOC_TRIM_THRESHOLD_=16777216 \
   MALLOC_ARENA_MAX=1 \
   FLOTILLA_LOG_DIRS=/var/lib/flotilla \
   # Serves /livez and /readyz to the container runtime.
   FLOTILLA_HTTP_LISTENER=0.0.0.0:7180
-WORKDIR /flotilla
-USER node
 VOLUME /var/lib/flotilla
 EXPOSE 7101 7180
-STOPSIGNAL SIGTERM
 # The check uses only Bash, because starting Node every two seconds would cost more than an idle broker.
 HEALTHCHECK --interval=2s --timeout=5s --start-period=60s --retries=5 \
   CMD ["bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/${FLOTILLA_HTTP_LISTENER##*:} && printf 'GET /readyz HTTP/1.0\\r\\n\\r\\n' >&3 && read -r _ status _ <&3 && [ \"$status\" = 200 ]"]
-ENTRYPOINT ["flotilla"]
 CMD ["start"]
+
+FROM ${BASE} AS libraries
+WORKDIR /build
+COPY package-lock.json ./
+COPY deploy/worker/libraries.js ./libraries.mjs
+COPY connectors ./connectors
+RUN node libraries.mjs
+
+FROM bundle AS worker-bundles
+RUN node flotilla/src/cli/bundle/build.ts worker && node flotilla/src/cli/bundle/build.ts thread
+
+FROM common AS worker
+COPY --from=libraries /build/connectors ./connectors
+COPY --from=worker-bundles /build/flotilla/src/cli/bundle/worker.bundle /build/flotilla/src/cli/bundle/thread.bundle ./src/cli/bundle/
+COPY deploy/worker/*.sh ./deploy/worker/
+USER root
+# The compose files mount volumes on all but /plugins.
+RUN install -d /plugins && install -d -o node -g node /files /security/worker /run/flotilla-admin
+USER node
+RUN deploy/worker/warm-up.sh
+ARG VERSION
+ARG REVISION
+LABEL org.opencontainers.image.title="Flotilla worker" \
+  org.opencontainers.image.description="Flotilla Connect: worker, connectors and command line" \
+  org.opencontainers.image.licenses="Apache-2.0" \
+  org.opencontainers.image.version="${VERSION}" \
+  org.opencontainers.image.revision="${REVISION}"
+ENV FLOTILLA_LISTENERS=http://0.0.0.0:8083 FLOTILLA_PLUGIN_PATH=/plugins
+EXPOSE 8083
+HEALTHCHECK --interval=2s --timeout=5s --start-period=60s --retries=5 CMD ["/flotilla/deploy/worker/health.sh"]
+CMD ["worker"]
+
+# The last stage is the default target.
+FROM broker

@@ -1,4 +1,4 @@
-# Three brokers with TLS, logins and ACLs that deny by default. See deploy/README.md#a-secure-cluster.
+# Three brokers and a worker with TLS, logins and ACLs that deny by default. See deploy/README.md#a-secure-cluster.
 # Works with docker compose (v2) and docker-compose 1.29.
 # Clients on the host connect to 127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103.
 # Clients in containers on this network connect to secure-1:9101,secure-2:9101,secure-3:9101.
@@ -25,6 +25,14 @@ x-broker: &broker
     driver: json-file
     options: { max-size: 10m, max-file: "3" }
 
+x-worker: &worker
+  <<: *container
+  image: ${FLOTILLA_WORKER_IMAGE:-flotilla-worker}
+
+x-cluster: &cluster
+  FLOTILLA_BOOTSTRAP: secure-1:9101,secure-2:9101,secure-3:9101
+  FLOTILLA_CA: /etc/flotilla/ca.pem
+
 x-environment: &environment
   FLOTILLA_INTER_BROKER_LISTENER_NAME: INTERNAL
   FLOTILLA_LISTENERS: INTERNAL://0.0.0.0:9101,HOST://0.0.0.0:7101
@@ -42,6 +50,7 @@ services:
     build:
       context: ..
       dockerfile: deploy/Dockerfile
+      target: broker
       args:
         BASE: ${FLOTILLA_BASE_IMAGE:-node:24-bookworm-slim}
     command:
@@ -88,6 +97,64 @@ services:
     ports: ["${FLOTILLA_HOST:-127.0.0.1}:${FLOTILLA_PORT_3:-7103}:7101"]
     volumes: ["secure-data-3:/var/lib/flotilla", "secure-keys-3:/etc/flotilla:ro"]
 
+  # Issues the worker's certificate on every run, and chooses its password on the first.
+  worker-keys:
+    <<: *worker
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
+      target: worker
+      args:
+        BASE: ${FLOTILLA_BASE_IMAGE:-node:24-bookworm-slim}
+    entrypoint: [/flotilla/deploy/worker/compose-keys.sh]
+    command: []
+    depends_on:
+      security: { condition: service_completed_successfully }
+    network_mode: none
+    healthcheck: { disable: true }
+    volumes: ["secure-authority:/security", "secure-worker-keys:/security/worker", "secure-admin:/run/flotilla-admin"]
+
+  # Adds the worker's user and its ACLs, unless the worker can already log in.
+  worker-user:
+    <<: *worker
+    entrypoint: [/flotilla/deploy/worker/add-user.sh]
+    command: [flotilla-worker, /etc/flotilla/password]
+    depends_on:
+      worker-keys: { condition: service_completed_successfully }
+      secure-1: { condition: service_healthy }
+      secure-2: { condition: service_healthy }
+      secure-3: { condition: service_healthy }
+    networks: [secure]
+    healthcheck: { disable: true }
+    environment:
+      <<: *cluster
+      FLOTILLA_USER: admin
+      FLOTILLA_PASSWORD_FILE: /run/flotilla-admin/password
+    volumes: ["secure-worker-keys:/etc/flotilla:ro", "secure-admin:/run/flotilla-admin:ro"]
+
+  # Runs connectors. Call it at a broker's address. It gets only its own key and password.
+  secure-worker:
+    <<: *worker
+    hostname: secure-worker
+    depends_on:
+      worker-user: { condition: service_completed_successfully }
+    networks: [secure]
+    mem_limit: ${FLOTILLA_WORKER_MEMORY:-1g}
+    # Long enough for the tasks to finish the work in hand.
+    stop_grace_period: 30s
+    restart: unless-stopped
+    logging:
+      driver: json-file
+      options: { max-size: 10m, max-file: "3" }
+    environment:
+      <<: *cluster
+      FLOTILLA_USER: flotilla-worker
+      FLOTILLA_PASSWORD_FILE: /etc/flotilla/password
+      FLOTILLA_LISTENERS: https://0.0.0.0:8083
+      FLOTILLA_LISTENERS_HTTPS_SSL_KEYSTORE_LOCATION: /etc/flotilla/keystore.pem
+      FLOTILLA_CONNECT_FILE_ROOTS: /files
+    volumes: ["secure-worker-keys:/etc/flotilla:ro", "secure-files:/files"]
+
   # `run --rm -T client-files | tar -x` creates the folder flotilla-client.
   # It holds the password, the CA certificate and a configuration file for each kind of client.
   client-files:
@@ -112,3 +179,6 @@ volumes:
   secure-data-1: {}
   secure-data-2: {}
   secure-data-3: {}
+  secure-admin: {}
+  secure-worker-keys: {}
+  secure-files: {}

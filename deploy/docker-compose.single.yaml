@@ -1,4 +1,4 @@
-# One broker, for development. If you lose its volume, you lose all data.
+# One broker and a worker, for development. If you lose the broker's volume, you lose all data.
 # Clients on the host connect to 127.0.0.1:7101. Clients in containers on this network connect to flotilla:9101.
 services:
   flotilla:
@@ -6,6 +6,7 @@ services:
     build:
       context: ..
       dockerfile: deploy/Dockerfile
+      target: broker
       args:
         BASE: ${FLOTILLA_BASE_IMAGE:-node:24-bookworm-slim}
     hostname: flotilla
@@ -24,5 +25,33 @@ services:
     ports: ["127.0.0.1:${FLOTILLA_PORT_1:-7101}:7101"]
     volumes: ["data:/var/lib/flotilla"]
 
+  # Runs connectors. Call it at a broker's address, as in `curl 127.0.0.1:7101/connectors`.
+  worker:
+    image: ${FLOTILLA_WORKER_IMAGE:-flotilla-worker}
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
+      target: worker
+      args:
+        BASE: ${FLOTILLA_BASE_IMAGE:-node:24-bookworm-slim}
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    mem_limit: ${FLOTILLA_WORKER_MEMORY:-1g}
+    # Long enough for the tasks to finish the work in hand.
+    stop_grace_period: 30s
+    restart: unless-stopped
+    logging:
+      driver: json-file
+      options: { max-size: 10m, max-file: "3" }
+    environment:
+      FLOTILLA_BOOTSTRAP: flotilla:9101
+      FLOTILLA_CONNECT_HOST_NAMES: worker
+      FLOTILLA_CONNECT_FILE_ROOTS: /files
+    volumes: ["files:/files"]
+    # Compose then stops the worker first, while it can still store its offsets.
+    depends_on: [flotilla]
+
 volumes:
   data: {}
+  files: {}

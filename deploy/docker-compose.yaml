@@ -1,4 +1,4 @@
-# Three brokers on one machine. Works with docker compose (v2) and docker-compose 1.29. See deploy/README.md.
+# Three brokers and a worker on one machine. Works with docker compose (v2) and docker-compose 1.29. See deploy/README.md.
 # Clients on the host connect to 127.0.0.1:7101,127.0.0.1:7102,127.0.0.1:7103.
 # Clients in containers on this network connect to flotilla-1:9101,flotilla-2:9101,flotilla-3:9101.
 
@@ -7,6 +7,7 @@ x-broker: &broker
   build:
     context: ..
     dockerfile: deploy/Dockerfile
+    target: broker
     args:
       BASE: ${FLOTILLA_BASE_IMAGE:-node:24-bookworm-slim}
   read_only: true
@@ -64,6 +65,33 @@ services:
       FLOTILLA_ADVERTISED_LISTENERS: INTERNAL://flotilla-3:9101,HOST://${FLOTILLA_HOST:-127.0.0.1}:${FLOTILLA_PORT_3:-7103}
     ports: ["${FLOTILLA_HOST:-127.0.0.1}:${FLOTILLA_PORT_3:-7103}:7101"]
     volumes: ["data-3:/var/lib/flotilla"]
+
+  # Runs connectors. Call it at a broker's address, as in `curl 127.0.0.1:7101/connectors`. `up --scale worker=3` starts more.
+  worker:
+    image: ${FLOTILLA_WORKER_IMAGE:-flotilla-worker}
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
+      target: worker
+      args:
+        BASE: ${FLOTILLA_BASE_IMAGE:-node:24-bookworm-slim}
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    mem_limit: ${FLOTILLA_WORKER_MEMORY:-1g}
+    # Long enough for the tasks to finish the work in hand.
+    stop_grace_period: 30s
+    restart: unless-stopped
+    logging:
+      driver: json-file
+      options: { max-size: 10m, max-file: "3" }
+    environment:
+      FLOTILLA_BOOTSTRAP: flotilla-1:9101,flotilla-2:9101,flotilla-3:9101
+      FLOTILLA_CONNECT_HOST_NAMES: worker
+      FLOTILLA_CONNECT_FILE_ROOTS: /files
+    volumes: ["files:/files"]
+    # Compose then stops the worker first, while it can still store its offsets.
+    depends_on: [flotilla-1, flotilla-2, flotilla-3]
 
   # Profile five: two more brokers that join the cluster. They start without replicas.
   flotilla-4:
@@ -132,5 +160,6 @@ volumes:
   data-3: {}
   data-4: {}
   data-5: {}
+  files: {}
   prometheus: {}
   grafana: {}

@@ -1,4 +1,4 @@
-# Scrapes the three brokers of deploy/docker-compose.yaml from a container on their network.
+# Scrapes the three brokers and the workers of deploy/docker-compose.yaml from a container on their network.
 # For another cluster, list each broker's flotilla.http.listener address in targets.
 global:
   scrape_interval: 15s
@@ -12,3 +12,7 @@ scrape_configs:
   - job_name: flotilla
     static_configs:
       - targets: [flotilla-1:7180, flotilla-2:7180, flotilla-3:7180]
+  - job_name: flotilla-worker
+    # Docker gives the name of a service the addresses of all its containers.
+    dns_sd_configs:
+      - { names: [worker], type: A, port: 8083 }

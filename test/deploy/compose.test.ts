@@ -8,6 +8,7 @@ import { root } from '../../scripts/repository.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
 import { exposedListeners } from '../../src/broker/config/protection.ts';
 import { readSources } from '../../src/cli/files/config.ts';
+import { readWorkerConfig } from '../../src/cli/worker/config.ts';
 import { flotilla } from '../cli/fake.ts';
 import { TemporaryDirectory } from '../processes.ts';
 
@@ -38,6 +39,15 @@ describe.each(['docker-compose.yaml', 'docker-compose.single.yaml'])('%s', (file
       expect(internal).toBe(`${name}:9101`);
       expect(ports).toEqual([`${host}:7101`]);
     }
+  });
+
+  it('gives the worker valid keys, the addresses of brokers, and a volume for its files', async () => {
+    const { environment = {}, volumes } = servicesOf(file)['worker'] ?? {};
+    const { keys, warnings } = await readWorkerConfig({}, environment);
+    expect(warnings).toEqual([]);
+    expect(volumes).toEqual([`files:${keys['flotilla.connect.file.roots']}`]);
+    const addresses = brokersOf(file).map(([name]) => `${name}:9101`);
+    expect(environment['FLOTILLA_BOOTSTRAP']).toBe(addresses.slice(0, 3).join());
   });
 
   it('mounts only files that exist', () => {
@@ -73,6 +83,13 @@ describe('docker-compose.secure.yaml', () => {
     expect([certificate.checkHost(`secure-${id}`), certificate.checkIP(host?.host ?? '')]).not.toContain(undefined);
   });
 
+  it('gives the worker TLS and its own login, and no volume of a broker or an administrator', async () => {
+    const { environment = {} } = services['secure-worker'] ?? {};
+    expect(await readWorkerConfig({}, environment)).toMatchObject({ listener: { scheme: 'https' }, warnings: [] });
+    expect([environment['FLOTILLA_USER'], environment['FLOTILLA_PASSWORD_FILE']]).toEqual(services['worker-user']?.command);
+    expect(mountsOf('secure-worker').map(([volume]) => volume)).toEqual(['secure-worker-keys', 'secure-files']);
+  });
+
   it('shares no service or volume with the unsecured compose files of the same project', () => {
     const namesIn = (file: string) => {
       const { services, volumes } = parse(readFileSync(join(deploy, file), 'utf8')) as Record<string, object>;
@@ -86,4 +103,15 @@ describe('docker-compose.secure.yaml', () => {
 it('the Dockerfile has the version of package.json', () => {
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string };
   expect(readFileSync(join(deploy, 'Dockerfile'), 'utf8')).toContain(`\nARG VERSION=${version}\n`);
+});
+
+it("the Dockerfile's default target is the broker", () => {
+  expect(readFileSync(join(deploy, 'Dockerfile'), 'utf8')).toMatch(/\nFROM broker\n$/);
+});
+
+it("add-user.sh grants the rights that the manual lists for a worker's login", () => {
+  const rules = (file: string, command: RegExp) => Array.from(readFileSync(join(root, file), 'utf8').matchAll(command), ([, rule]) => rule);
+  const granted = rules('deploy/worker/add-user.sh', /acl add "\$user" (.*)/g);
+  expect(granted).not.toEqual([]);
+  expect(granted).toEqual(rules('docs/connect/security.md', /acl add worker (.*)/g));
 });

@@ -6,10 +6,11 @@ import { promisify } from 'node:util';
 import { DockerComposeEnvironment } from 'testcontainers';
 import { root } from '../../scripts/repository.ts';
 import { freePorts } from '../processes.ts';
-import { IMAGE } from './images.ts';
+import { IMAGE, WORKER_IMAGE } from './images.ts';
 
 const MAIN = join(root, 'src/cli/main.ts');
 const BROKERS = 5;
+export const FOUNDERS = ['flotilla-1', 'flotilla-2', 'flotilla-3'];
 export const SECURE_BROKERS = ['secure-1', 'secure-2', 'secure-3'];
 const run = promisify(execFile);
 
@@ -20,15 +21,16 @@ export class ComposeCluster implements AsyncDisposable {
   readonly #environment: Readonly<Record<string, string>>;
   readonly #plugin = spawnSync('docker', ['compose', 'version']).status === 0;
 
-  private constructor(file: string, firstPort: number) {
+  private constructor(file: string, firstPort: number, workerImage = WORKER_IMAGE) {
     this.#file = file;
     const ports = Array.from({ length: BROKERS }, (_, at) => firstPort + at);
     this.bootstrap = ports.map((port) => `127.0.0.1:${port}`).join(',');
     this.#project = `flotilla-test-${process.pid}`;
-    this.#environment = Object.fromEntries(ports.map((port, at) => [`FLOTILLA_PORT_${at + 1}`, String(port)]));
+    const published = Object.fromEntries(ports.map((port, at) => [`FLOTILLA_PORT_${at + 1}`, String(port)]));
+    this.#environment = { ...published, FLOTILLA_WORKER_IMAGE: workerImage };
   }
 
-  /** Resolves when three containers are healthy. */
+  /** Starts the three brokers without the worker. Resolves when they are healthy. */
   static async start(): Promise<ComposeCluster> {
     const cluster = new ComposeCluster('docker-compose.yaml', await freePorts(BROKERS));
     try {
@@ -37,7 +39,7 @@ export class ComposeCluster implements AsyncDisposable {
         .withEnvironment({ ...cluster.#environment, FLOTILLA_IMAGE: IMAGE })
         .withClientOptions(cluster.#plugin ? {} : { executable: { standalone: true, executablePath: 'docker-compose' } })
         .withStartupTimeout(240_000)
-        .up();
+        .up(FOUNDERS);
     } catch (error) {
       await cluster[Symbol.asyncDispose]();
       throw error;
@@ -45,12 +47,21 @@ export class ComposeCluster implements AsyncDisposable {
     return cluster;
   }
 
-  /** Starts docker-compose.secure.yaml with a plain `up`, as a user would. Resolves when three containers are healthy. */
-  static async startSecure(): Promise<ComposeCluster> {
-    const cluster = new ComposeCluster('docker-compose.secure.yaml', await freePorts(BROKERS));
+  /** Starts docker-compose.secure.yaml with a plain `up`, as a user would. Resolves when the brokers and the worker are healthy. */
+  static startSecure(): Promise<ComposeCluster> {
+    return ComposeCluster.#start('docker-compose.secure.yaml', [], [...SECURE_BROKERS, 'secure-worker']);
+  }
+
+  /** Starts the brokers and the worker of docker-compose.yaml. Resolves when they are healthy. */
+  static startWithWorker(workerImage: string): Promise<ComposeCluster> {
+    return ComposeCluster.#start('docker-compose.yaml', ['worker'], [...FOUNDERS, 'worker'], workerImage);
+  }
+
+  static async #start(file: string, named: readonly string[], awaited: readonly string[], workerImage?: string): Promise<ComposeCluster> {
+    const cluster = new ComposeCluster(file, await freePorts(BROKERS), workerImage);
     try {
-      await cluster.compose(['up', '--detach']);
-      await cluster.untilHealthy(SECURE_BROKERS);
+      await cluster.compose(['up', '--detach', ...named]);
+      await cluster.untilHealthy(awaited);
     } catch (error) {
       await cluster[Symbol.asyncDispose]();
       throw error;

@@ -1,18 +1,25 @@
-/** Builds the image of deploy/Dockerfile twice. The second build stands in for the next release. */
+/** Builds the images of deploy/Dockerfile. */
 import { spawnSync } from 'node:child_process';
 import { root } from '../../scripts/repository.ts';
 
 /** The name is not `flotilla`, because a running cluster may use that image. */
 export const IMAGE = 'flotilla-test:now';
 export const NEXT_IMAGE = 'flotilla-test:next';
+export const WORKER_IMAGE = 'flotilla-test:worker';
 
-/** Docker caches the layers, so only the first call takes long. */
+/** Builds the broker's image twice. The second build stands in for the next release. Docker caches the layers, so only one takes long. */
 export function buildImages(): void {
-  for (const image of [IMAGE, NEXT_IMAGE]) {
-    const args = ['build', '--file', 'deploy/Dockerfile', '--tag', image, '--build-arg', `REVISION=${image}`, '.'];
-    const base = process.env['FLOTILLA_BASE_IMAGE'];
-    if (base !== undefined) args.push('--build-arg', `BASE=${base}`);
-    const { status, stdout, stderr } = spawnSync('docker', args, { cwd: root, encoding: 'utf8' });
-    if (status !== 0) throw new Error(`docker ${args.join(' ')}: exit ${status}\n${stdout}${stderr}`);
-  }
+  for (const image of [IMAGE, NEXT_IMAGE]) build('broker', image);
+}
+
+export function buildWorkerImage(): void {
+  build('worker', WORKER_IMAGE);
+}
+
+function build(target: string, image: string): void {
+  const args = ['build', '--file', 'deploy/Dockerfile', '--target', target, '--tag', image, '--build-arg', `REVISION=${image}`, '.'];
+  const base = process.env['FLOTILLA_BASE_IMAGE'];
+  if (base !== undefined) args.push('--build-arg', `BASE=${base}`);
+  const { status, stdout, stderr } = spawnSync('docker', args, { cwd: root, encoding: 'utf8' });
+  if (status !== 0) throw new Error(`docker ${args.join(' ')}: exit ${status}\n${stdout}${stderr}`);
 }

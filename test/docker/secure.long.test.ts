@@ -7,11 +7,15 @@ import { connect } from 'node:tls';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run, TemporaryDirectory, until } from '../processes.ts';
 import { ComposeCluster, SECURE_BROKERS } from './cluster.ts';
-import { buildImages } from './images.ts';
+import { buildImages, buildWorkerImage } from './images.ts';
 
 const directory = new TemporaryDirectory();
 const clientFile = (name: string) => directory.join('flotilla-client', name);
 const asAdmin = (argv: readonly string[], stdin = '') => run(['--profile', clientFile('profile.yaml'), ...argv], { stdin });
+
+const inWorker = (...command: string[]) => cluster.compose(['exec', '-T', 'secure-worker', ...command]);
+const readLines = async () => (await asAdmin(['consume', 'lines', '--from', 'beginning', '--until-end'])).out;
+const SLOWLY = { interval: 500, timeout: 120_000 };
 
 let cluster: ComposeCluster;
 
@@ -23,11 +27,12 @@ async function fetchClientFiles(): Promise<string> {
 }
 
 beforeAll(buildImages);
+beforeAll(buildWorkerImage);
 
 beforeAll(async () => {
   const started = performance.now();
   cluster = await ComposeCluster.startSecure();
-  console.log(`secure: three healthy after ${((performance.now() - started) / 1000).toFixed(1)} s`);
+  console.log(`secure: healthy after ${((performance.now() - started) / 1000).toFixed(1)} s`);
   await fetchClientFiles();
 });
 
@@ -50,12 +55,24 @@ test('the administrator can connect from the host, and clients without TLS or a 
 test("the password is not in logs, container metadata or brokers' files, and no broker has the CA key", async () => {
   const password = readFileSync(clientFile('password'), 'utf8').trim();
   const ids = (await cluster.compose(['ps', '--all', '--quiet'])).split('\n');
-  expect(ids).toHaveLength(4);
+  expect(ids).toHaveLength(7);
   expect(execFileSync('docker', ['inspect', ...ids], { encoding: 'utf8' }) + (await cluster.compose(['logs']))).not.toContain(password);
   for (const service of SECURE_BROKERS) {
     const files = await cluster.compose(['exec', '-T', service, 'find', '/etc/flotilla', '/security', '-type', 'f']);
     expect(files.split('\n').sort()).toEqual(['broker.yaml', 'ca.pem', 'keystore.pem'].map((name) => `/etc/flotilla/${name}`));
   }
+});
+
+test("a connector that is created at a broker's address runs in the worker, which has only its own key and login", async () => {
+  await inWorker('sh', '-c', 'seq 3 > /files/lines');
+  const config = { 'connector.class': 'FileStreamSource', file: '/files/lines', topic: 'lines', 'value.converter': 'string' };
+  expect(await asAdmin(['connect', 'create', '-'], JSON.stringify({ name: 'lines', config }))).toMatchObject({ code: 0 });
+  await expect.poll(readLines, SLOWLY).toBe('1\n2\n3\n');
+  expect(await inWorker('flotilla', 'user', 'whoami')).toBe('User:flotilla-worker');
+  await expect(inWorker('flotilla', 'user', 'add', 'other')).rejects.toThrow(/acl add/);
+  const files = await inWorker('find', '/etc/flotilla', '/security', '/run/flotilla-admin', '-type', 'f');
+  expect(files.split('\n').sort()).toEqual(['ca.pem', 'keystore.pem', 'password'].map((name) => `/etc/flotilla/${name}`));
+  expect(await cluster.compose(['logs'])).not.toContain(await inWorker('cat', '/etc/flotilla/password'));
 });
 
 test('a running broker picks up a renewed certificate', async () => {
@@ -71,7 +88,7 @@ test('a running broker picks up a renewed certificate', async () => {
   await until(async () => (await serialNumber()) !== before);
 });
 
-test('`compose down` and `up` keep the password, the CA and the records', async () => {
+test('`compose down` and `up` keep the password, the CA, the records and the connectors', async () => {
   const password = readFileSync(clientFile('password'), 'utf8').trim();
   await asAdmin(['topic', 'create', 'orders', '--partitions', '1']);
   expect((await asAdmin(['produce', 'orders'], 'kept\n')).code).toBe(0);
@@ -80,4 +97,6 @@ test('`compose down` and `up` keep the password, the CA and the records', async 
   await cluster.untilHealthy(SECURE_BROKERS);
   expect((await asAdmin(['consume', 'orders', '--from', 'beginning', '--until-end'])).out).toBe('kept\n');
   expect(await fetchClientFiles()).toBe(password);
+  await inWorker('sh', '-c', 'echo 4 >> /files/lines');
+  await expect.poll(readLines, SLOWLY).toBe('1\n2\n3\n4\n');
 });

@@ -77,3 +77,36 @@ prometheus:
   alerts: false
   # Labels for the ServiceMonitor and the PrometheusRule, so that your Prometheus selects them.
   labels: {}
+
+# Workers run connectors. See deploy/kubernetes/README.md#workers.
+worker:
+  enabled: false
+  replicas: 2
+  # Build it with `--target worker`. `imagePullPolicy` applies here too.
+  image: flotilla-worker
+  # The directories below which connectors may use files. Mount them with `volumes` and `volumeMounts`.
+  fileRoots: []
+  # Where connectors may connect, such as `db:5432` or `*.example.com`. If empty, everywhere but to link-local addresses.
+  allowedHosts: []
+  # The variables that a connector's configuration may read with ${env:NAME}, such as `DB_*`. Set them with `env` or `envFrom`.
+  allowedVariables: []
+  # Other worker keys as strings, such as `value.converter: avro`. See docs/reference/worker-keys.md.
+  config: {}
+  # These four have the format of a pod's fields of the same names.
+  env: []
+  envFrom: []
+  volumes: []
+  volumeMounts: []
+  # If empty, a worker requests half a core and 512 MiB, and may use 2 GiB. With `size: small`: a tenth, 256 MiB and 1 GiB.
+  resources: {}
+  # Like `pod` above, which does not apply to workers.
+  pod: {}
+  # These apply with `security.enabled`.
+  security:
+    # The Secret with the workers' `password`, `tls.crt` and `tls.key`. Default: RELEASE-worker.
+    secret: ""
+    # A separate Secret for tls.crt and tls.key, such as one from cert-manager. The brokers' CA must have issued them.
+    tlsSecret: ""
+    user: flotilla-worker
+    # Adds the user and its ACLs before a worker starts, or sets its password. Turn it off if you do that yourself.
+    addUser: true

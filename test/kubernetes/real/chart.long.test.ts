@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Load } from './load.ts';
 import { power, Release, until } from './release.ts';
+import { expectConnectorToOutliveWorkers, workerSettings } from './workers.ts';
 
 let release: Release;
 
@@ -79,4 +80,12 @@ test('no record is lost when the cluster scales up and down again', async () => 
     await release.kubectl('delete', 'pvc', 'data-flotilla-4', 'data-flotilla-5');
   });
   expect(await release.pods()).toHaveLength(3);
+});
+
+test('workers are added without a restart of the brokers, and run a connector', async () => {
+  const brokers = async () => (await release.pods()).map(({ metadata }) => metadata.uid);
+  const before = await brokers();
+  await release.upgrade(...(await workerSettings(release)));
+  await expectConnectorToOutliveWorkers(release);
+  expect(await brokers()).toEqual(before);
 });

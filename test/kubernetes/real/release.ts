@@ -23,24 +23,24 @@ async function run(file: string, args: readonly string[], input?: string): Promi
 
 /** The fields of `kubectl get pod --output json` that the tests use. */
 export interface Pod {
-  readonly metadata: { readonly name: string };
+  readonly metadata: { readonly name: string; readonly uid: string };
   readonly spec: { readonly nodeName?: string };
   readonly status: { readonly phase: string };
 }
 
 export class Release implements AsyncDisposable {
-  readonly #namespace: string;
+  readonly namespace: string;
 
   private constructor(namespace: string) {
-    this.#namespace = namespace;
+    this.namespace = namespace;
   }
 
   /** Creates the namespace without installing anything. */
   static async open(name: string): Promise<Release> {
     loadImage();
     const release = new Release(`flotilla-test-${name}-${process.pid}`);
-    await release.kubectl('create', 'namespace', release.#namespace);
-    await release.kubectl('label', 'namespace', release.#namespace, 'pod-security.kubernetes.io/enforce=restricted');
+    await release.kubectl('create', 'namespace', release.namespace);
+    await release.kubectl('label', 'namespace', release.namespace, 'pod-security.kubernetes.io/enforce=restricted');
     return release;
   }
 
@@ -60,15 +60,15 @@ export class Release implements AsyncDisposable {
   }
 
   #helm(...args: string[]): Promise<string> {
-    return run('helm', ['--kube-context', context, '--namespace', this.#namespace, ...args]);
+    return run('helm', ['--kube-context', context, '--namespace', this.namespace, ...args]);
   }
 
   kubectl(...args: string[]): Promise<string> {
-    return run('kubectl', ['--context', context, '--namespace', this.#namespace, ...args]);
+    return run('kubectl', ['--context', context, '--namespace', this.namespace, ...args]);
   }
 
   async apply(manifest: unknown): Promise<void> {
-    await run('kubectl', ['--context', context, '--namespace', this.#namespace, 'apply', '--filename', '-'], JSON.stringify(manifest));
+    await run('kubectl', ['--context', context, '--namespace', this.namespace, 'apply', '--filename', '-'], JSON.stringify(manifest));
   }
 
   /** Runs the CLI in the pod of broker 1. */
@@ -84,9 +84,9 @@ export class Release implements AsyncDisposable {
     await until(() => healthy().catch((error: Error) => (/Internal error occurred/.test(error.message) ? false : Promise.reject(error))));
   }
 
-  /** Returns the broker pods, sorted by name. */
-  async pods(): Promise<readonly Pod[]> {
-    const selector = `app.kubernetes.io/instance=${NAME}`;
+  /** Returns the pods of the brokers or of the workers, sorted by name. */
+  async pods(of: 'flotilla' | 'flotilla-worker' = 'flotilla'): Promise<readonly Pod[]> {
+    const selector = `app.kubernetes.io/instance=${NAME},app.kubernetes.io/name=${of}`;
     const { items } = JSON.parse(await this.kubectl('get', 'pods', '--selector', selector, '--output', 'json')) as {
       items: readonly Pod[];
     };
@@ -95,9 +95,9 @@ export class Release implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     // If all brokers stopped gracefully at once, each would wait for a healthy cluster until its timeout.
-    await this.kubectl('delete', 'statefulset', '--all', '--cascade=orphan');
+    await this.kubectl('delete', 'statefulset,deployment,replicaset', '--all', '--cascade=orphan');
     await this.kubectl('delete', 'pod', '--all', '--force', '--grace-period=0');
-    await this.kubectl('delete', 'namespace', this.#namespace, '--timeout=4m');
+    await this.kubectl('delete', 'namespace', this.namespace, '--timeout=4m');
   }
 }
 
