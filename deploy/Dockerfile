@@ -96,7 +96,7 @@ RUN node flotilla/src/cli/bundle/build.ts worker && node flotilla/src/cli/bundle
 FROM common AS worker
 COPY --from=libraries /build/connectors ./connectors
 COPY --from=worker-bundles /build/flotilla/src/cli/bundle/worker.bundle /build/flotilla/src/cli/bundle/thread.bundle ./src/cli/bundle/
-COPY deploy/worker/*.sh ./deploy/worker/
+COPY deploy/worker ./deploy/worker
 USER root
 # The compose files mount volumes on all but /plugins.
 RUN install -d /plugins && install -d -o node -g node /files /security/worker /run/flotilla-admin

@@ -117,7 +117,7 @@ services:
   # Adds the worker's user and its ACLs, unless the worker can already log in.
   worker-user:
     <<: *worker
-    entrypoint: [/flotilla/deploy/worker/add-user.sh]
+    entrypoint: [/flotilla/deploy/worker/add-user.js]
     command: [flotilla-worker, /etc/flotilla/password]
     depends_on:
       worker-keys: { condition: service_completed_successfully }
@@ -139,6 +139,8 @@ services:
     depends_on:
       worker-user: { condition: service_completed_successfully }
     networks: [secure]
+    # With TLS, each check starts Node.
+    healthcheck: { interval: 5s, timeout: 10s }
     mem_limit: ${FLOTILLA_WORKER_MEMORY:-1g}
     # Long enough for the tasks to finish the work in hand.
     stop_grace_period: 30s

@@ -5,5 +5,5 @@ umask 077
 cd /security
 flotilla security issue . --worker secure-worker
 [ -s worker/password ] || od -An -N16 -tx1 /dev/urandom | tr -d ' \n' >worker/password
-# add-user.sh needs the network, so it gets this password without the authority's key.
+# add-user.js needs the network, so it gets this password without the authority's key.
 cp client/password /run/flotilla-admin/password

@@ -109,9 +109,10 @@ it("the Dockerfile's default target is the broker", () => {
   expect(readFileSync(join(deploy, 'Dockerfile'), 'utf8')).toMatch(/\nFROM broker\n$/);
 });
 
-it("add-user.sh grants the rights that the manual lists for a worker's login", () => {
-  const rules = (file: string, command: RegExp) => Array.from(readFileSync(join(root, file), 'utf8').matchAll(command), ([, rule]) => rule);
-  const granted = rules('deploy/worker/add-user.sh', /acl add "\$user" (.*)/g);
+it("add-user.js grants the rights that the manual lists for a worker's login", () => {
+  const rules = (file: string, command: RegExp) =>
+    Array.from(readFileSync(join(root, file), 'utf8').matchAll(command), ([, rule]) => rule?.replaceAll("'", ''));
+  const granted = rules('deploy/worker/add-user.js', /^ {2}'(.*)',$/gm);
   expect(granted).not.toEqual([]);
   expect(granted).toEqual(rules('docs/connect/security.md', /acl add worker (.*)/g));
 });

@@ -61,7 +61,7 @@ spec:
         # Only this container gets the super user's password. It ends before any connector runs.
         - name: add-user
           {{- include "flotilla.worker.container" . | nindent 10 }}
-          command: [/flotilla/deploy/worker/add-user.sh, {{ $user | quote }}, /etc/flotilla/password]
+          command: [/flotilla/deploy/worker/add-user.js, {{ $user | quote }}, /etc/flotilla/password]
           env:
             {{- include "flotilla.worker.cluster" . | nindent 12 }}
             - name: FLOTILLA_USER
