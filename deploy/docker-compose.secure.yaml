@@ -114,16 +114,16 @@ services:
     healthcheck: { disable: true }
     volumes: ["secure-authority:/security", "secure-worker-keys:/security/worker", "secure-admin:/run/flotilla-admin"]
 
-  # Adds the worker's user and its ACLs, unless the worker can already log in.
+  # Adds the worker's user and its ACLs, unless the worker can already log in. It waits for the brokers itself.
   worker-user:
     <<: *worker
     entrypoint: [/flotilla/deploy/worker/add-user.js]
     command: [flotilla-worker, /etc/flotilla/password]
     depends_on:
       worker-keys: { condition: service_completed_successfully }
-      secure-1: { condition: service_healthy }
-      secure-2: { condition: service_healthy }
-      secure-3: { condition: service_healthy }
+      secure-1: { condition: service_started }
+      secure-2: { condition: service_started }
+      secure-3: { condition: service_started }
     networks: [secure]
     healthcheck: { disable: true }
     environment:

@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { root } from '../../scripts/repository.ts';
-import { TemporaryDirectory } from '../processes.ts';
+import { TemporaryDirectory, until } from '../processes.ts';
 import { ComposeCluster } from './cluster.ts';
 import { buildImages, buildWorkerImage, WORKER_IMAGE } from './images.ts';
 
@@ -48,6 +48,8 @@ beforeAll(buildWorkerImage);
 beforeAll(async () => {
   buildDerivedImage();
   cluster = await ComposeCluster.startWithWorker(DERIVED_IMAGE);
+  // A worker is ready before its group has a coordinator.
+  await until(async () => (await call('/connectors')).status === 200);
 });
 
 afterAll(async () => {
