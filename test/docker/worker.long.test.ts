@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { root } from '../../scripts/repository.ts';
 import { TemporaryDirectory, until } from '../processes.ts';
@@ -24,13 +25,17 @@ let cluster: ComposeCluster;
 const inWorker = (...command: string[]) => cluster.compose(['exec', '-T', 'worker', ...command]);
 const read = (topic: string) => cluster.flotilla('consume', topic, '--from', 'beginning', '--until-end');
 
-async function call(path: string, body?: unknown): Promise<{ status: number; text: string }> {
-  const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
-  const response = await fetch(`http://${cluster.bootstrap.split(',')[0]}${path}`, body === undefined ? {} : post);
-  return { status: response.status, text: await response.text() };
+async function call(path: string, body?: unknown): Promise<{ ok: boolean; status: number; text: string }> {
+  const put = { method: 'PUT', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
+  const response = await fetch(`http://${cluster.bootstrap.split(',')[0]}${path}`, body === undefined ? {} : put);
+  return { ok: response.ok, status: response.status, text: await response.text() };
 }
 
-const create = (name: string, config: object) => call('/connectors', { name, config: { 'value.converter': 'string', ...config } });
+/** Repeats the call after a 503, which a cluster gives while it creates its first coordinators. */
+async function create(name: string, config: object): ReturnType<typeof call> {
+  const answer = await call(`/connectors/${name}/config`, { 'value.converter': 'string', ...config });
+  return answer.status === 503 ? setTimeout(500).then(() => create(name, config)) : answer;
+}
 
 /** Builds the first Dockerfile of docs/connect/workers.md. */
 function buildDerivedImage(): void {
@@ -74,19 +79,19 @@ test("the PostgreSQL connector's library loads, and tries to connect", async () 
   // Nothing listens on that port of the worker's container.
   const database = { 'database.hostname': '127.0.0.1', 'database.user': 'shop', 'database.dbname': 'shop', 'topic.prefix': 'shop' };
   const created = await create('shop', { 'connector.class': 'io.debezium.connector.postgresql.PostgresConnector', ...database });
-  const said = async () => (created.status === 201 ? await cluster.flotilla('connect', 'status', 'shop') : created.text);
+  const said = async () => (created.ok ? await cluster.flotilla('connect', 'status', 'shop') : created.text);
   await expect.poll(said, SLOWLY).toMatch(/connect to PostgreSQL at 127\.0\.0\.1:5432.*ECONNREFUSED/s);
 });
 
 test("the derived image's plugin runs", async () => {
-  expect(await create('greeter', { 'connector.class': 'greeter' })).toMatchObject({ status: 201 });
+  expect(await create('greeter', { 'connector.class': 'greeter' })).toMatchObject({ ok: true });
   await expect.poll(() => read('greetings'), SLOWLY).toBe('hello\n');
 });
 
 test('a file source goes on after its worker has stopped cleanly and two others have started', async () => {
   await inWorker('sh', '-c', 'seq 3 > /files/lines');
   expect(await create('lines', { 'connector.class': 'FileStreamSource', file: '/files/lines', topic: 'lines' })).toMatchObject({
-    status: 201,
+    ok: true,
   });
   await expect.poll(() => read('lines'), SLOWLY).toBe('1\n2\n3\n');
   await cluster.compose(['stop', 'worker']);
