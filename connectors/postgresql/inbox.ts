@@ -1,6 +1,7 @@
 import type { Readable } from 'node:stream';
 
-const MAX_BYTES = 512 << 10;
+/** A small inbox lets its items die young, which spares the garbage collector. */
+const MAX_BYTES = 64 << 10;
 /** What an item costs in memory, besides its bytes. */
 const OVERHEAD = 200;
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { PackedRecords } from '../../src/connect/task/packed-records.ts';
+import { PackedRecords, Slabs } from '../../src/connect/task/packed-records.ts';
 import { SEED } from '../seeds.ts';
 
 const data = fc.oneof(fc.constant(null), fc.uint8Array(), fc.string({ unit: 'binary' }), fc.constant('half a pair: \ud83d'));
@@ -14,12 +14,19 @@ const record = fc.record({
 });
 const bytesOf = (given: Uint8Array | string | null) => (typeof given === 'string' ? new TextEncoder().encode(given) : given);
 
-test('records come back as they were added, whatever the first capacity', () => {
-  const property = fc.property(fc.array(record), fc.nat(200), (records, capacity) => {
-    const packed = new PackedRecords(capacity);
-    for (const each of records) packed.add(each);
-    expect([...packed]).toEqual(records.map((each) => ({ ...each, key: bytesOf(each.key), value: bytesOf(each.value) })));
-    expect(packed.topics).toEqual(new Set(records.map(({ topic }) => topic)));
+test('records come back as they were added, also while the slabs of earlier batches are used again', () => {
+  const step = fc.record({ records: fc.array(record, { maxLength: 4 }), stored: fc.nat(2) });
+  const property = fc.property(fc.array(step, { minLength: 5 }), fc.nat(60), (steps, slabBytes) => {
+    const slabs = new Slabs(slabBytes);
+    const waiting: { packed: PackedRecords; expected: { topic: string }[] }[] = [];
+    for (const { records, stored } of steps) {
+      const packed = new PackedRecords(slabs);
+      for (const each of records) packed.add(each);
+      waiting.push({ packed, expected: records.map((each) => ({ ...each, key: bytesOf(each.key), value: bytesOf(each.value) })) });
+      expect(packed.topics).toEqual(new Set(records.map(({ topic }) => topic)));
+      for (const each of waiting) expect([...each.packed]).toEqual(each.expected);
+      slabs.release(waiting.splice(0, stored).map((each) => each.packed));
+    }
   });
-  fc.assert(property, { seed: SEED });
+  fc.assert(property, { seed: SEED, numRuns: 50 });
 });

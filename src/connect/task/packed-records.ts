@@ -1,3 +1,7 @@
+/**
+ * Converted records that wait for their transaction. Their keys and values lie in slabs that are used again. As objects they would outlive
+ * several collections of the young generation, and each new buffer would bring the next full collection nearer.
+ */
 import { ConnectorError } from '../api/errors.ts';
 import type { Outgoing } from './pipeline.ts';
 
@@ -7,59 +11,89 @@ export interface PackedRecord extends Outgoing {
 }
 
 type Envelope = Omit<Outgoing, 'key' | 'value'>;
+type Slab = Uint8Array<ArrayBuffer>;
 
+const SLAB_BYTES = 128 << 10;
+/** In place of a length: the part is null, or the next one is at the start of the next slab. */
 const NULL = -1;
+const NEXT_SLAB = -2;
 /** What a record costs in the lists, besides its bytes. */
 const ENTRY_BYTES = 24;
 const ENVELOPE_BYTES = 64;
 const encoder = new TextEncoder();
 
-/**
- * Converted records that wait for their transaction. Their keys and values are in one buffer. As objects they would outlive several
- * collections of the young generation, and copying them there would cost more than all other work of a source.
- */
+/** The memory of one task. Each batch goes on in the slab where the one before it ended. */
+export class Slabs {
+  current: Slab = new Uint8Array(0);
+  used = 0;
+  readonly #slabBytes: number;
+  #free: Slab[] = [];
+
+  constructor(slabBytes = SLAB_BYTES) {
+    this.#slabBytes = slabBytes;
+  }
+
+  /** Goes on in an empty slab of at least this size. */
+  advance(bytes: number): void {
+    this.current = (bytes <= this.#slabBytes ? this.#free.pop() : undefined) ?? new Uint8Array(Math.max(bytes, this.#slabBytes));
+    this.used = 0;
+  }
+
+  /** Call it when these batches, and all before them, are no longer read. The free slabs follow the load, and shrink with it. */
+  release(batches: readonly PackedRecords[]): void {
+    const freed = batches.flatMap(({ filled }) => filled.filter(({ length }) => length === this.#slabBytes));
+    this.#free = [...this.#free.slice(0, freed.length), ...freed];
+  }
+}
+
+/** Only the newest batch of its slabs may grow. */
 export class PackedRecords implements Iterable<PackedRecord> {
   readonly topics = new Set<string>();
-  #bytes: Uint8Array<ArrayBuffer>;
-  #used = 0;
-  #envelopeBytes = 0;
+  /** About how much memory the records hold, in bytes. */
+  weight = 0;
+  readonly #memory: Slabs;
+  readonly #slabs: Slab[];
+  readonly #start: number;
   /** Two for each record: of its key, and of its value. */
   readonly #lengths: number[] = [];
   /** One for each record. Neighbours share theirs if it is the same. */
   readonly #envelopes: Envelope[] = [];
 
-  /** @param capacity the bytes that are expected. The buffer grows if there are more. */
-  constructor(capacity: number) {
-    this.#bytes = new Uint8Array(capacity);
+  constructor(memory: Slabs) {
+    this.#memory = memory;
+    this.#slabs = [memory.current];
+    this.#start = memory.used;
   }
 
-  /** The bytes of all keys and values. */
-  get size(): number {
-    return this.#used;
-  }
-
-  /** About how much memory the records hold, in bytes. */
-  get weight(): number {
-    return this.#bytes.length + this.#envelopeBytes + ENTRY_BYTES * this.#envelopes.length;
+  /** The slabs in which no later batch has records. */
+  get filled(): readonly Slab[] {
+    return this.#slabs.slice(0, -1);
   }
 
   add({ topic, partition, timestamp, headers, key, value }: Outgoing): void {
-    this.#lengths.push(this.#pack(key), this.#pack(value));
+    this.#pack(key);
+    this.#pack(value);
     let envelope = this.#envelopes.at(-1);
     if (envelope?.topic !== topic || envelope.partition !== partition || envelope.timestamp !== timestamp || envelope.headers !== headers) {
       envelope = { topic, partition, timestamp, headers };
       this.topics.add(topic);
-      this.#envelopeBytes += ENVELOPE_BYTES * (1 + headers.length) + headerBytes(headers);
+      this.weight += ENVELOPE_BYTES * (1 + headers.length) + headerBytes(headers);
     }
     this.#envelopes.push(envelope);
+    this.weight += ENTRY_BYTES;
   }
 
   *[Symbol.iterator](): Iterator<PackedRecord> {
-    const { buffer } = this.#bytes;
-    let [start, at] = [0, 0];
-    const next = () => {
+    let [slab, start, at] = [0, this.#start, 0];
+    let { buffer } = this.#slabs[slab] as Slab;
+    const next = (): Uint8Array | null => {
       const length = this.#lengths[at++] as number;
       if (length === NULL) return null;
+      if (length === NEXT_SLAB) {
+        ({ buffer } = this.#slabs[++slab] as Slab);
+        start = 0;
+        return next();
+      }
       start += length;
       return new Uint8Array(buffer, start - length, length);
     };
@@ -67,31 +101,28 @@ export class PackedRecords implements Iterable<PackedRecord> {
       yield { topic, key: next(), value: next(), headers, timestamp, partition };
   }
 
-  /** Returns the number of bytes. */
-  #pack(data: Outgoing['value']): number {
-    if (data === null) return NULL;
+  #pack(data: Outgoing['value']): void {
+    if (data === null) return void this.#lengths.push(NULL);
     if (typeof data !== 'string' && !(data instanceof Uint8Array))
       throw new ConnectorError('A converter returned neither bytes, nor a string, nor null.');
-    this.#reserve(data.length);
-    const length = typeof data === 'string' ? this.#encode(data) : data.length;
-    if (typeof data !== 'string') this.#bytes.set(data, this.#used);
-    this.#used += length;
-    return length;
+    const memory = this.#memory;
+    if (memory.used + data.length > memory.current.length) this.#advance(data.length);
+    let { length } = data;
+    if (typeof data === 'string') {
+      const { read, written } = encoder.encodeInto(data, new Uint8Array(memory.current.buffer, memory.used));
+      // Some characters took more than one byte.
+      if (read < data.length) return this.#pack(encoder.encode(data));
+      length = written;
+    } else memory.current.set(data, memory.used);
+    memory.used += length;
+    this.weight += length;
+    this.#lengths.push(length);
   }
 
-  #encode(text: string): number {
-    const { read, written } = encoder.encodeInto(text, this.#bytes.subarray(this.#used));
-    if (read === text.length) return written;
-    // A UTF-16 unit takes at most three bytes.
-    this.#reserve(written + 3 * (text.length - read));
-    return this.#encode(text);
-  }
-
-  #reserve(bytes: number): void {
-    if (this.#used + bytes <= this.#bytes.length) return;
-    const larger = new Uint8Array(Math.max(this.#used + bytes, 2 * this.#bytes.length));
-    larger.set(this.#bytes.subarray(0, this.#used));
-    this.#bytes = larger;
+  #advance(bytes: number): void {
+    this.#memory.advance(bytes);
+    this.#slabs.push(this.#memory.current);
+    this.#lengths.push(NEXT_SLAB);
   }
 }
 

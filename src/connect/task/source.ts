@@ -16,13 +16,19 @@ import { topicProblem } from '../config/common.ts';
 import { type Attempt, cleanUp, taskContextOf } from './attempt.ts';
 import { Backlog } from './backlog.ts';
 import { Destinations, specByRules } from './destinations.ts';
-import { headerBytes, type PackedRecord, PackedRecords } from './packed-records.ts';
+import { headerBytes, type PackedRecord, PackedRecords, Slabs } from './packed-records.ts';
 import { type Failure, NO_HEADERS, type Outgoing, Pipeline, tolerate } from './pipeline.ts';
 
 interface Converted {
   readonly records: PackedRecords;
   readonly offset: (RecordToSend & { readonly key: string }) | undefined;
   readonly onStored: SourceBatch['onStored'];
+}
+
+/** What lies between the two loops. */
+interface Queue {
+  readonly backlog: Backlog<Converted>;
+  readonly slabs: Slabs;
 }
 
 const MAX_BACKLOG_BYTES = 2 << 20;
@@ -49,10 +55,11 @@ export async function runSource(attempt: Attempt): Promise<void> {
     const context = await takeOver(attempt, producer);
     const pipeline = await Pipeline.open(attempt);
     batches = (resolved.plugin as SourceDefinition).read(context)[Symbol.asyncIterator]();
-    const reading = read(attempt, batches, pipeline, backlog).finally(() => backlog.end());
+    const queue = { backlog, slabs: new Slabs() };
+    const reading = read(attempt, batches, pipeline, queue).finally(() => backlog.end());
     reading.catch(() => {});
     // What was read before a failure is still stored.
-    await store(attempt, producer, backlog);
+    await store(attempt, producer, queue);
     await abortable(abortable(reading, stopping), attempt.signal);
   } finally {
     attempt.end();
@@ -81,16 +88,14 @@ async function takeOver(attempt: Attempt, producer: Producer): Promise<SourceCon
   };
 }
 
-async function read(attempt: Attempt, batches: AsyncIterator<SourceBatch>, pipeline: Pipeline, backlog: Backlog<Converted>): Promise<void> {
-  let bytesPerRecord = 0;
+async function read(attempt: Attempt, batches: AsyncIterator<SourceBatch>, pipeline: Pipeline, { backlog, slabs }: Queue): Promise<void> {
   for (let next = await batches.next(); !next.done; next = await batches.next()) {
     const batch = next.value;
     if (!Array.isArray(batch?.records)) throw new ConnectorError('The source yielded something other than `{ records: [...], offset }`.');
     const { partition = {}, offset, onStored } = batch;
     const stored = offset === undefined ? undefined : offsetRecord(attempt.job.connector, partition, offset);
-    const records = new PackedRecords(Math.min(MAX_BACKLOG_BYTES, Math.ceil(1.05 * bytesPerRecord * batch.records.length)));
+    const records = new PackedRecords(slabs);
     await convert(attempt, pipeline, batch.records, records, stored);
-    if (batch.records.length > 0) bytesPerRecord = records.size / batch.records.length;
     if (!(await backlog.add({ records, offset: stored, onStored }, OVERHEAD + records.weight))) return;
   }
 }
@@ -137,7 +142,7 @@ function skip(attempt: Attempt, failure: Failure, topic: string, offset: Convert
   tolerate(attempt, failure, place, 'Correct the configuration or the data, or set errors.tolerance=all to skip such records.');
 }
 
-async function store(attempt: Attempt, producer: Producer, backlog: Backlog<Converted>): Promise<void> {
+async function store(attempt: Attempt, producer: Producer, { backlog, slabs }: Queue): Promise<void> {
   const { progress, signal } = attempt;
   const { rules } = must(attempt.resolved.source, "a source's configuration");
   const destinations = new Destinations(attempt, (topic) => specByRules(rules, topic));
@@ -148,6 +153,7 @@ async function store(attempt: Attempt, producer: Producer, backlog: Backlog<Conv
         if (!limits.has(topic)) limits.set(topic, topicProblem(topic) ? 0 : await destinations.prepare(topic));
     const isEmpty = limits.size === 0 && batches.every(({ offset }) => offset === undefined);
     progress.succeeded(isEmpty ? 0 : await producer.transaction((tx) => send(attempt, tx, batches, limits), { signal }));
+    slabs.release(batches.map(({ records }) => records));
     for (const [topic, limit] of limits) if (limit > 0) progress.topics.add(topic);
     for (const { onStored } of batches) if (onStored !== undefined) await abortable(Promise.resolve(onStored()), signal);
   }

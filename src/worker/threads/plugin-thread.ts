@@ -20,8 +20,8 @@ export interface ThreadOptions {
   readonly log: Logger;
 }
 
-/** V8's default would let the new objects of each thread take 48 MB or more. */
-const YOUNG_GENERATION_MB = 6;
+/** With half of this, a busy thread's batches outlive two collections, and it needs up to twice the CPU. More gains nothing. */
+const YOUNG_GENERATION_MB = 24;
 /** Buffers that are garbage count until the next collection, so one look is not enough. */
 const BEATS_OVER_LIMIT = 3;
 /** A thread that has not begun to beat runs no plugin yet. It may be compiling on a busy machine. */
