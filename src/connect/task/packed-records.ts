@@ -102,21 +102,25 @@ export class PackedRecords implements Iterable<PackedRecord> {
   }
 
   #pack(data: Outgoing['value']): void {
-    if (data === null) return void this.#lengths.push(NULL);
-    if (typeof data !== 'string' && !(data instanceof Uint8Array))
+    if (data !== null && typeof data !== 'string' && !(data instanceof Uint8Array))
       throw new ConnectorError('A converter returned neither bytes, nor a string, nor null.');
+    const length = data === null ? NULL : this.#copy(data);
+    this.#lengths.push(length);
+    this.#memory.used += Math.max(0, length);
+    this.weight += Math.max(0, length);
+  }
+
+  /** Returns the number of bytes. */
+  #copy(data: Uint8Array | string): number {
     const memory = this.#memory;
     if (memory.used + data.length > memory.current.length) this.#advance(data.length);
-    let { length } = data;
-    if (typeof data === 'string') {
-      const { read, written } = encoder.encodeInto(data, new Uint8Array(memory.current.buffer, memory.used));
-      // Some characters took more than one byte.
-      if (read < data.length) return this.#pack(encoder.encode(data));
-      length = written;
-    } else memory.current.set(data, memory.used);
-    memory.used += length;
-    this.weight += length;
-    this.#lengths.push(length);
+    if (typeof data !== 'string') {
+      memory.current.set(data, memory.used);
+      return data.length;
+    }
+    const { read, written } = encoder.encodeInto(data, new Uint8Array(memory.current.buffer, memory.used));
+    // It does not fit if enough characters take more than one byte.
+    return read === data.length ? written : this.#copy(encoder.encode(data));
   }
 
   #advance(bytes: number): void {
