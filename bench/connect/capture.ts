@@ -35,7 +35,8 @@ export class Capture {
       ...{ 'connector.class': 'io.debezium.connector.postgresql.PostgresConnector', 'plugin.name': 'pgoutput' },
       ...{ 'database.hostname': server.host, 'database.port': String(server.port), 'database.dbname': 'postgres' },
       ...{ 'database.user': server.user, 'database.password': server.password },
-      ...{ 'topic.prefix': capture.#name, 'snapshot.mode': 'no_data', ...converters, ...worker.side.captureTuning },
+      ...{ 'topic.prefix': capture.#name, 'snapshot.mode': 'no_data', ...converters },
+      ...{ ...worker.side.sourceTuning, ...worker.side.captureTuning },
     });
     await worker.until('the stream of changes', async () => (await capture.#sender()) !== undefined, 100);
     await capture.insert(1);

@@ -35,7 +35,7 @@ export class FileCopy {
     for (const file of [copy.#input, copy.#output]) writeFileSync(file, '');
     await worker.side.observer.request('create', topic);
     const connectors: [string, Config][] = [
-      [copy.source, { 'connector.class': 'FileStreamSource', file: copy.#input, topic }],
+      [copy.source, { 'connector.class': 'FileStreamSource', file: copy.#input, topic, ...worker.side.sourceTuning }],
       [copy.sink, { 'connector.class': 'FileStreamSink', file: copy.#output, topics: topic }],
     ];
     for (const [name, config] of isSinkFirst ? connectors.toReversed() : connectors)

@@ -16,6 +16,8 @@ export interface Side {
   readonly files: TemporaryDirectory;
   /** Observer.java, connected to the brokers. */
   readonly observer: JavaProgram;
+  /** Keys that only this side's sources need. */
+  readonly sourceTuning: Readonly<Record<string, string>>;
   /** Keys that only this side's PostgreSQL connector needs. */
   readonly captureTuning: Readonly<Record<string, string>>;
   /** Returns the command of a worker that listens at `url`. */
@@ -62,6 +64,8 @@ export async function openFlotillaSide({ code, nodeOptions, settings }: Flotilla
     ...shared,
     name: 'Flotilla',
     brokerPids: [1, 2, 3].map((broker) => cluster.pid(broker)),
+    // Kafka's workers get the same from KAFKA_TUNING.
+    sourceTuning: { 'producer.override.compression.type': 'lz4' },
     captureTuning: {},
     workerCommand: (url) => [
       ...[process.execPath, ...nodeOptions, resolve(code, 'bin/flotilla.js'), 'worker', '--bootstrap', cluster.bootstrap],
@@ -81,6 +85,7 @@ export async function openKafkaSide(peer: Peer, settings: readonly string[], ope
     ...shared,
     name: 'Kafka',
     brokerPids: peer.pids(),
+    sourceTuning: {},
     captureTuning: DEBEZIUM_TUNING,
     workerCommand(url) {
       const file = shared.files.join(`worker-${new URL(url).port}.properties`);
