@@ -98,10 +98,11 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'long-security', tests: long('test/interop/security/'), needs: CLIENTS },
     { name: 'long-flink', tests: long('test/interop/flink/'), needs: [java] },
     { name: 'long-spark', tests: long('test/interop/spark/'), needs: [java, python] },
+    { name: 'long-console', tests: long('test/console/'), needs: [chromium], reads: ['docs'] },
     { name: 'long-worker', tests: long('test/worker/') },
     { name: 'long-connectors', tests: long('test/connectors/'), needs: [java, postgresql] },
     { name: 'long-search', tests: long('test/connectors/elasticsearch/'), needs: [search] },
-    { name: 'long-docker', tests: long('test/docker/'), needs: [docker] },
+    { name: 'long-docker', tests: long('test/docker/'), needs: [docker], reads: ['docs'] },
     { name: 'long-install', commands: ['node scripts/install-test.ts --container'], needs: [docker] },
     { name: 'long-kubernetes', tests: long('test/kubernetes/'), needs: [helm, kubernetes] },
     {

@@ -71,9 +71,9 @@ it('the dashboard matches scripts/dashboard.ts (if not, run node scripts/docs.ts
   expect(wrong).toEqual([]);
 });
 
-it('prometheus.yml loads alerts.yml and names its job flotilla', () => {
+it('prometheus.yml loads alerts.yml and names its jobs flotilla and flotilla-worker', () => {
   const config = parse(read('deploy/observability/prometheus.yml')) as { rule_files: string[]; scrape_configs: { job_name: string }[] };
-  expect(config).toMatchObject({ rule_files: ['alerts.yml'], scrape_configs: [{ job_name: 'flotilla' }] });
+  expect(config).toMatchObject({ rule_files: ['alerts.yml'], scrape_configs: [{ job_name: 'flotilla' }, { job_name: 'flotilla-worker' }] });
 });
 
 it('the check detects unknown metrics, unknown labels and syntax errors', () => {
