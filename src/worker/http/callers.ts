@@ -21,6 +21,7 @@ export interface Credentials {
 export const REMEMBER_MS = 5_000;
 const MAX_REMEMBERED = 1_000;
 const MAX_WAITING = 32;
+const MAX_ASKED = 3;
 const ASK_MS = 10_000;
 const CHALLENGES = { 'www-authenticate': ['Basic realm="flotilla", charset="UTF-8"', 'Bearer realm="flotilla"'] };
 
@@ -89,8 +90,7 @@ export class Callers {
       throw new FlotillaError('BROKER_NOT_AVAILABLE', 'Too many logins are waiting to be checked. Try again.');
     this.#waiting++;
     const signal = AbortSignal.timeout(ASK_MS);
-    const late = () => new FlotillaError('BROKER_NOT_AVAILABLE', 'This worker cannot check logins, because no broker answers. Try again.');
-    const answer = abortable(find(signal), signal).catch((error: unknown) => Promise.reject(signal.aborted ? late() : error));
+    const answer = abortable(find(signal), signal).catch((error: unknown) => Promise.reject(signal.aborted ? noBroker() : error));
     const entry = { answer, untilMs: Number.POSITIVE_INFINITY };
     const settled = (isKept: boolean) => {
       this.#waiting--;
@@ -112,8 +112,7 @@ const NEEDS_CERTIFICATE =
 
 /** Whether a listener of the cluster needs a login. The worker's port must not be a way around it. */
 async function hasLogins({ admin }: Client, signal: AbortSignal): Promise<boolean> {
-  const brokerId = (await admin.metadata({ signal })).brokers.find(({ alive }) => alive)?.brokerId ?? 0;
-  const { configs } = await admin.describeConfigs({ brokerId }, { signal });
+  const { configs } = await settingsOfAnyBroker(admin, signal);
   const setting = (name: string) => configs.find(({ key }) => key.toLowerCase() === name.toLowerCase())?.value;
   const pairs = (key: string) =>
     (setting(key) ?? '').split(',').map((each) =>
@@ -128,6 +127,19 @@ async function hasLogins({ admin }: Client, signal: AbortSignal): Promise<boolea
     const clientAuth = setting(`listener.name.${name}.ssl.client.auth`) ?? setting('ssl.client.auth');
     return protocol.startsWith('SASL') || (protocol === 'SSL' && clientAuth?.trim().toLowerCase() === 'required');
   });
+}
+
+/** A broker that the metadata lists as alive may be down by now, so several are asked. */
+async function settingsOfAnyBroker(admin: Client['admin'], signal: AbortSignal) {
+  const live = (await admin.metadata({ signal })).brokers.filter(({ alive }) => alive).slice(0, MAX_ASKED);
+  return Promise.any(live.map(({ brokerId }) => admin.describeConfigs({ brokerId }, { signal }))).catch(({ errors }: AggregateError) => {
+    // That code says that the broker is down, and the caller's request is not at fault.
+    throw errors.find(({ code }) => code !== 'INVALID_REQUEST') ?? noBroker();
+  });
+}
+
+function noBroker(): FlotillaError {
+  return new FlotillaError('BROKER_NOT_AVAILABLE', 'This worker cannot check logins, because no broker answers. Try again.');
 }
 
 function loginIn(authorization: string): SaslOptions {

@@ -1,0 +1,29 @@
+import { expect, test } from 'vitest';
+import { FlotillaError } from '../../../src/base/errors.ts';
+import type { Client } from '../../../src/client/index.ts';
+import { ANONYMOUS } from '../../../src/security/principal.ts';
+import { Callers } from '../../../src/worker/http/callers.ts';
+
+/** Its metadata lists brokers 1 and 2 as alive, although those in `down` are not. */
+function principalWith(down: readonly number[], listeners: string): Promise<string> {
+  const mockAdmin = {
+    whoAmI: async () => ({ principal: ANONYMOUS }),
+    metadata: async () => ({ brokers: [1, 2].map((brokerId) => ({ brokerId, alive: true })) }),
+    async describeConfigs({ brokerId }: { brokerId: number }) {
+      if (down.includes(brokerId)) throw new FlotillaError('INVALID_REQUEST', `Broker ${brokerId} is down.`);
+      return { configs: [{ key: 'listeners', value: listeners }] };
+    },
+  };
+  const callers = new Callers({ connectAs: () => Promise.reject(new Error('No login is tried.')), tls: undefined });
+  const credentials = { authorization: undefined, certificate: undefined };
+  return callers.principalOf(credentials, { admin: mockAdmin } as unknown as Client, new AbortController().signal);
+}
+
+test('a broker that has just gone down does not decide whether callers need a login', async () => {
+  expect(await principalWith([1], 'PLAINTEXT://:1')).toBe(ANONYMOUS);
+  await expect(principalWith([1], 'SASL_SSL://:1')).rejects.toMatchObject({ status: 403 });
+});
+
+test('if all are down, the caller is told to try again', async () => {
+  await expect(principalWith([1, 2], 'PLAINTEXT://:1')).rejects.toMatchObject({ code: 'BROKER_NOT_AVAILABLE', retriable: true });
+});
