@@ -10,6 +10,7 @@
  *   --peers DIR        as for `npx node bench/peers.ts` (default $FLOTILLA_PEERS); without it, only Flotilla is measured
  *   --systems LIST     flotilla, kafka or both (default: both with --peers)
  *   --converter NAME   json (with the envelope; the default), plain (JSON without it), or string (for files; changes keep the envelope)
+ *   --compression NAME the codec of Flotilla's sources (default none, as in a worker); Kafka's use lz4
  *   --rounds N         rounds of `file` and `changes`, and starts of a worker (default 3)
  *   --lines N          records in a round of `file` (default 500,000)
  *   --changes N        records in a round of `changes` (default 50,000)
@@ -45,6 +46,7 @@ const { values } = parseArgs({
     peers: { type: 'string' },
     systems: { type: 'string' },
     converter: { type: 'string', default: 'json' },
+    compression: { type: 'string', default: 'none' },
     rounds: { type: 'string' },
     lines: { type: 'string' },
     changes: { type: 'string' },
@@ -81,7 +83,7 @@ async function main(): Promise<void> {
   if (systems.has('kafka') && !peer?.isThere)
     throw new PeerError('Set --peers or $FLOTILLA_PEERS to a directory with the script kafka/kafka. bench/peers.ts describes the script.');
   const nodeOptions = values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${resolve(values.profile)}`];
-  const flotilla = { code: values.code, nodeOptions, settings: values.set };
+  const flotilla = { code: values.code, nodeOptions, settings: values.set, compression: values.compression };
   const ours = systems.has('flotilla') ? await measure((opened) => openFlotillaSide(flotilla, opened), plan, figures) : undefined;
   const theirs = peer && (await measure((opened) => openKafkaSide(peer, values['kafka-set'], opened), plan, figures));
   for (const [name, goal] of Object.entries(RATIOS)) {

@@ -30,6 +30,8 @@ export interface FlotillaOptions {
   readonly nodeOptions: readonly string[];
   /** Worker keys, as `key=value`. */
   readonly settings: readonly string[];
+  /** The codec of the sources. */
+  readonly compression: string;
 }
 
 /** The options of Kafka's `connect-distributed.sh`. */
@@ -57,15 +59,17 @@ async function openShared(bootstrap: string, opened: AsyncDisposableStack): Prom
 }
 
 /** Starts three brokers, which stop when `opened` is disposed. */
-export async function openFlotillaSide({ code, nodeOptions, settings }: FlotillaOptions, opened: AsyncDisposableStack): Promise<Side> {
+export async function openFlotillaSide(
+  { code, nodeOptions, settings, compression }: FlotillaOptions,
+  opened: AsyncDisposableStack,
+): Promise<Side> {
   const cluster = opened.use(await startFlotilla());
   const shared = await openShared(cluster.bootstrap, opened);
   return {
     ...shared,
     name: 'Flotilla',
     brokerPids: [1, 2, 3].map((broker) => cluster.pid(broker)),
-    // Kafka's workers get the same from KAFKA_TUNING.
-    sourceTuning: { 'producer.override.compression.type': 'lz4' },
+    sourceTuning: { 'producer.override.compression.type': compression },
     captureTuning: {},
     workerCommand: (url) => [
       ...[process.execPath, ...nodeOptions, resolve(code, 'bin/flotilla.js'), 'worker', '--bootstrap', cluster.bootstrap],
