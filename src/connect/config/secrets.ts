@@ -14,6 +14,7 @@ const IN_A_URL = [
   /(?<=:\/\/[^\s/:@]{0,200}:)[^\s/]+(?=@)/g,
   /(?<=[?&;](?:\w{0,20}(?:password|token|secret)|api[_-]?key|key|sig)=)[^\s&;]+/gi,
 ];
+const OPEN_NAME = /(?:^|\.)(?:user|username|dbname)$/;
 /** A shorter secret is replaced only where it is a whole word, so that the message stays readable. */
 const SHORT = 4;
 /** Messages cut what they quote at fewer characters than this. */
@@ -26,11 +27,11 @@ function secretsIn(key: string, value: string, secretKeys: ReadonlySet<string>):
   return parts.filter((part) => part.replaceAll(PLACEHOLDER, '') !== '');
 }
 
-/** Leaves out a password that is also the whole value of an open key, such as the user's name. Hiding that name would give it away. */
+/** Leaves out a password that is also the name of the user or of the database. Hiding that name in a message would give it away. */
 export function secretsOf(config: RawConfig, secretKeys: ReadonlySet<string>): string[] {
-  const found = Object.entries(config).map(([key, value]) => ({ value, secrets: secretsIn(key, value, secretKeys) }));
-  const open = new Set(found.flatMap(({ value, secrets }) => (secrets.length === 0 ? value : [])));
-  return found.flatMap(({ secrets }) => secrets.filter((secret) => !open.has(secret)));
+  const entries = Object.entries(config);
+  const names = new Set(entries.flatMap(([key, value]) => (OPEN_NAME.test(key) && !secretKeys.has(key) ? value : [])));
+  return entries.flatMap(([key, value]) => secretsIn(key, value, secretKeys)).filter((secret) => !names.has(secret));
 }
 
 /** Returns the configuration as an answer shows it. */
