@@ -96,9 +96,13 @@ it('kafkajs resets the offsets of a group, which then reads everything again', a
   const groupId = fresh('group');
   await kafkajs.connected(kafkajs.connect().producer(), (producer) => producer.send({ topic, messages: [{ value: 'a' }, { value: 'b' }] }));
   for (let times = 0; times < 2; times++) {
-    const reader = await new kafkajs.Reader({ groupId }).start([topic]);
+    const reader = await new kafkajs.Reader({ groupId, sessionTimeout: 6_000, heartbeatInterval: 500 }).start([topic]);
     expect(await reader.values(2)).toEqual(['a', 'b']);
     await reader[Symbol.asyncDispose]();
-    await kafkajs.connected(kafkajs.connect().admin(), (admin) => admin.resetOffsets({ groupId, topic, earliest: true }));
+    await kafkajs.connected(kafkajs.connect().admin(), async (admin) => {
+      // Leaders still move after the restarts above. kafkajs does not repeat a leave that fails, so its member may have to time out.
+      await until(async () => (await admin.describeGroups([groupId])).groups[0]?.state === 'Empty');
+      await admin.resetOffsets({ groupId, topic, earliest: true });
+    });
   }
 });
