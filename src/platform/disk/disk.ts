@@ -43,14 +43,14 @@ export class NodeDisk implements Disk {
    * Creates one level at a time. Node's recursive mkdir loops forever at 100% CPU if an existing directory returns ENOENT, as /proc does.
    */
   async makeDirectory(path: string): Promise<void> {
+    if (await isDirectory(path)) return;
+    const parent = dirname(path);
+    if (parent !== path && !(await this.exists(parent))) await this.makeDirectory(parent);
     try {
       await fsPromises.mkdir(path);
     } catch (error) {
-      if (await isDirectory(path)) return;
-      const parent = dirname(path);
-      if (parent === path || (await this.exists(parent))) throw error;
-      await this.makeDirectory(parent);
-      await this.makeDirectory(path);
+      // Another process may have created it since the check.
+      if (!(await isDirectory(path))) throw error;
     }
   }
 

@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process';
+import type { MakeDirectoryOptions, PathLike } from 'node:fs';
 import fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
 import { crc32 } from '../../../src/platform/crc32.ts';
@@ -30,6 +31,19 @@ describe('the real disk', () => {
     await (await disk.open(`${path}/file`, { create: true })).close();
     await expect(disk.makeDirectory(`${path}/file`)).rejects.toThrow('EEXIST');
     await expect(disk.makeDirectory(`${path}/file/x`)).rejects.toThrow('ENOTDIR');
+  });
+
+  it('creates a directory whose parent another broker creates at the same moment', async () => {
+    const mkdir: (directory: PathLike, options?: MakeDirectoryOptions) => Promise<string | undefined> = fs.mkdir;
+    const sibling = () => mkdir(`${path}/shared/2`, { recursive: true });
+    const before = (directory: PathLike) => sibling().then(() => mkdir(directory));
+    const after = (directory: PathLike) => mkdir(directory).finally(sibling);
+    for (const racing of [before, after]) {
+      await fs.rm(`${path}/shared`, { recursive: true, force: true });
+      using _ = vi.spyOn(fs, 'mkdir').mockImplementationOnce(racing);
+      await disk.makeDirectory(`${path}/shared/1`);
+      expect(await disk.list(`${path}/shared`)).toEqual(['1', '2']);
+    }
   });
 
   it.runIf(process.platform === 'linux')('fails instead of retrying forever if a directory cannot be created', async () => {
