@@ -240,6 +240,15 @@ func committed(partition int32) int64 {
 	return offsets.GetBlock(topic, partition).Offset
 }
 
+// Sarama finds out that a connection to a killed broker is dead only when it next uses it, and most admin calls do not retry.
+func reconnect() {
+	for _, broker := range client.Brokers() {
+		if err := broker.Close(); !errors.Is(err, sarama.ErrNotConnected) {
+			steps.Must("close a connection", err)
+		}
+	}
+}
+
 func offsets() {
 	for partition := range int32(steps.Partitions) {
 		end, err := client.GetOffset(topic, partition, sarama.OffsetNewest)
@@ -270,6 +279,7 @@ func main() {
 	produceAndConsume()
 	transactions()
 	group()
+	reconnect()
 	offsets()
 	steps.Must("close", admin.Close())
 }
