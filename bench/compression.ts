@@ -15,7 +15,7 @@ import { DATA, dataSets, type Measured, type Note } from './compression/data.ts'
 import { measureFlotilla } from './compression/flotilla.ts';
 import { measureKafka } from './compression/kafka.ts';
 import { chosen, judged, median } from './figures.ts';
-import { numberFlag, Peer, PeerError } from './peers/system.ts';
+import { numberFlag, Peer, PeerError, runBenchmark } from './peers/system.ts';
 import { MAX_WARM_UP_SECONDS } from './warm-up.ts';
 
 const COLUMNS: readonly (readonly [keyof Measured, string])[] = [
@@ -46,13 +46,7 @@ const { values } = parseArgs({
 });
 const rows = new Map<string, Row>();
 
-try {
-  await main();
-} catch (error) {
-  if (!(error instanceof PeerError)) throw error;
-  console.error(error.message);
-  process.exitCode = 1;
-}
+await runBenchmark(main);
 
 async function main(): Promise<void> {
   const names = chosen(values.only, DATA);

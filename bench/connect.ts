@@ -27,7 +27,7 @@ import { parseArgs } from 'node:util';
 import { noteKill, noteMemory, noteRates, noteStart, type Output, type Plan, SCENARIOS } from './connect/scenarios.ts';
 import { openFlotillaSide, openKafkaSide, type Side } from './connect/sides.ts';
 import { chosen, Figures, type Goal } from './figures.ts';
-import { numberFlag, Peer, PeerError } from './peers/system.ts';
+import { numberFlag, Peer, PeerError, runBenchmark } from './peers/system.ts';
 import { MAX_WARM_UP_SECONDS } from './warm-up.ts';
 
 const FULL = { rounds: 3, lines: 500_000, changes: 50_000, seconds: 10, 'warm-up': MAX_WARM_UP_SECONDS };
@@ -61,13 +61,7 @@ const { values } = parseArgs({
   },
 });
 
-try {
-  await main();
-} catch (error) {
-  if (!(error instanceof PeerError)) throw error;
-  console.error(error.message);
-  process.exitCode = 1;
-}
+await runBenchmark(main);
 
 async function main(): Promise<void> {
   const plan: Plan = {

@@ -13,7 +13,7 @@ import { median } from './figures.ts';
 import { startFlotilla } from './peers/flotilla.ts';
 import { JavaClient } from './peers/java-client.ts';
 import { BOOTSTRAP, startKafka } from './peers/kafka.ts';
-import { numberFlag, Peer, PeerError, RECORD_BYTES, withTopic } from './peers/system.ts';
+import { numberFlag, Peer, PeerError, RECORD_BYTES, runBenchmark, withTopic } from './peers/system.ts';
 import { MAX_WARM_UP_SECONDS, warmUp } from './warm-up.ts';
 
 /** The size of a warm-up's run, relative to a round. */
@@ -36,13 +36,7 @@ const { values } = parseArgs({
   },
 });
 
-try {
-  await main();
-} catch (error) {
-  if (!(error instanceof PeerError)) throw error;
-  console.error(error.message);
-  process.exitCode = 1;
-}
+await runBenchmark(main);
 
 async function main(): Promise<void> {
   const directory = values.peers ?? process.env.FLOTILLA_PEERS;

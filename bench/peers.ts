@@ -16,7 +16,7 @@ import { chosen, median } from './figures.ts';
 import { openFlotilla } from './peers/flotilla.ts';
 import { LARGE_BATCHES, openKafka } from './peers/kafka.ts';
 import { openNats } from './peers/nats.ts';
-import { numberFlag, PARTS, Peer, PeerError, type Plan, RECORD_BYTES, type Result, type System } from './peers/system.ts';
+import { numberFlag, PARTS, Peer, PeerError, type Plan, RECORD_BYTES, type Result, runBenchmark, type System } from './peers/system.ts';
 import { MAX_WARM_UP_SECONDS, warmUp } from './warm-up.ts';
 
 const LATENCY_RECORDS = 2000;
@@ -73,13 +73,7 @@ const { values } = parseArgs({
   },
 });
 
-try {
-  await main();
-} catch (error) {
-  if (!(error instanceof PeerError)) throw error;
-  console.error(error.message);
-  process.exitCode = 1;
-}
+await runBenchmark(main);
 
 async function main(): Promise<void> {
   const records = Math.ceil((numberFlag('megabytes', values.megabytes, 1) * 1e6) / RECORD_BYTES);

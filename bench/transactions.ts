@@ -17,7 +17,7 @@
  */
 import { parseArgs } from 'node:util';
 import { chosen, Figures } from './figures.ts';
-import { Peer, PeerError } from './peers/system.ts';
+import { Peer, PeerError, runBenchmark } from './peers/system.ts';
 import { noteCoordinatorKill } from './transactions/coordinator-kill.ts';
 import { noteLatency, noteShare } from './transactions/pipeline.ts';
 import { noteRate } from './transactions/rate.ts';
@@ -40,13 +40,7 @@ const { values } = parseArgs({
   },
 });
 
-try {
-  await main();
-} catch (error) {
-  if (!(error instanceof PeerError)) throw error;
-  console.error(error.message);
-  process.exitCode = 1;
-}
+await runBenchmark(main);
 
 async function main(): Promise<void> {
   const parts = chosen(values.only, ['rate', 'share', 'latency', 'kill']);
