@@ -68,7 +68,7 @@ const allowed: Record<string, readonly string[]> = {
   kafka: ['base', 'security', 'record', 'metadata', 'port', 'broker'],
   client: ['base', 'security', 'gen', 'record', 'schema', 'values', 'rpc/types'],
   admin: ['base', 'client'],
-  connect: ['base', 'schema', 'values', 'client'],
+  connect: ['base', 'schema', 'values', 'client', 'admin'],
   worker: ['base', 'security', 'record', 'platform', 'port', 'http', 'client', 'connect'],
   testing: [
     'base',

@@ -5,6 +5,7 @@ import { FlotillaError, sentenceOf } from '../base/errors.ts';
 import { many, printable } from '../base/format-value.ts';
 import { WORKERS_GROUP } from '../base/internal-topics.ts';
 import type { Client, ClusterHealth, HealthFinding, Severity } from '../client/index.ts';
+import { readStable } from './committed-records.ts';
 
 /** How long a report should wait for the connectors' findings. */
 export const LOOK_MS = 10_000;
@@ -76,19 +77,11 @@ class Entries<Entry> {
   }
 
   async read(client: Client, signal: AbortSignal): Promise<ReadonlyMap<string, Entry>> {
-    const [topic, isolation] = [this.#topic, 'read_committed'] as const;
-    const [end = 0] = await client.admin.listOffsets([{ topic, partition: 0, at: 'end' }], { signal, isolation });
-    if (end <= this.#position) return this.#entries;
-    const reading = { topics: [{ topic, partitions: [0] }], from: { offset: this.#position }, isolation, signal };
-    await using consumer = client.consumer({ ...reading, until: 'end', onOutOfRange: 'beginning', creditBytes: 1 << 20 });
-    for await (const { key, value, offset } of consumer) {
+    const position = await readStable(client, { topic: this.#topic, partition: 0, from: this.#position, signal }, (record) => {
       // Calls may overlap, and the first one to bring a record applies it.
-      if (offset >= this.#position) this.#apply(key, value);
-      this.#position = Math.max(this.#position, offset + 1);
-    }
-    // The loop also ends when the client closes.
-    const position = consumer.position(topic, 0) ?? 0;
-    if (position < end) throw new FlotillaError('NETWORK_EXCEPTION', `The reading of ${topic} ended early.`);
+      if (record.offset >= this.#position) this.#apply(record.key, record.value);
+      this.#position = Math.max(this.#position, record.offset + 1);
+    });
     this.#position = Math.max(this.#position, position);
     return this.#entries;
   }

@@ -1,7 +1,7 @@
 /** A compacted topic with one partition, as a map from keys to JSON. */
+import { committedFrom, type Reading, readStable } from '../../admin/committed-records.ts';
 import { backoffMs } from '../../base/backoff.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
-import { FlotillaError } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import type { Client, ConsumerRecord } from '../../client/index.ts';
 import { utf8Of } from '../../values/primitives.ts';
@@ -11,31 +11,6 @@ export interface Access {
   readonly client: Client;
   readonly environment: Environment;
   readonly log: Logger;
-}
-
-interface Reading {
-  readonly topic: string;
-  readonly partition: number;
-  readonly from: number;
-  readonly signal: AbortSignal;
-}
-
-/** Reads the committed records up to the first open transaction. Returns the offset at which to go on. */
-export async function readStable(client: Client, reading: Reading, apply: (record: ConsumerRecord) => void): Promise<number> {
-  const { topic, partition, from, signal } = reading;
-  const [end = 0] = await client.admin.listOffsets([{ topic, partition, at: 'end' }], { signal, isolation: 'read_committed' });
-  if (end <= from) return from;
-  await using consumer = client.consumer({ ...optionsOf(reading), until: 'end' });
-  for await (const record of consumer) apply(record);
-  // The loop also ends when the client closes.
-  const position = consumer.position(topic, partition) ?? from;
-  if (position < end) throw new FlotillaError('NETWORK_EXCEPTION', `The reading of ${topic} ended early.`);
-  return position;
-}
-
-function optionsOf({ topic, partition, from, signal }: Reading) {
-  const topics = [{ topic, partitions: [partition] }];
-  return { topics, from: { offset: from }, isolation: 'read_committed', onOutOfRange: 'beginning', creditBytes: 1 << 20, signal } as const;
 }
 
 export class CompactedLog<Entry> {
@@ -74,7 +49,7 @@ export class CompactedLog<Entry> {
     const { client, environment, log } = this.#access;
     for (let failures = 0; !signal.aborted; failures++) {
       try {
-        await using consumer = client.consumer(optionsOf(this.#reading(signal)));
+        await using consumer = client.consumer(committedFrom(this.#reading(signal)));
         for await (const record of consumer) this.#apply(record);
       } catch (error) {
         if (!signal.aborted) log.warn('connect.topic-unreadable', { topic: this.#topic, error });

@@ -2,6 +2,8 @@
  * The offsets of sources. As in Kafka Connect, a key is the JSON `[connector, partition]`, and a value is the offset as JSON. The members
  * of the partition are sorted by name. All offsets of a connector are in one partition of the topic, which its name decides.
  */
+
+import { readStable } from '../../admin/committed-records.ts';
 import { abortError } from '../../base/abort.ts';
 import { backoffMs } from '../../base/backoff.ts';
 import { isObject } from '../../base/json/exact.ts';
@@ -11,7 +13,7 @@ import type { ConsumerRecord, RecordToSend } from '../../client/index.ts';
 import { parseText } from '../../values/json/format.ts';
 import { utf8Of } from '../../values/primitives.ts';
 import type { Struct } from '../api/record.ts';
-import { type Access, readStable } from './compacted-log.ts';
+import type { Access } from './compacted-log.ts';
 import { OFFSETS_TOPIC } from './names.ts';
 
 export const OFFSETS_PARTITIONS = 8;

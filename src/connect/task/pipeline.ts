@@ -4,7 +4,7 @@ import type { RecordToSend, Record as StoredRecord } from '../../client/index.ts
 import { topicOfSubject } from '../../schema/framing.ts';
 import { ConnectorError, DataError, isOutage } from '../api/errors.ts';
 import type { Converter, ConverterContext, Transform } from '../api/plugin.ts';
-import type { ConnectRecord, Data, Header, SinkRecord } from '../api/record.ts';
+import type { ConnectRecord, Data, Header, SinkRecord, SourceRecord } from '../api/record.ts';
 import { classOf } from '../config/plugins.ts';
 import type { Part } from '../config/resolve.ts';
 import { type Attempt, systemOf, waitOut } from './attempt.ts';
@@ -30,7 +30,7 @@ export interface Outgoing extends RecordToSend {
 }
 
 type Eventually<Result> = Result | Promise<Result>;
-export const NO_HEADERS: readonly never[] = Object.freeze([]);
+const NO_HEADERS: readonly never[] = Object.freeze([]);
 
 export class Pipeline {
   readonly #attempt: Attempt;
@@ -240,4 +240,20 @@ export function tolerate(
   const message = `${title} failed for ${place}: ${sentenceOf(error)}`;
   if (resolved.common['errors.tolerance'] === 'none' && !isTolerated) throw new DataError(`${message} ${advice}`, { cause: error });
   if (progress.skipped++ === 0 || resolved.common['errors.log.enable']) log.warn('connect.record-skipped', { reason: message });
+}
+
+/** Fills in what a source may leave out of its record. */
+export function complete({
+  topic,
+  partition,
+  timestamp,
+  keySchema,
+  key = null,
+  valueSchema,
+  value,
+  headers = NO_HEADERS,
+}: SourceRecord): ConnectRecord {
+  if (typeof topic !== 'string' || value === undefined)
+    throw new ConnectorError('The source yielded a record without a `topic` or a `value`.');
+  return { topic, partition, offset: undefined, timestamp, keySchema, key, valueSchema, value, headers };
 }

@@ -16,10 +16,10 @@ import type { Caller } from '../cluster/definition.ts';
 import { Rights } from '../cluster/rights.ts';
 import { type ConfigSources, invalidConfig, type Resolved, resolveConfig, type Step } from '../config/resolve.ts';
 import { type Redact, redacting } from '../config/secrets.ts';
-import { compilePattern } from '../java/pattern.ts';
 import { type Attempt, cleanUp, contextOf } from './attempt.ts';
-import { Pipeline } from './pipeline.ts';
+import { complete, Pipeline } from './pipeline.ts';
 import { Progress } from './progress.ts';
+import { topicsOf } from './sink-topics.ts';
 import { within } from './waits.ts';
 
 /** Without an offset, it is the newest record. */
@@ -138,20 +138,12 @@ async function inputOf(attempt: Attempt, { record, from }: PreviewRequest): Prom
   }
   if (from !== undefined) return (await fromTopic(attempt, from)) ?? `The topic ${from.topic} has no such record.`;
   if (plugin.kind === 'source') return fromSource(attempt, plugin);
-  for (const topic of await topicsOf(attempt, must(sink, "a sink's configuration"))) {
+  const topics = await topicsOf(attempt, must(sink, "a sink's configuration"));
+  for (const topic of topics.slice(0, MAX_TOPICS)) {
     const found = await fromTopic(attempt, { topic });
     if (found !== undefined) return found;
   }
   return `No record was found in the sink's topics. ${ELSE}`;
-}
-
-async function topicsOf({ client, rights, signal }: Attempt, sink: NonNullable<Resolved['sink']>): Promise<readonly string[]> {
-  if (sink['topics.regex'] === '') return sink.topics.slice(0, MAX_TOPICS);
-  const pattern = compilePattern(sink['topics.regex']);
-  const topics: string[] = [];
-  for (const { name } of await client.admin.listTopics({ signal }))
-    if (topics.length < MAX_TOPICS && pattern.matches(name) && (await rights.allows('read', 'topic', name, signal))) topics.push(name);
-  return topics;
 }
 
 async function fromTopic({ client, rights, signal }: Attempt, { topic, partition: wanted, offset }: Place): Promise<Input | undefined> {
@@ -202,10 +194,7 @@ async function fromSource(attempt: Attempt, plugin: SourceDefinition): Promise<I
     batches = reading[Symbol.asyncIterator]();
     for (let next = await batches.next(); !next.done; next = await batches.next()) {
       const [found] = next.value.records;
-      if (found !== undefined) {
-        const { topic, partition, timestamp, keySchema, key = null, valueSchema, value, headers = [] } = found;
-        return { record: { topic, partition, offset: undefined, timestamp, keySchema, key, valueSchema, value, headers } };
-      }
+      if (found !== undefined) return { record: complete(found) };
       await context.sleep(1);
     }
     return `The source has no record. ${ELSE}`;

@@ -9,11 +9,11 @@ import type { SinkRecord } from '../api/record.ts';
 import type { ConfigOf, Settings } from '../api/settings.ts';
 import { groupOf, type SinkConfig } from '../config/common.ts';
 import { classOf } from '../config/plugins.ts';
-import { compilePattern } from '../java/pattern.ts';
 import { type Attempt, cleanUp, taskContextOf } from './attempt.ts';
 import { Backlog } from './backlog.ts';
 import { DeadLetters } from './dead-letters.ts';
 import { Pipeline } from './pipeline.ts';
+import { topicsOf } from './sink-topics.ts';
 import { aborted } from './waits.ts';
 
 const DEFAULT_BATCH_SIZE = 500;
@@ -80,15 +80,6 @@ async function receive(subscription: Subscription<ReceivedRecord>, backlog: Back
     writer.unwritten += batch.header.recordCount;
     if (!(await backlog.add(batch, Math.max(MIN_WEIGHT, batch.bytes.length)))) return;
   }
-}
-
-/** The worker matches the pattern itself, because the brokers would match it with the worker's rights and not with the owner's. */
-async function topicsOf({ client, rights, stopping: signal }: Attempt, sink: SinkConfig): Promise<readonly string[]> {
-  if (sink['topics.regex'] === '') return sink.topics;
-  const pattern = compilePattern(sink['topics.regex']);
-  const names = (await client.admin.listTopics({ signal })).map(({ name }) => name).filter((name) => pattern.matches(name));
-  const isAllowed = await Promise.all(names.map((name) => rights.allows('read', 'topic', name, signal)));
-  return names.filter((_, at) => isAllowed[at]).sort();
 }
 
 async function watchTopics(attempt: Attempt, sink: SinkConfig, topics: readonly string[], done: AbortSignal): Promise<void> {

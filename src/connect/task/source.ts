@@ -8,7 +8,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { Producer, RecordToSend, Transaction } from '../../client/index.ts';
 import type { SourceBatch, SourceContext, SourceDefinition } from '../api/connector.ts';
 import { ConnectorError, DataError, OutageError } from '../api/errors.ts';
-import type { ConnectRecord, SourceRecord } from '../api/record.ts';
+import type { SourceRecord } from '../api/record.ts';
 import type { ConfigOf, Settings } from '../api/settings.ts';
 import { OFFSETS_TOPIC, writerOf } from '../cluster/names.ts';
 import { offsetKey, offsetRecord, readOffsets } from '../cluster/source-offsets.ts';
@@ -17,7 +17,7 @@ import { type Attempt, cleanUp, taskContextOf } from './attempt.ts';
 import { Backlog } from './backlog.ts';
 import { Destinations, specByRules } from './destinations.ts';
 import { headerBytes, type PackedRecord, PackedRecords, Slabs } from './packed-records.ts';
-import { type Failure, NO_HEADERS, type Outgoing, Pipeline, tolerate } from './pipeline.ts';
+import { complete, type Failure, type Outgoing, Pipeline, tolerate } from './pipeline.ts';
 
 interface Converted {
   readonly records: PackedRecords;
@@ -120,21 +120,6 @@ async function convert(
     }
     if (outgoing !== null) into.add(outgoing);
   }
-}
-
-function complete({
-  topic,
-  partition,
-  timestamp,
-  keySchema,
-  key = null,
-  valueSchema,
-  value,
-  headers = NO_HEADERS,
-}: SourceRecord): ConnectRecord {
-  if (typeof topic !== 'string' || value === undefined)
-    throw new ConnectorError('The source yielded a record without a `topic` or a `value`.');
-  return { topic, partition, offset: undefined, timestamp, keySchema, key, valueSchema, value, headers };
 }
 
 function skip(attempt: Attempt, failure: Failure, topic: string, offset: Converted['offset']): void {
