@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { root } from '../../scripts/repository.ts';
 import { type Mutant, mutate } from './mutant.ts';
 
-const COPIED = ['src', 'test', 'examples', 'scripts', 'package.json', 'package-lock.json', 'vitest.config.ts', 'tsconfig.json'];
+/** Tests also read the manual, the connectors and the files of deployments, so the copy has all but hidden files and installed packages. */
+const COPIED = readdirSync(root).filter((name) => !name.startsWith('.') && name !== 'node_modules');
 const TYPES = { extends: './tsconfig.json', include: ['src'], compilerOptions: { noUnusedLocals: false, noUnusedParameters: false } };
 
 export class Tree {
