@@ -81,8 +81,6 @@ export interface QuorumControllerOptions {
   readonly validateTopicConfig: (configs: ReadonlyMap<string, string>, before?: ReadonlyMap<string, string>) => void;
   readonly validateBrokerConfigs: ValidateBrokerConfigs;
   readonly transfer: TransferLeadership;
-  /** See QuorumMembersOptions. */
-  readonly isAlive: (brokerId: BrokerId) => boolean;
   /** This broker and its advertised addresses. */
   readonly here: BrokerAddresses & { readonly brokerId: BrokerId };
   readonly identify: Identify;
@@ -174,9 +172,9 @@ export class QuorumController implements Controller {
 
   /** Returns the owner of group 0's replica. */
   attach(replica: StateMachineReplica & MetadataReplica & DescribesLog): Runtime {
-    const { environment, logger, isAlive } = this.#options;
+    const { environment, logger } = this.#options;
     this.#replica = replica;
-    this.#members = new QuorumMembers({ replica, newest: () => this.#runtime.newest, isAlive, environment, logger });
+    this.#members = new QuorumMembers({ replica, newest: () => this.#runtime.newest, environment, logger });
     return this.#runtime.attach(replica);
   }
 

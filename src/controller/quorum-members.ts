@@ -151,8 +151,6 @@ export interface QuorumMembersOptions {
   readonly replica: MetadataReplica;
   /** Returns the image including pending entries. */
   readonly newest: () => MetadataImage;
-  /** True while a broker's heartbeats arrive here. This detects a failure sooner than the metadata does. */
-  readonly isAlive: (brokerId: BrokerId) => boolean;
   readonly environment: Environment;
   readonly logger: Logger;
 }
@@ -184,15 +182,13 @@ export class QuorumMembers {
   }
 
   #step(): boolean {
-    const { replica, newest, isAlive, logger } = this.#options;
+    const { replica, newest, logger } = this.#options;
     const { configuration, configurationIndex, commitIndex } = replica;
     const { controllers } = newest();
     if (controllers === undefined) return false;
     if (isJoint(configuration) || configurationIndex > commitIndex) return true;
     const next = nextMembers(configuration, controllers.wanted);
     if (next === undefined) return false;
-    // A joint configuration cannot be left without a majority of the new voters, so enter it only while that majority is alive.
-    if (next.voters.filter(({ brokerId }) => isAlive(brokerId)).length <= next.voters.length / 2) return true;
     const [voters, learners] = [next.voters, next.learners].map((members) => members.map(({ brokerId }) => brokerId));
     try {
       const index = replica.changeMembers(next);

@@ -244,6 +244,7 @@ export class RaftReplica implements Replica {
 
   changeMembers(target: Members): number {
     this.#requireLeader();
+    if (this.core.isReady) this.#inSync.requireMajority(this.core, (broker) => this.#host.isAlive(broker), target.voters);
     const index = this.core.proposeMembers(target);
     this.#host.schedule(this);
     return index;

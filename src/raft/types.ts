@@ -112,7 +112,8 @@ export interface Replica {
    * Begins a membership change (see RaftCore.proposeMembers) and returns the index of its entry. Leader only. {@link configuration} shows
    * the progress: it is joint while both majorities are needed, and then has no `outgoing`. It is committed once {@link commitIndex}
    * reaches it.
-   * Throws NOT_LEADER_OR_FOLLOWER, REASSIGNMENT_IN_PROGRESS, INELIGIBLE_REPLICA or INVALID_REQUEST.
+   * Throws NOT_LEADER_OR_FOLLOWER, REASSIGNMENT_IN_PROGRESS or INVALID_REQUEST. Throws INELIGIBLE_REPLICA if a new voter has not caught up,
+   * or if no majority of the target's voters is in sync.
    */
   changeMembers(target: Members): number;
   /** Starts a campaign now, beginning with a pre-vote. */

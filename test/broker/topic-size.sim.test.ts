@@ -91,6 +91,28 @@ describe('the replication factor', () => {
     expect(await world.directories('t')).toEqual([last]);
   });
 
+  test.each([
+    ['is down', false],
+    ['has lost its disk', true],
+  ])('waits to go down while half of the remaining replicas are on a broker that %s', async (_, losesDisk) => {
+    world = await MembersWorld.start(5);
+    const { cluster } = world;
+    await world.topic('t', 1, 4, 2, 3, 5);
+    world.load('t', 20);
+    await cluster.time.run(500);
+    if (losesDisk) cluster.wipe(4);
+    else cluster.kill(4);
+    await world.move('t', 1, 4);
+    await cluster.time.run(5000);
+    // In a joint configuration, nothing would commit without broker 4.
+    const before = world.acknowledged.length;
+    await cluster.time.run(1000);
+    expect(world.acknowledged.length).toBeGreaterThan(before);
+    await world.restart(4);
+    await world.moved('t', 1, 4);
+    await world.nothingLost('t');
+  });
+
   test('returns to its old value if the change is cancelled', async () => {
     world = await MembersWorld.start(4);
     const { admin } = world.client;

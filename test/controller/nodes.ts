@@ -65,7 +65,6 @@ export class Node {
         for (const key of configs.keys()) if (key !== 'retention.ms') throw new FlotillaError('INVALID_CONFIG', `unknown ${key}`);
       },
       validateBrokerConfigs: () => undefined,
-      isAlive: () => true,
       here: { brokerId: this.brokerId, peerAddress: this.address },
       identify: async (address) => {
         this.identified.push(address);

@@ -221,7 +221,7 @@ describe('the set of controllers', () => {
 
 describe('the leader of the metadata quorum', () => {
   /** Fakes the leader's replica. The test decides when a membership change takes effect and commits. */
-  function lead(wanted: number[], alive = new Set([1, 2, 3, 4, 5])) {
+  function lead(wanted: number[]) {
     const environment = new ManualEnvironment();
     const log = new Log();
     log.append([{ type: 'setControllers', replicas: wanted.map((id) => replica(id, id)) }]);
@@ -248,11 +248,10 @@ describe('the leader of the metadata quorum', () => {
         changeMembers,
       },
       newest: () => state.image,
-      isAlive: (brokerId) => alive.has(brokerId),
       environment,
       logger: silentLogger,
     });
-    return { environment, state, changes, members, alive };
+    return { environment, state, changes, members };
   }
 
   test('changes the members step by step, each step after the previous one has committed', async () => {
@@ -269,8 +268,8 @@ describe('the leader of the metadata quorum', () => {
     expect(changes).toHaveLength(2);
   });
 
-  test('retries while a learner has not caught up, and starts nothing while the next majority is not alive', async () => {
-    const { environment, state, changes, members, alive } = lead([3, 4, 5]);
+  test('retries while the replica refuses a change', async () => {
+    const { environment, state, changes, members } = lead([3, 4, 5]);
     state.refuses = true;
     members.start();
     await environment.advance(3 * MEMBERS_STEP_MS);
@@ -278,11 +277,7 @@ describe('the leader of the metadata quorum', () => {
     state.refuses = false;
     await environment.advance(MEMBERS_STEP_MS);
     state.commitIndex = state.configurationIndex;
-    alive.delete(4);
-    alive.delete(5);
-    await environment.advance(10 * MEMBERS_STEP_MS);
     expect(changes).toHaveLength(5);
-    alive.add(4);
     await environment.advance(MEMBERS_STEP_MS);
     expect(changes.at(-1)).toMatchObject({ voters: [3, 4, 5] });
   });

@@ -76,7 +76,7 @@ function onListenerForClients(): never {
 
 /** Opens the controller, with the inputs that it needs in addition to the metadata. */
 function openController(assemblyContext: AssemblyContext, cluster: ClusterContext, leaderChanged: () => void): Promise<QuorumController> {
-  const { options, metadata, store, host, localBroker, identifyAt } = assemblyContext;
+  const { options, metadata, store, localBroker, identifyAt } = assemblyContext;
   const { config, environment, crc32, log } = options;
   const { broker } = cluster;
   return QuorumController.open({
@@ -97,7 +97,6 @@ function openController(assemblyContext: AssemblyContext, cluster: ClusterContex
     validateBrokerConfigs: (image, set, after) => validateDynamicConfig(config, image, set, after),
     transfer: (topicId: TopicId, partition: number, to: BrokerId, timeoutMs: number) =>
       transferLeadershipOf(cluster, topicId, { timeoutMs, forwarded: false, signal: undefined }, { partition, to }),
-    isAlive: (id) => host.isAlive(id),
     here: { brokerId: config.nodeId, peerAddress: localBroker.peerAddress, addresses: [...assemblyContext.advertised.values()] },
     identify: identifyAt,
     leaderChanged,

@@ -100,6 +100,27 @@ test('a leader that is removed while records arrive hands over without losing an
   expect(cluster.replica(leader).leadership.role).toBe('follower');
 });
 
+test.each(['is down', 'is back without the replica'])(
+  'the voters do not change while a broker that their majority needs %s',
+  async (fate) => {
+    cluster = await Cluster.start();
+    const leader = await cluster.elected();
+    cluster.propose(leader, 'a');
+    for (const broker of brokers) await cluster.applied(broker, ['a']);
+    const [absent, present] = brokers.filter((broker) => broker !== leader) as [BrokerId, BrokerId];
+    if (fate === 'is down') cluster.kill(absent);
+    else cluster.wipe(absent);
+    await cluster.environment.run(2000);
+    const without = (left: BrokerId) => ({ voters: configurationOf(0).voters.filter(({ brokerId }) => brokerId !== left), learners: [] });
+    const replica = cluster.replica(leader);
+    expect(() => replica.changeMembers(without(present))).toThrow(
+      expect.objectContaining({ code: 'INELIGIBLE_REPLICA', message: expect.stringContaining(`have caught up: ${absent}.`) }),
+    );
+    expect(replica.configurationIndex).toBe(0);
+    expect((await settled(replica.changeMembers(without(absent)))).voters).toEqual(without(absent).voters);
+  },
+);
+
 test('an invalid membership change is refused and changes nothing', async () => {
   cluster = await Cluster.start();
   const leader = await cluster.elected();
