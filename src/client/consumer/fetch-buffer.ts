@@ -106,7 +106,8 @@ export class FetchBuffer {
   gate: BatchGate | undefined;
   readonly #decoder: BatchDecoder;
   readonly #counts: Counts;
-  #chunks: Chunk[] = [];
+  /** Those before `#head` have been opened, and are gone. */
+  #chunks: (Chunk | undefined)[] = [];
   #head = 0;
   #open: OpenChunk | undefined;
   #records: readonly Record[] = [];
@@ -213,9 +214,10 @@ export class FetchBuffer {
     if (chunk === undefined) return undefined;
     // Split first, because this throws for a corrupt chunk. That chunk must stay at the head, or its records would be skipped.
     const batches = splitBatches(chunk.bytes);
-    this.#head++;
-    if (this.#head === this.#chunks.length) {
-      this.#chunks = [];
+    // A reader that is slower than its brokers never gets to the end of the list, so it must not be freed only then.
+    this.#chunks[this.#head++] = undefined;
+    if (this.#head * 2 >= this.#chunks.length) {
+      this.#chunks = this.#chunks.slice(this.#head);
       this.#head = 0;
     }
     this.#open = { ...chunk, batches, next: 0 };

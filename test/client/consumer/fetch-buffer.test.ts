@@ -1,4 +1,6 @@
 /** Tests the buffer of fetched records. It delivers each record once and in order, and returns its credit. */
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FetchBuffer } from '../../../src/client/consumer/fetch-buffer.ts';
@@ -68,6 +70,21 @@ it('delivers records from the position, counts them, and returns their credit af
   expect([next(), partition.position, credit]).toEqual([2, 3, 0]);
   expect([next(), next(), next(), credit]).toEqual([3, 4, 5, 0]);
   expect([next(), credit, partition.position, counts.receivedRecords]).toEqual([undefined, bytes.length, 6, 4]);
+});
+
+it('keeps no delivered bytes, although a slow reader never empties it', async () => {
+  const partition = partitionAt(0);
+  const chunks = Array.from({ length: 200 }, (_, offset) => {
+    const bytes = batch(offset, 1);
+    add(partition, bytes, offset + 1);
+    if (offset >= 3) expect(next()).toBe(offset - 3);
+    return new WeakRef(bytes);
+  });
+  await new Promise((resolve) => setImmediate(resolve));
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc()');
+  expect(chunks.filter((chunk) => chunk.deref() !== undefined).length).toBeLessThan(10);
+  expect(rest()).toEqual([197, 198, 199]);
 });
 
 it('an empty response advances the position past removed records, after the records buffered before it', () => {
