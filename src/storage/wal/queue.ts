@@ -68,8 +68,9 @@ export class WalQueue {
       bytes += record.bytes;
       this.#head++;
     }
-    if (this.empty) {
-      this.#records = [];
+    // A queue in front of a slow disk may never be empty, so it must not be freed only then.
+    if (this.#head * 2 >= this.#records.length) {
+      this.#records = this.#records.slice(this.#head);
       this.#head = 0;
     }
     this.#inFlight = records;

@@ -1,4 +1,6 @@
 /** The queue of writes that wait for a write-ahead log frame, and the log's state for each group. */
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../src/raft/core/entry.ts';
@@ -19,6 +21,23 @@ function framesOf(queue: WalQueue) {
 }
 
 describe('the queue of the write-ahead log', () => {
+  it('lets go of what was written, although a slow disk never empties it', async () => {
+    const group = new WalGroup(A);
+    const queue = new WalQueue(FRAME);
+    const written = chainOf(200, { bytes: 1_500 }).flatMap((entry, at) => {
+      queue.pushEntries(group, RowKind.entries, [entry]);
+      if (at < 3) return [];
+      const { records, bytes } = queue.take();
+      queue.completed(bytes);
+      return records.map((record) => new WeakRef(record));
+    });
+    await new Promise((resolve) => setImmediate(resolve));
+    setFlagsFromString('--expose-gc');
+    runInNewContext('gc()');
+    expect(written.filter((record) => record.deref() !== undefined).length).toBeLessThan(10);
+    expect(framesOf(queue).map(({ records }) => records[0]?.index)).toEqual([198, 199, 200]);
+  });
+
   it('fills each frame in order with as much as fits, and gives an oversized row its own frame', () => {
     const all = chainOf(120, { bytes: 100 });
     const runs = fc.array(fc.integer({ min: 1, max: 25 }), { minLength: 1, maxLength: 12 });
