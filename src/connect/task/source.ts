@@ -5,6 +5,7 @@
 import { abortable, onAbort } from '../../base/abort.ts';
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import { headerBytes, type PackedRecord, PackedRecords, Slabs } from '../../base/packed-records.ts';
 import type { Producer, RecordToSend, Transaction } from '../../client/index.ts';
 import type { SourceBatch, SourceContext, SourceDefinition } from '../api/connector.ts';
 import { ConnectorError, DataError, OutageError } from '../api/errors.ts';
@@ -16,11 +17,10 @@ import { topicProblem } from '../config/common.ts';
 import { type Attempt, cleanUp, taskContextOf } from './attempt.ts';
 import { Backlog } from './backlog.ts';
 import { Destinations, specByRules } from './destinations.ts';
-import { headerBytes, type PackedRecord, PackedRecords, Slabs } from './packed-records.ts';
 import { complete, type Failure, type Outgoing, Pipeline, tolerate } from './pipeline.ts';
 
 interface Converted {
-  readonly records: PackedRecords;
+  readonly records: PackedRecords<Outgoing>;
   readonly offset: (RecordToSend & { readonly key: string }) | undefined;
   readonly onStored: SourceBatch['onStored'];
 }
@@ -94,7 +94,7 @@ async function read(attempt: Attempt, batches: AsyncIterator<SourceBatch>, pipel
     if (!Array.isArray(batch?.records)) throw new ConnectorError('The source yielded something other than `{ records: [...], offset }`.');
     const { partition = {}, offset, onStored } = batch;
     const stored = offset === undefined ? undefined : offsetRecord(attempt.job.connector, partition, offset);
-    const records = new PackedRecords(slabs);
+    const records = new PackedRecords<Outgoing>(slabs);
     await convert(attempt, pipeline, batch.records, records, stored);
     if (!(await backlog.add({ records, offset: stored, onStored }, OVERHEAD + records.weight))) return;
   }
@@ -104,7 +104,7 @@ async function convert(
   attempt: Attempt,
   pipeline: Pipeline,
   given: readonly SourceRecord[],
-  into: PackedRecords,
+  into: PackedRecords<Outgoing>,
   offset: Converted['offset'],
 ) {
   for (const each of given) {
@@ -118,7 +118,10 @@ async function convert(
       if (!('result' in outcome)) skip(attempt, outcome, record.topic, offset);
       outgoing = 'result' in outcome ? outcome.result : null;
     }
-    if (outgoing !== null) into.add(outgoing);
+    if (outgoing === null) continue;
+    if (!isData(outgoing.key) || !isData(outgoing.value))
+      throw new ConnectorError('A converter returned neither bytes, nor a string, nor null.');
+    into.add(outgoing);
   }
 }
 
@@ -175,8 +178,12 @@ async function send(
   return count;
 }
 
+function isData(data: unknown): boolean {
+  return data === null || typeof data === 'string' || data instanceof Uint8Array;
+}
+
 /** A broker's refusal would abort the whole transaction, and could not say which record to skip. */
-function checkFit({ topic, key, value, headers }: PackedRecord, limit: number, isCompressed: boolean): void {
+function checkFit({ topic, key, value, headers }: PackedRecord<Outgoing>, limit: number, isCompressed: boolean): void {
   if (limit === 0) throw new DataError(`${topicProblem(topic)} Rename it with the transform RegexRouter.`);
   const size = (key?.length ?? 0) + (value?.length ?? 0) + headerBytes(headers);
   if (!isCompressed && size + FRAMING > limit)

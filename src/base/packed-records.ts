@@ -1,16 +1,33 @@
 /**
- * Converted records that wait for their transaction. Their keys and values lie in slabs that are used again. As objects they would outlive
+ * Records that wait for their transaction. Their keys and values lie in slabs that are used again. As objects they would outlive
  * several collections of the young generation, and each new buffer would bring the next full collection nearer.
  */
-import { ConnectorError } from '../api/errors.ts';
-import type { Outgoing } from './pipeline.ts';
 
-export interface PackedRecord extends Outgoing {
-  readonly key: Uint8Array | null;
-  readonly value: Uint8Array | null;
+/** Every platform has it, but the types of pure code do not. */
+declare const TextEncoder: new () => {
+  encode(text: string): Uint8Array;
+  encodeInto(text: string, into: Uint8Array): { readonly read: number; readonly written: number };
+};
+
+type Data = Uint8Array | string | null;
+type Headers = readonly { readonly key: string; readonly value: Data }[];
+
+/** A string is packed as its UTF-8. */
+export interface RecordToPack {
+  readonly topic: string;
+  readonly partition?: number | undefined;
+  readonly timestamp?: number | Date | undefined;
+  readonly headers: Headers;
+  readonly key: Data;
+  readonly value: Data;
 }
 
-type Envelope = Omit<Outgoing, 'key' | 'value'>;
+export type PackedRecord<Given extends RecordToPack> = Pick<Given, 'topic' | 'partition' | 'timestamp' | 'headers'> & {
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+};
+
+type Envelope = Pick<RecordToPack, 'topic' | 'partition' | 'headers'>;
 type Slab = Uint8Array<ArrayBuffer>;
 
 const SLAB_BYTES = 128 << 10;
@@ -18,8 +35,10 @@ const SLAB_BYTES = 128 << 10;
 const NULL = -1;
 const NEXT_SLAB = -2;
 /** What a record costs in the lists, besides its bytes. */
-const ENTRY_BYTES = 24;
+const ENTRY_BYTES = 32;
 const ENVELOPE_BYTES = 64;
+/** Up to this length, copying ASCII by hand is faster than a call of the encoder. */
+const BY_HAND = 32;
 const encoder = new TextEncoder();
 
 /** The memory of one task. Each batch goes on in the slab where the one before it ended. */
@@ -40,14 +59,14 @@ export class Slabs {
   }
 
   /** Call it when these batches, and all before them, are no longer read. The free slabs follow the load, and shrink with it. */
-  release(batches: readonly PackedRecords[]): void {
+  release(batches: readonly { readonly filled: readonly Slab[] }[]): void {
     const freed = batches.flatMap(({ filled }) => filled.filter(({ length }) => length === this.#slabBytes));
     this.#free = [...this.#free.slice(0, freed.length), ...freed];
   }
 }
 
 /** Only the newest batch of its slabs may grow. */
-export class PackedRecords implements Iterable<PackedRecord> {
+export class PackedRecords<Given extends RecordToPack = RecordToPack> implements Iterable<PackedRecord<Given>> {
   readonly topics = new Set<string>();
   /** About how much memory the records hold, in bytes. */
   weight = 0;
@@ -58,6 +77,7 @@ export class PackedRecords implements Iterable<PackedRecord> {
   readonly #lengths: number[] = [];
   /** One for each record. Neighbours share theirs if it is the same. */
   readonly #envelopes: Envelope[] = [];
+  readonly #timestamps: RecordToPack['timestamp'][] = [];
 
   constructor(memory: Slabs) {
     this.#memory = memory;
@@ -70,20 +90,22 @@ export class PackedRecords implements Iterable<PackedRecord> {
     return this.#slabs.slice(0, -1);
   }
 
-  add({ topic, partition, timestamp, headers, key, value }: Outgoing): void {
+  add({ topic, partition, timestamp, headers, key, value }: Given): void {
     this.#pack(key);
     this.#pack(value);
     let envelope = this.#envelopes.at(-1);
-    if (envelope?.topic !== topic || envelope.partition !== partition || envelope.timestamp !== timestamp || envelope.headers !== headers) {
-      envelope = { topic, partition, timestamp, headers };
+    const hasSameHeaders = envelope?.headers === headers || (headers.length === 0 && envelope?.headers.length === 0);
+    if (envelope?.topic !== topic || envelope.partition !== partition || !hasSameHeaders) {
+      envelope = { topic, partition, headers };
       this.topics.add(topic);
       this.weight += ENVELOPE_BYTES * (1 + headers.length) + headerBytes(headers);
     }
     this.#envelopes.push(envelope);
+    this.#timestamps.push(timestamp);
     this.weight += ENTRY_BYTES;
   }
 
-  *[Symbol.iterator](): Iterator<PackedRecord> {
+  *[Symbol.iterator](): Iterator<PackedRecord<Given>> {
     let [slab, start, at] = [0, this.#start, 0];
     let { buffer } = this.#slabs[slab] as Slab;
     const next = (): Uint8Array | null => {
@@ -97,13 +119,12 @@ export class PackedRecords implements Iterable<PackedRecord> {
       start += length;
       return new Uint8Array(buffer, start - length, length);
     };
-    for (const { topic, partition, timestamp, headers } of this.#envelopes)
-      yield { topic, key: next(), value: next(), headers, timestamp, partition };
+    let index = 0;
+    for (const { topic, partition, headers } of this.#envelopes)
+      yield { topic, key: next(), value: next(), headers, timestamp: this.#timestamps[index++], partition } as PackedRecord<Given>;
   }
 
-  #pack(data: Outgoing['value']): void {
-    if (data !== null && typeof data !== 'string' && !(data instanceof Uint8Array))
-      throw new ConnectorError('A converter returned neither bytes, nor a string, nor null.');
+  #pack(data: Data): void {
     const length = data === null ? NULL : this.#copy(data);
     this.#lengths.push(length);
     this.#memory.used += Math.max(0, length);
@@ -118,6 +139,7 @@ export class PackedRecords implements Iterable<PackedRecord> {
       memory.current.set(data, memory.used);
       return data.length;
     }
+    if (data.length <= BY_HAND && copyAscii(data, memory.current, memory.used)) return data.length;
     const { read, written } = encoder.encodeInto(data, new Uint8Array(memory.current.buffer, memory.used));
     // It does not fit if enough characters take more than one byte.
     return read === data.length ? written : this.#copy(encoder.encode(data));
@@ -130,8 +152,18 @@ export class PackedRecords implements Iterable<PackedRecord> {
   }
 }
 
+/** Returns false if the text is not ASCII. */
+function copyAscii(text: string, into: Uint8Array, start: number): boolean {
+  for (let at = 0; at < text.length; at++) {
+    const unit = text.charCodeAt(at);
+    if (unit > 0x7f) return false;
+    into[start + at] = unit;
+  }
+  return true;
+}
+
 /** A string counts with its length. */
-export function headerBytes(headers: Outgoing['headers']): number {
+export function headerBytes(headers: Headers): number {
   let bytes = 0;
   for (const { key, value } of headers) bytes += key.length + (value?.length ?? 0);
   return bytes;

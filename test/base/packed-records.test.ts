@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { PackedRecords, Slabs } from '../../src/connect/task/packed-records.ts';
+import { PackedRecords, Slabs } from '../../src/base/packed-records.ts';
 import { SEED } from '../seeds.ts';
 
-const data = fc.oneof(fc.constant(null), fc.uint8Array(), fc.string({ unit: 'binary' }), fc.constant('half a pair: \ud83d'));
+const data = fc.oneof(fc.constant(null), fc.uint8Array(), fc.string(), fc.string({ unit: 'binary' }), fc.constant('half a pair: \ud83d'));
 const record = fc.record({
   topic: fc.constantFrom('a', 'b'),
   partition: fc.constantFrom(undefined, 1),
