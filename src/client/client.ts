@@ -125,6 +125,11 @@ export class Client implements AsyncDisposable {
     return this.#cluster.metadata.clusterId;
   }
 
+  /** @internal The clock, timers and log that libraries on top of this client share with it, so that they also run in a simulation. */
+  get platform(): { readonly environment: Environment; readonly log: ClientLogger } {
+    return { environment: this.#cluster.environment, log: this.#cluster.observer.log };
+  }
+
   /** A snapshot of the client's counters and of its work in flight. */
   get statistics(): ClientStatistics {
     const present = { bufferedBytes: 0, unreadBytes: 0, lag: 0 };

@@ -1,6 +1,7 @@
 /** `@flotilla/client`: the SDK's public exports. */
 export type { LogFields } from '../base/environment.ts';
 export { type ErrorCode, FlotillaError } from '../base/errors.ts';
+export { partitionForKey } from '../record/partitioner.ts';
 export type { BatchHeader, Compression, CompressionName, Record, RecordHeader } from '../record/types.ts';
 export type { SchemaType } from '../schema/types.ts';
 export type { AccessDecision, Acl, AclFilter, AclOperation, PatternType, Permission, ResourceType } from '../security/acl.ts';
@@ -71,6 +72,7 @@ export type { RebalanceEvent } from './group/ownership.ts';
 export type { AckHandle, ReceivedBatch, ReceivedRecord, RecordOf, SubscribedTopic } from './group/received.ts';
 export type { SubscribeOptions } from './group/subscribe-options.ts';
 export type { OwnedPartition, Subscription } from './group/subscription.ts';
+export type { TaskMember, TaskPlacement, TaskPlacer } from './group/task-assignor.ts';
 export type { TaskGroup, TaskGroupOptions, TaskRunner } from './group/task-group.ts';
 export type { HealthFinding, Severity } from './health/findings.ts';
 export type { ClusterHealth, HealthStatus } from './health/health.ts';

@@ -7,6 +7,7 @@ import {
   type DeleteGroupResponse,
   DeleteOffsetsRequestSchema,
   DescribeGroupRequestSchema,
+  FetchOffsetsRequestSchema,
   type GroupListing,
   GroupState,
   Groups,
@@ -189,6 +190,27 @@ export class GroupAdmin {
   }
 
   /**
+   * Returns the committed offset of each partition, or undefined where there is none. Unlike {@link describe}, it first waits for open
+   * transactions that have written these offsets. Use it to go on where another process has stopped.
+   */
+  async stableOffsets(
+    group: string,
+    partitions: readonly Pick<GroupOffset, 'topicId' | 'partition'>[],
+    options?: CallOptions,
+  ): Promise<(number | undefined)[]> {
+    const chosen = readEach('groups.stableOffsets', partitions, 'partitions', committedReads, ['topicId', 'partition']);
+    const request = create(FetchOffsetsRequestSchema, {
+      groupId: readGroup(group, 'group'),
+      partitions: toWire(chosen),
+      requireStable: true,
+    });
+    const call = this.#read('groups.stableOffsets', options, callReads);
+    const { offsets } = await this.#coordinator(group).call(Groups.method.fetchOffsets, request, ({ error }) => error, call);
+    const found = new Map(offsets.map(({ topicId, partition, offset }) => [`${hex(topicId)}-${partition}`, Number(offset)]));
+    return chosen.map(({ topicId, partition }) => found.get(`${topicId}-${partition}`));
+  }
+
+  /**
    * Deletes committed offsets. A partition that has none is not an error.
    * @throws GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC (a member consumes the topic)
    */
@@ -198,8 +220,7 @@ export class GroupAdmin {
     options?: CallOptions,
   ): Promise<void> {
     const chosen = readEach('groups.deleteOffsets', partitions, 'partitions', committedReads, ['topicId', 'partition']);
-    const wire = chosen.map(({ topicId, partition }) => ({ topicId: topicIdToBytes(topicId as TopicId), partitions: [partition] }));
-    const request = create(DeleteOffsetsRequestSchema, { groupId: readGroup(group, 'group'), partitions: wire });
+    const request = create(DeleteOffsetsRequestSchema, { groupId: readGroup(group, 'group'), partitions: toWire(chosen) });
     await this.#changes.make(`group ${group}`, this.#read('groups.deleteOffsets', options, callReads), (left) =>
       this.#coordinator(group).call(Groups.method.deleteOffsets, request, ({ error }) => error, left),
     );
@@ -226,6 +247,10 @@ export class GroupAdmin {
   async #topicId(topic: string, options: CallOptions | undefined): Promise<Uint8Array> {
     return (await this.#cluster.metadata.freshTopic(topic, options?.signal)).topicId;
   }
+}
+
+function toWire(partitions: readonly Pick<GroupOffset, 'topicId' | 'partition'>[]) {
+  return partitions.map(({ topicId, partition }) => ({ topicId: topicIdToBytes(topicId as TopicId), partitions: [partition] }));
 }
 
 /** The protocol type of a group, unless a member of Kafka's classic protocol set another. */

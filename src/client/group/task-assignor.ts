@@ -26,6 +26,8 @@ export interface Share {
   readonly revoked: readonly string[];
   /** Rises whenever `revoked` gains a task. */
   readonly revocation: number;
+  /** See {@link TaskPlacement.data}. */
+  readonly data?: unknown;
 }
 
 /** A member's user data. The list itself would not fit, so only a member that has the newest one assigns. */
@@ -36,7 +38,35 @@ export interface Report {
   readonly revocation: number;
   /** The tasks of that revocation that are still running. */
   readonly stopping: readonly string[];
+  /** See {@link TaskMember.info}. */
+  readonly info?: unknown;
 }
+
+/** A member that a {@link TaskPlacer} can give tasks to. */
+export interface TaskMember {
+  readonly memberId: string;
+  /** The tasks that it was last given. Keep them where you can. */
+  readonly tasks: readonly string[];
+  /** What it passed to `setInfo`, or undefined if it has not done so yet. */
+  readonly info: unknown;
+}
+
+export interface TaskPlacement {
+  readonly tasks: readonly string[];
+  /** Any JSON value. The member's `onData` gets it. */
+  readonly data?: unknown;
+}
+
+/**
+ * Returns the placement for each member id. It runs on one of the members that have the newest list, whenever a member, its info or the
+ * list changes. It may leave tasks out and add names of its own, but must not give one name to two members.
+ */
+export type TaskPlacer = (tasks: readonly string[], members: readonly TaskMember[]) => ReadonlyMap<string, TaskPlacement>;
+
+const evenly: TaskPlacer = (tasks, members) => {
+  const balanced = balanceTasks(tasks, new Map(members.map((member) => [member.memberId, member.tasks])));
+  return new Map(Array.from(balanced, ([memberId, own]) => [memberId, { tasks: own }]));
+};
 
 export const NO_SHARE: Share = { granted: [], promised: [], revoked: [], revocation: 0 };
 export const NO_REPORT: Report = { version: -1, revocation: 0, stopping: [] };
@@ -54,6 +84,7 @@ export function decode<Message extends Share | Report>(bytes: Uint8Array | undef
 export function assignTasks(
   list: TaskList,
   members: readonly Pick<AssignableMember, 'memberId' | 'userData' | 'assignmentData'>[],
+  place: TaskPlacer = evenly,
 ): Map<string, MemberAssignment> {
   const reporting = members.map((member) => ({ ...member, report: decode(member.userData, NO_REPORT) }));
   if (reporting.some(({ report }) => report.version > list.version)) return new Map();
@@ -64,9 +95,13 @@ export function assignTasks(
     return { memberId, report, share, running: [...share.granted, ...unreleased] };
   });
   const holders = new Map(states.flatMap(({ memberId, running }) => running.map((task) => [task, memberId] as const)));
-  const targets = balanceTasks(list.tasks, new Map(states.map(({ memberId, share }) => [memberId, [...share.granted, ...share.promised]])));
+  const placements = place(
+    list.tasks,
+    states.map(({ memberId, report, share }) => ({ memberId, tasks: [...share.granted, ...share.promised], info: report.info })),
+  );
   const shares = states.map(({ memberId, report, share, running }) => {
-    const target = new Set(targets.get(memberId));
+    const { tasks, data } = placements.get(memberId) ?? {};
+    const target = new Set(tasks);
     const isFree = (task: string) => (holders.get(task) ?? memberId) === memberId;
     const [granted, promised] = [[...target].filter(isFree), [...target].filter((task) => !isFree(task))];
     const revoked = running.filter((task) => !target.has(task)).sort();
@@ -74,7 +109,7 @@ export function assignTasks(
     const revocation = share.granted.every((task) => target.has(task))
       ? share.revocation
       : Math.max(share.revocation, report.revocation) + 1;
-    return [memberId, { partitions: [], data: encode({ granted, promised, revoked, revocation }) }] as const;
+    return [memberId, { partitions: [], data: encode({ granted, promised, revoked, revocation, data }) }] as const;
   });
   return new Map(shares);
 }

@@ -7,7 +7,17 @@ import { callback, integer, invalidOption, nonEmptyText, type OptionReaders, rea
 import { Deferred, withDeadline } from '../wait.ts';
 import { Membership } from './membership.ts';
 import { milliseconds, readGroup } from './subscribe-options.ts';
-import { assignTasks, decode, encode, NO_REPORT, NO_SHARE, type Report, type Share, type TaskList } from './task-assignor.ts';
+import {
+  assignTasks,
+  decode,
+  encode,
+  NO_REPORT,
+  NO_SHARE,
+  type Report,
+  type Share,
+  type TaskList,
+  type TaskPlacer,
+} from './task-assignor.ts';
 import { type TaskRunner, TaskRuns } from './task-runs.ts';
 
 export type { TaskRunner };
@@ -24,14 +34,27 @@ export interface TaskGroupOptions {
   readonly sessionTimeoutMs?: number | undefined;
   /** Milliseconds that a runner has to end after its signal fired. The task then moves, even if it is still running. Default: 30,000. */
   readonly graceMs?: number | undefined;
+  /** Decides which member runs which task. All members need the same function. Default: as {@link TaskGroup} describes. */
+  readonly place?: TaskPlacer | undefined;
+  /** Called with this member's `data` from each placement, before its tasks start or stop. */
+  readonly onData?: ((data: unknown) => void) | undefined;
 }
 
-const reads: OptionReaders<TaskGroupOptions> = { group: readGroup, clientId: text, sessionTimeoutMs: milliseconds, graceMs: milliseconds };
+const reads: OptionReaders<TaskGroupOptions> = {
+  group: readGroup,
+  clientId: text,
+  sessionTimeoutMs: milliseconds,
+  graceMs: milliseconds,
+  place: callback,
+  onData: callback,
+};
 
 /** The limit for a list, as JSON. While tasks move, an assignment names them twice, and those of the previous list too. */
 const MAX_LIST_BYTES = 4 << 20;
 /** A report names the tasks that are still stopping only if they fit in this many bytes. */
 const MAX_REPORT_BYTES = 32 << 10;
+/** The limit for a member's info, as JSON. A report may take twice {@link MAX_REPORT_BYTES}. */
+const MAX_INFO_BYTES = 30 << 10;
 /** Each report discards the assignment that is being computed. So the next one waits for an assignment, or for this long. */
 const REPORT_MS = 250;
 /** The share of the close deadline that runners may use. */
@@ -50,6 +73,7 @@ export class TaskGroup implements AsyncDisposable {
   readonly #membership: Membership;
   readonly #runs: TaskRuns;
   readonly #onClosed: () => void;
+  readonly #onData: TaskGroupOptions['onData'];
   readonly #ended = new Deferred<void>();
   /** Resolves when the member is closing and no runner is left. */
   readonly #stopped = new Deferred<void>();
@@ -58,6 +82,7 @@ export class TaskGroup implements AsyncDisposable {
   #announced = this.#list;
   #share: Share = NO_SHARE;
   #report: Report = NO_REPORT;
+  #info: unknown;
   /** The wait after a report, with the member's epoch at that time. */
   #pause: { readonly timer: Timer; readonly epoch: number } | undefined;
   /** True if something has happened that the last report may lack. */
@@ -71,10 +96,11 @@ export class TaskGroup implements AsyncDisposable {
   constructor(cluster: Cluster, options: TaskGroupOptions, run: TaskRunner, onClosed: () => void) {
     const { environment, observer } = cluster;
     const read = readOptions<TaskGroupOptions, 'group'>(observer, 'shareTasks', options, reads, { required: ['group'] });
-    const { group, clientId = cluster.clientId ?? '', sessionTimeoutMs = 0, graceMs = 30_000 } = read;
+    const { group, clientId = cluster.clientId ?? '', sessionTimeoutMs = 0, graceMs = 30_000, place } = read;
     this.#cluster = cluster;
     this.#group = group;
     this.#onClosed = onClosed;
+    this.#onData = read.onData;
     this.#runs = new TaskRuns({
       ...{ environment, log: observer.log, group, graceMs },
       run: callback<TaskRunner>(run, 'The second argument of shareTasks'),
@@ -91,7 +117,7 @@ export class TaskGroup implements AsyncDisposable {
       new GroupCoordinator(cluster, group),
       {
         ...{ topics: [], pattern: '', instanceId: '', rack: '', clientId, sessionTimeoutMs, rebalanceTimeoutMs: graceMs },
-        ...{ sharesTasks: true, userData: encode(NO_REPORT), assignor: (members) => assignTasks(this.#announced, members) },
+        ...{ sharesTasks: true, userData: encode(NO_REPORT), assignor: (members) => assignTasks(this.#announced, members, place) },
       },
       {
         assigned: ({ data }) => this.#assigned(data),
@@ -133,6 +159,20 @@ export class TaskGroup implements AsyncDisposable {
         `The names of ${names.length} tasks take ${length} bytes. The limit is ${MAX_LIST_BYTES}.`,
       );
     this.#list = { version, tasks: names };
+    this.#changed();
+  }
+
+  /**
+   * Tells the group's `place` function about this member. A change causes a new placement.
+   * @param info any JSON value
+   * @throws FlotillaError INVALID_REQUEST if it takes more than 30 KiB as JSON
+   */
+  setInfo(info: unknown): void {
+    const text = JSON.stringify(info ?? null);
+    const { length } = new TextEncoder().encode(text);
+    if (length > MAX_INFO_BYTES)
+      throw new FlotillaError('INVALID_REQUEST', `The info takes ${length} bytes. The limit is ${MAX_INFO_BYTES}.`);
+    this.#info = JSON.parse(text);
     this.#changed();
   }
 
@@ -182,6 +222,7 @@ export class TaskGroup implements AsyncDisposable {
       this.#fail(new FlotillaError('INCONSISTENT_GROUP_PROTOCOL', 'Another program assigns in this group. Use another group.', { cause }));
       return;
     }
+    if (this.#share.data !== undefined) this.#onData?.(this.#share.data);
     this.#runs.want(this.#share.granted);
     this.#hasNews = true;
   }
@@ -216,7 +257,7 @@ export class TaskGroup implements AsyncDisposable {
   #sendReport(): void {
     if (!this.#hasNews || this.#pause !== undefined || this.#isClosing) return;
     this.#hasNews = false;
-    const report = { ...this.#progress(), version: this.#list.version };
+    const report = { ...this.#progress(), version: this.#list.version, info: this.#info };
     const bytes = encode(report);
     if (isSameBytes(bytes, encode(this.#report))) return;
     [this.#report, this.#announced] = [report, this.#list];

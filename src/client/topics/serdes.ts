@@ -45,14 +45,33 @@ export function present(bytes: Uint8Array | null): Uint8Array {
   return bytes;
 }
 
+/** An `encode` function whose bytes are the UTF-8 of a text. A caller that copies them anyway can take the text, and save an allocation. */
+function viaText<Input>(toText: (value: Input) => string): (value: Input) => Uint8Array {
+  return Object.assign((value: Input) => encoder.encode(toText(value)), { toText });
+}
+
+/** Up to this length, ASCII is decoded faster by hand. */
+const BY_HAND = 12;
+
+function decodeText(bytes: Uint8Array): string {
+  if (bytes.length > BY_HAND) return textDecoder.decode(bytes);
+  let text = '';
+  for (let at = 0; at < bytes.length; at++) {
+    const byte = bytes[at] as number;
+    if (byte > 0x7f) return textDecoder.decode(bytes);
+    text += String.fromCharCode(byte);
+  }
+  return text;
+}
+
 /** UTF-8 text. Decoding throws on invalid UTF-8. */
 export function string(): Serde<string> {
   return {
-    encode(value) {
+    encode: viaText((value) => {
       if (typeof value !== 'string') throw notA('A string', value);
-      return encoder.encode(value);
-    },
-    decode: (bytes) => textDecoder.decode(present(bytes)),
+      return value;
+    }),
+    decode: (bytes) => decodeText(present(bytes)),
   };
 }
 
@@ -88,14 +107,14 @@ export function json(schema?: StandardSchema): Serde<unknown> {
     );
   }
   return {
-    encode(value) {
+    encode: viaText((value) => {
       if (schema) check(schema, value);
       if (ArrayBuffer.isView(value)) throw new TypeError(`json() takes the value itself, not ${formatValue(value)}.`);
       const text = JSON.stringify(value) as string | undefined;
       const loss = text === undefined ? formatValue(value) : lossIn(value, text);
       if (loss !== undefined) throw new TypeError(`JSON cannot represent ${loss}.`);
-      return encoder.encode(text);
-    },
+      return text as string;
+    }),
     decode(bytes) {
       const value: unknown = JSON.parse(jsonDecoder.decode(present(bytes)));
       return schema ? check(schema, value) : value;

@@ -249,3 +249,25 @@ describe('a member', () => {
     expect(() => a.group.setTasks([], Number.NaN)).toThrow('version must be a whole number');
   });
 });
+
+test("a group with its own placement follows its members' info, and gives each its data", async () => {
+  const world = await TaskWorld.start();
+  const data: Record<string, unknown> = {};
+  const place: TaskGroupOptions['place'] = (tasks, members) =>
+    new Map(members.map(({ memberId, info }) => [memberId, { tasks: info === 'all' ? [...tasks, 'extra'] : [], data: { info } }]));
+  const join = (name: string) => world.join(name, { place, stopMs: () => 500, onData: (given) => Object.assign(data, { [name]: given }) });
+  const [a, b] = [await join('a'), await join('b')];
+  world.setTasks(tasksOf(2));
+  for (const [taker, other] of [
+    [a, b],
+    [b, a],
+  ] as const) {
+    other.group.setInfo(['none']);
+    await world.cluster.clock.advance(100);
+    taker.group.setInfo('all');
+    await world.cluster.until(() => expect([world.heldBy(taker), world.heldBy(other)]).toEqual([['extra', ...tasksOf(2)], []]));
+    expect(data).toEqual({ [taker.name]: { info: 'all' }, [other.name]: { info: ['none'] } });
+  }
+  expect(world.overlaps).toEqual([]);
+  expect(() => a.group.setInfo('x'.repeat(31_000))).toThrow(/The limit is 30720/);
+});
