@@ -53,6 +53,11 @@ export function parts(): readonly Part[] {
     { page: 'docs/testing-your-code.md', name: 'loyalty.test.ts', text: source('examples/testing/loyalty.test.ts') },
     { page: 'docs/connect/writing-connectors.md', name: 'spool.ts', text: source('examples/connectors/spool.ts') },
     { page: 'docs/connect/writing-connectors.md', name: 'spool.sim.test.ts', text: source('examples/connectors/spool.sim.test.ts') },
+    ...['shipping.ts', 'fraud.ts', 'fraud.test.ts'].map((name) => ({
+      page: 'docs/streams/tutorials.md',
+      name,
+      text: source(`examples/streams/${name}`),
+    })),
   ];
 }
 

@@ -121,6 +121,7 @@ function manifestOfWhole({ name, version, description, license, dependencies }: 
       './browser': entry('browser/index'),
       './connect': entry('connect/index'),
       './connect/testing': entry('testing/connect/index'),
+      './streams': entry('streams/index'),
       './testing': entry('testing/index'),
       './client/lz4': entry('platform/compression/lz4'),
       './client/snappy': entry('platform/compression/snappy'),
@@ -137,6 +138,7 @@ Event streaming in TypeScript: every partition is a Raft group, and its replicat
 - \`npx flotilla dev\` starts three brokers on this machine. \`npx flotilla --help\` lists the other commands.
 - \`flotilla/client\` is the SDK. A service that only produces and consumes needs only the package \`@flotilla/client\`.
 - \`npx flotilla worker\` runs connectors. \`flotilla/connect\` is for writing one, and \`flotilla/connect/testing\` for testing it.
+- \`flotilla/streams\` computes counts, windows and joins inside your service, exactly once.
 - \`flotilla/testing\` runs a cluster of real brokers inside a unit test.
 `;
 

@@ -108,6 +108,7 @@ async function works(project: string): Promise<void> {
   const [node = '', ...tsc] = tool('typescript', 'tsc');
   holds(project, /^$/, [node, ...tsc, '-p', '.']);
   holds(project, /^typed: function, function, 1\n$/, [process.execPath, 'built/typed.js']);
+  holds(project, /^streams: A 3.0\n$/, [process.execPath, 'built/streams.js']);
   holds(project, /^plain: hello, lz4\n$/, [process.execPath, 'plain.js']);
   holds(project, /^connect: 1\n$/, [process.execPath, 'connector.js']);
   holds(project, /^file-source +source .* yes /m, [process.execPath, COMMAND, 'connect', 'plugins']);

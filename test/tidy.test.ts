@@ -69,6 +69,7 @@ const allowed: Record<string, readonly string[]> = {
   client: ['base', 'security', 'gen', 'record', 'schema', 'values', 'rpc/types'],
   admin: ['base', 'client'],
   connect: ['base', 'schema', 'values', 'client', 'admin'],
+  streams: ['base', 'client', 'admin'],
   worker: ['base', 'security', 'record', 'platform', 'port', 'http', 'client', 'connect'],
   testing: [
     'base',
@@ -111,6 +112,7 @@ const allowed: Record<string, readonly string[]> = {
 const composition: Record<string, readonly string[]> = {
   'client/connect.ts': ['platform', 'rpc'],
   'client/schemas/index.ts': ['platform'],
+  'streams/application.ts': ['platform'],
 };
 /**
  * Folders that may use Node directly. All others get clocks, timers, disks and sockets by injection, so that the production broker runs in
@@ -306,6 +308,7 @@ describe('the house is in order', () => {
       'broker/time/trusted-clock.ts',
     ];
     const client = ['client/health/fetch-reports.ts', 'client/login/credentials.ts', 'client/producer/sender.ts'];
+    const streams = ['operators/processor', 'query/wire', 'runtime/follower', 'runtime/task-loop', 'task/task', 'test-driver'];
     const allowed = [
       'base/environment.ts',
       'broker/access/authorization/audit.ts',
@@ -316,6 +319,7 @@ describe('the house is in order', () => {
       'connect/task/preview.ts',
       'connect/transforms/timestamp-converter.ts',
       'controller/controller.ts',
+      ...streams.map((path) => `streams/${path}.ts`),
     ];
     const readers = sources
       .filter((path) => /\bwallMs\b/.test(readFileSync(path, 'utf8')))

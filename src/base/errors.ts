@@ -264,6 +264,8 @@ export const ErrorCodes = {
   STALE_MEMBER_EPOCH: { code: 113, retriable: false },
   /** The topic pattern is not valid RE2 syntax. Correct it. */
   INVALID_REGULAR_EXPRESSION: { code: 128, retriable: false },
+  /** A streams topology is invalid, or does not fit the application's stored state. The message says what to change. */
+  STREAMS_INVALID_TOPOLOGY: { code: 130, retriable: false },
   /** The caller's own `AbortSignal` fired. */
   ABORTED: { code: 1000, retriable: false },
   /** The client, producer or consumer is closed. Open another one. */

@@ -296,7 +296,7 @@ export class FakeCluster {
     return { brokerId: owner === 'cluster' ? undefined : owner.brokerId, configs };
   }
 
-  #groupAdmin(): Pick<GroupAdmin, keyof GroupAdmin> {
+  #groupAdmin(): Omit<GroupAdmin, 'stableOffsets'> {
     return {
       list: async () => [...this.consumerGroups.values()].map(({ members, ...group }) => ({ ...group, members: members.length })),
       describe: async (group) => this.#consumerGroup(group),

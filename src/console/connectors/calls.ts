@@ -1,10 +1,8 @@
 /** Connect's REST API, which the broker passes on to a worker with the user's login. */
-import { useEffect, useState } from 'preact/hooks';
 import { PASSIVE_HEADER } from '../../base/connect-http.ts';
-import { ApiError, api, asError, path } from '../frame/api.ts';
-import { changes, type Loading, useLoad } from '../frame/load.ts';
+import { ApiError, api, path } from '../frame/api.ts';
+import { type Loading, useLoad } from '../frame/load.ts';
 import { session } from '../frame/session.ts';
-import { useStore } from '../frame/store.ts';
 import type { Config } from './config.ts';
 
 export interface Problem {
@@ -44,8 +42,6 @@ export interface Validation {
   readonly guarantee?: string;
 }
 
-/** Workers write their counts this often. */
-const POLL_MS = 2_000;
 const DETAILS = { details: true };
 /** With these headers, `flotilla dev` starts no worker. */
 export const PASSIVE = { [PASSIVE_HEADER]: '1' };
@@ -67,36 +63,6 @@ export function validate(plugin: string, config: Config, connect: boolean, signa
 
 export function usePlugins(): Loading<readonly Plugin[]> {
   return useLoad((signal) => api<Plugin[]>('GET', 'connector-plugins', { query: { ...DETAILS, connectorsOnly: false }, signal }), []);
-}
-
-/** Loads again and again while the tab is visible. After a failure that may pass, it returns the last data with the error. */
-export function usePolled<T>(load: (signal: AbortSignal, last: T | undefined) => Promise<T>): Loading<T> {
-  const [state, setState] = useState<Loading<T>>({});
-  useEffect(() => {
-    const leaving = new AbortController();
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    let data = state.data;
-    const poll = async (isFirst = false) => {
-      if (isFirst || !document.hidden) {
-        let error: Error | undefined;
-        try {
-          data = await load(leaving.signal, data);
-        } catch (thrown) {
-          error = asError(thrown);
-          if (error instanceof ApiError && (error.status === 403 || error.status === 404)) data = undefined;
-        }
-        if (leaving.signal.aborted) return;
-        setState({ data, error });
-      }
-      timer = setTimeout(poll, POLL_MS);
-    };
-    void poll(true);
-    return () => {
-      leaving.abort();
-      clearTimeout(timer);
-    };
-  }, [useStore(changes)]);
-  return state;
 }
 
 /** False until the broker has answered. If it cannot answer, nothing is hidden. */

@@ -4,6 +4,7 @@ import { type ConnectorStatus, countsOf, type JobStatus, jobsOf, stateOf, worstS
 import { href } from '../frame/address.ts';
 import { path } from '../frame/api.ts';
 import { useGet } from '../frame/load.ts';
+import { usePolled } from '../frame/poll.ts';
 import { Chart, column } from '../parts/chart.ts';
 import { openDialog } from '../parts/dialog.ts';
 import { sentence } from '../parts/finding.ts';
@@ -15,7 +16,7 @@ import { Tabs } from '../parts/tabs.ts';
 import { Code, visible } from '../records/code.ts';
 import { Records } from '../records/records.ts';
 import { Actions, Restart } from './actions.ts';
-import { type ConnectorInfo, lacksWorker, look, useConnectorRight, usePolled } from './calls.ts';
+import { type ConnectorInfo, lacksWorker, look, useConnectorRight } from './calls.ts';
 import { textOf } from './config.ts';
 import { ConnectorForm } from './form.ts';
 import { Offsets } from './offsets.ts';

@@ -2,10 +2,11 @@
 import { h } from 'preact';
 import { type ConnectorStatus, jobsOf, worstState } from '../../base/connect-status.ts';
 import { href, navigate, useAddress } from '../frame/address.ts';
+import { usePolled } from '../frame/poll.ts';
 import { Button, Page } from '../parts/layout.ts';
 import { Empty, loaded } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
-import { type ConnectorInfo, lacksWorker, look, usePolled } from './calls.ts';
+import { type ConnectorInfo, lacksWorker, look } from './calls.ts';
 import { textOf } from './config.ts';
 import { PluginsPage } from './plugins.ts';
 import { countColumns, NoWorker, stateBadge } from './status.ts';

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 import type { ConnectorStatus } from '../../base/connect-status.ts';
 import { indented, jsonProblem, membersOf, partsOf } from '../../base/json/text.ts';
 import { api, path, request } from '../frame/api.ts';
+import { usePolled } from '../frame/poll.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { openDialog } from '../parts/dialog.ts';
 import { TextField } from '../parts/fields.ts';
@@ -11,7 +12,7 @@ import { Button } from '../parts/layout.ts';
 import { Empty, loaded } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
 import { coloured } from '../records/code.ts';
-import { PASSIVE, usePolled } from './calls.ts';
+import { PASSIVE } from './calls.ts';
 
 type Row = ReadonlyMap<string | undefined, string>;
 

@@ -2,6 +2,7 @@ import { Validator } from '@seriousme/openapi-schema-validator';
 import type { Command } from 'commander';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { defineProgram } from '../../../src/cli/program.ts';
+import { defineTopic } from '../../../src/client/index.ts';
 import type { AclList } from '../../../src/http/api/admin/access.ts';
 import type { ClusterDescription, Features } from '../../../src/http/api/admin/cluster.ts';
 import type { ConfigDescription } from '../../../src/http/api/admin/configs.ts';
@@ -12,6 +13,7 @@ import type { RaftGroupList } from '../../../src/http/api/admin/raft.ts';
 import type { RecoveryPlan } from '../../../src/http/api/admin/recovery.ts';
 import type { ReplicaPlan } from '../../../src/http/api/admin/replicas.ts';
 import type { TopicDescription, TopicList, TopicOffsets } from '../../../src/http/api/admin/topics.ts';
+import { defineStreams } from '../../../src/streams/index.ts';
 import { startWebCluster, type WebCluster } from '../web-cluster.ts';
 import { ApiClient, succeeded } from './api-client.ts';
 import { restOfCommands } from './commands.ts';
@@ -278,6 +280,17 @@ describe('definitions', () => {
       topics: [{ name: 'orders', partitions: 2, replicas: 1, configs: { 'retention.ms': '1000000000' } }],
     });
   });
+});
+
+test('a streams application is listed and described', async () => {
+  await fill('counted');
+  const application = defineStreams('counter', (from) => ({ counts: from.stream(defineTopic('counted')).groupBy(String).count('counts') }));
+  await using running = await application.start(cluster.client, { directory: false });
+  const listed = { applications: [{ name: 'counter', state: 'running', instances: 1, tasks: 4 }] };
+  await expect.poll(() => api.get('/api/streams')).toMatchObject(listed);
+  const described = { topology: { stores: { counts: { partitions: 2 } } }, reports: [{ id: running.id, isOutdated: false }] };
+  expect(await api.get('/api/streams/counter')).toMatchObject(described);
+  await expect(api.get('/api/streams/counted')).rejects.toMatchObject({ status: 404 });
 });
 
 describe('the OpenAPI description', () => {

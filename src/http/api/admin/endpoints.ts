@@ -8,6 +8,7 @@ import { groupEndpoints } from './groups.ts';
 import { raftEndpoints } from './raft.ts';
 import { recoveryEndpoints } from './recovery.ts';
 import { replicaEndpoints } from './replicas.ts';
+import { streamsEndpoints } from './streams.ts';
 import { topicEndpoints } from './topics.ts';
 import { transactionEndpoints } from './transactions.ts';
 
@@ -16,6 +17,7 @@ export const adminEndpoints: readonly Endpoint[] = [
   ...configEndpoints,
   ...groupEndpoints,
   ...transactionEndpoints,
+  ...streamsEndpoints,
   ...clusterEndpoints,
   ...replicaEndpoints,
   ...recoveryEndpoints,

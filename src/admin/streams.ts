@@ -1,0 +1,123 @@
+/** Lists, describes and resets streams applications, from what they keep in the cluster. */
+import { FlotillaError } from '../base/errors.ts';
+import { quoted } from '../base/format-value.ts';
+import {
+  type InstanceReport,
+  MANIFEST_KEY,
+  type Manifest,
+  parseManifest,
+  type StreamsDescription,
+  type StreamsSummary,
+  streamsNames,
+} from '../base/streams-state.ts';
+import type { Client, GroupMember } from '../client/index.ts';
+import { readStable } from './committed-records.ts';
+
+/** Each instance reports at least every 5 s and at most twice a second, so these many records have a report of each. */
+const REPORTS_PER_INSTANCE = 12;
+const decoder = new TextDecoder();
+
+function unless<Absent>(code: string, absent: Absent): (error: unknown) => Absent {
+  return (error) => {
+    if (error instanceof FlotillaError && error.code === code) return absent;
+    throw error;
+  };
+}
+
+/** Returns the newest manifest as JSON, with its offset. The topology topic must exist. */
+export async function readManifest(client: Client, application: string, signal: AbortSignal) {
+  let newest: { readonly manifest: string; readonly version: number } | undefined;
+  await readStable(client, { topic: streamsNames.topology(application), partition: 0, from: 0, signal }, ({ key, value, offset }) => {
+    if (key !== null && value !== null && decoder.decode(key) === MANIFEST_KEY)
+      newest = { manifest: decoder.decode(value), version: offset };
+  });
+  return newest;
+}
+
+/** Returns the names for which a topic looks like an application's topology topic. */
+async function candidates(client: Client, signal: AbortSignal): Promise<string[]> {
+  const suffix = streamsNames.topology('');
+  const topics = await client.admin.listTopics({ signal });
+  const found = topics.filter(
+    ({ name, partitions, configs }) => name.endsWith(suffix) && partitions.length === 1 && configs['cleanup.policy'] === 'compact',
+  );
+  return found.map(({ name }) => name.slice(0, -suffix.length)).sort();
+}
+
+async function manifestOf(client: Client, name: string, signal: AbortSignal): Promise<Manifest | undefined> {
+  const stored = await readManifest(client, name, signal);
+  return stored && parseManifest(stored.manifest);
+}
+
+async function findManifest(client: Client, name: string, signal: AbortSignal): Promise<Manifest> {
+  const manifest = (await candidates(client, signal)).includes(name) ? await manifestOf(client, name, signal) : undefined;
+  if (manifest !== undefined) return manifest;
+  throw new FlotillaError('GROUP_ID_NOT_FOUND', `There is no streams application ${quoted(name)}.`);
+}
+
+function membersOf(client: Client, name: string, signal: AbortSignal): Promise<readonly GroupMember[]> {
+  return client.admin.groups
+    .describe(streamsNames.instances(name), { signal })
+    .then(({ members }) => members, unless('GROUP_ID_NOT_FOUND', []));
+}
+
+/** Leaves out the applications whose topics the caller may not read. */
+export async function listStreams(client: Client, signal: AbortSignal): Promise<StreamsSummary[]> {
+  const summaries: StreamsSummary[] = [];
+  for (const name of await candidates(client, signal)) {
+    const manifest = await manifestOf(client, name, signal).catch(unless('TOPIC_AUTHORIZATION_FAILED', undefined));
+    if (manifest === undefined) continue;
+    const { topology: _, reports: __, ...summary } = await describe(client, name, manifest, signal);
+    summaries.push(summary);
+  }
+  return summaries;
+}
+
+/** @throws FlotillaError GROUP_ID_NOT_FOUND */
+export async function describeStreams(client: Client, name: string, signal: AbortSignal): Promise<StreamsDescription> {
+  return describe(client, name, await findManifest(client, name, signal), signal);
+}
+
+async function describe(client: Client, name: string, topology: Manifest, signal: AbortSignal): Promise<StreamsDescription> {
+  const members = await membersOf(client, name, signal);
+  const newest = new Map<string, string>();
+  if (members.length > 0) {
+    const place = { topic: streamsNames.status(name), partition: 0 };
+    const [end = 0] = await client.admin.listOffsets([{ ...place, at: 'end' }], { signal });
+    await readStable(client, { ...place, from: Math.max(0, end - REPORTS_PER_INSTANCE * members.length), signal }, ({ key, value }) => {
+      if (key !== null && value !== null) newest.set(decoder.decode(key), decoder.decode(value));
+    });
+  }
+  const reports = members.flatMap(({ clientId, host }) => {
+    const report = newest.get(clientId);
+    return report === undefined ? [] : { ...(JSON.parse(report) as InstanceReport), host };
+  });
+  const running = reports.flatMap(({ tasks }) => tasks.filter(({ state }) => state === 'running'));
+  const tasks = topology.pieces.reduce((sum, { partitions }) => sum + partitions, 0);
+  const state = members.length === 0 ? 'stopped' : new Set(running.map(({ task }) => task)).size < tasks ? 'starting' : 'running';
+  const recordsPerSecond = running.reduce((sum, task) => sum + task.recordsPerSecond, 0);
+  const lag = running.reduce((sum, task) => sum + (task.lag ?? 0), 0);
+  return { name, state, instances: members.length, tasks, recordsPerSecond, lag, topology, reports };
+}
+
+/**
+ * Deletes an application's offsets and its own topics, and returns the names of those. If it is interrupted, run it again.
+ * @throws FlotillaError GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP (an instance is running)
+ */
+export async function resetStreams(client: Client, name: string, signal: AbortSignal, { dryRun = false } = {}): Promise<string[]> {
+  const { stores, repartitions } = await findManifest(client, name, signal);
+  const { length } = await membersOf(client, name, signal);
+  if (length > 0)
+    throw new FlotillaError('NON_EMPTY_GROUP', `${name} has ${length === 1 ? 'an instance' : `${length} instances`}. Stop them first.`);
+  const changelogs = Object.keys(stores).map((store) => streamsNames.changelog(name, store));
+  // The topology goes last, because it names the others.
+  const topics = [...changelogs, ...Object.keys(repartitions), streamsNames.status(name), streamsNames.topology(name)];
+  // The application may write its own manifest, and must not make an operator delete the topics of others with it.
+  const own = topics.filter((topic) => topic.startsWith(`${name}-`));
+  if (dryRun) return own;
+  // The offsets go first. An instance refuses state without offsets, but would silently take offsets without state.
+  for (const group of [name, streamsNames.instances(name)])
+    await client.admin.groups.delete(group, { signal }).catch(unless('GROUP_ID_NOT_FOUND', undefined));
+  for (const topic of own) await client.admin.deleteTopic(topic, { signal }).catch(unless('UNKNOWN_TOPIC_OR_PARTITION', undefined));
+  return own;
+}

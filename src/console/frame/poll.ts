@@ -1,0 +1,38 @@
+/** Data that has no live feed. */
+import { useEffect, useState } from 'preact/hooks';
+import { ApiError, asError } from './api.ts';
+import { changes, type Loading } from './load.ts';
+import { useStore } from './store.ts';
+
+/** Workers write their counts this often. */
+const POLL_MS = 2_000;
+
+/** Loads again and again while the tab is visible. After a failure that may pass, it returns the last data with the error. */
+export function usePolled<T>(load: (signal: AbortSignal, last: T | undefined) => Promise<T>): Loading<T> {
+  const [state, setState] = useState<Loading<T>>({});
+  useEffect(() => {
+    const leaving = new AbortController();
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    let data = state.data;
+    const poll = async (isFirst = false) => {
+      if (isFirst || !document.hidden) {
+        let error: Error | undefined;
+        try {
+          data = await load(leaving.signal, data);
+        } catch (thrown) {
+          error = asError(thrown);
+          if (error instanceof ApiError && (error.status === 403 || error.status === 404)) data = undefined;
+        }
+        if (leaving.signal.aborted) return;
+        setState({ data, error });
+      }
+      timer = setTimeout(poll, POLL_MS);
+    };
+    void poll(true);
+    return () => {
+      leaving.abort();
+      clearTimeout(timer);
+    };
+  }, [useStore(changes)]);
+  return state;
+}

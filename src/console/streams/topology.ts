@@ -1,0 +1,73 @@
+/** Draws a topology. Each topic that is read shows the rate and the lag of its tasks. */
+import { h } from 'preact';
+import type { StreamsDescription } from '../../base/streams-state.ts';
+import { compact, rate } from '../parts/format.ts';
+import { type Box, boxesOf } from './layout.ts';
+
+const [WIDTH, HEIGHT, COLUMN, ROW, MARGIN] = [200, 44, 224, 72, 4];
+const MAX_CHARS = 27;
+
+const leftOf = ({ column }: Box) => MARGIN + column * COLUMN;
+const topOf = ({ row }: Box) => MARGIN + row * ROW;
+const shortened = (text: string) => (text.length > MAX_CHARS ? `${text.slice(0, 10)}…${text.slice(11 - MAX_CHARS)}` : text);
+
+/** The line goes straight down, and bends only in the last gap. */
+function line(from: Box, to: Box, isLookup: boolean) {
+  const [x1, x2, y2] = [leftOf(from) + WIDTH / 2, leftOf(to) + WIDTH / 2, topOf(to)];
+  const [bend, middle] = [y2 - (ROW - HEIGHT), y2 - (ROW - HEIGHT) / 2];
+  return h('path', {
+    class: isLookup ? 'lookup' : undefined,
+    d: `M${x1} ${topOf(from) + HEIGHT}V${bend}C${x1} ${middle} ${x2} ${middle} ${x2} ${y2}`,
+  });
+}
+
+function textsOf(
+  { step: { kind, name, topic = '' } }: Box,
+  { name: application, topology, reports }: StreamsDescription,
+): [string, string] {
+  if (kind === 'to') return [topic, 'output'];
+  if (kind !== 'source') return name === undefined ? [kind, ''] : [name, topic === '' ? kind : `${kind} with ${topic}`];
+  const piece = topology.pieces.find(({ inputs }) => inputs.includes(topic));
+  const tasks = reports
+    .flatMap((report) => report.tasks)
+    .filter(({ task, state }) => state === 'running' && task.startsWith(`${piece?.name}/`));
+  const inputs = tasks.flatMap((task) => task.inputs.filter((input) => input.topic === topic));
+  const [perSecond, lag] = [
+    inputs.reduce((sum, each) => sum + each.recordsPerSecond, 0),
+    inputs.reduce((sum, each) => sum + (each.lag ?? 0), 0),
+  ];
+  const title = Object.hasOwn(topology.repartitions, topic) ? topic.slice(application.length + 1) : topic;
+  return [title, inputs.length === 0 ? 'not being read' : `${rate(perSecond)}, ${compact(lag)} behind`];
+}
+
+function box(each: Box, application: StreamsDescription) {
+  const { kind, name = '' } = each.step;
+  const [title, detail] = textsOf(each, application);
+  const isTopic = kind === 'source' || kind === 'to';
+  const look = isTopic ? 'topic' : Object.hasOwn(application.topology.stores, name) ? 'stored' : undefined;
+  return h(
+    'g',
+    { class: look, transform: `translate(${leftOf(each)} ${topOf(each)})` },
+    h('title', null, [title, look === 'stored' ? application.topology.stores[name]?.layout : detail].filter(Boolean).join(': ')),
+    h('rect', { width: WIDTH, height: HEIGHT, rx: isTopic ? HEIGHT / 2 : 6 }),
+    h('text', { x: WIDTH / 2, y: detail === '' ? 27 : 19 }, shortened(title)),
+    h('text', { x: WIDTH / 2, y: 35, class: 'detail' }, shortened(detail)),
+  );
+}
+
+export function Topology({ application }: { readonly application: StreamsDescription }) {
+  const boxes = boxesOf(application.topology);
+  const width = Math.max(0, ...boxes.map(leftOf)) + WIDTH + MARGIN;
+  const height = Math.max(0, ...boxes.map(topOf)) + HEIGHT + MARGIN;
+  const lines = boxes.flatMap((to) => [
+    ...to.parents.map((from) => line(from, to, false)),
+    ...to.tables.map((from) => line(from, to, true)),
+  ]);
+  const drawing = h(
+    'svg',
+    { width, height },
+    lines,
+    boxes.map((each) => box(each, application)),
+  );
+  return h('div', { class: 'topology', role: 'group', 'aria-label': 'Topology', tabIndex: 0 }, drawing);
+}

@@ -1,0 +1,93 @@
+/** The local state of a streams instance, in one LevelDB. */
+import { mkdir } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { Level } from 'level';
+
+type Range = { readonly from: string; readonly to: string };
+type Database = Level<string, string>;
+/** Makes the error for a failure in this directory. */
+type ErrorOf = (directory: string, cause: unknown) => Error;
+
+/** How many instances can share a directory. */
+const MAX_INSTANCES = 256;
+const KEY_AS_BYTES = { keyEncoding: 'buffer', valueEncoding: 'utf8' } as const;
+
+/**
+ * Opens the first numbered folder of `directory` that no other instance holds. A damaged one is deleted, because it is only a copy.
+ * `memoryBytes` is for LevelDB's block cache and its two write buffers.
+ */
+export async function openStreamsDisk(directory: string, memoryBytes: number, errorOf: ErrorOf): Promise<StreamsDisk> {
+  const third = Math.floor(memoryBytes / 3);
+  const open = async (path: string): Promise<Database> => {
+    const level = new Level<string, string>(path, { cacheSize: third, writeBufferSize: third });
+    await level.open();
+    return level;
+  };
+  try {
+    await mkdir(directory, { recursive: true, mode: 0o700 });
+    for (let number = 0; number < MAX_INSTANCES; number++) {
+      const path = resolve(join(directory, String(number)));
+      const level = await open(path).catch(async (error: Error) => {
+        const { code } = Object(error.cause) as { readonly code?: string };
+        if (code === 'LEVEL_LOCKED') return undefined;
+        if (code !== 'LEVEL_CORRUPTION') throw error.cause ?? error;
+        await (Level as unknown as { destroy(path: string): Promise<void> }).destroy(path);
+        return open(path);
+      });
+      if (level !== undefined) return new StreamsDisk(level, (cause) => errorOf(path, cause));
+    }
+    throw new Error(`${MAX_INSTANCES} other instances are using it.`);
+  } catch (cause) {
+    throw errorOf(directory, cause);
+  }
+}
+
+/** See StateDisk in src/streams. */
+class StreamsDisk {
+  readonly #level: Database;
+  readonly #fail: (cause: unknown) => never;
+
+  constructor(level: Database, errorOf: (cause: unknown) => Error) {
+    this.#level = level;
+    this.#fail = (cause) => {
+      throw errorOf(cause);
+    };
+  }
+
+  get(key: string): string | undefined {
+    try {
+      // classic-level 3.0 cuts a long text key off when a character of several bytes lies across the end of its buffer.
+      return this.#level.getSync<Buffer, string>(Buffer.from(key), KEY_AS_BYTES);
+    } catch (cause) {
+      return this.#fail(cause);
+    }
+  }
+
+  async range({ from, to }: Range, limit: number): Promise<[string, string][]> {
+    return this.#guard(() => this.#level.iterator({ gte: from, lt: to, limit }).all());
+  }
+
+  /** It syncs, because after a power cut LevelDB may otherwise have a later batch and lack an earlier one. */
+  async write(changes: Iterable<readonly [key: string, value: string | null]>): Promise<void> {
+    const operations = Array.from(changes, ([key, value]) =>
+      value === null ? { type: 'del' as const, key } : { type: 'put' as const, key, value },
+    );
+    await this.#guard(() => this.#level.batch(operations, { sync: true }));
+  }
+
+  clear({ from, to }: Range): Promise<void> {
+    return this.#guard(() => this.#level.clear({ gte: from, lt: to }));
+  }
+
+  close(): Promise<void> {
+    return this.#guard(() => this.#level.close());
+  }
+
+  async #guard<Result>(work: () => Promise<Result>): Promise<Result> {
+    try {
+      return await work();
+    } catch (cause) {
+      return this.#fail(cause);
+    }
+  }
+}

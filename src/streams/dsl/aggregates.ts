@@ -1,0 +1,136 @@
+/** The steps that group and aggregate. */
+import { formatValue } from '../../base/format-value.ts';
+import { type Aggregator, type Fold, type GroupChange, StreamAggregate, TableAggregate } from '../operators/aggregate.ts';
+import { SessionAggregate } from '../operators/sessions.ts';
+import { SlidingAggregate } from '../operators/sliding-windows.ts';
+import { attempt } from '../operators/table.ts';
+import { TimeWindowAggregate } from '../operators/time-windows.ts';
+import type { WindowShape } from '../operators/window-table.ts';
+import { computedKeys, windowedKeys } from '../state/keys.ts';
+import { type Codec, copyOf } from '../state/values.ts';
+import { itemOf } from '../topology/item.ts';
+import type { Operator, Step } from '../topology/node.ts';
+import { invalid, millisecondsOf } from '../topology/quantities.ts';
+import { copartitioned } from './copartition.ts';
+import { checkFunction, checkOptions, type Flow, storesBehind, type TableFlow } from './graph.ts';
+import { expiryOf, type Options } from './stateful.ts';
+import type { UserFunction } from './stateless.ts';
+import { codecOf, repartition } from './topics.ts';
+import type { Windows } from './windows.ts';
+
+/** A stream that is grouped by its keys. `values` writes its records if they must be repartitioned. */
+export interface Group {
+  readonly flow: Flow;
+  readonly values: Codec;
+}
+
+/** What `count`, `reduce` and `aggregate` differ in. */
+export interface Folding {
+  readonly kind: string;
+  readonly options: Options;
+  /** The options that belong to this method. */
+  readonly known: readonly string[];
+  aggregatorOf(values: Codec): Aggregator;
+}
+
+const sum: Fold = (a, b) => (a as number) + (b as number);
+const COUNTER: Aggregator = {
+  initial: () => 0,
+  adders: [(count) => sum(count, 1, null)],
+  subtract: (count) => sum(count, -1, null),
+  merge: sum,
+};
+
+export function counting(options: Options): Folding {
+  return { kind: 'count', options, known: [], aggregatorOf: () => COUNTER };
+}
+
+export function reducing(reducer: Fold, options: Options): Folding {
+  checkFunction(reducer, 'reduce');
+  const aggregatorOf = (values: Codec): Aggregator => {
+    // The first value may begin several windows, and the reducer may change each of them in place.
+    const add: Fold = (aggregate, value, key) => (aggregate === null ? copyOf(values, value) : reducer(aggregate, value, key));
+    return { initial: () => null, adders: [add], merge: add };
+  };
+  return { kind: 'reduce', options, known: ['value'], aggregatorOf };
+}
+
+/** `needed` names the functions that the options must have besides `initial`. A cogroup brings its own adders. */
+export function aggregating(options: Options, needed: readonly string[], adders?: readonly Fold[]): Folding {
+  const given = (name: string) => checkFunction(options?.[name], `The option '${name}' of aggregate`) as Fold;
+  const { add, merge, subtract } = Object.fromEntries(needed.map((name) => [name, given(name)]));
+  const aggregator = { initial: given('initial') as () => unknown, adders: adders ?? [add as Fold], merge, subtract };
+  return { kind: 'aggregate', options, known: ['initial', 'value', ...needed], aggregatorOf: () => aggregator };
+}
+
+export function aggregate(groups: readonly [Group, ...Group[]], given: unknown, windows: Windows | undefined, folding: Folding): TableFlow {
+  const { graph } = groups[0].flow;
+  const { kind } = folding;
+  const name = graph.claim(given, kind);
+  const options = checkOptions(folding.options, [...folding.known, ...(windows === undefined ? ['ttl'] : ['emit', 'retention'])], kind);
+  const sides = groups.map((group, at) => ({ ...group, name: at === 0 ? name : `${name}-${at + 1}`, needsKey: true }));
+  const { keys, parents, checked } = copartitioned(sides);
+  const values = codecOf(options['value']);
+  const aggregator = folding.aggregatorOf(values);
+  if (windows === undefined) {
+    const { ttlMs, layout } = expiryOf(options['ttl'], kind);
+    const create = checked((step) => new StreamAggregate(step, { keys, values, ttlMs }, aggregator));
+    return { graph, keys, stored: { values }, node: graph.add({ kind, name, parents, layout, create }) };
+  }
+  const { emit = 'updates', retention = 0 } = options;
+  if (emit !== 'updates' && emit !== 'final') throw invalid(`emit must be 'updates' or 'final', not ${formatValue(emit)}.`);
+  const shape = { keys, values, aggregator, isFinal: emit === 'final', retentionMs: millisecondsOf(retention, 'retention') };
+  const create = checked((step) => windowOperator(step, shape, windows));
+  const node = graph.add({ kind, name, parents, layout: `${kind} in ${describe(windows)}`, create });
+  return { graph, node, keys: windowedKeys(keys), stored: { values, windowKeys: keys } };
+}
+
+function windowOperator(step: Step, shape: WindowShape, windows: Windows): Operator {
+  if (windows.type === 'time') return new TimeWindowAggregate(step, shape, windows);
+  return windows.type === 'session' ? new SessionAggregate(step, shape, windows) : new SlidingAggregate(step, shape, windows);
+}
+
+/** The grace is part of it, because each open window is queued for the time at which it closes. */
+function describe(windows: Windows): string {
+  const grace = `a grace of ${windows.graceMs} ms`;
+  if (windows.type === 'session') return `sessions with a gap of ${windows.gapMs} ms and ${grace}`;
+  if (windows.type === 'sliding') return `sliding windows of ${windows.sizeMs} ms with ${grace}`;
+  return `windows of ${windows.sizeMs} ms every ${windows.advanceMs} ms with ${grace}`;
+}
+
+export function checkWindows(windows: unknown): Windows {
+  if (['time', 'session', 'sliding'].includes(Object(windows).type)) return windows as Windows;
+  throw invalid(`window needs tumbling(), hopping(), sliding() or session(), not ${formatValue(windows)}.`);
+}
+
+/** A {@link GroupChange} is the JSON of its two texts. */
+function groupChanges(values: Codec): Codec {
+  return {
+    encode: (change) => JSON.stringify((change as GroupChange).map((value) => (value === null ? null : values.encode(value)))),
+    decode: (text) => (JSON.parse(text) as (string | null)[]).map((part) => (part === null ? null : values.decode(part))),
+  };
+}
+
+export function aggregateTable(table: TableFlow, select: UserFunction, rows: Codec, given: unknown, folding: Folding): TableFlow {
+  const { graph } = table;
+  const { kind } = folding;
+  const name = graph.claim(given, kind);
+  const values = codecOf(checkOptions(folding.options, folding.known, kind)['value']);
+  const regroup = (step: Step): Operator => ({
+    process(item) {
+      if (item.kind !== 'update') return;
+      const { key, value, old, timestamp, headers } = item;
+      const from = old === null ? null : attempt(step, () => select(old, key));
+      const to = value === null ? null : attempt(step, () => select(value, key), item);
+      const send = (group: unknown, moved: GroupChange) => step.forward(itemOf(group, undefined, moved, timestamp, headers));
+      if (from !== null && to !== null && computedKeys.idOf(from) === computedKeys.idOf(to)) return send(to, [old, value]);
+      if (from !== null) send(from, [old, null]);
+      if (to !== null) send(to, [null, value]);
+    },
+  });
+  const changes = { graph, keys: undefined, node: graph.add({ kind: 'groupBy', parents: [table.node], usesOld: true, create: regroup }) };
+  const { node: parent, keys } = repartition(changes, name, { keys: computedKeys, values: groupChanges(rows) });
+  const create = (step: Step) => new TableAggregate(step, { keys, values }, folding.aggregatorOf(values), rows);
+  const node = graph.add({ kind, name, parents: [parent], layout: `${kind} of a table`, mirrors: storesBehind(table.node), create });
+  return { graph, keys, stored: { values }, node };
+}

@@ -1,0 +1,56 @@
+/** Brings the inputs of one step into the same partitions, with their keys written the same way. */
+
+import { FlotillaError } from '../../base/errors.ts';
+import { computedKeys, type KeyFormat } from '../state/keys.ts';
+import type { Codec } from '../state/values.ts';
+import type { Item } from '../topology/item.ts';
+import type { Node, Operator, Step } from '../topology/node.ts';
+import type { Flow } from './graph.ts';
+import { byKey } from './topics.ts';
+
+export interface Side {
+  readonly flow: Flow;
+  /** These are used if the side must be repartitioned. */
+  readonly name: string;
+  readonly values: Codec;
+  readonly needsKey: boolean;
+}
+
+export interface Copartitioned {
+  readonly keys: KeyFormat;
+  readonly parents: readonly Node[];
+  /** Wraps the step's operator, so that it stops the task if two inputs write the same key differently. */
+  checked(create: (step: Step) => Operator): (step: Step) => Operator;
+}
+
+/** A side whose keys were changed, or surely differ, takes the format of `given`, or else that of the first side that has one. */
+export function copartitioned(sides: readonly Side[], given?: KeyFormat): Copartitioned {
+  const keys = given ?? sides.find(({ flow }) => flow.keys !== undefined)?.flow.keys ?? computedKeys;
+  const flows = sides.map(({ flow, name, values, needsKey }) =>
+    byKey(flow.keys?.isText === keys.isText ? flow : { ...flow, keys: undefined }, name, { keys, values, needsKey }),
+  );
+  const checked: Copartitioned['checked'] = (create) => (step) => {
+    const operator = create(step);
+    // Two calls of `json()` give two serdes, so only a key can show whether they agree.
+    const unchecked = new Set(flows.flatMap((flow, input) => (flow.keys === keys || keys.isText ? [] : input)));
+    if (unchecked.size === 0) return operator;
+    const process = operator.process.bind(operator);
+    operator.process = (item, input) => {
+      if (unchecked.size > 0 && item.id !== undefined && unchecked.delete(input)) checkKey(step, keys, flows[input]?.keys ?? keys, item);
+      process(item, input);
+    };
+    return operator;
+  };
+  return { keys, parents: flows.map(({ node }) => node), checked };
+}
+
+function checkKey({ name }: Step, keys: KeyFormat, own: KeyFormat, { key }: Item): void {
+  let cause: unknown;
+  try {
+    if (keys.idOf(key) === own.idOf(key)) return;
+  } catch (error) {
+    cause = error;
+  }
+  const message = `The inputs of the step '${name}' have serdes that write the same key differently, so their records would never meet. Give the tables among them the option repartition, or put selectKey((_, key) => key) before one stream.`;
+  throw new FlotillaError('STREAMS_INVALID_TOPOLOGY', message, { cause });
+}

@@ -1,0 +1,117 @@
+/** The steps that join. */
+import { type ForeignId, Publisher, Resolver, subscriber } from '../operators/foreign-key-join.ts';
+import { delayed, lookupJoin } from '../operators/lookup-join.ts';
+import { type Joiner, type JoinType, StreamJoin } from '../operators/stream-join.ts';
+import { TableJoin } from '../operators/table-join.ts';
+import { structuredValues } from '../state/values.ts';
+import type { Item } from '../topology/item.ts';
+import type { Step } from '../topology/node.ts';
+import { invalid, millisecondsOf } from '../topology/quantities.ts';
+import { copartitioned } from './copartition.ts';
+import { checkFunction, checkOptions, type Flow, type GlobalFlow, storesBehind, type TableFlow } from './graph.ts';
+import { type Options, rekeyed } from './stateful.ts';
+import type { UserFunction } from './stateless.ts';
+import { codecOf, repartition } from './topics.ts';
+
+/** The arguments that all joins share. */
+export interface Join {
+  readonly type: JoinType;
+  /** The method's name. */
+  readonly kind: string;
+  readonly name: string;
+  readonly joiner: Joiner;
+  readonly options: Options;
+}
+
+export function joinStreams(left: Flow, right: Flow, { type, kind, name, joiner, options }: Join): Flow {
+  const read = checkOptions(options, ['within', 'grace', 'left', 'right'], kind);
+  const { within } = read;
+  const { before, after } =
+    typeof within === 'object' && within !== null ? (within as NonNullable<Options>) : { before: within, after: within };
+  const [beforeMs, afterMs] = [before, after].map((span) => millisecondsOf(span, `The option 'within' of ${kind}`)) as [number, number];
+  const graceMs = millisecondsOf(read['grace'], `The option 'grace' of ${kind}`);
+  const values = [codecOf(read['left']), codecOf(read['right'])] as const;
+  const { keys, parents, checked } = copartitioned([
+    { flow: left, name: `${name}-left`, values: values[0], needsKey: type === 'inner' },
+    { flow: right, name: `${name}-right`, values: values[1], needsKey: type !== 'outer' },
+  ]);
+  const layout = `${type} join of streams from ${beforeMs} ms before to ${afterMs} ms after, with a grace of ${graceMs} ms`;
+  const create = checked((step) => new StreamJoin(step, { type, keys, values, beforeMs, afterMs, graceMs, joiner }));
+  return { graph: left.graph, keys, node: left.graph.add({ kind, name, parents, layout, create }) };
+}
+
+export function joinTable(stream: Flow, table: TableFlow, { type, kind, name, joiner, options }: Join): Flow {
+  const { grace, value } = checkOptions(options, ['grace', 'value'], kind);
+  const graceMs = grace === undefined ? undefined : millisecondsOf(grace, `The option 'grace' of ${kind}`);
+  if (graceMs !== undefined && graceMs >= (table.historyMs ?? 0))
+    throw invalid(`The join '${name}' has a grace, so its table needs a history that is longer than the grace.`);
+  const values = codecOf(value);
+  const { keys, parents, checked } = copartitioned([{ flow: stream, name, values, needsKey: type === 'inner' }], table.keys);
+  const create = checked((step) => {
+    const read = step.readerOf(table.node);
+    const lookUp = ({ id, key, timestamp }: Item) => (id === undefined ? undefined : read(id, key, timestamp)?.value);
+    const join = lookupJoin(step, { isLeft: type === 'left', joiner, lookUp });
+    return graceMs === undefined ? join : delayed(step, join, graceMs, keys, values);
+  });
+  const state = graceMs === undefined ? {} : { layout: 'records that wait for a table' };
+  return { graph: stream.graph, keys, node: stream.graph.add({ kind, name, parents, tables: [table.node], ...state, create }) };
+}
+
+export function joinGlobal({ graph, node: parent, keys }: Flow, table: GlobalFlow, { type, kind, name, joiner, options }: Join): Flow {
+  if (table.graph !== graph) throw invalid('A global table of another application cannot be used. Read its topic.');
+  const on = checkFunction(checkOptions(options, ['on'], kind)['on'], `The option 'on' of ${kind}`) as UserFunction;
+  const create = (step: Step) => {
+    const lookUp = ({ key, value }: Item) => {
+      const rowKey = on(value, key) ?? null;
+      const text = rowKey === null ? undefined : step.globalText(table.name, table.keys.idOf(rowKey));
+      return text === undefined ? undefined : table.values.decode(text);
+    };
+    return lookupJoin(step, { isLeft: type === 'left', joiner, lookUp });
+  };
+  return { graph, keys, node: graph.add({ kind, name, parents: [parent], global: table.name, create }) };
+}
+
+export function joinTables(first: TableFlow, second: TableFlow, join: Join): TableFlow {
+  const { type, kind, name, joiner } = join;
+  const { on, value } = checkOptions(join.options, type === 'outer' ? ['value'] : ['value', 'on'], kind);
+  if (on !== undefined) return joinByForeignKey(first, second, join, checkFunction(on, `The option 'on' of ${kind}`) as UserFunction);
+  const values = codecOf(value);
+  // A table whose keys are computed is written again with the other's serde.
+  const differ = first.keys.isText !== second.keys.isText;
+  const left = differ && first.keys.isText ? rekeyed(first, `${name}-left`, second.keys) : first;
+  const right = differ && second.keys.isText ? rekeyed(second, `${name}-right`, first.keys) : second;
+  const { keys, parents, checked } = copartitioned([left, right].map((flow) => ({ flow, name, values, needsKey: true })));
+  const create = checked((step) => {
+    return new TableJoin(step, { keys, values, type, joiner, readers: [step.readerOf(left.node), step.readerOf(right.node)] });
+  });
+  const node = left.graph.add({ kind, name, parents, layout: `${type} join of tables`, mirrors: parents.flatMap(storesBehind), create });
+  return { graph: left.graph, keys, stored: { values }, node };
+}
+
+function joinByForeignKey(left: TableFlow, right: TableFlow, { type, kind, name, joiner, options }: Join, on: UserFunction): TableFlow {
+  const { graph, keys } = left;
+  const values = codecOf(options?.['value']);
+  const rightValues = structuredValues;
+  const foreignId: ForeignId = (value, key) => {
+    const foreignKey = value === null ? null : (on(value, key) ?? null);
+    return foreignKey === null ? null : right.keys.idOf(foreignKey);
+  };
+  const subscribing = graph.add({ kind: 'subscribe', parents: [left.node], usesOld: true, create: (step) => subscriber(step, foreignId) });
+  const subscriptions = repartition({ graph, node: subscribing, keys: right.keys }, `${name}-subscriptions`, {
+    keys: right.keys,
+    values: structuredValues,
+  });
+  const publishing = graph.add({
+    kind: 'publish',
+    name: graph.claim(`${name}-subscribers`, kind),
+    parents: [subscriptions.node, right.node],
+    layout: 'subscribers of a foreign key',
+    create: (step) => new Publisher(step, step.readerOf(right.node), rightValues),
+  });
+  const answers = repartition({ graph, node: publishing, keys }, `${name}-answers`, { keys, values: structuredValues });
+  const create = (step: Step) =>
+    new Resolver(step, { keys, values, isLeft: type === 'left', left: step.readerOf(left.node), rightValues, foreignId, joiner });
+  const layout = `${type} join by a foreign key`;
+  const node = graph.add({ kind, name, parents: [answers.node, left.node], layout, mirrors: storesBehind(left.node), create });
+  return { graph, keys, stored: { values }, node };
+}

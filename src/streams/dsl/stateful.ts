@@ -1,0 +1,105 @@
+/** The steps that keep tables, hold changes back, call services, or run the user's processor. */
+import { AsyncMap, type AsyncShape } from '../operators/async-map.ts';
+import { type ProcessorSetup, UserProcessor } from '../operators/processor.ts';
+import { Suppress } from '../operators/suppress.ts';
+import { LatestTable } from '../operators/table.ts';
+import { VersionedTable } from '../operators/versioned.ts';
+import { binaryOf } from '../state/binary.ts';
+import { computedKeys, type KeyFormat } from '../state/keys.ts';
+import { type Codec, structuredValues, valuesOf } from '../state/values.ts';
+import { type Step, topicMirror } from '../topology/node.ts';
+import { countOf, invalid, millisecondsOf } from '../topology/quantities.ts';
+import { checkFunction, checkOptions, type Flow, type Graph, storesBehind, type TableFlow } from './graph.ts';
+import { toStream } from './stateless.ts';
+import { byKey, checkTopic, codecOf, readTopic, repartition, type TimeOf } from './topics.ts';
+
+export type Options = Readonly<Record<string, unknown>> | undefined;
+
+const DEFAULT_CONCURRENCY = 16;
+const DEFAULT_TIMEOUT = '30s';
+
+/** Rows that were written without a time to live are in no queue, so turning it on or off changes the layout. */
+export function expiryOf(ttl: unknown, layout: string): { readonly ttlMs: number | undefined; readonly layout: string } {
+  return ttl === undefined ? { ttlMs: undefined, layout } : { ttlMs: millisecondsOf(ttl, 'ttl', 1), layout: `${layout} with a ttl` };
+}
+
+interface TableShape {
+  readonly values: Codec;
+  /** True if the store keeps the bytes of the record that is being processed. */
+  readonly isRaw: boolean;
+  readonly mirrors: readonly string[];
+}
+
+function tableOf(flow: Flow, name: string, { values, isRaw, mirrors }: TableShape, { ttl, history }: NonNullable<Options>): TableFlow {
+  if (ttl !== undefined && history !== undefined) throw invalid(`The table '${name}' can have a ttl or a history, but not both.`);
+  const { graph, node: parent, keys } = byKey(flow, name, { keys: computedKeys, values, needsKey: true });
+  const historyMs = history === undefined ? undefined : millisecondsOf(history, 'history');
+  const { ttlMs, layout } = expiryOf(ttl, historyMs === undefined ? 'table' : `table with a history of ${historyMs} ms`);
+  const create = (step: Step) => {
+    const textOf = isRaw ? () => (step.origin?.value ? binaryOf(step.origin.value) : undefined) : undefined;
+    return historyMs === undefined
+      ? new LatestTable(step, { keys, values, ttlMs }, textOf)
+      : new VersionedTable(step, values, historyMs, textOf);
+  };
+  return {
+    graph,
+    keys,
+    historyMs,
+    stored: { values },
+    node: graph.add({ kind: 'table', name, parents: [parent], layout, mirrors, create }),
+  };
+}
+
+/** The store keeps the topic's own bytes, because a serde's output may not be valid as its input. */
+export function sourceTable(graph: Graph, given: unknown, options: Options): TableFlow {
+  const topic = checkTopic(given, 'from.table');
+  const known = ['name', 'time', 'ttl', 'history', 'repartition'];
+  const { name = topic.name, time, repartition: isRepartitioned = false, ...rest } = checkOptions(options, known, 'from.table');
+  const isRaw = !isRepartitioned && topic.key.registry === undefined && topic.value.registry === undefined;
+  const flow = readTopic(graph, topic, time === undefined ? undefined : (checkFunction(time, 'time') as TimeOf), true);
+  const values = isRaw ? valuesOf(topic.value) : structuredValues;
+  const shape = { values, isRaw, mirrors: [topicMirror(topic.name)] };
+  return tableOf(isRepartitioned ? { ...flow, keys: undefined } : flow, graph.claim(name, 'from.table'), shape, rest);
+}
+
+/** Returns a copy of the table whose keys are written in another format. */
+export function rekeyed(table: TableFlow, name: string, keys: KeyFormat): TableFlow {
+  const values = structuredValues;
+  const flow = repartition(toStream(table), table.graph.claim(name, 'join'), { keys, values });
+  return tableOf(flow, name, { values, isRaw: false, mirrors: storesBehind(table.node) }, {});
+}
+
+export function toTable(flow: Flow, name: unknown, options: Options): TableFlow {
+  const { value, ...rest } = checkOptions(options, ['value', 'ttl', 'history'], 'toTable');
+  return tableOf(flow, flow.graph.claim(name, 'toTable'), { values: codecOf(value), isRaw: false, mirrors: [] }, rest);
+}
+
+export function suppress({ graph, node: parent, keys }: TableFlow, given: unknown, options: Options): TableFlow {
+  const name = graph.claim(given, 'suppress');
+  const { for: limit, maxKeys, value } = checkOptions(options, ['for', 'maxKeys', 'value'], 'suppress');
+  const limitMs = millisecondsOf(limit, "The option 'for' of suppress");
+  const suppression = { limitMs, maxKeys: maxKeys === undefined ? Number.POSITIVE_INFINITY : countOf(maxKeys, 'maxKeys', 1) };
+  const values = codecOf(value);
+  const create = (step: Step) => new Suppress(step, { keys, values }, suppression);
+  return { graph, keys, stored: { values }, node: graph.add({ kind: 'suppress', name, parents: [parent], layout: 'suppression', create }) };
+}
+
+export function mapAsync({ graph, node: parent, keys }: Flow, given: unknown, call: AsyncShape['call'], options: Options): Flow {
+  const name = graph.claim(given, 'mapAsync');
+  if (typeof call !== 'function') checkFunction(call, 'mapAsync');
+  const read = checkOptions(options, ['concurrency', 'timeout', 'value'], 'mapAsync');
+  const concurrency = countOf(read['concurrency'] ?? DEFAULT_CONCURRENCY, 'concurrency', 1);
+  const timeoutMs = millisecondsOf(read['timeout'] ?? DEFAULT_TIMEOUT, 'timeout', 1);
+  const shape = { keys, values: codecOf(read['value']), concurrency, timeoutMs, call };
+  const create = (step: Step) => new AsyncMap(step, shape);
+  return { graph, keys, node: graph.add({ kind: 'mapAsync', name, parents: [parent], layout: 'async calls', create }) };
+}
+
+export function process(flow: Flow, given: unknown, setUp: ProcessorSetup, options: Options): Flow {
+  const { graph } = flow;
+  const name = graph.claim(given, 'process');
+  checkFunction(setUp, 'process');
+  const { node: parent } = byKey(flow, name, { keys: computedKeys, values: codecOf(checkOptions(options, ['value'], 'process')['value']) });
+  const create = (step: Step) => new UserProcessor(step, setUp);
+  return { graph, keys: undefined, node: graph.add({ kind: 'process', name, parents: [parent], layout: 'processor', create }) };
+}

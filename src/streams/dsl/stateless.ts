@@ -1,0 +1,116 @@
+/** The steps without state. */
+
+import { formatValue } from '../../base/format-value.ts';
+import { attempt, rowOf } from '../operators/table.ts';
+import { type Item, itemOf, withKey, withValue } from '../topology/item.ts';
+import type { Operator, Step } from '../topology/node.ts';
+import { checkFunction, type Flow, type TableFlow } from './graph.ts';
+
+export type UserFunction = (value: unknown, key: unknown, ...more: unknown[]) => unknown;
+type Keyed = { readonly key: unknown; readonly value: unknown };
+
+function after(flow: Flow, kind: string, keepsKeys: boolean, create: (step: Step) => Operator['process']): Flow {
+  const node = flow.graph.add({ kind, parents: [flow.node], create: (step) => ({ process: create(step) }) });
+  return { graph: flow.graph, node, keys: keepsKeys ? flow.keys : undefined };
+}
+
+function rekeyed(item: Item, result: unknown): Item {
+  if (typeof result !== 'object' || result === null || !('key' in result && 'value' in result))
+    throw new TypeError(`The function must give { key, value }, not ${formatValue(result)}.`);
+  return withKey(item, (result as Keyed).key, (result as Keyed).value);
+}
+
+/** For each method of a stream that takes one function: whether it keeps the keys, and what it does. */
+const STREAM_STEPS = {
+  filter: [true, (step, keep) => (item) => keep(item.value, item.key) && step.forward(item)],
+  mapValues: [true, (step, map) => (item) => step.forward(withValue(item, map(item.value, item.key)))],
+  map: [false, (step, map) => (item) => step.forward(rekeyed(item, map(item.value, item.key)))],
+  selectKey: [false, (step, select) => (item) => step.forward(withKey(item, select(item.value, item.key), item.value))],
+  flatMapValues: [
+    true,
+    (step, map) => (item) => {
+      for (const value of map(item.value, item.key) as Iterable<unknown>) step.forward(withValue(item, value));
+    },
+  ],
+  flatMap: [
+    false,
+    (step, map) => (item) => {
+      for (const result of map(item.value, item.key) as Iterable<unknown>) step.forward(rekeyed(item, result));
+    },
+  ],
+  peek: [
+    true,
+    (step, look) => (item) => {
+      const { key, value, timestamp, headers } = item;
+      look(value, key, { key, value, timestamp, headers });
+      step.forward(item);
+    },
+  ],
+} satisfies Record<string, [boolean, (step: Step, given: UserFunction) => (item: Item) => unknown]>;
+
+export function transform(flow: Flow, kind: keyof typeof STREAM_STEPS, given: UserFunction): Flow {
+  const [keepsKeys, create] = STREAM_STEPS[kind];
+  checkFunction(given, kind);
+  return after(flow, kind, keepsKeys, (step) => create(step, given));
+}
+
+/** The first node wraps each item with the index of its branch, so that each test runs once. */
+export function split(flow: Flow, tests: readonly UserFunction[]): Flow[] {
+  for (const test of tests) checkFunction(test, 'Each branch of split');
+  const chosen = after(flow, 'split', true, (step) => (item) => {
+    step.forward(withValue(item, [tests.findIndex((test) => test(item.value, item.key)), item]));
+  });
+  return tests.map((_, own) =>
+    after(chosen, 'branch', true, (step) => ({ value }) => {
+      const [branch, item] = value as [number, Item];
+      if (branch === own) step.forward(item);
+    }),
+  );
+}
+
+/** If the streams write their keys with different serdes, the same key may be in different partitions. */
+export function merge([first, ...others]: readonly [Flow, ...Flow[]]): Flow {
+  const keys = others.every((other) => other.keys === first.keys) ? first.keys : undefined;
+  const create = (step: Step) => ({
+    process: (item: Item) => step.forward(keys === undefined ? withKey(item, item.key, item.value) : item),
+  });
+  return {
+    graph: first.graph,
+    keys,
+    node: first.graph.add({ kind: 'merge', parents: [first, ...others].map(({ node }) => node), create }),
+  };
+}
+
+export function toStream(table: TableFlow): Flow {
+  return after(table, 'toStream', true, (step) => (item) => {
+    if (item.kind !== 'expiry') step.forward(item.kind === 'update' ? item : withValue(item, item.value));
+  });
+}
+
+/** A table whose rows are computed from its parent's whenever they are needed. Null means no row. */
+export function derive(table: TableFlow, kind: 'filter' | 'mapValues', given: UserFunction): TableFlow {
+  checkFunction(given, kind);
+  const create = (step: Step): Operator => {
+    const compute = (value: unknown, key: unknown, change?: Item) =>
+      value === null ? null : attempt(step, () => (kind === 'mapValues' ? given(value, key) : given(value, key) ? value : null), change);
+    const parent = step.readerOf(table.node);
+    // In a versioned table a delete is a version, even after another delete.
+    const omitsDeletes = kind === 'filter' && table.historyMs === undefined;
+    return {
+      process(item) {
+        const { key, id, timestamp, headers } = item;
+        const value = compute(item.value, key, item);
+        const old = step.needsOld || (omitsDeletes && value === null) ? compute(item.old, key) : null;
+        if (omitsDeletes && value === null && old === null && item.kind === 'update') return;
+        step.forward(itemOf(key, id, value, timestamp, headers, old, item.kind));
+      },
+      read(id, key, asOf) {
+        const row = parent(id, key, asOf);
+        const value = row === undefined ? null : compute(row.value, key);
+        return row === undefined || value === null ? undefined : rowOf(value, row.timestamp);
+      },
+    };
+  };
+  const node = table.graph.add({ kind, parents: [table.node], usesOld: kind === 'filter', create });
+  return { graph: table.graph, node, keys: table.keys, historyMs: table.historyMs };
+}

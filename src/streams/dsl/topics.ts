@@ -1,0 +1,160 @@
+/** The nodes that read and write topics. */
+import { formatValue } from '../../base/format-value.ts';
+import { partitionForKey, RecordTypeError, type Serde, type Topic } from '../../client/index.ts';
+import { binaryOf, bytesOf, dataOf, textOf } from '../state/binary.ts';
+import { computedKeys, type KeyFormat, serdeKeys } from '../state/keys.ts';
+import { type Codec, structuredValues, valuesOf } from '../state/values.ts';
+import { type Item, itemOf } from '../topology/item.ts';
+import type { Node, Source, SourceRecord, Step } from '../topology/node.ts';
+import { invalid, timestampOf } from '../topology/quantities.ts';
+import type { Flow, GlobalFlow, Graph } from './graph.ts';
+
+export type TimeOf = (value: unknown, key: unknown, timestamp: number) => unknown;
+type Part = 'key' | 'value';
+
+export function checkTopic(given: unknown, method: string): Topic {
+  const { name, key, value } = Object(given) as Partial<Topic>;
+  if (typeof name === 'string' && typeof key?.decode === 'function' && typeof value?.decode === 'function') return given as Topic;
+  throw invalid(`${method} needs a topic from defineTopic, not ${formatValue(given)}.`);
+}
+
+/** Returns the codec for a step's option `value`. */
+export function codecOf(serde: unknown): Codec {
+  const { encode, registry } = Object(serde) as Partial<Serde<unknown>>;
+  if (serde !== undefined && typeof encode !== 'function') throw invalid(`A serde such as json() is needed, not ${formatValue(serde)}.`);
+  if (registry !== undefined) throw invalid("A step's state cannot use the schema registry. Leave the serde out, or pass another.");
+  return valuesOf(serde as Serde<unknown> | undefined);
+}
+
+function registryTopicOf(topic: Topic): Topic | undefined {
+  return topic.key.registry === undefined && topic.value.registry === undefined ? undefined : topic;
+}
+
+function decode(topic: Topic, record: SourceRecord, part: Part): unknown {
+  if (record.decoded !== undefined) return record.decoded[part];
+  try {
+    return topic[part].decode(record[part]);
+  } catch (cause) {
+    throw new RecordTypeError(topic.name, part, cause, ` at offset ${record.offset}`);
+  }
+}
+
+function sourceNode(graph: Graph, source: Source): Node {
+  return graph.add({ kind: 'source', parents: [], source, create: (step) => ({ process: (item) => step.forward(item) }) });
+}
+
+/** In a table, a record may lack its key or its value whatever the topic's types say. */
+export function readTopic(graph: Graph, topic: Topic, timeOf: TimeOf | undefined, isTable: boolean): Flow {
+  // With the registry, the bytes of a key change with its schema's id, so they cannot tell keys apart.
+  const keys = topic.key.registry === undefined ? serdeKeys(topic.key) : undefined;
+  const node = sourceNode(graph, {
+    topic: topic.name,
+    registryTopic: registryTopicOf(topic),
+    isTable,
+    hasOwnTime: timeOf !== undefined,
+    read(record, needsId) {
+      if (isTable && record.key === null) return undefined;
+      const isDelete = isTable && record.value === null;
+      const key = decode(topic, record, 'key');
+      const value = isDelete ? null : decode(topic, record, 'value');
+      const id = needsId && keys !== undefined && record.key !== null ? binaryOf(record.key) : undefined;
+      const time = timeOf === undefined || isDelete ? record.timestamp : timeOf(value, key, record.timestamp);
+      return itemOf(key, id, value, timestampOf(time), record.headers);
+    },
+  });
+  return { graph, node, keys };
+}
+
+/** The rows are the topic's own bytes, unless only a consumer can decode those. */
+export function readGlobal(graph: Graph, topic: Topic): GlobalFlow {
+  const { name } = topic;
+  if (graph.globals.some((other) => other.name === name)) throw invalid(`${name} is read as a global table twice. Use one for both.`);
+  const [isRawKey, isRawValue] = [topic.key.registry === undefined, topic.value.registry === undefined];
+  graph.globals.push({
+    ...{ name, topic: name, registryTopic: registryTopicOf(topic) },
+    changeOf(record) {
+      if (record.key === null) return undefined;
+      // Both parts are decoded now, so that a bad row fails by itself, and not the records that look it up.
+      const [decodedKey, value] = [decode(topic, record, 'key'), record.value && decode(topic, record, 'value')];
+      const key = isRawKey ? binaryOf(record.key) : computedKeys.idOf(decodedKey);
+      if (record.value === null) return { key, value: null };
+      return { key, value: isRawValue ? binaryOf(record.value) : structuredValues.encode(value) };
+    },
+  });
+  return { graph, name, keys: isRawKey ? serdeKeys(topic.key) : computedKeys, values: valuesOf(isRawValue ? topic.value : undefined) };
+}
+
+/** The SDK's `string()` and `json()` can give their text, which saves an allocation. */
+function encoderOf(serde: Serde<unknown>): (value: unknown) => unknown {
+  const { toText } = serde.encode as { readonly toText?: (value: unknown) => string };
+  return toText ?? ((value) => (serde.registry ?? serde).encode(value));
+}
+
+/** A null key or value is written as null, whatever the topic's types say. */
+export function writeTopic({ graph, node, keys }: Flow, topic: Topic): void {
+  const encoders = { key: encoderOf(topic.key), value: encoderOf(topic.value) };
+  const encode = (part: Part, value: unknown) => {
+    try {
+      const data = value === null ? null : encoders[part](value);
+      if (data === null || typeof data === 'string' || data instanceof Uint8Array) return data;
+      throw new TypeError(`The serde returned ${formatValue(data)} instead of bytes.`);
+    } catch (cause) {
+      throw new RecordTypeError(topic.name, part, cause);
+    }
+  };
+  const isTyped = registryTopicOf(topic) !== undefined;
+  const hasSameKeys = topic.key.registry === undefined && keys === serdeKeys(topic.key);
+  const create = (step: Step) => ({
+    process({ key, id, value, timestamp, headers, kind }: Item) {
+      if (kind === 'expiry') return;
+      const keyData = hasSameKeys && id !== undefined ? dataOf(id) : encode('key', key);
+      const output = { topic: topic.name, key: keyData, value: encode('value', value), timestamp, headers, partition: undefined };
+      step.send(isTyped ? { ...output, typed: { topic, key, value } } : output);
+    },
+  });
+  // The producer encodes a typed record only at the commit, so aggregates must not change in place until then.
+  graph.add({ kind: 'to', parents: [node], sink: topic.name, usesOld: isTyped, create });
+}
+
+export interface Repartition {
+  readonly keys: KeyFormat;
+  readonly values: Codec;
+  readonly partitions?: number | undefined;
+  /** True if records without a key are of no use on the other side. */
+  readonly needsKey?: boolean;
+}
+
+/** Sends a flow through a topic. Its records have the bytes of the id as their key, and the UTF-8 of the value's text as their value. */
+export function repartition(
+  flow: Flow,
+  name: string,
+  { keys, values, partitions, needsKey = false }: Repartition,
+): Flow & { keys: KeyFormat } {
+  const { graph } = flow;
+  const topic = graph.repartitionTopic(name, partitions);
+  const create = (step: Step) => ({
+    process({ key, id: known, value, timestamp, headers }: Item) {
+      const id = flow.keys === keys && known !== undefined ? known : key === null ? undefined : keys.idOf(key);
+      if (id === undefined && needsKey) return step.dropped();
+      const placed = id === undefined ? undefined : keys.partitionIdOf?.(id);
+      const partition = placed === undefined ? undefined : partitionForKey(bytesOf(placed), step.partitionsOf(topic));
+      const text = value === null ? null : values.encode(value);
+      step.send({ topic, key: id === undefined ? null : dataOf(id), value: text, timestamp, headers, partition });
+    },
+  });
+  graph.add({ kind: 'repartition', name, parents: [flow.node], sink: topic, create });
+  const node = sourceNode(graph, {
+    topic,
+    read({ key, value, timestamp, headers }) {
+      const id = key === null ? undefined : binaryOf(key);
+      return itemOf(id === undefined ? null : keys.keyOf(id), id, value && values.decode(textOf(value)), timestamp, headers);
+    },
+  });
+  return { graph, node, keys };
+}
+
+/** Returns the flow as it is if its keys match their partitions, and otherwise sends it through a topic. */
+export function byKey(flow: Flow, name: string, options: Repartition): Flow & { keys: KeyFormat } {
+  const { keys } = flow;
+  return keys === undefined ? repartition(flow, name, options) : { ...flow, keys };
+}

@@ -1,0 +1,39 @@
+/** `flotilla/streams`: stateful stream processing inside your own service, exactly once. */
+export type { InputStatus, TaskStatus } from '../base/streams-state.ts';
+export { defineStreams, type QueriedTables, type StreamsApplication } from './application.ts';
+export type {
+  Aggregation,
+  AsyncOptions,
+  Cogroup,
+  ExpiryOptions,
+  ForeignKeyOptions,
+  GlobalTable,
+  GroupedStream,
+  GroupedTable,
+  LookupOptions,
+  Merging,
+  SessionStream,
+  SourceOptions,
+  Sources,
+  SourceTableOptions,
+  StoredTable,
+  StoreOptions,
+  Stream,
+  StreamJoinOptions,
+  Table,
+  TableOptions,
+  WindowedStream,
+  WindowedTable,
+  WindowOptions,
+} from './dsl/types.ts';
+export { hopping, type SessionWindows, type SlidingWindows, session, sliding, type TimeWindows, tumbling } from './dsl/windows.ts';
+export type { KeyValueStore, Processor, ProcessorContext, ProcessorRecord, SortedStore, TimeDomain } from './operators/processor.ts';
+export type { QueriesOf, QueryOptions, RangeOptions, SpanOptions, TableQueries, WindowQueries, WindowResult } from './query/stores.ts';
+export type { QueryRequest, QueryResponse } from './query/wire.ts';
+export type { StreamsInstance } from './runtime/instance.ts';
+export type { StartOptions, StreamsOptions } from './runtime/settings.ts';
+export type { Windowed } from './state/keys.ts';
+export { type FailurePlace, type Policy, StepFailedError } from './task/policy.ts';
+export type { TaskCounts } from './task/task.ts';
+export type { TestDriver, TestDriverOptions, TestInput, TestOutput } from './test-driver.ts';
+export type { Duration } from './topology/quantities.ts';

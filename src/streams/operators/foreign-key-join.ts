@@ -1,0 +1,135 @@
+/**
+ * Joins each row of a left table with the right row that it names. The two are in different partitions, so they talk through two topics.
+ *
+ * 1. A left row subscribes at its foreign key, and cancels its subscription at the previous one.
+ * 2. The right side answers a subscription with its row, and answers all subscribers again when the row changes.
+ * 3. The left side joins an answer with its present row, unless that row names another key by now.
+ *
+ * The answers of one foreign key arrive in order, so the last one gives the right result.
+ */
+import { AFTER_ALL } from '../state/disk.ts';
+import type { KeyFormat } from '../state/keys.ts';
+import type { Section } from '../state/store.ts';
+import { Trees } from '../state/trees.ts';
+import { type Codec, structuredValues } from '../state/values.ts';
+import { type Item, itemOf } from '../topology/item.ts';
+import type { Operator, RowReader, Step } from '../topology/node.ts';
+import type { Joiner } from './stream-join.ts';
+import { attempt, StoredTable, type TableShape } from './table.ts';
+
+type Subscription = readonly [action: 'subscribe' | 'cancel', leftId: string];
+/** The row is in the text of the right table's codec. */
+type Answer = readonly [rightId: string, row: string | null];
+
+/** Returns the id of the right row that a left row names, or null if it names none. */
+export type ForeignId = (value: unknown, key: unknown) => string | null;
+
+/** Step 1. Its items have only an id, because the next step writes them to a topic. */
+export function subscriber(step: Step, foreignId: ForeignId): Operator {
+  return {
+    process(item) {
+      if (item.kind !== 'update') return;
+      const { key, id, value, old, timestamp, headers } = item;
+      const [before, after] = [attempt(step, () => foreignId(old, key)), attempt(step, () => foreignId(value, key), item)];
+      const send = (to: string, action: Subscription[0]) => step.forward(itemOf(null, to, [action, id], timestamp, headers));
+      if (before !== null && before !== after) send(before, 'cancel');
+      if (after !== null) send(after, 'subscribe');
+    },
+  };
+}
+
+/** How far the answers to one change of a right row have come. */
+type Broadcast = readonly [answer: Answer, timestamp: number, from: string];
+
+/** Step 2. Input 0 has the subscriptions, and input 1 the right table. The trees `s` list the subscribers of each right row. */
+export class Publisher implements Operator {
+  readonly #step: Step;
+  readonly #right: RowReader;
+  readonly #values: Codec;
+  readonly #subscribers: Trees;
+  /** A row may have more subscribers than fit in one commit. The unfinished broadcasts are under the empty id, oldest first. */
+  readonly #broadcasts: Section<readonly Broadcast[]>;
+
+  constructor(step: Step, right: RowReader, values: Codec) {
+    this.#step = step;
+    this.#right = right;
+    this.#values = values;
+    this.#subscribers = new Trees(step.store, 's');
+    this.#broadcasts = step.store.section('b', structuredValues as Codec<readonly Broadcast[]>);
+  }
+
+  process(item: Item, input: number): void {
+    const id = item.id as string;
+    if (input === 1) {
+      if (item.kind !== 'update' || this.#subscribers.floor(id, AFTER_ALL) === undefined) return;
+      this.#broadcasts.set('', [...(this.#broadcasts.get('') ?? []), [this.#answerOf(id, item.value), item.timestamp, '']]);
+      this.#step.drain();
+      return;
+    }
+    const [action, leftId] = item.value as Subscription;
+    if (action === 'cancel') {
+      this.#subscribers.delete(id, leftId);
+      return;
+    }
+    const row = this.#right(id, item.key);
+    const answer = this.#answerOf(id, row === undefined ? null : row.value);
+    this.#subscribers.set(id, leftId, '');
+    this.#step.forward(itemOf(null, leftId, answer, Math.max(item.timestamp, row?.timestamp ?? 0), item.headers));
+  }
+
+  drain(limit: number): boolean {
+    const [first, ...rest] = this.#broadcasts.get('') ?? [];
+    if (first === undefined) return false;
+    const [answer, timestamp, from] = first;
+    const found = this.#subscribers.range(answer[0], { from, to: AFTER_ALL }, limit + 1);
+    for (const [leftId] of found.slice(0, limit)) this.#step.forward(itemOf(null, leftId, answer, timestamp));
+    const next = found[limit]?.[0];
+    if (next !== undefined) rest.unshift([answer, timestamp, next]);
+    this.#broadcasts.set('', rest.length === 0 ? undefined : rest);
+    return rest.length > 0;
+  }
+
+  #answerOf(id: string, value: unknown): Answer {
+    return [id, value === null ? null : this.#values.encode(value)];
+  }
+}
+
+export interface ResolverShape extends TableShape {
+  readonly keys: KeyFormat;
+  readonly isLeft: boolean;
+  readonly left: RowReader;
+  readonly rightValues: Codec;
+  readonly foreignId: ForeignId;
+  readonly joiner: Joiner;
+}
+
+/** Step 3. Input 0 has the answers. Input 1 is the left table, whose rows need no answer if they are deleted or name no key. */
+export class Resolver extends StoredTable {
+  readonly #join: ResolverShape;
+
+  constructor(step: Step, shape: ResolverShape) {
+    super(step, shape);
+    this.#join = shape;
+  }
+
+  process(item: Item, input: number): void {
+    const { left, rightValues } = this.#join;
+    const foreignId: ForeignId = (value, key) => attempt(this.step, () => this.#join.foreignId(value, key));
+    if (item.kind === 'expiry') this.forget(item);
+    if (item.kind !== 'update') return;
+    if (input === 1) {
+      if (foreignId(item.value, item.key) === null) this.#resolve(item, item.value, null);
+      return;
+    }
+    const [rightId, text] = item.value as Answer;
+    const row = left(item.id as string, item.key);
+    if (row !== undefined && foreignId(row.value, item.key) === rightId)
+      this.#resolve(item, row.value, text === null ? null : rightValues.decode(text));
+  }
+
+  #resolve(item: Item, left: unknown, right: unknown): void {
+    const { isLeft, joiner } = this.#join;
+    const exists = left !== null && (isLeft || right !== null);
+    this.update(item, this.rows.get(item.id as string), exists ? joiner(left, right, item.key) : null, item.timestamp);
+  }
+}

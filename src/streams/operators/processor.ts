@@ -1,0 +1,191 @@
+/**
+ * Runs the user's own processor. Its store NAME is the section `kNAME/`, and its sorted store NAME is that tree of `o`. Its timers are in
+ * the queues `stream` and `wall`, with the ids of their keys as tags.
+ */
+import type { RecordHeader, Serde } from '../../client/index.ts';
+import { AFTER_ALL } from '../state/disk.ts';
+import { computedKeys } from '../state/keys.ts';
+import type { Counter } from '../state/store.ts';
+import { type Due, TimeQueue } from '../state/time-queue.ts';
+import { Trees } from '../state/trees.ts';
+import { valuesOf } from '../state/values.ts';
+import { type Item, itemOf } from '../topology/item.ts';
+import type { Operator, Step } from '../topology/node.ts';
+import { type Duration, millisecondsOf, timestampOf } from '../topology/quantities.ts';
+
+/** `stream` is the highest timestamp that has reached the processor. `wall` is the machine's clock. */
+export type TimeDomain = 'stream' | 'wall';
+
+/** A durable map for one task. Keys and values are plain data. After you change a value in place, `set` it again. */
+export interface KeyValueStore<Key, Value> {
+  get(key: Key): Value | undefined;
+  set(key: Key, value: Value): void;
+  delete(key: Key): void;
+}
+
+/** A {@link KeyValueStore} that also lists its entries. Its writes cost more. */
+export interface SortedStore<Key, Value> extends KeyValueStore<Key, Value> {
+  /**
+   * Iterates from `from` up to, but without, `to`. Strings sort by their UTF-8, and numbers by size. You may change the store meanwhile.
+   */
+  entries(range?: { readonly from?: Key; readonly to?: Key }): IterableIterator<[Key, Value]>;
+}
+
+export interface ProcessorContext<Key, Value> {
+  /** The task's partition. */
+  readonly partition: number;
+  /** Returns the time in milliseconds since the epoch. Stream time is -1 before the first record. Default: `stream`. */
+  now(domain?: TimeDomain): number;
+  /** Passes a record on. By default it has the time and the headers of the current record, or the time of the current timer. */
+  emit(key: Key, value: Value, options?: { readonly timestamp?: number | Date; readonly headers?: readonly RecordHeader[] }): void;
+  store<StoreKey, StoreValue>(name: string, options?: { readonly value?: Serde<StoreValue> }): KeyValueStore<StoreKey, StoreValue>;
+  sortedStore<StoreKey, StoreValue>(name: string, options?: { readonly value?: Serde<StoreValue> }): SortedStore<StoreKey, StoreValue>;
+  /** Calls `timer` with the key once the time is reached, also after a restart. The same key and time give one call. Default: `stream`. */
+  setTimer(key: unknown, time: number | Date, domain?: TimeDomain): void;
+  clearTimer(key: unknown, time: number | Date, domain?: TimeDomain): void;
+  /** Calls `run` when the time has reached the next multiple of the interval. Missed calls are skipped. Call it while you set up. */
+  every(interval: Duration, run: (time: number) => void, domain?: TimeDomain): void;
+}
+
+export interface ProcessorRecord<Key, Value> {
+  readonly key: Key;
+  readonly value: Value;
+  /** Milliseconds since the epoch. */
+  readonly timestamp: number;
+  readonly headers: readonly RecordHeader[];
+}
+
+/** Both functions are synchronous. */
+export interface Processor<Key, Value> {
+  record(record: ProcessorRecord<Key, Value>): void;
+  timer?(key: Key, time: number, domain: TimeDomain): void;
+}
+
+export type ProcessorSetup = (context: ProcessorContext<unknown, unknown>) => Processor<unknown, unknown>;
+
+interface Schedule {
+  readonly intervalMs: number;
+  readonly domain: TimeDomain;
+  readonly next: Counter;
+  run(time: number): void;
+}
+
+const DOMAINS = ['stream', 'wall'] as const;
+const ENTRIES_PER_READ = 256;
+
+export class UserProcessor implements Operator {
+  readonly time: Counter;
+  readonly #step: Step;
+  readonly #timers: Readonly<Record<TimeDomain, TimeQueue>>;
+  readonly #schedules: Schedule[] = [];
+  readonly #processor: Processor<unknown, unknown>;
+  /** What `emit` takes its defaults from. */
+  #current: Item = itemOf(null, undefined, null, 0);
+
+  constructor(step: Step, setUp: ProcessorSetup) {
+    this.time = step.store.counter('time', -1);
+    this.#step = step;
+    this.#timers = { stream: new TimeQueue(step.store, 'stream'), wall: new TimeQueue(step.store, 'wall') };
+    this.#processor = setUp(this.#context());
+  }
+
+  process(item: Item): void {
+    const { key, value, timestamp, headers } = item;
+    this.time.value = Math.max(this.time.value, timestamp);
+    this.#call(item, () => this.#processor.record({ key, value, timestamp, headers }));
+    this.#step.drain();
+  }
+
+  drain(limit: number): boolean {
+    for (const domain of DOMAINS) {
+      const fire = ({ time, tag }: Due) => {
+        const key = computedKeys.keyOf(tag);
+        this.#call(itemOf(key, undefined, null, time), () => this.#processor.timer?.(key, time, domain));
+      };
+      if (this.#timers[domain].drain(this.#now(domain), limit, fire)) return true;
+    }
+    for (const { intervalMs, domain, next, run } of this.#schedules) {
+      const now = this.#now(domain);
+      if (now < next.value) continue;
+      next.value = multipleAfter(now, intervalMs);
+      this.#call(itemOf(null, undefined, null, now), () => run(now));
+    }
+    // A callback may have set a timer that is due already.
+    return DOMAINS.some((domain) => this.#timers[domain].earliest <= this.#now(domain));
+  }
+
+  wakeAtMs(): number {
+    const times = this.#schedules.filter(({ domain }) => domain === 'wall').map(({ next }) => next.value);
+    return Math.min(this.#timers.wall.earliest, ...times);
+  }
+
+  #call(item: Item, run: () => unknown): void {
+    this.#current = item;
+    try {
+      const result = run();
+      if (!(result instanceof Promise)) return;
+      result.catch(() => {});
+      throw new TypeError('A processor must not be async, because its work would escape the transaction. Use mapAsync to call a service.');
+    } catch (error) {
+      this.#step.failed(error, item);
+    }
+  }
+
+  #now(domain: TimeDomain): number {
+    return domain === 'wall' ? Math.floor(this.#step.environment.wallMs()) : this.time.value;
+  }
+
+  #context(): ProcessorContext<unknown, unknown> {
+    const { store, partition } = this.#step;
+    return {
+      partition,
+      now: (domain = 'stream') => this.#now(domain),
+      emit: (key, value, { timestamp = this.#current.timestamp, headers = this.#current.headers } = {}) =>
+        this.#step.forward(itemOf(key, undefined, value, timestampOf(timestamp), headers)),
+      store: <Key, Value>(name: string, { value }: { readonly value?: Serde<Value> } = {}): KeyValueStore<Key, Value> => {
+        const section = store.section(`k${encodeURIComponent(name)}/`, valuesOf(value));
+        return {
+          get: (key) => section.get(computedKeys.idOf(key)) as Value | undefined,
+          set: (key, stored) => section.set(computedKeys.idOf(key), stored),
+          delete: (key) => section.set(computedKeys.idOf(key), undefined),
+        };
+      },
+      sortedStore: (name, { value } = {}) => sortedStore(new Trees(store, 'o'), encodeURIComponent(name), value),
+      setTimer: (key, time, domain = 'stream') => this.#timers[domain].set(timestampOf(time), computedKeys.idOf(key)),
+      clearTimer: (key, time, domain = 'stream') => this.#timers[domain].delete(timestampOf(time), computedKeys.idOf(key)),
+      every: (interval, run, domain = 'stream') => {
+        const intervalMs = millisecondsOf(interval, 'The interval of every()', 1);
+        const next =
+          domain === 'wall'
+            ? { value: multipleAfter(this.#now(domain), intervalMs) }
+            : store.counter(`every-${intervalMs}-${this.#schedules.filter((other) => other.intervalMs === intervalMs).length}`);
+        this.#schedules.push({ intervalMs, domain, next, run });
+      },
+    };
+  }
+}
+
+function multipleAfter(time: number, intervalMs: number): number {
+  return (Math.floor(time / intervalMs) + 1) * intervalMs;
+}
+
+function sortedStore<Key, Value>(trees: Trees, name: string, serde: Serde<Value> | undefined): SortedStore<Key, Value> {
+  const values = valuesOf(serde);
+  return {
+    get(key) {
+      const text = trees.get(name, computedKeys.idOf(key));
+      return text === undefined ? undefined : (values.decode(text) as Value);
+    },
+    set: (key, value) => trees.set(name, computedKeys.idOf(key), values.encode(value)),
+    delete: (key) => trees.delete(name, computedKeys.idOf(key)),
+    *entries(range = {}) {
+      const to = range.to === undefined ? AFTER_ALL : computedKeys.idOf(range.to);
+      let from: string | undefined = range.from === undefined ? '' : computedKeys.idOf(range.from);
+      while (from !== undefined) {
+        const found = trees.range(name, { from, to }, ENTRIES_PER_READ + 1);
+        for (const [id, text] of found.slice(0, ENTRIES_PER_READ)) yield [computedKeys.keyOf(id) as Key, values.decode(text) as Value];
+        from = found[ENTRIES_PER_READ]?.[0];
+      }
+    },
+  };
+}

@@ -1,0 +1,125 @@
+/**
+ * Joins two streams within a window of time.
+ *
+ * The trees `0` and `1` hold each key's left and right records, under their time and their tag in the side's queue of expiries. A record
+ * is `w` if it was put in the queue `unmatched` and otherwise `m`, and then its value.
+ */
+import { type KeyFormat, TIME_CHARS, timeAt, timeText } from '../state/keys.ts';
+import type { Counter } from '../state/store.ts';
+import { type Due, TimeQueue } from '../state/time-queue.ts';
+import { Trees } from '../state/trees.ts';
+import type { Codec } from '../state/values.ts';
+import { type Item, parkedItems, withValue } from '../topology/item.ts';
+import type { Operator, Step } from '../topology/node.ts';
+
+export type JoinType = 'inner' | 'left' | 'outer';
+export type Joiner = (left: unknown, right: unknown, key: unknown) => unknown;
+
+export interface StreamJoinShape {
+  readonly type: JoinType;
+  readonly keys: KeyFormat;
+  readonly values: readonly [left: Codec, right: Codec];
+  /** A left record at t meets the right ones from t - beforeMs to t + afterMs. */
+  readonly beforeMs: number;
+  readonly afterMs: number;
+  readonly graceMs: number;
+  readonly joiner: Joiner;
+}
+
+interface Side {
+  readonly input: number;
+  readonly values: Codec;
+  readonly items: Codec<Item>;
+  readonly records: Trees;
+  readonly expiries: TimeQueue;
+  /** The highest timestamp of this side. */
+  readonly time: Counter;
+  /** How far a record of this side looks back and ahead. */
+  readonly backMs: number;
+  readonly aheadMs: number;
+  readonly keepsUnmatched: boolean;
+}
+
+export class StreamJoin implements Operator {
+  readonly time: Counter;
+  readonly #step: Step;
+  readonly #shape: StreamJoinShape;
+  readonly #sides: readonly [Side, Side];
+  readonly #unmatched: TimeQueue;
+  readonly #keepMs: number;
+
+  constructor(step: Step, shape: StreamJoinShape) {
+    const { store } = step;
+    const side = (input: 0 | 1, backMs: number, aheadMs: number, keepsUnmatched: boolean): Side => ({
+      ...{ input, backMs, aheadMs, keepsUnmatched, values: shape.values[input], items: parkedItems(shape.keys, shape.values[input]) },
+      records: new Trees(store, String(input)),
+      expiries: new TimeQueue(store, `expiries-${input}`),
+      time: store.counter(`time-${input}`, -1),
+    });
+    const { type, beforeMs, afterMs, graceMs } = shape;
+    this.time = store.counter('time', -1);
+    this.#step = step;
+    this.#shape = shape;
+    this.#sides = [side(0, beforeMs, afterMs, type !== 'inner'), side(1, afterMs, beforeMs, type === 'outer')];
+    this.#unmatched = new TimeQueue(store, 'unmatched');
+    // Kafka forgets a record of a window without width at once, and so joins nothing.
+    this.#keepMs = Math.max(1, beforeMs + afterMs + graceMs);
+  }
+
+  process(item: Item, input: number): void {
+    const [own, other] = (input === 0 ? this.#sides : [this.#sides[1], this.#sides[0]]) as readonly [Side, Side];
+    this.time.value = Math.max(this.time.value, item.timestamp);
+    if (item.id !== undefined) own.time.value = Math.max(own.time.value, item.timestamp);
+    // The unmatched records are older than this one's results, so they go first.
+    this.#step.drain();
+    if (item.value === null || (item.id === undefined && !own.keepsUnmatched)) this.#step.dropped();
+    else if (item.id === undefined) this.#emit(own, item, null, item.timestamp);
+    else this.#join(item, item.id, own, other);
+  }
+
+  drain(limit: number): boolean {
+    if (this.#unmatched.drain(this.time.value, limit, this.#giveUp)) return true;
+    return this.#sides.some(({ expiries, records, time }) =>
+      expiries.drain(time.value, limit, (due) => records.delete(due.value, timeText(due.time - this.#keepMs) + due.tag)),
+    );
+  }
+
+  #join(item: Item, id: string, own: Side, other: Side): void {
+    const { timestamp } = item;
+    const text = own.values.encode(item.value);
+    const from = Math.max(timestamp - own.backMs, other.time.value - this.#keepMs + 1);
+    const partners = other.records.range(id, { from: timeText(from), to: timeText(timestamp + own.aheadMs + 1) });
+    const isUnmatched = partners.length === 0 && own.keepsUnmatched;
+    const waits = isUnmatched && timestamp + own.aheadMs >= this.time.value;
+    const tag = own.expiries.push(timestamp + this.#keepMs, id);
+    own.records.set(id, timeText(timestamp) + tag, (waits ? 'w' : 'm') + text);
+    if (waits) this.#unmatched.set(this.#dueTime(own, timestamp), tag, own.input + own.items.encode(item));
+    else if (isUnmatched) this.#emit(own, item, null, timestamp);
+    else if (partners.length === 0 && timestamp + this.#keepMs <= own.time.value) this.#step.late(item);
+    for (const [key, partner] of partners) {
+      const time = timeAt(key, 0);
+      if (partner.startsWith('w')) this.#unmatched.delete(this.#dueTime(other, time), key.slice(TIME_CHARS));
+      this.#emit(own, item, other.values.decode(partner.slice(1)), Math.max(timestamp, time));
+    }
+  }
+
+  #dueTime({ aheadMs }: Side, timestamp: number): number {
+    return timestamp + aheadMs + this.#shape.graceMs + 1;
+  }
+
+  #emit({ input }: Side, item: Item, partner: unknown, timestamp: number): void {
+    const { joiner } = this.#shape;
+    try {
+      const value = input === 0 ? joiner(item.value, partner, item.key) : joiner(partner, item.value, item.key);
+      this.#step.forward(withValue(item, value, timestamp));
+    } catch (error) {
+      this.#step.failed(error, item);
+    }
+  }
+
+  readonly #giveUp = ({ value }: Due): void => {
+    const side = this.#sides[Number(value[0])] as Side;
+    const item = side.items.decode(value.slice(1));
+    this.#emit(side, item, null, item.timestamp);
+  };
+}

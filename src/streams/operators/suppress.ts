@@ -1,0 +1,69 @@
+/** Holds back the changes of a table, and passes on only the newest of each key. The section `b` holds the changes that wait. */
+import type { Counter, Section } from '../state/store.ts';
+import { type Due, TimeQueue } from '../state/time-queue.ts';
+import type { Codec } from '../state/values.ts';
+import { type Item, parkedItems } from '../topology/item.ts';
+import type { Step } from '../topology/node.ts';
+import { StoredTable, type TableShape } from './table.ts';
+
+export interface Suppression {
+  /** A key waits until stream time is this far past its first waiting change. */
+  readonly limitMs: number;
+  /** With more keys waiting, the oldest goes on early. */
+  readonly maxKeys: number;
+}
+
+export class Suppress extends StoredTable {
+  readonly #suppression: Suppression;
+  readonly #waiting: Section<Item>;
+  readonly #count: Counter;
+  readonly #releases: TimeQueue;
+
+  constructor(step: Step, shape: TableShape, suppression: Suppression) {
+    super(step, shape);
+    const items: Codec<Item> = parkedItems(shape.keys, shape.values);
+    this.#suppression = suppression;
+    this.#waiting = step.store.section('b', items);
+    this.#count = step.store.counter('waiting');
+    this.#releases = new TimeQueue(step.store, 'releases');
+  }
+
+  process(item: Item): void {
+    const id = item.id as string;
+    if (item.kind === 'outdated') return;
+    if (item.kind === 'expiry') {
+      this.#release(id);
+      this.forget(item);
+      return;
+    }
+    this.advance(item.timestamp);
+    if (this.#waiting.get(id) === undefined) {
+      this.#count.value++;
+      this.#releases.set(item.timestamp + this.#suppression.limitMs, id);
+    }
+    this.#waiting.set(id, withOwnHeaders(item));
+    this.step.drain();
+  }
+
+  override drain(limit: number): boolean {
+    const release = ({ tag }: Due) => this.#release(tag);
+    if (this.#releases.drain(this.time.value, limit, release)) return true;
+    for (let count = 0; count < limit && this.#count.value > this.#suppression.maxKeys; count++)
+      this.#releases.drain(Number.POSITIVE_INFINITY, 1, release);
+    return this.#count.value > this.#suppression.maxKeys;
+  }
+
+  #release(id: string): void {
+    const item = this.#waiting.get(id);
+    if (item === undefined) return;
+    this.#waiting.set(id, undefined);
+    this.#count.value--;
+    this.update(item, this.rows.get(id), item.value, item.timestamp);
+  }
+}
+
+/** Header values are views of a fetched buffer, which a waiting item would keep alive. */
+function withOwnHeaders(item: Item): Item {
+  if (item.headers.length === 0) return item;
+  return { ...item, headers: item.headers.map(({ key, value }) => ({ key, value: value && new Uint8Array(value) })) };
+}

@@ -1,0 +1,50 @@
+/** Tumbling and hopping windows: [start, end), with starts at the multiples of the advance. */
+import { timeText, windowPrefix } from '../state/keys.ts';
+import type { Item } from '../topology/item.ts';
+import type { Step } from '../topology/node.ts';
+import type { Fold } from './aggregate.ts';
+import { type WindowShape, WindowTable } from './window-table.ts';
+
+export interface TimeWindows {
+  readonly type: 'time';
+  readonly sizeMs: number;
+  readonly advanceMs: number;
+  readonly graceMs: number;
+}
+
+export class TimeWindowAggregate extends WindowTable {
+  readonly #windows: TimeWindows;
+  /** The last window's part of an id. Most records fall into the same window as the one before. */
+  #last = { start: -1, text: '' };
+
+  constructor(step: Step, shape: WindowShape, windows: TimeWindows) {
+    super(step, shape, windows.graceMs);
+    this.#windows = windows;
+  }
+
+  process(item: Item, input: number): void {
+    if (item.id === undefined) {
+      this.step.dropped();
+      return;
+    }
+    const { sizeMs, advanceMs } = this.#windows;
+    const { timestamp } = item;
+    const add = this.shape.aggregator.adders[input] as Fold;
+    const prefix = windowPrefix(item.id);
+    this.time.value = Math.max(this.time.value, timestamp);
+    let isLate = true;
+    const first = Math.floor(Math.max(0, timestamp - sizeMs + advanceMs) / advanceMs) * advanceMs;
+    for (let start = first; start <= timestamp; start += advanceMs) {
+      const end = start + sizeMs;
+      if (!this.isOpen(end)) continue;
+      isLate = false;
+      if (start !== this.#last.start) this.#last = { start, text: timeText(start) + timeText(end) };
+      const id = prefix + this.#last.text;
+      const row = this.rows.get(id);
+      const value = add(this.aggregateOf(row), item.value, item.key);
+      this.update(item, { id, start, end }, row, value, Math.max(timestamp, row?.timestamp ?? 0));
+    }
+    if (isLate) this.step.late(item);
+    this.closeWindows();
+  }
+}

@@ -1,0 +1,79 @@
+/**
+ * A table that keeps the versions of its rows for a time. The trees `v` hold each key's versions under their timestamps, as rows. The
+ * newest version is also in the section `t`, unless it is a delete.
+ */
+import { AFTER_ALL } from '../state/disk.ts';
+import { timeText } from '../state/keys.ts';
+import type { Counter, Section, Store } from '../state/store.ts';
+import { type Due, TimeQueue } from '../state/time-queue.ts';
+import { Trees } from '../state/trees.ts';
+import type { Codec } from '../state/values.ts';
+import { type Item, itemOf } from '../topology/item.ts';
+import type { Operator, Row, RowReader, Step } from '../topology/node.ts';
+import { ROWS, rowCodec, rowOf } from './table.ts';
+
+/** Returns the text of the version that was valid at a time. It may be a delete. Before the history, only the newest version counts. */
+export function versionAt(store: Store, historyMs: number, id: string, asOf: number): string | undefined {
+  const isInHistory = asOf >= store.counter('time', -1).value - historyMs;
+  const found = new Trees(store, 'v').floor(id, isInHistory ? timeText(asOf) : AFTER_ALL);
+  return found !== undefined && found[0] <= timeText(asOf) ? found[1] : undefined;
+}
+
+export class VersionedTable implements Operator {
+  readonly #step: Step;
+  readonly #historyMs: number;
+  readonly #codec: Codec<Row>;
+  readonly #textOf: (() => string | undefined) | undefined;
+  readonly #rows: Section<Row>;
+  readonly #versions: Trees;
+  /** Has each version at the time when it has left the history. */
+  readonly #aging: TimeQueue;
+  /** It does not move while the task is idle, because that would only make the table refuse writes. */
+  readonly #time: Counter;
+
+  constructor(step: Step, values: Codec, historyMs: number, textOf?: () => string | undefined) {
+    this.#step = step;
+    this.#historyMs = historyMs;
+    this.#codec = rowCodec(values);
+    this.#textOf = textOf;
+    this.#rows = step.store.section(ROWS, this.#codec);
+    this.#versions = new Trees(step.store, 'v');
+    this.#aging = new TimeQueue(step.store, 'aging');
+    this.#time = step.store.counter('time', -1);
+  }
+
+  process(item: Item): void {
+    const { key, id, value, timestamp, headers } = item;
+    if (id === undefined) this.#step.dropped();
+    else if (timestamp < this.#time.value - this.#historyMs) this.#step.late(item);
+    else {
+      const text = this.#textOf?.();
+      const isNewest = (this.#versions.floor(id, AFTER_ALL)?.[0] ?? '') <= timeText(timestamp);
+      const old = this.#rows.get(id)?.value ?? null;
+      this.#versions.set(id, timeText(timestamp), this.#codec.encode(rowOf(value, timestamp, text)));
+      this.#aging.set(timestamp + this.#historyMs + 1, id);
+      this.#time.value = Math.max(this.#time.value, timestamp);
+      if (isNewest) this.#rows.set(id, value === null ? undefined : rowOf(value, timestamp, text));
+      this.#step.forward(itemOf(key, id, value, timestamp, headers, old, isNewest ? 'update' : 'outdated'));
+      this.#step.drain();
+    }
+  }
+
+  readonly read: RowReader = (id, _key, asOf) => {
+    if (asOf === undefined) return this.#rows.get(id);
+    const text = versionAt(this.#step.store, this.#historyMs, id, asOf);
+    const row = text === undefined ? undefined : this.#codec.decode(text);
+    return row?.value === null ? undefined : row;
+  };
+
+  drain(limit: number): boolean {
+    return this.#aging.drain(this.#time.value, limit, this.#prune);
+  }
+
+  /** The version is valid from before the history, so the earlier ones are of no use. If it is a delete, it is of no use either. */
+  readonly #prune = ({ time, tag: id }: Due): void => {
+    const own = timeText(time - this.#historyMs - 1);
+    for (const [at, text] of this.#versions.range(id, { from: '', to: own + AFTER_ALL }))
+      if (at !== own || !text.includes(':')) this.#versions.delete(id, at);
+  };
+}

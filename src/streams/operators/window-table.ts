@@ -1,0 +1,112 @@
+/**
+ * What all windowed aggregates share. Each window is a row of the section `t` under its window id. It is in the queue `closing` until it
+ * closes, and then in `retained` until it is deleted. So a window's final result always comes before its deletion, however far time jumps.
+ */
+import { type KeyFormat, splitWindowId, type Windowed, windowedKeys } from '../state/keys.ts';
+import type { Counter, Section } from '../state/store.ts';
+import { type Due, TimeQueue } from '../state/time-queue.ts';
+import type { Codec } from '../state/values.ts';
+import { type Item, itemOf, NO_HEADERS } from '../topology/item.ts';
+import type { Operator, Row, RowReader, Step } from '../topology/node.ts';
+import type { Aggregator } from './aggregate.ts';
+import { changeable, ROWS, rowCodec, rowOf } from './table.ts';
+
+export interface WindowShape {
+  /** The format of the keys without their windows. */
+  readonly keys: KeyFormat;
+  readonly values: Codec;
+  readonly aggregator: Aggregator;
+  /** True if a window is passed on only once, when it closes. */
+  readonly isFinal: boolean;
+  /** How long a closed window stays for queries and joins. */
+  readonly retentionMs: number;
+}
+
+export interface Window {
+  readonly id: string;
+  readonly start: number;
+  readonly end: number;
+}
+
+export abstract class WindowTable implements Operator {
+  readonly time: Counter;
+  protected readonly step: Step;
+  protected readonly shape: WindowShape;
+  protected readonly rows: Section<Row>;
+  readonly #closeAfterMs: number;
+  readonly #windowedKeys: KeyFormat;
+  readonly #closing: TimeQueue;
+  readonly #retained: TimeQueue;
+
+  /** @param closeAfterMs A window closes when stream time is this far past its end. */
+  constructor(step: Step, shape: WindowShape, closeAfterMs: number) {
+    this.step = step;
+    this.shape = shape;
+    this.rows = step.store.section(ROWS, rowCodec(shape.values));
+    this.time = step.store.counter('time', -1);
+    this.#closeAfterMs = closeAfterMs;
+    this.#windowedKeys = windowedKeys(shape.keys);
+    this.#closing = new TimeQueue(step.store, 'closing');
+    this.#retained = new TimeQueue(step.store, 'retained');
+  }
+
+  abstract process(item: Item, input: number): void;
+
+  readonly read: RowReader = (id, key) => {
+    const row = this.rows.get(id);
+    return row?.value === null || (this.shape.isFinal && this.isOpen((key as Windowed<unknown>).end)) ? undefined : row;
+  };
+
+  drain(limit: number): boolean {
+    return this.#closing.drain(this.time.value, limit, this.#close) || this.#retained.drain(this.time.value, limit, this.#delete);
+  }
+
+  protected isOpen(end: number): boolean {
+    return end + this.#closeAfterMs > this.time.value;
+  }
+
+  /** Does the work that is due, if there is any. Call it after each record. */
+  protected closeWindows(): void {
+    if (this.time.value >= Math.min(this.#closing.earliest, this.#retained.earliest)) this.step.drain();
+  }
+
+  /** Returns the aggregate to add to. */
+  protected aggregateOf(row: Row | undefined): unknown {
+    return row === undefined || row.value === null ? this.shape.aggregator.initial() : changeable(this.step, this.shape.values, row.value);
+  }
+
+  /** Sets the aggregate of a window, whose present row is `row`. */
+  protected update(item: Item, window: Window, row: Row | undefined, value: unknown, timestamp: number): void {
+    const old = row === undefined ? null : row.value;
+    if (row === undefined) this.#closing.push(window.end + this.#closeAfterMs, window.id);
+    else {
+      row.value = value ?? null;
+      row.timestamp = timestamp;
+    }
+    this.rows.set(window.id, row ?? rowOf(value ?? null, timestamp));
+    this.emit(item, window, value, old, timestamp);
+  }
+
+  protected emit(item: Item, { id, start, end }: Window, value: unknown, old: unknown, timestamp: number): void {
+    if (!this.shape.isFinal) this.step.forward(itemOf({ key: item.key, start, end }, id, value, timestamp, item.headers, old));
+  }
+
+  /** Called when a window closes. `window.key` is the id of its key. */
+  protected closed?(window: Windowed<string>): void;
+
+  readonly #close = (due: Due): void => {
+    const { value: id, time } = due;
+    const row = this.rows.get(id);
+    // A session that was merged into another is gone already.
+    if (row === undefined) return;
+    this.closed?.(splitWindowId(id));
+    if (this.shape.isFinal && row.value !== null) this.step.forward(itemOf(this.#windowedKeys.keyOf(id), id, row.value, row.timestamp));
+    if (this.shape.retentionMs > 0) this.#retained.push(time + this.shape.retentionMs, id);
+    else this.#delete(due);
+  };
+
+  readonly #delete = ({ value: id, time }: Due): void => {
+    this.rows.set(id, undefined);
+    if (this.step.needsOld) this.step.forward(itemOf(this.#windowedKeys.keyOf(id), id, null, time, NO_HEADERS, null, 'expiry'));
+  };
+}

@@ -1,0 +1,30 @@
+/** What one instance asks another, and how a local store answers. Instances of different releases exchange these as JSON. */
+import { ROWS } from '../operators/table.ts';
+import { versionAt } from '../operators/versioned.ts';
+import type { Entry } from '../state/disk.ts';
+import type { LocalStore } from '../state/local-store.ts';
+import { Cache, Store } from '../state/store.ts';
+
+export type Lookup =
+  | { readonly type: 'get'; readonly id: string }
+  | { readonly type: 'range'; readonly from: string; readonly to: string; readonly limit: number }
+  | { readonly type: 'version'; readonly id: string; readonly asOf: number; readonly historyMs: number };
+
+/** A global table has the partition -1. */
+export type Query = Lookup & { readonly store: string; readonly partition: number };
+
+export const GLOBAL = -1;
+
+/** Returns ids with the texts of their rows, from committed state. */
+export async function answer(store: LocalStore, query: Query): Promise<Entry[]> {
+  const prefix = query.partition === GLOBAL ? '' : ROWS;
+  if (query.type === 'range') {
+    const entries = await store.range({ from: prefix + query.from, to: prefix + query.to }, query.limit);
+    return entries.map(([key, text]) => [key.slice(prefix.length), text]);
+  }
+  const text =
+    query.type === 'get'
+      ? store.get(prefix + query.id)
+      : versionAt(new Store(query.store, store, new Cache(0), false), query.historyMs, query.id, query.asOf);
+  return text === undefined ? [] : [[query.id, text]];
+}

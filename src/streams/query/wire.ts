@@ -1,0 +1,99 @@
+/**
+ * Queries between instances, over HTTP. A query is a GET with two headers, so no framework's body parser gets in its way.
+ *
+ * - `flotilla-query` is the hex of the UTF-8 of `{ query, atMs, nonce }`.
+ * - `flotilla-signature` is the HMAC-SHA-256 of that header, under the key of the instance that is asked.
+ *
+ * The response is 200 with the entries as JSON, and the HMAC of the request's signature and the body. An instance draws its key when it
+ * starts, and gives it only to the members of its group. So each side knows that the other may join the application. The messages are not
+ * encrypted unless the URL is `https`.
+ */
+import { hex } from '../../base/bytes.ts';
+import type { Cryptography } from '../../base/cryptography.ts';
+import type { Clock } from '../../base/environment.ts';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { bytesOf, textOf } from '../state/binary.ts';
+import type { Entry } from '../state/disk.ts';
+import type { Query } from './answer.ts';
+
+/** The parts of Node's IncomingMessage and ServerResponse that the handler uses. */
+export interface QueryRequest {
+  readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>;
+}
+export interface QueryResponse {
+  writeHead(status: number, headers: Record<string, string>): unknown;
+  end(body: string): unknown;
+}
+
+export type Fetch = (
+  url: string,
+  options: { readonly headers: Record<string, string>; readonly signal: AbortSignal; readonly redirect: 'error' },
+) => Promise<{ readonly status: number; readonly headers: { get(name: string): string | null }; text(): Promise<string> }>;
+
+const QUERY = 'flotilla-query';
+const SIGNATURE = 'flotilla-signature';
+/** A recorded request works for this long. It also allows for clocks that differ. */
+const MAX_AGE_MS = 300_000;
+/** Node refuses headers above 16 KiB. */
+const MAX_HEADER_CHARS = 15_000;
+
+export class QueryWire {
+  /** Signs the queries to this instance. */
+  readonly key: string;
+  readonly #cryptography: Cryptography;
+  readonly #clock: Clock;
+  readonly #fetch: Fetch;
+
+  constructor(cryptography: Cryptography, clock: Clock, fetch: Fetch) {
+    this.key = hex(cryptography.randomBytes(32));
+    this.#cryptography = cryptography;
+    this.#clock = clock;
+    this.#fetch = fetch;
+  }
+
+  /** Asks another instance. Throws INVALID_REQUEST if the query is too long. Any other error is worth a retry. */
+  async ask(url: string, key: string, query: Query, signal: AbortSignal): Promise<Entry[]> {
+    const nonce = hex(this.#cryptography.randomBytes(8));
+    const header = hex(new TextEncoder().encode(JSON.stringify({ query, atMs: this.#clock.wallMs(), nonce })));
+    if (header.length > MAX_HEADER_CHARS) throw new FlotillaError('INVALID_REQUEST', 'The key is too long to ask another instance for it.');
+    const signature = this.#sign(key, header);
+    const response = await this.#fetch(url, { headers: { [QUERY]: header, [SIGNATURE]: signature }, signal, redirect: 'error' });
+    const body = await response.text();
+    const isSigned = this.#matches(response.headers.get(SIGNATURE), key, signature + body);
+    if (response.status === 200 && isSigned) return JSON.parse(body);
+    throw new Error(`${url} answered ${response.status}${isSigned ? `: ${body}` : ' without a signature. Is the handler mounted there?'}`);
+  }
+
+  /** Answers another instance. `answer` rejects if this instance cannot. */
+  async serve({ headers }: QueryRequest, response: QueryResponse, answer: (query: Query) => Promise<Entry[]>): Promise<void> {
+    const [header, signature] = [headers[QUERY], headers[SIGNATURE]];
+    const send = (status: number, body: string, more: Record<string, string> = {}) => {
+      response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8', 'cache-control': 'no-store', ...more });
+      response.end(body);
+    };
+    if (typeof header !== 'string' || !this.#matches(signature, this.key, header))
+      return send(403, 'Only instances of the application may ask.');
+    const [status, body] = await this.#respond(header, answer);
+    send(status, body, { [SIGNATURE]: this.#sign(this.key, signature + body) });
+  }
+
+  async #respond(header: string, answer: (query: Query) => Promise<Entry[]>): Promise<[status: number, body: string]> {
+    try {
+      const bytes = Uint8Array.from(header.match(/../g) ?? [], (digits) => Number.parseInt(digits, 16));
+      const { query, atMs } = JSON.parse(textOf(bytes)) as { readonly query: Query; readonly atMs: number };
+      if (Math.abs(this.#clock.wallMs() - atMs) > MAX_AGE_MS)
+        return [403, 'The clocks of the two instances differ by more than 5 minutes.'];
+      return [200, JSON.stringify(await answer(query))];
+    } catch (error) {
+      return [503, messageOf(error)];
+    }
+  }
+
+  #sign(key: string, text: string): string {
+    return hex(this.#cryptography.hmac('sha256', key, text));
+  }
+
+  #matches(signature: unknown, key: string, text: string): boolean {
+    return typeof signature === 'string' && this.#cryptography.equal(bytesOf(signature), bytesOf(this.#sign(key, text)));
+  }
+}

@@ -1,0 +1,176 @@
+/** One running copy of an application. It deploys the topology, joins the group, and does both again when the topics change. */
+import { abortable } from '../../base/abort.ts';
+import { backoffMs } from '../../base/backoff.ts';
+import { hex } from '../../base/bytes.ts';
+import type { Cryptography } from '../../base/cryptography.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { pause } from '../../base/pause.ts';
+import { streamsNames, type TaskStatus } from '../../base/streams-state.ts';
+import type { Client } from '../../client/index.ts';
+import type { Query } from '../query/answer.ts';
+import { persistently } from '../query/router.ts';
+import { type Asker, type QueriesOf, type Queryable, type QueryOptions, queriesOf } from '../query/stores.ts';
+import { type Fetch, type QueryRequest, type QueryResponse, QueryWire } from '../query/wire.ts';
+import type { Entry, StateDisk } from '../state/disk.ts';
+import type { Topology } from '../topology/node.ts';
+import type { Context } from './context.ts';
+import { deploy } from './deployment.ts';
+import { together } from './follower.ts';
+import { LocalState } from './local-state.ts';
+import { isTransient, Member } from './member.ts';
+import { report } from './reports.ts';
+import type { ApplicationSettings, InstanceSettings } from './settings.ts';
+import { keepUp } from './upkeep.ts';
+
+/** What `defineStreams` has made of its arguments. */
+export interface Definition extends ApplicationSettings {
+  readonly topology: Topology;
+  readonly tables: ReadonlyMap<string, Queryable>;
+}
+
+/** What an instance needs besides its client, whose clock and log it uses. */
+export interface StreamsPlatform {
+  readonly cryptography: Cryptography;
+  readonly fetch: Fetch;
+  openDisk(settings: InstanceSettings, application: string): Promise<StateDisk>;
+}
+
+/** A running instance of an application. Close it, or declare it with `await using`. */
+export class StreamsInstance<Tables> implements AsyncDisposable {
+  /** The random name under which `flotilla streams describe` shows this instance. */
+  readonly id: string;
+  /** Queries for the tables that the topology's function has returned. They reach the state of all instances. */
+  readonly stores: QueriesOf<Tables>;
+  /**
+   * Resolves after {@link close}, or when the client closes. Rejects if the instance stops by itself, with {@link StepFailedError},
+   * STREAMS_INVALID_TOPOLOGY, STORAGE_ERROR, or an error that no retry mends, such as a missing right. Its tasks then move to the other
+   * instances. If nothing handles that rejection, Node ends the process.
+   */
+  readonly ended: Promise<void>;
+  readonly #definition: Definition;
+  readonly #base: Omit<Context, 'plan' | 'topicOf' | 'taskCount'>;
+  readonly #cryptography: Cryptography;
+  readonly #wire: QueryWire;
+  readonly #closing = new AbortController();
+  readonly #joined: Promise<void>;
+  #member: Member | undefined;
+
+  /** @internal use {@link StreamsApplication.start} */
+  static async start<Tables>(
+    definition: Definition,
+    client: Client,
+    platform: StreamsPlatform,
+    settings: InstanceSettings,
+    signal: AbortSignal | undefined,
+  ): Promise<StreamsInstance<Tables>> {
+    const { application } = definition.topology;
+    const { environment, log } = client.platform;
+    const state = await LocalState.open(await platform.openDisk(settings, application), environment, settings.memory.unsaved);
+    const instance = new StreamsInstance<Tables>(
+      definition,
+      { ...definition, ...settings, application, client, environment, log, state },
+      platform,
+    );
+    try {
+      await abortable(instance.#joined, signal);
+      return instance;
+    } catch (error) {
+      await instance.close();
+      throw error;
+    }
+  }
+
+  private constructor(
+    definition: Definition,
+    base: Omit<Context, 'plan' | 'topicOf' | 'taskCount'>,
+    { cryptography, fetch }: StreamsPlatform,
+  ) {
+    this.id = hex(cryptography.randomBytes(4));
+    this.#definition = definition;
+    this.#base = base;
+    this.#cryptography = cryptography;
+    this.#wire = new QueryWire(cryptography, base.environment, fetch);
+    const asker: Asker = {
+      partitionsOf: (store) => this.#member?.context.plan.partitions.get(streamsNames.changelog(base.application, store)) ?? 1,
+      ask: (query, options) => this.#ask(query, options),
+    };
+    this.stores = queriesOf(definition.tables, asker) as QueriesOf<Tables>;
+    const joined = Promise.withResolvers<void>();
+    this.#joined = joined.promise;
+    this.ended = this.#run(joined).finally(() => base.state.close());
+  }
+
+  /** This instance's tasks, with their lag, stream time and progress. */
+  get tasks(): TaskStatus[] {
+    return this.#member?.status ?? [];
+  }
+
+  /**
+   * Answers the queries of other instances. Mount it for GET at the `url` that you gave to `start`. It takes the request and the response
+   * of `node:http` or Express, or Fastify's `raw` ones. It answers 403 to anybody who is not an instance of this application.
+   */
+  readonly handler = (request: QueryRequest, response: QueryResponse): Promise<void> =>
+    this.#wire.serve(request, response, (query) => this.#current().answer(query));
+
+  /** Commits the work done so far and leaves the group, so that other instances take over at once. It never rejects; {@link ended} does. */
+  async close(): Promise<void> {
+    this.#closing.abort(new FlotillaError('CLOSED', 'The streams instance is closed.'));
+    await this.ended.catch(() => {});
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Until it has joined, a failure goes to `joined`, and so to the caller of `start`. */
+  async #run(joined: PromiseWithResolvers<void>): Promise<void> {
+    const { application, environment, log } = this.#base;
+    const { signal } = this.#closing;
+    let hasJoined = false;
+    const onJoin = () => {
+      hasJoined = true;
+      joined.resolve();
+    };
+    for (let failures = 0; !signal.aborted; failures++) {
+      try {
+        await this.#takePart(onJoin);
+      } catch (error) {
+        const isOver = error instanceof FlotillaError && ['CLOSED', 'ABORTED'].includes(error.code);
+        if (hasJoined && isTransient(error)) {
+          log.warn('streams.instance-restarting', { application, error });
+          await pause(environment, backoffMs(failures, environment), signal);
+          continue;
+        }
+        this.#closing.abort(new FlotillaError('CLOSED', 'The streams instance has stopped.', { cause: error }));
+        if (!hasJoined) return joined.reject(error);
+        if (isOver) return;
+        log.error('streams.instance-failed', { application, error });
+        throw error;
+      }
+    }
+  }
+
+  async #takePart(joined: () => void): Promise<void> {
+    const { signal } = this.#closing;
+    const deployment = await deploy(this.#definition.topology, { ...this.#base, signal });
+    const fingerprint = hex(this.#cryptography.hash('sha256', deployment.manifest).subarray(0, 12));
+    const member = new Member(this.#base, deployment, { id: this.id, key: this.#wire.key, fingerprint });
+    this.#member = member;
+    await together([(stop) => member.run(stop, joined), (stop) => keepUp(member, stop), (stop) => report(member, stop)], signal);
+  }
+
+  #current(): Member {
+    if (this.#closing.signal.aborted || this.#member === undefined) throw this.#closing.signal.reason;
+    return this.#member;
+  }
+
+  #ask(query: Query, options: QueryOptions): Promise<Entry[]> {
+    return persistently(this.#base.environment, `Partition ${query.partition} of '${query.store}'`, options, async (signal) => {
+      const member = this.#current();
+      const owner = member.ownerOf(query);
+      if (owner === undefined) return member.answer(query);
+      if (owner.url !== undefined) return this.#wire.ask(owner.url, owner.key, query, signal);
+      throw new Error('Another instance has it, and that one was started without a url. Pass one to start, and mount the handler there.');
+    });
+  }
+}

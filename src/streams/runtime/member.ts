@@ -1,0 +1,184 @@
+/** An instance as a member of its application's group, for one deployment. It runs the tasks that it gets, and answers their queries. */
+import { onAbort, throwIfAborted } from '../../base/abort.ts';
+import { must } from '../../base/assert.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { pause } from '../../base/pause.ts';
+import { streamsNames, type TaskStatus } from '../../base/streams-state.ts';
+import type { TaskGroup, TaskPlacer } from '../../client/index.ts';
+import { answer, GLOBAL, type Query } from '../query/answer.ts';
+import type { Entry } from '../state/disk.ts';
+import type { LocalStore } from '../state/local-store.ts';
+import { Cache } from '../state/store.ts';
+import { stopsTask } from '../task/policy.ts';
+import type { TaskOptions } from '../task/task.ts';
+import { type TaskId, tasksOf } from '../topology/plan.ts';
+import type { Context } from './context.ts';
+import type { Deployment } from './deployment.ts';
+import { Globals } from './globals.ts';
+import { type InstanceInfo, type Peer, parseName, placeTasks, type Routes } from './placement.ts';
+import { localNamesOf, type Role, runActive, runStandby } from './roles.ts';
+import { statusOf } from './status.ts';
+
+/** A copy this close to its changelog's end is restored in a moment. */
+const WARM_LAG = 10_000;
+const REPORT_MS = 250;
+/** A task that gets one of these has lost a commit or its id. It starts again from what is committed. */
+const RESTARTS = new Set([
+  'PRODUCER_FENCED',
+  'INVALID_PRODUCER_EPOCH',
+  'INVALID_PRODUCER_ID_MAPPING',
+  'INVALID_TXN_STATE',
+  'TRANSACTION_ABORTED',
+  'TRANSACTION_OUTCOME_UNKNOWN',
+  'OUT_OF_ORDER_SEQUENCE_NUMBER',
+  'OFFSET_OUT_OF_RANGE',
+]);
+
+/** Whether trying again can help. */
+export function isTransient(error: unknown): boolean {
+  return error instanceof FlotillaError && !stopsTask(error) && (error.retriable || RESTARTS.has(error.code));
+}
+
+export class Member {
+  readonly id: string;
+  readonly context: Context;
+  readonly roles = new Set<Role>();
+  readonly #version: number;
+  readonly #self: Peer & { readonly fingerprint: string };
+  readonly #tasks: readonly TaskId[];
+  readonly #globals: Globals;
+  readonly #shared: Omit<TaskOptions, 'wake' | 'committedOf'>;
+  #group: TaskGroup | undefined;
+  #routes: Routes | undefined;
+  #taskCount = 0;
+
+  constructor(
+    base: Omit<Context, 'plan' | 'topicOf' | 'taskCount'>,
+    { plan, topics, version }: Deployment,
+    { id, key, fingerprint }: { readonly id: string; readonly key: string; readonly fingerprint: string },
+  ) {
+    const { application, environment, log, policies, memory, url } = base;
+    const topicOf = (name: string) => must(topics.get(name), 'the plan names the topic', name);
+    this.context = { ...base, plan, topicOf, taskCount: () => Math.max(this.#taskCount, this.roles.size) };
+    this.id = id;
+    this.#version = version;
+    this.#self = { url, key, fingerprint };
+    this.#tasks = tasksOf(plan);
+    this.#globals = new Globals(this.context);
+    this.#shared = {
+      ...{ application, environment, log, policies, cache: new Cache(memory.cache), shared: new Map() },
+      globalText: (table, id) => this.#globals.storeOf(table).get(id),
+      partitionsOf: (topic) => topicOf(topic).partitions.length,
+    };
+  }
+
+  get status(): TaskStatus[] {
+    return Array.from(this.roles, statusOf).sort((a, b) => a.task.localeCompare(b.task, 'en', { numeric: true }));
+  }
+
+  get isOutdated(): boolean {
+    return this.#routes !== undefined && this.#routes.fingerprint !== this.#self.fingerprint;
+  }
+
+  /** Runs until the signal fires or a task fails for good. It then leaves the group. `joined` is called at the first placement. */
+  run(signal: AbortSignal, joined: () => void): Promise<void> {
+    return this.#globals.keepWhile((stop) => this.#takePart(stop, joined), signal);
+  }
+
+  /** Returns the instance that runs the task of a query. Undefined if it is this one, or if that is not known. */
+  ownerOf({ store, partition }: Query): Peer | undefined {
+    const piece = this.context.plan.pieces.find(({ stores }) => stores.some(({ name }) => name === store));
+    const owner = partition === GLOBAL ? undefined : this.#routes?.peers[this.#routes.owners[`${piece?.name}/${partition}`] ?? -1];
+    return owner?.key === this.#self.key ? undefined : owner;
+  }
+
+  /** Answers from this instance's state. Throws a plain Error if the task does not run here now. */
+  async answer(query: Query): Promise<Entry[]> {
+    if (query.partition === GLOBAL && this.#group !== undefined) return answer(this.#globals.storeOf(query.store), query);
+    const indexIn = ({ piece }: TaskId) => piece.stores.findIndex(({ name }) => name === query.store);
+    const role = [...this.roles].find(({ id, isStandby }) => !isStandby && id.partition === query.partition && indexIn(id) >= 0);
+    const running = role?.running;
+    // A caller may have read the outputs of the commit in flight, and must find them here.
+    await running?.loop.committing;
+    if (role === undefined || running === undefined || role.running !== running || !this.#group?.holds(role.id.name))
+      throw new Error(role === undefined ? 'Its task is moving.' : 'Its task is being restored.');
+    return answer(running.stores[indexIn(role.id)] as LocalStore, query);
+  }
+
+  async #takePart(signal: AbortSignal, joined: () => void): Promise<void> {
+    throwIfAborted(signal);
+    const { client, environment, application, sessionTimeoutMs, standbys } = this.context;
+    const { fingerprint } = this.#self;
+    const placed = this.#tasks.map(({ name, piece }) => ({ name, piece: piece.name, hasState: piece.stores.length > 0 }));
+    const place: TaskPlacer = (names, members) => placeTasks(names.length === 0 ? [] : placed, members, { fingerprint, standbys });
+    const stop = new AbortController();
+    let failure: { readonly error: unknown } | undefined;
+    const fail = (error: unknown) => {
+      failure ??= { error };
+      stop.abort();
+    };
+    const onData = (routes: unknown) => {
+      this.#follow(routes as Routes);
+      joined();
+    };
+    const options = { group: streamsNames.instances(application), clientId: this.id, sessionTimeoutMs, place, onData };
+    const group = client.shareTasks(options, (name, taken) => this.#runTask(name, taken).catch(fail));
+    const release = onAbort(signal, () => stop.abort());
+    this.#group = group;
+    group.ended.then(() => stop.signal.aborted || fail(new FlotillaError('CLOSED', 'The client is closed.')), fail);
+    group.setTasks(
+      placed.map(({ name }) => name),
+      this.#version,
+    );
+    try {
+      for (; !stop.signal.aborted; await pause(environment, REPORT_MS, stop.signal)) group.setInfo(this.#info());
+    } finally {
+      release();
+      await group.close();
+      this.#group = undefined;
+    }
+    if (failure !== undefined) throw failure.error;
+  }
+
+  #follow(routes: Routes): void {
+    const own = routes.peers.findIndex(({ key }) => key === this.#self.key);
+    if (routes.fingerprint !== this.#self.fingerprint && routes.fingerprint !== this.#routes?.fingerprint) {
+      const advice = 'Another instance has started with an edited topology. This one gets no tasks while that one runs.';
+      this.context.log.warn('streams.instance-outdated', { application: this.context.application, advice });
+    }
+    this.#routes = routes;
+    // The tasks start one by one, and the first must not take the memory of all.
+    this.#taskCount = Object.values(routes.owners).filter((owner) => owner === own).length;
+  }
+
+  #info(): InstanceInfo {
+    const warm = new Set(
+      [...this.roles].filter((role) => role.running !== undefined || (statusOf(role).lag ?? WARM_LAG) < WARM_LAG).map(({ id }) => id),
+    );
+    const indexesOf = (has: (id: TaskId) => boolean) => this.#tasks.flatMap((id, at) => (id.piece.stores.length > 0 && has(id) ? at : []));
+    const isStored = (id: TaskId) => !warm.has(id) && localNamesOf(id).some((name) => this.context.state.has(name));
+    return { ...this.#self, warm: indexesOf((id) => warm.has(id)), stored: indexesOf(isStored) };
+  }
+
+  /** Rejects only if the instance must stop. If it resolves before the signal has fired, the group calls it again. */
+  async #runTask(name: string, signal: AbortSignal): Promise<void> {
+    const { task, isStandby } = parseName(name);
+    const { application, log } = this.context;
+    const id = must(
+      this.#tasks.find((each) => each.name === task),
+      'an instance gets only tasks of its own topology',
+      name,
+    );
+    const role: Role = { id, isStandby, progress: [], running: undefined };
+    this.roles.add(role);
+    try {
+      await (isStandby ? runStandby(this.context, role, signal) : runActive(this.context, role, this.#shared, signal));
+    } catch (error) {
+      if (signal.aborted && error instanceof FlotillaError && ['ABORTED', 'CLOSED'].includes(error.code)) return;
+      if (!isTransient(error)) throw error;
+      log.warn('streams.task-interrupted', { application, task, error });
+    } finally {
+      this.roles.delete(role);
+    }
+  }
+}

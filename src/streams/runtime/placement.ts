@@ -1,0 +1,210 @@
+/**
+ * Decides which instance runs which task, and which keep copies of its state. Pure.
+ *
+ * A task stays where it is. If its instance is gone, it goes to one that has its state. To even out the load, a task moves only to an
+ * instance whose copy is current. Until then, that instance warms a copy.
+ *
+ * Instances of different releases read each other's info and data, which are JSON. Add fields, and never change one.
+ */
+import type { TaskMember, TaskPlacement } from '../../client/index.ts';
+
+export interface PlacedTask {
+  readonly name: string;
+  readonly piece: string;
+  readonly hasState: boolean;
+}
+
+/** Where an instance answers queries, and the key that signs them. */
+export interface Peer {
+  readonly url?: string | undefined;
+  readonly key: string;
+}
+
+export interface InstanceInfo extends Peer {
+  /** Tells topologies apart. Only the instances with the newest one get tasks. */
+  readonly fingerprint: string;
+  /** The tasks of which it has a current copy, and those of which it has any, as indexes in the list. */
+  readonly warm: readonly number[];
+  readonly stored: readonly number[];
+}
+
+/** What every instance is told. */
+export interface Routes {
+  /** Of the topology that is running. */
+  readonly fingerprint: string;
+  readonly peers: readonly Peer[];
+  /** For each task, the index of its instance in `peers`. */
+  readonly owners: Readonly<Record<string, number>>;
+}
+
+interface Candidate {
+  readonly memberId: string;
+  readonly info: InstanceInfo;
+  readonly before: ReadonlySet<string>;
+  readonly warm: ReadonlySet<number>;
+  readonly stored: ReadonlySet<number>;
+  /** The tasks that it will have once the planned moves are done, by piece and in all. */
+  readonly planned: Map<string, Set<number>>;
+  count: number;
+  readonly copies: number[];
+}
+
+/** Each copy that is being warmed reads a whole changelog. */
+const MAX_WARM_UPS = 2;
+
+/** The group gives each name to one member, so the name of a copy includes its member. */
+export function standbyName(task: string, memberId: string): string {
+  return `${task}@${memberId}`;
+}
+
+export function parseName(name: string): { readonly task: string; readonly isStandby: boolean } {
+  const [task = name] = name.split('@');
+  return { task, isStandby: task !== name };
+}
+
+export function placeTasks(
+  tasks: readonly PlacedTask[],
+  members: readonly TaskMember[],
+  { fingerprint, standbys }: { readonly fingerprint: string; readonly standbys: number },
+): Map<string, TaskPlacement> {
+  const candidates = members
+    .filter(({ info }) => (info as InstanceInfo | undefined)?.fingerprint === fingerprint)
+    .sort((a, b) => (a.memberId < b.memberId ? -1 : 1))
+    .map(candidateOf);
+  const placer = new Placer(tasks, candidates);
+  const owners = candidates.length === 0 ? [] : placer.place(standbys);
+  const data: Routes = {
+    fingerprint,
+    peers: candidates.map(({ info: { url, key } }) => ({ url, key })),
+    owners: Object.fromEntries(owners.map((owner, task) => [tasks[task]?.name, candidates.indexOf(owner)])),
+  };
+  return new Map(
+    members.map(({ memberId }) => {
+      const own = tasks.filter((_, task) => owners[task]?.memberId === memberId).map(({ name }) => name);
+      const copies = candidates.find((candidate) => candidate.memberId === memberId)?.copies ?? [];
+      return [memberId, { tasks: [...own, ...copies.map((task) => standbyName(tasks[task]?.name as string, memberId))], data }];
+    }),
+  );
+}
+
+function candidateOf({ memberId, tasks, info }: TaskMember): Candidate {
+  const { warm, stored } = info as InstanceInfo;
+  const known = { before: new Set(tasks), warm: new Set(warm), stored: new Set(stored) };
+  return { memberId, info: info as InstanceInfo, ...known, planned: new Map(), count: 0, copies: [] };
+}
+
+/** Returns the first item with the lowest scores, which are compared in order. */
+function best<Item>(items: Iterable<Item>, scoresOf: (item: Item) => readonly number[]): Item | undefined {
+  let found: { readonly item: Item; readonly scores: readonly number[] } | undefined;
+  for (const item of items) {
+    const scores = scoresOf(item);
+    const differs = found === undefined ? -1 : scores.findIndex((score, at) => score !== found?.scores[at]);
+    if (found === undefined || (scores[differs] ?? 0) < (found.scores[differs] ?? 0)) found = { item, scores };
+  }
+  return found?.item;
+}
+
+class Placer {
+  readonly #tasks: readonly PlacedTask[];
+  readonly #candidates: readonly Candidate[];
+  /** Where each task runs now, and where it should end up. */
+  readonly #owners: Candidate[] = [];
+  readonly #targets: Candidate[] = [];
+
+  constructor(tasks: readonly PlacedTask[], candidates: readonly Candidate[]) {
+    this.#tasks = tasks;
+    this.#candidates = candidates;
+  }
+
+  /** Returns the owner of each task, and fills in the candidates' copies. */
+  place(standbys: number): Candidate[] {
+    const held = this.#tasks.map(({ name }) => this.#candidates.find(({ before }) => before.has(name)));
+    for (const [task, holder] of held.entries()) if (holder !== undefined) this.#own(task, holder);
+    for (const [task, { piece }] of this.#tasks.entries()) {
+      const scoresOf = (each: Candidate) => [this.#distance(task, each), tasksOf(each, piece).size, each.count];
+      if (held[task] === undefined) this.#own(task, best(this.#candidates, scoresOf) as Candidate);
+    }
+    // Pieces differ in their cost, so each is spread by itself first.
+    for (const piece of new Set(this.#tasks.map((task) => task.piece))) while (this.#spread(piece));
+    while (this.#level());
+    for (const [task, target] of this.#targets.entries()) {
+      const owner = this.#owners[task] as Candidate;
+      // A task that is not running loses nothing by moving, unless it leaves its state behind.
+      const isFree = held[task] === undefined && this.#distance(task, target) <= this.#distance(task, owner);
+      if (isFree || this.#distance(task, target) === 0) this.#owners[task] = target;
+    }
+    this.#copy(standbys, held);
+    return this.#owners;
+  }
+
+  /** How far the candidate is from having the task's state. */
+  #distance(task: number, { warm, stored, before, memberId }: Candidate): number {
+    const { name, hasState } = this.#tasks[task] as PlacedTask;
+    if (!hasState || warm.has(task)) return 0;
+    return before.has(standbyName(name, memberId)) ? 1 : stored.has(task) ? 2 : 3;
+  }
+
+  #own(task: number, owner: Candidate): void {
+    this.#owners[task] = owner;
+    this.#plan(task, owner);
+  }
+
+  #plan(task: number, target: Candidate): void {
+    const { piece } = this.#tasks[task] as PlacedTask;
+    const previous = this.#targets[task];
+    if (previous !== undefined && tasksOf(previous, piece).delete(task)) previous.count--;
+    this.#targets[task] = target;
+    tasksOf(target, piece).add(task);
+    target.count++;
+  }
+
+  #move(tasks: Iterable<number>, to: Candidate): boolean {
+    this.#plan(best(tasks, (task) => [this.#owners[task] === to ? -1 : this.#distance(task, to)]) as number, to);
+    return true;
+  }
+
+  /** Plans one move within a piece. Returns false if the piece is even. */
+  #spread(piece: string): boolean {
+    const from = best(this.#candidates, (each) => [-tasksOf(each, piece).size, -each.count]) as Candidate;
+    const to = best(this.#candidates, (each) => [tasksOf(each, piece).size, each.count]) as Candidate;
+    return tasksOf(from, piece).size > tasksOf(to, piece).size + 1 && this.#move(tasksOf(from, piece), to);
+  }
+
+  /** Plans one move that keeps its piece even. Returns false if the totals are even. */
+  #level(): boolean {
+    const from = best(this.#candidates, ({ count }) => [-count]) as Candidate;
+    const to = best(this.#candidates, ({ count }) => [count]) as Candidate;
+    if (from.count <= to.count + 1) return false;
+    const spare = [...from.planned].flatMap(([piece, own]) => (own.size > tasksOf(to, piece).size ? [...own] : []));
+    return this.#move(spare, to);
+  }
+
+  /** The copy for a move counts as one of the standbys once it is current. Until then, the others stay. */
+  #copy(standbys: number, held: readonly (Candidate | undefined)[]): void {
+    const warmUps = new Map<Candidate, number>();
+    for (const [task, { hasState }] of this.#tasks.entries()) {
+      if (!hasState) continue;
+      const [owner, target] = [this.#owners[task], this.#targets[task] as Candidate];
+      const others = new Set(this.#candidates.filter((each) => each !== owner));
+      const scoresOf = (each: Candidate) => [
+        each === held[task] ? 0 : this.#distance(task, each),
+        each === target ? 0 : 1,
+        each.copies.length,
+      ];
+      for (let count = 0; count < standbys && others.size > 0; count++) {
+        const chosen = best(others, scoresOf) as Candidate;
+        others.delete(chosen);
+        chosen.copies.push(task);
+      }
+      if (!others.has(target) || (warmUps.get(target) ?? 0) >= MAX_WARM_UPS) continue;
+      warmUps.set(target, (warmUps.get(target) ?? 0) + 1);
+      target.copies.push(task);
+    }
+  }
+}
+
+function tasksOf({ planned }: Candidate, piece: string): Set<number> {
+  const tasks = planned.get(piece) ?? new Set();
+  planned.set(piece, tasks);
+  return tasks;
+}

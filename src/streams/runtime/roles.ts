@@ -1,0 +1,102 @@
+/** The two things that an instance can do for a task: run it, or keep a copy of its state. */
+import { must } from '../../base/assert.ts';
+import { withPrefix } from '../state/disk.ts';
+import type { LocalStore } from '../state/local-store.ts';
+import type { TaskOptions } from '../task/task.ts';
+import type { TaskId } from '../topology/plan.ts';
+import { invalid } from '../topology/quantities.ts';
+import { Committer } from './committer.ts';
+import type { Context } from './context.ts';
+import { catchUp, changelogOf, type Followed, follow, type Progress, prepare, together } from './follower.ts';
+import { localNameOf } from './local-state.ts';
+import { type TaskInput, TaskLoop } from './task-loop.ts';
+
+/** A task on this instance, as queries and the status see it. */
+export interface Role {
+  readonly id: TaskId;
+  readonly isStandby: boolean;
+  /** One for each store whose changelog is being read. */
+  readonly progress: Progress[];
+  /** Set while the task is restored and running. */
+  running: { readonly loop: TaskLoop; readonly stores: readonly LocalStore[] } | undefined;
+}
+
+export function localNamesOf({ piece, partition }: TaskId): string[] {
+  return piece.stores.map(({ name }) => localNameOf(name, partition));
+}
+
+function changelogsOf({ piece }: TaskId, stores: readonly LocalStore[]): Followed[] {
+  return piece.stores.map(({ changelog }, at) => changelogOf(changelog, stores[at] as LocalStore));
+}
+
+/** Runs `copy` for each changelog, from where its local store ends. */
+function copyAll(context: Context, role: Role, changelogs: readonly Followed[], copy: typeof catchUp, signal: AbortSignal): Promise<void> {
+  const job = (changelog: Followed) => async (stop: AbortSignal) => {
+    const [progress] = await prepare(context, changelog, [role.id.partition], { signal: stop, isolation: 'read_uncommitted' });
+    role.progress.push(must(progress, 'there is one progress for each partition'));
+    await copy(context, changelog, progress as Progress, stop);
+  };
+  return together(changelogs.map(job), signal);
+}
+
+/** Follows the task's changelogs until the signal fires. */
+export function runStandby(context: Context, role: Role, signal: AbortSignal): Promise<void> {
+  const forever: typeof catchUp = (_, changelog, progress, stop) => follow(context, changelog, progress, () => false, stop);
+  return context.state.use(localNamesOf(role.id), (stores) => copyAll(context, role, changelogsOf(role.id, stores), forever, signal));
+}
+
+/** Claims the task, restores it, and runs it until the signal fires. */
+export function runActive(
+  context: Context,
+  role: Role,
+  shared: Omit<TaskOptions, 'wake' | 'committedOf'>,
+  signal: AbortSignal,
+): Promise<void> {
+  const { id } = role;
+  const { application, environment, log } = context;
+  return context.state.use(localNamesOf(id), async (stores) => {
+    const startedMs = environment.monotonicMs();
+    const changelogs = changelogsOf(id, stores);
+    const committer = new Committer(context, id, changelogs);
+    try {
+      await committer.claim(signal);
+      await copyAll(context, role, changelogs, catchUp, signal);
+      const inputs = await inputsOf(context, id, signal);
+      if (inputs.every(({ committed }) => committed === undefined)) await checkEmpty(context, id, stores);
+      const committedOf = (name: string) => {
+        const store = stores[id.piece.stores.findIndex((each) => each.name === name)] as LocalStore;
+        return { get: (key: string) => store.get(key), isEmpty: store.checkpoint === undefined };
+      };
+      const loop = new TaskLoop(context, id, inputs, committer, { ...shared, committedOf });
+      const restored = role.progress.splice(0).reduce((sum, { from, offset }) => sum + offset - from, 0);
+      log.info('streams.task-started', { application, task: id.name, restored, ms: Math.round(environment.monotonicMs() - startedMs) });
+      role.running = { loop, stores };
+      await loop.run(signal);
+    } finally {
+      role.running = undefined;
+      await committer.close();
+    }
+  });
+}
+
+async function inputsOf(
+  { client, application, plan, topicOf }: Context,
+  { piece, partition }: TaskId,
+  signal: AbortSignal,
+): Promise<TaskInput[]> {
+  // In a piece without state, some inputs may have fewer partitions than others.
+  const inputs = piece.inputs.flatMap(({ topic }, index) => (partition < (plan.partitions.get(topic) ?? 0) ? { topic, index } : []));
+  const partitions = inputs.map(({ topic }) => ({ topicId: topicOf(topic).topicId, partition }));
+  const offsets = await client.admin.groups.stableOffsets(application, partitions, { signal });
+  return inputs.map((input, at) => ({ ...input, committed: offsets[at] }));
+}
+
+/** State and offsets are committed together. If only the state is left, reading from the beginning would count each record twice. */
+async function checkEmpty({ application }: Context, { name }: TaskId, stores: readonly LocalStore[]): Promise<void> {
+  for (const store of stores) {
+    if (store.checkpoint === undefined || (await store.range(withPrefix(''), 1)).length === 0) continue;
+    throw invalid(
+      `The task ${name} has state, but the group ${application} has no offsets for its topics. They have expired or were deleted, or a topic was created anew. Set them with flotilla group reset, or begin again with flotilla streams reset.`,
+    );
+  }
+}

@@ -1,0 +1,98 @@
+/** The options of an application and of an instance, and their defaults. */
+import { formatValue } from '../../base/format-value.ts';
+import { checkName, checkOptions } from '../dsl/graph.ts';
+import { checkPolicy, type Policies, type Policy } from '../task/policy.ts';
+import { countOf, type Duration, invalid, millisecondsOf, sizeOf } from '../topology/quantities.ts';
+
+/** What decides an application's results. All its instances should agree on these. */
+export interface StreamsOptions {
+  /** For a record that cannot be decoded or encoded, or on which one of your functions throws. Default: `fail`. */
+  readonly onError?: Policy | undefined;
+  /** For a record whose windows have all closed. Default: `skip`. Late records are always counted. */
+  readonly onLate?: Policy | undefined;
+  /**
+   * When a task has had nothing to read for this long, its stream time moves on with the clock, so that its windows close. Records that
+   * come afterwards may then be late. Default: only records move stream time.
+   */
+  readonly idleAfter?: Duration | undefined;
+  /** The names of steps that were removed, and whose state may be lost. Without it, the edited application refuses to start. */
+  readonly drop?: readonly string[] | undefined;
+}
+
+export interface StartOptions {
+  /**
+   * Where the local copy of the state is kept. Instances may share it. If it is lost, the state is restored from the cluster. With false,
+   * all state is kept in memory, outside of the budget, which suits tests. Default: `flotilla-state` in the working directory.
+   */
+  readonly directory?: string | false | undefined;
+  /** The budget for caches and buffers, whatever the size of the state: bytes, or a text such as `'1GiB'`. Default: 128 MiB. */
+  readonly memory?: number | string | undefined;
+  /** How many other instances keep a current copy of each task's state. Default: 1. */
+  readonly standbys?: number | undefined;
+  /** The shortest time between two commits of a task. Results become visible at a commit. Default: 100 ms. */
+  readonly commitInterval?: Duration | undefined;
+  /** When an instance has been silent for this long, its tasks move. None of your functions may block that long. Default: 3 s. */
+  readonly sessionTimeout?: Duration | undefined;
+  /** The address at which other instances reach this one's `handler`. Without it, they cannot query its state. */
+  readonly url?: string | undefined;
+  /** Ends the start with ABORTED. It has no effect afterwards. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface ApplicationSettings {
+  readonly policies: Policies;
+  readonly idleAfterMs: number | undefined;
+  readonly drop: readonly string[];
+}
+
+export interface InstanceSettings {
+  readonly directory: string | false;
+  readonly memory: MemoryShares;
+  readonly standbys: number;
+  readonly commitIntervalMs: number;
+  readonly sessionTimeoutMs: number;
+  readonly url: string | undefined;
+}
+
+/** How the budget is divided, in bytes. A tenth is left for the garbage that all this makes. */
+export interface MemoryShares {
+  /** Decoded values. */
+  readonly cache: number;
+  /** Committed changes that are not on the disk yet. */
+  readonly unsaved: number;
+  readonly disk: number;
+  /** The outputs and changes of the next commits. Those of the commits in flight take as much again. */
+  readonly pending: number;
+  /** Fetched records. */
+  readonly fetched: number;
+}
+
+const MIN_MEMORY_BYTES = 8 << 20;
+
+export function applicationSettings(options: StreamsOptions | undefined): ApplicationSettings {
+  const known = ['onError', 'onLate', 'idleAfter', 'drop'];
+  const { onError = 'fail', onLate = 'skip', idleAfter, drop = [] } = checkOptions(options, known, 'defineStreams');
+  if (!Array.isArray(drop)) throw invalid(`drop must be a list of names, not ${formatValue(drop)}.`);
+  return {
+    policies: { onError: checkPolicy(onError, 'onError'), onLate: checkPolicy(onLate, 'onLate') },
+    idleAfterMs: idleAfter === undefined ? undefined : millisecondsOf(idleAfter, 'idleAfter', 1),
+    drop: drop.map((name) => checkName(name, 'A name in drop')),
+  };
+}
+
+export function instanceSettings(options: StartOptions | undefined): InstanceSettings {
+  const known = ['directory', 'memory', 'standbys', 'commitInterval', 'sessionTimeout', 'url', 'signal'];
+  const read = checkOptions(options, known, 'start');
+  const { directory = 'flotilla-state', memory = '128MiB', standbys = 1, commitInterval = 100, sessionTimeout = '3s', url } = read;
+  if (directory !== false && (typeof directory !== 'string' || directory === ''))
+    throw invalid(`directory must be a path or false, not ${formatValue(directory)}.`);
+  if (url !== undefined && !(URL.canParse(url) && /^https?:/.test(url)))
+    throw invalid(`url must be like 'http://10.0.0.5:3000/streams', not ${formatValue(url)}.`);
+  const bytes = sizeOf(memory, 'memory', MIN_MEMORY_BYTES);
+  return {
+    ...{ directory, url, standbys: countOf(standbys, 'standbys', 0) },
+    memory: { cache: bytes * 0.3, unsaved: bytes * 0.15, disk: bytes * 0.15, pending: bytes * 0.1, fetched: bytes * 0.1 },
+    commitIntervalMs: millisecondsOf(commitInterval, 'commitInterval'),
+    sessionTimeoutMs: millisecondsOf(sessionTimeout, 'sessionTimeout', 1),
+  };
+}

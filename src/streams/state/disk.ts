@@ -1,0 +1,60 @@
+/** The ordered key-value store under all local state of one instance. */
+
+export type Entry = readonly [key: string, value: string];
+
+/** Keys from `from` up to, but without, `to`. They sort by code point. */
+export interface KeyRange {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** Every method throws or rejects with STORAGE_ERROR if the disk fails. */
+export interface StateDisk {
+  /** Blocks, so that processing a record needs no promise. */
+  get(key: string): string | undefined;
+  /** Returns the first `limit` entries of the range. */
+  range(range: KeyRange, limit: number): Promise<Entry[]>;
+  /** Applies the changes atomically, in order. Null deletes. They are durable when the promise resolves. */
+  write(changes: Iterable<readonly [key: string, value: string | null]>): Promise<void>;
+  clear(range: KeyRange): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** Sorts after every id, because an id has only characters below 256. */
+export const AFTER_ALL = '\u0100';
+
+export function withPrefix(prefix: string): KeyRange {
+  return { from: prefix, to: prefix + AFTER_ALL };
+}
+
+/** Keeps everything in memory, for tests. A range costs as much as all keys together. */
+export class MemoryDisk implements StateDisk {
+  readonly #entries = new Map<string, string>();
+
+  get(key: string): string | undefined {
+    return this.#entries.get(key);
+  }
+
+  async range(range: KeyRange, limit: number): Promise<Entry[]> {
+    return this.#within(range)
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .slice(0, limit);
+  }
+
+  async write(changes: Iterable<readonly [key: string, value: string | null]>): Promise<void> {
+    for (const [key, value] of changes) {
+      if (value === null) this.#entries.delete(key);
+      else this.#entries.set(key, value);
+    }
+  }
+
+  async clear(range: KeyRange): Promise<void> {
+    for (const [key] of this.#within(range)) this.#entries.delete(key);
+  }
+
+  async close(): Promise<void> {}
+
+  #within({ from, to }: KeyRange): Entry[] {
+    return [...this.#entries].filter(([key]) => key >= from && key < to);
+  }
+}

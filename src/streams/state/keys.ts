@@ -1,0 +1,146 @@
+/**
+ * How keys are written in stores. A key's *id* is its bytes as a string with one character for each byte. Strings are cheap to hash and to
+ * compare, and ids sort as the bytes do.
+ */
+import type { Serde } from '../../client/index.ts';
+import { binaryOf, bytesOf, isAscii, textOf, utf8Of } from './binary.ts';
+import { canonicalText, structuredValues } from './values.ts';
+
+export interface KeyFormat {
+  /** True if it writes a string as its UTF-8. All such formats agree on strings, and sort them alike. */
+  readonly isText: boolean;
+  idOf(key: unknown): string;
+  keyOf(id: string): unknown;
+  /** Returns the part of an id that chooses its partition. Absent if that is the whole id. */
+  partitionIdOf?(id: string): string;
+}
+
+/** The key of a window's result. Times are milliseconds since the epoch. */
+export interface Windowed<Key> {
+  readonly key: Key;
+  readonly start: number;
+  /** A tumbling or hopping window does not include its end. A sliding window and a session do. */
+  readonly end: number;
+}
+
+/** No UTF-8 text has this byte. */
+const NOT_TEXT = '\xff';
+const float = new DataView(new ArrayBuffer(8));
+const floatBytes = new Uint8Array(float.buffer);
+
+/**
+ * The format of keys that a topology computes. A string is its UTF-8, so it lands in the same partition as with `string()`. A number is
+ * FF, `n` and 8 bytes that sort as the numbers do. Anything else is FF, `o` and its {@link canonicalText}.
+ */
+export const computedKeys: KeyFormat = {
+  isText: true,
+  idOf(key) {
+    // UTF-8 cannot hold half of a surrogate pair, and would merge all such keys.
+    if (typeof key === 'string' && key.isWellFormed()) return utf8Of(key);
+    if (typeof key !== 'number') return `${NOT_TEXT}o${utf8Of(canonicalText(key))}`;
+    // Adding 0 turns -0 into 0.
+    float.setFloat64(0, key + 0);
+    flipSign(float.getInt8(0) < 0);
+    return `${NOT_TEXT}n${binaryOf(floatBytes)}`;
+  },
+  keyOf(id) {
+    if (!id.startsWith(NOT_TEXT)) return isAscii(id) ? id : textOf(bytesOf(id));
+    if (id[1] === 'o') return structuredValues.decode(textOf(bytesOf(id.slice(2))));
+    floatBytes.set(bytesOf(id.slice(2)));
+    flipSign(float.getInt8(0) >= 0);
+    return float.getFloat64(0);
+  },
+};
+
+/** Negative numbers sort in reverse as bytes, so all their bits flip. */
+function flipSign(isNegative: boolean): void {
+  for (let at = 0; at < 8; at++) float.setUint8(at, float.getUint8(at) ^ (isNegative ? 0xff : at === 0 ? 0x80 : 0));
+}
+
+const formats = new WeakMap<object, KeyFormat>();
+
+/** Returns the format of a topic's keys. The same serde always gives the same object. */
+export function serdeKeys(serde: Serde<unknown, never>): KeyFormat {
+  const format = formats.get(serde) ?? {
+    isText: writesText(serde),
+    idOf(key) {
+      const bytes = serde.encode(key as never);
+      if (bytes === null) throw new TypeError("The key's serde returned null for a key that is not null.");
+      return binaryOf(bytes);
+    },
+    keyOf: (id) => serde.decode(bytesOf(id)),
+  };
+  formats.set(serde, format);
+  return format;
+}
+
+function writesText(serde: Serde<unknown, never>): boolean {
+  const probe = 'a "é"';
+  try {
+    const bytes = serde.encode(probe as never);
+    return bytes !== null && binaryOf(bytes) === utf8Of(probe) && serde.decode(bytes) === probe;
+  } catch {
+    return false;
+  }
+}
+
+/** The number of characters of {@link timeText}. */
+export const TIME_CHARS = 8;
+const LOW = 2 ** 28;
+
+/** Writes a whole number as 8 characters of 7 bits, which sort as the numbers do. A negative number counts as 0. */
+export function timeText(ms: number): string {
+  const time = Math.min(Math.max(0, ms), Number.MAX_SAFE_INTEGER);
+  const high = Math.floor(time / LOW);
+  const low = time - high * LOW;
+  return String.fromCharCode(
+    high >> 21,
+    (high >> 14) & 127,
+    (high >> 7) & 127,
+    high & 127,
+    low >> 21,
+    (low >> 14) & 127,
+    (low >> 7) & 127,
+    low & 127,
+  );
+}
+
+export function timeAt(text: string, at: number): number {
+  let time = 0;
+  for (let index = at; index < at + TIME_CHARS; index++) time = time * 128 + text.charCodeAt(index);
+  return time;
+}
+
+/** Returns what the ids of all windows of a key begin with: the id, with 00 01 for each 00, and then 00 00. */
+export function windowPrefix(id: string): string {
+  return `${id.includes('\0') ? id.replaceAll('\0', '\0\x01') : id}\0\0`;
+}
+
+/** The windows of a key are next to each other, ordered by their start. */
+export function windowId(id: string, start: number, end: number): string {
+  return windowPrefix(id) + timeText(start) + timeText(end);
+}
+
+export function splitWindowId(id: string): Windowed<string> {
+  const times = id.length - 2 * TIME_CHARS;
+  return { key: id.slice(0, times - 2).replaceAll('\0\x01', '\0'), start: timeAt(id, times), end: timeAt(id, times + TIME_CHARS) };
+}
+
+/** A window is in the partition of its key. */
+export function windowedKeys(inner: KeyFormat): KeyFormat {
+  return {
+    isText: false,
+    idOf(windowed) {
+      const { key, start, end } = windowed as Windowed<unknown>;
+      return windowId(inner.idOf(key), start, end);
+    },
+    keyOf(id) {
+      const { key, start, end } = splitWindowId(id);
+      return { key: inner.keyOf(key), start, end };
+    },
+    partitionIdOf(id) {
+      const { key } = splitWindowId(id);
+      return inner.partitionIdOf?.(key) ?? key;
+    },
+  };
+}

@@ -1,0 +1,105 @@
+/**
+ * The committed state of one partition of one store, as far as this instance has it. It is a copy of the changelog up to a checkpoint.
+ *
+ * Changes wait in memory, where later ones replace earlier ones. A save writes them and their checkpoint in one atomic batch. So a crash
+ * costs only the changelog records since the last save, and never the store.
+ *
+ * On the disk, `d NAME / KEY` holds an entry and `c NAME` holds the {@link Checkpoint} as JSON. NAME is `store/partition`.
+ */
+import { type Entry, type KeyRange, type StateDisk, withPrefix } from './disk.ts';
+
+export interface Checkpoint {
+  /** Tells a topic from an earlier one with the same name. */
+  readonly topicId: string;
+  /** The next offset to read, by partition. */
+  readonly offsets: Readonly<Record<number, number>>;
+  /** When the copy was last known to be current, in milliseconds since the epoch. */
+  readonly atMs: number;
+}
+
+/** What a map entry and two string headers take. */
+const ENTRY_BYTES = 100;
+
+export class LocalStore {
+  readonly name: string;
+  /** Undefined if the store is empty. Set it together with the changes that it covers. */
+  checkpoint: Checkpoint | undefined;
+  readonly #disk: StateDisk;
+  readonly #prefix: string;
+  #unsaved = new Map<string, string | null>();
+  #unsavedBytes = 0;
+  #saving: ReadonlyMap<string, string | null> | undefined;
+  #savedCheckpoint: Checkpoint | undefined;
+  #lastWrite: Promise<void> = Promise.resolve();
+
+  constructor(disk: StateDisk, name: string) {
+    this.name = name;
+    this.#disk = disk;
+    this.#prefix = `d${name}/`;
+    const saved = disk.get(`c${name}`);
+    this.checkpoint = this.#savedCheckpoint = saved === undefined ? undefined : JSON.parse(saved);
+  }
+
+  /** Returns the names of the stores that have a checkpoint on the disk. */
+  static async list(disk: StateDisk): Promise<string[]> {
+    return (await disk.range(withPrefix('c'), Number.POSITIVE_INFINITY)).map(([key]) => key.slice(1));
+  }
+
+  /** An estimate of the memory that a save would free. */
+  get unsavedBytes(): number {
+    return this.#unsavedBytes;
+  }
+
+  get(key: string): string | undefined {
+    let value = this.#unsaved.get(key);
+    if (value === undefined) value = this.#saving?.get(key);
+    return value === undefined ? this.#disk.get(this.#prefix + key) : (value ?? undefined);
+  }
+
+  /** Null deletes. */
+  apply(key: string, value: string | null): void {
+    const old = this.#unsaved.get(key);
+    this.#unsavedBytes += (value?.length ?? 0) + (old === undefined ? ENTRY_BYTES + key.length : -(old?.length ?? 0));
+    this.#unsaved.set(key, value);
+  }
+
+  async range({ from, to }: KeyRange, limit: number): Promise<Entry[]> {
+    await this.save();
+    const entries = await this.#disk.range({ from: this.#prefix + from, to: this.#prefix + to }, limit);
+    return entries.map(([key, value]) => [key.slice(this.#prefix.length), value]);
+  }
+
+  /** Resolves when all changes so far are on the disk. After one failure, every later save fails too. */
+  save(): Promise<void> {
+    return this.#inTurn(async () => {
+      const { checkpoint } = this;
+      if (this.#unsaved.size === 0 && checkpoint === this.#savedCheckpoint) return;
+      const changes = this.#unsaved;
+      [this.#saving, this.#unsaved, this.#unsavedBytes] = [changes, new Map(), 0];
+      await this.#disk.write(this.#batchOf(changes, checkpoint));
+      [this.#saving, this.#savedCheckpoint] = [undefined, checkpoint];
+    });
+  }
+
+  /** Deletes everything. Nothing may read or apply until it resolves. */
+  clear(): Promise<void> {
+    return this.#inTurn(async () => {
+      [this.#unsaved, this.#unsavedBytes] = [new Map(), 0];
+      // Clearing is not atomic. A checkpoint of no topic makes the next start finish it.
+      await this.#disk.write(this.#batchOf([], { topicId: '', offsets: {}, atMs: 0 }));
+      await this.#disk.clear(withPrefix(this.#prefix));
+      await this.#disk.write(this.#batchOf([], undefined));
+      this.checkpoint = this.#savedCheckpoint = undefined;
+    });
+  }
+
+  *#batchOf(changes: Iterable<[string, string | null]>, checkpoint: Checkpoint | undefined): Generator<[string, string | null]> {
+    for (const [key, value] of changes) yield [this.#prefix + key, value];
+    yield [`c${this.name}`, checkpoint === undefined ? null : JSON.stringify(checkpoint)];
+  }
+
+  #inTurn(write: () => Promise<void>): Promise<void> {
+    this.#lastWrite = this.#lastWrite.then(write);
+    return this.#lastWrite;
+  }
+}

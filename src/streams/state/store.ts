@@ -1,0 +1,257 @@
+/**
+ * The state of one step in one task: decoded values in memory, in front of the committed ones. Reads and writes are synchronous. However
+ * often a key changes, it is encoded and written to the changelog once for each commit.
+ *
+ * A store has sections. The key of a changelog record is the section's prefix and the id, and its value is the section's text, both as
+ * UTF-8. The section `#` holds the counters, in decimal.
+ */
+import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import type { Codec } from './values.ts';
+
+/** The committed state behind a store. */
+export interface Committed {
+  get(key: string): string | undefined;
+}
+
+/** Null deletes the key. */
+export interface StoreChange {
+  readonly key: string;
+  readonly value: string | null;
+}
+
+/** A number that is part of the state. Changing it costs nothing until the commit. */
+export interface Counter {
+  value: number;
+}
+
+interface Slot<Value> {
+  readonly id: string;
+  /** Undefined if the id has no value. */
+  value: Value | undefined;
+  bytes: number;
+  /** The number of the commit that has the last change. Until that has ended, this is the only copy. */
+  commit: number;
+  /** False if the changelog surely lacks the id, so that a delete needs no tombstone. */
+  isLogged: boolean;
+  wasUsed: boolean;
+}
+
+/** What a slot and its map entry take. */
+const SLOT_BYTES = 160;
+/** A decoded value takes about this many bytes for each character of its text. */
+const BYTES_PER_CHAR = 3;
+
+/** Limits the memory that the decoded values of all stores take together. */
+export class Cache {
+  bytes = 0;
+  readonly sections = new Set<Section<unknown>>();
+  readonly #maxBytes: number;
+  /** While uncommitted values fill the cache, evicting is futile until it has grown or a commit has ended. */
+  #retryAtBytes = 0;
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
+
+  /** Evicts values if there are too many. Call it between records. */
+  trim(): void {
+    if (this.bytes <= this.#maxBytes || this.bytes <= this.#retryAtBytes) return;
+    // Evicting an eighth at a time pays for the walk.
+    const share = 1 - (this.#maxBytes * 7) / 8 / this.bytes;
+    for (const section of this.sections) section.evict(share);
+    this.#retryAtBytes = this.bytes * 1.125;
+  }
+
+  /** Called when values have become committed, and so can be evicted. */
+  released(): void {
+    this.#retryAtBytes = 0;
+  }
+}
+
+interface Shared {
+  readonly committed: Committed;
+  readonly cache: Cache;
+  /** The number of the commit that takes the current changes. */
+  openCommit: number;
+  endedCommit: number;
+  dirtyBytes: number;
+}
+
+/** A map from ids to values of one kind. After you change a value in place, call `set` with it. */
+export class Section<Value> {
+  readonly #prefix: string;
+  readonly #codec: Codec<Value>;
+  readonly #shared: Shared;
+  readonly #slots = new Map<string, Slot<Value>>();
+  #dirty: Slot<Value>[] = [];
+  /** The deletes of the commit in flight. */
+  #deleted: Slot<Value>[] = [];
+  #bytes = 0;
+  /** The size of the last value that was encoded, as a guess for new ones. */
+  #usualBytes = 2 * SLOT_BYTES;
+  /** True while every value is in memory, so that a miss needs no read. */
+  #isComplete: boolean;
+
+  constructor(prefix: string, codec: Codec<Value>, shared: Shared, isEmpty: boolean) {
+    this.#prefix = prefix;
+    this.#codec = codec;
+    this.#shared = shared;
+    this.#isComplete = isEmpty;
+  }
+
+  get(id: string): Value | undefined {
+    const slot = this.#slots.get(id);
+    if (slot !== undefined) {
+      slot.wasUsed = true;
+      return slot.value;
+    }
+    if (this.#isComplete) return undefined;
+    const text = this.#shared.committed.get(this.#prefix + id);
+    const value = text === undefined ? undefined : this.#codec.decode(text);
+    this.#add(id, value, bytesOf(id, text ?? null), text !== undefined);
+    return value;
+  }
+
+  /** Undefined deletes. */
+  set(id: string, value: Value | undefined): void {
+    const slot = this.#slots.get(id) ?? this.#add(id, value, this.#usualBytes, !this.#isComplete);
+    slot.value = value;
+    if (slot.commit === this.#shared.openCommit) return;
+    slot.commit = this.#shared.openCommit;
+    this.#shared.dirtyBytes += slot.bytes;
+    this.#dirty.push(slot);
+  }
+
+  takeChanges(changes: StoreChange[]): void {
+    for (const slot of this.#dirty) {
+      const text = slot.value === undefined ? null : this.#codec.encode(slot.value);
+      if (text !== null || slot.isLogged) changes.push({ key: this.#prefix + slot.id, value: text });
+      slot.isLogged = text !== null;
+      const bytes = bytesOf(slot.id, text);
+      this.#account(bytes - slot.bytes);
+      slot.bytes = bytes;
+      if (text === null) this.#deleted.push(slot);
+      else this.#usualBytes = bytes;
+    }
+    this.#dirty = [];
+  }
+
+  commitEnded(): void {
+    for (const slot of this.#deleted) if (slot.commit <= this.#shared.endedCommit) this.#remove(slot);
+    this.#deleted = [];
+  }
+
+  /** Drops this share of the bytes, oldest first. A value that was used since the last time gets a second chance. */
+  evict(share: number): void {
+    const keptBytes = this.#bytes * (1 - share);
+    for (const isFirstPass of [true, false]) {
+      for (const slot of this.#slots.values()) {
+        if (this.#bytes <= keptBytes) return;
+        if (slot.commit > this.#shared.endedCommit) continue;
+        if (slot.wasUsed && isFirstPass) slot.wasUsed = false;
+        else {
+          this.#isComplete = false;
+          this.#remove(slot);
+        }
+      }
+    }
+  }
+
+  close(): void {
+    this.#account(-this.#bytes);
+    this.#slots.clear();
+  }
+
+  #add(id: string, value: Value | undefined, bytes: number, isLogged: boolean): Slot<Value> {
+    const slot = { id, value, bytes, commit: 0, isLogged, wasUsed: false };
+    this.#slots.set(id, slot);
+    this.#account(bytes);
+    return slot;
+  }
+
+  #remove(slot: Slot<Value>): void {
+    this.#slots.delete(slot.id);
+    this.#account(-slot.bytes);
+  }
+
+  #account(bytes: number): void {
+    this.#bytes += bytes;
+    this.#shared.cache.bytes += bytes;
+  }
+}
+
+function bytesOf(id: string, text: string | null): number {
+  return SLOT_BYTES + id.length + BYTES_PER_CHAR * (text?.length ?? 0);
+}
+
+export class Store {
+  readonly name: string;
+  readonly #shared: Shared;
+  readonly #isEmpty: boolean;
+  readonly #sections = new Map<string, Section<unknown>>();
+  readonly #counters = new Map<string, Counter & { logged: number }>();
+
+  /** @param isEmpty True if nothing was ever committed. */
+  constructor(name: string, committed: Committed, cache: Cache, isEmpty: boolean) {
+    this.name = name;
+    this.#shared = { committed, cache, openCommit: 1, endedCommit: 0, dirtyBytes: 0 };
+    this.#isEmpty = isEmpty;
+  }
+
+  /** An estimate of the memory that the changes since the last {@link takeChanges} take. */
+  get dirtyBytes(): number {
+    return this.#shared.dirtyBytes;
+  }
+
+  /** No prefix may begin with another one. The same prefix always gives the same section. */
+  section<Value>(prefix: string, codec: Codec<Value>): Section<Value> {
+    const section = this.#sections.get(prefix) ?? new Section(prefix, codec as Codec, this.#shared, this.#isEmpty);
+    this.#sections.set(prefix, section);
+    this.#shared.cache.sections.add(section);
+    return section as Section<Value>;
+  }
+
+  counter(name: string, initial = 0): Counter {
+    const key = `#${name}`;
+    const known = this.#counters.get(key);
+    if (known !== undefined) return known;
+    const value = Number(this.#shared.committed.get(key) ?? initial);
+    const counter = { value, logged: value };
+    this.#counters.set(key, counter);
+    return counter;
+  }
+
+  /**
+   * Returns the changes since the last call. Once they are in the committed state, call {@link commitEnded}. If they do not get there,
+   * close the store.
+   * @throws FlotillaError INVALID_RECORD if a value cannot be encoded
+   */
+  takeChanges(): StoreChange[] {
+    const changes: StoreChange[] = [];
+    try {
+      for (const section of this.#sections.values()) section.takeChanges(changes);
+    } catch (cause) {
+      throw new FlotillaError('INVALID_RECORD', `A value of the step '${this.name}' cannot be saved: ${sentenceOf(cause)}`, { cause });
+    }
+    for (const [key, counter] of this.#counters) {
+      if (counter.value !== counter.logged) changes.push({ key, value: String(counter.value) });
+      counter.logged = counter.value;
+    }
+    this.#shared.openCommit++;
+    this.#shared.dirtyBytes = 0;
+    return changes;
+  }
+
+  commitEnded(): void {
+    this.#shared.endedCommit = this.#shared.openCommit - 1;
+    for (const section of this.#sections.values()) section.commitEnded();
+    this.#shared.cache.released();
+  }
+
+  close(): void {
+    for (const section of this.#sections.values()) {
+      section.close();
+      this.#shared.cache.sections.delete(section);
+    }
+  }
+}

@@ -1,0 +1,69 @@
+/** A durable queue of things that are due at a time. It is a tree whose keys are the time and then a tag. */
+import { AFTER_ALL } from './disk.ts';
+import { TIME_CHARS, timeAt, timeText } from './keys.ts';
+import type { Counter, Store } from './store.ts';
+import { Trees } from './trees.ts';
+
+export interface Due {
+  readonly time: number;
+  readonly tag: string;
+  readonly value: string;
+}
+
+const ALL = { from: '', to: AFTER_ALL };
+
+export class TimeQueue {
+  readonly #trees: Trees;
+  readonly #name: string;
+  readonly #sequence: Counter;
+  /** Nothing is due before this time. It spares each record a look at the tree. */
+  #earliest = 0;
+
+  constructor(store: Store, name: string) {
+    this.#trees = new Trees(store, 'q');
+    this.#name = name;
+    this.#sequence = store.counter('sequence');
+  }
+
+  /** Nothing is due before this time. It may be too early, until {@link take} has found nothing. */
+  get earliest(): number {
+    return this.#earliest;
+  }
+
+  /** Adds a value behind all others of its time, and returns its tag. */
+  push(time: number, value: string): string {
+    const tag = timeText(this.#sequence.value++);
+    this.set(time, tag, value);
+    return tag;
+  }
+
+  /** Entries with the same time are ordered by their tags. One with the same tag too is replaced. */
+  set(time: number, tag: string, value = ''): void {
+    this.#trees.set(this.#name, timeText(time) + tag, value);
+    this.#earliest = Math.min(this.#earliest, time);
+  }
+
+  delete(time: number, tag: string): void {
+    this.#trees.delete(this.#name, timeText(time) + tag);
+  }
+
+  /** Removes and returns the first entry, if its time is at most `now`. */
+  take(now: number): Due | undefined {
+    if (now < this.#earliest) return undefined;
+    const [first] = this.#trees.range(this.#name, ALL, 1);
+    this.#earliest = first === undefined ? Number.POSITIVE_INFINITY : timeAt(first[0], 0);
+    if (first === undefined || now < this.#earliest) return undefined;
+    this.#trees.delete(this.#name, first[0]);
+    return { time: this.#earliest, tag: first[0].slice(TIME_CHARS), value: first[1] };
+  }
+
+  /** Handles up to `limit` entries that are due. Returns true if there may be more. */
+  drain(now: number, limit: number, handle: (due: Due) => void): boolean {
+    for (let count = 0; count < limit; count++) {
+      const due = this.take(now);
+      if (due === undefined) return false;
+      handle(due);
+    }
+    return true;
+  }
+}

@@ -1,0 +1,111 @@
+/**
+ * How values are written in stores and in repartition topics. All state is text, which LevelDB and the producer take without a buffer for
+ * each value.
+ *
+ * A value that JSON represents exactly is its JSON. Any other is `~` and the JSON of a tagged form, in which strings, booleans, null and
+ * finite numbers stand as they are, and everything else is an array of a tag and its content.
+ */
+import type { Serde } from '../../client/index.ts';
+import { binaryOf, bytesOf } from './binary.ts';
+
+export interface Codec<Value = unknown> {
+  encode(value: Value): string;
+  decode(text: string): Value;
+}
+
+/** Keeps JSON's types, and also bigint, Date, Uint8Array, Map, Set, NaN and the infinities. It throws for any other class. */
+export const structuredValues: Codec = {
+  encode: (value) => (isJson(value) ? JSON.stringify(value) : `~${JSON.stringify(tagged(value))}`),
+  decode: (text) => (text.startsWith('~') ? untagged(JSON.parse(text.slice(1))) : JSON.parse(text)),
+};
+
+/** Writes the serde's bytes as a binary string. Without a serde, it returns {@link structuredValues}. */
+export function valuesOf(serde: Serde<unknown, never> | undefined): Codec {
+  if (serde === undefined) return structuredValues;
+  return {
+    encode(value) {
+      const bytes = serde.encode(value as never);
+      if (bytes === null) throw new TypeError('The serde returned null for a value that is not null.');
+      return binaryOf(bytes);
+    },
+    decode: (text) => serde.decode(bytesOf(text)),
+  };
+}
+
+/** Returns a value that shares nothing with this one. */
+export function copyOf(codec: Codec, value: unknown): unknown {
+  return typeof value === 'object' && value !== null ? codec.decode(codec.encode(value)) : value;
+}
+
+/** Like {@link structuredValues}, but objects that differ only in the order of their fields give the same text. */
+export function canonicalText(value: unknown): string {
+  return structuredValues.encode(sorted(value));
+}
+
+function sorted(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(sorted);
+  if (!isPlainObject(value)) return value;
+  const names = Object.keys(value).sort();
+  return Object.fromEntries(names.map((name) => [name, sorted(value[name])]));
+}
+
+function isPlainObject(value: unknown): value is Record<string, unknown> {
+  if (typeof value !== 'object' || value === null) return false;
+  const prototype = Object.getPrototypeOf(value);
+  return prototype === Object.prototype || prototype === null;
+}
+
+/** A field that is undefined counts as absent. */
+function isJson(value: unknown): boolean {
+  if (typeof value === 'string' || typeof value === 'boolean' || value === null) return true;
+  if (typeof value === 'number') return Number.isFinite(value);
+  if (Array.isArray(value)) {
+    for (const item of value) if (!isJson(item)) return false;
+    return true;
+  }
+  if (!isPlainObject(value)) return false;
+  for (const name in value) if (value[name] !== undefined && !isJson(value[name])) return false;
+  return true;
+}
+
+function tagged(value: unknown): unknown {
+  if (value === undefined) return ['undefined'];
+  if (typeof value === 'bigint') return ['bigint', String(value)];
+  if (typeof value === 'number') return Number.isFinite(value) ? value : ['number', String(value)];
+  if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value;
+  if (Array.isArray(value)) return ['array', Array.from(value, tagged)];
+  if (value instanceof Uint8Array) return ['bytes', binaryOf(value)];
+  if (value instanceof Date) return ['date', tagged(value.getTime())];
+  if (value instanceof Map) return ['map', tagged([...value])];
+  if (value instanceof Set) return ['set', tagged([...value])];
+  if (isPlainObject(value)) return ['object', tagged(Object.entries(value).filter(([, field]) => field !== undefined))];
+  const what = typeof value === 'object' ? `An instance of ${value.constructor?.name}` : `A ${typeof value}`;
+  throw new TypeError(`${what} cannot be stored. Use plain data, or give the step a serde in its option 'value'.`);
+}
+
+function untagged(form: unknown): unknown {
+  if (!Array.isArray(form)) return form;
+  const [tag, content] = form;
+  switch (tag) {
+    case 'undefined':
+      return undefined;
+    case 'bigint':
+      return BigInt(content);
+    case 'number':
+      return Number(content);
+    case 'array':
+      return content.map(untagged);
+    case 'bytes':
+      return bytesOf(content);
+    case 'date':
+      return new Date(untagged(content) as number);
+    case 'map':
+      return new Map(untagged(content) as [unknown, unknown][]);
+    case 'set':
+      return new Set(untagged(content) as unknown[]);
+    case 'object':
+      return Object.fromEntries(untagged(content) as [string, unknown][]);
+    default:
+      throw new TypeError(`A stored value has the unknown tag '${tag}'.`);
+  }
+}

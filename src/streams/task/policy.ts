@@ -1,0 +1,107 @@
+/** What happens to records that fail or come late. */
+import { InvariantError } from '../../base/assert.ts';
+import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
+import { formatValue } from '../../base/format-value.ts';
+import { isTopicName } from '../../base/group-name.ts';
+import type { Data } from '../../client/index.ts';
+import { structuredValues } from '../state/values.ts';
+import type { Item } from '../topology/item.ts';
+import type { Output, SourceRecord } from '../topology/node.ts';
+import { invalid } from '../topology/quantities.ts';
+
+/** `fail` stops the instance. `skip` goes on without the record. `deadLetter` also writes the record to that topic, which must exist. */
+export type Policy = 'fail' | 'skip' | { readonly deadLetter: string };
+
+export interface Policies {
+  readonly onError: Policy;
+  readonly onLate: Policy;
+}
+
+/** Where a record failed. */
+export interface FailurePlace {
+  /** The step's name, or its method if it has none. */
+  readonly step: string;
+  /** The task's topic and partition. */
+  readonly topic: string;
+  readonly partition: number;
+  /** Undefined if the record came out of a store, as a final window or an async result does. */
+  readonly offset: number | undefined;
+}
+
+/** A record failed or was late, and the policy for that is `fail`. `code` is INVALID_RECORD, and `cause` is what was thrown. */
+export class StepFailedError extends FlotillaError implements FailurePlace {
+  readonly step: string;
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number | undefined;
+
+  constructor({ step, topic, partition, offset }: FailurePlace, option: keyof Policies, cause: unknown) {
+    const record = `${topic}-${partition}${offset === undefined ? '' : ` at offset ${offset}`}`;
+    const advice = `To go on, set ${option} to 'skip' or { deadLetter: TOPIC }.`;
+    super('INVALID_RECORD', `The step '${step}' failed on a record of ${record}: ${sentenceOf(cause)} ${advice}`, { cause });
+    [this.step, this.topic, this.partition, this.offset] = [step, topic, partition, offset];
+  }
+}
+
+/** The local disk has failed. `code` is STORAGE_ERROR. */
+export class StateDiskError extends FlotillaError {
+  constructor(directory: string, cause: unknown) {
+    const advice = 'Free some space or delete the directory, and start again. The state is restored from the cluster.';
+    super('STORAGE_ERROR', `The local state in ${directory} cannot be used: ${sentenceOf(cause)} ${advice}`, { cause });
+  }
+}
+
+/** Whether the error is not the record's fault, so that no policy may skip it. */
+export function stopsTask(error: unknown): boolean {
+  if (error instanceof StepFailedError || error instanceof StateDiskError || error instanceof InvariantError) return true;
+  return error instanceof FlotillaError && error.code === 'STREAMS_INVALID_TOPOLOGY';
+}
+
+export function checkPolicy(given: unknown, option: string): Policy {
+  const { deadLetter } = Object(given) as { readonly deadLetter?: unknown };
+  const topic: unknown = Object(deadLetter).name ?? deadLetter;
+  if (given === 'fail' || given === 'skip') return given;
+  if (typeof topic === 'string' && isTopicName(topic)) return { deadLetter: topic };
+  throw invalid(`${option} must be 'fail', 'skip' or { deadLetter: TOPIC }, not ${formatValue(given)}.`);
+}
+
+export function deadLetterTopicsOf({ onError, onLate }: Policies): string[] {
+  return [onError, onLate].flatMap((policy) => (typeof policy === 'object' ? policy.deadLetter : []));
+}
+
+/** The maximum length of an error text in a header. */
+const MAX_ERROR_CHARS = 4_000;
+const encoder = new TextEncoder();
+
+export interface Failure extends FailurePlace {
+  readonly application: string;
+  /** The record that the task read, or else the item as the step had it. */
+  readonly record: SourceRecord | Item;
+  readonly error: unknown;
+}
+
+/** Returns the record with the headers that the SDK's subscriptions give to dead letters, and with `dead-letter.step`. */
+export function deadLetterOf(topic: string, { application, record, error, ...place }: Failure, nowMs: number): Output {
+  const reason = {
+    ...place,
+    timestamp: record.timestamp,
+    group: application,
+    error: error instanceof Error ? error.name : undefined,
+    message: messageOf(error),
+    stack: error instanceof Error ? error.stack : undefined,
+  };
+  const added = Object.entries(reason)
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => ({ key: `dead-letter.${name}`, value: encoder.encode(String(value).slice(0, MAX_ERROR_CHARS)) }));
+  const headers = [...record.headers.filter(({ key }) => !key.startsWith('dead-letter.')), ...added];
+  return { topic, key: dataOf(record.key), value: dataOf(record.value), timestamp: nowMs, headers, partition: undefined };
+}
+
+function dataOf(value: unknown): Data {
+  if (value === null || typeof value === 'string' || value instanceof Uint8Array) return value;
+  try {
+    return structuredValues.encode(value);
+  } catch {
+    return formatValue(value);
+  }
+}

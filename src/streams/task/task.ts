@@ -1,0 +1,246 @@
+/**
+ * One partition of one piece of a topology. It is synchronous, and knows nothing of brokers or disks: records go in, and outputs and
+ * changes of its stores come out. An instance and the test driver both run it.
+ *
+ * After a method has thrown, the task must be closed, because its stores may be half changed.
+ */
+import { must } from '../../base/assert.ts';
+import { Slabs } from '../../base/packed-records.ts';
+import type { ClientLogger } from '../../client/index.ts';
+import { type Cache, type Committed, Store, type StoreChange } from '../state/store.ts';
+import type { Item } from '../topology/item.ts';
+import type { Node, Output, SourceRecord } from '../topology/node.ts';
+import type { Input, Piece, TaskId } from '../topology/plan.ts';
+import { Outputs } from './outputs.ts';
+import { deadLetterOf, type Policies, StepFailedError } from './policy.ts';
+import { type StepOwner, type Surroundings, TaskStep } from './step.ts';
+
+export interface TaskOptions extends Surroundings {
+  readonly application: string;
+  readonly policies: Policies;
+  readonly cache: Cache;
+  readonly log: ClientLogger;
+  committedOf(store: string): Committed & { readonly isEmpty: boolean };
+  /** Called when work has become due outside of the task's methods. */
+  wake(): void;
+}
+
+export interface TaskCounts {
+  records: number;
+  /** Records that a step dropped because their key or value is null. */
+  dropped: number;
+  late: number;
+  failed: number;
+}
+
+/** All that a task has done since the last commit. */
+export interface Work {
+  /** Their bytes are valid until {@link Task.commitEnded}. */
+  readonly outputs: Outputs;
+  /** For each store of the piece, in order. */
+  readonly changes: readonly (readonly StoreChange[])[];
+}
+
+/** Each task that writes keeps one, and an instance may have a thousand tasks. */
+const SLAB_BYTES = 32 << 10;
+/** A flood of bad records gives one warning in this time. */
+const WARN_EVERY_MS = 10_000;
+
+export class Task implements StepOwner {
+  readonly partition: number;
+  readonly counts: TaskCounts = { records: 0, dropped: 0, late: 0, failed: 0 };
+  origin: SourceRecord | undefined;
+  /** While this is true, call {@link drain} instead of {@link process}. */
+  hasDueWork = true;
+  readonly #id: TaskId;
+  readonly #options: TaskOptions;
+  readonly #closing = new AbortController();
+  readonly #stores: readonly Store[];
+  readonly #steps = new Map<Node, TaskStep>();
+  /** The steps that can have due work, parents first. */
+  readonly #timed: readonly TaskStep[];
+  readonly #calling: readonly { readonly pending: number; readonly maxPending: number }[];
+  readonly #sources: readonly (readonly TaskStep[])[];
+  /** For each input, the record whose time was asked for, so that it is decoded only once. */
+  readonly #peeked: ({ readonly record: SourceRecord; readonly item: Item | undefined } | undefined)[] = [];
+  readonly #warnedAtMs = { onError: Number.NEGATIVE_INFINITY, onLate: Number.NEGATIVE_INFINITY };
+  #input: Input;
+  readonly #slabs = new Slabs(SLAB_BYTES);
+  #outputs = new Outputs(this.#slabs);
+  /** The time that idleness has reached, until all steps have got it. */
+  #idleTime = -1;
+
+  constructor(id: TaskId, options: TaskOptions) {
+    const { piece } = id;
+    this.partition = id.partition;
+    this.#id = id;
+    this.#options = options;
+    this.#input = must(piece.inputs[0], 'a piece has an input');
+    this.#stores = piece.stores.map(({ name }) => {
+      const committed = options.committedOf(name);
+      return new Store(name, committed, options.cache, committed.isEmpty);
+    });
+    const needingOld = nodesThatNeedOld(piece);
+    try {
+      for (const node of piece.nodes) {
+        const store = node.layout === undefined ? undefined : this.#stores.find(({ name }) => name === node.name);
+        this.#steps.set(node, new TaskStep(node, this, options, store, needingOld.has(node)));
+      }
+    } catch (error) {
+      this.close();
+      throw error;
+    }
+    this.#timed = [...this.#steps.values()].filter(({ operator }) => operator.drain !== undefined);
+    this.#calling = this.#timed.flatMap(({ operator }) => operator.calls ?? []);
+    this.#sources = piece.inputs.map(({ sources }) => sources.map((node) => this.stepOf(node)));
+  }
+
+  get signal(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  /** An estimate of the memory that the work since the last {@link takeWork} holds. */
+  get pendingBytes(): number {
+    let bytes = this.#outputs.bytes;
+    for (const store of this.#stores) bytes += store.dirtyBytes;
+    return bytes;
+  }
+
+  /** The number of async calls whose results have not been passed on. */
+  get pendingCalls(): number {
+    return this.#calling.reduce((sum, { pending }) => sum + pending, 0);
+  }
+
+  /** True while an async step should get no more records. */
+  get isBlocked(): boolean {
+    for (const { pending, maxPending } of this.#calling) if (pending >= maxPending) return true;
+    return false;
+  }
+
+  /** The highest stream time of its steps, or -1. */
+  get streamTime(): number {
+    return Math.max(-1, ...this.#timed.map(({ operator }) => operator.time?.value ?? -1));
+  }
+
+  /** When {@link drain} should be called next, on the wall clock. */
+  get wakeAtMs(): number {
+    return Math.min(...this.#timed.map(({ operator }) => operator.wakeAtMs?.() ?? Number.POSITIVE_INFINITY));
+  }
+
+  /** Returns the event time of an input's next record. A record that cannot be read comes first. */
+  timeOf(input: number, record: SourceRecord): number {
+    const source = this.#sources[input]?.[0]?.node.source;
+    if (source?.hasOwnTime !== true) return record.timestamp;
+    try {
+      if (this.#peeked[input]?.record !== record) this.#peeked[input] = { record, item: source.read(record, this.#stores.length > 0) };
+      return this.#peeked[input]?.item?.timestamp ?? -1;
+    } catch {
+      return -1;
+    }
+  }
+
+  /** Passes a record through all steps, depth first. @throws {@link StepFailedError} */
+  process(input: number, record: SourceRecord): void {
+    const { key, value, timestamp, headers } = record;
+    this.#input = this.#id.piece.inputs[input] as Input;
+    this.origin = record;
+    this.counts.records++;
+    if (this.#input.copyTo !== undefined) this.send({ topic: this.#input.copyTo, key, value, timestamp, headers, partition: undefined });
+    let peeked = this.#peeked[input]?.record === record ? this.#peeked[input] : undefined;
+    for (const step of this.#sources[input] as readonly TaskStep[]) {
+      const item = peeked === undefined ? this.#read(step, record) : peeked.item;
+      peeked = undefined;
+      if (item !== undefined) step.forward(item);
+    }
+    this.origin = undefined;
+    this.#options.cache.trim();
+  }
+
+  /** Does a slice of the work that is due. {@link hasDueWork} says whether there is more. @throws {@link StepFailedError} */
+  drain(): void {
+    this.hasDueWork = false;
+    for (const step of this.#timed) {
+      const { time } = step.operator;
+      // A step gets the time only after those before it have passed on all that it makes due. Otherwise their results would be late.
+      if (time !== undefined && !this.hasDueWork) time.value = Math.max(time.value, this.#idleTime);
+      step.drain();
+      if (this.hasDueWork) break;
+    }
+    if (!this.hasDueWork) this.#idleTime = -1;
+    this.#options.cache.trim();
+  }
+
+  /** Moves the stream time of all steps forward to this time, although no record has come. */
+  advanceTo(time: number): void {
+    this.#idleTime = Math.max(this.#idleTime, time);
+    this.hasDueWork = true;
+  }
+
+  /** Once the changes are in the committed state, call {@link commitEnded}. @throws FlotillaError INVALID_RECORD */
+  takeWork(): Work {
+    const work = { outputs: this.#outputs, changes: this.#stores.map((store) => store.takeChanges()) };
+    this.#outputs = new Outputs(this.#slabs);
+    return work;
+  }
+
+  commitEnded({ outputs }: Work): void {
+    this.#slabs.release([outputs.packed]);
+    for (const store of this.#stores) store.commitEnded();
+    this.#options.cache.trim();
+  }
+
+  close(): void {
+    this.#closing.abort();
+    for (const store of this.#stores) store.close();
+  }
+
+  // What the steps call
+
+  stepOf(node: Node): TaskStep {
+    return must(this.#steps.get(node), 'a node runs in the task of its parents and tables', node.kind);
+  }
+
+  send(output: Output): void {
+    this.#outputs.add(output);
+  }
+
+  wake(): void {
+    this.hasDueWork = true;
+    this.#options.wake();
+  }
+
+  reject(option: keyof Policies, step: string, record: SourceRecord | Item, error: unknown): void {
+    const { application, policies, environment, log } = this.#options;
+    const policy = policies[option];
+    const place = { step, topic: this.#input.topic, partition: this.partition, offset: 'offset' in record ? record.offset : undefined };
+    if (policy === 'fail') throw new StepFailedError(place, option, error);
+    const count = ++this.counts[option === 'onLate' ? 'late' : 'failed'];
+    if (policy !== 'skip')
+      this.send(deadLetterOf(policy.deadLetter, { ...place, application, record, error }, Math.floor(environment.wallMs())));
+    if (environment.monotonicMs() < this.#warnedAtMs[option] + WARN_EVERY_MS) return;
+    this.#warnedAtMs[option] = environment.monotonicMs();
+    if (option === 'onLate') log.warn('streams.record-late', { application, ...place, timestamp: record.timestamp, count });
+    else log.warn('streams.record-failed', { application, ...place, error, count });
+  }
+
+  #read({ node }: TaskStep, record: SourceRecord): Item | undefined {
+    try {
+      const item = node.source?.read(record, this.#stores.length > 0);
+      if (item === undefined) this.counts.dropped++;
+      return item;
+    } catch (error) {
+      this.reject('onError', 'source', record, error);
+      return undefined;
+    }
+  }
+}
+
+/** Returns the nodes after which some node reads old values or keeps values. */
+function nodesThatNeedOld({ nodes }: Piece): Set<Node> {
+  const found = new Set<Node>();
+  for (const node of nodes.toReversed()) {
+    if (node.usesOld !== true && node.layout === undefined && !found.has(node)) continue;
+    for (const parent of node.parents) found.add(parent);
+  }
+  return found;
+}

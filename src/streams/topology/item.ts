@@ -1,0 +1,67 @@
+/** What flows between the steps of a task. */
+import type { RecordHeader } from '../../client/index.ts';
+import { binaryOf, bytesOf } from '../state/binary.ts';
+import type { KeyFormat } from '../state/keys.ts';
+import type { Codec } from '../state/values.ts';
+
+/**
+ * - update: a record of a stream, or the newest version of a row.
+ * - outdated: a version of a row that is older than the row's newest. Only versioned tables send it.
+ * - expiry: a window has left its store. Steps that keep a copy drop it, and nothing is written.
+ */
+export type ItemKind = 'update' | 'outdated' | 'expiry';
+
+export interface Item {
+  /** Null if there is none. */
+  readonly key: unknown;
+  /** The key's id. Undefined if the key is null, if it was changed since the last topic, or if no step of the task has state. */
+  readonly id: string | undefined;
+  /** Null in a table deletes the row. */
+  readonly value: unknown;
+  readonly timestamp: number;
+  readonly headers: readonly RecordHeader[];
+  /** In a table, the row before this change, or null. It is exact only if the step before has `needsOld`. */
+  readonly old: unknown;
+  readonly kind: ItemKind;
+}
+
+export const NO_HEADERS: readonly RecordHeader[] = [];
+
+/** All items are made here, so that they have one shape and the steps stay fast. Undefined counts as null. */
+export function itemOf(
+  key: unknown,
+  id: string | undefined,
+  value: unknown,
+  timestamp: number,
+  headers: readonly RecordHeader[] = NO_HEADERS,
+  old: unknown = null,
+  kind: ItemKind = 'update',
+): Item {
+  return { key: key ?? null, id, value: value ?? null, timestamp, headers, old, kind };
+}
+
+export function withValue({ key, id, timestamp, headers }: Item, value: unknown, at = timestamp): Item {
+  return itemOf(key, id, value, at, headers);
+}
+
+export function withKey({ timestamp, headers }: Item, key: unknown, value: unknown): Item {
+  return itemOf(key, undefined, value, timestamp, headers);
+}
+
+type Parked = [id: string | null, value: string | null, timestamp: number, headers: [key: string, value: string | null][]];
+
+/** Writes an item that waits in a store, as the JSON of {@link Parked}. Header values are binary strings. */
+export function parkedItems(keys: KeyFormat, values: Codec): Codec<Item> {
+  return {
+    encode({ key, id, value, timestamp, headers }) {
+      const pairs = headers.map((header): Parked[3][number] => [header.key, header.value && binaryOf(header.value)]);
+      const parked: Parked = [id ?? (key === null ? null : keys.idOf(key)), value === null ? null : values.encode(value), timestamp, pairs];
+      return JSON.stringify(parked);
+    },
+    decode(text) {
+      const [id, value, timestamp, pairs] = JSON.parse(text) as Parked;
+      const headers = pairs.map(([key, bytes]) => ({ key, value: bytes === null ? null : bytesOf(bytes) }));
+      return itemOf(id === null ? null : keys.keyOf(id), id ?? undefined, value === null ? null : values.decode(value), timestamp, headers);
+    },
+  };
+}

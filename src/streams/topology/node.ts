@@ -1,0 +1,146 @@
+/** A topology as a graph of nodes, and what a node's operator and its task expect of each other. */
+import type { Environment } from '../../base/environment.ts';
+import type { Data, RecordHeader, Topic } from '../../client/index.ts';
+import type { Counter, Store } from '../state/store.ts';
+import type { Item } from './item.ts';
+
+/** A record as a task reads it. */
+export interface SourceRecord {
+  readonly offset: number;
+  readonly timestamp: number;
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+  readonly headers: readonly RecordHeader[];
+  /** Set if the topic has a registry serde, which only a consumer can decode. Each field throws if it is invalid. */
+  readonly decoded?: { readonly key: unknown; readonly value: unknown };
+}
+
+/** A record that a task writes. */
+export interface Output {
+  readonly topic: string;
+  readonly key: Data;
+  readonly value: Data;
+  readonly timestamp: number;
+  readonly headers: readonly RecordHeader[];
+  /** Undefined leaves the choice to the producer. */
+  readonly partition: number | undefined;
+  /** Set if the topic has a registry serde, which only a producer can encode. `key` and `value` then lack their schema ids. */
+  readonly typed?: { readonly topic: Topic; readonly key: unknown; readonly value: unknown };
+}
+
+export interface Row {
+  value: unknown;
+  timestamp: number;
+  /** The value as its codec writes it, if that is known already. */
+  text: string | undefined;
+}
+
+/** Looks up a row of a table. A versioned table returns the version that was valid at `asOf`, and others ignore it. */
+export type RowReader = (id: string, key: unknown, asOf?: number) => Row | undefined;
+
+/** What a node does in one task. */
+export interface Operator {
+  /** `input` is the index of the parent that the item comes from. An operator calls the user's code before it changes its state. */
+  process(item: Item, input: number): void;
+  /** Set by tables. */
+  readonly read?: RowReader;
+  /** The operator's stream time, which also moves while the task is idle. It is -1 at first. */
+  readonly time?: Counter;
+  /** Does up to `limit` pieces of the work that is due, such as closing windows. Returns true if there may be more. */
+  drain?(limit: number): boolean;
+  /** The time on the wall clock before which no more work becomes due. */
+  wakeAtMs?(): number;
+  /** The number of calls whose results have not been passed on, and the most that there should be. */
+  readonly calls?: { readonly pending: number; readonly maxPending: number };
+}
+
+/** A node's place in one task. */
+export interface Step {
+  readonly name: string;
+  readonly partition: number;
+  readonly environment: Environment;
+  /** Fires when the task closes. */
+  readonly signal: AbortSignal;
+  /** Only a node with a `layout` has one. */
+  readonly store: Store;
+  /** True if a later step reads the old values of rows, or keeps the values that it gets. They must then not change in place. */
+  readonly needsOld: boolean;
+  /** The record that is being processed. Undefined during due work. */
+  readonly origin: SourceRecord | undefined;
+  /** Passes an item to the following steps. It throws only if the task must stop. */
+  forward(item: Item): void;
+  send(output: Output): void;
+  /** Does the operator's due work. What exceeds one slice is done before the task's next record. */
+  drain(): void;
+  /** Tells the task, from a callback, that work has become due. */
+  wake(): void;
+  /** Applies the policy for errors. It throws if that is to fail. */
+  failed(error: unknown, item: Item): void;
+  /** Applies the policy for late records. It throws if that is to fail. */
+  late(item: Item): void;
+  /** Counts a record that is dropped because its key or value is null. */
+  dropped(): void;
+  readerOf(table: Node): RowReader;
+  /** Returns the text of a global table's row. */
+  globalText(table: string, id: string): string | undefined;
+  partitionsOf(topic: string): number;
+  /** Returns one value for this node in all tasks of the instance. */
+  shared<Value>(create: () => Value): Value;
+}
+
+export interface Source {
+  readonly topic: string;
+  /** Set if the consumer must decode the records. */
+  readonly registryTopic?: Topic | undefined;
+  readonly isTable?: boolean;
+  /** True if the item's time is not the record's timestamp. */
+  readonly hasOwnTime?: boolean;
+  /** Returns undefined for a record that is dropped. Throws if it is invalid. */
+  read(record: SourceRecord, needsId: boolean): Item | undefined;
+}
+
+export interface NodeSpec {
+  /** The method that made the node, such as `filter`. */
+  readonly kind: string;
+  readonly name?: string;
+  readonly parents: readonly Node[];
+  /** The tables that it reads, but whose changes it does not get. They run in the same task. */
+  readonly tables?: readonly Node[];
+  /** The global table that it reads. */
+  readonly global?: string;
+  /** Set if the node has a store, which bears its name. State can be used only by a node with the same layout. */
+  readonly layout?: string;
+  /** The stores, and the {@link topicMirror}s, of which its store must have seen every change. It cannot be added to them later. */
+  readonly mirrors?: readonly string[];
+  readonly usesOld?: boolean;
+  readonly source?: Source;
+  /** The topic that it writes. */
+  readonly sink?: string;
+  create(step: Step): Operator;
+}
+
+/** No store has such a name. */
+export function topicMirror(topic: string): string {
+  return `topic ${topic}`;
+}
+
+export interface Node extends NodeSpec {
+  /** Parents and tables have lower indexes. */
+  readonly index: number;
+}
+
+export interface GlobalSource {
+  readonly name: string;
+  readonly topic: string;
+  readonly registryTopic: Topic | undefined;
+  /** Returns the row that a record sets or deletes, or undefined if it has no key. Throws if it is invalid. */
+  changeOf(record: SourceRecord): { readonly key: string; readonly value: string | null } | undefined;
+}
+
+export interface Topology {
+  readonly application: string;
+  readonly nodes: readonly Node[];
+  readonly globals: readonly GlobalSource[];
+  /** The topics between its pieces, with their partition counts if the user chose them. */
+  readonly repartitions: ReadonlyMap<string, number | undefined>;
+}
