@@ -9,6 +9,7 @@ import { LogWorkload } from './log.ts';
 import { flotillaLog } from './log-client.ts';
 import { MetadataWorkload } from './metadata.ts';
 import { ProcessWorkload } from './process.ts';
+import { StreamsWorkload } from './streams.ts';
 import { TxnWorkload } from './txn.ts';
 import type { StartWorkload, Workload, WorkloadContext } from './workload.ts';
 
@@ -35,6 +36,7 @@ const workloads: Readonly<Record<string, StartWorkload>> = {
   txn: (setting) => TxnWorkload.start(setting, { open: flotillaLog, program: sdkProgram }),
   process: (setting) => ProcessWorkload.start(setting, { open: flotillaLog, program: sdkProgram }),
   connect: (setting) => ConnectWorkload.start(setting),
+  streams: (setting) => StreamsWorkload.start(setting),
   'txn-java': async (setting) => TxnWorkload.start(setting, { open: flotillaLog, program: await javaProgram() }),
   'process-java': async (setting) => ProcessWorkload.start(setting, { open: flotillaLog, program: await javaProgram() }),
 };

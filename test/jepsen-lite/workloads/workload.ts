@@ -15,7 +15,7 @@ export interface WorkloadContext {
   readonly bootstrap: string;
   /** Not set if the cluster is not secure. */
   readonly login?: ClientLogin | undefined;
-  /** For `connect`, which keeps files in the cluster's directory and breaks the links of its workers. */
+  /** For `connect` and `streams`, which keep files in the cluster's directory and break the links of their processes. */
   readonly cluster?: Cluster | undefined;
   /** Prints a line of progress. */
   readonly say?: ((text: string) => void) | undefined;
