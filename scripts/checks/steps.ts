@@ -88,7 +88,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       commands: [
         // Only five brokers can form a ring, and lose two of their number.
         ...['ring --seconds 15', 'all --seconds 60'].map((faults) => `${JEPSEN} --brokers 5 --nemesis ${faults} --seed ${SEED}`),
-        `${JEPSEN} --workload connect --nemesis all --seconds 70 --seed ${SEED}`,
+        ...['connect', 'streams'].map((workload) => `${JEPSEN} --workload ${workload} --nemesis all --seconds 70 --seed ${SEED}`),
       ],
       needs: [cc, namespaces],
       shows: /^left out: /,
@@ -98,6 +98,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'long-security', tests: long('test/interop/security/'), needs: CLIENTS },
     { name: 'long-flink', tests: long('test/interop/flink/'), needs: [java] },
     { name: 'long-spark', tests: long('test/interop/spark/'), needs: [java, python] },
+    { name: 'long-streams', tests: long('test/streams/'), needs: [java] },
     { name: 'long-console', tests: long('test/console/'), needs: [chromium], reads: ['docs'] },
     { name: 'long-worker', tests: long('test/worker/') },
     { name: 'long-connectors', tests: long('test/connectors/'), needs: [java, postgresql] },
@@ -126,6 +127,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         'node bench/http.ts --seconds 0.5 --rest 0',
         'node bench/console.ts --topics 20 --groups 5 --pairs 1 --seconds 1',
         'node bench/connect.ts --smoke',
+        'node bench/streams.ts --smoke',
       ],
       needs: [chromium, java, postgresql],
       reads: ['bench'],

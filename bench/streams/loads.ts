@@ -1,0 +1,45 @@
+/** The data and the four loads. They are those of the peer's script, so that both sides do the same work. */
+import type * as Sdk from '../../src/client/index.ts';
+import type * as Streams from '../../src/streams/index.ts';
+
+export const LOADS = ['filter-map', 'count', 'window', 'join'] as const;
+/** `state` keeps each order in a table, under its id. */
+export type Load = (typeof LOADS)[number] | 'state';
+export const USERS = 100_000;
+export const PARTITIONS = 4;
+
+type Order = { id: number; user: string; product: string; amount: number; currency: string; note: string };
+
+export function orderOf(id: number): Order {
+  const [user, product] = [`user-${(id * 7919) % USERS}`, `product-${id % 5000}`];
+  return { id, user, product, amount: id % 1000, currency: 'EUR', note: 'leave it at the front door' };
+}
+
+/** Every load parses every order, and calls `seen` for it. It writes to `NAME-out`. */
+export function defineLoad(sdk: typeof Sdk, streams: typeof Streams, load: Load, name: string, input: string, seen: () => void) {
+  const { defineTopic, json, string } = sdk;
+  const key = string();
+  const out = defineTopic(`${name}-out`, { key, value: json() });
+  return streams.defineStreams(name, (from) => {
+    const orders = from.stream(defineTopic(input, { key, value: json<Order>() })).peek(seen);
+    if (load === 'filter-map') {
+      const large = orders.filter(({ amount }) => amount >= 500);
+      large.mapValues(({ id, user, amount }) => ({ id, user, cents: amount * 100 })).to(out);
+    } else if (load === 'count') {
+      const counts = orders.groupByKey().count('counts');
+      counts.mapValues((count) => ({ count })).to(out);
+    } else if (load === 'window') {
+      const counts = orders
+        .groupByKey()
+        .window(streams.tumbling('1m', { grace: '5s' }))
+        .count('counts');
+      counts
+        .toStream()
+        .map((count, window) => ({ key: `${window.key}@${window.start}`, value: { count } }))
+        .to(out);
+    } else if (load === 'join') {
+      const users = from.table(defineTopic('users', { key, value: json<{ name: string; country: string }>() }));
+      orders.join('with-user', users, ({ id, amount }, user) => ({ id, amount, name: user.name, country: user.country })).to(out);
+    } else orders.toTable('orders');
+  });
+}
