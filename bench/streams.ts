@@ -186,7 +186,7 @@ async function noteKill(): Promise<void> {
   const state = Math.min(records, USERS);
   await fill('steady', state, (at) => ({ key: orderOf(at).user, value: orderOf(at) }));
   const application = await newApplication('count');
-  const [victim, heir] = [1, 2].map(() => startInstance({ ...application, input: 'steady', records: -1 }));
+  const [victim, successor] = [1, 2].map(() => startInstance({ ...application, input: 'steady', records: -1 }));
   let sent = 0;
   const feed = setInterval(() => producer.enqueue('steady', { key: orderOf(sent).user, value: JSON.stringify(orderOf(sent++)) }), 2);
   await pause(8_000);
@@ -198,7 +198,7 @@ async function noteKill(): Promise<void> {
   for await (const { partition, timestamp } of consumer) if (timestamp > killedAt && flowing.add(partition).size === PARTITIONS) break;
   figures.note('kill -9 until all partitions flow, s', (performance.now() - killedMs) / 1000, { atMost: 5 });
   clearInterval(feed);
-  await heir!.stop();
+  await successor!.stop();
 }
 
 /** A row takes about 170 bytes, so 2,000,000 of them are ten times the budget. */

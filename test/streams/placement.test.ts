@@ -79,11 +79,11 @@ test('the tasks of a dead instance go to their standbys', () => {
   for (const id of ['x', 'y', 'z']) group.join(id);
   group.settle();
   const standbyOf = (task: string) => ['y', 'z'].find((id) => group.members.get(id)!.tasks.includes(`${task}@${id}`))!;
-  const heirs = group.active('x').map((task) => [task, standbyOf(task)] as const);
+  const successors = group.active('x').map((task) => [task, standbyOf(task)] as const);
   group.members.delete('x');
   group.round();
-  expect(heirs).toHaveLength(2);
-  for (const [task, heir] of heirs) expect(group.active(heir)).toContain(task);
+  expect(successors).toHaveLength(2);
+  for (const [task, successor] of successors) expect(group.active(successor)).toContain(task);
 });
 
 test('after all instances have restarted, each gets the tasks whose state it has', () => {
