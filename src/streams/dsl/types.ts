@@ -83,8 +83,10 @@ export interface AsyncOptions<Value> extends StoreOptions<Value> {
 /** The type that a test has narrowed a value to. */
 type Passing<Test, Value> = Test extends (value: Value, key: never) => value is Value & infer Narrowed ? Value & Narrowed : Value;
 type Present<Value> = NonNullable<Value>;
-type Join<Key, Left, Right, Result> = (left: Left, right: Right, key: Key) => Result;
-type GlobalLookup<Key, Value, RowKey> = { readonly on: (value: Present<Value>, key: Key) => RowKey | null | undefined };
+/** Makes the result of a join from the values of both sides. */
+export type Join<Key, Left, Right, Result> = (left: Left, right: Right, key: Key) => Result;
+/** `on` returns the key of the global table's row. Null and undefined match no row. */
+export type GlobalLookup<Key, Value, RowKey> = { readonly on: (value: Present<Value>, key: Key) => RowKey | null | undefined };
 
 /** A sequence of records. Timestamps and headers pass through its steps. */
 export interface Stream<Key, Value> {
@@ -216,7 +218,8 @@ export interface SessionStream<Key, Value> extends Omit<WindowedStream<Key, Valu
   ): WindowedTable<Key, Result>;
 }
 
-type Initial<Result> = { readonly initial: () => Result };
+/** `initial` returns the aggregate of a key that has no records yet. */
+export type Initial<Result> = { readonly initial: () => Result };
 
 export interface Cogroup<Key, Result> {
   cogroup<Value>(other: GroupedStream<Key, Value>, add: Aggregation<Key, Value, Result>['add']): Cogroup<Key, Result>;
