@@ -34,6 +34,12 @@ describe('a table', () => {
     expect([await asOf(24, 25), driver.counts.late]).toEqual([[undefined, 2], 1]);
   });
 
+  test('with a history stays deleted when the delete had the time of the row, and an older record follows', async () => {
+    const driver = defineStreams('app', (from) => ({ prices: from.table(numbers, { history: 100 }) })).test();
+    driver.send(numbers, at(7, 'a', 1), at(7, 'a', null), at(5, 'a', 2));
+    expect([await driver.stores.prices.get('a'), await driver.stores.prices.get('a', { asOf: 6 })]).toEqual([undefined, 2]);
+  });
+
   test('subtracts the old value of an aggregate that is changed in place, and nothing for a new one', () => {
     const driver = defineStreams('app', (from) => {
       const add = (list: number[], value: number) => (list.push(value) ? list : null);

@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.*;
 import org.apache.kafka.common.serialization.*;
+import org.apache.kafka.common.utils.Bytes;
 import org.apache.kafka.streams.*;
 import org.apache.kafka.streams.kstream.*;
 import org.apache.kafka.streams.processor.PunctuationType;
@@ -13,6 +14,7 @@ import org.apache.kafka.streams.processor.api.ProcessorContext;
 import org.apache.kafka.streams.processor.api.ProcessorSupplier;
 import org.apache.kafka.streams.processor.api.Record;
 import org.apache.kafka.streams.state.Stores;
+import org.apache.kafka.streams.state.WindowStore;
 
 /**
  * Runs the topologies of topologies.ts in Kafka's TopologyTestDriver. An input line is `begin NAME`, or `TOPIC KEY VALUE TIME` with `-` for
@@ -71,7 +73,9 @@ public class Oracle {
       case "session-no-grace": return windows(sessions(a, 0));
       case "session-final": return windows(sessions(a, 6).suppress(Suppressed.untilWindowCloses(Suppressed.BufferConfig.unbounded())));
       case "sliding": return windows(a.groupByKey().windowedBy(SlidingWindows.ofTimeDifferenceAndGrace(ms(8), ms(1000))).aggregate(EMPTY, ADD));
-      case "sliding-in-order": return windows(a.groupByKey().windowedBy(SlidingWindows.ofTimeDifferenceWithNoGrace(ms(8))).aggregate(EMPTY, ADD));
+      // Kafka's default retention, twice the size, is 1 ms too short. A window then lacks a record that lies exactly at its start.
+      case "sliding-in-order": return windows(a.groupByKey().windowedBy(SlidingWindows.ofTimeDifferenceWithNoGrace(ms(8)))
+          .aggregate(EMPTY, ADD, Materialized.<String, String, WindowStore<Bytes, byte[]>>with(TEXT, TEXT).withRetention(ms(17))));
       case "suppress": return a.groupByKey().aggregate(EMPTY, ADD)
           .suppress(Suppressed.untilTimeLimit(ms(7), Suppressed.BufferConfig.maxRecords(2).emitEarlyWhenFull())).toStream();
       case "stream-join": return a.join(from.stream("b"), PAIR, window);

@@ -37,8 +37,26 @@ function inputsOf({ inputs, isInOrder = false }: Case, seed: number): Input[] {
   return [...records, ...[500, 1000].flatMap((later) => inputs.map((topic) => ({ topic, key: 'z', value: 'x0', timestamp: now + later })))];
 }
 
+/**
+ * Kafka's versioned store forgets a delete that has the time of the row's newest version, so an older record then revives the row. Such
+ * deletes get a later time here. steps.test.ts tests what we do with them.
+ */
+function withDistinctDeletes(inputs: readonly Input[]): Input[] {
+  const versions = new Set<string>();
+  return inputs.map((input) => {
+    const versionAt = (time: number) => `${input.topic} ${input.key} ${time}`;
+    let { timestamp } = input;
+    if (input.value !== null) versions.add(versionAt(timestamp));
+    else while (versions.has(versionAt(timestamp))) timestamp++;
+    return { ...input, timestamp };
+  });
+}
+
 const runs = Object.entries(cases).flatMap(([name, each]) =>
-  seeds([1, 2], 3).map((seed) => ({ name, seed, inputs: inputsOf(each, seed) })),
+  seeds([1, 2, 5_024, 971_047], 3).map((seed) => {
+    const inputs = inputsOf(each, seed);
+    return { name, seed, inputs: name.includes('versioned') ? withDistinctDeletes(inputs) : inputs };
+  }),
 );
 const kafka = new Map<(typeof runs)[number], string[][]>();
 
