@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { checkSink, checkSource } from 'flotilla/connect/testing';
-import { onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { spoolSink, spoolSource } from './spool.ts';
 
 function newDirectory(): string {
@@ -29,4 +29,12 @@ test('the sink writes each record exactly once', async () => {
     ...{ sink: spoolSink, fileRoots: [directory], config: { directory }, records: 20 },
     written: () => files().map((name) => JSON.parse(readFileSync(join(directory, name), 'utf8')).id),
   });
+});
+
+test('a replaced task and its successor can write the same record at the same time', async () => {
+  const directory = newDirectory();
+  const record = { origin: { topic: 'records', partition: 0, offset: 7 }, valueSchema: undefined, value: { id: 7 } };
+  const context = { config: { directory }, realPath: async (path: string) => path };
+  await Promise.all([1, 2, 3, 4].map(() => spoolSink.write([record as never], context as never, undefined)));
+  expect(readdirSync(directory)).toEqual(['records-0-000000000007.json']);
 });

@@ -1,4 +1,5 @@
 /** A source that reads each JSON file of a directory once, and a sink that writes each record to a file of its own. */
+import { randomUUID } from 'node:crypto';
 import { readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { defineSink, defineSource, plainJson } from 'flotilla/connect';
 
@@ -31,7 +32,8 @@ export const spoolSink = defineSink({
   async write(records, { config, realPath }) {
     for (const { origin, valueSchema, value } of records) {
       const name = `${config.directory}/${origin.topic}-${origin.partition}-${String(origin.offset).padStart(12, '0')}`;
-      const [unfinished, finished] = [await realPath(`${name}.tmp`), await realPath(`${name}.json`)];
+      // A task that was replaced may still be writing this record, so each attempt has its own temporary file.
+      const [unfinished, finished] = [await realPath(`${name}.${randomUUID()}.tmp`), await realPath(`${name}.json`)];
       await writeFile(unfinished, plainJson(valueSchema, value), { flush: true });
       await rename(unfinished, finished);
     }
