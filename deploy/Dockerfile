@@ -13,9 +13,9 @@ COPY package.json package-lock.json ./
 RUN npm ci --omit=dev --no-audit --no-fund && rm -rf node_modules/node-linux-* node_modules/node-bin-* node_modules/.bin/node \
   && rm -rf node_modules/typescript node_modules/@typescript node_modules/.bin/tsc \
   && find node_modules -type f \( -name '*.d.ts' -o -name '*.d.[cm]ts' -o -name '*.map' \) -delete
-# Remove LevelDB's sources and its binaries for other systems.
+# Remove LevelDB's sources, its binaries for other systems, and the test data of bintrees.
 RUN rm -rf node_modules/classic-level/deps node_modules/classic-level/prebuilds/android-* node_modules/classic-level/prebuilds/darwin-* \
-  node_modules/classic-level/prebuilds/win32-* \
+  node_modules/classic-level/prebuilds/win32-* node_modules/bintrees/test \
   && find node_modules -type f \( -iname 'readme*.md' -o -iname 'changelog*.md' \) -delete
 
 # Build the bundle that `flotilla start` runs (see src/cli/README.md). The bundler stays in this stage.
@@ -28,8 +28,9 @@ COPY src ./flotilla/src
 RUN node flotilla/src/cli/bundle/build.ts start
 
 FROM ${BASE} AS root
-# A broker does not need npm, headers or manuals. Removing them saves 90 MB.
+# A broker does not need npm, headers, manuals or the C library's character sets (Node has its own). Removing them saves 100 MB.
 RUN rm -rf /opt/yarn* /usr/local/include /usr/local/lib/node_modules /usr/local/share /usr/share/doc /usr/share/man /usr/share/locale \
+  /usr/share/info /usr/lib/*/gconv \
   && find /usr/local/bin -type l -delete
 WORKDIR /flotilla
 COPY --from=modules /flotilla/node_modules ./node_modules
