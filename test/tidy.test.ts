@@ -20,6 +20,7 @@ const allowed: Record<string, readonly string[]> = {
   security: ['base'],
   schema: ['base', 'record'],
   values: ['base', 'schema'],
+  java: ['base', 'values'],
   registry: ['base', 'schema'],
   platform: ['base', 'record', 'schema', 'values', 'registry'],
   storage: ['base', 'record', 'raft/core'],
@@ -68,7 +69,7 @@ const allowed: Record<string, readonly string[]> = {
   kafka: ['base', 'security', 'record', 'metadata', 'port', 'broker'],
   client: ['base', 'security', 'gen', 'record', 'schema', 'values', 'rpc/types'],
   admin: ['base', 'client'],
-  connect: ['base', 'schema', 'values', 'client', 'admin'],
+  connect: ['base', 'schema', 'values', 'java', 'client', 'admin'],
   streams: ['base', 'client', 'admin'],
   worker: ['base', 'security', 'record', 'platform', 'port', 'http', 'client', 'connect'],
   testing: [

@@ -2,8 +2,8 @@
 
 import { quoted } from '../../base/format-value.ts';
 import { isTopicName } from '../../base/group-name.ts';
+import { patternProblem } from '../api/pattern.ts';
 import type { ConfigOf, Settings } from '../api/settings.ts';
-import { patternProblem } from '../java/pattern.ts';
 
 export const MAX_TASKS = 1_000;
 /** The name is part of a group's name and of transactional ids. */

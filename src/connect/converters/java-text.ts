@@ -1,11 +1,11 @@
 /** The text that Java's `toString` gives for Connect's data. */
 import { toBase64 } from '../../base/base64.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
+import { decimalText, doubleText, floatText } from '../../java/numbers.ts';
 import { MAX_DEPTH } from '../../schema/types.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { tooDeep } from '../../values/errors.ts';
 import type { Schema, Struct, Value } from '../api/record.ts';
-import { decimalText, doubleText, floatText } from '../java/numbers.ts';
 import { dataError, fieldOf, instantOf, kindOf } from './fit.ts';
 
 /**

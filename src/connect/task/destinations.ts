@@ -3,8 +3,8 @@
 import { FlotillaError } from '../../base/errors.ts';
 import { byteUnits, numberOf } from '../../base/quantity.ts';
 import type { TopicSpec } from '../../client/index.ts';
+import { compilePattern } from '../api/pattern.ts';
 import type { TopicRule } from '../config/resolve.ts';
-import { compilePattern } from '../java/pattern.ts';
 import type { Attempt } from './attempt.ts';
 
 /** A task that routes by time meets new topics for ever. */

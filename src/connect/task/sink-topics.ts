@@ -1,6 +1,7 @@
 /** The topics that a sink reads. */
+
+import { compilePattern } from '../api/pattern.ts';
 import type { SinkConfig } from '../config/common.ts';
-import { compilePattern } from '../java/pattern.ts';
 import type { Attempt } from './attempt.ts';
 
 /** The worker matches the pattern itself, because the brokers would match it with the worker's rights and not with the owner's. */

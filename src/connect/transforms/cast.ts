@@ -2,13 +2,13 @@
 import { toBase64 } from '../../base/base64.ts';
 import { quoted } from '../../base/format-value.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
+import { DAY_MS } from '../../java/calendar.ts';
+import { compileDatePattern, formatDate } from '../../java/date-format.ts';
+import { decimalText, doubleText, floatText, parseFloating, parseInteger, truncated, wrapped } from '../../java/numbers.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { BITS } from '../../values/scalars.ts';
 import { DataError } from '../api/errors.ts';
 import { type Data, LOGICAL, type Schema, type SchemaType, type Value } from '../api/record.ts';
-import { DAY_MS } from '../java/calendar.ts';
-import { compileDatePattern, formatDate } from '../java/date-format.ts';
-import { decimalText, doubleText, floatText, parseFloating, parseInteger, truncated, wrapped } from '../java/numbers.ts';
 import { defineForParts, notEmpty, REPLACE_NULL } from './parts.ts';
 import { bySchema, fieldConverter, fieldSubject, kindOf, withFields } from './structs.ts';
 import { checkedTime, timeOf } from './timestamp-converter.ts';

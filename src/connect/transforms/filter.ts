@@ -1,6 +1,7 @@
 /** Filter, and the predicates that choose the records for it or for any other transform. */
+
+import { compilePattern, patternProblem } from '../api/pattern.ts';
 import { definePredicate, defineTransform } from '../api/plugin.ts';
-import { compilePattern, patternProblem } from '../java/pattern.ts';
 import { KAFKA_PACKAGE, notEmpty } from './parts.ts';
 import { remembered } from './remembered.ts';
 

@@ -1,11 +1,11 @@
 /** MaskField: hides the values of fields. Its errors never show those values. */
 import { quoted } from '../../base/format-value.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
+import { parseFloating, wrapped } from '../../java/numbers.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { BITS } from '../../values/scalars.ts';
 import { DataError } from '../api/errors.ts';
 import type { Data, Value } from '../api/record.ts';
-import { parseFloating, wrapped } from '../java/numbers.ts';
 import { defineForParts, notEmpty, REPLACE_NULL } from './parts.ts';
 import { fieldConverter, fieldSubject, kindOf } from './structs.ts';
 import { timeOf } from './timestamp-converter.ts';

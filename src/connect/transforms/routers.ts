@@ -1,9 +1,9 @@
 /** RegexRouter and TimestampRouter, which change a record's topic. */
 import { messageOf } from '../../base/errors.ts';
+import { compileDatePattern, datePatternProblem, formatDate } from '../../java/date-format.ts';
 import { DataError } from '../api/errors.ts';
+import { compileRenaming, patternProblem } from '../api/pattern.ts';
 import { defineTransform } from '../api/plugin.ts';
-import { compileDatePattern, datePatternProblem, formatDate } from '../java/date-format.ts';
-import { compileRenaming, patternProblem } from '../java/pattern.ts';
 import { KAFKA_PACKAGE } from './parts.ts';
 import { remembered } from './remembered.ts';
 import { checkedTime } from './timestamp-converter.ts';

@@ -1,12 +1,12 @@
 /** TimestampConverter: converts between texts, Unix times, and Connect's dates, times and timestamps. */
 import { quoted } from '../../base/format-value.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
+import { DAY_MS, MAX_TIME_MS, modulo } from '../../java/calendar.ts';
+import { compileDatePattern, type DatePattern, datePatternProblem, formatDate } from '../../java/date-format.ts';
+import { parseDate } from '../../java/date-parse.ts';
+import { clamped, parseInteger } from '../../java/numbers.ts';
 import { DataError } from '../api/errors.ts';
 import { type Data, LOGICAL, type Schema, type Value } from '../api/record.ts';
-import { DAY_MS, MAX_TIME_MS, modulo } from '../java/calendar.ts';
-import { compileDatePattern, type DatePattern, datePatternProblem, formatDate } from '../java/date-format.ts';
-import { parseDate } from '../java/date-parse.ts';
-import { clamped, parseInteger } from '../java/numbers.ts';
 import { defineForParts, REPLACE_NULL } from './parts.ts';
 import { bySchema, fieldConverter, fieldSubject, kindOf, withFields } from './structs.ts';
 

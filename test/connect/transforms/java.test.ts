@@ -1,9 +1,9 @@
 /** Plain examples of Java's patterns, dates and numbers. test/interop/java/transforms.long.test.ts compares them with Java itself. */
 import { describe, expect, test } from 'vitest';
-import { compileDatePattern, formatDate } from '../../../src/connect/java/date-format.ts';
-import { parseDate } from '../../../src/connect/java/date-parse.ts';
-import { decimalText, doubleText, floatText, parseFloating, parseInteger, truncated } from '../../../src/connect/java/numbers.ts';
-import { compilePattern, compileRenaming, patternProblem } from '../../../src/connect/java/pattern.ts';
+import { compilePattern, compileRenaming, patternProblem } from '../../../src/connect/api/pattern.ts';
+import { compileDatePattern, formatDate } from '../../../src/java/date-format.ts';
+import { parseDate } from '../../../src/java/date-parse.ts';
+import { decimalText, doubleText, floatText, parseFloating, parseInteger, truncated } from '../../../src/java/numbers.ts';
 import { Decimal } from '../../../src/values/decimal.ts';
 import { NOW_MS } from './configured.ts';
 

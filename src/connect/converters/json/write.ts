@@ -1,6 +1,7 @@
 /** Writes Connect's data as JSON text: as Kafka's JsonConverter does, or in the natural form that sinks use. */
 import { toBase64 } from '../../../base/base64.ts';
 import { JsonNumber } from '../../../base/json/tree.ts';
+import { decimalText, doubleText, floatText } from '../../../java/numbers.ts';
 import { MAX_DEPTH } from '../../../schema/types.ts';
 import { Decimal } from '../../../values/decimal.ts';
 import { tooDeep } from '../../../values/errors.ts';
@@ -8,7 +9,6 @@ import { BITS, isInteger } from '../../../values/scalars.ts';
 import { structWriter } from '../../../values/structs.ts';
 import type { Struct as ModelStruct } from '../../../values/types.ts';
 import type { Schema, Value } from '../../api/record.ts';
-import { decimalText, doubleText, floatText } from '../../java/numbers.ts';
 import { byIdentity } from '../cache.ts';
 import { dataError, decimalBytes, instantOf, isStruct, kindOf, mapItems, ownOnly, refuse, scaleOf } from '../fit.ts';
 

@@ -1,8 +1,8 @@
 /** Records as JSON, without loss, for Transforms.java. A value is null, a boolean, a string, or a pair of its Java type and its content. */
 import { JsonNumber } from '../../../../src/base/json/tree.ts';
 import { type ConnectRecord, type Data, LOGICAL, type Schema, type Struct, type Value } from '../../../../src/connect/api/record.ts';
-import { DAY_MS } from '../../../../src/connect/java/calendar.ts';
-import { floatText } from '../../../../src/connect/java/numbers.ts';
+import { DAY_MS } from '../../../../src/java/calendar.ts';
+import { floatText } from '../../../../src/java/numbers.ts';
 import { Decimal } from '../../../../src/values/decimal.ts';
 
 type Encoded = null | boolean | string | readonly [type: string, content: unknown];

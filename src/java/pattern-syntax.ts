@@ -1,5 +1,5 @@
 /** Parses a Java regular expression into a tree. What we lack is refused by name, so a pattern never changes its meaning. */
-import { quoted } from '../../base/format-value.ts';
+import { quoted } from '../base/format-value.ts';
 import { type CharacterTest, escapedClass, inEitherCase, isLineEnd, isWord, namedClass } from './character-classes.ts';
 
 /** `text` holds code points. */

@@ -1,6 +1,6 @@
 /** Java's rules for numbers: how it prints, parses and narrows them. */
-import { Decimal } from '../../values/decimal.ts';
-import { int64Of } from '../../values/types.ts';
+import { Decimal } from '../values/decimal.ts';
+import { int64Of } from '../values/types.ts';
 
 const FLOATING = /^[\0- ]*(?:([+-]?(?:NaN|Infinity))|([+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?)[fFdD]?)[\0- ]*$/;
 const FLOAT_DIGITS = 9;

@@ -1,9 +1,9 @@
-/** Java's regular expressions. No pattern can hang a thread: see `pattern-program.ts`. */
+/** Java's regular expressions. No pattern can hang a thread: see `src/java/pattern-program.ts`. */
 import { messageOf } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
-import { ConnectorError } from '../api/errors.ts';
-import { Program, TooManySteps } from './pattern-program.ts';
-import { parsePattern, type Syntax } from './pattern-syntax.ts';
+import { Program, TooManySteps } from '../../java/pattern-program.ts';
+import { parsePattern, type Syntax } from '../../java/pattern-syntax.ts';
+import { ConnectorError } from './errors.ts';
 
 export interface JavaPattern {
   /** Whether the whole text matches. @throws ConnectorError if that takes more than two million steps */

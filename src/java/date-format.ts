@@ -1,5 +1,5 @@
 /** The patterns of Java's SimpleDateFormat, and formatting by them, in UTC and English. `date-parse.ts` reads dates. */
-import { messageOf } from '../../base/errors.ts';
+import { messageOf } from '../base/errors.ts';
 import { type CalendarDate, DAY_MS, dateOf, dayBy, modulo, monthStart, weekdayOf, weekOf, yearStart } from './calendar.ts';
 
 /** A run of one pattern letter. */
