@@ -70,7 +70,8 @@ const allowed: Record<string, readonly string[]> = {
   client: ['base', 'security', 'gen', 'record', 'schema', 'values', 'rpc/types'],
   admin: ['base', 'client'],
   connect: ['base', 'schema', 'values', 'java', 'client', 'admin'],
-  streams: ['base', 'client', 'admin'],
+  streams: ['base', 'values', 'client', 'admin'],
+  sql: ['base', 'schema', 'values', 'java', 'client', 'admin', 'streams'],
   worker: ['base', 'security', 'record', 'platform', 'port', 'http', 'client', 'connect'],
   testing: [
     'base',

@@ -309,6 +309,10 @@ export const ErrorCodes = {
   CONNECTOR_FAILED: { code: 1014, retriable: false },
   /** The caller lacks a right on the connector. Grant it, as in `flotilla acl add alice alter connector:orders`. */
   CONNECTOR_AUTHORIZATION_FAILED: { code: 1015, retriable: false },
+  /** A SQL statement is wrong, or cannot run as it stands. The message marks the place and says what to change. */
+  INVALID_SQL: { code: 1016, retriable: false },
+  /** A SQL query cannot go on, or has reached a limit. The message says why. */
+  QUERY_FAILED: { code: 1017, retriable: false },
 } as const satisfies Record<string, { code: number; retriable: boolean }>;
 
 export type ErrorCode = keyof typeof ErrorCodes;

@@ -1,0 +1,60 @@
+/** What is wrong with a statement, and what fails on a row. */
+import { FlotillaError } from '../base/errors.ts';
+import { nearest } from '../base/nearest.ts';
+
+/** A part of a script's text, in UTF-16 code units. */
+export interface Place {
+  readonly start: number;
+  readonly end: number;
+}
+
+/** A statement is refused. `code` is INVALID_SQL. */
+export class SqlError extends FlotillaError {
+  /** Undefined if the statement is wrong as a whole. */
+  readonly place: Place | undefined;
+
+  constructor(message: string, place?: Place, options?: { cause?: unknown }) {
+    super('INVALID_SQL', message, options);
+    this.place = place && { start: place.start, end: place.end };
+  }
+}
+
+/** An expression or a format fails on one row. It has no stack, because a query may meet a million of them. */
+export class RowError extends Error {
+  override readonly name = 'RowError';
+
+  constructor(message: string) {
+    const limit = Error.stackTraceLimit;
+    Error.stackTraceLimit = 0;
+    super(message);
+    Error.stackTraceLimit = limit;
+  }
+}
+
+/** Edit distance takes quadratic time. */
+const MAX_COMPARED_CHARS = 100;
+
+/** Returns a sentence with the nearest candidate, after a space, or nothing if none is near. */
+export function suggestion(name: string, candidates: Iterable<string>): string {
+  const short = [...candidates].filter((candidate) => candidate.length <= MAX_COMPARED_CHARS);
+  const byUpperCase = new Map(short.map((candidate) => [candidate.toUpperCase(), candidate]));
+  const found = name.length > MAX_COMPARED_CHARS ? undefined : nearest(name.toUpperCase(), [...byUpperCase.keys()]);
+  if (found === undefined || found.distance > Math.min(3, Math.ceil(name.length / 3))) return '';
+  const meant = byUpperCase.get(found.candidate) as string;
+  return ` Did you mean ${/^[A-Z_][A-Z0-9_]*$/.test(meant) ? meant : `\`${meant}\``}?`;
+}
+
+/** How much of a long line is shown on each side of the place. */
+const CONTEXT_CHARS = 60;
+
+/** Returns the message with its line and column, followed by that line with the place marked. */
+export function explained({ message, place }: SqlError, script: string): string {
+  if (place === undefined) return message;
+  const before = script.slice(0, place.start).split(/\r\n|\r|\n/);
+  const left = before.at(-1) ?? '';
+  const [right = ''] = script.slice(place.start, place.start + 2 * CONTEXT_CHARS).split(/[\r\n]/, 1);
+  const lead = left.length > CONTEXT_CHARS ? `…${left.slice(-CONTEXT_CHARS)}` : left;
+  const marks = '^'.repeat(Math.max(1, Math.min(right.length, place.end - place.start)));
+  const shown = (lead + right).replace(/\p{Cc}/gu, ' ');
+  return `line ${before.length}:${left.length + 1}: ${message}\n  ${shown}\n  ${' '.repeat(lead.length)}${marks}`;
+}

@@ -1,0 +1,87 @@
+/**
+ * How a function is declared.
+ *
+ * A signature is a text such as `(ARRAY<T>, (T) => U) => ARRAY<U>`. Besides SQL's types it may have:
+ *
+ *   T, U, V   any type, the same wherever the letter stands
+ *   ANY       any type
+ *   DECIMAL   any decimal, and STRUCT any struct
+ *   UNIT      a unit of time such as DAYS, which the function gets as its milliseconds
+ *   X...      none or more of X, once in a signature
+ *
+ * A result of `?` is computed by `resultOf`. The first overload that fits without widening is chosen, and otherwise the first that fits.
+ * Arguments are widened before the function gets them. A stored plan names an overload by its signature, so never change or remove one.
+ */
+import type { SqlType, Value } from '../types.ts';
+
+/** What functions need from outside. */
+export interface Host {
+  wallMs(): number;
+  /** A random number. */
+  uint32(): number;
+  md5(bytes: Uint8Array): Uint8Array;
+}
+
+/** One call in a query. */
+export interface CallSite {
+  /** After widening. A lambda has the type of its result. */
+  readonly types: readonly SqlType[];
+  /** The value of each argument that is a literal, and undefined for the others. */
+  readonly constants: readonly (Value | undefined)[];
+  /** The settings with which the query was made, such as `ksql.functions.collect_list.limit`. */
+  readonly settings: Readonly<Record<string, string>>;
+}
+
+export interface BoundSite extends CallSite {
+  readonly result: SqlType;
+  readonly host: Host;
+}
+
+export interface Overload<Body> {
+  readonly signature: string;
+  /** It may throw a SqlError without a place, to refuse the call. Without `?` in the signature, it only checks. */
+  readonly resultOf?: ((site: CallSite) => SqlType) | undefined;
+  /** Called once for each call in a query. */
+  create(site: BoundSite): Body;
+}
+
+/** It throws a RowError if it fails on a row. A lambda arrives as a function of values. */
+export type ScalarBody = (...args: never[]) => Value;
+
+export interface ScalarOverload extends Overload<ScalarBody> {
+  /** Default: a null argument gives null, and the function is not called. */
+  readonly takesNulls?: boolean | undefined;
+}
+
+/** A state is plain data or values, never undefined, and is stored. `add`, `subtract` and `merge` may change the one that they get first. */
+export interface AggregateBody<State = unknown> {
+  initial(): State;
+  add(state: State, args: readonly Value[]): State;
+  /** Only aggregates that work on tables have it. */
+  subtract?(state: State, args: readonly Value[]): State;
+  merge(earlier: State, later: State): State;
+  /** The result shares nothing with the state that a later call changes. */
+  result(state: State): Value;
+}
+
+/** The signature's result is the type of one item. */
+export type TableBody = (...args: never[]) => readonly Value[];
+
+interface Described {
+  /** In upper case. */
+  readonly name: string;
+  /** One or two sentences for DESCRIBE FUNCTION and the manual. */
+  readonly doc: string;
+  /** The heading under which the manual lists it. */
+  readonly category: string;
+}
+
+export type SqlFunction = Described &
+  (
+    | { readonly kind: 'scalar'; readonly overloads: readonly ScalarOverload[] }
+    | { readonly kind: 'aggregate'; readonly overloads: readonly Overload<AggregateBody>[]; readonly worksOnTables: boolean }
+    | { readonly kind: 'table'; readonly overloads: readonly Overload<TableBody>[] }
+  );
+
+/** By name. */
+export type Functions = ReadonlyMap<string, SqlFunction>;

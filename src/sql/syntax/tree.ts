@@ -1,0 +1,244 @@
+/** The syntax tree. Names without quotes are already in upper case. Parentheses leave no node. */
+import type { Place } from '../errors.ts';
+
+export interface Name extends Place {
+  readonly name: string;
+}
+
+/** `named` is a built-in type with its numbers, as in DECIMAL(4, 2), or a type of CREATE TYPE. VARCHAR(STRING) is STRING. */
+export type TypeNode = Place &
+  (
+    | { readonly kind: 'named'; readonly name: string; readonly parameters: readonly number[] }
+    | { readonly kind: 'array'; readonly element: TypeNode }
+    | { readonly kind: 'map'; readonly key: TypeNode; readonly value: TypeNode }
+    | { readonly kind: 'struct'; readonly fields: readonly (Name & { readonly type: TypeNode })[] }
+  );
+
+/** A number keeps its spelling, with the minus sign that stands directly before it. */
+export type Literal = Place &
+  (
+    | { readonly kind: 'null' }
+    | { readonly kind: 'boolean'; readonly value: boolean }
+    | { readonly kind: 'string'; readonly value: string }
+    | { readonly kind: 'integer' | 'decimal' | 'double'; readonly text: string }
+  );
+
+export interface ColumnReference extends Place {
+  readonly kind: 'column';
+  readonly source: string | undefined;
+  readonly name: string;
+}
+
+/** `COUNT(*)` has no arguments. A time unit, as in `DATEADD(DAYS, …)`, and a lambda's parameter are parsed as columns. */
+export interface Call extends Place {
+  readonly kind: 'call';
+  readonly name: string;
+  readonly args: readonly (Expression | Lambda)[];
+  /** As in `COUNT(DISTINCT x)`. */
+  readonly isDistinct: boolean;
+  readonly over: { readonly partitionBy: readonly Expression[]; readonly orderBy: readonly Ordering[] } | undefined;
+}
+
+export interface Lambda extends Place {
+  readonly kind: 'lambda';
+  readonly parameters: readonly Name[];
+  readonly body: Expression;
+}
+
+export type ArithmeticOperator = '+' | '-' | '*' | '/' | '%' | '||';
+/** `!=` is `<>`. */
+export type ComparisonOperator = '=' | '<>' | '<' | '<=' | '>' | '>=' | 'IS DISTINCT FROM' | 'IS NOT DISTINCT FROM';
+
+/** `NOT LIKE`, `NOT IN`, `NOT BETWEEN` and `IS NOT NULL` are a `not` around the plain form. */
+export type Expression =
+  | Literal
+  | ColumnReference
+  | Call
+  | (Place &
+      (
+        | { readonly kind: 'arithmetic'; readonly operator: ArithmeticOperator; readonly left: Expression; readonly right: Expression }
+        | { readonly kind: 'comparison'; readonly operator: ComparisonOperator; readonly left: Expression; readonly right: Expression }
+        /** A chain is one node, however long it is. */
+        | { readonly kind: 'and' | 'or'; readonly operands: readonly Expression[] }
+        | { readonly kind: 'not' | 'isNull' | 'minus' | 'plus'; readonly operand: Expression }
+        | { readonly kind: 'between'; readonly operand: Expression; readonly low: Expression; readonly high: Expression }
+        | { readonly kind: 'in'; readonly operand: Expression; readonly items: readonly Expression[] }
+        | { readonly kind: 'like'; readonly operand: Expression; readonly pattern: Expression; readonly escape: string | undefined }
+        | { readonly kind: 'cast'; readonly operand: Expression; readonly type: TypeNode }
+        | { readonly kind: 'subscript'; readonly operand: Expression; readonly index: Expression }
+        | { readonly kind: 'field'; readonly operand: Expression; readonly field: Name }
+        | {
+            readonly kind: 'case';
+            /** Set in `CASE x WHEN`. */
+            readonly operand: Expression | undefined;
+            readonly branches: readonly { readonly when: Expression; readonly result: Expression }[];
+            readonly otherwise: Expression | undefined;
+          }
+        | { readonly kind: 'array'; readonly items: readonly Expression[] }
+        | { readonly kind: 'map'; readonly entries: readonly { readonly key: Expression; readonly value: Expression }[] }
+        | { readonly kind: 'struct'; readonly fields: readonly (Name & { readonly value: Expression })[] }
+        | { readonly kind: 'inQuery'; readonly operand: Expression; readonly query: Query }
+        /** `subquery` gives one value. */
+        | { readonly kind: 'subquery' | 'exists'; readonly query: Query }
+      ));
+
+export interface Ordering {
+  readonly expression: Expression;
+  readonly isDescending: boolean;
+  /** Nulls come last unless the query says NULLS FIRST. */
+  readonly areNullsFirst: boolean;
+}
+
+export type SelectItem = Place &
+  (
+    | { readonly kind: 'expression'; readonly expression: Expression; readonly alias: Name | undefined }
+    /** `*` or `source.*` */
+    | { readonly kind: 'columns'; readonly source: Name | undefined }
+    /** `expression->*` */
+    | { readonly kind: 'fields'; readonly expression: Expression }
+  );
+
+export type FromItem = Place &
+  (
+    | {
+        readonly kind: 'source';
+        readonly name: string;
+        /** The name as it was typed, without quotes. Topics' names have letter case. */
+        readonly spelling: string;
+        readonly alias: Name | undefined;
+      }
+    | { readonly kind: 'subquery'; readonly query: Query; readonly alias: Name | undefined }
+  );
+
+export type JoinType = 'inner' | 'left' | 'right' | 'outer';
+
+export interface Join extends Place {
+  readonly type: JoinType;
+  readonly right: FromItem;
+  /** `WITHIN n` sets both spans. */
+  readonly within: { readonly beforeMs: number; readonly afterMs: number; readonly graceMs: number | undefined } | undefined;
+  readonly on: Expression;
+}
+
+export interface WindowClause extends Place {
+  readonly kind: 'TUMBLING' | 'HOPPING' | 'SESSION';
+  /** A session's gap. */
+  readonly sizeMs: number;
+  /** Set for HOPPING. */
+  readonly advanceMs: number | undefined;
+  readonly retentionMs: number | undefined;
+  readonly graceMs: number | undefined;
+}
+
+/** A clause that is left out is undefined or empty. */
+export interface Query extends Place {
+  readonly with: readonly (Name & { readonly query: Query })[];
+  readonly isDistinct: boolean;
+  readonly items: readonly SelectItem[];
+  readonly from: FromItem | undefined;
+  readonly joins: readonly Join[];
+  readonly window: WindowClause | undefined;
+  readonly where: Expression | undefined;
+  readonly groupBy: readonly Expression[];
+  readonly partitionBy: readonly Expression[];
+  readonly having: Expression | undefined;
+  readonly qualify: Expression | undefined;
+  readonly orderBy: readonly Ordering[];
+  readonly emit: 'CHANGES' | 'FINAL' | undefined;
+  readonly limit: number | undefined;
+  readonly offset: number | undefined;
+}
+
+export type SourceKind = 'STREAM' | 'TABLE';
+
+export interface ColumnDefinition extends Name {
+  readonly type: TypeNode;
+  readonly role: 'value' | 'KEY' | 'PRIMARY KEY' | 'HEADERS' | { readonly header: string };
+}
+
+/** An entry of WITH. A name in single quotes, as a connector's keys have, keeps its case. */
+export interface Property extends Name {
+  readonly value: Literal;
+}
+
+interface Creation {
+  readonly sourceKind: SourceKind;
+  readonly target: Name;
+  readonly orReplace: boolean;
+  readonly ifNotExists: boolean;
+  readonly properties: readonly Property[];
+}
+
+export type Listed = 'STREAMS' | 'TABLES' | 'QUERIES' | 'TOPICS' | 'TYPES' | 'FUNCTIONS' | 'PROPERTIES' | 'VARIABLES' | 'CONNECTORS';
+
+/** A topic's or a subject's name keeps its case, also without quotes. */
+export type StatementBody =
+  | ({ readonly kind: 'create'; readonly isReadOnly: boolean; readonly columns: readonly ColumnDefinition[] } & Creation)
+  | ({ readonly kind: 'createAs'; readonly query: Query } & Creation)
+  | { readonly kind: 'insertSelect'; readonly target: Name; readonly properties: readonly Property[]; readonly query: Query }
+  | {
+      readonly kind: 'insertValues';
+      readonly target: Name;
+      readonly columns: readonly Name[];
+      readonly rows: readonly (readonly Expression[])[];
+    }
+  | { readonly kind: 'delete'; readonly target: Name; readonly where: Expression | undefined }
+  | {
+      readonly kind: 'drop';
+      readonly sourceKind: SourceKind;
+      readonly target: Name;
+      readonly ifExists: boolean;
+      readonly deletesTopic: boolean;
+    }
+  | { readonly kind: 'alter'; readonly sourceKind: SourceKind; readonly target: Name; readonly columns: readonly ColumnDefinition[] }
+  | { readonly kind: 'createType'; readonly target: Name; readonly ifNotExists: boolean; readonly type: TypeNode }
+  | { readonly kind: 'dropType'; readonly target: Name; readonly ifExists: boolean }
+  | { readonly kind: 'query'; readonly query: Query }
+  /** Without a query's id, it means ALL. */
+  | { readonly kind: 'control'; readonly action: 'TERMINATE' | 'PAUSE' | 'RESUME'; readonly queryId: Name | undefined }
+  | {
+      readonly kind: 'show';
+      readonly what: Listed | 'CONNECTOR PLUGINS';
+      readonly isExtended: boolean;
+      /** ALL is for topics, and the others are for connectors. */
+      readonly scope: 'ALL' | 'SOURCE' | 'SINK' | undefined;
+    }
+  | { readonly kind: 'describe'; readonly target: Name; readonly isExtended: boolean }
+  | { readonly kind: 'describeAll'; readonly sourceKind: SourceKind; readonly isExtended: boolean }
+  | { readonly kind: 'describeFunction' | 'describeConnector' | 'explainQuery'; readonly target: Name }
+  | { readonly kind: 'explain'; readonly statement: Statement }
+  | {
+      readonly kind: 'print';
+      readonly topic: Name;
+      readonly isFromBeginning: boolean;
+      readonly interval: number | undefined;
+      readonly limit: number | undefined;
+    }
+  | { readonly kind: 'set' | 'define'; readonly name: string; readonly value: string }
+  | { readonly kind: 'unset' | 'undefine'; readonly name: string }
+  | {
+      readonly kind: 'assertTopic';
+      readonly topic: Name;
+      readonly exists: boolean;
+      readonly properties: readonly Property[];
+      readonly timeoutMs: number | undefined;
+    }
+  | {
+      readonly kind: 'assertSchema';
+      readonly subject: string | undefined;
+      readonly id: number | undefined;
+      readonly exists: boolean;
+      readonly timeoutMs: number | undefined;
+    }
+  | {
+      readonly kind: 'createConnector';
+      readonly connectorType: 'source' | 'sink';
+      readonly target: Name;
+      readonly ifNotExists: boolean;
+      readonly properties: readonly Property[];
+    }
+  | { readonly kind: 'dropConnector'; readonly target: Name; readonly ifExists: boolean };
+
+/** `text` is the statement with its semicolon, and with the values of its variables. Places count from the start of the script. */
+export type Statement = StatementBody & Place & { readonly text: string };
+export type StatementOf<Kind extends Statement['kind']> = Statement & { readonly kind: Kind };

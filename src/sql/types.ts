@@ -1,0 +1,97 @@
+/** SQL's types and values. A type is plain JSON, so that a stored plan can hold it. */
+import type { Decimal } from '../values/decimal.ts';
+
+export type SimpleKind = 'BOOLEAN' | 'INTEGER' | 'BIGINT' | 'DOUBLE' | 'STRING' | 'BYTES' | 'DATE' | 'TIME' | 'TIMESTAMP';
+
+export interface DecimalType {
+  readonly kind: 'DECIMAL';
+  readonly precision: number;
+  readonly scale: number;
+}
+
+export interface ArrayType {
+  readonly kind: 'ARRAY';
+  readonly element: SqlType;
+}
+
+export interface MapType {
+  readonly kind: 'MAP';
+  readonly key: SqlType;
+  readonly value: SqlType;
+}
+
+export interface StructType {
+  readonly kind: 'STRUCT';
+  readonly fields: readonly Column[];
+}
+
+/** Only the literal NULL has the kind NULL. No column has it. */
+export type SqlType = { readonly kind: SimpleKind } | { readonly kind: 'NULL' } | DecimalType | ArrayType | MapType | StructType;
+
+export interface Column {
+  readonly name: string;
+  readonly type: SqlType;
+}
+
+/**
+ * The values of `src/values`. Any value may be null, and none is changed once it is made.
+ *
+ *   INTEGER, DOUBLE   a number
+ *   BIGINT            a number if it is a safe integer, and otherwise a bigint
+ *   DECIMAL           a Decimal with the scale of its type
+ *   DATE              days since 1970
+ *   TIME, TIMESTAMP   milliseconds since midnight and since 1970, as a number
+ *   MAP               a Map
+ *   STRUCT            an object with all its fields
+ */
+export type Value = null | boolean | number | bigint | string | Uint8Array | Decimal | Value[] | Map<Value, Value> | Struct;
+export type Struct = { [field: string]: Value };
+export type Row = Value[];
+
+export const NULL: SqlType = { kind: 'NULL' };
+export const BOOLEAN: SqlType = { kind: 'BOOLEAN' };
+export const INTEGER: SqlType = { kind: 'INTEGER' };
+export const BIGINT: SqlType = { kind: 'BIGINT' };
+export const DOUBLE: SqlType = { kind: 'DOUBLE' };
+export const STRING: SqlType = { kind: 'STRING' };
+export const BYTES: SqlType = { kind: 'BYTES' };
+export const DATE: SqlType = { kind: 'DATE' };
+export const TIME: SqlType = { kind: 'TIME' };
+export const TIMESTAMP: SqlType = { kind: 'TIMESTAMP' };
+
+export const decimalOf = (precision: number, scale: number): DecimalType => ({ kind: 'DECIMAL', precision, scale });
+export const arrayOf = (element: SqlType): ArrayType => ({ kind: 'ARRAY', element });
+export const mapOf = (key: SqlType, value: SqlType): MapType => ({ kind: 'MAP', key, value });
+export const structOf = (fields: readonly Column[]): StructType => ({ kind: 'STRUCT', fields });
+
+/** Writes a type as ksqlDB's answers do, such as ``STRUCT<`A` DECIMAL(4, 2)>``. Equal types have equal texts. */
+export function typeText(type: SqlType): string {
+  switch (type.kind) {
+    case 'DECIMAL':
+      return `DECIMAL(${type.precision}, ${type.scale})`;
+    case 'ARRAY':
+      return `ARRAY<${typeText(type.element)}>`;
+    case 'MAP':
+      return `MAP<${typeText(type.key)}, ${typeText(type.value)}>`;
+    case 'STRUCT':
+      return `STRUCT<${type.fields.map(columnText).join(', ')}>`;
+    default:
+      return type.kind;
+  }
+}
+
+export function columnText({ name, type }: Column): string {
+  return `\`${name.replaceAll('`', '``')}\` ${typeText(type)}`;
+}
+
+export function isSameType(one: SqlType, other: SqlType): boolean {
+  return one === other || typeText(one) === typeText(other);
+}
+
+/** Whether the type is of this kind, or holds one that is. */
+export function containsKind(type: SqlType, kind: SqlType['kind']): boolean {
+  if (type.kind === kind) return true;
+  if (type.kind === 'ARRAY') return containsKind(type.element, kind);
+  if (type.kind === 'MAP') return containsKind(type.key, kind) || containsKind(type.value, kind);
+  return type.kind === 'STRUCT' && type.fields.some((field) => containsKind(field.type, kind));
+}
