@@ -1,0 +1,22 @@
+/** Short ways to declare scalar functions. */
+import type { ScalarBody, ScalarOverload, SqlFunction } from './definition.ts';
+
+/** Returns what declares the scalar functions of one category. */
+export function scalarsOf(category: string): (name: string, doc: string, ...overloads: ScalarOverload[]) => SqlFunction {
+  return (name, doc, ...overloads) => ({ kind: 'scalar', name, doc, category, overloads });
+}
+
+/** An overload whose body is the same for every call. */
+export function overload(signature: string, body: ScalarBody): ScalarOverload {
+  return { signature, create: () => body };
+}
+
+/** An overload whose body depends on the call's types, constants or host. */
+export function perCall(signature: string, create: ScalarOverload['create'], resultOf?: ScalarOverload['resultOf']): ScalarOverload {
+  return { signature, create, resultOf };
+}
+
+/** The same overload, but its body also gets null arguments. */
+export function withNulls(given: ScalarOverload): ScalarOverload {
+  return { ...given, takesNulls: true };
+}
