@@ -1,0 +1,133 @@
+/** The order and the equality of values, as Java's `compareTo` and `equals` have them. */
+import { assert } from '../../base/assert.ts';
+import { isSameBytes } from '../../base/bytes.ts';
+import type { Decimal } from '../../values/decimal.ts';
+import { toLatin1 } from '../../values/scalars.ts';
+import type { MapType, SqlType, Struct, Value } from '../types.ts';
+
+export type Comparator = (a: Value, b: Value) => number;
+export type Equality = (a: Value, b: Value) => boolean;
+export type Identity = string | number | bigint | boolean | null;
+export type ValueMap = Map<Value, Value>;
+
+export function isOrderable({ kind }: SqlType): boolean {
+  return kind !== 'ARRAY' && kind !== 'MAP' && kind !== 'STRUCT';
+}
+
+/** Whether the values of a type are JavaScript's primitives. */
+export function isPrimitive(type: SqlType): boolean {
+  return isOrderable(type) && type.kind !== 'DECIMAL' && type.kind !== 'BYTES';
+}
+
+/** For values that are not null. Strings go by UTF-16 code units, and bytes are signed. -0.0 is below 0.0, and NaN is above all. */
+export function comparatorOf(type: SqlType): Comparator {
+  assert(isOrderable(type), 'the type has no order', type);
+  if (type.kind === 'DOUBLE') return compareDoubles as Comparator;
+  if (type.kind === 'DECIMAL') return compareDecimals as Comparator;
+  return (type.kind === 'BYTES' ? compareBytes : comparePrimitives) as Comparator;
+}
+
+function comparePrimitives<T extends number | bigint | string>(a: T, b: T): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
+
+function compareDoubles(a: number, b: number): number {
+  if (a < b) return -1;
+  if (a > b) return 1;
+  if (Object.is(a, b)) return 0;
+  if (a === b) return Object.is(a, -0) ? -1 : 1;
+  return Number.isNaN(a) ? 1 : -1;
+}
+
+function compareDecimals(a: Decimal, b: Decimal): number {
+  return a.scale === b.scale ? comparePrimitives(a.unscaled, b.unscaled) : a.compare(b);
+}
+
+function compareBytes(a: Uint8Array, b: Uint8Array): number {
+  const shared = Math.min(a.length, b.length);
+  for (let at = 0; at < shared; at++) if (a[at] !== b[at]) return comparePrimitives((a[at] as number) << 24, (b[at] as number) << 24);
+  return comparePrimitives(a.length, b.length);
+}
+
+/** Null equals null and NaN equals NaN, but -0.0 is not 0.0. The order of a map's entries does not count. */
+export function equalityOf(type: SqlType): Equality {
+  if (isPrimitive(type)) return type.kind === 'DOUBLE' ? Object.is : (a, b) => a === b;
+  const isEqual = objectEquality(type);
+  return (a, b) => a === b || (a !== null && b !== null && isEqual(a as never, b as never));
+}
+
+function objectEquality(type: SqlType): (a: never, b: never) => boolean {
+  switch (type.kind) {
+    case 'DECIMAL':
+      return (a: Decimal, b: Decimal) => compareDecimals(a, b) === 0;
+    case 'ARRAY': {
+      const isEqual = equalityOf(type.element);
+      return (a: Value[], b: Value[]) => a.length === b.length && a.every((item, at) => isEqual(item, b[at] as Value));
+    }
+    case 'MAP':
+      return mapEquality(type);
+    case 'STRUCT': {
+      const fields = type.fields.map(({ name, type }) => ({ name, isEqual: equalityOf(type) }));
+      return (a: Struct, b: Struct) => fields.every(({ name, isEqual }) => isEqual(a[name] as Value, b[name] as Value));
+    }
+    default:
+      return isSameBytes;
+  }
+}
+
+function mapEquality(type: MapType): (a: ValueMap, b: ValueMap) => boolean {
+  if (!isPrimitive(type.key)) {
+    const identity = identityOf(type);
+    return (a, b) => a.size === b.size && identity(a) === identity(b);
+  }
+  const isEqual = equalityOf(type.value);
+  return (a, b) => a.size === b.size && [...a].every(([key, value]) => b.has(key) && isEqual(value, b.get(key) as Value));
+}
+
+/** Gives a key for a Map or a Set. Two values of the type have the same key exactly if {@link equalityOf} holds. */
+export function identityOf(type: SqlType): (value: Value) => Identity {
+  // A Map takes -0 for 0.
+  if (type.kind === 'DOUBLE') return (value) => (Object.is(value, -0) ? '-0' : (value as Identity));
+  if (isPrimitive(type)) return (value) => value as Identity;
+  const identity = objectIdentity(type);
+  return (value) => (value === null ? null : identity(value as never));
+}
+
+function objectIdentity(type: SqlType): (value: never) => Identity {
+  switch (type.kind) {
+    case 'DECIMAL':
+      return (decimal: Decimal) => decimal.unscaled;
+    case 'ARRAY': {
+      const part = partOf(type.element);
+      return (items: Value[]) => items.map(part).join('');
+    }
+    case 'MAP': {
+      const [keyPart, valuePart] = [partOf(type.key), partOf(type.value)];
+      const entriesOf = (map: ValueMap) => Array.from(map, ([key, value]) => keyPart(key) + valuePart(value));
+      return (map: ValueMap) => entriesOf(map).sort().join('');
+    }
+    case 'STRUCT': {
+      const fields = type.fields.map(({ name, type }) => ({ name, part: partOf(type) }));
+      return (struct: Struct) => fields.map(({ name, part }) => part(struct[name] as Value)).join('');
+    }
+    default:
+      return toLatin1;
+  }
+}
+
+/** The length in front keeps neighbours apart. */
+function partOf(type: SqlType): (value: Value) => string {
+  const identity = identityOf(type);
+  return (value) => {
+    if (value === null) return '-';
+    const text = String(identity(value));
+    return `${text.length}:${text}`;
+  };
+}
+
+/** Makes a map in which the last of equal keys wins, also where the keys are objects. */
+export function mapMakerOf(keyType: SqlType): (entries: readonly (readonly [Value, Value])[]) => ValueMap {
+  if (isPrimitive(keyType)) return (entries) => new Map(entries);
+  const identity = identityOf(keyType);
+  return (entries) => new Map(new Map(entries.map((entry) => [identity(entry[0]), entry])).values());
+}

@@ -1,0 +1,63 @@
+/** Values as text, as CAST to STRING writes them. */
+import { toBase64 } from '../../base/base64.ts';
+import { doubleText } from '../../java/numbers.ts';
+import type { SqlType, Struct, Value } from '../types.ts';
+import type { ValueMap } from './compare.ts';
+import { checkLength } from './limits.ts';
+import { dateText, timestampText, timeText } from './times.ts';
+
+/** Null is `null`, and bytes are base64. The function throws a RowError if the text would be too long. */
+export function textOf(type: SqlType): (value: Value) => string {
+  const write = writerOf(type);
+  return (value) => (value === null ? 'null' : write(value as never));
+}
+
+function writerOf(type: SqlType): (value: never) => string {
+  switch (type.kind) {
+    case 'DOUBLE':
+      return doubleText;
+    case 'BYTES':
+      return toBase64;
+    case 'DATE':
+      return dateText;
+    case 'TIME':
+      return timeText;
+    case 'TIMESTAMP':
+      return timestampText;
+    case 'ARRAY': {
+      const text = textOf(type.element);
+      return (items: Value[]) => listed('[', items, text, ', ', ']');
+    }
+    case 'MAP': {
+      const [keyText, valueText] = [textOf(type.key), textOf(type.value)];
+      return (map: ValueMap) => listed('{', map, ([key, value]) => `${keyText(key)}=${valueText(value)}`, ', ', '}');
+    }
+    case 'STRUCT': {
+      const fields = type.fields.map(({ name, type }) => ({ name, text: textOf(type) }));
+      return (struct: Struct) => {
+        const present = fields.filter(({ name }) => struct[name] !== null);
+        return listed('Struct{', present, ({ name, text }) => `${name}=${text(struct[name] as Value)}`, ',', '}');
+      };
+    }
+    default:
+      return String;
+  }
+}
+
+function listed<Item>(open: string, items: Iterable<Item>, write: (item: Item) => string, separator: string, close: string): string {
+  let text = open;
+  let before = '';
+  for (const item of items) {
+    text += before + write(item);
+    before = separator;
+    checkLength(text.length + close.length);
+  }
+  return text + close;
+}
+
+const SHOWN_CHARS = 60;
+
+/** Quotes a string for a message, and cuts a long one. */
+export function quoted(text: string): string {
+  return `'${text.length > SHOWN_CHARS ? `${text.slice(0, SHOWN_CHARS)}…` : text}'`;
+}
