@@ -1,0 +1,153 @@
+/** Reads the tokens of one statement, and remembers what the parser has tried at the next one. */
+import { type Place, SqlError } from '../errors.ts';
+import { RESERVED_WORDS } from './keywords.ts';
+import type { Token } from './lexer.ts';
+import { MAX_NESTING, tooDeep } from './limits.ts';
+import { type Attempt, flawOf, unexpected } from './mistakes.ts';
+import type { Name, Query } from './tree.ts';
+
+export class Cursor {
+  /** Queries and expressions hold each other. Expressions reach queries through this, so that their files need not import each other. */
+  readonly readQuery: (cursor: Cursor) => Query;
+  readonly #tokens: Iterator<Token, undefined>;
+  /** Tokens are made as they are needed, so that a refusal comes quickly. Those before `#at` have been taken. */
+  #ahead: Token[] = [];
+  #at = 0;
+  /** The end of the last token that was made. */
+  #scanned: number;
+  #previous: Token | undefined;
+  #expected: string[] = [];
+  #alias: Attempt | undefined;
+  #depth = 0;
+
+  constructor(tokens: Iterator<Token, undefined>, start: number, readQuery: (cursor: Cursor) => Query) {
+    this.#tokens = tokens;
+    this.#scanned = start;
+    this.readQuery = readQuery;
+  }
+
+  /** After the last token come empty symbols. */
+  peek(distance = 0): Token {
+    while (this.#at + distance >= this.#ahead.length) {
+      const end = this.#scanned;
+      const token = this.#tokens.next().value ?? { kind: 'symbol', text: '', value: '', isUnfinished: false, start: end, end };
+      const flaw = flawOf(token);
+      if (flaw !== undefined) throw new SqlError(flaw, token);
+      if (token.kind === 'comment') continue;
+      this.#scanned = token.end;
+      this.#ahead.push(token);
+    }
+    return this.#ahead[this.#at + distance] as Token;
+  }
+
+  /** The keyword or symbol at this distance. It is undefined for other tokens, and empty after the last one. */
+  keyword(distance = 0): string | undefined {
+    const { kind, value } = this.peek(distance);
+    return kind === 'word' || kind === 'symbol' ? value : undefined;
+  }
+
+  /** Whether these keywords or symbols come next. */
+  sees(...keywords: string[]): boolean {
+    return keywords.every((keyword, distance) => this.keyword(distance) === keyword);
+  }
+
+  isName(distance = 0): boolean {
+    const { kind, value } = this.peek(distance);
+    return kind === 'quoted' || (kind === 'word' && !RESERVED_WORDS.has(value));
+  }
+
+  isAtEnd(distance = 0): boolean {
+    return this.keyword(distance) === '' || this.keyword(distance) === ';';
+  }
+
+  advance(): Token {
+    const token = this.peek();
+    this.#previous = token;
+    this.#expected = [];
+    if (++this.#at >= 1_024 && this.#at * 2 >= this.#ahead.length) {
+      this.#ahead = this.#ahead.slice(this.#at);
+      this.#at = 0;
+    }
+    return token;
+  }
+
+  /** If the first keyword comes next, takes it, and demands the others. */
+  take(first: string, ...others: string[]): boolean {
+    if (this.keyword() !== first) {
+      this.note([first, ...others].join(' '));
+      return false;
+    }
+    this.advance();
+    for (const keyword of others) this.expect(keyword);
+    return true;
+  }
+
+  takeOneOf<const Keyword extends string>(...keywords: Keyword[]): Keyword | undefined {
+    return keywords.find((keyword) => this.take(keyword));
+  }
+
+  expect(first: string, ...others: string[]): void {
+    if (!this.take(first, ...others)) this.fail();
+  }
+
+  expectOneOf<const Keyword extends string>(...keywords: Keyword[]): Keyword {
+    return this.takeOneOf(...keywords) ?? this.fail();
+  }
+
+  name(what = 'a name'): Name {
+    if (!this.isName()) this.fail(what);
+    const { value, start, end } = this.advance();
+    return { name: value, start, end };
+  }
+
+  /** Takes an alias without AS. If the parser fails at the token after it, the alias may be a misspelled keyword. */
+  bareAlias(clauses: readonly string[]): Name {
+    this.#alias = { token: this.peek(), expected: clauses };
+    return this.name();
+  }
+
+  /** Reads one or more items with commas between them. */
+  list<Item>(read: (cursor: Cursor) => Item): Item[] {
+    const items = [read(this)];
+    while (this.take(',')) items.push(read(this));
+    return items;
+  }
+
+  /** Reads a list, which may be empty, and the symbol that closes it. */
+  listUntil<Item>(close: string, read: (cursor: Cursor) => Item): Item[] {
+    const items = this.sees(close) ? [] : this.list(read);
+    this.expect(close);
+    return items;
+  }
+
+  parenthesized<Result>(read: (cursor: Cursor) => Result): Result {
+    this.expect('(');
+    const result = read(this);
+    this.expect(')');
+    return result;
+  }
+
+  /** Every recursion of the parser passes through here. */
+  nested<Result>(read: (cursor: Cursor) => Result): Result {
+    if (++this.#depth > MAX_NESTING) throw tooDeep(this.peek());
+    const result = read(this);
+    this.#depth--;
+    return result;
+  }
+
+  /** The place from the start of `first` to the end of the last token that was taken. */
+  since(first: Place): Place {
+    return { start: first.start, end: this.#previous?.end ?? first.end };
+  }
+
+  /** Notes something that could have come next. */
+  note(expected: string): void {
+    this.#expected.push(expected);
+  }
+
+  /** Refuses the next token. */
+  fail(expected?: string): never {
+    if (expected !== undefined) this.note(expected);
+    throw unexpected({ token: this.peek(), expected: this.#expected }, this.#alias?.token === this.#previous ? this.#alias : undefined);
+  }
+}

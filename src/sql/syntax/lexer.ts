@@ -1,0 +1,90 @@
+/** Cuts text into tokens. It refuses nothing, so that an editor can use it on half a statement. */
+import type { Place } from '../errors.ts';
+
+export { KEYWORDS, RESERVED_WORDS } from './keywords.ts';
+
+/**
+ *   word       a keyword, or a name without quotes
+ *   quoted     a name in backticks or double quotes
+ *   variable   a word with a variable in it
+ *   invalid    a character that the language does not use
+ */
+export type TokenKind = 'word' | 'quoted' | 'string' | 'number' | 'symbol' | 'variable' | 'comment' | 'invalid';
+
+export interface Token extends Place {
+  readonly kind: TokenKind;
+  /** The token as it was typed. */
+  readonly text: string;
+  /** A word in upper case, what stands between the quotes of a string or a name, and otherwise the text. */
+  readonly value: string;
+  /** The text ends inside this string, quoted name or comment. */
+  readonly isUnfinished: boolean;
+}
+
+/** `\s` includes the byte order mark and no-break spaces. U+200B is the space without width. */
+const SPACE = /[\s\u200b]*/y;
+const LINE_COMMENT = /--[^\r\n]*/y;
+/** A name may begin with digits, so they are a number only if no more of a name follows. */
+const NUMBER = /(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?(?![\w@$])/y;
+const WORD = /\w[\w@]*/y;
+const VARIABLE = /\$\{\w+\}[\w@]*/y;
+/** There is no `>>`, because two types may end there. `::` and `==` are here to be refused as a whole. */
+const SYMBOL = /->|=>|:=|::|==|<=|>=|<>|!=|\|\||[-+*/%=<>()[\],;.]/y;
+const CHARACTER = /./suy;
+
+/** Returns all tokens, comments included. */
+export function tokensOf(text: string): Token[] {
+  return [...scan(text)];
+}
+
+/** Gives the tokens one by one. Their places count from `offset`. */
+export function* scan(source: string, offset = 0): Generator<Token, undefined> {
+  for (let at = endOf(SPACE, source, 0); at < source.length; ) {
+    const { kind, end } = extentAt(source, at);
+    const isUnfinished = end > source.length;
+    const text = source.slice(at, end);
+    yield { kind, text, value: tokenValue(kind, text, isUnfinished), isUnfinished, start: offset + at, end: offset + at + text.length };
+    at = endOf(SPACE, source, at + text.length);
+  }
+}
+
+/** An unfinished token ends at infinity. */
+function extentAt(source: string, at: number): { kind: TokenKind; end: number } {
+  const first = source.charAt(at);
+  if (first === "'") return { kind: 'string', end: endOfQuotes(source, at) };
+  if (first === '`' || first === '"') return { kind: 'quoted', end: endOfQuotes(source, at) };
+  if (source.startsWith('--', at)) return { kind: 'comment', end: endOf(LINE_COMMENT, source, at) };
+  if (source.startsWith('/*', at)) {
+    const close = source.indexOf('*/', at + 2);
+    return { kind: 'comment', end: close < 0 ? Number.POSITIVE_INFINITY : close + 2 };
+  }
+  const numberEnd = endOf(NUMBER, source, at);
+  if (numberEnd > at) return { kind: 'number', end: numberEnd };
+  const wordEnd = endOf(WORD, source, at);
+  let end = wordEnd;
+  for (let next = endOf(VARIABLE, source, end); next > end; next = endOf(VARIABLE, source, end)) end = next;
+  if (end > at) return { kind: end > wordEnd ? 'variable' : 'word', end };
+  const symbolEnd = endOf(SYMBOL, source, at);
+  return symbolEnd > at ? { kind: 'symbol', end: symbolEnd } : { kind: 'invalid', end: endOf(CHARACTER, source, at) };
+}
+
+/** Returns `at` if the pattern does not match there. */
+function endOf(pattern: RegExp, source: string, at: number): number {
+  pattern.lastIndex = at;
+  return pattern.test(source) ? pattern.lastIndex : at;
+}
+
+/** A quote that is written twice stands for itself. */
+function endOfQuotes(source: string, at: number): number {
+  const quote = source.charAt(at);
+  let close = source.indexOf(quote, at + 1);
+  while (close >= 0 && source[close + 1] === quote) close = source.indexOf(quote, close + 2);
+  return close < 0 ? Number.POSITIVE_INFINITY : close + 1;
+}
+
+function tokenValue(kind: TokenKind, text: string, isUnfinished: boolean): string {
+  if (kind === 'word') return text.toUpperCase();
+  if (kind !== 'string' && kind !== 'quoted') return text;
+  const quote = text.charAt(0);
+  return text.slice(1, isUnfinished ? undefined : -1).replaceAll(quote + quote, quote);
+}

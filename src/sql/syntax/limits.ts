@@ -1,0 +1,36 @@
+/** How large a statement may be. Later passes recurse on the tree, and these limits keep them within the stack. */
+import { type Place, SqlError } from '../errors.ts';
+import type { Expression, Query } from './tree.ts';
+import { partsOf } from './walk.ts';
+
+/** It holds before and after variables get their values. */
+export const MAX_STATEMENT_CHARS = 4 * 1024 * 1024;
+/** The levels of the tree, and also of parentheses. A chain such as `a + b - c` is one level. */
+export const MAX_NESTING = 200;
+/** Chains inside chains share this, so no tree is deeper than the sum of the two limits. */
+export const MAX_CHAIN_TERMS = 500;
+/** The joins of one query. */
+export const MAX_JOINS = 50;
+
+export function tooLong(place: Place): SqlError {
+  return new SqlError(`A statement may have at most ${MAX_STATEMENT_CHARS} characters. Split it into several.`, place);
+}
+
+export function tooDeep(place: Place): SqlError {
+  return new SqlError(`This is nested more than ${MAX_NESTING} levels deep. Compute a part of it in another statement.`, place);
+}
+
+export function tooManyTerms(place: Place): SqlError {
+  return new SqlError(`A chain of operators may have at most ${MAX_CHAIN_TERMS} terms. Group them with parentheses.`, place);
+}
+
+/** Refuses a tree that is too deep. The parser's own depth does not show that, because it builds `a + b + c` and `a->b->c` in loops. */
+export function checkDepth(node: Query | Expression, level = 1, terms = 2): void {
+  if (level > MAX_NESTING) throw tooDeep(node);
+  if (terms > MAX_CHAIN_TERMS) throw tooManyTerms(node);
+  const link = 'kind' in node && node.kind === 'arithmetic' && node.left.kind === 'arithmetic' ? node.left : undefined;
+  for (const part of partsOf(node)) {
+    if (part === link) checkDepth(part, level, terms + 1);
+    else checkDepth(part, level + 1, terms);
+  }
+}

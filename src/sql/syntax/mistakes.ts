@@ -1,0 +1,92 @@
+/** Says what is wrong when the parser meets a token that it cannot use. */
+import { SqlError, suggestion } from '../errors.ts';
+import { RESERVED_WORDS } from './keywords.ts';
+import type { Token } from './lexer.ts';
+
+/** Where the parser stands, and what it has tried there: keywords, symbols and phrases such as "a name". */
+export interface Attempt {
+  readonly token: Token;
+  readonly expected: readonly string[];
+}
+
+export const END_OF_TEXT = 'the end of the statement';
+export const CROSS_JOIN = 'A join needs a condition, so there is no CROSS JOIN. Write JOIN … ON with an equality.';
+export const NATURAL_JOIN = 'There is no NATURAL JOIN. Name the columns, as in JOIN b ON a.id = b.id.';
+
+/** Words and symbols of other dialects, with the way that works here. */
+const ALTERNATIVES = new Map([
+  ['UNION', 'There is no UNION. Create a stream from the first query, and add the second with INSERT INTO … SELECT.'],
+  ['INTERSECT', 'There is no INTERSECT. Use a join, or WHERE … IN (SELECT …).'],
+  ['EXCEPT', 'There is no EXCEPT. Use WHERE … NOT IN (SELECT …), or list the columns that you want.'],
+  ['UPDATE', 'There is no UPDATE. To replace a row of a table, use INSERT INTO … VALUES with the same key.'],
+  ['MERGE', 'There is no MERGE. INSERT INTO … VALUES adds a row to a table, or replaces the row with the same key.'],
+  ['TRUNCATE', 'There is no TRUNCATE. Use DELETE FROM for the rows of a table.'],
+  ['VIEW', 'There are no views. Use CREATE STREAM … AS SELECT or CREATE TABLE … AS SELECT.'],
+  ['MATERIALIZED', 'There are no materialized views. CREATE TABLE … AS SELECT makes a table that stays up to date.'],
+  ['CROSS', CROSS_JOIN],
+  ['NATURAL', NATURAL_JOIN],
+  ['USING', 'A join has no USING. Name the columns, as in ON a.id = b.id.'],
+  ['ILIKE', 'There is no ILIKE. Write LCASE(text) LIKE with a pattern in lower case.'],
+  ['TOP', 'There is no TOP. Put LIMIT at the end of the query.'],
+  ['FETCH', 'There is no FETCH. Use LIMIT.'],
+  ['ROWS', 'OVER takes no ROWS frame. Give it only PARTITION BY and ORDER BY, or aggregate with WINDOW and GROUP BY.'],
+  ['RANGE', 'OVER takes no RANGE frame. Give it only PARTITION BY and ORDER BY, or aggregate with WINDOW and GROUP BY.'],
+  ['SPOOL', 'SPOOL is a command of the shell. Type it in `flotilla sql`, or redirect the output to a file.'],
+  ['::', 'There is no :: operator. Write CAST(value AS type).'],
+  ['==', 'There is no == operator. Compare with a single =.'],
+  ['=>', 'A lambda can only be the argument of a function, as in TRANSFORM(items, x => x + 1). To compare, write >=.'],
+]);
+
+/** The parser tries these after every value, so the messages do not list them. */
+const OPERATOR_WORDS = ['AND', 'BETWEEN', 'LIKE'];
+const SHOWN_CHARS = 40;
+
+/** `alias` is the token before, if the parser took it for an alias without AS. It may be the real mistake, as in `SELECT a FORM b`. */
+export function unexpected(attempt: Attempt, alias: Attempt | undefined): SqlError {
+  const suspects = alias === undefined ? [attempt] : [attempt, alias];
+  for (const { token } of suspects) {
+    const alternative = token.kind === 'word' || token.kind === 'symbol' ? ALTERNATIVES.get(token.value) : undefined;
+    if (alternative !== undefined) return new SqlError(alternative, token);
+  }
+  const { token, expected } = suspects.find((each) => nearestKeyword(each) !== '') ?? attempt;
+  const advice = nearestKeyword({ token, expected }) || adviceFor(attempt);
+  const wanted = [...new Set(expected)].map((each) => (/^\w/.test(each) ? each : `"${each}"`));
+  const list = wanted.length > 1 ? `${wanted.slice(0, -1).join(', ')} or ${wanted.at(-1)}` : wanted.join('');
+  return new SqlError(`Expected ${list}, but found ${shown(token)}.${advice}`, token);
+}
+
+function nearestKeyword({ token, expected }: Attempt): string {
+  if (token.kind !== 'word' || token.value.length < 3 || RESERVED_WORDS.has(token.value)) return '';
+  const keywords = expected.filter((each) => /^[A-Z]/.test(each)).map((each) => each.replace(/ .*/, ''));
+  if (keywords.includes(token.value)) return '';
+  return suggestion(token.value, keywords) || (token.value.length > 3 ? suggestion(token.value, OPERATOR_WORDS) : '');
+}
+
+function adviceFor({ token, expected }: Attempt): string {
+  const wantsName = expected.some((each) => / (?:name|alias|expression)$/.test(each));
+  if (token.kind === 'word' && RESERVED_WORDS.has(token.value) && wantsName) {
+    return ` It is a reserved word. To use it as a name, put it in backticks: \`${token.value}\`.`;
+  }
+  if (token.kind === 'string' && wantsName) return ' Single quotes make a string. A name goes in backticks.';
+  const wantsString = expected.some((each) => each === 'a string' || each === 'a literal');
+  return wantsString && (token.kind === 'word' || token.kind === 'quoted') ? ' A string goes in single quotes.' : '';
+}
+
+function shown({ kind, text }: Token): string {
+  if (text === '') return END_OF_TEXT;
+  if (kind === 'symbol') return `"${text}"`;
+  return (text.length > SHOWN_CHARS ? `${text.slice(0, SHOWN_CHARS)}…` : text).replace(/\p{Cc}/gu, ' ');
+}
+
+/** Returns what is wrong with a token that no statement can hold. */
+export function flawOf({ kind, text, value, isUnfinished }: Token): string | undefined {
+  if (isUnfinished && kind === 'comment') return 'This comment does not end. Close it with */.';
+  if (isUnfinished && kind === 'string') return "This string does not end. Close it with ', and write a quote inside it as ''.";
+  if (isUnfinished) return `This name does not end. Close it with ${text.charAt(0)}.`;
+  if (kind === 'quoted' && value === '') return "A name cannot be empty. An empty string is written ''.";
+  if (kind !== 'invalid') return undefined;
+  if (/[‘’‚‛“”„‟´«»]/.test(text)) return `${text} is a typographic quote. Use the straight ' for a string, and a backtick for a name.`;
+  const code = `U+${(text.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`;
+  const character = /\p{C}/u.test(text) ? code : `${text} (${code})`;
+  return `The character ${character} has no meaning here. If it is part of a name, put the name in backticks.`;
+}

@@ -1,0 +1,94 @@
+/** Finds the parts of expressions and queries. */
+import type { Expression, Query } from './tree.ts';
+
+/** Returns the direct child expressions, in the order of the text. It includes lambdas' bodies and OVER, but enters no subquery. */
+export function childrenOf(expression: Expression): readonly Expression[] {
+  switch (expression.kind) {
+    case 'null':
+    case 'boolean':
+    case 'string':
+    case 'integer':
+    case 'decimal':
+    case 'double':
+    case 'column':
+    case 'subquery':
+    case 'exists':
+      return [];
+    case 'not':
+    case 'isNull':
+    case 'minus':
+    case 'plus':
+    case 'cast':
+    case 'field':
+    case 'inQuery':
+      return [expression.operand];
+    case 'arithmetic':
+    case 'comparison':
+      return [expression.left, expression.right];
+    case 'and':
+    case 'or':
+      return expression.operands;
+    case 'between':
+      return [expression.operand, expression.low, expression.high];
+    case 'in':
+      return [expression.operand, ...expression.items];
+    case 'like':
+      return [expression.operand, expression.pattern];
+    case 'subscript':
+      return [expression.operand, expression.index];
+    case 'case':
+      return present([expression.operand, ...expression.branches.flatMap(({ when, result }) => [when, result]), expression.otherwise]);
+    case 'array':
+      return expression.items;
+    case 'map':
+      return expression.entries.flatMap(({ key, value }) => [key, value]);
+    case 'struct':
+      return expression.fields.map(({ value }) => value);
+    case 'call':
+      return [
+        ...expression.args.map((arg) => (arg.kind === 'lambda' ? arg.body : arg)),
+        ...(expression.over?.partitionBy ?? []),
+        ...(expression.over?.orderBy.map((ordering) => ordering.expression) ?? []),
+      ];
+  }
+}
+
+/** Returns the expressions of the query's own clauses, in the order of the text. */
+export function expressionsOf(query: Query): readonly Expression[] {
+  return present([
+    ...query.items.map((item) => (item.kind === 'columns' ? undefined : item.expression)),
+    ...query.joins.map(({ on }) => on),
+    query.where,
+    ...query.groupBy,
+    ...query.partitionBy,
+    query.having,
+    query.qualify,
+    ...query.orderBy.map(({ expression }) => expression),
+  ]);
+}
+
+/** Returns the queries and expressions directly below a query or an expression. */
+export function partsOf(node: Query | Expression): readonly (Query | Expression)[] {
+  if ('kind' in node) return 'query' in node ? [...childrenOf(node), node.query] : childrenOf(node);
+  const sources = [node.from, ...node.joins.map(({ right }) => right)];
+  return [
+    ...node.with.map(({ query }) => query),
+    ...sources.flatMap((source) => (source?.kind === 'subquery' ? [source.query] : [])),
+    ...expressionsOf(node),
+  ];
+}
+
+/** Returns the queries at any depth inside a query or an expression, each before those that it holds. The root is not among them. */
+export function queriesIn(root: Query | Expression): Query[] {
+  const queries: Query[] = [];
+  const visit = (node: Query | Expression) => {
+    if (!('kind' in node)) queries.push(node);
+    partsOf(node).forEach(visit);
+  };
+  partsOf(root).forEach(visit);
+  return queries;
+}
+
+function present(expressions: readonly (Expression | undefined)[]): Expression[] {
+  return expressions.filter((expression) => expression !== undefined);
+}
