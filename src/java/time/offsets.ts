@@ -1,0 +1,49 @@
+/** Writes and reads offsets from UTC, such as `+0530`, `Z` and `GMT-8`. An offset is in seconds, and positive in the east. */
+import type { Cursor } from './cursor.ts';
+
+export interface OffsetStyle {
+  readonly prefix: string;
+  /** What follows the prefix if the offset is 0. */
+  readonly zero: string;
+  readonly hourDigits: number;
+  readonly separator: string;
+  /** Otherwise minutes are left out when they are 0. */
+  readonly hasMinutes: boolean;
+  readonly mayHaveSeconds: boolean;
+}
+
+export const MAX_OFFSET = 18 * 3_600;
+/** The offsets in the ids of zones. */
+export const ID_STYLE: OffsetStyle = { prefix: '', zero: '', hourDigits: 2, separator: ':', hasMinutes: true, mayHaveSeconds: true };
+
+export function offsetText({ prefix, zero, hourDigits, separator, hasMinutes, mayHaveSeconds }: OffsetStyle, offset: number): string {
+  const size = Math.abs(offset);
+  const [hours, minutes, seconds] = [Math.floor(size / 3_600), Math.floor(size / 60) % 60, mayHaveSeconds ? size % 60 : 0];
+  if (hours + minutes + seconds === 0) return prefix + zero;
+  let text = prefix + (offset < 0 ? '-' : '+') + String(hours).padStart(hourDigits, '0');
+  if (hasMinutes || minutes + seconds > 0) text += separator + String(minutes).padStart(2, '0');
+  return seconds > 0 ? text + separator + String(seconds).padStart(2, '0') : text;
+}
+
+/** If it returns undefined, the cursor may have moved. The caller checks the result against {@link MAX_OFFSET}. */
+export function takeOffset(cursor: Cursor, style: OffsetStyle): number | undefined {
+  if (!cursor.take(style.prefix)) return undefined;
+  if (style.zero !== '' && cursor.take(style.zero)) return 0;
+  const sign = cursor.takeSign();
+  if (sign === 0) return style.prefix === '' ? undefined : 0;
+  const digits = cursor.digitsAhead(2);
+  if (digits < style.hourDigits) return undefined;
+  const hours = cursor.takeDigits(digits);
+  const minutes = takeSixtieths(cursor, style.separator);
+  if (minutes === undefined && style.hasMinutes) return undefined;
+  const seconds = minutes !== undefined && style.mayHaveSeconds ? takeSixtieths(cursor, style.separator) : undefined;
+  return sign * (hours * 3_600 + (minutes ?? 0) * 60 + (seconds ?? 0)) || 0;
+}
+
+function takeSixtieths(cursor: Cursor, separator: string): number | undefined {
+  const start = cursor.at;
+  const value = cursor.take(separator) && cursor.digitsAhead(2) === 2 ? cursor.takeDigits(2) : 60;
+  if (value < 60) return value;
+  cursor.at = start;
+  return undefined;
+}

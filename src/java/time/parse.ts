@@ -1,0 +1,84 @@
+/** Reads dates and times by a pattern of Java's DateTimeFormatter. Widths are strict, and case is ignored. */
+import { Cursor } from './cursor.ts';
+import type { Field } from './fields.ts';
+import { MAX_OFFSET, takeOffset } from './offsets.ts';
+import type { NamePart, NumberPart, Part, TimePattern } from './pattern.ts';
+import { type Resolved, resolve, setField } from './resolve.ts';
+import { takeZone } from './zone-names.ts';
+import { fixedZone, type Zone } from './zones.ts';
+
+export interface Parsed extends Resolved {
+  /** The text's offset, or else its zone. */
+  readonly zone: Zone | undefined;
+}
+
+interface Found {
+  values: Map<Field, number>;
+  offset: number | undefined;
+  zone: Zone | undefined;
+}
+
+/** Returns undefined if the text does not fit the pattern, or if there is no such date or time. */
+export function parseTemporal(pattern: TimePattern, text: string): Parsed | undefined {
+  const cursor = new Cursor(text);
+  const found: Found = { values: new Map(), offset: undefined, zone: undefined };
+  if (!takeAll(pattern, cursor, found) || cursor.at < cursor.text.length || Math.abs(found.offset ?? 0) > MAX_OFFSET) return undefined;
+  const resolved = resolve(found.values);
+  const zone = found.offset === undefined ? found.zone : fixedZone('', found.offset);
+  return resolved && { day: resolved.day, nanos: resolved.nanos, rest: resolved.rest, zone };
+}
+
+function takeAll(parts: TimePattern, cursor: Cursor, found: Found): boolean {
+  for (const part of parts) if (!take(part, cursor, found)) return false;
+  return true;
+}
+
+function take(part: Part, cursor: Cursor, found: Found): boolean {
+  switch (part.kind) {
+    case 'literal':
+      return cursor.take(part.text);
+    case 'number':
+    case 'name': {
+      const value = part.kind === 'number' ? takeNumber(part, cursor) : takeName(part, cursor);
+      return value !== undefined && setField(found.values, part.field, value);
+    }
+    case 'offset': {
+      const offset = takeOffset(cursor, part.style);
+      found.offset ??= offset;
+      return offset !== undefined && offset === found.offset;
+    }
+    case 'zone':
+      found.zone = takeZone(cursor, part.style);
+      return found.zone !== undefined;
+    case 'optional': {
+      const [start, trial] = [cursor.at, { ...found, values: new Map(found.values) }];
+      if (takeAll(part.parts, cursor, trial)) Object.assign(found, trial);
+      else cursor.at = start;
+      return true;
+    }
+    case 'padding': {
+      const inner = new Cursor(cursor.text.slice(cursor.at, cursor.at + part.width));
+      while (inner.text[inner.at] === ' ') inner.at++;
+      cursor.at += part.width;
+      return take(part.part, inner, found) && inner.at === part.width;
+    }
+  }
+}
+
+function takeNumber({ minDigits, maxDigits, form, reserved }: NumberPart, cursor: Cursor): number | undefined {
+  const sign = cursor.takeSign();
+  const available = cursor.digitsAhead(maxDigits + reserved);
+  if (available < minDigits) return undefined;
+  const digits = Math.max(minDigits, available - reserved);
+  const value = cursor.takeDigits(digits);
+  if (sign < 0) return value > 0 && (form === 'signed' || form === 'padded') ? -value : undefined;
+  if (sign > 0 !== (form === 'padded' && digits > minDigits)) return undefined;
+  if (form === 'fraction') return value * 10 ** (9 - digits);
+  return form === 'short' ? 2_000 + value : value;
+}
+
+/** Of the names that share one letter, Java reads the last. */
+function takeName({ field, names }: NamePart, cursor: Cursor): number | undefined {
+  const index = names.findLastIndex((name) => cursor.take(name));
+  return index < 0 ? undefined : field.least + index;
+}

@@ -1,0 +1,100 @@
+/** Combines parsed fields into a date and a time, as Java's ResolverStyle.SMART does. */
+import { weekdayOf } from '../calendar.ts';
+import * as fields from './fields.ts';
+import { type Field, firstDay, localDate } from './fields.ts';
+
+type Values = Map<Field, number>;
+
+export interface Resolved {
+  /** From 1970, if the fields make a whole date. */
+  readonly day: number | undefined;
+  /** From midnight, if the fields make a whole time. */
+  readonly nanos: number | undefined;
+  /** The fields of a date or a time that is not whole. A year is in YEAR, and an hour in HOUR or HOUR_OF_HALF. */
+  readonly rest: ReadonlyMap<Field, number>;
+}
+
+/** Returns false if the field has another value already. */
+export function setField(values: Values, field: Field, value: number): boolean {
+  if ((values.get(field) ?? value) !== value) return false;
+  values.set(field, value);
+  return true;
+}
+
+/** Returns undefined if a field is out of its range or contradicts another. It changes `values`. */
+export function resolve(values: Values): Resolved | undefined {
+  for (const [{ least, most }, value] of values) if (value < least || value > most) return undefined;
+  if (!combineYears(values) || !combineHours(values)) return undefined;
+  const isEndOfDay = values.get(fields.HOUR) === 24;
+  const day = dayOf(values);
+  const nanos = nanosOf(values);
+  if (isEndOfDay && nanos !== fields.DAY_NANOS) return undefined;
+  const time = isEndOfDay ? 0 : nanos;
+  const date = day === undefined || values.size === 0 ? undefined : localDate(day);
+  for (const [field, value] of values) {
+    const actual = (date && field.ofDate?.(date)) ?? (time === undefined ? undefined : field.ofTime?.(time));
+    if (actual === value) values.delete(field);
+    else if (actual !== undefined) return undefined;
+  }
+  return { day: day === undefined ? undefined : day + Number(isEndOfDay), nanos: time, rest: values };
+}
+
+/** Returns days since 1970. A day past the month's end is its last. */
+export function dayInMonth(year: number, month: number, dayOfMonth: number): number {
+  return Math.min(firstDay(year, month) + dayOfMonth, firstDay(year, month + 1)) - 1;
+}
+
+function remove(values: Values, field: Field): number | undefined {
+  const value = values.get(field);
+  values.delete(field);
+  return value;
+}
+
+function combineYears(values: Values): boolean {
+  const ofEra = remove(values, fields.YEAR_OF_ERA);
+  if (ofEra === undefined) return true;
+  const isOurEra = (remove(values, fields.ERA) ?? values.get(fields.YEAR) ?? 1) > 0;
+  return setField(values, fields.YEAR, isOurEra ? ofEra : 1 - ofEra);
+}
+
+function combineHours(values: Values): boolean {
+  const clock = remove(values, fields.CLOCK_HOUR);
+  if (clock !== undefined && !setField(values, fields.HOUR, clock % 24)) return false;
+  const clockOfHalf = remove(values, fields.CLOCK_HOUR_OF_HALF);
+  if (clockOfHalf !== undefined && !setField(values, fields.HOUR_OF_HALF, clockOfHalf % 12)) return false;
+  if (!values.has(fields.HALF_DAY) || !values.has(fields.HOUR_OF_HALF)) return true;
+  return setField(values, fields.HOUR, 12 * (remove(values, fields.HALF_DAY) ?? 0) + (remove(values, fields.HOUR_OF_HALF) ?? 0));
+}
+
+/** Removes the fields that need no check against the result. */
+function dayOf(values: Values): number | undefined {
+  const [year, month] = [values.get(fields.YEAR), values.get(fields.MONTH)];
+  if (year !== undefined && month !== undefined && values.has(fields.DAY_OF_MONTH)) {
+    values.delete(fields.YEAR);
+    values.delete(fields.MONTH);
+    return dayInMonth(year, month, remove(values, fields.DAY_OF_MONTH) as number);
+  }
+  if (year !== undefined && values.has(fields.DAY_OF_YEAR)) return firstDay(year) + (values.get(fields.DAY_OF_YEAR) as number) - 1;
+  const [weekday, weekYear] = [values.get(fields.DAY_OF_WEEK), values.get(fields.WEEK_YEAR)];
+  if (weekday === undefined) return undefined;
+  const inWeek = (first: number, week: number) => first - weekdayOf(first) + 7 * (week - 1) + weekday - 1;
+  if (year !== undefined && month !== undefined && values.has(fields.WEEK_OF_MONTH)) {
+    values.delete(fields.YEAR);
+    values.delete(fields.MONTH);
+    return inWeek(firstDay(year, month), remove(values, fields.WEEK_OF_MONTH) as number);
+  }
+  if (weekYear === undefined || !values.has(fields.WEEK_OF_YEAR)) return undefined;
+  return Math.min(inWeek(firstDay(weekYear), remove(values, fields.WEEK_OF_YEAR) as number), inWeek(firstDay(weekYear + 1), 0));
+}
+
+/** Smaller units may be missing, but none between two others. */
+function nanosOf(values: Values): number | undefined {
+  const [hour, minute, second, nano] = [fields.HOUR, fields.MINUTE, fields.SECOND, fields.NANO].map((field) => values.get(field));
+  const millis = values.get(fields.MILLI_OF_DAY);
+  if (values.has(fields.NANO_OF_DAY)) return values.get(fields.NANO_OF_DAY);
+  if (millis !== undefined) return millis * fields.MILLI_NANOS + ((nano ?? 0) % fields.MILLI_NANOS);
+  if (hour === undefined || (minute === undefined && second !== undefined) || (second === undefined && nano !== undefined))
+    return undefined;
+  values.delete(fields.HOUR);
+  return hour * fields.HOUR_NANOS + (minute ?? 0) * fields.MINUTE_NANOS + (second ?? 0) * fields.SECOND_NANOS + (nano ?? 0);
+}

@@ -1,0 +1,91 @@
+/** Time zones, with the ids of Java's ZoneId. The rules of regions come from `Intl`. */
+import { DAY_MS, MAX_TIME_MS } from '../calendar.ts';
+import { cached } from './cache.ts';
+import { Cursor } from './cursor.ts';
+import { ID_STYLE, MAX_OFFSET, offsetText, takeOffset } from './offsets.ts';
+
+export interface Zone {
+  readonly id: string;
+  /** In seconds. */
+  offsetAt(ms: number): number;
+  /** Such as `Pacific Daylight Time`. A plain offset has only its id. */
+  nameAt(ms: number): string;
+}
+
+export const MAX_ID_CHARS = 40;
+const CACHED_ZONES = 1_000;
+const CACHED_DAYS = 1_000;
+const FIXED_ID = /^(UTC|GMT|UT|)(?:([+-])(?:(\d)|(\d\d)(?:(:?)([0-5]\d)(?:\5([0-5]\d))?)?))?$/i;
+/** `Intl` also knows abbreviations such as PST. ZoneId refuses those, because they are ambiguous. */
+const REGION_ID = /^(?:[a-z][\w/+-]{3,}|CET|EET|MET|WET|UCT|PRC|ROK|GB|NZ)$/i;
+const PREFIX_NAMES: Readonly<Record<string, string>> = { UTC: 'Coordinated Universal Time', GMT: 'Greenwich Mean Time' };
+
+/** `prefix` is UTC, GMT, UT or empty. */
+export function fixedZone(prefix: string, offset: number): Zone {
+  const id = prefix + offsetText(ID_STYLE, offset) || 'Z';
+  return { id, offsetAt: () => offset, nameAt: () => PREFIX_NAMES[id] ?? id };
+}
+
+export const UTC = fixedZone('UTC', 0);
+
+const zones = cached(CACHED_ZONES, (id: string): Zone | null => {
+  if (id === 'Z') return fixedZone('', 0);
+  const [whole, prefix = '', sign, hour, hours = hour ?? 0, , minutes = 0, seconds = 0] = FIXED_ID.exec(id) ?? [];
+  if (!whole) return REGION_ID.test(id) ? regionOf(id) : null;
+  const size = Number(hours) * 3_600 + Number(minutes) * 60 + Number(seconds);
+  return size > MAX_OFFSET ? null : fixedZone(prefix.toUpperCase(), sign === '-' ? 0 - size : size);
+});
+
+/** Takes ids such as `Europe/Paris`, `UTC`, `+05:30` and `GMT-8`. Unlike Java, it ignores their case. */
+export function zoneOf(id: string): Zone | undefined {
+  return id.length > MAX_ID_CHARS ? undefined : (zones(id) ?? undefined);
+}
+
+/** Returns the instant at which the zone's clocks show a time. Of two it is the earlier, and a time in a gap moves on by the gap's length. */
+export function instantOf(zone: Zone, localMs: number): number {
+  const [before, after] = [zone.offsetAt(localMs - DAY_MS), zone.offsetAt(localMs + DAY_MS)];
+  const fits = (offset: number) => zone.offsetAt(localMs - offset * 1_000) === offset;
+  return localMs - (before === after || fits(before) || !fits(after) ? before : after) * 1_000;
+}
+
+function regionOf(id: string): Zone | null {
+  let offsetTextAt: (ms: number) => string;
+  try {
+    offsetTextAt = namer(id, 'longOffset');
+  } catch (error) {
+    if (error instanceof RangeError) return null;
+    throw error;
+  }
+  const ask = (ms: number) => takeOffset(new Cursor(offsetTextAt(ms)), { ...ID_STYLE, prefix: 'GMT' }) as number;
+  const days = cached(CACHED_DAYS, (day: number) => offsetsOf(day, ask));
+  let nameAt: Zone['nameAt'] | undefined;
+  return {
+    id,
+    offsetAt(ms) {
+      const { before, changeMs, after } = days(Math.floor(ms / DAY_MS));
+      return ms < changeMs ? before : after;
+    },
+    nameAt(ms) {
+      nameAt ??= namer(id, 'long');
+      return nameAt(ms);
+    },
+  };
+}
+
+function namer(timeZone: string, timeZoneName: 'long' | 'longOffset'): (ms: number) => string {
+  const { format } = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName, day: 'numeric' });
+  // Cutting off the day is three times as fast as formatToParts.
+  return (ms) => format(Math.max(-MAX_TIME_MS, Math.min(MAX_TIME_MS, ms))).replace(/^\d+(?:,| at)? /, '');
+}
+
+/** `Intl` takes microseconds for each answer, so it is asked once for a day. No zone changes its offset twice in one. */
+function offsetsOf(day: number, ask: (ms: number) => number): { before: number; changeMs: number; after: number } {
+  let [earlier, changeMs] = [day * DAY_MS, (day + 1) * DAY_MS];
+  const [before, after] = [ask(earlier), ask(changeMs)];
+  while (before !== after && changeMs - earlier > 1) {
+    const middle = earlier + Math.floor((changeMs - earlier) / 2);
+    if (ask(middle) === before) earlier = middle;
+    else changeMs = middle;
+  }
+  return { before, changeMs, after };
+}
