@@ -321,6 +321,8 @@ describe('the house is in order', () => {
       'connect/task/preview.ts',
       'connect/transforms/timestamp-converter.ts',
       'controller/controller.ts',
+      'sql/functions/definition.ts',
+      'sql/functions/times/index.ts',
       ...streams.map((path) => `streams/${path}.ts`),
     ];
     const readers = sources

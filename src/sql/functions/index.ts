@@ -1,6 +1,10 @@
 /** The functions that every query may call. */
-import type { Functions, SqlFunction } from './definition.ts';
 
-const LISTS: readonly (readonly SqlFunction[])[] = [];
+import { AGGREGATES } from './aggregates/index.ts';
+import type { Functions, SqlFunction } from './definition.ts';
+import { TABLE_FUNCTIONS } from './tables.ts';
+import { TIME_FUNCTIONS } from './times/index.ts';
+
+const LISTS: readonly (readonly SqlFunction[])[] = [TIME_FUNCTIONS, AGGREGATES, TABLE_FUNCTIONS];
 
 export const BUILT_IN: Functions = new Map(LISTS.flat().map((each) => [each.name, each]));

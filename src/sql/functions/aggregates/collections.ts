@@ -1,0 +1,157 @@
+/** Aggregates that collect values, or count each one. */
+import { SqlError } from '../../errors.ts';
+import { equalityOf, type Identity, identityOf } from '../../expressions/compare.ts';
+import { checkItems } from '../../expressions/limits.ts';
+import { arrayOf, type SqlType, STRING, type Value } from '../../types.ts';
+import type { AggregateBody, CallSite, SqlFunction } from '../definition.ts';
+import { aggregate, firstType, overload, streamAggregate } from './declare.ts';
+
+const MAX_HISTOGRAM_KEYS = 1_000;
+
+/** Finds values in a list without duplicates. Its indexes only save time: a list that was read from a store gets a new one. */
+class Positions {
+  readonly #identity: (value: Value) => Identity;
+  readonly #indexes = new WeakMap<Value[], Map<Identity, number>>();
+
+  constructor(type: SqlType) {
+    this.#identity = identityOf(type);
+  }
+
+  find(list: Value[], value: Value): number | undefined {
+    return this.#indexOf(list).get(this.#identity(value));
+  }
+
+  /** Returns the value's position. A new value is appended, unless the list has reached the limit. */
+  insert(list: Value[], value: Value, limit: number): number | undefined {
+    const [index, identity] = [this.#indexOf(list), this.#identity(value)];
+    const found = index.get(identity);
+    if (found !== undefined || list.length >= limit) return found;
+    checkItems(list.length + 1);
+    index.set(identity, list.length);
+    return list.push(value) - 1;
+  }
+
+  /** The last value takes the free position. */
+  remove(list: Value[], at: number): void {
+    const index = this.#indexOf(list);
+    index.set(this.#identity(list.at(-1) as Value), at).delete(this.#identity(list[at] as Value));
+    replaceByLast(list, at);
+  }
+
+  #indexOf(list: Value[]): Map<Identity, number> {
+    let index = this.#indexes.get(list);
+    if (index === undefined) {
+      index = new Map(list.map((value, at) => [this.#identity(value), at]));
+      this.#indexes.set(list, index);
+    }
+    return index;
+  }
+}
+
+function replaceByLast(list: Value[], at: number): void {
+  list[at] = list.at(-1) as Value;
+  list.pop();
+}
+
+/** The state is the values in the order of their arrival. */
+function collection(insert: (list: Value[], value: Value) => void): AggregateBody<Value[]> {
+  return {
+    initial: () => [],
+    add(list, args) {
+      insert(list, args[0] as Value);
+      return list;
+    },
+    merge(earlier, later) {
+      for (const value of later) insert(earlier, value);
+      return earlier;
+    },
+    result: (list) => list.slice(),
+  };
+}
+
+function collectList(type: SqlType, limit: number): AggregateBody<Value[]> {
+  const isEqual = equalityOf(type);
+  return {
+    ...collection((list, value) => {
+      if (list.length >= limit) return;
+      checkItems(list.length + 1);
+      list.push(value);
+    }),
+    subtract(list, args) {
+      const at = list.findLastIndex((value) => isEqual(value, args[0] as Value));
+      if (at >= 0) list.splice(at, 1);
+      return list;
+    },
+  };
+}
+
+function collectSet(type: SqlType, limit: number): AggregateBody<Value[]> {
+  const positions = new Positions(type);
+  return collection((list, value) => positions.insert(list, value, limit));
+}
+
+function limited(setting: string, create: (type: SqlType, limit: number) => AggregateBody<Value[]>) {
+  const limitOf = ({ settings }: CallSite) => {
+    const text = settings[setting]?.trim() ?? '-1';
+    if (!/^[+-]?\d+$/.test(text)) throw new SqlError(`The setting ${setting} must be a whole number, or -1 for no limit.`);
+    return Number(text) < 0 ? Number.POSITIVE_INFINITY : Number(text);
+  };
+  const resultOf = (site: CallSite) => {
+    limitOf(site);
+    return arrayOf(firstType(site));
+  };
+  return overload('(T) => ARRAY<T>', (site) => create(firstType(site), limitOf(site)), resultOf);
+}
+
+/** The distinct values, and how often each one occurs. */
+type Tally = readonly [values: Value[], counts: number[]];
+
+function tally(type: SqlType, limit: number, skipsNulls: boolean, result: (state: Tally) => Value): AggregateBody<Tally> {
+  const positions = new Positions(type);
+  const count = (state: Tally, value: Value, times: number): Tally => {
+    const [values, counts] = state;
+    const at = value === null && skipsNulls ? undefined : positions.insert(values, value, limit);
+    if (at !== undefined) counts[at] = (counts[at] ?? 0) + times;
+    return state;
+  };
+  return {
+    initial: () => [[], []],
+    add: (state, args) => count(state, args[0] as Value, 1),
+    subtract(state, args) {
+      const [values, counts] = state;
+      const at = positions.find(values, args[0] as Value);
+      if (at === undefined || --(counts[at] as number) > 0) return state;
+      positions.remove(values, at);
+      replaceByLast(counts, at);
+      return state;
+    },
+    merge: (earlier, [values, counts]) => values.reduce<Tally>((state, value, at) => count(state, value, counts[at] as number), earlier),
+    result,
+  };
+}
+
+const histogramOf = ([values, counts]: Tally): Value => new Map(values.map((value, at) => [value, counts[at] as number]));
+const onlyValueOf = ([values]: Tally): Value => (values.length === 1 ? (values[0] as Value) : null);
+
+export const COLLECTIONS: readonly SqlFunction[] = [
+  aggregate(
+    'COLLECT_LIST',
+    'Returns all values, nulls too, in the order of their arrival. It ignores those beyond the setting ksql.functions.collect_list.limit.',
+    limited('ksql.functions.collect_list.limit', collectList),
+  ),
+  streamAggregate(
+    'COLLECT_SET',
+    'Returns each value once, null too, in the order of arrival. It ignores those beyond the setting ksql.functions.collect_set.limit.',
+    limited('ksql.functions.collect_set.limit', collectSet),
+  ),
+  aggregate(
+    'HISTOGRAM',
+    'Counts how often each string occurs. It ignores nulls, and new strings once it has 1,000.',
+    overload('(STRING) => MAP<STRING, BIGINT>', () => tally(STRING, MAX_HISTOGRAM_KEYS, true, histogramOf)),
+  ),
+  aggregate(
+    'ATTR',
+    'Returns the value that all rows of the group have, or null if they differ.',
+    overload('(T) => T', (site) => tally(firstType(site), Number.POSITIVE_INFINITY, false, onlyValueOf)),
+  ),
+];

@@ -1,0 +1,45 @@
+/** Short ways to declare aggregates, and checks of their arguments. The type of each state is a stored format, so never change one. */
+import { SqlError } from '../../errors.ts';
+import { isOrderable } from '../../expressions/compare.ts';
+import { MAX_ITEMS } from '../../expressions/limits.ts';
+import { type SqlType, typeText } from '../../types.ts';
+import type { AggregateBody, BoundSite, CallSite, Overload, SqlFunction } from '../definition.ts';
+
+export type AggregateOverload = Overload<AggregateBody>;
+
+const CATEGORY = 'Aggregates';
+
+/** Declares an aggregate that can subtract, so that it works on streams and tables. */
+export function aggregate(name: string, doc: string, ...overloads: AggregateOverload[]): SqlFunction {
+  return { kind: 'aggregate', name, doc, category: CATEGORY, overloads, worksOnTables: true };
+}
+
+export function streamAggregate(name: string, doc: string, ...overloads: AggregateOverload[]): SqlFunction {
+  return { kind: 'aggregate', name, doc, category: CATEGORY, overloads, worksOnTables: false };
+}
+
+export function overload<State>(
+  signature: string,
+  create: (site: BoundSite) => AggregateBody<State>,
+  resultOf?: AggregateOverload['resultOf'],
+): AggregateOverload {
+  return { signature, create, resultOf };
+}
+
+export function firstType({ types }: CallSite): SqlType {
+  return types[0] as SqlType;
+}
+
+/** Returns the type of the first argument. @throws SqlError if its values cannot be sorted */
+export function sortedType(name: string, site: CallSite): SqlType {
+  const type = firstType(site);
+  if (isOrderable(type) && type.kind !== 'BOOLEAN' && type.kind !== 'NULL') return type;
+  throw new SqlError(`${name} cannot sort values of the type ${typeText(type)}. Give it numbers, strings, bytes, dates or times.`);
+}
+
+/** Returns the argument that says how many values to keep. @throws SqlError */
+export function sizeArgument(name: string, { constants }: CallSite, index: number): number {
+  const size = constants[index];
+  if (typeof size === 'number' && size >= 1 && size <= MAX_ITEMS) return size;
+  throw new SqlError(`Argument ${index + 1} of ${name} says how many values to keep. Write a literal from 1 to ${MAX_ITEMS}.`);
+}

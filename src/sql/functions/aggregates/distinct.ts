@@ -1,0 +1,98 @@
+/** COUNT_DISTINCT: a set of hashes while it is small, and then a HyperLogLog sketch. */
+import { identityOf } from '../../expressions/compare.ts';
+import type { SqlType, Value } from '../../types.ts';
+import type { AggregateBody, SqlFunction } from '../definition.ts';
+import { firstType, overload, streamAggregate } from './declare.ts';
+
+const MAX_EXACT = 500;
+/** The standard error is 1.04 / √4096 = 1.6%. */
+const REGISTERS = 4_096;
+/** A hash has 48 bits: 12 choose a register, and the leading zeros of the others give a rank. */
+const RANK_BITS = 36;
+/** The character `0`. JSON escapes none of the 37 that follow it. */
+const RANK_ZERO = 48;
+
+interface Sketch {
+  /** One character a register: RANK_ZERO plus its highest rank. */
+  readonly ranks: string;
+  /** How many registers are empty. */
+  readonly empty: number;
+  /** The sum of 2^-rank over the other registers. A double holds it exactly. */
+  readonly weight: number;
+}
+
+/** Up to MAX_EXACT hashes, or a sketch. */
+type Distinct = number[] | Sketch;
+
+const EMPTY: Sketch = { ranks: '0'.repeat(REGISTERS), empty: REGISTERS, weight: 0 };
+
+/** Two lanes in the manner of MurmurHash3. Stored states depend on it, and on the text of `identityOf`. */
+function hashOf(text: string): number {
+  let [high, low] = [0x9e3779b9, text.length];
+  for (let at = 0; at < text.length; at++) {
+    high = mixed(high ^ text.charCodeAt(at));
+    low = (Math.imul(low, 0x01000193) + high) | 0;
+  }
+  low = mixed(low);
+  return (mixed(high + low) >>> 16) * 2 ** 32 + (low >>> 0);
+}
+
+function mixed(word: number): number {
+  const first = Math.imul(word ^ (word >>> 16), 0x85ebca6b);
+  const second = Math.imul(first ^ (first >>> 13), 0xc2b2ae35);
+  return second ^ (second >>> 16);
+}
+
+function raised(sketch: Sketch, register: number, rank: number): Sketch {
+  const { ranks, empty, weight } = sketch;
+  const old = ranks.charCodeAt(register) - RANK_ZERO;
+  if (rank <= old) return sketch;
+  return {
+    ranks: ranks.slice(0, register) + String.fromCharCode(RANK_ZERO + rank) + ranks.slice(register + 1),
+    empty: old === 0 ? empty - 1 : empty,
+    weight: weight + 2 ** -rank - (old === 0 ? 0 : 2 ** -old),
+  };
+}
+
+function sketched(sketch: Sketch, hash: number): Sketch {
+  const rest = Math.floor(hash / REGISTERS);
+  const bits = rest < 2 ** 32 ? 32 - Math.clz32(rest) : 64 - Math.clz32(rest / 2 ** 32);
+  return raised(sketch, hash % REGISTERS, RANK_BITS - bits + 1);
+}
+
+function inserted(state: Distinct, hash: number): Distinct {
+  if (!Array.isArray(state)) return sketched(state, hash);
+  if (!state.includes(hash)) state.push(hash);
+  return state.length > MAX_EXACT ? state.reduce(sketched, EMPTY) : state;
+}
+
+function merge(earlier: Distinct, later: Distinct): Distinct {
+  if (Array.isArray(later)) return later.reduce(inserted, earlier);
+  if (Array.isArray(earlier)) return earlier.reduce(sketched, later);
+  let sketch = earlier;
+  for (let at = 0; at < REGISTERS; at++) sketch = raised(sketch, at, later.ranks.charCodeAt(at) - RANK_ZERO);
+  return sketch;
+}
+
+/** Ertl's estimator (2017), which needs no table of corrections for small counts. */
+function estimate({ empty, weight }: Sketch): number {
+  let sigma = empty / REGISTERS;
+  for (let power = sigma * sigma, factor = 1; power > 0 && power < 1; power *= power, factor *= 2) sigma += power * factor;
+  return Math.max(MAX_EXACT + 1, Math.round(REGISTERS ** 2 / (2 * Math.LN2) / (REGISTERS * sigma + weight)));
+}
+
+function countDistinct(type: SqlType): AggregateBody<Distinct> {
+  const identity = identityOf(type);
+  return {
+    initial: () => [],
+    add: (state, args) => (args[0] === null ? state : inserted(state, hashOf(String(identity(args[0] as Value))))),
+    merge,
+    result: (state) => (Array.isArray(state) ? state.length : estimate(state)),
+  };
+}
+
+export const COUNT_DISTINCT: SqlFunction = streamAggregate(
+  'COUNT_DISTINCT',
+  'Counts the distinct values that are not null. Above 500 it is an estimate, with a standard error of 1.6%.',
+  overload('(ANY) => BIGINT', (site) => countDistinct(firstType(site))),
+);

@@ -1,0 +1,101 @@
+/** Counts, sums and averages. */
+import { Decimal } from '../../../values/decimal.ts';
+import { int64Of } from '../../../values/types.ts';
+import { fitted } from '../../expressions/decimals.ts';
+import type { DecimalType, Value } from '../../types.ts';
+import type { AggregateBody, SqlFunction } from '../definition.ts';
+import { aggregate, overload } from './declare.ts';
+
+/** A double, or an integer of any size, which is a bigint only if it is not a safe integer. */
+export type Numeric = number | bigint;
+/** Returns `a + sign * b`. */
+export type Addition = (a: Numeric, b: Numeric, sign: 1 | -1) => Numeric;
+
+const addDoubles: Addition = (a, b, sign) => (a as number) + sign * (b as number);
+const addIntegers: Addition = (a, b, sign) => ((a as number) + sign * (b as number)) | 0;
+
+const addExactly: Addition = (a, b, sign) => {
+  const sum = typeof a === 'number' && typeof b === 'number' ? a + sign * b : Number.NaN;
+  return Number.isSafeInteger(sum) ? sum : int64Of(BigInt(a) + BigInt(sign) * BigInt(b));
+};
+
+const addBigints: Addition = (a, b, sign) => {
+  const sum = addExactly(a, b, sign);
+  return typeof sum === 'number' ? sum : int64Of(BigInt.asIntN(64, sum));
+};
+
+/** For each type of number, an addition that does not wrap. */
+export const WIDE_ADDITIONS = Object.entries({ INTEGER: addExactly, BIGINT: addExactly, DOUBLE: addDoubles });
+const WRAPPING_ADDITIONS = Object.entries({ INTEGER: addIntegers, BIGINT: addBigints, DOUBLE: addDoubles });
+
+/** The state is the total. `termOf` gives a row's share of it. */
+function total(add: Addition, termOf: (first: Value | undefined) => Numeric): AggregateBody<Numeric> {
+  return {
+    initial: () => 0,
+    add: (state, args) => add(state, termOf(args[0]), 1),
+    subtract: (state, args) => add(state, termOf(args[0]), -1),
+    merge: (earlier, later) => add(earlier, later, 1),
+    result: (state) => state,
+  };
+}
+
+const orZero = (value: Value | undefined) => (value ?? 0) as Numeric;
+
+function listTotal(add: Addition): AggregateBody<Numeric> {
+  return total(add, (list) => ((list ?? []) as Value[]).reduce<Numeric>((sum, item) => add(sum, orZero(item), 1), 0));
+}
+
+/** The state is the total's unscaled value. */
+function decimalTotal(type: DecimalType): AggregateBody<Numeric> {
+  const result = (unscaled: Numeric) => new Decimal(BigInt(unscaled), type.scale);
+  const add: Addition = (a, b, sign) => int64Of(fitted(result(addExactly(a, b, sign)), type).unscaled);
+  return { ...total(add, (value) => int64Of((value as Decimal | null)?.unscaled ?? 0n)), result };
+}
+
+type Average = readonly [count: number, sum: Numeric];
+
+function average(add: Addition): AggregateBody<Average> {
+  const change = (state: Average, value: Value | undefined, sign: 1 | -1): Average => {
+    if (value === null) return state;
+    const count = state[0] + sign;
+    return [count, count === 0 ? 0 : add(state[1], value as Numeric, sign)];
+  };
+  return {
+    initial: () => [0, 0],
+    add: (state, args) => change(state, args[0], 1),
+    subtract: (state, args) => change(state, args[0], -1),
+    merge: (earlier, later) => [earlier[0] + later[0], add(earlier[1], later[1], 1)],
+    result: ([count, sum]) => (count === 0 ? 0 : Number(sum) / count),
+  };
+}
+
+export const SUMS: readonly SqlFunction[] = [
+  aggregate(
+    'COUNT',
+    'Counts the rows in which the argument is not null. COUNT(*) and COUNT() count all rows.',
+    overload('() => BIGINT', () => total(addDoubles, () => 1)),
+    overload('(ANY) => BIGINT', () => total(addDoubles, (value) => (value === null ? 0 : 1))),
+  ),
+  aggregate(
+    'SUM',
+    'Adds up the values that are not null, from 0. The sum has their type: an integer wraps around, and a DECIMAL that overflows is an error.',
+    overload('(INTEGER) => INTEGER', () => total(addIntegers, orZero)),
+    overload('(BIGINT) => BIGINT', () => total(addBigints, orZero)),
+    overload(
+      '(DECIMAL) => ?',
+      (site) => decimalTotal(site.result as DecimalType),
+      (site) => site.types[0] as DecimalType,
+    ),
+    overload('(DOUBLE) => DOUBLE', () => total(addDoubles, orZero)),
+  ),
+  aggregate(
+    'SUM_LIST',
+    'Adds up the items of all arrays, as SUM adds up values.',
+    ...WRAPPING_ADDITIONS.map(([type, add]) => overload(`(ARRAY<${type}>) => ${type}`, () => listTotal(add))),
+  ),
+  aggregate(
+    'AVG',
+    'Returns the mean of the values that are not null, or 0 if there are none.',
+    ...WIDE_ADDITIONS.map(([type, add]) => overload(`(${type}) => DOUBLE`, () => average(add))),
+  ),
+];

@@ -1,0 +1,107 @@
+/** Patterns and zones as SQL's functions take them: a wrong one fails the row, and the fields that a text lacks have defaults. */
+import { messageOf } from '../../../base/errors.ts';
+import { DAY_MS } from '../../../java/calendar.ts';
+import { cached } from '../../../java/time/cache.ts';
+import * as fields from '../../../java/time/fields.ts';
+import { type Parsed, parseTemporal } from '../../../java/time/parse.ts';
+import { compileTimePattern, MAX_PATTERN_CHARS, type TimePattern } from '../../../java/time/pattern.ts';
+import { dayInMonth } from '../../../java/time/resolve.ts';
+import { instantOf, MAX_ID_CHARS, UTC, type Zone, zoneOf } from '../../../java/time/zones.ts';
+import { RowError } from '../../errors.ts';
+
+const CACHED_PATTERNS = 64;
+
+/** Returns a compiler with a cache of its own, so that a call whose patterns vary costs other calls nothing. It throws a RowError. */
+export function patternCompiler(): (pattern: string) => TimePattern {
+  const compile = cached(CACHED_PATTERNS, patternOrProblem);
+  return (pattern) => {
+    const compiled = pattern.length > MAX_PATTERN_CHARS ? patternOrProblem(pattern) : compile(pattern);
+    if (typeof compiled === 'string') throw new RowError(compiled);
+    return compiled;
+  };
+}
+
+function patternOrProblem(pattern: string): TimePattern | string {
+  try {
+    return compileTimePattern(pattern);
+  } catch (error) {
+    return `This is not a pattern of Java's DateTimeFormatter. ${messageOf(error)}`;
+  }
+}
+
+/** The default is UTC. */
+export function zoneNamed(id: string | undefined): Zone {
+  const zone = id === undefined ? UTC : zoneOf(id);
+  if (zone !== undefined) return zone;
+  throw new RowError(`There is no time zone '${id?.slice(0, MAX_ID_CHARS)}'. Write one such as 'America/New_York', 'UTC' or '+05:30'.`);
+}
+
+export function checkedTimestamp(ms: number | bigint): number {
+  if (Number.isSafeInteger(ms)) return ms as number;
+  throw new RowError('A TIMESTAMP must lie within 285,000 years of 1970.');
+}
+
+export function checkedDate(day: number): number {
+  if ((day | 0) === day) return day | 0;
+  throw new RowError('A DATE must lie within 5,800,000 years of 1970.');
+}
+
+function parsed(pattern: TimePattern, text: string): Parsed {
+  const result = parseTemporal(pattern, text);
+  if (result === undefined) throw new RowError('The text does not fit the pattern, or there is no such date or time.');
+  return result;
+}
+
+/** What is missing comes from 1 January 1970. */
+function dayOf({ day, rest }: Parsed): number {
+  if (day !== undefined) return day;
+  const dayOfYear = rest.get(fields.DAY_OF_YEAR);
+  if (dayOfYear === 366) throw new RowError('Day 366 needs a year. Add one to the text and the pattern.');
+  if (dayOfYear !== undefined) return dayOfYear - 1;
+  return dayInMonth(rest.get(fields.YEAR) ?? 1970, rest.get(fields.MONTH) ?? 1, rest.get(fields.DAY_OF_MONTH) ?? 1);
+}
+
+/** What is missing comes from midnight. */
+function msOf({ nanos, rest }: Parsed): number {
+  if (nanos !== undefined) return Math.floor(nanos / fields.MILLI_NANOS);
+  const of = (field: fields.Field) => rest.get(field) ?? 0;
+  const hour = rest.get(fields.HOUR) ?? 12 * of(fields.HALF_DAY) + of(fields.HOUR_OF_HALF);
+  return ((hour * 60 + of(fields.MINUTE)) * 60 + of(fields.SECOND)) * 1_000 + Math.floor(of(fields.NANO) / fields.MILLI_NANOS);
+}
+
+/** `zone` counts only if the text names none. */
+export function parseTimestamp(pattern: TimePattern, text: string, zone: Zone): number {
+  const result = parsed(pattern, text);
+  return checkedTimestamp(instantOf(result.zone ?? zone, dayOf(result) * DAY_MS + msOf(result)));
+}
+
+export function parseDate(pattern: TimePattern, text: string): number {
+  const result = parsed(pattern, text);
+  const hasTime = result.nanos !== undefined || [...result.rest.keys()].some((field) => field.ofTime);
+  if (hasTime) throw new RowError('The pattern of a DATE may have no time of day. Use PARSE_TIMESTAMP, and cast its result.');
+  return checkedDate(dayOf(result));
+}
+
+/** Unlike {@link parseDate}, it has no defaults, and ignores a time of day. */
+export function parseWholeDate(pattern: TimePattern, text: string): number {
+  const { day } = parsed(pattern, text);
+  if (day === undefined) throw new RowError('The text is not a whole date. PARSE_DATE fills in what is missing.');
+  return checkedDate(day);
+}
+
+export function parseTime(pattern: TimePattern, text: string): number {
+  const result = parsed(pattern, text);
+  const hasDate = result.day !== undefined || [...result.rest.keys()].some((field) => field.ofDate);
+  if (hasDate) throw new RowError('The pattern of a TIME may have no date. Use PARSE_TIMESTAMP, and cast its result.');
+  return msOf(result);
+}
+
+/**
+ * Returns what reads a column by the option TIMESTAMP_FORMAT, to milliseconds since 1970. That function throws a RowError.
+ *
+ * @throws SyntaxError if the pattern is wrong
+ */
+export function timestampParser(pattern: string): (text: string) => number {
+  const compiled = compileTimePattern(pattern);
+  return (text) => parseTimestamp(compiled, text, UTC);
+}
