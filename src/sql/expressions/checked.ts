@@ -16,10 +16,11 @@ export interface CheckedColumn {
 export interface CheckedLiteral {
   readonly kind: 'literal';
   readonly type: SqlType;
-  /** A DECIMAL, a BIGINT beyond 2^53 and a DOUBLE that is not finite are their text. `valueOfLiteral` reads it. */
+  /** A DECIMAL, a BIGINT beyond 2^53, -0.0 and a DOUBLE that is not finite are their text. BYTES are base64. `valueOfLiteral` reads it. */
   readonly value: null | boolean | number | string;
 }
 
+/** A UNIT is a BIGINT literal of its milliseconds. An argument that is a call and fails is reported, and becomes null. */
 export interface CheckedCall {
   readonly kind: 'call';
   readonly type: SqlType;
@@ -28,14 +29,61 @@ export interface CheckedCall {
   readonly args: readonly Checked[];
 }
 
-/** Every other node has its parts in `args`, so that code can walk a tree without knowing its operations. */
+export type Comparison = '=' | '<>' | '<' | '<=' | '>' | '>=';
+export type Arithmetic = '+' | '-' | '*' | '/' | '%';
+
+/**
+ * Every other node has its parts in `args`, so that code can walk a tree without knowing its operations. Stored plans hold these, so never
+ * change what one means.
+ *
+ *   and, or       two or more conditions, from the left until one decides; fails on a null
+ *   not           fails on a null
+ *   = <> < …      two of one type; false with a null
+ *   distinct      two of one type; null is a value
+ *   between       a value, the low end and the high end, of one type; false with a null. A column gets an `and` of comparisons instead.
+ *   in            a value and the items, of one type; null matches nothing
+ *   isNull        one of any type
+ *   like          a text, a pattern and perhaps a literal with the escape character; fails on a null
+ *   + - * / %     two of the node's type, or two decimals of any types; fails on a null. `+` also joins strings.
+ *   ||            two strings; a null counts as empty
+ *   minus         a number; fails on a null
+ *   cast          to the node's type; a failure in it is reported, and becomes null
+ *   coerce        a cast that the checker added; a failure passes on
+ *   subscript     an array and a position, or a map and a key
+ *   field         a struct and a literal with the field's name
+ *   case          pairs of a condition and a result, and then the default; a null condition is false
+ *   match         `CASE x WHEN`: x, pairs of a value and a result, and then the default; null matches nothing
+ *   array         the items; one that fails is reported and becomes null, as in `map` and `struct`
+ *   map           pairs of a key and a value; the last of equal keys wins
+ *   struct        the fields, in the order of the node's type
+ */
 export interface CheckedOperation {
-  readonly kind: 'and' | 'or' | 'not' | '=' | '<>' | '<' | '<=' | '>' | '>=' | 'in';
+  readonly kind:
+    | ('and' | 'or' | 'not' | Comparison | 'distinct' | 'between' | 'in' | 'isNull' | 'like')
+    | (Arithmetic | '||' | 'minus' | 'cast' | 'coerce')
+    | ('subscript' | 'field' | 'case' | 'match' | 'array' | 'map' | 'struct');
   readonly type: SqlType;
   readonly args: readonly Checked[];
 }
 
-export type Checked = CheckedColumn | CheckedLiteral | CheckedCall | CheckedOperation;
+/** Only an argument of a call is a lambda. It has the type of its body, which is its one part. */
+export interface CheckedLambda {
+  readonly kind: 'lambda';
+  readonly type: SqlType;
+  readonly parameterCount: number;
+  readonly args: readonly Checked[];
+}
+
+export interface CheckedParameter {
+  readonly kind: 'parameter';
+  readonly type: SqlType;
+  /** The place among the parameters of the lambdas around it. Those of the innermost lambda come first. */
+  readonly index: number;
+  /** Empty. */
+  readonly args: readonly Checked[];
+}
+
+export type Checked = CheckedColumn | CheckedLiteral | CheckedCall | CheckedOperation | CheckedLambda | CheckedParameter;
 
 /** What is the same for all expressions of a statement. */
 export interface Dialect {

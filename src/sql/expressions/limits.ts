@@ -5,8 +5,10 @@ import { RowError } from '../errors.ts';
 export const MAX_LENGTH = 16 * 1024 * 1024;
 /** The most items in an array or a map. */
 export const MAX_ITEMS = 1_000_000;
-/** How often a lambda and the lambdas inside it may run for one call of a function. */
-export const MAX_LAMBDA_RUNS = 10_000_000;
+/** For one call with a lambda. Each run of it or of a lambda inside it is a step, as is each item that a function in it returns. */
+export const MAX_LAMBDA_STEPS = 20_000_000;
+/** How many characters or bytes count as one such item. */
+export const CHARS_PER_STEP = 16;
 /** How many characters LIKE may read again after false starts, for one text. */
 export const MAX_LIKE_RETRIES = 100_000_000;
 /** The most types that one type holds. A type that is used twice counts twice. */

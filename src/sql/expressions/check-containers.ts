@@ -1,0 +1,64 @@
+/** The type rules for making arrays, maps and structs, and for reading from them. The parts are checked already. */
+import { type Place, SqlError, suggestion } from '../errors.ts';
+import type { Name } from '../syntax/tree.ts';
+import { arrayOf, mapOf, type SqlType, STRING, structOf, typeText } from '../types.ts';
+import type { Checked } from './checked.ts';
+import { converted, unifiedList } from './coercion.ts';
+import { literalOf } from './literals.ts';
+import { bounded, refuseRepeats } from './type-names.ts';
+
+export function checkArray(parts: readonly Checked[], places: readonly Place[], place: Place): Checked {
+  const { type, items } = typedList(parts, places, 'An ARRAY needs an item', place);
+  return { kind: 'array', type: bounded(arrayOf(type), place), args: items };
+}
+
+/** The parts are pairs of a key and a value. */
+export function checkMap(parts: readonly Checked[], places: readonly Place[], place: Place): Checked {
+  const isKey = (_: unknown, at: number) => at % 2 === 0;
+  const isValue = (_: unknown, at: number) => at % 2 === 1;
+  const keys = typedList(parts.filter(isKey), places.filter(isKey), 'A MAP needs a key', place);
+  const values = typedList(parts.filter(isValue), places.filter(isValue), 'A MAP needs a value', place);
+  const args = keys.items.flatMap((key, at) => [key, values.items[at] as Checked]);
+  return { kind: 'map', type: bounded(mapOf(keys.type, values.type), place), args };
+}
+
+function typedList(parts: readonly Checked[], places: readonly Place[], need: string, place: Place): { type: SqlType; items: Checked[] } {
+  const list = unifiedList(parts, places);
+  if (list.type.kind === 'NULL') throw new SqlError(`${need} with a type. For a null, write CAST(NULL AS type).`, place);
+  return list;
+}
+
+/** A field may be a bare NULL, because INSERT VALUES, IN and CAST give it a type. */
+export function checkStruct(names: readonly Name[], args: readonly Checked[], place: Place): Checked {
+  refuseRepeats(names, 'field');
+  const type = structOf(names.map(({ name }, at) => ({ name, type: (args[at] as Checked).type })));
+  return { kind: 'struct', type: bounded(type, place), args };
+}
+
+export function checkSubscript(operand: Checked, index: Checked, place: Place): Checked {
+  const { type } = operand;
+  if (type.kind === 'ARRAY') {
+    if (index.type.kind === 'INTEGER' || index.type.kind === 'BIGINT')
+      return { kind: 'subscript', type: type.element, args: [operand, index] };
+    throw new SqlError(`A position in an array is an INTEGER, not ${typeText(index.type)}.`, place);
+  }
+  if (type.kind !== 'MAP') {
+    const hint = type.kind === 'STRUCT' ? ' Read a field with ->.' : '';
+    throw new SqlError(`[] reads from an array or a map, not from ${typeText(type)}.${hint}`, place);
+  }
+  const key = converted(index, type.key, 'widening', place);
+  if (key === undefined) throw new SqlError(`The keys of this map are ${typeText(type.key)}, not ${typeText(index.type)}.`, place);
+  return { kind: 'subscript', type: type.value, args: [operand, key] };
+}
+
+export function checkField(operand: Checked, field: Name): Checked {
+  const { type } = operand;
+  if (type.kind !== 'STRUCT') {
+    const hint = type.kind === 'MAP' ? " Read from a map with ['key']." : '';
+    throw new SqlError(`-> reads from a struct, not from ${typeText(type)}.${hint}`, field);
+  }
+  const found = type.fields.find(({ name }) => name === field.name);
+  if (found !== undefined) return { kind: 'field', type: found.type, args: [operand, literalOf(field.name, STRING)] };
+  const names = type.fields.map(({ name }) => name);
+  throw new SqlError(`The struct has no field ${field.name}.${suggestion(field.name, names)}`, field);
+}

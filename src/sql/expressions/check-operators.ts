@@ -1,0 +1,129 @@
+/** The type rules of arithmetic, comparisons and CAST. The operands are checked already. */
+import { MAX_DIGITS } from '../../values/decimal.ts';
+import { type Place, RowError, SqlError } from '../errors.ts';
+import type { ArithmeticOperator, ComparisonOperator } from '../syntax/tree.ts';
+import { BOOLEAN, type DecimalType, decimalOf, isSameType, NULL, type SqlType, STRING, TIMESTAMP, typeText } from '../types.ts';
+import { castOf } from './casts.ts';
+import type { Arithmetic, Checked, CheckedOperation } from './checked.ts';
+import { converted, exactly, forced, unifiedList } from './coercion.ts';
+import { isOrderable } from './compare.ts';
+import { literalOf, valueOfLiteral } from './literals.ts';
+import { asDecimal, commonType, isNumeric, isTemporal, sharedType, wholeDigits } from './widening.ts';
+
+const MIN_QUOTIENT_SCALE = 6;
+
+export function condition(kind: CheckedOperation['kind'], args: readonly Checked[]): Checked {
+  return { kind, type: BOOLEAN, args };
+}
+
+export function checkArithmetic(operator: ArithmeticOperator, left: Checked, right: Checked, place: Place): Checked {
+  const args = [left, right];
+  const areStrings = args.every(({ type }) => type.kind === 'STRING' || (operator === '||' && type.kind === 'NULL'));
+  if (areStrings && (operator === '+' || operator === '||'))
+    return { kind: operator, type: STRING, args: args.map((arg) => forced(arg, STRING, place)) };
+  if (operator === '||' || !isNumeric(left.type) || !isNumeric(right.type)) {
+    const takes = operator === '||' ? 'two strings' : operator === '+' ? 'two numbers or two strings' : 'two numbers';
+    throw new SqlError(`${operator} takes ${takes}, not ${typeText(left.type)} and ${typeText(right.type)}.`, place);
+  }
+  const [a, b] = [asDecimal(left.type), asDecimal(right.type)];
+  if (a && b && args.some(({ type }) => type.kind === 'DECIMAL')) {
+    const type = decimalResult(operator, a, b);
+    if (type.precision > MAX_DIGITS)
+      throw new SqlError(`The result would have more than the limit of ${MAX_DIGITS} digits. Cast a side to a smaller DECIMAL.`, place);
+    return { kind: operator, type, args: [forced(left, a, place), forced(right, b, place)] };
+  }
+  const type = commonType(left.type, right.type) as SqlType;
+  return { kind: operator, type, args: args.map((arg) => forced(arg, type, place)) };
+}
+
+function decimalResult(operator: Arithmetic, a: DecimalType, b: DecimalType): DecimalType {
+  if (operator === '*') return decimalOf(a.precision + b.precision + 1, a.scale + b.scale);
+  const scale = operator === '/' ? Math.max(MIN_QUOTIENT_SCALE, a.scale + b.precision + 1) : Math.max(a.scale, b.scale);
+  if (operator === '/') return decimalOf(wholeDigits(a) + b.scale + scale, scale);
+  if (operator === '%') return decimalOf(Math.min(wholeDigits(a), wholeDigits(b)) + scale, scale);
+  return decimalOf(Math.max(wholeDigits(a), wholeDigits(b)) + 1 + scale, scale);
+}
+
+export function checkSign(kind: 'minus' | 'plus', operand: Checked, place: Place): Checked {
+  if (!isNumeric(operand.type)) throw new SqlError(`A sign goes before a number, not before ${typeText(operand.type)}.`, place);
+  return kind === 'plus' ? operand : { kind, type: operand.type, args: [operand] };
+}
+
+export function checkComparison(operator: ComparisonOperator, sides: readonly Checked[], place: Place): Checked {
+  const args = comparable(sides, place);
+  if (operator === 'IS DISTINCT FROM') return condition('distinct', args);
+  if (operator === 'IS NOT DISTINCT FROM') return condition('not', [condition('distinct', args)]);
+  if (operator !== '=' && operator !== '<>') requireOrder(args, place);
+  return condition(operator, args);
+}
+
+export function checkBetween(parts: readonly Checked[], place: Place): Checked {
+  const [operand, low, high] = parts as [Checked, Checked, Checked];
+  // Planners look for comparisons of columns. Anything else must be computed only once.
+  if (operand.kind === 'column')
+    return condition('and', [checkComparison('>=', [operand, low], place), checkComparison('<=', [operand, high], place)]);
+  const args = comparable(parts, place);
+  requireOrder(args, place);
+  return condition('between', args);
+}
+
+function requireOrder(args: readonly Checked[], place: Place): void {
+  const { type } = args[0] as Checked;
+  if (!isOrderable(type) || type.kind === 'BOOLEAN') throw new SqlError(`${typeText(type)} has no order. Compare it with = or <>.`, place);
+}
+
+/** Gives values the one type in which they are compared. */
+export function comparable(given: readonly Checked[], place: Place): Checked[] {
+  const parts = withNarrowLiterals(given);
+  let type = NULL;
+  for (const part of parts) {
+    if (part.type.kind === 'NULL') throw new SqlError('A comparison with NULL is never true. Write IS NULL or IS NOT NULL.', place);
+    const both = sharedType(type, part.type) ?? timeOf(type, part.type) ?? timeOf(part.type, type);
+    if (both === undefined) throw new SqlError(`${typeText(type)} cannot be compared with ${typeText(part.type)}. Cast one side.`, place);
+    type = both;
+  }
+  return parts.map((part) => converted(part, type, 'widening', place) ?? forced(part, type, place));
+}
+
+function timeOf(a: SqlType, b: SqlType): SqlType | undefined {
+  if (isTemporal(a) && b.kind === 'STRING') return a;
+  return a.kind === 'TIMESTAMP' && b.kind === 'DATE' ? TIMESTAMP : undefined;
+}
+
+/** A number takes the type of what it is compared with if it fits, so that a column needs no cast. */
+function withNarrowLiterals(parts: readonly Checked[]): readonly Checked[] {
+  const other = parts.find((part) => part.kind !== 'literal');
+  return other === undefined ? parts : parts.map((part) => exactly(part, other.type) ?? part);
+}
+
+/** The first part is the value that is looked for. */
+export function checkIn(parts: readonly Checked[], places: readonly Place[]): Checked {
+  if (parts[0]?.type.kind === 'NULL') return literalOf(false, BOOLEAN);
+  const { items } = unifiedList(withNarrowLiterals(parts), places);
+  const args = items.filter((item, at) => at === 0 || item.kind !== 'literal' || item.value !== null);
+  return args.length === 1 ? literalOf(false, BOOLEAN) : condition('in', args);
+}
+
+export function checkCast(operand: Checked, type: SqlType, place: Place): Checked {
+  const cast = castOf(operand.type, type);
+  if (cast === undefined) throw new SqlError(`${typeText(operand.type)} cannot be cast to ${typeText(type)}.`, place);
+  if (operand.kind === 'literal' && operand.value !== null) {
+    try {
+      return literalOf(cast(valueOfLiteral(operand)), type);
+    } catch (error) {
+      // It gives null and is reported on each row, as any other cast that fails.
+      if (!(error instanceof RowError)) throw error;
+    }
+  }
+  return { kind: 'cast', type, args: [operand] };
+}
+
+/** Returns the one type of a CASE's results. */
+export function resultType(results: readonly Checked[], place: Place): SqlType {
+  const types = results.map(({ type }) => type).filter(({ kind }) => kind !== 'NULL');
+  const [first] = types;
+  if (first === undefined) throw new SqlError('All results of this CASE are NULL. Write CAST(NULL AS type) for one of them.', place);
+  const other = types.find((type) => !isSameType(type, first));
+  if (other === undefined) return first;
+  throw new SqlError(`The results of a CASE need one type, but these are ${typeText(first)} and ${typeText(other)}. Cast one.`, place);
+}

@@ -1,0 +1,151 @@
+/** The conversions that the checker adds by itself. It converts literals at once. */
+import { fromBase64 } from '../../base/base64.ts';
+import { Decimal } from '../../values/decimal.ts';
+import { fitted, isInteger } from '../../values/scalars.ts';
+import { int64Of } from '../../values/types.ts';
+import { type Place, RowError, SqlError } from '../errors.ts';
+import { arrayOf, isSameType, mapOf, NULL, type SqlType, type StructType, structOf, typeText } from '../types.ts';
+import { type Cast, castOf, fieldTypes, parseBoolean, trimmed } from './casts.ts';
+import type { Checked, CheckedLiteral, CheckedOperation } from './checked.ts';
+import { fromInteger } from './decimals.ts';
+import { literalOf, numberLiteral, stringOf, valueOfLiteral } from './literals.ts';
+import { quoted } from './text.ts';
+import { asDecimal, commonType, isNumeric, isTemporal, scalarWidens } from './widening.ts';
+
+/**
+ * What converts besides widening.
+ *
+ *   argument     a string to a time
+ *   list         any literal to a string, and a literal string to a number, a boolean or a time
+ *   assignment   all of those, any number to a DECIMAL, and base64 to BYTES. A struct may not lose a field.
+ */
+export type Rules = 'widening' | 'argument' | 'list' | 'assignment';
+
+/** Returns undefined if the rules do not allow it. @throws SqlError if a literal that should be a time is none. */
+export function converted(checked: Checked, type: SqlType, rules: Rules, place: Place): Checked | undefined {
+  if (isSameType(checked.type, type)) return checked;
+  if (checked.type.kind === 'NULL') return literalOf(null, type);
+  if (checked.kind === 'literal' && checked.value !== null) return convertedLiteral(checked, type, rules, place);
+  const isConstructor = checked.kind === 'array' || checked.kind === 'map' || checked.kind === 'struct';
+  if (isConstructor) return convertedConstructor(checked, type, rules, place);
+  return converts(checked.type, type, rules) ? forced(checked, type, place) : undefined;
+}
+
+/** Adds a cast that is known to exist. @throws SqlError if it fails on a literal. */
+export function forced(checked: Checked, type: SqlType, place: Place): Checked {
+  if (isSameType(checked.type, type)) return checked;
+  if (checked.kind !== 'literal') return { kind: 'coerce', type, args: [checked] };
+  try {
+    return literalOf((castOf(checked.type, type) as Cast)(valueOfLiteral(checked)), type);
+  } catch (error) {
+    throw error instanceof RowError ? new SqlError(error.message, place) : error;
+  }
+}
+
+function converts(from: SqlType, to: SqlType, rules: Rules): boolean {
+  if (from.kind === 'ARRAY' && to.kind === 'ARRAY') return converts(from.element, to.element, rules);
+  if (from.kind === 'MAP' && to.kind === 'MAP') return converts(from.key, to.key, rules) && converts(from.value, to.value, rules);
+  if (from.kind === 'STRUCT' && to.kind === 'STRUCT') {
+    const wanted = fieldTypes(to);
+    return keepsFields(from, to, rules) && from.fields.every(({ name, type }) => converts(type, wanted.get(name) ?? type, rules));
+  }
+  if (from.kind === 'STRING' && isTemporal(to)) return rules === 'argument' || rules === 'assignment';
+  return scalarWidens(from, to) || (rules === 'assignment' && isNumeric(from) && to.kind === 'DECIMAL');
+}
+
+function keepsFields(from: StructType, to: StructType, rules: Rules): boolean {
+  const wanted = fieldTypes(to);
+  return rules !== 'assignment' || from.fields.every(({ name }) => wanted.has(name));
+}
+
+function convertedLiteral(literal: CheckedLiteral, type: SqlType, rules: Rules, place: Place): Checked | undefined {
+  if (type.kind === 'DECIMAL' && asDecimal(literal.type) !== undefined) return exactly(literal, type);
+  if (converts(literal.type, type, rules)) return forced(literal, type, place);
+  if (rules !== 'list' && rules !== 'assignment') return undefined;
+  if (type.kind === 'STRING') return castOf(literal.type, type) && forced(literal, type, place);
+  const text = stringOf(literal);
+  if (text === undefined) return undefined;
+  if (isTemporal(type)) return forced(literal, type, place);
+  const value = type.kind === 'BOOLEAN' ? parseBoolean(trimmed(text)) : type.kind === 'BYTES' ? bytesOf(text, rules) : undefined;
+  if (value !== undefined) return literalOf(value, type);
+  const number = numberLiteral(text);
+  return number && (exactly(number, type) ?? converted(number, type, 'widening', place));
+}
+
+function bytesOf(text: string, rules: Rules): Uint8Array | undefined {
+  return rules === 'assignment' ? fromBase64(text) : undefined;
+}
+
+/** Returns an exact number as a literal of another exact type. Returns undefined if it would lose a digit, and for all other nodes. */
+export function exactly(checked: Checked, type: SqlType): Checked | undefined {
+  if (checked.kind !== 'literal' || checked.value === null || !asDecimal(checked.type) || !asDecimal(type)) return undefined;
+  const given = valueOfLiteral(checked);
+  const decimal = given instanceof Decimal ? given : fromInteger(given as number | bigint);
+  if (type.kind === 'DECIMAL') {
+    const value = fitted(decimal, { ...type, kind: 'decimal' });
+    return value && literalOf(value, type);
+  }
+  const whole = decimal.withScale(0)?.unscaled;
+  return isInteger(whole, type.kind === 'INTEGER' ? 32 : 64) ? literalOf(int64Of(whole as bigint), type) : undefined;
+}
+
+/** Converts the parts, so that the literals among them follow their own rules. */
+function convertedConstructor(node: CheckedOperation, type: SqlType, rules: Rules, place: Place): Checked | undefined {
+  const convert = (part: Checked, to: SqlType) => converted(part, to, rules, place);
+  let args: (Checked | undefined)[] = [undefined];
+  if (node.kind === 'array' && type.kind === 'ARRAY') args = node.args.map((item) => convert(item, type.element));
+  if (node.kind === 'map' && type.kind === 'MAP') args = node.args.map((part, at) => convert(part, at % 2 === 0 ? type.key : type.value));
+  if (node.type.kind === 'STRUCT' && type.kind === 'STRUCT' && keepsFields(node.type, type, rules)) {
+    const given = fieldsOf(node);
+    args = type.fields.map((field) => convert(given.get(field.name) ?? literalOf(null, NULL), field.type));
+  }
+  return args.every((arg) => arg !== undefined) ? { kind: node.kind, type, args } : undefined;
+}
+
+function fieldsOf({ type, args }: CheckedOperation): Map<string, Checked> {
+  return new Map((type as StructType).fields.map(({ name }, at) => [name, args[at] as Checked]));
+}
+
+/**
+ * Gives the items of IN, ARRAY or MAP one type. The first that is not NULL fixes its kind. It is NULL if all are.
+ * @throws SqlError at the place of an item that does not fit.
+ */
+export function unifiedList(items: readonly Checked[], places: readonly Place[]): { type: SqlType; items: Checked[] } {
+  let type = NULL;
+  const refuse = (item: Checked, at: number): never => {
+    const text = stringOf(item);
+    const given = text === undefined ? `This is ${typeText(item.type)}, which` : quoted(text);
+    throw new SqlError(`${given} does not convert to ${typeText(type)}, the type of the values that it goes with.`, places[at]);
+  };
+  for (const [at, item] of items.entries()) type = extended(type, item) ?? refuse(item, at);
+  return { type, items: items.map((item, at) => converted(item, type, 'list', places[at] as Place) ?? refuse(item, at)) };
+}
+
+/** Returns the type of a list with one more item. Whether a literal really converts to it shows later. */
+function extended(type: SqlType | undefined, item: Checked): SqlType | undefined {
+  if (type === undefined || isSameType(type, item.type)) return type;
+  if (item.kind === 'literal' && item.value !== null && type.kind !== 'NULL') {
+    const text = stringOf(item);
+    return commonType(type, (text === undefined ? item : (numberLiteral(text) ?? item)).type) ?? type;
+  }
+  if (item.kind === 'array' && type.kind === 'ARRAY') {
+    const element = item.args.reduce(extended, type.element);
+    return element && arrayOf(element);
+  }
+  if (item.kind === 'map' && type.kind === 'MAP') {
+    const key = item.args.filter((_, at) => at % 2 === 0).reduce(extended, type.key);
+    const value = item.args.filter((_, at) => at % 2 === 1).reduce(extended, type.value);
+    return key && value && mapOf(key, value);
+  }
+  return item.kind === 'struct' && type.kind === 'STRUCT' ? extendedStruct(type, item) : commonType(type, item.type);
+}
+
+function extendedStruct(struct: StructType, item: CheckedOperation): SqlType | undefined {
+  const fields = fieldTypes(struct);
+  for (const [name, value] of fieldsOf(item)) {
+    const type = extended(fields.get(name) ?? NULL, value);
+    if (type === undefined) return undefined;
+    fields.set(name, type);
+  }
+  return structOf(Array.from(fields, ([name, type]) => ({ name, type })));
+}

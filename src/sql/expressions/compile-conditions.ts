@@ -1,0 +1,126 @@
+/** Compiles the operations that give a BOOLEAN. A filter runs them for every row, so the common shapes get closures of their own. */
+import { RowError } from '../errors.ts';
+import type { SqlType, Value } from '../types.ts';
+import type { Checked, Comparison, Evaluate } from './checked.ts';
+import { comparatorOf, equalityOf, identityOf, isPrimitive } from './compare.ts';
+import { likeOf } from './like.ts';
+import { constantOf, stringOf } from './literals.ts';
+
+export type Build = (checked: Checked) => Evaluate;
+type Test = (a: Value, b: Value) => boolean;
+
+/** JavaScript's operators do the same for strings and bigints as for numbers. Doubles follow IEEE 754 here, as Java's operators do. */
+const TESTS: Readonly<Record<Comparison, (a: number, b: number) => boolean>> = {
+  '=': (a, b) => a === b,
+  '<>': (a, b) => a !== b,
+  '<': (a, b) => a < b,
+  '<=': (a, b) => a <= b,
+  '>': (a, b) => a > b,
+  '>=': (a, b) => a >= b,
+};
+
+const COLUMN_TESTS: Readonly<Record<Comparison, (index: number, constant: number) => Evaluate>> = {
+  '=': (index, constant) => (row) => row[index] === constant,
+  '<>': (index, constant) => (row) => row[index] !== null && row[index] !== constant,
+  '<': (index, constant) => (row) => row[index] !== null && (row[index] as number) < constant,
+  '<=': (index, constant) => (row) => row[index] !== null && (row[index] as number) <= constant,
+  '>': (index, constant) => (row) => row[index] !== null && (row[index] as number) > constant,
+  '>=': (index, constant) => (row) => row[index] !== null && (row[index] as number) >= constant,
+};
+
+/** The comparison that says the same with its sides swapped. */
+export const MIRRORED: Readonly<Record<Comparison, Comparison>> = { '=': '=', '<>': '<>', '<': '>', '<=': '>=', '>': '<', '>=': '<=' };
+
+/** @throws RowError for a null. */
+export function present<Operand extends Value>(value: Value, operator: string): Operand {
+  if (value === null) throw new RowError(`${operator} got a null.`);
+  return value as Operand;
+}
+
+/** For values that are not null. */
+export function testOf(operator: Comparison, type: SqlType): Test {
+  const test = TESTS[operator];
+  if (isPrimitive(type)) return test as Test;
+  if (operator === '=' || operator === '<>') {
+    const isEqual = equalityOf(type);
+    return operator === '=' ? isEqual : (a, b) => !isEqual(a, b);
+  }
+  const compare = comparatorOf(type);
+  return (a, b) => test(compare(a, b), 0);
+}
+
+export function compileComparison(operator: Comparison, args: readonly Checked[], build: Build): Evaluate {
+  const [one, other] = args as [Checked, Checked];
+  if (one.kind === 'literal' && other.kind === 'column') return compileComparison(MIRRORED[operator], [other, one], build);
+  const constant = constantOf(other) ?? null;
+  if (one.kind === 'column' && constant !== null && isPrimitive(one.type)) return COLUMN_TESTS[operator](one.index, constant as number);
+  const [left, right, test] = [build(one), build(other), testOf(operator, one.type)];
+  return (row) => {
+    const a = left(row);
+    const b = right(row);
+    return a !== null && b !== null && test(a, b);
+  };
+}
+
+export function compileDistinct(args: readonly Checked[], build: Build): Evaluate {
+  const [left, right] = args.map(build) as [Evaluate, Evaluate];
+  const { type } = args[0] as Checked;
+  const [isEqual, isSame] = [testOf('=', type), equalityOf(type)];
+  // NaN is not distinct from itself, nor is -0.0 from 0.0.
+  const differs: Test = type.kind === 'DOUBLE' ? (a, b) => !isEqual(a, b) && !isSame(a, b) : (a, b) => !isSame(a, b);
+  return (row) => differs(left(row), right(row));
+}
+
+export function compileBetween(args: readonly Checked[], build: Build): Evaluate {
+  const [operand, low, high] = args.map(build) as [Evaluate, Evaluate, Evaluate];
+  const test = testOf('<=', (args[0] as Checked).type);
+  const isAtMost: Test = (a, b) => a !== null && b !== null && test(a, b);
+  return (row) => {
+    const value = operand(row);
+    return isAtMost(low(row), value) && isAtMost(value, high(row));
+  };
+}
+
+export function compileIn(args: readonly Checked[], build: Build): Evaluate {
+  const [first, ...items] = args as [Checked, ...Checked[]];
+  const [operand, isEqual] = [build(first), testOf('=', first.type)];
+  const identity = isPrimitive(first.type) ? undefined : identityOf(first.type);
+  const keyOf = (value: Value) => (identity === undefined ? value : identity(value));
+  const constants = new Set(items.map((item) => keyOf(constantOf(item) ?? null)));
+  const others = items.filter((item) => item.kind !== 'literal').map(build);
+  return (row) => {
+    const value = operand(row);
+    if (value === null) return false;
+    if (others.length < items.length && constants.has(keyOf(value))) return true;
+    for (const other of others) if (isEqual(value, other(row))) return true;
+    return false;
+  };
+}
+
+export function compileChain(kind: 'and' | 'or', args: readonly Checked[], build: Build): Evaluate {
+  const operands = args.map(build);
+  const [first, second] = operands as [Evaluate, Evaluate];
+  if (operands.length === 2 && kind === 'and') return (row) => present(first(row), 'AND') && present(second(row), 'AND');
+  if (operands.length === 2) return (row) => present(first(row), 'OR') || present(second(row), 'OR');
+  const [decisive, name] = [kind === 'or', kind.toUpperCase()];
+  return (row) => {
+    for (const operand of operands) if (present(operand(row), name) === decisive) return decisive;
+    return !decisive;
+  };
+}
+
+export function compileLike(args: readonly Checked[], build: Build): Evaluate {
+  const [operand, pattern] = args.map(build) as [Evaluate, Evaluate];
+  const escapeChar = args[2] && stringOf(args[2]);
+  let known = '';
+  let matches = likeOf(known, escapeChar);
+  return (row) => {
+    const text: string = present(operand(row), 'LIKE');
+    const wanted: string = present(pattern(row), 'LIKE');
+    if (wanted !== known) {
+      matches = likeOf(wanted, escapeChar);
+      known = wanted;
+    }
+    return matches(text);
+  };
+}

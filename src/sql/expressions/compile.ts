@@ -1,0 +1,276 @@
+/** Turns checked expressions into closures. A closure keeps state between rows, so it must not be called from within itself. */
+import { InvariantError, must } from '../../base/assert.ts';
+import { messageOf } from '../../base/errors.ts';
+import { RowError, SqlError } from '../errors.ts';
+import type { AggregateBody, Overload, ScalarBody, ScalarOverload, TableBody } from '../functions/definition.ts';
+import type { Row, Value } from '../types.ts';
+import { arithmeticOf, joined, negationOf } from './arithmetic.ts';
+import { castOf, UNCHANGED } from './casts.ts';
+import type { Checked, CheckedCall, CheckedLambda, CheckedOperation, Evaluate, Runtime } from './checked.ts';
+import {
+  type Build,
+  compileBetween,
+  compileChain,
+  compileComparison,
+  compileDistinct,
+  compileIn,
+  compileLike,
+  present,
+  testOf,
+} from './compile-conditions.ts';
+import { compileConstructor, compileField, compileSubscript, pairsOf } from './compile-containers.ts';
+import { CHARS_PER_STEP, MAX_LAMBDA_STEPS } from './limits.ts';
+import { valueOfLiteral } from './literals.ts';
+import { functionNamed, siteOf } from './overloads.ts';
+
+export { literalOf, valueOfLiteral } from './literals.ts';
+
+type Body = ScalarBody | AggregateBody | TableBody;
+
+interface Context {
+  readonly runtime: Runtime;
+  /** The values of the lambdas' parameters, in the order in which they are numbered. */
+  readonly parameters: readonly { value: Value }[];
+  /** Undefined outside lambdas. */
+  readonly work: { steps: number } | undefined;
+}
+
+/** Whatever a function throws becomes a RowError, except an InvariantError. */
+export function compile(checked: Checked, runtime: Runtime): Evaluate {
+  const evaluate = built(checked, { runtime, parameters: [], work: undefined });
+  if (cannotFail(checked)) return evaluate;
+  return (row) => {
+    try {
+      return evaluate(row);
+    } catch (error) {
+      throw rowErrorOf(error);
+    }
+  };
+}
+
+/** A failure is reported, and gives null. */
+export function compileItem(checked: Checked, runtime: Runtime): Evaluate {
+  return item(checked, { runtime, parameters: [], work: undefined });
+}
+
+/** Null is false. A failure is reported, and is false too. */
+export function compileCondition(checked: Checked, runtime: Runtime): (row: Row) => boolean {
+  const evaluate = compileItem(checked, runtime);
+  return (row) => evaluate(row) === true;
+}
+
+/** Creates the body of a call's overload. The caller knows the function's kind. @throws SqlError if a stored plan names one that is gone. */
+export function bind<Created extends Body = Body>(call: CheckedCall, runtime: Runtime): Created {
+  return overloadOf(call, runtime).create({ ...siteOf(call.args, runtime.settings), result: call.type, host: runtime.host }) as Created;
+}
+
+function overloadOf({ name, signature }: CheckedCall, { functions }: Runtime): Overload<Body> {
+  const overloads: readonly Overload<Body>[] = functionNamed(functions, name).overloads;
+  const found = overloads.find((overload) => overload.signature === signature);
+  if (found === undefined) throw new SqlError(`The query uses ${name}${signature}, but ${name} no longer has that signature.`);
+  return found;
+}
+
+/** Returns what a function threw as a RowError. @throws InvariantError if it was one. */
+export function rowErrorOf(error: unknown): RowError {
+  if (error instanceof InvariantError) throw error;
+  return error instanceof RowError ? error : new RowError(messageOf(error));
+}
+
+function cannotFail({ kind }: Checked): boolean {
+  return kind === 'column' || kind === 'literal' || kind === 'parameter' || kind === 'cast';
+}
+
+function item(checked: Checked, context: Context): Evaluate {
+  return cannotFail(checked) ? built(checked, context) : reporting(built(checked, context), context.runtime);
+}
+
+function reporting(evaluate: Evaluate, runtime: Runtime): Evaluate {
+  return (row) => {
+    try {
+      return evaluate(row);
+    } catch (error) {
+      runtime.report(rowErrorOf(error));
+      return null;
+    }
+  };
+}
+
+function built(checked: Checked, context: Context): Evaluate {
+  switch (checked.kind) {
+    case 'column': {
+      const { index } = checked;
+      return (row) => row[index] as Value;
+    }
+    case 'literal': {
+      const value = valueOfLiteral(checked);
+      return () => value;
+    }
+    case 'parameter': {
+      const parameter = must(context.parameters[checked.index], 'a parameter is outside its lambda', checked);
+      return () => parameter.value;
+    }
+    case 'lambda':
+      return lambda(checked, context);
+    case 'call':
+      return context.work === undefined ? call(checked, context) : counted(call(checked, context), context.work);
+    case 'cast':
+      return reporting(conversion(checked, built(checked.args[0] as Checked, context)), context.runtime);
+    case 'array':
+    case 'map':
+    case 'struct':
+      return compileConstructor(checked, (part) => item(part, context));
+    default:
+      return operation(checked, (part) => built(part, context));
+  }
+}
+
+function operation(node: CheckedOperation, build: Build): Evaluate {
+  const { kind, args } = node;
+  switch (kind) {
+    case 'and':
+    case 'or':
+      return compileChain(kind, args, build);
+    case '=':
+    case '<>':
+    case '<':
+    case '<=':
+    case '>':
+    case '>=':
+      return compileComparison(kind, args, build);
+    case 'distinct':
+      return compileDistinct(args, build);
+    case 'between':
+      return compileBetween(args, build);
+    case 'in':
+      return compileIn(args, build);
+    case 'like':
+      return compileLike(args, build);
+    case 'field':
+      return compileField(args, build);
+    case 'subscript':
+      return compileSubscript(args, build);
+    case 'case':
+    case 'match':
+      return choice(node, args.map(build));
+    default:
+      return operator(node, args.map(build));
+  }
+}
+
+function operator(node: CheckedOperation, parts: readonly Evaluate[]): Evaluate {
+  const { kind, type } = node;
+  const [left, right] = parts as [Evaluate, Evaluate];
+  switch (kind) {
+    case 'not':
+      return (row) => !present(left(row), 'NOT');
+    case 'isNull':
+      return (row) => left(row) === null;
+    case 'coerce':
+      return conversion(node, left);
+    case '||':
+      return (row) => joined((left(row) ?? '') as string, (right(row) ?? '') as string);
+    case 'minus': {
+      const negate = negationOf(type);
+      return (row) => negate(present<never>(left(row), '-'));
+    }
+    case '+':
+    case '-':
+    case '*':
+    case '/':
+    case '%': {
+      const calculate = arithmeticOf(kind, type);
+      return (row) => calculate(present<never>(left(row), kind), present<never>(right(row), kind));
+    }
+    default:
+      throw new SqlError(`The plan has the operation ${kind}, which this version does not know.`);
+  }
+}
+
+function conversion({ type, args }: CheckedOperation, operand: Evaluate): Evaluate {
+  const cast = must(castOf((args[0] as Checked).type, type), 'a plan has a cast that does not exist', type);
+  return cast === UNCHANGED ? operand : (row) => cast(operand(row));
+}
+
+function choice({ kind, args }: CheckedOperation, parts: readonly Evaluate[]): Evaluate {
+  const branches = pairsOf(parts.slice(kind === 'match' ? 1 : 0, -1)).map(([when, result]) => ({ when, result }));
+  const otherwise = parts.at(-1) as Evaluate;
+  const operand = kind === 'match' ? (parts[0] as Evaluate) : () => true;
+  const isEqual = testOf('=', (args[0] as Checked).type);
+  return (row) => {
+    const value = operand(row);
+    if (value !== null) for (const { when, result } of branches) if (isEqual(value, when(row))) return result(row);
+    return otherwise(row);
+  };
+}
+
+function call(node: CheckedCall, context: Context): Evaluate {
+  const body = bind<ScalarBody>(node, context.runtime) as (...args: Value[]) => Value;
+  const skipsNulls = !(overloadOf(node, context.runtime) as ScalarOverload).takesNulls;
+  const args = node.args.map((arg) => (isCall(arg) ? item(arg, context) : built(arg, context)));
+  const [first, second, third] = args as [Evaluate, Evaluate, Evaluate];
+  switch (args.length) {
+    case 1:
+      return (row) => {
+        const a = first(row);
+        return skipsNulls && a === null ? null : body(a);
+      };
+    case 2:
+      return (row) => {
+        const a = first(row);
+        const b = second(row);
+        return skipsNulls && (a === null || b === null) ? null : body(a, b);
+      };
+    case 3:
+      return (row) => {
+        const a = first(row);
+        const b = second(row);
+        const c = third(row);
+        return skipsNulls && (a === null || b === null || c === null) ? null : body(a, b, c);
+      };
+    default:
+      return (row) => {
+        const values = args.map((arg) => arg(row));
+        return skipsNulls && values.includes(null) ? null : body(...values);
+      };
+  }
+}
+
+function isCall(arg: Checked): boolean {
+  return arg.kind === 'call' || (arg.kind === 'coerce' && arg.args[0]?.kind === 'call');
+}
+
+/** Its value is the function that the call's body gets. */
+function lambda({ parameterCount, args }: CheckedLambda, context: Context): Evaluate {
+  const own = Array.from({ length: parameterCount }, (): { value: Value } => ({ value: null }));
+  const work = context.work ?? { steps: 0 };
+  const body = built(args[0] as Checked, { runtime: context.runtime, parameters: [...own, ...context.parameters], work });
+  let current: Row = [];
+  const run = (...values: Value[]): Value => {
+    spend(work, 1);
+    for (let at = 0; at < own.length; at++) (own[at] as { value: Value }).value = values[at] as Value;
+    return body(current);
+  };
+  return (row) => {
+    current = row;
+    if (context.work === undefined) work.steps = 0;
+    return run as never;
+  };
+}
+
+/** Each call is bounded by itself, but a lambda could make a million of the largest results. */
+function counted(evaluate: Evaluate, work: { steps: number }): Evaluate {
+  return (row) => {
+    const value = evaluate(row);
+    if (typeof value === 'string' || value instanceof Uint8Array) spend(work, Math.floor(value.length / CHARS_PER_STEP));
+    else if (Array.isArray(value)) spend(work, value.length);
+    else if (value instanceof Map) spend(work, value.size);
+    return value;
+  };
+}
+
+function spend(work: { steps: number }, steps: number): void {
+  work.steps += steps;
+  if (work.steps > MAX_LAMBDA_STEPS)
+    throw new RowError(`A lambda would take more than the limit of ${MAX_LAMBDA_STEPS} steps for this row.`);
+}

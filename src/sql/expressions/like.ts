@@ -1,0 +1,69 @@
+/** LIKE: `%` is any text, and `_` is one code point. */
+import { RowError } from '../errors.ts';
+import { MAX_LIKE_RETRIES } from './limits.ts';
+
+/** The other tokens are UTF-16 code units. */
+const ANY_TEXT = -1;
+const ONE = -2;
+
+/** The escape character makes the next one plain. At the pattern's end, it stands for itself. */
+export function likeOf(pattern: string, escapeChar: string | undefined): (text: string) => boolean {
+  const hasEscape = escapeChar !== undefined && pattern.includes(escapeChar);
+  if (!hasEscape && !pattern.includes('_')) return piecesMatcher(pattern.split('%'));
+  const tokens: number[] = [];
+  for (let at = 0; at < pattern.length; at++) {
+    const char = pattern[at];
+    if (char === escapeChar && at + 1 < pattern.length) tokens.push(pattern.charCodeAt(++at));
+    else tokens.push(char === '%' ? ANY_TEXT : char === '_' ? ONE : pattern.charCodeAt(at));
+  }
+  return (text) => matches(tokens, text);
+}
+
+/** The first place of each piece is as good as any later one. */
+function piecesMatcher(pieces: string[]): (text: string) => boolean {
+  const first = pieces[0] as string;
+  if (pieces.length === 1) return (text) => text === first;
+  const last = pieces.at(-1) as string;
+  const middle = pieces.slice(1, -1).filter((piece) => piece !== '');
+  return (text) => {
+    if (!text.startsWith(first)) return false;
+    let at = first.length;
+    for (const piece of middle) {
+      const found = text.indexOf(piece, at);
+      if (found < 0) return false;
+      at = found + piece.length;
+    }
+    return text.length - last.length >= at && text.endsWith(last);
+  };
+}
+
+/** After a false start only the latest `%` takes more, so the work is at most the product of the lengths. */
+function matches(tokens: readonly number[], text: string): boolean {
+  let next = 0;
+  let at = 0;
+  let restartToken = -1;
+  let restartAt = 0;
+  let retries = 0;
+  while (at < text.length) {
+    const token = tokens[next++];
+    if (token === ANY_TEXT) {
+      restartToken = next;
+      restartAt = at;
+    } else if (token === ONE) at += widthAt(text, at);
+    else if (token === text.charCodeAt(at)) at++;
+    else if (restartToken < 0) return false;
+    else {
+      retries += at - restartAt;
+      if (retries > MAX_LIKE_RETRIES) throw new RowError(`LIKE would take more than the limit of ${MAX_LIKE_RETRIES} steps for this text.`);
+      restartAt += widthAt(text, restartAt);
+      at = restartAt;
+      next = restartToken;
+    }
+  }
+  while (tokens[next] === ANY_TEXT) next++;
+  return next === tokens.length;
+}
+
+function widthAt(text: string, at: number): number {
+  return (text.codePointAt(at) as number) > 0xffff ? 2 : 1;
+}

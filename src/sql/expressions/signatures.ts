@@ -1,0 +1,123 @@
+/** Reads the signatures that `functions/definition.ts` describes. */
+import { assert } from '../../base/assert.ts';
+import { decimalOf, type SqlType } from '../types.ts';
+import { SIMPLE_TYPES } from './type-names.ts';
+
+export type Pattern =
+  | { readonly kind: 'type'; readonly type: SqlType }
+  | { readonly kind: 'variable'; readonly name: string }
+  | { readonly kind: 'ANY' | 'DECIMAL' | 'STRUCT' | 'UNIT' | '?' }
+  | { readonly kind: 'array'; readonly element: Pattern }
+  | { readonly kind: 'map'; readonly key: Pattern; readonly value: Pattern }
+  | { readonly kind: 'struct'; readonly fields: readonly { readonly name: string; readonly pattern: Pattern }[] }
+  | Signature;
+
+/** The pattern of a lambda has the same shape. */
+export interface Signature {
+  readonly kind: 'lambda';
+  readonly parameters: readonly Pattern[];
+  /** The position of the parameter with `...`, or -1. */
+  readonly repeated: number;
+  readonly result: Pattern;
+}
+
+const TOKEN = /`(?:[^`]|``)*`|\w+|=>|\.\.\.|\S/g;
+const parsed = new Map<string, Signature>();
+
+/** @throws InvariantError if the text is no signature. */
+export function signatureOf(text: string): Signature {
+  const signature = parsed.get(text) ?? new SignatureReader(text).whole();
+  parsed.set(text, signature);
+  return signature;
+}
+
+/** Returns a pattern for each argument, or undefined if the signature does not take that many. */
+export function parametersFor({ parameters, repeated }: Signature, count: number): readonly Pattern[] | undefined {
+  if (repeated < 0) return parameters.length === count ? parameters : undefined;
+  const repeats = count - (parameters.length - 1);
+  if (repeats < 0) return undefined;
+  const middle = new Array<Pattern>(repeats).fill(parameters[repeated] as Pattern);
+  return [...parameters.slice(0, repeated), ...middle, ...parameters.slice(repeated + 1)];
+}
+
+class SignatureReader {
+  readonly #text: string;
+  readonly #tokens: string[];
+
+  constructor(text: string) {
+    this.#text = text;
+    this.#tokens = [...(text.match(TOKEN) ?? [])].reverse();
+  }
+
+  whole(): Signature {
+    this.#expect('(');
+    const signature = this.#signature();
+    this.#require(this.#tokens.length === 0);
+    return signature;
+  }
+
+  #signature(): Signature {
+    let repeated = -1;
+    const parameters = this.#list(')', (at) => {
+      const pattern = this.#pattern();
+      if (!this.#take('...')) return pattern;
+      this.#require(repeated < 0);
+      repeated = at;
+      return pattern;
+    });
+    this.#expect('=>');
+    return { kind: 'lambda', parameters, repeated, result: this.#pattern() };
+  }
+
+  #pattern(): Pattern {
+    const word = this.#next();
+    if (word === '(') return this.#signature();
+    if (word === 'T' || word === 'U' || word === 'V') return { kind: 'variable', name: word };
+    if (word === 'DECIMAL' && this.#take('(')) {
+      const [precision = 0, scale = -1] = this.#list(')', () => Number(this.#next()));
+      this.#require(precision > 0 && scale >= 0);
+      return { kind: 'type', type: decimalOf(precision, scale) };
+    }
+    if (word === 'STRUCT' && this.#take('<')) {
+      const nameOf = (token: string) => (token.startsWith('`') ? token.slice(1, -1).replaceAll('``', '`') : token.toUpperCase());
+      return { kind: 'struct', fields: this.#list('>', () => ({ name: nameOf(this.#next()), pattern: this.#pattern() })) };
+    }
+    if (word === 'ANY' || word === 'DECIMAL' || word === 'STRUCT' || word === 'UNIT' || word === '?') return { kind: word };
+    const type = SIMPLE_TYPES.get(word);
+    return type === undefined ? this.#container(word) : { kind: 'type', type };
+  }
+
+  #container(word: string): Pattern {
+    this.#expect('<');
+    const parts = this.#list('>', () => this.#pattern());
+    this.#require((word === 'ARRAY' && parts.length === 1) || (word === 'MAP' && parts.length === 2));
+    const [first, second] = parts as [Pattern, Pattern];
+    return word === 'ARRAY' ? { kind: 'array', element: first } : { kind: 'map', key: first, value: second };
+  }
+
+  #list<Item>(end: string, read: (at: number) => Item): Item[] {
+    const items: Item[] = [];
+    while (!this.#take(end)) {
+      if (items.length > 0) this.#expect(',');
+      items.push(read(items.length));
+    }
+    return items;
+  }
+
+  #next(): string {
+    this.#require(this.#tokens.length > 0);
+    return this.#tokens.pop() as string;
+  }
+
+  #take(token: string): boolean {
+    return this.#tokens.at(-1) === token && this.#tokens.pop() !== undefined;
+  }
+
+  #expect(token: string): void {
+    this.#require(this.#take(token));
+  }
+
+  #require(condition: boolean): void {
+    assert(condition, 'a signature is malformed', this.#text);
+  }
+}

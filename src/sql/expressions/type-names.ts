@@ -1,0 +1,83 @@
+/** Turns a type as it was written into a type. */
+import { MAX_DIGITS } from '../../values/decimal.ts';
+import { type Place, SqlError, suggestion } from '../errors.ts';
+import type { Name, TypeNode } from '../syntax/tree.ts';
+import { arrayOf, decimalOf, INTEGER, mapOf, type SqlType, STRING, structOf } from '../types.ts';
+import { MAX_TYPE_DEPTH, MAX_TYPE_PARTS } from './limits.ts';
+
+const KINDS = ['BOOLEAN', 'INTEGER', 'BIGINT', 'DOUBLE', 'STRING', 'BYTES', 'DATE', 'TIME', 'TIMESTAMP'] as const;
+
+/** The built-in types that are one word. */
+export const SIMPLE_TYPES: ReadonlyMap<string, SqlType> = new Map<string, SqlType>([
+  ...KINDS.map((kind) => [kind, { kind }] as const),
+  ['INT', INTEGER],
+  ['VARCHAR', STRING],
+]);
+
+/** @throws SqlError */
+export function resolveType(node: TypeNode, customTypes: ReadonlyMap<string, SqlType>): SqlType {
+  const resolve = (part: TypeNode) => resolveType(part, customTypes);
+  switch (node.kind) {
+    case 'array':
+      return bounded(arrayOf(resolve(node.element)), node);
+    case 'map':
+      return bounded(mapOf(resolve(node.key), resolve(node.value)), node);
+    case 'struct':
+      refuseRepeats(node.fields, 'field');
+      return bounded(structOf(node.fields.map(({ name, type }) => ({ name, type: resolve(type) }))), node);
+    case 'named': {
+      if (node.name === 'DECIMAL') return decimalType(node.parameters, node);
+      const type = SIMPLE_TYPES.get(node.name) ?? customTypes.get(node.name);
+      if (type === undefined) {
+        const hint = suggestion(node.name, [...SIMPLE_TYPES.keys(), 'DECIMAL', ...customTypes.keys()]);
+        throw new SqlError(`There is no type ${node.name}.${hint}`, node);
+      }
+      if (node.parameters.length > 0) throw new SqlError(`${node.name} has no size. Remove the parentheses.`, node);
+      return type;
+    }
+  }
+}
+
+function decimalType(parameters: readonly number[], place: Place): SqlType {
+  const [precision = 0, scale = 0] = parameters;
+  if (parameters.length !== 2) throw new SqlError('DECIMAL needs a precision and a scale, as in DECIMAL(10, 2).', place);
+  if (precision < 1 || precision > MAX_DIGITS) throw new SqlError(`The precision of a DECIMAL must be from 1 to ${MAX_DIGITS}.`, place);
+  if (scale < 0 || scale > precision) throw new SqlError(`The scale of a DECIMAL must be from 0 to its precision, ${precision}.`, place);
+  return decimalOf(precision, scale);
+}
+
+export function refuseRepeats(names: readonly Name[], what: string): void {
+  const seen = new Set<string>();
+  for (const each of names) {
+    if (seen.has(each.name)) throw new SqlError(`There is already a ${what} ${each.name}. Give this one another name.`, each);
+    seen.add(each.name);
+  }
+}
+
+/** Returns the type if it is within the limits. A short text can double a type again and again, with CREATE TYPE or a lambda. */
+export function bounded(type: SqlType, place: Place): SqlType {
+  const { parts, depth } = sizeOf(type);
+  if (parts > MAX_TYPE_PARTS) throw new SqlError(`This type has more than the limit of ${MAX_TYPE_PARTS} parts.`, place);
+  if (depth > MAX_TYPE_DEPTH) throw new SqlError(`This type is nested deeper than the limit of ${MAX_TYPE_DEPTH} levels.`, place);
+  return type;
+}
+
+const sizes = new WeakMap<SqlType, { parts: number; depth: number }>();
+
+function sizeOf(type: SqlType): { parts: number; depth: number } {
+  const known = sizes.get(type);
+  if (known !== undefined) return known;
+  const size = { parts: 1, depth: 0 };
+  for (const { parts, depth } of innerTypes(type).map(sizeOf)) {
+    size.parts += parts;
+    size.depth = Math.max(size.depth, depth + 1);
+  }
+  sizes.set(type, size);
+  return size;
+}
+
+function innerTypes(type: SqlType): SqlType[] {
+  if (type.kind === 'ARRAY') return [type.element];
+  if (type.kind === 'MAP') return [type.key, type.value];
+  return type.kind === 'STRUCT' ? type.fields.map((field) => field.type) : [];
+}

@@ -1,0 +1,77 @@
+/** Which types widen to which: INTEGER, BIGINT, DECIMAL, DOUBLE, also inside containers. */
+import { MAX_DIGITS } from '../../values/decimal.ts';
+import { arrayOf, type DecimalType, DOUBLE, decimalOf, isSameType, mapOf, type SqlType, type StructType, structOf } from '../types.ts';
+import { fieldTypes } from './casts.ts';
+
+const INTEGER_AS_DECIMAL = decimalOf(10, 0);
+const BIGINT_AS_DECIMAL = decimalOf(19, 0);
+
+/** Returns the decimal type that an exact number counts as, and undefined for other types. */
+export function asDecimal(type: SqlType): DecimalType | undefined {
+  if (type.kind === 'DECIMAL') return type;
+  return type.kind === 'INTEGER' ? INTEGER_AS_DECIMAL : type.kind === 'BIGINT' ? BIGINT_AS_DECIMAL : undefined;
+}
+
+export function wholeDigits({ precision, scale }: DecimalType): number {
+  return precision - scale;
+}
+
+export function isNumeric(type: SqlType): boolean {
+  return type.kind === 'DOUBLE' || asDecimal(type) !== undefined;
+}
+
+export function isTemporal({ kind }: SqlType): boolean {
+  return kind === 'DATE' || kind === 'TIME' || kind === 'TIMESTAMP';
+}
+
+/** For types that hold no others. */
+export function scalarWidens(from: SqlType, to: SqlType): boolean {
+  const common = commonType(from, to);
+  return common !== undefined && isSameType(common, to);
+}
+
+/** Returns the narrowest type that both widen to, if there is one. Two structs give a struct with the fields of both. */
+export function commonType(a: SqlType, b: SqlType): SqlType | undefined {
+  return unified(a, b, true);
+}
+
+/** Like {@link commonType}, but structs must have the same names for their fields. */
+export function sharedType(a: SqlType, b: SqlType): SqlType | undefined {
+  return unified(a, b, false);
+}
+
+function unified(a: SqlType, b: SqlType, mergesFields: boolean): SqlType | undefined {
+  if (a === b || b.kind === 'NULL') return a;
+  if (a.kind === 'NULL') return b;
+  if (a.kind === 'STRUCT' && b.kind === 'STRUCT') return unifiedStruct(a, b, mergesFields);
+  if (a.kind === 'ARRAY' && b.kind === 'ARRAY') {
+    const element = unified(a.element, b.element, mergesFields);
+    return element && arrayOf(element);
+  }
+  if (a.kind === 'MAP' && b.kind === 'MAP') {
+    const [key, value] = [unified(a.key, b.key, mergesFields), unified(a.value, b.value, mergesFields)];
+    return key && value && mapOf(key, value);
+  }
+  if (isNumeric(a) && isNumeric(b)) return unifiedNumber(a, b);
+  return a.kind === b.kind ? a : undefined;
+}
+
+function unifiedNumber(a: SqlType, b: SqlType): SqlType | undefined {
+  const [one, other] = [asDecimal(a), asDecimal(b)];
+  if (one === undefined || other === undefined) return DOUBLE;
+  if (a.kind !== 'DECIMAL' && b.kind !== 'DECIMAL') return a.kind === 'BIGINT' ? a : b;
+  const scale = Math.max(one.scale, other.scale);
+  const precision = Math.max(wholeDigits(one), wholeDigits(other)) + scale;
+  return precision > MAX_DIGITS ? undefined : decimalOf(precision, scale);
+}
+
+function unifiedStruct(a: StructType, b: StructType, mergesFields: boolean): SqlType | undefined {
+  const fields = fieldTypes(a);
+  for (const { name, type } of b.fields) {
+    const common = unified(fields.get(name) ?? type, type, mergesFields);
+    if (common === undefined) return undefined;
+    fields.set(name, common);
+  }
+  if (!mergesFields && fields.size > Math.min(a.fields.length, b.fields.length)) return undefined;
+  return structOf(Array.from(fields, ([name, type]) => ({ name, type })));
+}
