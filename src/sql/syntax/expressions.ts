@@ -128,7 +128,7 @@ function readAccesses(cursor: Cursor, primary: Expression, first: Token): Expres
   return operand;
 }
 
-export function seesSubquery(cursor: Cursor): boolean {
+function seesSubquery(cursor: Cursor): boolean {
   return cursor.sees('(', 'SELECT') || cursor.sees('(', 'WITH');
 }
 
@@ -230,7 +230,11 @@ function readCall(cursor: Cursor, name: string, first: Token): Call {
 
 function readOver(cursor: Cursor): Call['over'] {
   const partitionBy = cursor.take('PARTITION', 'BY') ? cursor.list(readExpression) : [];
-  return { partitionBy, orderBy: readOrderBy(cursor) };
+  const orderBy = readOrderBy(cursor);
+  if (cursor.sees('ROWS') || cursor.sees('RANGE')) {
+    throw new SqlError('OVER takes no frame. Give it only PARTITION BY and ORDER BY, or aggregate with WINDOW.', cursor.peek());
+  }
+  return { partitionBy, orderBy };
 }
 
 export function readOrderBy(cursor: Cursor): Ordering[] {

@@ -29,8 +29,6 @@ const ALTERNATIVES = new Map([
   ['ILIKE', 'There is no ILIKE. Write LCASE(text) LIKE with a pattern in lower case.'],
   ['TOP', 'There is no TOP. Put LIMIT at the end of the query.'],
   ['FETCH', 'There is no FETCH. Use LIMIT.'],
-  ['ROWS', 'OVER takes no ROWS frame. Give it only PARTITION BY and ORDER BY, or aggregate with WINDOW and GROUP BY.'],
-  ['RANGE', 'OVER takes no RANGE frame. Give it only PARTITION BY and ORDER BY, or aggregate with WINDOW and GROUP BY.'],
   ['SPOOL', 'SPOOL is a command of the shell. Type it in `flotilla sql`, or redirect the output to a file.'],
   ['::', 'There is no :: operator. Write CAST(value AS type).'],
   ['==', 'There is no == operator. Compare with a single =.'],
@@ -43,7 +41,7 @@ const SHOWN_CHARS = 40;
 
 /** `alias` is the token before, if the parser took it for an alias without AS. It may be the real mistake, as in `SELECT a FORM b`. */
 export function unexpected(attempt: Attempt, alias: Attempt | undefined): SqlError {
-  const suspects = alias === undefined ? [attempt] : [attempt, alias];
+  const suspects = alias === undefined ? [attempt] : [alias, attempt];
   for (const { token } of suspects) {
     const alternative = token.kind === 'word' || token.kind === 'symbol' ? ALTERNATIVES.get(token.value) : undefined;
     if (alternative !== undefined) return new SqlError(alternative, token);

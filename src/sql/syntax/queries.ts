@@ -1,7 +1,7 @@
 /** Parses SELECT and its clauses. */
 import { SqlError } from '../errors.ts';
 import type { Cursor } from './cursor.ts';
-import { readExpression, readOrderBy, seesSubquery } from './expressions.ts';
+import { readExpression, readOrderBy } from './expressions.ts';
 import { MAX_JOINS } from './limits.ts';
 import { CROSS_JOIN, NATURAL_JOIN } from './mistakes.ts';
 import { readCount, readDurationMs, readTopicOrSource } from './terms.ts';
@@ -171,7 +171,7 @@ function readKeys(cursor: Cursor): Expression[] {
 
 /** It stops at a subquery, so that no token is looked at once for each level of nesting. */
 function seesParenthesizedList(cursor: Cursor): boolean {
-  if (!cursor.sees('(') || seesSubquery(cursor)) return false;
+  if (!cursor.sees('(')) return false;
   for (let distance = 1, depth = 1; depth > 0 && !cursor.isAtEnd(distance) && cursor.keyword(distance) !== 'SELECT'; distance++) {
     const keyword = cursor.keyword(distance);
     if (keyword === ',' && depth === 1) return true;
