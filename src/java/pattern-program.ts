@@ -1,22 +1,18 @@
-/**
- * Matches a pattern by backtracking, as Java does, since RE2 has no lookaround. It never tries a branch again where that branch has failed,
- * so `(a+)+b` takes linear time. Lookaround and backreferences can take longer, and a limit on the steps ends those.
- */
+/** Compiles the tree of a pattern into the instructions that `pattern-search.ts` runs. */
+import type { CharacterTest } from './character-classes.ts';
 import type { Node, Syntax } from './pattern-syntax.ts';
 
 const MAX_INSTRUCTIONS = 100_000;
-const MAX_STEPS = 2_000_000;
+export const ASCII = 128;
 
-export class TooManySteps extends Error {}
-
-/** Tries `first`, and then `second`. */
-type Fork = { readonly kind: 'fork'; first: number; second: number };
+/** Tries `first`, and then `second`. Only a fork that `isShared` can be reached in several ways, so only its failures are worth noting. */
+export type Fork = { readonly kind: 'fork'; readonly isShared: boolean; first: number; second: number };
 type Jump = { readonly kind: 'jump'; to: number };
 /** Leaves a loop if its round began where it ended. */
 type Leave = { readonly kind: 'leave'; readonly slot: number; to: number };
-/** Its body follows it, up to an `accept`. */
-type Inner = { readonly kind: 'atomic' | 'ahead' | 'behind'; readonly isNegated: boolean; to: number };
-type Instruction =
+/** Its body follows it, up to an `accept`, and matches at most `reach` UTF-16 units. */
+export type Inner = { readonly kind: 'atomic' | 'ahead' | 'behind'; readonly isNegated: boolean; reach: number; to: number };
+export type Instruction =
   | Extract<Node, { kind: 'character' | 'place' | 'reference' }>
   | Fork
   | Jump
@@ -29,24 +25,29 @@ type Instruction =
 
 export class Program {
   readonly code: Instruction[] = [];
+  readonly groups: number;
   /** Each slot holds a position. The first are the start and the end of each group. */
   slots: number;
   hasReferences = false;
+  readonly #firstTests: readonly CharacterTest[] | undefined;
+  readonly #beginnings: boolean[] = [];
+  /** The rounds of a repeat share their tests. */
+  readonly #tests = new Map<Node, CharacterTest>();
 
   /** @throws SyntaxError if the repeats make it too large */
   constructor({ tree, groups }: Syntax) {
+    this.groups = groups;
     this.slots = 2 * (groups + 1);
     this.#compile({ kind: 'group', group: 0, body: tree });
     this.#add({ kind: 'accept' });
+    this.#firstTests = firstTestsOf(this.code);
   }
 
-  /**
-   * Matches from the start of a text of code points. Returns the start and the end of each group, or undefined if there is no match.
-   * @throws TooManySteps
-   */
-  match(text: readonly number[], isWhole: boolean): Int32Array | undefined {
-    const search = new Search(this, text);
-    return search.run(0, 0, isWhole ? text.length : undefined) < 0 ? undefined : search.slots;
+  /** False only if no match begins with this UTF-16 unit. */
+  mayBeginWith(unit: number): boolean {
+    if (!(unit < ASCII)) return true;
+    this.#beginnings[unit] ??= this.#firstTests?.some((test) => test(unit)) ?? true;
+    return this.#beginnings[unit];
   }
 
   #add<Added extends Instruction>(instruction: Added): Added {
@@ -56,7 +57,12 @@ export class Program {
 
   #compile(node: Node): void {
     switch (node.kind) {
-      case 'character':
+      case 'character': {
+        const test = this.#tests.get(node) ?? rememberingAscii(node.test);
+        this.#tests.set(node, test);
+        this.#add({ ...node, test });
+        break;
+      }
       case 'place':
       case 'reference':
         this.hasReferences ||= node.kind === 'reference';
@@ -78,17 +84,20 @@ export class Program {
         this.#repeat(node);
         break;
       default: {
-        const inner = this.#add<Inner>({ kind: node.kind, isNegated: node.isNegated, to: 0 });
+        const start = this.code.length;
+        const inner = this.#add<Inner>({ kind: node.kind, isNegated: node.isNegated, reach: 0, to: 0 });
         this.#compile(node.body);
         this.#add({ kind: 'accept' });
         inner.to = this.code.length;
+        inner.reach = node.kind === 'behind' ? reachOf(this.code, start) : Number.POSITIVE_INFINITY;
       }
     }
   }
 
   #choice(parts: readonly Node[]): void {
     const exits = parts.map((part, at) => {
-      const fork = at === parts.length - 1 ? undefined : this.#add<Fork>({ kind: 'fork', first: this.code.length + 1, second: 0 });
+      const first = this.code.length + 1;
+      const fork = at === parts.length - 1 ? undefined : this.#add<Fork>({ kind: 'fork', isShared: at === 0, first, second: 0 });
       this.#compile(part);
       const exit = this.#add<Jump>({ kind: 'jump', to: 0 });
       if (fork !== undefined) fork.second = this.code.length;
@@ -105,7 +114,8 @@ export class Program {
     if (max === 0) this.#add({ kind: 'jump', to: this.code.length + 1 });
     for (let round = 0; round < (isEndless ? min + 1 : max); round++) {
       const start = this.code.length;
-      if (round >= min) forks.push(this.#add<Fork>({ kind: 'fork', first: start + 1, second: start + 1 }));
+      const isShared = round === min || body.kind !== 'character';
+      if (round >= min) forks.push(this.#add<Fork>({ kind: 'fork', isShared, first: start + 1, second: start + 1 }));
       if (body.kind !== 'character') this.#add({ kind: 'mark', slot });
       this.#compile(body);
       if (body.kind !== 'character') leaves.push(this.#add<Leave>({ kind: 'leave', slot, to: 0 }));
@@ -116,93 +126,34 @@ export class Program {
   }
 }
 
-class Search {
-  readonly slots: Int32Array;
-  readonly #program: Program;
-  readonly #text: readonly number[];
-  /** Pairs of an earlier value and its slot. */
-  readonly #undo: number[] = [];
-  #steps = 0;
+/** A class with many members is slow to ask. */
+function rememberingAscii(test: CharacterTest): CharacterTest {
+  const known: boolean[] = [];
+  return (code) => {
+    if (code >= ASCII) return test(code);
+    known[code] ??= test(code);
+    return known[code];
+  };
+}
 
-  constructor(program: Program, text: readonly number[]) {
-    this.#program = program;
-    this.#text = text;
-    this.slots = new Int32Array(program.slots).fill(-1);
-  }
+/** An upper bound on the UTF-16 units that the instructions from `start` on can match. */
+function reachOf(code: readonly Instruction[], start: number): number {
+  const body = code.slice(start);
+  const isEndless = body.some((each, at) => each.kind === 'reference' || (each.kind === 'jump' && each.to <= start + at));
+  return isEndless ? Number.POSITIVE_INFINITY : 2 * body.filter((each) => each.kind === 'character').length;
+}
 
-  /** Returns where the match ends, or -1. With `end`, it must end there. */
-  run(entry: number, start: number, end: number | undefined): number {
-    const { code, hasReferences } = this.#program;
-    const undone = this.#undo.length;
-    /** Triples of a fork, its position, and the length of the undo list. */
-    const open: number[] = [];
-    /** The forks, with their positions, whose first branch has failed. With a backreference, failure also depends on the groups. */
-    let failed: Set<number> | undefined;
-    for (let next = entry, at = start; ; ) {
-      if (++this.#steps > MAX_STEPS) throw new TooManySteps();
-      const instruction = code[next++] as Instruction;
-      if (instruction.kind === 'fork') {
-        const hasFailed = failed?.has(at * code.length + next - 1);
-        if (!hasFailed) open.push(next - 1, at, this.#undo.length);
-        next = hasFailed ? instruction.second : instruction.first;
-      } else if (instruction.kind === 'accept') {
-        if (end === undefined || at === end) return at;
-        at = -1;
-      } else if (instruction.kind === 'jump' || (instruction.kind === 'leave' && this.slots[instruction.slot] === at)) {
-        next = instruction.to;
-      } else if ('isNegated' in instruction) {
-        at = this.#inner(instruction, next, at);
-        next = instruction.to;
-      } else at = this.#step(instruction, at);
-      if (at >= 0) continue;
-      this.#undoTo(open.pop() ?? undone);
-      if (open.length === 0) return -1;
-      at = open.pop() as number;
-      const fork = open.pop() as number;
-      if (!hasReferences) failed = (failed ?? new Set<number>()).add(at * code.length + fork);
-      next = (code[fork] as Fork).second;
-    }
+/** Returns the tests of which the first character of a match passes one, or undefined if a match may be empty. */
+function firstTestsOf(code: readonly Instruction[]): CharacterTest[] | undefined {
+  const tests: CharacterTest[] = [];
+  const reached = new Set([0]);
+  for (const at of reached) {
+    const each = code[at] as Instruction;
+    if (each.kind === 'accept' || each.kind === 'reference') return undefined;
+    if (each.kind === 'character') tests.push(each.test);
+    else if (each.kind === 'fork') reached.add(each.first).add(each.second);
+    else if (each.kind === 'leave') reached.add(each.to).add(at + 1);
+    else reached.add('to' in each && each.kind !== 'atomic' ? each.to : at + 1);
   }
-
-  /** Returns the next position, or -1. */
-  #step(instruction: Instruction, at: number): number {
-    const text = this.#text;
-    switch (instruction.kind) {
-      case 'character':
-        this.#steps += instruction.cost - 1;
-        return at < text.length && instruction.test(text[at] as number) ? at + 1 : -1;
-      case 'place':
-        return instruction.test(text, at) ? at : -1;
-      case 'reference': {
-        const [from = -1, to = -1] = this.slots.subarray(2 * instruction.group, 2 * instruction.group + 2);
-        this.#steps += to - from;
-        return from >= 0 && text.slice(from, to).every((code, offset) => text[at + offset] === code) ? at + to - from : -1;
-      }
-      case 'mark':
-        this.#set(instruction.slot, at);
-        return at;
-      case 'capture':
-        this.#set(2 * instruction.group, this.slots[instruction.slot] as number);
-        this.#set(2 * instruction.group + 1, at);
-        return at;
-      default:
-        return at;
-    }
-  }
-
-  #inner({ kind, isNegated }: Inner, entry: number, at: number): number {
-    if (kind === 'atomic') return this.run(entry, at, undefined);
-    let isFound = kind === 'ahead' && this.run(entry, at, undefined) >= 0;
-    for (let start = at; kind === 'behind' && start >= 0 && !isFound; start--) isFound = this.run(entry, start, at) >= 0;
-    return isFound === isNegated ? -1 : at;
-  }
-
-  #set(slot: number, at: number): void {
-    this.#undo.push(this.slots[slot] as number, slot);
-    this.slots[slot] = at;
-  }
-
-  #undoTo(length: number): void {
-    while (this.#undo.length > length) this.slots[this.#undo.pop() as number] = this.#undo.pop() as number;
-  }
+  return tests;
 }

@@ -2,8 +2,8 @@
 import { quoted } from '../base/format-value.ts';
 import { type CharacterTest, escapedClass, inEitherCase, isLineEnd, isWord, namedClass } from './character-classes.ts';
 
-/** `text` holds code points. */
-export type PlaceTest = (text: readonly number[], at: number) => boolean;
+/** `previous` is where the match before this one ended, or 0. */
+export type PlaceTest = (text: string, at: number, previous: number) => boolean;
 
 export type Node =
   /** `cost` is the number of ranges and names that the test may look at. */
@@ -142,10 +142,14 @@ class Parser {
     if (this.#sees(/b\{g\}/y)) throw new SyntaxError('The escape \\b{g} is not supported.');
     const [letter] = this.#take(/[AGzZbB]/y) ?? [];
     if (letter === undefined) return undefined;
-    if (letter === 'A' || letter === 'G') return { kind: 'place', test: (_, at) => at === 0 };
+    if (letter === 'A') return { kind: 'place', test: (_, at) => at === 0 };
+    if (letter === 'G') return { kind: 'place', test: (_, at, previous) => at === previous };
     if (letter === 'z') return { kind: 'place', test: (text, at) => at === text.length };
     if (letter === 'Z') return { kind: 'place', test: lineEnd(endsLine, false) };
-    return { kind: 'place', test: (text, at) => (isWord(text[at - 1] ?? 0) !== isWord(text[at] ?? 0)) === (letter === 'b') };
+    return {
+      kind: 'place',
+      test: (text, at) => (isWord(text.charCodeAt(at - 1) || 0) !== isWord(text.charCodeAt(at) || 0)) === (letter === 'b'),
+    };
   }
 
   #reference(): Node | undefined {
@@ -249,19 +253,20 @@ function meaningOf(sign: string): string {
   return sign === '*' ? 'any text' : 'the character';
 }
 
-function isInsideLineEnd(text: readonly number[], at: number, endsLine: CharacterTest): boolean {
-  return endsLine(RETURN) && text[at - 1] === RETURN && text[at] === LINE_FEED;
+function isInsideLineEnd(text: string, at: number, endsLine: CharacterTest): boolean {
+  return text.charCodeAt(at - 1) === RETURN && text.charCodeAt(at) === LINE_FEED && endsLine(RETURN);
 }
 
 function lineStart(endsLine: CharacterTest): PlaceTest {
-  return (text, at) => at < text.length && (at === 0 || (endsLine(text[at - 1] ?? 0) && !isInsideLineEnd(text, at, endsLine)));
+  return (text, at) => at < text.length && (at === 0 || (endsLine(text.charCodeAt(at - 1)) && !isInsideLineEnd(text, at, endsLine)));
 }
 
 /** Without `isAnyLine`, it holds at the end of the text, and before a line break that ends the text. */
 function lineEnd(endsLine: CharacterTest, isAnyLine: boolean): PlaceTest {
   return (text, at) => {
     if (at === text.length) return true;
-    if (!endsLine(text[at] ?? 0) || isInsideLineEnd(text, at, endsLine)) return false;
+    if (!isAnyLine && at < text.length - 2) return false;
+    if (!endsLine(text.charCodeAt(at)) || isInsideLineEnd(text, at, endsLine)) return false;
     return isAnyLine || at + (isInsideLineEnd(text, at + 1, endsLine) ? 2 : 1) === text.length;
   };
 }

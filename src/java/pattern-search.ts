@@ -1,0 +1,187 @@
+/**
+ * Matches a pattern by backtracking, as Java does, since RE2 has no lookaround. It never tries a fork again where that fork has failed, so
+ * `(a+)+b` takes linear time. Lookaround and backreferences can take longer, and a limit on the steps ends those.
+ */
+import { quoted } from '../base/format-value.ts';
+import { ASCII, type Fork, type Inner, type Instruction, type Program } from './pattern-program.ts';
+
+/** The most numbers that a search keeps for going back. `(.)*` needs nine for each character. */
+const MAX_KEPT = 16_000_000;
+/** A noted failure takes as much memory as this many numbers. */
+const FAILURE_WEIGHT = 4;
+
+export class TooManySteps extends Error {}
+
+/** The start and the end of each group in UTF-16 units, or -1 twice. Group 0 is the whole match. */
+export type Match = readonly number[];
+
+/** One text, and the steps that are left for it. */
+export class Search {
+  readonly #program: Program;
+  readonly #pattern: string;
+  readonly #text: string;
+  readonly #slots: number[];
+  /** Triples of a fork, its position, and the length of the undo list. On its second branch, a fork is negated. */
+  readonly #open: number[] = [];
+  /** Pairs of an earlier value and its slot. */
+  readonly #undo: number[] = [];
+  #stepsLeft: number;
+  #previous = 0;
+
+  constructor(program: Program, pattern: string, text: string, maxSteps: number) {
+    this.#program = program;
+    this.#pattern = pattern;
+    this.#text = text;
+    this.#slots = new Array<number>(program.slots).fill(-1);
+    this.#stepsLeft = maxSteps;
+  }
+
+  /** @throws TooManySteps */
+  isWhole(): boolean {
+    return this.#run(0, 0, this.#text.length, new Failures()) >= 0;
+  }
+
+  /** Returns the first match that begins at `from` or later. @throws TooManySteps */
+  find(from: number): Match | undefined {
+    const text = this.#text;
+    // What failed from one start fails from the next one too. That keeps the scan linear.
+    const failures = new Failures();
+    for (let at = from; at <= text.length; at++) {
+      if (!this.#program.mayBeginWith(text.charCodeAt(at)) || isInsidePair(text, at)) continue;
+      const end = this.#run(0, at, undefined, failures);
+      if (end < 0) continue;
+      const match = this.#slots.slice(0, 2 * (this.#program.groups + 1));
+      this.#stepsLeft -= match.length;
+      this.#undoTo(0);
+      this.#previous = end;
+      return match;
+    }
+    return undefined;
+  }
+
+  /** Returns where the match ends, or -1. With `end`, it must end there. */
+  #run(entry: number, start: number, end: number | undefined, failures: Failures): number {
+    const { code } = this.#program;
+    const open = this.#open;
+    const opened = open.length;
+    const undone = this.#undo.length;
+    for (let next = entry, at = start; ; ) {
+      if (--this.#stepsLeft < 0) this.#giveUp();
+      const instruction = code[next++] as Instruction;
+      const { kind } = instruction;
+      if (kind === 'fork') {
+        if (instruction.isShared && failures.has(next - 1, at)) at = -1;
+        else if (open.push(next - 1, at, this.#undo.length) + this.#undo.length + FAILURE_WEIGHT * failures.size > MAX_KEPT) this.#giveUp();
+        next = instruction.first;
+      } else if (kind === 'accept') {
+        if (end === undefined || at === end) {
+          if (open.length > opened) open.length = opened;
+          return at;
+        }
+        at = -1;
+      } else if (kind === 'jump' || (kind === 'leave' && this.#slots[instruction.slot] === at)) {
+        next = instruction.to;
+      } else if (kind === 'atomic' || kind === 'ahead' || kind === 'behind') {
+        at = this.#inner(instruction, next, at);
+        next = instruction.to;
+      } else at = this.#step(instruction, at);
+      if (at >= 0) continue;
+      this.#dropFailed(opened, failures);
+      if (open.length === opened) {
+        this.#undoTo(undone);
+        return -1;
+      }
+      this.#undoTo(open.pop() as number);
+      at = open.pop() as number;
+      const index = open.pop() as number;
+      const fork = code[index] as Fork;
+      // With a backreference, failure also depends on the groups.
+      if (fork.isShared && !this.#program.hasReferences) open.push(-index, at, 0);
+      next = fork.second;
+    }
+  }
+
+  /** Takes the forks whose second branch has failed too off the top of the open ones. */
+  #dropFailed(opened: number, failures: Failures): void {
+    const open = this.#open;
+    while (open.length > opened && (open[open.length - 3] as number) < 0) {
+      open.pop();
+      const at = open.pop() as number;
+      failures.add(-(open.pop() as number), at);
+    }
+  }
+
+  /** Returns the next position, or -1. */
+  #step(instruction: Instruction, at: number): number {
+    const text = this.#text;
+    switch (instruction.kind) {
+      case 'character': {
+        if (at >= text.length) return -1;
+        const code = text.codePointAt(at) as number;
+        if (code >= ASCII) this.#stepsLeft -= instruction.cost - 1;
+        return instruction.test(code) ? at + (code > 0xffff ? 2 : 1) : -1;
+      }
+      case 'place':
+        return instruction.test(text, at, this.#previous) ? at : -1;
+      case 'reference': {
+        const [from = -1, to = -1] = this.#slots.slice(2 * instruction.group, 2 * instruction.group + 2);
+        this.#stepsLeft -= to - from;
+        return from >= 0 && text.startsWith(text.slice(from, to), at) ? at + to - from : -1;
+      }
+      case 'mark':
+        this.#set(instruction.slot, at);
+        return at;
+      case 'capture':
+        this.#set(2 * instruction.group, this.#slots[instruction.slot] as number);
+        this.#set(2 * instruction.group + 1, at);
+        return at;
+      default:
+        return at;
+    }
+  }
+
+  #inner({ kind, isNegated, reach }: Inner, entry: number, at: number): number {
+    const failures = new Failures();
+    if (kind === 'atomic') return this.#run(entry, at, undefined, failures);
+    let isFound = kind === 'ahead' && this.#run(entry, at, undefined, failures) >= 0;
+    for (let start = at; kind === 'behind' && start >= Math.max(0, at - reach) && !isFound; start--)
+      isFound = !isInsidePair(this.#text, start) && this.#run(entry, start, at, failures) >= 0;
+    return isFound === isNegated ? -1 : at;
+  }
+
+  #set(slot: number, at: number): void {
+    this.#undo.push(this.#slots[slot] as number, slot);
+    this.#slots[slot] = at;
+  }
+
+  #undoTo(length: number): void {
+    while (this.#undo.length > length) this.#slots[this.#undo.pop() as number] = this.#undo.pop() as number;
+  }
+
+  #giveUp(): never {
+    throw new TooManySteps(`The pattern ${quoted(this.#pattern)} takes too many steps on ${quoted(this.#text)}. Use a simpler pattern.`);
+  }
+}
+
+/** The positions at which forks have failed. Each entry has the bits of one fork for 32 positions. */
+class Failures {
+  size = 0;
+  #byFork: (Map<number, number> | undefined)[] | undefined;
+
+  has(fork: number, at: number): boolean {
+    return ((this.#byFork?.[fork]?.get(at >> 5) ?? 0) & (1 << at)) !== 0;
+  }
+
+  add(fork: number, at: number): void {
+    this.#byFork ??= [];
+    this.#byFork[fork] ??= new Map();
+    const words = this.#byFork[fork];
+    const bits = words.get(at >> 5);
+    if (bits === undefined) this.size++;
+    words.set(at >> 5, (bits ?? 0) | (1 << at));
+  }
+}
+
+function isInsidePair(text: string, at: number): boolean {
+  return at > 0 && (text.codePointAt(at - 1) as number) > 0xffff;
+}

@@ -1,0 +1,113 @@
+/** Java's regular expressions. No pattern can hang a thread: whatever matches a text throws `TooManySteps` instead. */
+import { quoted } from '../base/format-value.ts';
+import { Program } from './pattern-program.ts';
+import { type Match, Search } from './pattern-search.ts';
+import { parsePattern } from './pattern-syntax.ts';
+
+export { type Match, TooManySteps } from './pattern-search.ts';
+
+const MAX_STEPS = 2_000_000;
+/** A scan gets these on top, so that a long text alone is no reason to refuse it. */
+const STEPS_PER_CHARACTER = 100;
+const MAX_SCAN_STEPS = 200_000_000;
+
+/** A number stands for a group. */
+export type Replacement = readonly (string | number)[];
+
+/** Unlike Java's, a match never begins between the halves of a surrogate pair. */
+export class Pattern {
+  readonly #source: string;
+  readonly #names: ReadonlyMap<string, number>;
+  readonly #program: Program;
+
+  /** @throws SyntaxError with a sentence */
+  constructor(source: string, ignoreCase = false) {
+    const syntax = parsePattern(source, ignoreCase);
+    this.#source = source;
+    this.#names = syntax.names;
+    this.#program = new Program(syntax);
+  }
+
+  /** The number of capturing groups. */
+  get groups(): number {
+    return this.#program.groups;
+  }
+
+  /** The number of its instructions, as a measure of its memory. */
+  get size(): number {
+    return this.#program.code.length;
+  }
+
+  /** Whether the whole text matches. */
+  matches(text: string): boolean {
+    return new Search(this.#program, this.#source, text, MAX_STEPS).isWhole();
+  }
+
+  find(text: string, from = 0): Match | undefined {
+    return this.#scan(text).find(from);
+  }
+
+  /** All its matches share one limit on the steps. */
+  *findAll(text: string): Generator<Match> {
+    const search = this.#scan(text);
+    for (let match = search.find(0); match !== undefined; ) {
+      yield match;
+      const [start, end = 0] = match;
+      match = search.find(start === end ? end + 1 : end);
+    }
+  }
+
+  /** Yields the pieces of the new text, so that the caller can limit its length. @throws SyntaxError at the first match, as Java does */
+  *replaceAll(text: string, replacement: string): Generator<string> {
+    let parts: Replacement | undefined;
+    let from: number | undefined = 0;
+    for (const match of this.findAll(text)) {
+      parts ??= this.replacement(replacement);
+      yield text.slice(from, match[0]);
+      for (const part of parts) yield filled([part], text, match);
+      from = match[1];
+    }
+    yield text.slice(from);
+  }
+
+  /** Yields what lies between the matches, also if it is empty. An empty match at either end of the text splits nothing. */
+  *split(text: string): Generator<string> {
+    let from = 0;
+    for (const [start, end = 0] of this.findAll(text)) {
+      if (end === 0 || start === text.length) continue;
+      yield text.slice(from, start);
+      from = end;
+    }
+    yield text.slice(from);
+  }
+
+  /** `$1` and `${name}` stand for groups, and a backslash quotes the next character. @throws SyntaxError with a sentence */
+  replacement(text: string): Replacement {
+    return [...text.matchAll(/\\(.)|\$\{(\w+)\}|\$(\d+)|[^\\$]+|./gs)].flatMap(([whole, escaped, name, digits]) => {
+      if (whole === '\\' || whole === '$')
+        throw new SyntaxError(`A '${whole}' stands alone. Write $1 or \${name} for a group, and \\${whole} for the character.`);
+      if (name === undefined && digits === undefined) return [escaped ?? whole];
+      // Java takes as many digits as name a group.
+      let [group, length] = [name === undefined ? Number(digits?.[0]) : this.#names.get(name), 1];
+      while (group !== undefined && length < (digits?.length ?? 0) && 10 * group + Number(digits?.[length]) <= this.groups)
+        group = 10 * group + Number(digits?.[length++]);
+      if (group === undefined || group > this.groups) throw new SyntaxError(`The pattern has no group for ${quoted(whole)}.`);
+      return length < (digits?.length ?? 0) ? [group, (digits as string).slice(length)] : [group];
+    });
+  }
+
+  #scan(text: string): Search {
+    return new Search(this.#program, this.#source, text, Math.min(MAX_SCAN_STEPS, MAX_STEPS + STEPS_PER_CHARACTER * text.length));
+  }
+}
+
+/** Returns undefined if the group took no part in the match. */
+export function groupOf(text: string, match: Match, group: number): string | undefined {
+  const start = match[2 * group] ?? -1;
+  return start < 0 ? undefined : text.slice(start, match[2 * group + 1]);
+}
+
+/** What replaces one match. */
+export function filled(parts: Replacement, text: string, match: Match): string {
+  return parts.map((part) => (typeof part === 'string' ? part : (groupOf(text, match, part) ?? ''))).join('');
+}
