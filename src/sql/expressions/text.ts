@@ -44,7 +44,7 @@ function writerOf(type: SqlType): (value: never) => string {
   }
 }
 
-function listed<Item>(open: string, items: Iterable<Item>, write: (item: Item) => string, separator: string, close: string): string {
+export function listed<Item>(open: string, items: Iterable<Item>, write: (item: Item) => string, separator: string, close: string): string {
   let text = open;
   let before = '';
   for (const item of items) {

@@ -1,0 +1,173 @@
+/** Functions on JSON in strings. Numbers keep their digits, and members their order. */
+import { quoted } from '../../../base/format-value.ts';
+import { isJson } from '../../../base/json/text.ts';
+import { type JsonNode, JsonNumber, type JsonObject, parseTree, printJson, TooDeep } from '../../../base/json/tree.ts';
+import { Decimal } from '../../../values/decimal.ts';
+import { RowError } from '../../errors.ts';
+import type { ValueMap } from '../../expressions/compare.ts';
+import { checkItems, checkLength } from '../../expressions/limits.ts';
+import { listed, textOf } from '../../expressions/text.ts';
+import type { SqlType, Struct, Value } from '../../types.ts';
+import { overload, perCall, scalarsOf, withNulls } from '../declare.ts';
+import type { BoundSite, ScalarBody, ScalarOverload, SqlFunction } from '../definition.ts';
+import { nodeAt, parsePath } from './json-path.ts';
+import { limited } from './text.ts';
+
+/** Java's JSON parser has the same limit. */
+const MAX_DEPTH = 1_000;
+
+const scalar = scalarsOf('JSON');
+
+export const JSON_FUNCTIONS: readonly SqlFunction[] = [
+  scalar(
+    'EXTRACTJSONFIELD',
+    "`EXTRACTJSONFIELD(json, '$.items[0].name')` is the string at that path, or the JSON of any other value there, also of `null`. " +
+      'Indexes count from 0, and there are no wildcards. It is null if nothing is there.',
+    perCall('(STRING, STRING) => STRING', extracting),
+  ),
+  scalar(
+    'IS_JSON_STRING',
+    'Whether a text is valid JSON. It is false for null.',
+    withNulls(overload('(STRING) => BOOLEAN', (text: string | null) => text !== null && parsed(text) !== undefined)),
+  ),
+  scalar(
+    'JSON_ARRAY_LENGTH',
+    'The number of items in a JSON array, or null for other JSON.',
+    ofArray('INTEGER', (items) => items.length),
+  ),
+  scalar(
+    'JSON_ITEMS',
+    'The JSON of each item in a JSON array, or null for other JSON. Strings keep their quotes.',
+    ofArray('ARRAY<STRING>', (items) => counted(items).map(printJson)),
+  ),
+  scalar(
+    'JSON_KEYS',
+    'The names in a JSON object, or null for other JSON.',
+    ofObject('ARRAY<STRING>', (object) => [...object.keys()]),
+  ),
+  scalar(
+    'JSON_RECORDS',
+    'The JSON of each member of a JSON object by its name, or null for other JSON. Strings keep their quotes.',
+    ofObject('MAP<STRING, STRING>', (object) => new Map(Array.from(object, ([name, node]) => [name, printJson(node)]))),
+  ),
+  scalar(
+    'JSON_ARRAY_CONTAINS',
+    '`JSON_ARRAY_CONTAINS(json, x)` says whether a JSON array has the item x, which may be null. An integer finds `1` but not `1.0`, and ' +
+      'a DOUBLE does the reverse. It is false for any text that is no JSON array.',
+    withNulls(perCall('(STRING, ANY) => BOOLEAN', containing)),
+  ),
+  scalar(
+    'JSON_CONCAT',
+    'Merges JSON objects, and the last of equal names wins. If one argument is no object, it joins them all into one array instead, and ' +
+      'an array gives its items.',
+    overload('(STRING, STRING...) => STRING', concat),
+  ),
+  scalar(
+    'TO_JSON_STRING',
+    'Writes any value as JSON, also null. Dates and times become ISO strings, and bytes become base64.',
+    withNulls(perCall('(ANY) => STRING', ({ types }) => writerOf(types[0] as SqlType))),
+  ),
+];
+
+/** Returns undefined if the text is not JSON. */
+function parsed(text: string): JsonNode | undefined {
+  try {
+    const node = parseTree(text, MAX_DEPTH);
+    // The tree's parser skips comments.
+    return /\/[/*]/.test(text) && !isJson(text) ? undefined : node;
+  } catch (error) {
+    if (error instanceof TooDeep) throw new RowError(`The JSON has more than ${MAX_DEPTH} levels of arrays and objects.`);
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}
+
+function required(text: string): JsonNode {
+  const node = parsed(text);
+  if (node === undefined) throw new RowError(`${quoted(text)} is not JSON.`);
+  return node;
+}
+
+function counted(items: JsonNode[]): JsonNode[] {
+  checkItems(items.length);
+  return items;
+}
+
+function ofArray(result: string, body: (items: JsonNode[]) => Value): ScalarOverload {
+  return overload(`(STRING) => ${result}`, (text: string) => {
+    const node = required(text);
+    return Array.isArray(node) ? body(node) : null;
+  });
+}
+
+function ofObject(result: string, body: (object: JsonObject) => Value): ScalarOverload {
+  return overload(`(STRING) => ${result}`, (text: string) => {
+    const node = required(text);
+    if (!(node instanceof Map)) return null;
+    checkItems(node.size);
+    return body(node);
+  });
+}
+
+function extracting(): ScalarBody {
+  let latest = { path: '$', steps: [] as string[] };
+  return (text: string, path: string) => {
+    if (path !== latest.path) latest = { path, steps: parsePath(path) };
+    const node = nodeAt(required(text), latest.steps);
+    return node === undefined ? null : typeof node === 'string' ? node : printJson(node);
+  };
+}
+
+function containing({ types }: BoundSite): ScalarBody {
+  const { kind } = types[1] as SqlType;
+  const isSame = (node: JsonNode, wanted: Value): boolean => {
+    if (!(node instanceof JsonNumber)) return node === wanted;
+    if (wanted instanceof Decimal) return Decimal.parse(node.text)?.compare(wanted) === 0;
+    if (/[.eE]/.test(node.text)) return kind === 'DOUBLE' && Number(node.text) === wanted;
+    return (kind === 'INTEGER' || kind === 'BIGINT') && (node.text === '-0' ? '0' : node.text) === String(wanted);
+  };
+  return (text: string | null, wanted: Value) => {
+    const items = text === null ? undefined : parsed(text);
+    return Array.isArray(items) && items.some((item) => isSame(item, wanted));
+  };
+}
+
+function concat(...texts: string[]): string {
+  checkLength(texts.reduce((length, text) => length + text.length, 0));
+  const nodes = texts.map(required);
+  const areObjects = nodes.every((node) => node instanceof Map);
+  return limited(printJson(areObjects ? new Map(nodes.flatMap((node) => [...node])) : nodes.flat()));
+}
+
+function writerOf(type: SqlType): (value: Value) => string {
+  const write = presentWriterOf(type);
+  return (value) => (value === null ? 'null' : write(value as never));
+}
+
+function presentWriterOf(type: SqlType): (value: never) => string {
+  const text = textOf(type);
+  const inQuotes = (string: string) => limited(JSON.stringify(string));
+  switch (type.kind) {
+    case 'BOOLEAN':
+    case 'INTEGER':
+    case 'BIGINT':
+    case 'DECIMAL':
+      return text;
+    case 'DOUBLE':
+      return (value: number) => (Number.isFinite(value) ? text(value) : inQuotes(text(value)));
+    case 'ARRAY': {
+      const write = writerOf(type.element);
+      return (items: Value[]) => listed('[', items, write, ',', ']');
+    }
+    case 'MAP': {
+      const [keyText, write] = [textOf(type.key), writerOf(type.value)];
+      return (map: ValueMap) => listed('{', map, ([key, value]) => `${inQuotes(keyText(key))}:${write(value)}`, ',', '}');
+    }
+    case 'STRUCT': {
+      const fields = type.fields.map((field) => ({ name: field.name, write: writerOf(field.type) }));
+      return (struct: Struct) => listed('{', fields, ({ name, write }) => `${inQuotes(name)}:${write(struct[name] as Value)}`, ',', '}');
+    }
+    default:
+      return (value: Value) => inQuotes(text(value));
+  }
+}

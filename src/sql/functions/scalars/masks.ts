@@ -1,0 +1,48 @@
+/** Hides the characters of a text, but shows their kinds. */
+import { RowError } from '../../errors.ts';
+import { overload, scalarsOf, withNulls } from '../declare.ts';
+import type { ScalarOverload, SqlFunction } from '../definition.ts';
+import { limited } from './text.ts';
+
+/** For upper case, lower case, digits and the rest. Null leaves a kind as it is. */
+type Masks = readonly (string | null)[];
+
+const DEFAULT_MASKS: Masks = ['X', 'x', 'n', '-'];
+const MASK_TYPES = ['', ', STRING, STRING, STRING, STRING'];
+const KINDS = /(\p{Lu})|(\p{Ll})|(\p{Nd})|./gsu;
+
+const scalar = scalarsOf('Masks');
+
+export const MASK_FUNCTIONS: readonly SqlFunction[] = [
+  scalar(
+    'MASK',
+    '`MASK(text[, upper, lower, digit, other])` replaces each character by the one for its kind. The defaults are `X`, `x`, `n` and ' +
+      '`-`, and a null leaves that kind visible.',
+    ...MASK_TYPES.map((types) =>
+      withNulls(
+        overload(`(STRING${types}) => STRING`, (text: string | null, ...masks: Masks) => (text === null ? null : masked(text, masks))),
+      ),
+    ),
+  ),
+  scalar('MASK_LEFT', '`MASK_LEFT(text, n[, …])` is like MASK, but hides only the first n characters.', ...partial('start', 'start')),
+  scalar('MASK_RIGHT', '`MASK_RIGHT(text, n[, …])` is like MASK, but hides only the last n characters.', ...partial('end', 'end')),
+  scalar('MASK_KEEP_LEFT', '`MASK_KEEP_LEFT(text, n[, …])` is like MASK, but shows the first n characters.', ...partial('start', 'end')),
+  scalar('MASK_KEEP_RIGHT', '`MASK_KEEP_RIGHT(text, n[, …])` is like MASK, but shows the last n characters.', ...partial('end', 'start')),
+];
+
+function partial(countedFrom: 'start' | 'end', hidden: 'start' | 'end'): ScalarOverload[] {
+  const body = (text: string | null, count: number | null, ...masks: Masks) => {
+    if (text === null || count === null) return null;
+    if (count < 0) throw new RowError(`The number of characters must not be negative, but it is ${count}.`);
+    const cut = countedFrom === 'start' ? count : Math.max(0, text.length - count);
+    const [start, end] = [text.slice(0, cut), text.slice(cut)];
+    return limited(hidden === 'start' ? masked(start, masks) + end : start + masked(end, masks));
+  };
+  return MASK_TYPES.map((types) => withNulls(overload(`(STRING, INTEGER${types}) => STRING`, body)));
+}
+
+function masked(text: string, given: Masks): string {
+  if (given.includes('')) throw new RowError('A mask must be a character, or null to hide nothing.');
+  const masks = given.length === 0 ? DEFAULT_MASKS : given.map((mask) => mask && String.fromCodePoint(mask.codePointAt(0) as number));
+  return limited(text.replace(KINDS, (character, upper, lower, digit) => masks[upper ? 0 : lower ? 1 : digit ? 2 : 3] ?? character));
+}

@@ -1,0 +1,76 @@
+/** ROUND, TRUNC, CEIL and FLOOR. */
+import { truncated, wrapped } from '../../../java/numbers.ts';
+import { Decimal } from '../../../values/decimal.ts';
+import { fitted, fromDouble, fromInteger, type RoundingMode, rounded, toDouble } from '../../expressions/decimals.ts';
+import { type DecimalType, decimalOf, type SqlType } from '../../types.ts';
+import { overload, perCall, scalarsOf } from '../declare.ts';
+import type { CallSite, ScalarOverload, SqlFunction } from '../definition.ts';
+
+type Round = (decimal: Decimal, places: number) => Decimal;
+
+const ZERO = new Decimal(0n, 0);
+const scalar = scalarsOf('Numbers');
+const same = (x: number | bigint) => x;
+
+export const ROUNDING_FUNCTIONS: readonly SqlFunction[] = [
+  scalar(
+    'ROUND',
+    '`ROUND(x)` is the nearest whole number, as a BIGINT or a DECIMAL of scale 0. A half goes up, so -1.5 gives -1. `ROUND(x, places)` ' +
+      'keeps the type, and negative places round to tens, hundreds and so on.',
+    // Rounding up can need one more digit.
+    ...roundings(Math.round, (x, places) => toPlaces(x, places, x.unscaled > 0n ? 'half-up' : 'half-down'), 1),
+  ),
+  scalar(
+    'TRUNC',
+    'Like ROUND, but it cuts the digits off, which goes towards zero.',
+    ...roundings(Math.trunc, (x, places) => toPlaces(x, places, 'down'), 0),
+  ),
+  scalar('CEIL', 'Rounds up to a whole number, and keeps the type.', ...wholes(Math.ceil, 'ceiling')),
+  scalar('FLOOR', 'Rounds down to a whole number, and keeps the type.', ...wholes(Math.floor, 'floor')),
+];
+
+export function firstType({ types }: CallSite): SqlType {
+  return types[0] as SqlType;
+}
+
+function roundings(roundDouble: (x: number) => number, round: Round, carry: number): ScalarOverload[] {
+  const wholeType = (site: CallSite) => {
+    const { precision, scale } = firstType(site) as DecimalType;
+    return decimalOf(scale === 0 ? precision : Math.max(1, precision - scale + carry), 0);
+  };
+  const ofInteger = (bits: number) => (x: number | bigint, places: number) => wrapped(round(fromInteger(x), places), bits);
+  return [
+    overload('(INTEGER) => BIGINT', same),
+    overload('(BIGINT) => BIGINT', same),
+    perCall('(DECIMAL) => ?', () => (x: Decimal) => round(x, 0), wholeType),
+    overload('(DOUBLE) => BIGINT', (x: number) => bigintOf(roundDouble(x))),
+    overload('(INTEGER, INTEGER) => INTEGER', ofInteger(32)),
+    overload('(BIGINT, INTEGER) => BIGINT', ofInteger(64)),
+    keepingType('(DECIMAL, INTEGER) => ?', round),
+    overload('(DOUBLE, INTEGER) => DOUBLE', (x: number, places: number) => toDouble(round(fromDouble(x), places))),
+  ];
+}
+
+function wholes(roundDouble: (x: number) => number, mode: RoundingMode): ScalarOverload[] {
+  return [
+    overload('(INTEGER) => INTEGER', same),
+    overload('(BIGINT) => BIGINT', same),
+    keepingType('(DECIMAL) => ?', (x) => rounded(x, 0, mode)),
+    overload('(DOUBLE) => DOUBLE', roundDouble),
+  ];
+}
+
+function keepingType(signature: string, round: Round): ScalarOverload {
+  return perCall(signature, (site) => (x: Decimal, places: number) => fitted(round(x, places), site.result as DecimalType), firstType);
+}
+
+/** The places come from a row, so the work must not grow with them. */
+function toPlaces(x: Decimal, places: number, mode: RoundingMode): Decimal {
+  if (places >= x.scale) return x;
+  return places < 0 && x.scale - places > x.precision ? ZERO : rounded(x, places, mode);
+}
+
+/** Adding 0 turns -0 into 0. */
+function bigintOf(whole: number): number | bigint {
+  return Number.isSafeInteger(whole) ? whole + 0 : truncated(whole, 64);
+}
