@@ -3,6 +3,7 @@ import { DAY_MS } from '../../java/calendar.ts';
 import { type Place, SqlError } from '../errors.ts';
 import type { SqlFunction } from '../functions/definition.ts';
 import type { Call, ColumnReference, Expression, Lambda } from '../syntax/tree.ts';
+import { childrenOf } from '../syntax/walk.ts';
 import { BIGINT, BOOLEAN, type Column, NULL, type SqlType, STRING, TIMESTAMP, typeText } from '../types.ts';
 import { checkArray, checkField, checkMap, checkStruct, checkSubscript } from './check-containers.ts';
 import {
@@ -18,9 +19,10 @@ import {
 } from './check-operators.ts';
 import type { Checked, CheckedCall, Scope } from './checked.ts';
 import { converted, forced } from './coercion.ts';
+import { usersOfParameters } from './lambdas.ts';
+import { MAX_ARGUMENTS } from './limits.ts';
 import { checkLiteral, literalOf, stringOf } from './literals.ts';
-import { type Argument, functionNamed, resolveCall, takesUnit } from './overloads.ts';
-import { partsOf, usersOfParameters } from './parts.ts';
+import { type Argument, functionNamed, resolveCall, unitPositions } from './overloads.ts';
 import { refuseRepeats, resolveType } from './type-names.ts';
 
 export { commonType } from './widening.ts';
@@ -79,11 +81,13 @@ class Checker {
   }
 
   call(node: Call, fn: SqlFunction): CheckedCall {
+    if (node.args.length > MAX_ARGUMENTS) throw new SqlError(`A call may have at most ${MAX_ARGUMENTS} arguments.`, node);
+    const units = unitPositions(fn, node.args.length);
     const args = node.args.map((arg, at): Argument => {
       if (arg.kind === 'lambda') {
         return { kind: 'pending', parameterCount: arg.parameters.length, place: arg, checkBody: (types) => this.#body(arg, types) };
       }
-      return arg.kind === 'column' && takesUnit(fn, node.args.length, at) ? unitOf(arg) : this.check(arg);
+      return arg.kind === 'column' && units.has(at) ? unitOf(arg) : this.check(arg);
     });
     return resolveCall(fn, args, this.#scope.dialect.settings, node);
   }
@@ -100,17 +104,17 @@ class Checker {
       case 'plus':
         return checkSign(node.kind, this.check(node.operand), node);
       case 'comparison':
-        return checkComparison(node.operator, this.#compared(operandsOf(node)), node);
+        return checkComparison(node.operator, this.#compared(childrenOf(node)), node);
       case 'between':
-        return checkBetween(this.#compared(operandsOf(node)), node);
+        return checkBetween(this.#compared(childrenOf(node)), node);
       case 'in':
-        return checkIn(this.#compared(operandsOf(node)), operandsOf(node));
+        return checkIn(this.#compared(childrenOf(node)), childrenOf(node));
       case 'and':
       case 'or':
       case 'not':
         return condition(
           node.kind,
-          operandsOf(node).map((operand) => this.typed(operand, BOOLEAN, node.kind.toUpperCase())),
+          childrenOf(node).map((operand) => this.typed(operand, BOOLEAN, node.kind.toUpperCase())),
         );
       case 'isNull':
         return condition('isNull', this.#parts(node));
@@ -127,7 +131,7 @@ class Checker {
       case 'array':
         return checkArray(this.#parts(node), node.items, node);
       case 'map':
-        return checkMap(this.#parts(node), operandsOf(node), node);
+        return checkMap(this.#parts(node), childrenOf(node), node);
       case 'struct':
         return checkStruct(node.fields, this.#parts(node), node);
       case 'inQuery':
@@ -140,7 +144,7 @@ class Checker {
   }
 
   #parts(node: Expression): Checked[] {
-    return operandsOf(node).map((part) => this.check(part));
+    return childrenOf(node).map((part) => this.check(part));
   }
 
   #column(node: ColumnReference): Checked {
@@ -180,7 +184,7 @@ class Checker {
   }
 
   #like(node: Expression & { kind: 'like' }): Checked {
-    const args = operandsOf(node).map((part) => this.typed(part, STRING, 'LIKE'));
+    const args = childrenOf(node).map((part) => this.typed(part, STRING, 'LIKE'));
     if (node.escape === undefined) return condition('like', args);
     if (node.escape.length !== 1) throw new SqlError('ESCAPE takes one character.', node);
     return condition('like', [...args, literalOf(node.escape, STRING)]);
@@ -199,11 +203,6 @@ class Checker {
     const pairs = tests.flatMap((test, at) => [test, forced(results[at] as Checked, type, node)]);
     return { kind: operand.length === 0 ? 'case' : 'match', type, args: [...operand, ...pairs, forced(otherwise, type, node)] };
   }
-}
-
-/** Only a call has lambdas among its parts. */
-function operandsOf(node: Expression): readonly Expression[] {
-  return partsOf(node) as readonly Expression[];
 }
 
 function unitOf(node: ColumnReference): Argument {

@@ -11,6 +11,7 @@ export const MAX_LAMBDA_STEPS = 20_000_000;
 export const CHARS_PER_STEP = 16;
 /** How many characters LIKE may read again after false starts, for one text. */
 export const MAX_LIKE_RETRIES = 100_000_000;
+export const MAX_ARGUMENTS = 10_000;
 /** The most types that one type holds. A type that is used twice counts twice. */
 export const MAX_TYPE_PARTS = 20_000;
 export const MAX_TYPE_DEPTH = 100;

@@ -37,9 +37,10 @@ export function functionNamed(functions: Functions, name: string, place?: Place)
   return found;
 }
 
-/** Whether an overload for this many arguments has a UNIT at this position. */
-export function takesUnit(fn: SqlFunction, count: number, at: number): boolean {
-  return fn.overloads.some(({ signature }) => parametersFor(signatureOf(signature), count)?.[at]?.kind === 'UNIT');
+/** Where the overloads for this many arguments have a UNIT. */
+export function unitPositions(fn: SqlFunction, count: number): Set<number> {
+  const lists = fn.overloads.map(({ signature }) => parametersFor(signatureOf(signature), count) ?? []);
+  return new Set(lists.flatMap((parameters) => parameters.flatMap(({ kind }, at) => (kind === 'UNIT' ? [at] : []))));
 }
 
 export function siteOf(args: readonly Checked[], settings: Settings): CallSite {

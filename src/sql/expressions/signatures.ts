@@ -72,7 +72,7 @@ class SignatureReader {
   #pattern(): Pattern {
     const word = this.#next();
     if (word === '(') return this.#signature();
-    if (word === 'T' || word === 'U' || word === 'V') return { kind: 'variable', name: word };
+    if (/^[T-W]$/.test(word)) return { kind: 'variable', name: word };
     if (word === 'DECIMAL' && this.#take('(')) {
       const [precision = 0, scale = -1] = this.#list(')', () => Number(this.#next()));
       this.#require(precision > 0 && scale >= 0);
