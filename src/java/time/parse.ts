@@ -77,8 +77,7 @@ function takeNumber({ minDigits, maxDigits, form, reserved }: NumberPart, cursor
   return form === 'short' ? 2_000 + value : value;
 }
 
-/** Of the names that share one letter, Java reads the last. */
 function takeName({ field, names }: NamePart, cursor: Cursor): number | undefined {
-  const index = names.findLastIndex((name) => cursor.take(name));
+  const index = names.findIndex((name) => cursor.take(name));
   return index < 0 ? undefined : field.least + index;
 }

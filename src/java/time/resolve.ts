@@ -83,7 +83,7 @@ function dayOf(values: Values): number | undefined {
     values.delete(fields.MONTH);
     return inWeek(firstDay(year, month), remove(values, fields.WEEK_OF_MONTH) as number);
   }
-  if (weekYear === undefined || !values.has(fields.WEEK_OF_YEAR)) return undefined;
+  if (year !== undefined || weekYear === undefined || !values.has(fields.WEEK_OF_YEAR)) return undefined;
   return Math.min(inWeek(firstDay(weekYear), remove(values, fields.WEEK_OF_YEAR) as number), inWeek(firstDay(weekYear + 1), 0));
 }
 

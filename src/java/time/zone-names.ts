@@ -70,10 +70,10 @@ export function takeZone(cursor: Cursor, style: 'id' | 'short' | 'full'): Zone |
   return region ?? (cursor.take('Z') ? zoneOf('Z') : undefined);
 }
 
-/** Takes the longest id that ends where a word or a number does. */
+/** Takes the longest id. */
 function takeRegion(cursor: Cursor): Zone | undefined {
   let [id = ''] = /^[a-z][\w/+-]*/.exec(cursor.text.slice(cursor.at, cursor.at + MAX_ID_CHARS)) ?? [];
-  for (; id !== ''; id = id.replace(/(?:[a-z]+|\d+|.)$/, '')) {
+  for (; id !== ''; id = id.slice(0, -1)) {
     const zone = zoneOf(id);
     if (zone !== undefined && cursor.take(id)) return zone;
   }
