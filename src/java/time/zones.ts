@@ -41,7 +41,7 @@ export function zoneOf(id: string): Zone | undefined {
   return id.length > MAX_ID_CHARS ? undefined : (zones(id) ?? undefined);
 }
 
-/** Returns the instant at which the zone's clocks show a time. Of two it is the earlier, and a time in a gap moves on by the gap's length. */
+/** Returns the first instant at which the zone's clocks show a time. A time in a gap moves on by the gap's length. */
 export function instantOf(zone: Zone, localMs: number): number {
   const [before, after] = [zone.offsetAt(localMs - DAY_MS), zone.offsetAt(localMs + DAY_MS)];
   const fits = (offset: number) => zone.offsetAt(localMs - offset * 1_000) === offset;

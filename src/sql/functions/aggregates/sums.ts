@@ -78,7 +78,7 @@ export const SUMS: readonly SqlFunction[] = [
   ),
   aggregate(
     'SUM',
-    'Adds up the values that are not null, from 0. The sum has their type: an integer wraps around, and a DECIMAL that overflows is an error.',
+    'Adds up the values that are not null, from 0. The sum has their type: an integer wraps around, and a DECIMAL fails on overflow.',
     overload('(INTEGER) => INTEGER', () => total(addIntegers, orZero)),
     overload('(BIGINT) => BIGINT', () => total(addBigints, orZero)),
     overload(

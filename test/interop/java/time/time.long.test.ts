@@ -23,7 +23,7 @@ const REGIONS = [...NAMED, ...words('Australia/Lord_Howe Pacific/Apia Asia/Kathm
 const FIXED = words('UTC GMT UT Z +02:00 -0330 +5 -11 +010203 -01:02:03 UTC+1 GMT-08:00 UT+0530 GMT+0 +18:00');
 const NO_ZONES = words('PST PDT EST Mars/Olympus +19:00 +18:01 +1:00 +01:0203 +01:60 UTC+ 0200');
 const DATES = words(
-  'yyyy-MM-dd uuuu-MM-dd yyyyMMdd yyMMdd d/M/y dd-MMM-yy yyyy-DDD uuuuD YYYY-ww-e YYwwe yyyy-MM-W-E y.M.d.G EEEE,MMMM.d,uuuuu yyyy[-MM[-dd]]',
+  'yyyy-MM-dd uuuu-MM-dd yyyyMMdd yyMMdd d/M/y dd-MMM-yy yyyy-DDD uuuuD YYYY-ww-e YYwwe yyyy-MM-W-E y.M.d.G EEEE,MMMM.d,u yyyy[-MM[-dd]]',
 );
 const CLOCKS = words('HH:mm:ss HHmmssSSS H:m:s.n hh:mma K:mm:ssa kk:mm HH[:mm[:ss[.SSSSSS]]] HH:mm:ss[.SSS][.S] Hmm A N ha');
 const OFFSETS = words('X XX XXX XXXX XXXXX x xx xxx xxxx xxxxx Z ZZZZ ZZZZZ O OOOO VV [XXX] XXX[VV]');
