@@ -5,7 +5,7 @@ import type { ArithmeticOperator, ComparisonOperator } from '../syntax/tree.ts';
 import { BOOLEAN, type DecimalType, decimalOf, isSameType, NULL, type SqlType, STRING, TIMESTAMP, typeText } from '../types.ts';
 import { castOf } from './casts.ts';
 import type { Arithmetic, Checked, CheckedOperation } from './checked.ts';
-import { converted, exactly, forced, unifiedList } from './coercion.ts';
+import { converted, exactly, forced, isNull, unifiedList } from './coercion.ts';
 import { isOrderable } from './compare.ts';
 import { literalOf, valueOfLiteral } from './literals.ts';
 import { asDecimal, commonType, isNumeric, isTemporal, sharedType, wholeDigits } from './widening.ts';
@@ -100,7 +100,7 @@ function withNarrowLiterals(parts: readonly Checked[]): readonly Checked[] {
 export function checkIn(parts: readonly Checked[], places: readonly Place[]): Checked {
   if (parts[0]?.type.kind === 'NULL') return literalOf(false, BOOLEAN);
   const { items } = unifiedList(withNarrowLiterals(parts), places);
-  const args = items.filter((item, at) => at === 0 || item.kind !== 'literal' || item.value !== null);
+  const args = items.filter((item, at) => at === 0 || !isNull(item));
   return args.length === 1 ? literalOf(false, BOOLEAN) : condition('in', args);
 }
 

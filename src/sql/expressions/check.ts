@@ -186,7 +186,7 @@ class Checker {
   #like(node: Expression & { kind: 'like' }): Checked {
     const args = childrenOf(node).map((part) => this.typed(part, STRING, 'LIKE'));
     if (node.escape === undefined) return condition('like', args);
-    if (node.escape.length !== 1) throw new SqlError('ESCAPE takes one character.', node);
+    if (node.escape.length !== 1) throw new SqlError(`'${node.escape}' cannot be an escape character. Choose one such as '!'.`, node);
     return condition('like', [...args, literalOf(node.escape, STRING)]);
   }
 

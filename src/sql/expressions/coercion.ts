@@ -24,11 +24,16 @@ export type Rules = 'widening' | 'argument' | 'list' | 'assignment';
 /** Returns undefined if the rules do not allow it. @throws SqlError if a literal that should be a time is none. */
 export function converted(checked: Checked, type: SqlType, rules: Rules, place: Place): Checked | undefined {
   if (isSameType(checked.type, type)) return checked;
-  if (checked.type.kind === 'NULL') return literalOf(null, type);
-  if (checked.kind === 'literal' && checked.value !== null) return convertedLiteral(checked, type, rules, place);
+  if (isNull(checked)) return literalOf(null, type);
+  if (checked.kind === 'literal') return convertedLiteral(checked, type, rules, place);
   const isConstructor = checked.kind === 'array' || checked.kind === 'map' || checked.kind === 'struct';
   if (isConstructor) return convertedConstructor(checked, type, rules, place);
   return converts(checked.type, type, rules) ? forced(checked, type, place) : undefined;
+}
+
+/** A NULL that got its type from its neighbours may get another. CAST(NULL AS type) is no literal, and keeps its type. */
+export function isNull(checked: Checked): boolean {
+  return checked.type.kind === 'NULL' || (checked.kind === 'literal' && checked.value === null);
 }
 
 /** Adds a cast that is known to exist. @throws SqlError if it fails on a literal. */
@@ -124,7 +129,7 @@ export function unifiedList(items: readonly Checked[], places: readonly Place[])
 /** Returns the type of a list with one more item. Whether a literal really converts to it shows later. */
 function extended(type: SqlType | undefined, item: Checked): SqlType | undefined {
   if (type === undefined || isSameType(type, item.type)) return type;
-  if (item.kind === 'literal' && item.value !== null && type.kind !== 'NULL') {
+  if (item.kind === 'literal' && type.kind !== 'NULL') {
     const text = stringOf(item);
     return commonType(type, (text === undefined ? item : (numberLiteral(text) ?? item)).type) ?? type;
   }
