@@ -59,7 +59,7 @@ export function compileCondition(checked: Checked, runtime: Runtime): (row: Row)
   return (row) => evaluate(row) === true;
 }
 
-/** Creates the body of a call's overload. The caller knows the function's kind. @throws SqlError if a stored plan names one that is gone. */
+/** Creates the body of a call, for a function of any kind. @throws SqlError if a stored plan names an overload that is gone. */
 export function bind<Created extends Body = Body>(call: CheckedCall, runtime: Runtime): Created {
   return overloadOf(call, runtime).create({ ...siteOf(call.args, runtime.settings), result: call.type, host: runtime.host }) as Created;
 }
