@@ -3,12 +3,11 @@ import { int64Of } from '../../../values/types.ts';
 import { RowError } from '../../errors.ts';
 import { comparatorOf, equalityOf, type Identity, identityOf, isOrderable } from '../../expressions/compare.ts';
 import { checkItems } from '../../expressions/limits.ts';
-import { textOf } from '../../expressions/text.ts';
+import { listed, textOf } from '../../expressions/text.ts';
 import { type ArrayType, type SqlType, typeText, type Value } from '../../types.ts';
 import { overload, perCall, scalarsOf, withNulls } from '../declare.ts';
 import type { ScalarBody, ScalarOverload, SqlFunction } from '../definition.ts';
 import { extremeOf } from './choices.ts';
-import { joined } from './text.ts';
 
 type Items = Value[];
 
@@ -152,7 +151,7 @@ function sorting(element: SqlType): ScalarBody {
 
 function joining(element: SqlType): ScalarBody {
   const text = textOf(element);
-  return (items: Items | null, separator: string | null = ',') => items && joined(items.map(text), separator ?? '');
+  return (items: Items | null, separator: string | null = ',') => items && listed('', items, text, separator ?? '', '');
 }
 
 function slice(items: Items | null, from: number | null, to: number | null): Value {

@@ -21,15 +21,15 @@ export const LAMBDA_FUNCTIONS: readonly SqlFunction[] = [
   ),
   scalar(
     'TRANSFORM',
-    '`TRANSFORM(array, x => …)` computes a new item from each one. `TRANSFORM(map, (k, v) => …, (k, v) => …)` computes a new key and a ' +
+    '`TRANSFORM(array, x => …)` computes new items. `TRANSFORM(map, (k, v) => …, (k, v) => …)` computes a new key and a ' +
       'new value, and fails if two keys are equal or a value is null.',
     overload('(ARRAY<T>, (T) => U) => ARRAY<U>', (items: Value[], change: Lambda) => items.map((item) => change(item))),
     perCall('(MAP<T, U>, (T, U) => ANY, (T, U) => ANY) => ?', transforming, ({ types }) => mapOf(types[1] as SqlType, types[2] as SqlType)),
   ),
   scalar(
     'REDUCE',
-    '`REDUCE(array, state, (s, x) => …)` and `REDUCE(map, state, (s, k, v) => …)` compute the next state from each part, and give the ' +
-      'last. A null first state gives null, and a null array or map counts as empty.',
+    '`REDUCE(array, state, (s, x) => …)` and `REDUCE(map, state, (s, k, v) => …)` compute the next state from each part, and ' +
+      'give the last. A null first state gives null, and a null array or map counts as empty.',
     withNulls(
       overload('(ARRAY<T>, U, (U, T) => U) => U', (items: Value[] | null, first: Value, next: Lambda) =>
         first === null || items === null ? first : items.reduce((state, item) => next(state, item), first),

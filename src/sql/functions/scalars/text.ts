@@ -1,4 +1,5 @@
 /** Functions on strings, and those of them that also take bytes. Lengths and positions count UTF-16 units, as in Java. */
+import { lengthOf } from '../../../base/bytes.ts';
 import { quoted } from '../../../base/format-value.ts';
 import { fromLatin1, toLatin1 } from '../../../values/scalars.ts';
 import { RowError } from '../../errors.ts';
@@ -40,7 +41,7 @@ export const TEXT_FUNCTIONS: readonly SqlFunction[] = [
   ),
   scalar(
     'CONCAT_WS',
-    '`CONCAT_WS(separator, …)` joins strings, or bytes, with the separator between them. It skips nulls, but a null separator gives null.',
+    '`CONCAT_WS(separator, …)` joins strings, or bytes, with a separator. It skips nulls, but a null separator gives null.',
     ...alsoForBytes('(STRING, STRING, STRING...) => STRING', (separator: string | null, ...parts: (string | null)[]) =>
       separator === null ? null : joined(parts, separator),
     ).map(withNulls),
@@ -97,7 +98,7 @@ export const TEXT_FUNCTIONS: readonly SqlFunction[] = [
 ];
 
 /** Joins the parts that are not null. @throws RowError before it builds a text that is too long */
-export function joined(parts: readonly (string | null)[], separator: string): string {
+function joined(parts: readonly (string | null)[], separator: string): string {
   const present = parts.includes(null) ? parts.filter((part) => part !== null) : (parts as string[]);
   checkLength(present.reduce((length, part) => length + part.length + separator.length, -separator.length));
   return present.join(separator);
@@ -114,7 +115,10 @@ function alsoForBytes(signature: string, body: ScalarBody): ScalarOverload[] {
   const toText = (value: Value) => (value instanceof Uint8Array ? toLatin1(value) : value) as never;
   const toBytes = (value: Value): Value =>
     Array.isArray(value) ? value.map(toBytes) : typeof value === 'string' ? (fromLatin1(value) as Uint8Array) : value;
-  const ofBytes = (...args: Value[]) => toBytes(body(...args.map(toText)));
+  const ofBytes = (...args: Value[]) => {
+    checkLength(lengthOf(args.filter((arg) => arg instanceof Uint8Array)));
+    return toBytes(body(...args.map(toText)));
+  };
   return [overload(signature, body), overload(signature.replaceAll('STRING', 'BYTES'), ofBytes)];
 }
 
