@@ -1,14 +1,12 @@
 /** What all converters ask of Connect's data: whether a value fits its schema, and what to say if it does not. */
 import { formatValue } from '../../base/format-value.ts';
-import { JsonNumber } from '../../base/json/tree.ts';
-import { Mismatch, within } from '../../schema/mismatch.ts';
+import { Mismatch } from '../../schema/mismatch.ts';
 import { Decimal, MAX_DIGITS } from '../../values/decimal.ts';
+import { mismatch, refuse } from '../../values/refusals.ts';
 import { DataError } from '../api/errors.ts';
 import { LOGICAL, type Schema, type SchemaType, type Struct, type Value } from '../api/record.ts';
 
 export type Kind = SchemaType | keyof typeof LOGICAL;
-
-export const DAY_MS = 86_400_000;
 
 /** Returns the logical type if the schema has one, and otherwise its type. */
 export function kindOf({ type, name }: Schema): Kind {
@@ -16,18 +14,6 @@ export function kindOf({ type, name }: Schema): Kind {
   if (type === 'int64' && name === LOGICAL.timestamp) return 'timestamp';
   if (type === 'int32' && name === LOGICAL.date) return 'date';
   return type === 'int32' && name === LOGICAL.time ? 'time' : type;
-}
-
-/** The message names the kind of the value and not the value, because a log must not hold a record's content. */
-export function mismatch(wanted: string, given: unknown): Mismatch {
-  if (given === null || given === undefined) return new Mismatch(`expected ${wanted}, got null. The schema is not optional`);
-  const isNumber = typeof given === 'number' || typeof given === 'bigint' || given instanceof JsonNumber;
-  const name = typeof given === 'object' ? (given.constructor?.name ?? 'Object') : typeof given;
-  return new Mismatch(`expected ${wanted}, got ${isNumber ? 'a number that does not fit' : `a value of the type ${name}`}`);
-}
-
-export function refuse(wanted: string, given: unknown): never {
-  throw mismatch(wanted, given);
 }
 
 /** Returns the error to throw to the task. */
@@ -56,17 +42,6 @@ export function ownOnly<Result>(name: string, convert: (value: Value) => Result)
   return (value) => convert(typeof value === 'function' || (value as unknown) === Object.prototype ? null : value);
 }
 
-/** Like `map`, but a mismatch gets the item's position. */
-export function mapItems<Item, Result>(items: Iterable<Item>, convert: (item: Item) => Result): Result[] {
-  const results: Result[] = [];
-  try {
-    for (const item of items) results.push(convert(item));
-  } catch (error) {
-    throw within(results.length, error);
-  }
-  return results;
-}
-
 /** It may be negative. */
 export function scaleOf({ parameters }: Schema): number {
   const text = parameters?.['scale'];
@@ -80,15 +55,4 @@ export function decimalBytes(value: Value, scale: number, size = 1): Uint8Array 
   const scaled = value.withScale(scale);
   if (scaled === undefined) throw new Mismatch(`the decimal has more digits than the scale ${scale} of its schema allows`);
   return scaled.toBytes(size);
-}
-
-export function decimalOfBytes(bytes: Uint8Array, scale: number): Decimal {
-  return Decimal.fromBytes(bytes, scale) ?? refuse(`a decimal of at most ${MAX_DIGITS} digits`, bytes);
-}
-
-/** Returns the instant that Java holds for a date, a time or a timestamp. */
-export function instantOf(kind: Kind, value: Value): Date {
-  const isCount = typeof value === 'number' && Number.isInteger(value);
-  const date = new Date(isCount ? value * (kind === 'date' ? DAY_MS : 1) : Number.NaN);
-  return Number.isNaN(date.getTime()) ? refuse(`a ${kind} within 270,000 years`, value) : date;
 }

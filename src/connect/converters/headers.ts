@@ -7,11 +7,12 @@ import { MAX_DEPTH } from '../../schema/types.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { tooDeep } from '../../values/errors.ts';
 import { utf8Of } from '../../values/primitives.ts';
+import { DAY_MS, instantOf } from '../../values/refusals.ts';
 import { BITS, isInteger } from '../../values/scalars.ts';
 import { int64Of } from '../../values/types.ts';
 import { defineConverter } from '../api/plugin.ts';
 import { type Data, LOGICAL, type Schema, type Struct, type Value } from '../api/record.ts';
-import { DAY_MS, dataError, fieldOf, instantOf, isStruct, kindOf } from './fit.ts';
+import { dataError, fieldOf, isStruct, kindOf } from './fit.ts';
 import { isTemporal, javaText } from './java-text.ts';
 import { COMMON_KEYS } from './keys.ts';
 

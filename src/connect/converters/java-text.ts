@@ -5,8 +5,9 @@ import { decimalText, doubleText, floatText } from '../../java/numbers.ts';
 import { MAX_DEPTH } from '../../schema/types.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { tooDeep } from '../../values/errors.ts';
+import { instantOf } from '../../values/refusals.ts';
 import type { Schema, Struct, Value } from '../api/record.ts';
-import { dataError, fieldOf, instantOf, kindOf } from './fit.ts';
+import { dataError, fieldOf, kindOf } from './fit.ts';
 
 /**
  * Returns what Java's `toString` gives: `Struct{a=1,b=x}` for a struct, `{a=1, b=x}` for a map or an object without a schema, `[1, 2]`

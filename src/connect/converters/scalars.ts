@@ -1,10 +1,11 @@
 /** Kafka's converters of one scalar: text, bytes, a number or a boolean. */
 import { type NumberFormatName, numberFormats } from '../../values/primitives.ts';
+import { refuse } from '../../values/refusals.ts';
 import { fromLatin1, toLatin1 } from '../../values/scalars.ts';
 import { DataError } from '../api/errors.ts';
 import { type ConverterDefinition, defineConverter } from '../api/plugin.ts';
 import type { Schema, SchemaType, Value } from '../api/record.ts';
-import { dataError, kindOf, refuse } from './fit.ts';
+import { dataError, kindOf } from './fit.ts';
 import { javaText } from './java-text.ts';
 import { jsonReader } from './json/read.ts';
 import { COMMON_KEYS } from './keys.ts';

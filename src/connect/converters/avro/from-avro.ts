@@ -5,11 +5,12 @@ import { type AvroType, type EnumType, isNamed, labelOf, type RecordType, type U
 import { Mismatch } from '../../../schema/mismatch.ts';
 import { AvroTypes } from '../../../values/avro/types.ts';
 import { defaultOf, MAX_STEPS } from '../../../values/json/read.ts';
+import { decimalOfBytes, mapItems, refuse } from '../../../values/refusals.ts';
 import { BITS, isInteger } from '../../../values/scalars.ts';
 import { structMapper } from '../../../values/structs.ts';
 import type { Struct as AvroStruct, Value as AvroValue, Variant } from '../../../values/types.ts';
 import type { Schema, Value } from '../../api/record.ts';
-import { decimalOfBytes, kindOf, mapItems, refuse, scaleOf } from '../fit.ts';
+import { kindOf, scaleOf } from '../fit.ts';
 import type { AvroConfig } from '../registry/keys.ts';
 import { Expansion, Indescribable, logicalSchema, PRECISION, withParameters } from '../registry/mapping.ts';
 import * as names from './names.ts';

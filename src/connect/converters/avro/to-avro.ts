@@ -1,10 +1,11 @@
 /** Turns one of Connect's schemas into an Avro schema, and its values into those of that schema without logical types. */
 import { JsonNumber } from '../../../base/json/tree.ts';
+import { mapItems, refuse } from '../../../values/refusals.ts';
 import { BITS, isInteger, toLatin1 } from '../../../values/scalars.ts';
 import { structMapper } from '../../../values/structs.ts';
 import { type Value as AvroValue, Variant } from '../../../values/types.ts';
 import type { Field, Schema, Value } from '../../api/record.ts';
-import { decimalBytes, fieldOf, isStruct, kindOf, mapItems, mapOf, ownOnly, refuse, scaleOf } from '../fit.ts';
+import { decimalBytes, fieldOf, isStruct, kindOf, mapOf, ownOnly, scaleOf } from '../fit.ts';
 import { numberText } from '../java-text.ts';
 import { identityOf } from '../json/schema.ts';
 import type { AvroConfig } from '../registry/keys.ts';

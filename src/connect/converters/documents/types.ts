@@ -1,4 +1,6 @@
 /** Connect's data in the model of values, for the formats that write text. The values of both are the same. */
+
+import { byIdentity } from '../../../base/cache.ts';
 import { isObject } from '../../../base/json/exact.ts';
 import { JsonNumber } from '../../../base/json/tree.ts';
 import { Mismatch } from '../../../schema/mismatch.ts';
@@ -6,7 +8,6 @@ import { PLAIN, parseText } from '../../../values/json/format.ts';
 import { fromJson } from '../../../values/json/read.ts';
 import { type Field, type Format, JSON_TYPE, lazyStruct, optional, required, STRING, type Type } from '../../../values/types.ts';
 import type { Schema, Value } from '../../api/record.ts';
-import { byIdentity } from '../cache.ts';
 import { dataError, kindOf, scaleOf } from '../fit.ts';
 import { parseSchema } from '../json/schema.ts';
 import { plainJson } from '../json/write.ts';

@@ -1,8 +1,9 @@
 /** Where Confluent's JSON differs from Kafka's: a union is its bare value, and a map's entry is an object with `key` and `value`. */
 import { isObject } from '../../../base/json/exact.ts';
 import { Mismatch } from '../../../schema/mismatch.ts';
+import { mapItems, refuse } from '../../../values/refusals.ts';
 import type { Field, Schema } from '../../api/record.ts';
-import { fieldOf, isStruct, mapItems, mapOf, refuse } from '../fit.ts';
+import { fieldOf, isStruct, mapOf } from '../fit.ts';
 import { jsonReader, type Read, type ReadStyle } from '../json/read.ts';
 import type { JsonWriter, Write } from '../json/write.ts';
 

@@ -1,4 +1,6 @@
 /** Kafka's JsonConverter. */
+
+import { BoundedCache, byIdentity } from '../../../base/cache.ts';
 import { exactNumber, isObject } from '../../../base/json/exact.ts';
 import { Mismatch } from '../../../schema/mismatch.ts';
 import { parseText } from '../../../values/json/format.ts';
@@ -7,7 +9,6 @@ import { DataError } from '../../api/errors.ts';
 import { type Converter, type ConverterContext, defineConverter } from '../../api/plugin.ts';
 import type { Data, Schema, Value } from '../../api/record.ts';
 import type { ConfigOf, Settings } from '../../api/settings.ts';
-import { BoundedCache, byIdentity } from '../cache.ts';
 import { dataError } from '../fit.ts';
 import { COMMON_KEYS, framingAdvice } from '../keys.ts';
 import { jsonReader, type Read, whyNotJson } from './read.ts';

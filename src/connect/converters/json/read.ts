@@ -4,11 +4,12 @@ import { messageOf } from '../../../base/errors.ts';
 import { isObject } from '../../../base/json/exact.ts';
 import { JsonNumber } from '../../../base/json/tree.ts';
 import { Decimal } from '../../../values/decimal.ts';
+import { decimalOfBytes, mapItems, refuse } from '../../../values/refusals.ts';
 import { BITS, isInteger } from '../../../values/scalars.ts';
 import { structMapper } from '../../../values/structs.ts';
 import { int64Of } from '../../../values/types.ts';
 import type { Schema, Value } from '../../api/record.ts';
-import { decimalOfBytes, kindOf, mapItems, ownOnly, refuse, scaleOf } from '../fit.ts';
+import { kindOf, ownOnly, scaleOf } from '../fit.ts';
 
 /** Takes JSON as `parseExact` returns it. Throws a `Mismatch`. */
 export type Read = (json: unknown) => Value;

@@ -1,16 +1,17 @@
 /** Writes Connect's data as JSON text: as Kafka's JsonConverter does, or in the natural form that sinks use. */
 import { toBase64 } from '../../../base/base64.ts';
+import { byIdentity } from '../../../base/cache.ts';
 import { JsonNumber } from '../../../base/json/tree.ts';
 import { decimalText, doubleText, floatText } from '../../../java/numbers.ts';
 import { MAX_DEPTH } from '../../../schema/types.ts';
 import { Decimal } from '../../../values/decimal.ts';
 import { tooDeep } from '../../../values/errors.ts';
+import { instantOf, mapItems, refuse } from '../../../values/refusals.ts';
 import { BITS, isInteger } from '../../../values/scalars.ts';
 import { structWriter } from '../../../values/structs.ts';
 import type { Struct as ModelStruct } from '../../../values/types.ts';
 import type { Schema, Value } from '../../api/record.ts';
-import { byIdentity } from '../cache.ts';
-import { dataError, decimalBytes, instantOf, isStruct, kindOf, mapItems, ownOnly, refuse, scaleOf } from '../fit.ts';
+import { dataError, decimalBytes, isStruct, kindOf, ownOnly, scaleOf } from '../fit.ts';
 
 export interface JsonStyle {
   /** Natural JSON spells numbers and strings as JavaScript does, has times as ISO 8601, and takes a null anywhere. */

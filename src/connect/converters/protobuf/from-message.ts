@@ -10,13 +10,14 @@ import {
 } from '@bufbuild/protobuf';
 import type { ReflectMessage } from '@bufbuild/protobuf/reflect';
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
+import { isWrapper, logicalMessageOf } from '../../../values/protobuf/confluent.ts';
+import { mapItems } from '../../../values/refusals.ts';
 import { structReader } from '../../../values/structs.ts';
 import { int64Of, type Value as ModelValue } from '../../../values/types.ts';
 import type { Field, Schema, SchemaType, Value } from '../../api/record.ts';
-import { mapItems } from '../fit.ts';
 import type { ProtobufConfig } from '../registry/keys.ts';
 import { Expansion, Indescribable, logicalSchema, PRECISION, withParameters } from '../registry/mapping.ts';
-import { ENUM, isWrapper, logicalMessageOf, TAG, TYPE, UNION } from './messages.ts';
+import { ENUM, TAG, TYPE, UNION } from './messages.ts';
 
 export interface Mapped<Given = unknown> {
   readonly schema: Schema;

@@ -2,6 +2,7 @@
 import { type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { reflect } from '@bufbuild/protobuf/reflect';
 import { concat } from '../../../base/bytes.ts';
+import { byIdentity } from '../../../base/cache.ts';
 import type { ProtobufCodec } from '../../../schema/protobuf/codec.ts';
 import { type ProtobufSchema, protobufFormat } from '../../../schema/protobuf/format.ts';
 import { checkWire } from '../../../schema/protobuf/wire-check.ts';
@@ -10,7 +11,6 @@ import { toJson } from '../../../values/json/write.ts';
 import { protobufConverter } from '../../../values/protobuf/converter.ts';
 import { DataError } from '../../api/errors.ts';
 import type { Data, Value } from '../../api/record.ts';
-import { byIdentity } from '../cache.ts';
 import type { ProtobufConfig } from '../registry/keys.ts';
 import { ifDescribable, type Mapping } from '../registry/mapping.ts';
 import { FromMessage } from './from-message.ts';

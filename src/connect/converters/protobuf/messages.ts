@@ -1,8 +1,5 @@
-/** Confluent's names, and the well-known messages that stand for Connect's logical types and for optional scalars. */
-import type { DescMessage } from '@bufbuild/protobuf';
-import { Decimal } from '../../../values/decimal.ts';
-import type { LOGICAL, Schema, SchemaType, Value } from '../../api/record.ts';
-import { DAY_MS, decimalOfBytes, instantOf, refuse } from '../fit.ts';
+/** Confluent's names, and the types of scalars. */
+import type { Schema, SchemaType } from '../../api/record.ts';
 
 const NAMESPACE = 'io.confluent.connect.protobuf';
 /** The name of a struct that stands for a oneof begins with this. */
@@ -16,91 +13,10 @@ export function isUnion({ type, name }: Schema): boolean {
   return type === 'struct' && name?.startsWith(UNION) === true;
 }
 
-/** By Protobuf's type, in the order of wrappers.proto. */
-export const WRAPPERS: ReadonlyMap<string, string> = new Map(
-  ['Double', 'Float', 'Int64', 'UInt64', 'Int32', 'UInt32', 'Bool', 'String', 'Bytes'].map((name) => [name.toLowerCase(), `${name}Value`]),
-);
-const WRAPPER_NAMES = new Set(Array.from(WRAPPERS.values(), (name) => `google.protobuf.${name}`));
-
-export function isWrapper({ typeName }: DescMessage): boolean {
-  return WRAPPER_NAMES.has(typeName);
-}
-
 const SCALARS: Readonly<Partial<Record<SchemaType, string>>> = { int8: 'int32', int16: 'int32', boolean: 'bool' };
 
 /** Returns Protobuf's type for a scalar. */
 export function scalarTypeOf({ type, parameters }: Schema): string {
   const kept = parameters?.[TYPE] ?? '';
   return type.startsWith('int') && /^(?:[su]?int|s?fixed)(?:32|64)$/.test(kept) ? kept : (SCALARS[type] ?? type);
-}
-
-type Members = Readonly<Record<string, unknown>>;
-
-interface LogicalMessage {
-  readonly kind: keyof typeof LOGICAL;
-  readonly typeName: string;
-  readonly file: string;
-  membersOf(value: Value): Members;
-  valueOf(members: Members): Value;
-}
-
-/** As in Confluent's, a time loses what is finer than a millisecond. */
-const millisOf = (nanos: unknown) => Math.floor(Number(nanos) / 1e6);
-
-export const LOGICAL_MESSAGES: readonly LogicalMessage[] = [
-  {
-    kind: 'decimal',
-    typeName: 'confluent.type.Decimal',
-    file: 'confluent/type/decimal.proto',
-    membersOf: (value) =>
-      value instanceof Decimal ? { value: value.toBytes(), precision: value.precision, scale: value.scale } : refuse('a decimal', value),
-    valueOf: ({ value, scale }) => decimalOfBytes(value as Uint8Array, scale as number),
-  },
-  {
-    kind: 'date',
-    typeName: 'google.type.Date',
-    file: 'google/type/date.proto',
-    membersOf(value) {
-      const date = instantOf('date', value);
-      return { year: date.getUTCFullYear(), month: date.getUTCMonth() + 1, day: date.getUTCDate() };
-    },
-    valueOf({ year, month, day }) {
-      const date = new Date(new Date(0).setUTCFullYear(Number(year), Number(month) - 1, Number(day)));
-      return date.getUTCMonth() + 1 === month && date.getUTCDate() === day ? date.getTime() / DAY_MS : refuse('a whole date', day);
-    },
-  },
-  {
-    kind: 'time',
-    typeName: 'google.type.TimeOfDay',
-    file: 'google/type/timeofday.proto',
-    membersOf(value) {
-      const ms = instantOf('time', value).getTime();
-      if (ms < 0 || ms > DAY_MS) refuse('a time of day', value);
-      return {
-        hours: Math.floor(ms / 3.6e6),
-        minutes: Math.floor(ms / 6e4) % 60,
-        seconds: Math.floor(ms / 1e3) % 60,
-        nanos: (ms % 1e3) * 1e6,
-      };
-    },
-    valueOf({ hours, minutes, seconds, nanos }) {
-      const ms = ((Number(hours) * 60 + Number(minutes)) * 60 + Number(seconds)) * 1e3 + millisOf(nanos);
-      return ms >= 0 && ms <= DAY_MS ? ms : refuse('a time of day', ms);
-    },
-  },
-  {
-    kind: 'timestamp',
-    typeName: 'google.protobuf.Timestamp',
-    file: 'google/protobuf/timestamp.proto',
-    membersOf(value) {
-      const ms = instantOf('timestamp', value).getTime();
-      const rest = ((ms % 1e3) + 1e3) % 1e3;
-      return { seconds: BigInt((ms - rest) / 1e3), nanos: rest * 1e6 };
-    },
-    valueOf: ({ seconds, nanos }) => instantOf('timestamp', Number(seconds) * 1e3 + millisOf(nanos)).getTime(),
-  },
-];
-
-export function logicalMessageOf(message: DescMessage | undefined): LogicalMessage | undefined {
-  return LOGICAL_MESSAGES.find(({ typeName }) => typeName === message?.typeName);
 }

@@ -2,12 +2,14 @@
 import { create, type DescEnum, type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf';
 import { isFieldError, type ReflectList, type ReflectMap, type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect';
 import { Mismatch, within } from '../../../schema/mismatch.ts';
+import { isWrapper, logicalMessageOf } from '../../../values/protobuf/confluent.ts';
+import { mapItems, mismatch, refuse } from '../../../values/refusals.ts';
 import { isInteger } from '../../../values/scalars.ts';
 import type { Field, Schema, Struct, Value } from '../../api/record.ts';
-import { fieldOf, isStruct, kindOf, mapItems, mapOf, mismatch, refuse } from '../fit.ts';
+import { fieldOf, isStruct, kindOf, mapOf } from '../fit.ts';
 import type { ProtobufConfig } from '../registry/keys.ts';
 import { entryFields, fallbackOf } from '../registry/mapping.ts';
-import { isUnion, isWrapper, logicalMessageOf } from './messages.ts';
+import { isUnion } from './messages.ts';
 import { protoName } from './to-proto.ts';
 
 /** The value is not null. */

@@ -1,12 +1,13 @@
 /** Turns one of Connect's schemas into a .proto file. Each message declares the types of its own fields. */
 import { quoted } from '../../../base/format-value.ts';
+import { LOGICAL_MESSAGES, WRAPPERS } from '../../../values/protobuf/confluent.ts';
 import { DataError } from '../../api/errors.ts';
 import type { Field, Schema } from '../../api/record.ts';
 import { kindOf } from '../fit.ts';
 import { identityOf } from '../json/schema.ts';
 import type { ProtobufConfig } from '../registry/keys.ts';
 import { entryFields, freeName, PRECISION, symbolsOf, validName } from '../registry/mapping.ts';
-import { ENUM, isUnion, LOGICAL_MESSAGES, scalarTypeOf, TAG, UNION, WRAPPERS } from './messages.ts';
+import { ENUM, isUnion, scalarTypeOf, TAG, UNION } from './messages.ts';
 
 /** A message that is being written. */
 interface Scope {

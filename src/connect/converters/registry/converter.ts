@@ -1,4 +1,6 @@
 /** What Confluent's converters share: subjects, registration, framing and caches. Only the first record of a schema waits. */
+
+import { BoundedCache, byIdentity } from '../../../base/cache.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { quoted } from '../../../base/format-value.ts';
 import type { RecordHeader, RegisteredSchema } from '../../../client/index.ts';
@@ -10,7 +12,6 @@ import { parseText } from '../../../values/json/format.ts';
 import { ConnectorError, DataError, isOutage } from '../../api/errors.ts';
 import type { Converter, ConverterContext } from '../../api/plugin.ts';
 import type { Data, Schema, Value } from '../../api/record.ts';
-import { BoundedCache, byIdentity } from '../cache.ts';
 import { dataError } from '../fit.ts';
 import { identityOf } from '../json/schema.ts';
 import { plainJson } from '../json/write.ts';
