@@ -13,6 +13,8 @@ export interface FormatChoice {
   readonly schemaId?: number | undefined;
   readonly schemaFullName?: string | undefined;
   readonly nullableRepresentation?: 'OPTIONAL' | 'WRAPPER' | undefined;
+  /** JSON only: the document is the `payload` of Connect's envelope. No option of WITH sets it. Default: false. */
+  readonly hasEnvelope?: boolean | undefined;
 }
 
 /** It is plain JSON, and the catalog and plans store it. */
@@ -43,7 +45,7 @@ export interface Reader {
 }
 
 /**
- * Takes one value for each column. A string stands for its UTF-8. A bare null gives null.
+ * Takes one value for each column. A string stands for its UTF-8. A bare null gives null, but an empty line as a DELIMITED value.
  * @throws RowError
  */
 export type Writer = (values: readonly Value[]) => Uint8Array | string | null;

@@ -1,0 +1,127 @@
+/** A schema as SQL sees it: a type with the schema's own names, and the bytes of its values. */
+import { FlotillaError } from '../../base/errors.ts';
+import type { JsonNode } from '../../base/json/tree.ts';
+import { MAX_DEPTH, type ParsedSchema, type SchemaSource } from '../../schema/types.ts';
+import { MAX_DIGITS } from '../../values/decimal.ts';
+import { type Column, type DecimalType, decimalOf, type SqlType, type Value } from '../types.ts';
+import type { Layout } from './layout.ts';
+
+/** What a schema says beyond SQL's type. A part that SQL has no type for has the kind NULL. */
+export type StoredType = SqlType & {
+  /**
+   *   float             a DOUBLE of 32 bits
+   *   micros, nanos     a BIGINT that counts time in this unit
+   *   union             a STRUCT with one field for each branch, of which one is set
+   *   oneof             the same, for fields that Protobuf keeps in the enclosing message
+   *   entries           a MAP that JSON holds as a list of keys and values
+   *   base64            a DECIMAL that JSON holds as its unscaled bytes
+   *   json              a NULL whose values are any JSON
+   */
+  readonly form?: 'float' | 'micros' | 'nanos' | 'union' | 'oneof' | 'entries' | 'base64' | 'json';
+  /** Whether null is not allowed, and no default stands in for it. Default: false. */
+  readonly isRequired?: boolean;
+  /** What JSON Schema puts in place of a null that it does not allow. Default: nothing. */
+  readonly default?: JsonNode | undefined;
+};
+
+/** A body is what follows the schema's id. `read` and `write` throw a `Mismatch` or a FlotillaError. */
+export interface Codec {
+  readonly type: StoredType;
+  /** The full name of the record or the message. */
+  readonly name: string | undefined;
+  /** Whether a type holds itself. That place has the kind NULL. */
+  readonly isRecursive: boolean;
+  /** Whether the body is JSON that means the same without the schema. Default: false. */
+  readonly isPlainJson?: boolean;
+  read(body: Uint8Array): Value;
+  write(value: Value): Uint8Array;
+}
+
+/** Only Protobuf has several codecs in one schema. Both methods throw a FlotillaError. */
+export interface Codecs {
+  /** Default: the first. */
+  named(fullName: string | undefined): Codec;
+  of(body: Uint8Array): Codec;
+}
+
+/** What a format with schemas provides. */
+export interface Dialect {
+  /** Returns the text of the schema that ksqlDB registers for the columns. */
+  describe(layout: Layout): string;
+  codecsOf(parsed: ParsedSchema, source: SchemaSource): Codecs;
+}
+
+export type Convert = (value: Value) => Value;
+
+export const same = <Given>(value: Given) => value;
+
+export function orNull<Given, Result>(convert: (value: Given) => Result): (value: Given | null) => Result | null {
+  return convert === same ? (same as never) : (value) => (value === null ? null : convert(value));
+}
+
+export function soleCodec(codec: Codec): Codecs {
+  return { named: () => codec, of: () => codec };
+}
+
+/** Whether SQL has a type for it. A struct always has one, without the fields that have none. */
+export function isSupported(type: SqlType): boolean {
+  if (type.kind === 'ARRAY') return isSupported(type.element);
+  if (type.kind !== 'MAP') return type.kind !== 'NULL';
+  return ['STRING', 'INTEGER', 'BIGINT', 'BOOLEAN'].includes(type.key.kind) && isSupported(type.value);
+}
+
+/** Returns a function that finds a column's field: the one with its name, or else the first whose name in upper case is its name. */
+export function fieldFinder(fields: readonly Column[]): (name: string) => Column | undefined {
+  const folded = fields.map((field) => [field.name.toUpperCase(), field] as const).reverse();
+  const byName = new Map([...folded, ...fields.map((field) => [field.name, field] as const)]);
+  return (name) => byName.get(name);
+}
+
+/** Connect's precision for a decimal that states none. */
+const DEFAULT_PRECISION = 64;
+
+/** Takes numbers or their texts. Returns undefined if SQL has no such decimal. */
+export function storedDecimal(precision: unknown, scale: unknown): DecimalType | undefined {
+  const [digits, after] = [Number(precision ?? DEFAULT_PRECISION), Number(scale ?? 0)];
+  const isValid =
+    Number.isInteger(digits) && Number.isInteger(after) && digits > 0 && digits <= MAX_DIGITS && after >= 0 && after <= digits;
+  return isValid ? decimalOf(digits, after) : undefined;
+}
+
+/** Connect's names of the logical types. */
+export const CONNECT_NAMES: Readonly<Partial<Record<SqlType['kind'], string>>> = {
+  DECIMAL: 'org.apache.kafka.connect.data.Decimal',
+  DATE: 'org.apache.kafka.connect.data.Date',
+  TIME: 'org.apache.kafka.connect.data.Time',
+  TIMESTAMP: 'org.apache.kafka.connect.data.Timestamp',
+};
+
+/** The annotations by which Confluent's converters know a logical type. */
+export function connectAnnotations(type: SqlType): object {
+  const parameters = type.kind === 'DECIMAL' ? { scale: `${type.scale}`, 'connect.decimal.precision': `${type.precision}` } : undefined;
+  return { 'connect.version': 1, 'connect.parameters': parameters };
+}
+
+/** A named type is written out wherever it is used, so a short schema can have any number of parts. */
+const MAX_PARTS = 100_000;
+
+/** Bounds the walk through a schema. */
+export class Walk {
+  isRecursive = false;
+  readonly #enclosing = new Set<unknown>();
+  #parts = 0;
+
+  /** Returns undefined for a part that holds itself. @throws INVALID_SCHEMA */
+  enter<Result>(part: unknown, visit: () => Result): Result | undefined {
+    if (this.#enclosing.has(part)) {
+      this.isRecursive = true;
+      return undefined;
+    }
+    if (this.#enclosing.size >= 3 * MAX_DEPTH || ++this.#parts > MAX_PARTS)
+      throw new FlotillaError('INVALID_SCHEMA', `Written out, the schema is nested too deeply or has more than ${MAX_PARTS} parts.`);
+    this.#enclosing.add(part);
+    const result = visit();
+    this.#enclosing.delete(part);
+    return result;
+  }
+}

@@ -1,0 +1,47 @@
+/** The format DELIMITED: one line of CSV. */
+import { many } from '../../base/format-value.ts';
+import { within } from '../../schema/mismatch.ts';
+import { quotedCell, RowSplitter } from '../../values/csv/rows.ts';
+import { RowError } from '../errors.ts';
+import type { Layout, Reader, Writer } from './layout.ts';
+import { lenientText, scalarParser, scalarPrinter } from './scalars.ts';
+
+export function delimitedReader({ columns, format: { delimiter = ',' } }: Layout): Reader['read'] {
+  const fields = columns.map(({ name, type }, index) => ({ name, index, parse: scalarParser(type) }));
+  return (bytes, row, at) => {
+    const cells = new RowSplitter().take(lenientText(bytes.at(-1) === 0x0a ? bytes.subarray(0, -1) : bytes), delimiter, 'The line');
+    if (cells === undefined) throw new RowError('The line has a quote that is not closed.');
+    if (cells.length !== fields.length) throw new RowError(`The line has ${many(cells.length, 'field')}, and not ${fields.length}.`);
+    for (const { name, index, parse } of fields) {
+      const cell = cells[index];
+      try {
+        row[at + index] = cell ? parse(cell) : null;
+      } catch (error) {
+        throw within(name, error);
+      }
+    }
+    return true;
+  };
+}
+
+export function delimitedWriter({ part, columns, format: { delimiter = ',' } }: Layout): Writer {
+  const fields = columns.map(({ type }, index) => ({ index, print: scalarPrinter(type) }));
+  const isBareKey = part === 'key' && columns.length === 1;
+  return (values) => {
+    if (isBareKey && values[0] === null) return null;
+    let line = '';
+    for (const { index, print } of fields) {
+      if (index > 0) line += delimiter;
+      const value = values[index] ?? null;
+      if (value === null) continue;
+      const text = print(value);
+      line += needsQuotes(text, index === 0, delimiter) ? quotedCell(text) : text;
+    }
+    return line;
+  };
+}
+
+/** ksqlDB quotes more than CSV needs: a first field that begins with no letter or digit, and a field that could pass for a comment. */
+function needsQuotes(text: string, isFirst: boolean, delimiter: string): boolean {
+  return (isFirst && !/^[0-9A-Za-z]/.test(text)) || /^[\0-#]|["\r\n]|[\0- ]$/.test(text) || text.includes(delimiter);
+}

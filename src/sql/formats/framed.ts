@@ -1,0 +1,169 @@
+/** Reads and writes records that begin with their schema's id. */
+import { BoundedCache, byIdentity } from '../../base/cache.ts';
+import { quoted } from '../../base/format-value.ts';
+import { frame, subjectOf, unframe } from '../../schema/framing.ts';
+import { Mismatch } from '../../schema/mismatch.ts';
+import { RowError, SqlError } from '../errors.ts';
+import { type Codec, isSupported } from './codec.ts';
+import { jsonReader } from './json.ts';
+import type { Layout, Reader, Registry, Writer } from './layout.ts';
+import { guardedReader } from './row-errors.ts';
+import { rowReader, rowWriter } from './rows.ts';
+import {
+  chosenCodec,
+  chosenSchema,
+  FORMAT_OF,
+  hasCode,
+  type Identified,
+  latestId,
+  ownSchema,
+  refusing,
+  type Schema,
+  schemaById,
+  schemaText,
+} from './schemas.ts';
+
+/** An id that the registry does not know is asked for again after this many records. */
+const RECORDS_PER_MISS = 100;
+
+interface Loaded {
+  readonly read: Reader['read'];
+  /** How many more records it is good for. */
+  uses: number;
+}
+
+export function framedReader(layout: Layout, registry: Registry, needed: ReadonlySet<number> | undefined): Reader {
+  const cache = new BoundedCache<number | string, Loaded>();
+  const readerOf = byIdentity((codec: Codec) => (codec.isPlainJson ? jsonReader(layout, needed) : rowReader(layout, codec)));
+  const failing = (reason: string, uses: number): Loaded => ({
+    uses,
+    read() {
+      throw new RowError(reason);
+    },
+  });
+  const loaded = (id: number | string, schema: Schema | undefined): Loaded => {
+    if (schema === undefined) return failing(`The registry has no schema with the id ${id}.`, RECORDS_PER_MISS);
+    const format = FORMAT_OF[schema.spec.type];
+    if (format !== layout.format.name) return failing(`The format of the schema ${id} is ${format}, not ${layout.format.name}.`, Infinity);
+    return { uses: Infinity, read: (body, row, at) => readerOf(schema.codecs.of(body))(body, row, at) };
+  };
+  const fetch = async (id: number | string, signal: AbortSignal) => {
+    try {
+      const schema = await schemaById(id, layout, registry, signal);
+      cache.set(id, loaded(id, schema), schema?.spec.schema.length ?? 0);
+    } catch (error) {
+      if (!hasCode(error, 'INVALID_SCHEMA')) throw error;
+      cache.set(id, failing(`SQL cannot use the schema ${id}. ${error.message}`, Infinity), 0);
+    }
+  };
+  return {
+    load(bytes, signal) {
+      const id = idOf(bytes);
+      return id === undefined || (cache.get(id)?.uses ?? 0) > 0 ? undefined : fetch(id, signal);
+    },
+    read: guardedReader((bytes, row, at) => {
+      const id = idOf(bytes);
+      if (id === undefined) throw new RowError(`The ${layout.part} does not begin with a schema's id, as ${layout.format.name} does.`);
+      const entry = cache.get(id);
+      if (entry === undefined) throw new Error(`The schema ${id} is not loaded.`);
+      entry.uses--;
+      return entry.read(bodyOf(bytes), row, at);
+    }),
+  };
+}
+
+/** Returns the id or the GUID that the bytes begin with. Unlike `unframe`, it allocates nothing for an id. */
+export function idOf(bytes: Uint8Array): number | string | undefined {
+  if (bytes[0] === 0 && bytes.length >= 5)
+    return ((bytes[1] ?? 0) << 24) | ((bytes[2] ?? 0) << 16) | ((bytes[3] ?? 0) << 8) | (bytes[4] ?? 0);
+  const name = unframe(bytes)?.name;
+  return name !== undefined && 'guid' in name ? name.guid : undefined;
+}
+
+/** The bytes begin with an id or a GUID. */
+export function bodyOf(bytes: Uint8Array): Uint8Array {
+  return bytes.subarray(bytes[0] === 0 ? 5 : 17);
+}
+
+export async function framedWriter(layout: Layout, registry: Registry, signal: AbortSignal): Promise<Writer> {
+  if (layout.format.schemaId !== undefined) {
+    const schema = (await chosenSchema(layout, registry, signal)) as Identified;
+    const write = await foreignWriter(layout, schema);
+    await register(layout, schema, registry, signal);
+    return write;
+  }
+  const own = await ownSchema(layout);
+  try {
+    return framing(await register(layout, own, registry, signal), rowWriter(layout, own.codecs.named(undefined)));
+  } catch (refusal) {
+    if (!(refusal instanceof SqlError)) throw refusal;
+    // Another program has made the subject, with its own names for the record and the fields.
+    try {
+      const latest = await chosenSchema(layout, registry, signal);
+      if (latest !== undefined) return await foreignWriter(layout, latest);
+    } catch (error) {
+      if (!(error instanceof SqlError)) throw error;
+    }
+    throw refusal;
+  }
+}
+
+export async function declareSubject(layout: Layout, registry: Registry, signal: AbortSignal): Promise<void> {
+  if ((await latestId(layout, registry, signal)) !== undefined) return;
+  const named = layout.format.schemaId === undefined ? undefined : await chosenSchema(layout, registry, signal);
+  await register(layout, named ?? (await ownSchema(layout)), registry, signal);
+}
+
+/** PROTOBUF_NOSR is the message of PROTOBUF, without the id and the one byte that says "the first message". */
+export async function unframedCodec(layout: Layout): Promise<Codec> {
+  const codec = (await ownSchema(layout)).codecs.named(undefined);
+  const read = (bytes: Uint8Array) => {
+    const body = new Uint8Array(1 + bytes.length);
+    body.set(bytes, 1);
+    return codec.read(body);
+  };
+  return { ...codec, read, write: (value) => codec.write(value).subarray(1) };
+}
+
+function register({ topic, part }: Layout, { spec }: Schema, registry: Registry, signal: AbortSignal): Promise<number> {
+  const subject = subjectOf(topic, part);
+  const work = async () => (await registry.register(subject, spec, { signal })).id;
+  return refusing(`The subject ${quoted(subject)} refuses the schema of the ${part} columns.`, work);
+}
+
+/** Writes with a schema that was not made of these columns. @throws SqlError if they do not fit it */
+async function foreignWriter(layout: Layout, schema: Identified): Promise<Writer> {
+  const codec = await chosenCodec(layout, schema);
+  // Only a JSON Schema has rules that the codec does not know, such as limits.
+  const rules = schema.spec.type === 'JSON' && (await refusing(`SQL cannot use ${schemaText(layout)}.`, async () => schema.parsed.codec()));
+  const write = (value: Parameters<Codec['write']>[0]) => {
+    const body = codec.write(value);
+    const mismatch = rules ? rules.mismatch(body) : undefined;
+    if (mismatch !== undefined) throw new RowError(`The ${layout.part} does not fit its JSON Schema: ${mismatch}`);
+    return body;
+  };
+  // An inferred key has its schema's id, and names in upper case.
+  const isExact = layout.format.schemaId !== undefined && layout.part === 'value';
+  try {
+    const writer = rowWriter(layout, { ...codec, write }, isExact);
+    if (layout.format.schemaId !== undefined) checkOrder(layout, codec);
+    return framing(schema.id, writer);
+  } catch (error) {
+    if (!(error instanceof Mismatch)) throw error;
+    throw new SqlError(`The ${layout.part} columns do not fit ${schemaText(layout)}. ${error.message}`);
+  }
+}
+
+function checkOrder({ columns, isWrapped }: Layout, { type }: Codec): void {
+  if (!isWrapped || type.kind !== 'STRUCT') return;
+  const names = type.fields.filter((field) => isSupported(field.type)).map(({ name }) => name);
+  const at = columns.findIndex(({ name }, index) => name.toUpperCase() !== names[index]?.toUpperCase());
+  if (at >= 0) throw new Mismatch(`the columns must be in the schema's order, where ${quoted(names[at] ?? '')} is number ${at + 1}`);
+}
+
+function framing(id: number, write: ReturnType<typeof rowWriter>): Writer {
+  return (values) => {
+    const body = write(values);
+    return body && frame(id, body);
+  };
+}

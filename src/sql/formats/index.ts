@@ -1,0 +1,55 @@
+/** SQL's formats: what each can hold, and the readers and writers of keys and values. */
+import { throwIfAborted } from '../../base/abort.ts';
+import { checkLayout, traitsOf } from './check.ts';
+import { delimitedReader, delimitedWriter } from './delimited.ts';
+import { declareSubject, framedReader, framedWriter, unframedCodec } from './framed.ts';
+import { jsonReader, jsonWriter } from './json.ts';
+import { kafkaReader, kafkaWriter } from './kafka.ts';
+import type { Layout, Reader, Registry, Writer } from './layout.ts';
+import { guardedReader, guardedWriter } from './row-errors.ts';
+import { rowReader, rowWriter } from './rows.ts';
+
+export { checkLayout, type Traits, traitsOf } from './check.ts';
+export { type Inferred, inferColumns } from './infer-columns.ts';
+export { inferTopic, type Sample } from './infer-topic.ts';
+
+/**
+ * Without columns, the reader reads nothing and returns true.
+ * @param needed the positions of the columns that are used. The others may stay null, but the same records fail. Default: all.
+ */
+export async function openReader(layout: Layout, registry: Registry, signal: AbortSignal, needed?: ReadonlySet<number>): Promise<Reader> {
+  checkLayout(layout);
+  throwIfAborted(signal);
+  if (layout.columns.length === 0) return { load: undefined, read: () => true };
+  if (traitsOf(layout.format.name).usesRegistry) return framedReader(layout, registry, needed);
+  return { load: undefined, read: guardedReader(await plainReader(layout, needed)) };
+}
+
+/**
+ * Registers the columns' schema, or the one that `schemaId` names. If the subject refuses the columns' schema but its latest one can hold
+ * them, it writes with that one. Without columns, the writer gives null.
+ * @throws SqlError
+ */
+export async function openWriter(layout: Layout, registry: Registry, signal: AbortSignal): Promise<Writer> {
+  checkLayout(layout);
+  if (layout.columns.length === 0) return () => null;
+  return guardedWriter(await (traitsOf(layout.format.name).usesRegistry ? framedWriter(layout, registry, signal) : plainWriter(layout)));
+}
+
+/** Registers the schema of a declared stream or table, if its subject has none. @throws SqlError */
+export async function declareSchema(layout: Layout, registry: Registry, signal: AbortSignal): Promise<void> {
+  checkLayout(layout);
+  if (layout.columns.length > 0 && traitsOf(layout.format.name).usesRegistry) await declareSubject(layout, registry, signal);
+}
+
+async function plainReader(layout: Layout, needed: ReadonlySet<number> | undefined): Promise<Reader['read']> {
+  const { name } = layout.format;
+  if (name === 'PROTOBUF_NOSR') return rowReader(layout, await unframedCodec(layout));
+  return name === 'JSON' ? jsonReader(layout, needed) : name === 'KAFKA' ? kafkaReader(layout) : delimitedReader(layout);
+}
+
+async function plainWriter(layout: Layout): Promise<Writer> {
+  const { name } = layout.format;
+  if (name === 'PROTOBUF_NOSR') return rowWriter(layout, await unframedCodec(layout));
+  return name === 'JSON' ? jsonWriter(layout) : name === 'KAFKA' ? kafkaWriter(layout) : delimitedWriter(layout);
+}

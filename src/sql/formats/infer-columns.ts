@@ -1,0 +1,64 @@
+/** Takes the columns of a key or a value from its registered schema. */
+import { SqlError } from '../errors.ts';
+import { arrayOf, type Column, decimalOf, mapOf, type SqlType, STRING, structOf } from '../types.ts';
+import { checkOptions, traitsOf } from './check.ts';
+import { isSupported } from './codec.ts';
+import type { Layout, Registry } from './layout.ts';
+import { chosenCodec, chosenSchema, schemaText } from './schemas.ts';
+
+export type Inferred = Pick<Layout, 'columns' | 'isWrapped' | 'format'>;
+
+export const BARE_NAMES = { key: 'ROWKEY', value: 'ROWVAL' } as const;
+
+/**
+ * Uses the schema that `schemaId` names, or else the subject's latest. Returns undefined if the subject has none, or the format has no
+ * registry. A field that SQL has no type for is left out. An inferred key's format names its schema, so that inserted keys get the same
+ * bytes as those in the topic.
+ * @param wantsBare whether the whole schema is one column, if the format allows that
+ * @throws SqlError
+ */
+export async function inferColumns(
+  layout: Omit<Layout, 'columns' | 'isWrapped'>,
+  wantsBare: boolean,
+  registry: Registry,
+  signal: AbortSignal,
+): Promise<Inferred | undefined> {
+  checkOptions(layout);
+  const { part, format: given } = layout;
+  const { usesRegistry, canUnwrap } = traitsOf(given.name);
+  const schema = usesRegistry ? await chosenSchema(layout, registry, signal) : undefined;
+  if (schema === undefined) return undefined;
+  const codec = await chosenCodec(layout, schema);
+  const refusal = (reason: string) => new SqlError(`The ${part} columns cannot be taken from ${schemaText(layout)}, because ${reason}.`);
+  if (codec.isRecursive) throw refusal('one of its types holds itself. Declare the columns that you need');
+  const type = isSupported(codec.type) ? inferredType(codec.type, given.schemaId !== undefined) : undefined;
+  const format = part === 'key' ? { ...given, schemaId: schema.id, schemaFullName: given.schemaFullName ?? codec.name } : given;
+  if (type !== undefined && wantsBare && canUnwrap) return { columns: [{ name: BARE_NAMES[part], type }], isWrapped: false, format };
+  if (type !== undefined && type.kind !== 'STRUCT') throw refusal('it is no record. Set WRAP_SINGLE_VALUE=false to read it as one column');
+  if (type === undefined || type.fields.length === 0) throw refusal('it has nothing that SQL has a type for. Declare the columns');
+  return { columns: type.fields, isWrapped: true, format };
+}
+
+/** Returns the plain type for a supported one that a schema stores. */
+export function inferredType(stored: SqlType, keepsCase: boolean): SqlType {
+  switch (stored.kind) {
+    case 'DECIMAL':
+      return decimalOf(stored.precision, stored.scale);
+    case 'ARRAY':
+      return arrayOf(inferredType(stored.element, keepsCase));
+    case 'MAP':
+      return mapOf(STRING, inferredType(stored.value, keepsCase));
+    case 'STRUCT': {
+      const fields = stored.fields.flatMap(({ name, type }) => (isSupported(type) ? { name, type: inferredType(type, keepsCase) } : []));
+      return structOf(keepsCase ? fields : inUpperCase(fields));
+    }
+    default:
+      return { kind: stored.kind };
+  }
+}
+
+/** Names that would then be the same keep their case. */
+export function inUpperCase(fields: readonly Column[]): Column[] {
+  const groups = Map.groupBy(fields, ({ name }) => name.toUpperCase());
+  return fields.map(({ name, type }) => ({ name: groups.get(name.toUpperCase())?.length === 1 ? name.toUpperCase() : name, type }));
+}

@@ -1,0 +1,53 @@
+/** Unions and lists of entries in JSON. A union is its bare value there, and a struct with one field for each branch in SQL. */
+import { type JsonNode, JsonNumber, printJson } from '../../base/json/tree.ts';
+import { parseInteger } from '../../java/numbers.ts';
+import type { Struct, StructType, Value } from '../types.ts';
+import type { StoredType } from './codec.ts';
+import { type JsonReader, type JsonWriter, jsonWriterOf, type WriteStyle } from './json-text.ts';
+import { unfit } from './row-errors.ts';
+import { inRange, isWhole } from './scalars.ts';
+
+/** The value goes to the first of the branches that fit it best. `usual` reads the struct. */
+export function untaggedReader(union: StructType, usual: JsonReader): JsonReader {
+  return (json) => {
+    let [best, chosen] = [0, ''];
+    for (const { name, type } of union.fields) {
+      const fit = fitOf(type, json);
+      if (fit > best) [best, chosen] = [fit, name];
+    }
+    return best === 0 ? unfit(union, json) : usual(new Map([[chosen, json]]));
+  };
+}
+
+/** Returns 0 if the JSON is not of this type, and otherwise more for a closer fit. */
+function fitOf(type: StoredType, json: JsonNode): number {
+  const { kind, form } = type;
+  if (kind === 'NULL') return form === 'json' ? 0.5 : 0;
+  if (type.kind === 'STRUCT' && form === 'union') return type.fields.reduce((best, field) => Math.max(best, fitOf(field.type, json)), 0);
+  if (typeof json === 'boolean') return Number(kind === 'BOOLEAN');
+  if (typeof json === 'string') return kind === 'STRING' ? 2 : Number(kind === 'BYTES' || kind === 'DECIMAL');
+  if (Array.isArray(json)) return Number(kind === 'ARRAY' || form === 'entries');
+  if (json instanceof JsonNumber) {
+    if (!isWhole(type)) return Number(kind === 'DOUBLE' || kind === 'DECIMAL');
+    return inRange(type, parseInteger(json.text, 64)) === undefined ? 0 : 2;
+  }
+  if (type.kind !== 'STRUCT') return kind === 'MAP' ? 1.5 : 0;
+  return 1 + type.fields.filter(({ name }) => json?.has(name)).length;
+}
+
+export function untaggedWriter({ fields }: StructType, style: WriteStyle): JsonWriter {
+  const branches = fields.map(({ name, type }) => ({ name, write: jsonWriterOf(type, style) }));
+  return (union) => {
+    const branch = branches.find(({ name }) => (union as Struct)[name] !== null);
+    return branch === undefined ? 'null' : branch.write((union as Struct)[branch.name] as Value);
+  };
+}
+
+/** The reader also takes a map as a list of objects with `key` and `value`. */
+export function entriesReader(usual: JsonReader): JsonReader {
+  const nameOf = (key: JsonNode = null) => (typeof key === 'string' ? key : printJson(key));
+  return (json) => {
+    if (!Array.isArray(json) || !json.every((entry) => entry instanceof Map)) return usual(json);
+    return usual(new Map(json.map((entry) => [nameOf(entry.get('key')), entry.get('value') ?? null])));
+  };
+}

@@ -1,0 +1,194 @@
+/** Reads the tokens of JSON from its UTF-8. It gives up on anything that is not valid, and leaves the reason to the tree's parser. */
+import { lenientText } from './scalars.ts';
+
+export const QUOTE = 0x22;
+export const COMMA = 0x2c;
+export const COLON = 0x3a;
+export const OPEN_ARRAY = 0x5b;
+export const CLOSE_ARRAY = 0x5d;
+export const OPEN_OBJECT = 0x7b;
+export const CLOSE_OBJECT = 0x7d;
+const PLUS = 0x2b;
+const MINUS = 0x2d;
+const POINT = 0x2e;
+const ZERO = 0x30;
+const BACKSLASH = 0x5c;
+const END = -1;
+
+/** It is thrown for a record that the scanner leaves to the tree's parser. */
+export const GIVE_UP = Symbol('give up');
+
+const MAX_SKIPPED_DEPTH = 100;
+/** A double holds any whole number of this many digits, so one division gives the nearest double. */
+const EXACT_DIGITS = 15;
+const POWERS = Array.from({ length: EXACT_DIGITS + 1 }, (_, power) => Number(`1e${power}`));
+/** Up to this length, copying ASCII by hand is faster than a call to the decoder. */
+const SHORT_STRING = 48;
+const codes = Array.from({ length: SHORT_STRING + 1 }, (_, length) => Array.from({ length }, () => 0));
+/** 1 for each byte that stands for itself in a string. */
+const IS_PLAIN = Uint8Array.from({ length: 256 }, (_, byte) => Number(byte >= 0x20 && byte !== QUOTE && byte !== BACKSLASH));
+
+export const NO_BYTES: Uint8Array = new Uint8Array(0);
+
+export class JsonInput {
+  bytes = NO_BYTES;
+  at = 0;
+  /** Whether the last number was written as a whole one of at most 15 digits. */
+  isShortWhole = false;
+
+  /** Skips white space, and returns the next byte or -1. */
+  peek(): number {
+    const { bytes } = this;
+    for (let { at } = this; at < bytes.length; this.at = ++at) {
+      const byte = bytes[at] as number;
+      if (byte > 0x20 || (byte !== 0x20 && byte !== 0x0a && byte !== 0x0d && byte !== 0x09)) return byte;
+    }
+    return END;
+  }
+
+  expect(byte: number): void {
+    if (this.peek() !== byte) throw GIVE_UP;
+    this.at++;
+  }
+
+  end(): void {
+    if (this.peek() !== END) throw GIVE_UP;
+  }
+
+  /** Takes the bracket that opens an array or an object. Returns whether an item follows. */
+  open(close: number): boolean {
+    this.at++;
+    if (this.peek() !== close) return true;
+    this.at++;
+    return false;
+  }
+
+  /** Takes what follows an item. Returns whether another one follows. */
+  next(close: number): boolean {
+    const byte = this.peek();
+    this.at++;
+    if (byte !== COMMA && byte !== close) throw GIVE_UP;
+    return byte === COMMA;
+  }
+
+  /** Takes these bytes if they come next. */
+  take(expected: Uint8Array): boolean {
+    const { bytes, at } = this;
+    const { length } = expected;
+    if (at + length > bytes.length) return false;
+    for (let index = 0; index < length; index++) if (bytes[at + index] !== expected[index]) return false;
+    this.at = at + length;
+    return true;
+  }
+
+  /** Takes `true`, `false` or `null`. */
+  word(text: string): void {
+    for (let index = 0; index < text.length; index++) if (this.bytes[this.at++] !== text.charCodeAt(index)) throw GIVE_UP;
+  }
+
+  string(): string {
+    this.peek();
+    const start = this.at;
+    return this.skipString() ? JSON.parse(this.text(start, this.at)) : this.text(start + 1, this.at - 1);
+  }
+
+  /** Returns whether the string has an escape. */
+  skipString(): boolean {
+    this.expect(QUOTE);
+    const { bytes } = this;
+    const { length } = bytes;
+    let hasEscape = false;
+    for (let { at } = this; ; hasEscape = true) {
+      while (at < length && IS_PLAIN[bytes[at] as number] === 1) at++;
+      if (bytes[at] === QUOTE) {
+        this.at = at + 1;
+        return hasEscape;
+      }
+      if (bytes[at] !== BACKSLASH) throw GIVE_UP;
+      const sign = String.fromCharCode(bytes[at + 1] ?? 0);
+      const isValid = sign === 'u' ? /^[\da-fA-F]{4}$/.test(this.text(at + 2, Math.min(at + 6, length))) : '"\\/bfnrt'.includes(sign);
+      if (!isValid) throw GIVE_UP;
+      at += 2;
+    }
+  }
+
+  /** Returns NaN if the number has an exponent or more than 15 digits. */
+  number(): number {
+    const { bytes } = this;
+    const isNegative = bytes[this.at] === MINUS;
+    if (isNegative) this.at++;
+    const start = this.at;
+    let value = this.#digits(0);
+    const whole = this.at - start;
+    if (whole > 1 && bytes[start] === ZERO) throw GIVE_UP;
+    let scale = 0;
+    if (this.#byte() === POINT) {
+      this.at++;
+      value = this.#digits(value);
+      scale = this.at - start - whole - 1;
+    }
+    const hasExponent = (this.#byte() | 0x20) === 0x65;
+    if (hasExponent) {
+      this.at++;
+      if (this.#byte() === PLUS || this.#byte() === MINUS) this.at++;
+      this.#digits(0);
+    }
+    const isExact = !hasExponent && whole + scale <= EXACT_DIGITS;
+    this.isShortWhole = isExact && scale === 0;
+    if (!isExact) return Number.NaN;
+    if (scale > 0) value /= POWERS[scale] as number;
+    return isNegative ? -value : value;
+  }
+
+  /** Checks any value, and builds nothing. */
+  skip(depth: number): void {
+    const first = this.peek();
+    if (first === QUOTE) this.skipString();
+    else if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
+      if (depth === MAX_SKIPPED_DEPTH) throw GIVE_UP;
+      const close = first === OPEN_OBJECT ? CLOSE_OBJECT : CLOSE_ARRAY;
+      for (let hasMore = this.open(close); hasMore; hasMore = this.next(close)) {
+        if (first === OPEN_OBJECT) {
+          this.skipString();
+          this.expect(COLON);
+        }
+        this.skip(depth + 1);
+      }
+    } else if (first >= 0x61) this.word(first === 0x74 ? 'true' : first === 0x66 ? 'false' : 'null');
+    else this.number();
+  }
+
+  text(start: number, end: number): string {
+    const { bytes } = this;
+    if (end - start <= SHORT_STRING) {
+      const short = codes[end - start] as number[];
+      let bits = 0;
+      for (let at = start; at < end; at++) {
+        const byte = bytes[at] as number;
+        short[at - start] = byte;
+        bits |= byte;
+      }
+      if (bits < 128) return String.fromCharCode(...short);
+    }
+    return lenientText(bytes.subarray(start, end));
+  }
+
+  /** Appends at least one digit to the number. */
+  #digits(before: number): number {
+    const { bytes } = this;
+    let { at } = this;
+    let value = before;
+    for (; at < bytes.length; at++) {
+      const digit = (bytes[at] as number) - ZERO;
+      if (digit < 0 || digit > 9) break;
+      value = value * 10 + digit;
+    }
+    if (at === this.at) throw GIVE_UP;
+    this.at = at;
+    return value;
+  }
+
+  #byte(): number {
+    return this.at < this.bytes.length ? (this.bytes[this.at] as number) : END;
+  }
+}

@@ -1,0 +1,171 @@
+/**
+ * The fast way to read JSON: one pass over the bytes, which expects the members in the order of the last record and builds only what is
+ * needed. It gives the same values as the readers of json-text.ts, or else it gives up, and those decide.
+ */
+import { copyOf } from '../../base/bytes.ts';
+import { JsonNumber } from '../../base/json/tree.ts';
+import { structReader } from '../../values/structs.ts';
+import type { Column, SqlType, Value } from '../types.ts';
+import { CLOSE_ARRAY, CLOSE_OBJECT, COLON, GIVE_UP, type JsonInput, NO_BYTES, OPEN_ARRAY, OPEN_OBJECT, QUOTE } from './json-input.ts';
+import { documentOf, jsonReaderOf } from './json-text.ts';
+import { isWhole, RANGES } from './scalars.ts';
+
+/** `first` is the value's first byte. It throws GIVE_UP or a `Mismatch`. */
+type Scan = (input: JsonInput, first: number) => Value;
+
+/** A name that records have. */
+interface Member {
+  /** With its quotes and its colon. */
+  readonly bytes: Uint8Array;
+  /** The position of its field, or -1. */
+  readonly index: number;
+  readonly scan: Scan | undefined;
+  /** The name that followed it last time. */
+  next: Member | undefined;
+}
+
+const MAX_EXTRA_NAMES = 1_000;
+const MAX_NAME_BYTES = 300;
+
+export class ObjectScanner {
+  readonly #scans: readonly Scan[];
+  readonly #positions: ReadonlyMap<string, number>;
+  readonly #known = new Map<string, Member>();
+  readonly #start: Member = { bytes: NO_BYTES, index: -1, scan: undefined, next: undefined };
+  /** For each field, the number of the last object that had it. */
+  readonly #seen: Float64Array;
+  #count = 0;
+
+  constructor(fields: readonly Column[], isNeeded: (index: number) => boolean) {
+    this.#scans = fields.map(({ type }, index) => scannerOf(type, isNeeded(index)));
+    this.#positions = new Map(fields.map(({ name }, index) => [name, index]));
+    this.#seen = new Float64Array(fields.length);
+  }
+
+  /** The input is at the opening brace. */
+  scan(input: JsonInput, row: Value[], at: number): void {
+    const seen = this.#seen;
+    const count = ++this.#count;
+    for (let index = 0; index < seen.length; index++) row[at + index] = null;
+    let last = this.#start;
+    for (let hasMore = input.open(CLOSE_OBJECT); hasMore; hasMore = input.next(CLOSE_OBJECT)) {
+      input.peek();
+      last = last.next !== undefined && input.take(last.next.bytes) ? last.next : this.#member(input, last);
+      const { index, scan } = last;
+      if (scan === undefined) input.skip(0);
+      else if (seen[index] === count) throw GIVE_UP;
+      else {
+        seen[index] = count;
+        row[at + index] = scan(input, input.peek());
+      }
+    }
+  }
+
+  #member(input: JsonInput, last: Member): Member {
+    const start = input.at;
+    const name = input.string();
+    input.expect(COLON);
+    let member = this.#known.get(name);
+    if (member === undefined) {
+      const folded = this.#positions.get(name.toUpperCase());
+      const index = this.#positions.get(name) ?? folded ?? -1;
+      // The member may fill two fields.
+      if (folded !== undefined && folded !== index) throw GIVE_UP;
+      const isKept = input.at - start <= MAX_NAME_BYTES && this.#known.size < this.#scans.length + MAX_EXTRA_NAMES;
+      const bytes = isKept ? copyOf(input.bytes.subarray(start, input.at)) : NO_BYTES;
+      member = { bytes, index, scan: this.#scans[index], next: undefined };
+      if (!isKept) return member;
+      this.#known.set(name, member);
+    }
+    last.next = member;
+    return member;
+  }
+}
+
+/** A value that is not needed is checked all the same, and may come out as null. */
+export function scannerOf(type: SqlType, isNeeded: boolean): Scan {
+  const read = jsonReaderOf(type);
+  const other: Scan = (input, first) => {
+    if (first === QUOTE) return read(input.string());
+    const start = input.at;
+    input.skip(0);
+    if (first >= 0x61 && first < OPEN_OBJECT) return first === 0x6e ? null : read(first === 0x74);
+    const text = input.text(start, input.at);
+    return read(isNumber(first) ? new JsonNumber(text) : documentOf(text));
+  };
+  if (type.kind === 'STRING') return isNeeded ? (input, first) => (first === QUOTE ? input.string() : other(input, first)) : skipped;
+  if (type.kind === 'DOUBLE') return doubleScanner(other, isNeeded);
+  return isWhole(type) ? wholeScanner(type, other) : (containerScanner(type, other, isNeeded) ?? other);
+}
+
+function skipped(input: JsonInput): null {
+  input.skip(0);
+  return null;
+}
+
+function isNumber(first: number): boolean {
+  return first <= 0x39 && first >= 0x2d;
+}
+
+function doubleScanner(other: Scan, isNeeded: boolean): Scan {
+  return (input, first) => {
+    if (!isNumber(first)) return other(input, first);
+    const start = input.at;
+    const value = input.number();
+    return isNeeded ? (Number.isNaN(value) ? Number(input.text(start, input.at)) : value) : null;
+  };
+}
+
+function wholeScanner({ kind }: SqlType, other: Scan): Scan {
+  const [least, most] = RANGES[kind] ?? [Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER];
+  return (input, first) => {
+    if (!isNumber(first)) return other(input, first);
+    const start = input.at;
+    const value = input.number();
+    // Adding zero turns -0 into 0.
+    if (input.isShortWhole && value >= least && value <= most) return value + 0;
+    input.at = start;
+    return other(input, first);
+  };
+}
+
+function containerScanner(type: SqlType, other: Scan, isNeeded: boolean): Scan | undefined {
+  if (type.kind === 'ARRAY') {
+    const scan = scannerOf(type.element, isNeeded);
+    return (input, first) => {
+      if (first !== OPEN_ARRAY) return other(input, first);
+      const items: Value[] | null = isNeeded ? [] : null;
+      for (let hasMore = input.open(CLOSE_ARRAY); hasMore; hasMore = input.next(CLOSE_ARRAY)) {
+        const item = scan(input, input.peek());
+        items?.push(item);
+      }
+      return items;
+    };
+  }
+  if (type.kind === 'MAP') {
+    const scan = scannerOf(type.value, isNeeded);
+    return (input, first) => {
+      if (first !== OPEN_OBJECT) return other(input, first);
+      const map = isNeeded ? new Map<Value, Value>() : null;
+      for (let hasMore = input.open(CLOSE_OBJECT); hasMore; hasMore = input.next(CLOSE_OBJECT)) {
+        const key = isNeeded ? input.string() : input.skipString();
+        input.expect(COLON);
+        const item = scan(input, input.peek());
+        map?.set(key, item);
+      }
+      return map;
+    };
+  }
+  if (type.kind !== 'STRUCT') return undefined;
+  const object = new ObjectScanner(type.fields, () => isNeeded);
+  const values: Value[] = type.fields.map(() => null);
+  const build = structReader<Value[]>(
+    type.fields.map(({ name }) => name),
+    type.fields.map((_, index) => (all) => all[index] as Value),
+  );
+  return (input, first) => {
+    if (first !== OPEN_OBJECT) return other(input, first);
+    object.scan(input, values, 0);
+    return isNeeded ? (build(values) as Value) : null;
+  };
+}

@@ -1,0 +1,71 @@
+/** The format JSON. */
+import { Mismatch } from '../../schema/mismatch.ts';
+import { type Column, type Struct, structOf, type Value } from '../types.ts';
+import { GIVE_UP, JsonInput, NO_BYTES, OPEN_OBJECT } from './json-input.ts';
+import { ObjectScanner, scannerOf } from './json-scanner.ts';
+import { documentOf, jsonReaderOf, jsonWriterOf, memberWriters, RECORD_STYLE } from './json-text.ts';
+import type { Layout, Reader, Writer } from './layout.ts';
+import { spreader, typeOf } from './rows.ts';
+import { lenientText } from './scalars.ts';
+
+export function jsonReader(layout: Layout, needed: ReadonlySet<number> | undefined): Reader['read'] {
+  if (layout.format.hasEnvelope) return envelopeReader(layout);
+  const [scan, read, spread] = [scanner(layout, needed), jsonReaderOf(typeOf(layout)), spreader(layout)];
+  const input = new JsonInput();
+  return (bytes, row, at) => {
+    input.bytes = bytes;
+    input.at = 0;
+    try {
+      return scan(input, row, at);
+    } catch (error) {
+      if (error !== GIVE_UP && !(error instanceof Mismatch)) throw error;
+      return spread(read(documentOf(lenientText(bytes))), row, at);
+    } finally {
+      input.bytes = NO_BYTES;
+    }
+  };
+}
+
+function scanner(layout: Layout, needed: ReadonlySet<number> | undefined): (input: JsonInput, row: Value[], at: number) => boolean {
+  const object = layout.isWrapped ? new ObjectScanner(layout.columns, (index) => needed?.has(index) ?? true) : undefined;
+  const bare = scannerOf(layout.isWrapped ? structOf([]) : typeOf(layout), true);
+  return (input, row, at) => {
+    const first = input.peek();
+    if (object !== undefined && first === OPEN_OBJECT) {
+      object.scan(input, row, at);
+      input.end();
+      return true;
+    }
+    // A record that is no object is null, or fails.
+    const value = bare(input, first);
+    input.end();
+    if (value !== null) row[at] = value;
+    return value !== null;
+  };
+}
+
+function envelopeReader(layout: Layout): Reader['read'] {
+  const columns: Column[] = [{ name: 'payload', type: typeOf(layout) }];
+  const read = jsonReader({ ...layout, format: { name: 'JSON' }, columns, isWrapped: true }, undefined);
+  const spread = spreader(layout);
+  return (bytes, row, at) => {
+    const envelope: Value[] = [null];
+    return read(bytes, envelope, 0) && spread(envelope[0] as Struct | null, row, at);
+  };
+}
+
+export function jsonWriter(layout: Layout): Writer {
+  // Connect reads an envelope without a schema as plain JSON.
+  const [before, after] = layout.format.hasEnvelope ? ['{"schema":null,"payload":', '}'] : ['', ''];
+  if (!layout.isWrapped) {
+    const write = jsonWriterOf(typeOf(layout), RECORD_STYLE);
+    return (values) => (values[0] === null ? null : before + write(values[0] as Value) + after);
+  }
+  const members = memberWriters(layout.columns, RECORD_STYLE);
+  const [open, close] = [`${before}{`, `}${after}`];
+  return (values) => {
+    let text = open;
+    for (const { index, prefix, write } of members) text += prefix + write(values[index] as Value);
+    return text + close;
+  };
+}

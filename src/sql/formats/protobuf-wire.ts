@@ -1,0 +1,196 @@
+/** Reads and writes Protobuf's bytes as SQL's values. The bytes have passed `checkWire`. */
+import { ScalarType } from '@bufbuild/protobuf';
+import { type BinaryReader, type BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
+import { copyOf } from '../../base/bytes.ts';
+import { within } from '../../schema/mismatch.ts';
+import { wireTypeOf } from '../../schema/protobuf/scalars.ts';
+import { refuse } from '../../values/refusals.ts';
+import { int64Of } from '../../values/types.ts';
+import { arrayOf, BIGINT, BOOLEAN, BYTES, DOUBLE, INTEGER, NULL, STRING, type Struct, structOf, type Value } from '../types.ts';
+import type { StoredType } from './codec.ts';
+import { structBuilder } from './coercion.ts';
+
+/** One value on the wire, without its tag. */
+export interface Item {
+  readonly type: StoredType;
+  readonly wireType: WireType;
+  /** What an absent field without presence holds. Null for a message. */
+  readonly zero: Value;
+  read(input: BinaryReader): Value;
+  /** Null is written as the zero, or as an empty message. */
+  write(output: BinaryWriter, value: Value): void;
+}
+
+/** A field of a message. */
+export interface Member {
+  readonly name: string;
+  readonly number: number;
+  readonly type: StoredType;
+  /** The name of the struct that stands for its oneof. */
+  readonly oneof?: string | undefined;
+  /** `before` is what earlier bytes gave the field. */
+  read(input: BinaryReader, wireType: WireType, before: Value | undefined): Value;
+  absent(): Value;
+  write(output: BinaryWriter, value: Value): void;
+}
+
+export interface Message {
+  readonly type: StoredType;
+  decode(input: BinaryReader, end: number): Struct;
+  encode(output: BinaryWriter, struct: Struct): void;
+}
+
+export function scalarItem(scalar: ScalarType): Item {
+  const method = ScalarType[scalar].toLowerCase() as 'int32';
+  const item = (type: StoredType, zero: Value, read: (given: never) => Value, write: (value: never) => unknown): Item => ({
+    type,
+    zero,
+    wireType: wireTypeOf(scalar as number),
+    read: (input) => read(input[method]() as never),
+    write: (output, value) => void output[method](write((value ?? zero) as never) as number),
+  });
+  const same = (value: Value) => value;
+  if (scalar === ScalarType.BOOL) return item(BOOLEAN, false, same, same);
+  if (scalar === ScalarType.STRING) return item(STRING, '', same, same);
+  if (scalar === ScalarType.BYTES) return item(BYTES, new Uint8Array(0), copyOf, same);
+  if (scalar === ScalarType.DOUBLE) return item(DOUBLE, 0, same, same);
+  if (scalar === ScalarType.FLOAT) return item({ kind: 'DOUBLE', form: 'float' }, 0, same, Math.fround);
+  const isUnsigned = /^(?:u|fixed)/.test(method);
+  // Like Java, SQL holds a large unsigned integer as a negative one.
+  const signed = (long: bigint) => int64Of(BigInt.asIntN(64, BigInt(long)));
+  if (method.endsWith('64')) return item(BIGINT, 0, signed, isUnsigned ? (long: number) => BigInt.asUintN(64, BigInt(long)) : same);
+  const unsigned = (value: number) => (typeof value === 'number' && value >>> 0 === value ? value : refuse('an unsigned int', value));
+  return isUnsigned ? item(BIGINT, 0, same, unsigned) : item(INTEGER, 0, same, same);
+}
+
+/** `read` and `write` convert the message's struct, if it stands for something else. */
+export function messageItem(
+  message: Message,
+  type = message.type,
+  read?: (struct: Struct) => Value,
+  write?: (value: Value) => Struct,
+): Item {
+  return {
+    type,
+    wireType: WireType.LengthDelimited,
+    zero: null,
+    read(input) {
+      const length = input.uint32();
+      const struct = message.decode(input, input.pos + length);
+      return read === undefined ? struct : read(struct);
+    },
+    write(output, value) {
+      output.fork();
+      if (value !== null) message.encode(output, write === undefined ? (value as Struct) : write(value));
+      output.join();
+    },
+  };
+}
+
+/** A field that SQL has no type for. It reads as a value that is not null, so that no column takes it for an absent one. */
+export function skippedMember(name: string, number: number): Member {
+  return { name, number, type: NULL, read: (input, wireType) => input.skip(wireType, number), absent: () => null, write() {} };
+}
+
+/** Without presence, a zero is not written. A required field is written even if it is null. */
+export function singleMember(name: string, number: number, item: Item, presence: 'implicit' | 'explicit' | 'required'): Member {
+  const isZero = (value: Value) => Object.is(value, item.zero) || value === 0n || (value instanceof Uint8Array && value.length === 0);
+  return {
+    name,
+    number,
+    type: { ...item.type, isRequired: presence === 'required' },
+    read: item.read,
+    absent: () => (presence === 'implicit' ? item.zero : null),
+    write(output, value) {
+      if (value === null ? presence === 'required' : presence !== 'implicit' || !isZero(value))
+        item.write(output.tag(number, item.wireType), value);
+    },
+  };
+}
+
+export function listMember(name: string, number: number, item: Item, isPacked: boolean): Member {
+  return {
+    name,
+    number,
+    type: arrayOf(item.type),
+    read(input, wireType, before) {
+      const items = (before ?? []) as Value[];
+      if (wireType === item.wireType) items.push(item.read(input));
+      else for (const end = input.uint32() + input.pos; input.pos < end; ) items.push(item.read(input));
+      return items;
+    },
+    absent: () => [],
+    write(output, value) {
+      const items = (value ?? []) as Value[];
+      if (items.length === 0) return;
+      if (isPacked) output.tag(number, WireType.LengthDelimited).fork();
+      for (const each of items) item.write(isPacked ? output : output.tag(number, item.wireType), each);
+      if (isPacked) output.join();
+    },
+  };
+}
+
+export function mapMember(name: string, number: number, key: Member, value: Member): Member {
+  const entry = messageItem(messageOf([key, value]));
+  return {
+    name,
+    number,
+    type: { kind: 'MAP', key: key.type, value: value.type },
+    read(input, _, before) {
+      const struct = entry.read(input) as Struct;
+      return ((before ?? new Map()) as Map<Value, Value>).set(struct['key'] as Value, struct['value'] as Value);
+    },
+    absent: () => new Map(),
+    write(output, map) {
+      for (const each of (map ?? []) as Map<Value, Value>)
+        entry.write(output.tag(number, entry.wireType), { key: each[0], value: each[1] });
+    },
+  };
+}
+
+type Slots = (Value | undefined)[];
+
+/** As in Confluent's converter, each oneof is a struct, and these come before the other fields. */
+export function messageOf(members: readonly Member[]): Message {
+  const slots = members.map((member, at) => ({ ...member, at, get: (all: Slots) => (all[at] === undefined ? member.absent() : all[at]) }));
+  const groups = Map.groupBy(slots, ({ oneof }) => oneof);
+  const oneofs = [...groups].flatMap(([name, group]) => {
+    if (name === undefined) return [];
+    const build = structBuilder(
+      group,
+      group.map(({ get }) => get),
+    );
+    const type: StoredType = { ...structOf(group.map(({ name, type }) => ({ name, type }))), form: 'oneof' };
+    return { name, type, get: (all: Slots) => (group.some(({ at }) => all[at] !== undefined) ? build(all) : null) };
+  });
+  const fields = [...oneofs, ...(groups.get(undefined) ?? [])];
+  const build = structBuilder(
+    fields,
+    fields.map(({ get }) => get),
+  );
+  const byNumber = new Map(slots.map((slot) => [slot.number, slot]));
+  const inOrder = slots.toSorted((one, other) => one.number - other.number);
+  return {
+    type: structOf(fields.map(({ name, type }) => ({ name, type }))),
+    decode(input, end) {
+      const all: Slots = new Array(slots.length);
+      while (input.pos < end) {
+        const [number, wireType] = input.tag();
+        const slot = byNumber.get(number);
+        if (slot?.oneof !== undefined) for (const { at } of groups.get(slot.oneof) ?? []) all[at] = undefined;
+        if (slot === undefined) input.skip(wireType, number);
+        else all[slot.at] = slot.read(input, wireType, all[slot.at]);
+      }
+      return build(all);
+    },
+    encode(output, struct) {
+      for (const { name, oneof, write } of inOrder) {
+        try {
+          write(output, (oneof === undefined ? struct : (struct[oneof] as Struct | null))?.[name] ?? null);
+        } catch (error) {
+          throw within(name, error);
+        }
+      }
+    },
+  };
+}

@@ -1,0 +1,147 @@
+/** The formats PROTOBUF and PROTOBUF_NOSR, by the rules of Confluent's converter, through which ksqlDB reads and writes them. */
+import { type DescEnum, type DescField, type DescMessage, getExtension, type Registry, ScalarType } from '@bufbuild/protobuf';
+import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
+import { byIdentity } from '../../base/cache.ts';
+import type { ProtobufCodec } from '../../schema/protobuf/codec.ts';
+import type { ProtobufSchema } from '../../schema/protobuf/format.ts';
+import { readIndexes } from '../../schema/protobuf/message-indexes.ts';
+import { checkWire } from '../../schema/protobuf/wire-check.ts';
+import { isWrapper, logicalMessageOf } from '../../values/protobuf/confluent.ts';
+import { refuse } from '../../values/refusals.ts';
+import { RowError } from '../errors.ts';
+import { type SqlType, STRING, type Struct, type Value } from '../types.ts';
+import { type Codec, type Dialect, storedDecimal, Walk } from './codec.ts';
+import { protoFileOf } from './protobuf-schema.ts';
+import {
+  type Item,
+  listMember,
+  type Member,
+  type Message,
+  mapMember,
+  messageItem,
+  messageOf,
+  scalarItem,
+  singleMember,
+  skippedMember,
+} from './protobuf-wire.ts';
+import { lenientText } from './scalars.ts';
+
+/** A struct has every field of its message, set or not, so a small record with wide messages can be large in memory. */
+const MAX_FIELDS = 1_000_000;
+
+export const protobufDialect: Dialect = {
+  describe: protoFileOf,
+  codecsOf(parsed) {
+    const schema = (parsed as ProtobufSchema).codec();
+    const codecFor = byIdentity((message: DescMessage) => codecOf(schema, message));
+    return { named: (fullName) => codecFor(schema.messageNamed(fullName)), of: (body) => codecFor(schema.open(body).message) };
+  },
+};
+
+function codecOf(schema: ProtobufCodec, descriptor: DescMessage): Codec {
+  const mapping = new ProtobufMapping(schema.registry);
+  const message = mapping.message(descriptor) as Message;
+  const prefix = schema.prefixOf(descriptor.typeName);
+  return {
+    type: message.type,
+    name: descriptor.typeName,
+    isRecursive: mapping.walk.isRecursive,
+    read(body) {
+      const bytes = body.subarray(readIndexes(body)?.length);
+      const { mismatch, declaredFields } = checkWire(schema.registry, descriptor, bytes);
+      if (mismatch !== undefined) throw new RowError(`The bytes do not fit their schema: ${mismatch}`);
+      if (declaredFields > MAX_FIELDS) throw new RowError(`The record's messages have more than ${MAX_FIELDS} fields, set or not.`);
+      return message.decode(new BinaryReader(bytes, lenientText), bytes.length);
+    },
+    write(value) {
+      const output = new BinaryWriter().raw(prefix);
+      message.encode(output, value as Struct);
+      return output.finish();
+    },
+  };
+}
+
+class ProtobufMapping {
+  readonly walk = new Walk();
+  readonly #registry: Registry;
+
+  constructor(registry: Registry) {
+    this.#registry = registry;
+  }
+
+  /** Returns undefined for a message within itself. */
+  message(descriptor: DescMessage): Message | undefined {
+    const member = (field: DescField) => ({
+      ...this.#member(field),
+      oneof: field.oneof && `${field.oneof.name}_${descriptor.oneofs.indexOf(field.oneof)}`,
+    });
+    return this.walk.enter(descriptor, () =>
+      messageOf(descriptor.fields.map((field) => this.walk.enter(field, () => member(field)) as Member)),
+    );
+  }
+
+  #member(field: DescField): Member {
+    const { name, number, message, presence } = field;
+    const [key, value, third] = message?.fields ?? [];
+    // Confluent writes a map as a list of messages that are named like this.
+    if (
+      field.fieldKind === 'list' &&
+      message?.name.endsWith('Entry') &&
+      key?.name === 'key' &&
+      value?.name === 'value' &&
+      third === undefined
+    )
+      return this.walk.enter(message, () => mapMember(name, number, this.#member(key), this.#member(value))) ?? skippedMember(name, number);
+    const item = 'delimitedEncoding' in field && field.delimitedEncoding ? undefined : this.#item(field);
+    if (item === undefined) return skippedMember(name, number);
+    if (field.fieldKind === 'list') return listMember(name, number, item, field.packed);
+    if (field.fieldKind === 'map')
+      return mapMember(
+        name,
+        number,
+        singleMember('key', 1, scalarItem(field.mapKey), 'implicit'),
+        singleMember('value', 2, item, 'implicit'),
+      );
+    const { IMPLICIT, LEGACY_REQUIRED } = FeatureSet_FieldPresence;
+    return singleMember(name, number, item, presence === IMPLICIT ? 'implicit' : presence === LEGACY_REQUIRED ? 'required' : 'explicit');
+  }
+
+  #item(field: DescField): Item | undefined {
+    if (field.enum !== undefined) return enumItem(field.enum);
+    if (field.message === undefined) return scalarItem(field.scalar);
+    const message = this.message(field.message);
+    if (message === undefined) return undefined;
+    if (isWrapper(field.message) && message.type.kind === 'STRUCT') {
+      const unwrapped = (struct: Struct) => struct['value'] as Value;
+      return messageItem(message, message.type.fields[0]?.type, unwrapped, (value) => ({ value }));
+    }
+    const logical = logicalMessageOf(field.message);
+    const type = logical?.kind === 'decimal' ? this.#decimal(field) : logical && ({ kind: logical.kind.toUpperCase() } as SqlType);
+    if (logical === undefined || type === undefined) return messageItem(message);
+    return messageItem(message, type, logical.valueOf, (value) => logical.membersOf(value) as Struct);
+  }
+
+  #decimal({ proto: { options } }: DescField): SqlType | undefined {
+    const extension = this.#registry.getExtension('confluent.field_meta');
+    const meta = extension && options && (getExtension(options as never, extension) as { readonly params?: Record<string, string> });
+    return storedDecimal(meta?.params?.['precision'], meta?.params?.['scale']);
+  }
+}
+
+function enumItem({ name, values }: DescEnum): Item {
+  const number = scalarItem(ScalarType.INT32);
+  const names = new Map<Value, string>(values.toReversed().map((each) => [each.number, each.name]));
+  const numbers = new Map<Value, number>(values.map((each) => [each.name, each.number]));
+  const zero = values[0]?.name ?? '';
+  return {
+    type: STRING,
+    wireType: number.wireType,
+    zero,
+    read(input) {
+      const given = number.read(input);
+      return names.get(given) ?? `UNKNOWN_ENUM_VALUE_${name}_${given}`;
+    },
+    write: (output, value) => number.write(output, numbers.get(value ?? zero) ?? refuse(`a symbol of the enum ${name}`, value)),
+  };
+}

@@ -1,0 +1,51 @@
+/** Puts the value of a key or a value into a row's columns, and takes it from them. */
+import { within } from '../../schema/mismatch.ts';
+import { type SqlType, type Struct, structOf, type Value } from '../types.ts';
+import type { Codec } from './codec.ts';
+import { fieldReadings, reading, structWriting, writing } from './coercion.ts';
+import type { Layout, Reader } from './layout.ts';
+
+/** The type of the whole key or value. */
+export function typeOf({ columns, isWrapped }: Layout): SqlType {
+  return (isWrapped ? undefined : columns[0]?.type) ?? structOf(columns);
+}
+
+/** The function takes a value of the layout's type, and returns false for null. */
+export function spreader({ columns, isWrapped }: Layout): (value: Value, row: Value[], at: number) => boolean {
+  return (value, row, at) => {
+    if (value === null) return false;
+    if (isWrapped) for (const [index, { name }] of columns.entries()) row[at + index] = (value as Struct)[name] as Value;
+    else row[at] = value;
+    return true;
+  };
+}
+
+export function rowReader(layout: Layout, { type, read }: Codec): Reader['read'] {
+  if (!layout.isWrapped || type.kind !== 'STRUCT') {
+    const [convert, spread] = [reading(type, typeOf(layout)), spreader(layout)];
+    return (body, row, at) => spread(convert(read(body)), row, at);
+  }
+  const fields = fieldReadings(type, layout.columns).map((get, index) => ({ get, index }));
+  return (body, row, at) => {
+    const struct = read(body) as Struct | null;
+    if (struct === null) return false;
+    for (const { get, index } of fields) {
+      try {
+        row[at + index] = get(struct);
+      } catch (error) {
+        throw within(layout.columns[index]?.name ?? index, error);
+      }
+    }
+    return true;
+  };
+}
+
+/** @throws Mismatch if the columns do not fit the codec's type */
+export function rowWriter(layout: Layout, { type, write }: Codec, isExact = true): (values: readonly Value[]) => Uint8Array | null {
+  if (layout.isWrapped && type.kind === 'STRUCT') {
+    const build = structWriting(layout.columns, type, isExact, (_, index) => (values: readonly Value[]) => values[index] as Value);
+    return (values) => write(build(values));
+  }
+  const convert = writing(typeOf(layout), type, isExact);
+  return (values) => (values[0] === null ? null : write(convert(values[0] as Value)));
+}

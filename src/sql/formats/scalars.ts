@@ -1,0 +1,66 @@
+/** Scalars as the text formats spell them: BYTES in base64, and times as their counts. */
+import { fromLenientBase64, toBase64 } from '../../base/base64.ts';
+import { DAY_MS, MAX_TIME_MS } from '../../java/calendar.ts';
+import { doubleText, parseFloating, parseInteger } from '../../java/numbers.ts';
+import { Decimal } from '../../values/decimal.ts';
+import { fitted } from '../../values/scalars.ts';
+import type { SqlType, Value } from '../types.ts';
+import { unfit } from './row-errors.ts';
+
+const INT: readonly [number, number] = [-(2 ** 31), 2 ** 31 - 1];
+
+/** The least and the greatest value of each whole type that is always a number. */
+export const RANGES: Readonly<Partial<Record<SqlType['kind'], readonly [number, number]>>> = {
+  INTEGER: INT,
+  DATE: INT,
+  TIME: [0, DAY_MS - 1],
+  TIMESTAMP: [-MAX_TIME_MS, MAX_TIME_MS],
+};
+
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
+/** As in Java, bytes that are not UTF-8 become U+FFFD. */
+export function lenientText(bytes: Uint8Array): string {
+  return decoder.decode(bytes);
+}
+
+export function isWhole({ kind }: SqlType): boolean {
+  return kind === 'BIGINT' || RANGES[kind] !== undefined;
+}
+
+/** Returns the number if it is a value of this whole type. */
+export function inRange({ kind }: SqlType, whole: number | bigint | undefined): number | bigint | undefined {
+  const range = RANGES[kind];
+  return range === undefined || (typeof whole === 'number' && whole >= range[0] && whole <= range[1]) ? whole : undefined;
+}
+
+/** The function throws a `Mismatch`. */
+export function scalarParser(type: SqlType): (text: string) => Value {
+  switch (type.kind) {
+    case 'STRING':
+      return (text) => text;
+    case 'BOOLEAN':
+      return (text) => text.toLowerCase() === 'true';
+    case 'DOUBLE':
+      return (text) => parseFloating(text, 64) ?? unfit(type, text);
+    case 'DECIMAL':
+      return (text) => fitted(Decimal.parse(text), { ...type, kind: 'decimal' }) ?? unfit(type, text);
+    case 'BYTES':
+      return (text) => fromLenientBase64(text) ?? unfit(type, text);
+    default:
+      if (!isWhole(type)) return (text) => unfit(type, text);
+      return (text) => inRange(type, /^-?[1-9]\d{0,14}$/.test(text) ? Number(text) : parseInteger(text, 64)) ?? unfit(type, text);
+  }
+}
+
+/** The value is not null. */
+export function scalarPrinter({ kind }: SqlType): (value: Value) => string {
+  return (kind === 'DOUBLE' ? quickDoubleText : kind === 'BYTES' ? toBase64 : String) as (value: Value) => string;
+}
+
+/** In this range, JavaScript prints the same digits as Java. */
+function quickDoubleText(value: number): string {
+  const size = Math.abs(value);
+  if (!(size >= 1e-3 && size < 1e7)) return doubleText(value);
+  return Number.isInteger(value) ? `${value}.0` : `${value}`;
+}

@@ -1,0 +1,121 @@
+/** Fetches registered schemas, and loads the library of each kind on first use. */
+import { BoundedCache, byIdentity } from '../../base/cache.ts';
+import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { quoted } from '../../base/format-value.ts';
+import { loadFormat } from '../../schema/formats.ts';
+import { subjectOf } from '../../schema/framing.ts';
+import { sourceOf } from '../../schema/sources.ts';
+import type { ParsedSchema, SchemaSource, SchemaType } from '../../schema/types.ts';
+import { SqlError } from '../errors.ts';
+import type { Codec, Codecs, Dialect } from './codec.ts';
+import type { FormatName, Layout, Registry } from './layout.ts';
+
+export type Subject = Pick<Layout, 'topic' | 'part'>;
+type Chosen = Pick<Layout, 'topic' | 'part' | 'format'>;
+
+export interface Schema {
+  /** As the registry has it. */
+  readonly spec: Awaited<ReturnType<Registry['byId']>>;
+  readonly parsed: ParsedSchema;
+  readonly codecs: Codecs;
+}
+
+export interface Identified extends Schema {
+  readonly id: number;
+}
+
+export const FORMAT_OF: Readonly<Record<SchemaType, FormatName>> = { AVRO: 'AVRO', JSON: 'JSON_SR', PROTOBUF: 'PROTOBUF' };
+
+const DIALECTS: Readonly<Record<SchemaType, () => Promise<Dialect>>> = {
+  AVRO: async () => (await import('./avro.ts')).avroDialect,
+  JSON: async () => (await import('./json-schema.ts')).jsonSchemaDialect,
+  PROTOBUF: async () => (await import('./protobuf.ts')).protobufDialect,
+};
+
+/** The schema that an id names never changes. */
+const cacheOf = byIdentity((_: Registry) => new BoundedCache<number | string, Schema>());
+
+/** Returns the schema that ksqlDB makes of the columns. @throws SqlError */
+export function ownSchema(layout: Layout): Promise<Schema> {
+  const { name } = layout.format;
+  const type = name === 'AVRO' ? 'AVRO' : name === 'JSON_SR' ? 'JSON' : 'PROTOBUF';
+  return refusing(`The columns have no schema in the format ${name}.`, async () => {
+    const spec = { type, schema: (await DIALECTS[type]()).describe(layout), references: [] } as const;
+    return opened(spec, spec);
+  });
+}
+
+/** Returns undefined if there is none. `id` may be a GUID. @throws INVALID_SCHEMA */
+export async function schemaById(
+  id: number | string,
+  where: Subject,
+  registry: Registry,
+  signal: AbortSignal,
+): Promise<Schema | undefined> {
+  const subject = subjectOf(where.topic, where.part);
+  const known = cacheOf(registry).get(id);
+  if (known !== undefined) return known;
+  return ifFound(async () => {
+    const spec = await registry.byId(id, { subject, signal });
+    const source = await sourceOf(spec, subject, (other, which) => registry.get(other, { ...which, signal }));
+    return cacheOf(registry).set(id, await opened(spec, source), spec.schema.length);
+  });
+}
+
+export async function latestId({ topic, part }: Subject, registry: Registry, signal: AbortSignal): Promise<number | undefined> {
+  return (await ifFound(() => registry.get(subjectOf(topic, part), { signal })))?.id;
+}
+
+/** Returns the schema that `schemaId` names, or else the subject's latest, or undefined if the subject has none. @throws SqlError */
+export async function chosenSchema(layout: Chosen, registry: Registry, signal: AbortSignal): Promise<Identified | undefined> {
+  const { name, schemaId } = layout.format;
+  const id = schemaId ?? (await latestId(layout, registry, signal));
+  if (id === undefined) return undefined;
+  const schema = await refusing(`SQL cannot use ${schemaText(layout)}.`, () => schemaById(id, layout, registry, signal));
+  const prefix = layout.part.toUpperCase();
+  if (schema === undefined) throw new SqlError(`The registry has no schema with the id ${id}. Check ${prefix}_SCHEMA_ID.`);
+  const actual = FORMAT_OF[schema.spec.type];
+  if (actual !== name)
+    throw new SqlError(`The format of ${schemaText(layout)} is ${actual}, not ${name}. Set ${prefix}_FORMAT='${actual}'.`);
+  return { ...schema, id };
+}
+
+/** @throws SqlError if the schema lacks the message that the layout names */
+export function chosenCodec(layout: Chosen, { codecs }: Schema): Promise<Codec> {
+  return refusing(`SQL cannot use ${schemaText(layout)}.`, async () => codecs.named(layout.format.schemaFullName));
+}
+
+/** Names the chosen schema in a message. */
+export function schemaText({ topic, part, format: { schemaId } }: Chosen): string {
+  return schemaId === undefined
+    ? `the latest schema of the subject ${quoted(subjectOf(topic, part))}`
+    : `the schema with the id ${schemaId}`;
+}
+
+/** Turns what is wrong with a schema into a refusal. Other errors, such as a registry that does not answer, pass. */
+export async function refusing<Result>(sentence: string, work: () => Promise<Result>): Promise<Result> {
+  try {
+    return await work();
+  } catch (error) {
+    if (!hasCode(error, 'INVALID_SCHEMA', 'INCOMPATIBLE_SCHEMA', 'INVALID_RECORD', 'INVALID_REQUEST')) throw error;
+    throw new SqlError(`${sentence} ${sentenceOf(error)}`, undefined, { cause: error });
+  }
+}
+
+export function hasCode(error: unknown, ...codes: FlotillaError['code'][]): error is FlotillaError {
+  return error instanceof FlotillaError && codes.includes(error.code);
+}
+
+async function ifFound<Result>(fetch: () => Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await fetch();
+  } catch (error) {
+    if (hasCode(error, 'SCHEMA_NOT_FOUND')) return undefined;
+    throw error;
+  }
+}
+
+async function opened(spec: Schema['spec'], source: SchemaSource): Promise<Schema> {
+  const parsed = (await loadFormat(spec.type)).parse(source);
+  return { spec, parsed, codecs: (await DIALECTS[spec.type]()).codecsOf(parsed, source) };
+}
