@@ -30,7 +30,7 @@ export interface Folding {
   readonly options: Options;
   /** The options that belong to this method. */
   readonly known: readonly string[];
-  aggregatorOf(values: Codec): Aggregator;
+  aggregatorOf(values: Codec, step: Step): Aggregator;
 }
 
 const sum: Fold = (a, b) => (a as number) + (b as number);
@@ -71,16 +71,15 @@ export function aggregate(groups: readonly [Group, ...Group[]], given: unknown, 
   const sides = groups.map((group, at) => ({ ...group, name: at === 0 ? name : `${name}-${at + 1}`, needsKey: true }));
   const { keys, parents, checked } = copartitioned(sides);
   const values = codecOf(options['value']);
-  const aggregator = folding.aggregatorOf(values);
   if (windows === undefined) {
     const { ttlMs, layout } = expiryOf(options['ttl'], kind);
-    const create = checked((step) => new StreamAggregate(step, { keys, values, ttlMs }, aggregator));
+    const create = checked((step) => new StreamAggregate(step, { keys, values, ttlMs }, folding.aggregatorOf(values, step)));
     return { graph, keys, stored: { values }, node: graph.add({ kind, name, parents, layout, create }) };
   }
   const { emit = 'updates', retention = 0 } = options;
   if (emit !== 'updates' && emit !== 'final') throw invalid(`emit must be 'updates' or 'final', not ${formatValue(emit)}.`);
-  const shape = { keys, values, aggregator, isFinal: emit === 'final', retentionMs: millisecondsOf(retention, 'retention') };
-  const create = checked((step) => windowOperator(step, shape, windows));
+  const shape = { keys, values, isFinal: emit === 'final', retentionMs: millisecondsOf(retention, 'retention') };
+  const create = checked((step) => windowOperator(step, { ...shape, aggregator: folding.aggregatorOf(values, step) }, windows));
   const node = graph.add({ kind, name, parents, layout: `${kind} in ${describe(windows)}`, create });
   return { graph, node, keys: windowedKeys(keys), stored: { values, windowKeys: keys } };
 }
@@ -130,7 +129,7 @@ export function aggregateTable(table: TableFlow, select: UserFunction, rows: Cod
   });
   const changes = { graph, keys: undefined, node: graph.add({ kind: 'groupBy', parents: [table.node], usesOld: true, create: regroup }) };
   const { node: parent, keys } = repartition(changes, name, { keys: computedKeys, values: groupChanges(rows) });
-  const create = (step: Step) => new TableAggregate(step, { keys, values }, folding.aggregatorOf(values), rows);
+  const create = (step: Step) => new TableAggregate(step, { keys, values }, folding.aggregatorOf(values, step), rows);
   const node = graph.add({ kind, name, parents: [parent], layout: `${kind} of a table`, mirrors: storesBehind(table.node), create });
   return { graph, keys, stored: { values }, node };
 }

@@ -23,7 +23,7 @@ export interface Join {
   readonly options: Options;
 }
 
-export function joinStreams(left: Flow, right: Flow, { type, kind, name, joiner, options }: Join): Flow {
+export function joinStreams(left: Flow, right: Flow, { type, kind, name, joiner, options }: Join, isEager = false): Flow {
   const read = checkOptions(options, ['within', 'grace', 'left', 'right'], kind);
   const { within } = read;
   const { before, after } =
@@ -36,7 +36,7 @@ export function joinStreams(left: Flow, right: Flow, { type, kind, name, joiner,
     { flow: right, name: `${name}-right`, values: values[1], needsKey: type !== 'outer' },
   ]);
   const layout = `${type} join of streams from ${beforeMs} ms before to ${afterMs} ms after, with a grace of ${graceMs} ms`;
-  const create = checked((step) => new StreamJoin(step, { type, keys, values, beforeMs, afterMs, graceMs, joiner }));
+  const create = checked((step) => new StreamJoin(step, { type, keys, values, beforeMs, afterMs, graceMs, joiner, isEager }));
   return { graph: left.graph, keys, node: left.graph.add({ kind, name, parents, layout, create }) };
 }
 

@@ -24,6 +24,8 @@ export interface StreamJoinShape {
   readonly afterMs: number;
   readonly graceMs: number;
   readonly joiner: Joiner;
+  /** True if a record without a partner is passed on at once, and again with each partner that comes later. */
+  readonly isEager?: boolean | undefined;
 }
 
 interface Side {
@@ -90,7 +92,7 @@ export class StreamJoin implements Operator {
     const from = Math.max(timestamp - own.backMs, other.time.value - this.#keepMs + 1);
     const partners = other.records.range(id, { from: timeText(from), to: timeText(timestamp + own.aheadMs + 1) });
     const isUnmatched = partners.length === 0 && own.keepsUnmatched;
-    const waits = isUnmatched && timestamp + own.aheadMs >= this.time.value;
+    const waits = isUnmatched && !this.#shape.isEager && timestamp + own.aheadMs >= this.time.value;
     const tag = own.expiries.push(timestamp + this.#keepMs, id);
     own.records.set(id, timeText(timestamp) + tag, (waits ? 'w' : 'm') + text);
     if (waits) this.#unmatched.set(this.#dueTime(own, timestamp), tag, own.input + own.items.encode(item));

@@ -2,12 +2,13 @@
 import type { Scheduler } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { Client, ConsumedBatch, Consumer, DecodedRecord, Topic } from '../../client/index.ts';
-import type { SourceRecord } from '../topology/node.ts';
+import type { Loader, SourceRecord } from '../topology/node.ts';
 
 export interface Reading {
   readonly topic: string;
   readonly partition: number;
   readonly registryTopic?: Topic | undefined;
+  readonly load?: Loader | undefined;
   /** Undefined is the beginning. */
   readonly from: number | undefined;
   /** True if records that retention has deleted may be passed over. */
@@ -26,10 +27,13 @@ export class PartitionReader {
   readonly #wake: () => void;
   readonly #consumer: Consumer<unknown>;
   readonly #iterator: AsyncIterator<unknown>;
+  readonly #closing = new AbortController();
   #records: readonly SourceRecord[] = [];
   #next = 0;
   /** Set while the consumer is being asked for more. */
   #request: object | undefined;
+  /** True while a batch waits for its loader. The consumer's position is already past it. */
+  #isLoading = false;
   #hasStarted = false;
   #failure: unknown;
 
@@ -89,13 +93,14 @@ export class PartitionReader {
     if (position <= this.offset) return;
     // The position may count a batch whose promise has not reached us yet. After one turn, it would have.
     this.#scheduler.nextTurn(() => {
-      if (this.#request !== request) return;
+      if (this.#request !== request || this.#isLoading) return;
       this.offset = Math.max(this.offset, position);
       this.#wake();
     });
   }
 
   close(): void {
+    this.#closing.abort();
     void this.#consumer.close();
   }
 
@@ -105,11 +110,16 @@ export class PartitionReader {
     try {
       const { done, value } = await this.#iterator.next();
       if (done) throw new FlotillaError('CLOSED', 'The client is closed.');
-      this.#records = this.#reading.registryTopic === undefined ? (value as ConsumedBatch).records : [plain(value as DecodedRecord)];
+      const records = this.#reading.registryTopic === undefined ? (value as ConsumedBatch).records : [plain(value as DecodedRecord)];
+      const loading = this.#reading.load?.(records, this.#closing.signal);
+      this.#isLoading = loading !== undefined;
+      if (loading !== undefined) await loading;
+      this.#records = records;
     } catch (error) {
       this.#failure = error;
     }
     this.#request = undefined;
+    this.#isLoading = false;
     this.#wake();
   }
 }

@@ -7,7 +7,7 @@ import { partitionForKey } from '../../client/index.ts';
 import { IdleClock } from '../task/idle-clock.ts';
 import { Task, type TaskOptions } from '../task/task.ts';
 import type { SourceRecord } from '../topology/node.ts';
-import type { TaskId } from '../topology/plan.ts';
+import { loaderOf, type TaskId } from '../topology/plan.ts';
 import type { Committer, Position } from './committer.ts';
 import { type Context, shareOf } from './context.ts';
 import { BEHIND_POLL_MS, PartitionReader } from './reader.ts';
@@ -69,8 +69,9 @@ export class TaskLoop {
     this.inputs = inputs.map((input) => {
       const { index, topic, committed } = input;
       const isOwn = plan.repartitions.includes(topic);
-      const { registryTopic } = piece.inputs[index] ?? {};
-      const reading = { topic, partition, registryTopic, from: committed, skipsDeleted: !isOwn, creditBytes };
+      const { registryTopic, sources = [] } = piece.inputs[index] ?? {};
+      const load = loaderOf({ sources });
+      const reading = { topic, partition, registryTopic, load, from: committed, skipsDeleted: !isOwn, creditBytes };
       const checksKeys = !isOwn && inputs.length > 1 && piece.stores.length > 0 && piece.partitions > 1;
       return { ...input, checksKeys, records: 0, reader: new PartitionReader(client, environment, reading, this.#wakeup.wake) };
     });

@@ -6,6 +6,7 @@
  * finite numbers stand as they are, and everything else is an array of a tag and its content.
  */
 import type { Serde } from '../../client/index.ts';
+import { Decimal } from '../../values/decimal.ts';
 import { binaryOf, bytesOf } from './binary.ts';
 
 export interface Codec<Value = unknown> {
@@ -13,7 +14,7 @@ export interface Codec<Value = unknown> {
   decode(text: string): Value;
 }
 
-/** Keeps JSON's types, and also bigint, Date, Uint8Array, Map, Set, NaN and the infinities. It throws for any other class. */
+/** Keeps JSON's types, and also bigint, Decimal, Date, Uint8Array, Map, Set, NaN, -0 and the infinities. It throws for other classes. */
 export const structuredValues: Codec = {
   encode: (value) => (isJson(value) ? JSON.stringify(value) : `~${JSON.stringify(tagged(value))}`),
   decode: (text) => (text.startsWith('~') ? untagged(JSON.parse(text.slice(1))) : JSON.parse(text)),
@@ -43,6 +44,8 @@ export function canonicalText(value: unknown): string {
 }
 
 function sorted(value: unknown): unknown {
+  // Adding 0 turns -0 into 0.
+  if (typeof value === 'number') return value + 0;
   if (Array.isArray(value)) return value.map(sorted);
   if (!isPlainObject(value)) return value;
   const names = Object.keys(value).sort();
@@ -58,7 +61,7 @@ function isPlainObject(value: unknown): value is Record<string, unknown> {
 /** A field that is undefined counts as absent. */
 function isJson(value: unknown): boolean {
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return true;
-  if (typeof value === 'number') return Number.isFinite(value);
+  if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0);
   if (Array.isArray(value)) {
     for (const item of value) if (!isJson(item)) return false;
     return true;
@@ -71,10 +74,11 @@ function isJson(value: unknown): boolean {
 function tagged(value: unknown): unknown {
   if (value === undefined) return ['undefined'];
   if (typeof value === 'bigint') return ['bigint', String(value)];
-  if (typeof value === 'number') return Number.isFinite(value) ? value : ['number', String(value)];
+  if (typeof value === 'number') return isJson(value) ? value : ['number', Object.is(value, -0) ? '-0' : String(value)];
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value;
   if (Array.isArray(value)) return ['array', Array.from(value, tagged)];
   if (value instanceof Uint8Array) return ['bytes', binaryOf(value)];
+  if (value instanceof Decimal) return ['decimal', String(value)];
   if (value instanceof Date) return ['date', tagged(value.getTime())];
   if (value instanceof Map) return ['map', tagged([...value])];
   if (value instanceof Set) return ['set', tagged([...value])];
@@ -97,6 +101,8 @@ function untagged(form: unknown): unknown {
       return content.map(untagged);
     case 'bytes':
       return bytesOf(content);
+    case 'decimal':
+      return Decimal.parse(content);
     case 'date':
       return new Date(untagged(content) as number);
     case 'map':

@@ -54,7 +54,7 @@ export class StateDiskError extends FlotillaError {
 /** Whether the error is not the record's fault, so that no policy may skip it. */
 export function stopsTask(error: unknown): boolean {
   if (error instanceof StepFailedError || error instanceof StateDiskError || error instanceof InvariantError) return true;
-  return error instanceof FlotillaError && error.code === 'STREAMS_INVALID_TOPOLOGY';
+  return error instanceof FlotillaError && (error.code === 'STREAMS_INVALID_TOPOLOGY' || error.code === 'QUERY_FAILED');
 }
 
 export function checkPolicy(given: unknown, option: string): Policy {

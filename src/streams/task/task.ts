@@ -132,7 +132,8 @@ export class Task implements StepOwner {
     const source = this.#sources[input]?.[0]?.node.source;
     if (source?.hasOwnTime !== true) return record.timestamp;
     try {
-      if (this.#peeked[input]?.record !== record) this.#peeked[input] = { record, item: source.read(record, this.#stores.length > 0) };
+      if (this.#peeked[input]?.record !== record)
+        this.#peeked[input] = { record, item: source.read(record, this.#stores.length > 0, this.partition) };
       return this.#peeked[input]?.item?.timestamp ?? -1;
     } catch {
       return -1;
@@ -225,7 +226,7 @@ export class Task implements StepOwner {
 
   #read({ node }: TaskStep, record: SourceRecord): Item | undefined {
     try {
-      const item = node.source?.read(record, this.#stores.length > 0);
+      const item = node.source?.read(record, this.#stores.length > 0, this.partition);
       if (item === undefined) this.counts.dropped++;
       return item;
     } catch (error) {

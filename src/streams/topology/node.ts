@@ -6,6 +6,8 @@ import type { Item } from './item.ts';
 
 /** A record as a task reads it. */
 export interface SourceRecord {
+  /** Set in a run in memory, where one task may read several partitions. */
+  readonly partition?: number;
   readonly offset: number;
   readonly timestamp: number;
   readonly key: Uint8Array | null;
@@ -88,6 +90,8 @@ export interface Step {
   shared<Value>(create: () => Value): Value;
 }
 
+export type Loader = (records: readonly SourceRecord[], signal: AbortSignal) => Promise<unknown> | undefined;
+
 export interface Source {
   readonly topic: string;
   /** Set if the consumer must decode the records. */
@@ -95,8 +99,10 @@ export interface Source {
   readonly isTable?: boolean;
   /** True if the item's time is not the record's timestamp. */
   readonly hasOwnTime?: boolean;
+  /** Returns a promise if something must be fetched before these records can be read, such as their schemas. */
+  readonly load?: Loader | undefined;
   /** Returns undefined for a record that is dropped. Throws if it is invalid. */
-  read(record: SourceRecord, needsId: boolean): Item | undefined;
+  read(record: SourceRecord, needsId: boolean, partition: number): Item | undefined;
 }
 
 export interface NodeSpec {

@@ -3,7 +3,7 @@ import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { streamsNames } from '../../base/streams-state.ts';
 import type { Topic } from '../../client/index.ts';
-import type { Node, Topology } from './node.ts';
+import type { Loader, Node, Topology } from './node.ts';
 
 export interface Input {
   readonly topic: string;
@@ -60,6 +60,12 @@ export function tasksOf({ pieces }: Plan): TaskId[] {
   return pieces.flatMap((piece) =>
     Array.from({ length: piece.partitions }, (_, partition) => ({ name: `${piece.name}/${partition}`, piece, partition })),
   );
+}
+
+/** Returns one loader for all sources of an input, or undefined if none needs one. */
+export function loaderOf({ sources }: Pick<Input, 'sources'>): Loader | undefined {
+  const loaders = sources.flatMap(({ source }) => source?.load ?? []);
+  return loaders.length <= 1 ? loaders[0] : (records, signal) => Promise.all(loaders.map((load) => load(records, signal)));
 }
 
 /** Returns the topics that the topology reads or writes, and that are not its own. */
