@@ -3,7 +3,7 @@
  *
  * A signature is a text such as `(ARRAY<T>, (T) => U) => ARRAY<U>`. Besides SQL's types it may have:
  *
- *   T, U, V   any type, the same wherever the letter stands
+ *   T U V W   any type, the same wherever the letter stands
  *   ANY       any type
  *   DECIMAL   any decimal, and STRUCT any struct
  *   UNIT      a unit of time such as DAYS, which the function gets as its milliseconds
@@ -53,7 +53,7 @@ export interface ScalarOverload extends Overload<ScalarBody> {
   readonly takesNulls?: boolean | undefined;
 }
 
-/** A state is plain data or values, never undefined, and is stored. `add`, `subtract` and `merge` may change the one that they get first. */
+/** A state is stored, so it is plain data or values, and never undefined. `add`, `subtract` and `merge` may change their first. */
 export interface AggregateBody<State = unknown> {
   initial(): State;
   add(state: State, args: readonly Value[]): State;

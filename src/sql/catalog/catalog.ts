@@ -1,0 +1,95 @@
+/**
+ * All streams, tables, types and lasting queries. The catalog is a map from keys to JSON, so a compacted topic can hold it:
+ *
+ *   source/NAME   { version: 1, source }
+ *   type/NAME     { version: 1, type }
+ *   query/ID      { version: 1, query }
+ *   counter       { version: 1, queries }: how many queries were ever made
+ */
+import { SqlError, suggestion } from '../errors.ts';
+import type { Plan } from '../plan/steps.ts';
+import type { Name } from '../syntax/tree.ts';
+import type { SqlType } from '../types.ts';
+import type { Source } from './source.ts';
+
+export interface Owner {
+  readonly principal: string;
+  readonly host: string;
+}
+
+export interface LastingQuery {
+  readonly id: string;
+  readonly statement: string;
+  /** The stream or table that it writes, or the source table that it keeps. */
+  readonly target: string;
+  readonly isInsert: boolean;
+  /** The declared streams and tables that it reads. */
+  readonly sources: readonly string[];
+  readonly plan: Plan;
+  /** The streams application that runs it. No two queries ever have the same. */
+  readonly application: string;
+  readonly owner: Owner;
+  readonly isPaused: boolean;
+}
+
+export type Entry = { readonly version: 1 } & (
+  | { readonly source: Source }
+  | { readonly type: SqlType }
+  | { readonly query: LastingQuery }
+  | { readonly queries: number }
+);
+
+/** Null deletes. */
+export type Edit = readonly [key: string, entry: Entry | null];
+
+export const edits = {
+  source: (name: string, source: Source | null): Edit => [`source/${name}`, source && { version: 1, source }],
+  type: (name: string, type: SqlType | null): Edit => [`type/${name}`, type && { version: 1, type }],
+  query: (id: string, query: LastingQuery | null): Edit => [`query/${id}`, query && { version: 1, query }],
+  counter: (queries: number): Edit => ['counter', { version: 1, queries }],
+};
+
+/** A snapshot. */
+export class Catalog {
+  readonly sources = new Map<string, Source>();
+  readonly types = new Map<string, SqlType>();
+  /** In the order of their creation. */
+  readonly queries = new Map<string, LastingQuery>();
+  readonly queryCount: number = 0;
+
+  constructor(entries: Iterable<readonly [string, Entry]>) {
+    for (const [key, entry] of entries) {
+      if ('source' in entry) this.sources.set(entry.source.name, entry.source);
+      else if ('type' in entry) this.types.set(key.slice('type/'.length), entry.type);
+      else if ('query' in entry) this.queries.set(entry.query.id, entry.query);
+      else if ('queries' in entry) this.queryCount = entry.queries;
+    }
+  }
+
+  /** @throws SqlError */
+  source(name: Name): Source {
+    const source = this.sources.get(name.name);
+    if (source !== undefined) return source;
+    throw new SqlError(`There is no stream or table ${name.name}.${suggestion(name.name, this.sources.keys())}`, name);
+  }
+
+  /** @throws SqlError */
+  query(id: Name): LastingQuery {
+    const query = this.queries.get(id.name) ?? [...this.queries.values()].find((each) => each.id.toUpperCase() === id.name);
+    if (query !== undefined) return query;
+    throw new SqlError(`There is no query ${id.name}.${suggestion(id.name, this.queries.keys()) || ' SHOW QUERIES lists them.'}`, id);
+  }
+
+  /** The query that CREATE has started for a source, unless it was terminated. */
+  creatorOf(name: string): LastingQuery | undefined {
+    return this.writersOf(name).find(({ isInsert }) => !isInsert);
+  }
+
+  writersOf(name: string): LastingQuery[] {
+    return [...this.queries.values()].filter(({ target }) => target === name);
+  }
+
+  readersOf(name: string): LastingQuery[] {
+    return [...this.queries.values()].filter(({ sources }) => sources.includes(name));
+  }
+}

@@ -1,0 +1,71 @@
+/** A stream or a table: a topic with columns. It is plain JSON, and the catalog and plans store it. */
+import type { FormatChoice, Layout } from '../formats/layout.ts';
+import type { SourceKind } from '../syntax/tree.ts';
+import { BIGINT, type Column, INTEGER } from '../types.ts';
+
+export interface SourceColumn extends Column {
+  readonly role: 'key' | 'value' | 'header';
+  /** The one header that the column holds. Without it, a header column holds them all. */
+  readonly header?: string | undefined;
+}
+
+export interface Encoding {
+  readonly format: FormatChoice;
+  readonly isWrapped: boolean;
+}
+
+/** What a windowed key needs besides its bytes. Sessions have no size. */
+export interface KeyWindow {
+  readonly kind: 'TUMBLING' | 'HOPPING' | 'SESSION';
+  readonly sizeMs?: number | undefined;
+}
+
+export interface TimestampColumn {
+  readonly column: string;
+  readonly format?: string | undefined;
+}
+
+export interface Source {
+  readonly name: string;
+  readonly kind: SourceKind;
+  readonly topic: string;
+  /** The key columns come first. */
+  readonly columns: readonly SourceColumn[];
+  readonly key: Encoding;
+  readonly value: Encoding;
+  readonly window?: KeyWindow | undefined;
+  readonly timestamp?: TimestampColumn | undefined;
+  /** Made by CREATE SOURCE. */
+  readonly isReadOnly?: boolean | undefined;
+  /** Empty for a topic that is read without a declaration. */
+  readonly statement: string;
+}
+
+export const PSEUDO_COLUMNS: readonly Column[] = [
+  { name: 'ROWTIME', type: BIGINT },
+  { name: 'ROWPARTITION', type: INTEGER },
+  { name: 'ROWOFFSET', type: BIGINT },
+];
+
+export const WINDOW_BOUNDS: readonly Column[] = [
+  { name: 'WINDOWSTART', type: BIGINT },
+  { name: 'WINDOWEND', type: BIGINT },
+];
+
+export function isReserved(name: string): boolean {
+  return [...PSEUDO_COLUMNS, ...WINDOW_BOUNDS].some((column) => column.name === name);
+}
+
+export function columnsIn({ columns }: Pick<Source, 'columns'>, role: SourceColumn['role']): SourceColumn[] {
+  return columns.filter((column) => column.role === role);
+}
+
+export function layoutOf(source: Source, part: 'key' | 'value'): Layout {
+  const columns = columnsIn(source, part).map(({ name, type }) => ({ name, type }));
+  return { topic: source.topic, part, source: source.name, columns, ...source[part] };
+}
+
+/** A row of a source has the pseudo columns, the window's bounds if its keys have one, and from here on its own columns. */
+export function firstColumnOf({ window }: Pick<Source, 'window'>): number {
+  return PSEUDO_COLUMNS.length + (window === undefined ? 0 : WINDOW_BOUNDS.length);
+}

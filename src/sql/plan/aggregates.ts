@@ -1,0 +1,63 @@
+/** Plans GROUP BY, WINDOW and HAVING. */
+import { SqlError } from '../errors.ts';
+import { checkCondition } from '../expressions/check.ts';
+import type { Checked, Dialect } from '../expressions/checked.ts';
+import type { Expression, Query } from '../syntax/tree.ts';
+import { INTEGER } from '../types.ts';
+import { itemsOf } from './explosion.ts';
+import { columnAt, type FieldScope } from './fields.ts';
+import { findIn, functionOf, GroupScope } from './grouping.ts';
+import { labelOf, starOf } from './partitioning.ts';
+import { hasKey, type KeyColumn, OWN_PLACEMENT, type Planner, type Relation, type Stage } from './relation.ts';
+import { type AggregateStep, kindOf, type Step } from './steps.ts';
+import { planWindow } from './windows.ts';
+
+/** The key of the one row of an aggregate without GROUP BY. */
+export const ONLY_KEY: Checked = { kind: 'literal', type: INTEGER, value: 1 };
+
+export function isGrouped(query: Query, dialect: Dialect): boolean {
+  const expressions = [...itemsOf(query), ...(query.having === undefined ? [] : [query.having])];
+  return query.groupBy.length > 0 || findIn(expressions, (node) => functionOf(node, dialect, 'aggregate')) !== undefined;
+}
+
+export function planGroups(query: Query, input: Relation, source: FieldScope, planner: Planner): Stage {
+  const isTable = kindOf(input.step) === 'TABLE';
+  if (query.partitionBy[0] !== undefined)
+    throw new SqlError('GROUP BY sets the key already. Leave PARTITION BY out.', query.partitionBy[0]);
+  if (isTable && query.window !== undefined) throw new SqlError('WINDOW needs a stream, because the rows of a table change.', query.window);
+  const window = query.window && planWindow(query.window, query.emit === 'FINAL', planner.isLasting);
+  const groups = new GroupScope(source, query.groupBy, window !== undefined);
+  const finish = (): Relation => {
+    groups.allowsBounds = false;
+    const condition = query.having && checkCondition(query.having, groups, 'HAVING');
+    checkAggregates(query, groups, isTable);
+    const { keys } = groups;
+    const stays = !isTable && keys.length > 0 && input.window === undefined && hasKey(input, keys);
+    const kept = stays ? input.placement : undefined;
+    const calls = groups.aggregates.map(({ call }) => call);
+    const name = planner.nameOf('aggregate');
+    const aggregate: AggregateStep = { kind: 'aggregate', input: input.step, name, keys, calls, window, moves: kept === undefined };
+    const step: Step = condition === undefined ? aggregate : { kind: 'filter', input: aggregate, condition };
+    const key = keys.map(({ type }, at) => ({ type, equals: [columnAt(at, type)], label: labelOf(query.groupBy[at] as Expression, at) }));
+    const onlyKey: KeyColumn = { type: INTEGER, equals: [], label: 'ROWKEY', isImplicit: true };
+    const keyWindow = window && { kind: window.kind, sizeMs: window.kind === 'SESSION' ? undefined : window.sizeMs };
+    return {
+      step,
+      width: groups.width,
+      fields: [],
+      key: key.length > 0 ? key : [onlyKey],
+      window: keyWindow,
+      placement: kept ?? OWN_PLACEMENT,
+    };
+  };
+  return { scope: source, itemScope: groups, star: starOf(input), finish };
+}
+
+function checkAggregates(query: Query, { aggregates }: GroupScope, isTable: boolean): void {
+  if (aggregates.length === 0) throw new SqlError('GROUP BY needs an aggregate, such as COUNT(*), in SELECT or HAVING.', query.groupBy[0]);
+  for (const { node, function: called } of aggregates) {
+    if (node.isDistinct) throw new SqlError('DISTINCT works only in a query that ends. COUNT_DISTINCT(x) gives an estimate.', node);
+    if (isTable && called.kind === 'aggregate' && !called.worksOnTables)
+      throw new SqlError(`${node.name} needs a stream, because it cannot take back a row of a table that has changed.`, node);
+  }
+}

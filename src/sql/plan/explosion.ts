@@ -1,0 +1,53 @@
+/** The scope of items that may call table functions. Each call appends a column to the row. */
+import { SqlError } from '../errors.ts';
+import { checkCall } from '../expressions/check.ts';
+import type { Checked, CheckedCall, Dialect, Scope } from '../expressions/checked.ts';
+import type { Call, ColumnReference, Expression, Query, SourceKind } from '../syntax/tree.ts';
+import { childrenOf } from '../syntax/walk.ts';
+import { columnAt } from './fields.ts';
+import { findIn, functionOf } from './grouping.ts';
+
+export function itemsOf({ items }: Query): Expression[] {
+  return items.flatMap((item) => (item.kind === 'columns' ? [] : item.expression));
+}
+
+export class Explosion implements Scope {
+  readonly dialect: Dialect;
+  readonly calls: CheckedCall[] = [];
+  readonly #input: Scope;
+  readonly #width: number;
+  readonly #columns = new Map<Expression, Checked>();
+
+  constructor(query: Query, input: Scope, width: number, kind: SourceKind) {
+    this.dialect = input.dialect;
+    this.#input = input;
+    this.#width = width;
+    const first = this.#firstIn(itemsOf(query));
+    if (first === undefined) return;
+    if (kind === 'TABLE') throw new SqlError('A table function needs a stream, because a table has one row for each key.', first);
+    const inCase = findIn(itemsOf(query), (node) => node.kind === 'case' && this.#firstIn(childrenOf(node)));
+    if (inCase !== undefined) throw new SqlError('A table function cannot stand inside CASE. Put the CASE inside of it.', inCase);
+  }
+
+  column(reference: ColumnReference) {
+    return this.#input.column(reference);
+  }
+
+  replace(node: Expression): Checked | undefined {
+    const found = functionOf(node, this.dialect, 'table');
+    if (found === undefined) return this.#input.replace?.(node);
+    const known = this.#columns.get(node);
+    if (known !== undefined) return known;
+    const inner = this.#firstIn(childrenOf(node));
+    if (inner !== undefined) throw new SqlError('A table function cannot hold another one. Call the inner one in a subquery.', inner);
+    const call = checkCall(node as Call, found, this.#input);
+    const column = columnAt(this.#width + this.calls.length, call.type);
+    this.calls.push(call);
+    this.#columns.set(node, column);
+    return column;
+  }
+
+  #firstIn(expressions: readonly Expression[]): Expression | undefined {
+    return findIn(expressions, (node) => functionOf(node, this.dialect, 'table'));
+  }
+}

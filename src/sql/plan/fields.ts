@@ -1,0 +1,110 @@
+/** The columns that a clause can name, and their places in the row. */
+import { firstColumnOf, PSEUDO_COLUMNS, type Source, WINDOW_BOUNDS } from '../catalog/source.ts';
+import { SqlError, suggestion } from '../errors.ts';
+import type { Checked, CheckedColumn, Dialect, Scope } from '../expressions/checked.ts';
+import { nameText } from '../syntax/names.ts';
+import type { ColumnReference } from '../syntax/tree.ts';
+import type { Column, SqlType } from '../types.ts';
+
+export interface Field extends Column {
+  /** The alias or the name of its source. Undefined for a key that the query has made. */
+  readonly source: string | undefined;
+  readonly index: number;
+  /** `*` leaves out pseudo columns. A stored result leaves out the bounds that `*` gives. */
+  readonly role: 'column' | 'pseudo' | 'bound';
+  /** Called when the query reads it. */
+  readonly use?: (() => void) | undefined;
+}
+
+export function columnAt(index: number, type: SqlType): CheckedColumn {
+  return { kind: 'column', type, index };
+}
+
+export function columnOf(field: Field): CheckedColumn {
+  field.use?.();
+  return columnAt(field.index, field.type);
+}
+
+/** Equal expressions have equal ids. */
+export function idOf(checked: Checked): string {
+  return checked.kind === 'column' ? String(checked.index) : JSON.stringify(checked);
+}
+
+/** Returns the fields in the order of `*`. `needed` collects the places that are read. */
+export function fieldsOf(source: Source, alias: string, needed: Set<number>): Field[] {
+  const field = (role: Field['role'], first: number) => (column: Column, at: number) => {
+    const index = first + at;
+    return { name: column.name, type: column.type, source: alias, index, role, use: () => void needed.add(index) };
+  };
+  const columns = source.columns.map(field('column', firstColumnOf(source)));
+  const bounds = source.window === undefined ? [] : WINDOW_BOUNDS.map(field('bound', PSEUDO_COLUMNS.length));
+  const keyCount = source.columns.filter(({ role }) => role === 'key').length;
+  return [...PSEUDO_COLUMNS.map(field('pseudo', 0)), ...columns.slice(0, keyCount), ...bounds, ...columns.slice(keyCount)];
+}
+
+/** Returns the fields as they lie in a row that has `width` others before them. */
+export function shifted(fields: readonly Field[], width: number): Field[] {
+  return fields.map((field) => ({ ...field, index: field.index + width }));
+}
+
+export class FieldScope implements Scope {
+  readonly dialect: Dialect;
+  readonly fields: readonly Field[];
+  readonly #byName: ReadonlyMap<string, readonly Field[]>;
+
+  constructor(dialect: Dialect, fields: readonly Field[]) {
+    this.dialect = dialect;
+    this.fields = fields;
+    this.#byName = Map.groupBy(fields, ({ name }) => name);
+  }
+
+  /** Returns all fields of that name, whatever their source. */
+  named(name: string): readonly Field[] {
+    return this.#byName.get(name) ?? [];
+  }
+
+  /** @throws SqlError */
+  field(reference: ColumnReference): Field {
+    const { source, name } = reference;
+    const [field, ...others] = this.named(name).filter((each) => source === undefined || each.source === source);
+    if (field === undefined) throw this.#unknown(reference);
+    if (others.length === 0) return field;
+    const choices = [field, ...others].map((each) => `${nameText(each.source ?? '')}.${nameText(name)}`).join(' or ');
+    throw new SqlError(`Several sources have a column ${nameText(name)}. Write ${choices}.`, reference);
+  }
+
+  column(reference: ColumnReference): CheckedColumn & { readonly isTime?: boolean } {
+    const field = this.field(reference);
+    return field.role === 'bound' || (field.role === 'pseudo' && field.name === 'ROWTIME')
+      ? { ...columnOf(field), isTime: true }
+      : columnOf(field);
+  }
+
+  /** Returns a scope with the same fields, in which `replace` sees each node first. */
+  replacing(replace: NonNullable<Scope['replace']>): Scope {
+    return { dialect: this.dialect, column: (reference) => this.column(reference), replace };
+  }
+
+  /** Returns the fields of one source. @throws SqlError */
+  of(source: string, place: SqlError['place']): Field[] {
+    const fields = this.fields.filter((field) => field.source === source);
+    if (fields.length > 0) return fields;
+    const sources = new Set(this.fields.flatMap((field) => field.source ?? []));
+    const advice = this.named(source).some(({ type }) => type.kind === 'STRUCT')
+      ? ' To read a field of a struct, write -> instead of the dot.'
+      : suggestion(source, sources) || ` It has ${[...sources].map(nameText).join(', ') || 'none'}.`;
+    throw new SqlError(`The query has no source ${nameText(source)}.${advice}`, place);
+  }
+
+  #unknown(reference: ColumnReference): SqlError {
+    const { source, name } = reference;
+    const names = (source === undefined ? this.fields : this.of(source, reference)).map((field) => field.name);
+    const advice = WINDOW_BOUNDS.some((bound) => bound.name === name)
+      ? ' The bounds of a WINDOW clause may stand only in SELECT, outside of aggregates.'
+      : suggestion(name, names);
+    return new SqlError(
+      `There is no column ${nameText(name)}${source === undefined ? '' : ` in ${nameText(source)}`}.${advice}`,
+      reference,
+    );
+  }
+}

@@ -1,0 +1,136 @@
+/** Plans a join of two streams or tables. */
+import { SqlError } from '../errors.ts';
+import { check } from '../expressions/check.ts';
+import type { Checked } from '../expressions/checked.ts';
+import { columnsOf, mapColumns } from '../expressions/walk.ts';
+import type { Expression, Join } from '../syntax/tree.ts';
+import { containsKind, isSameType, typeText } from '../types.ts';
+import { conjunctsOf } from './conditions.ts';
+import { columnAt, type Field, FieldScope, shifted } from './fields.ts';
+import { hasKey, isEqualTo, type KeyColumn, OWN_PLACEMENT, type Placement, type Planner, type Relation } from './relation.ts';
+import { Aliases } from './selection.ts';
+import { type JoinStep, kindOf } from './steps.ts';
+
+/** One equality of ON. Each side is an expression over its own row. */
+interface Pair {
+  readonly left: Checked;
+  readonly right: Checked;
+}
+
+const DAY_MS = 86_400_000;
+
+const moved = (checked: Checked, by: number) => mapColumns(checked, ({ index, type }) => columnAt(index + by, type));
+
+export function planJoin(left: Relation, right: Relation, join: Join, planner: Planner): Relation {
+  const fields = [...left.fields, ...shifted(right.fields, left.width)];
+  const pairs = ordered(pairsOf(join.on, new FieldScope(planner.dialect, fields), left.width), left, right);
+  const [leftKeys, rightKeys] = [pairs.map((pair) => pair.left), pairs.map((pair) => pair.right)];
+  const isOnKeys = [hasKey(left, leftKeys), hasKey(right, rightKeys)] as const;
+  const isForeign = kindOf(left.step) === 'TABLE' && !isOnKeys[0];
+  checkKinds(left, right, join, isForeign, isOnKeys);
+  const [movesLeft, movesRight, placement] = isForeign ? [false, false, left.placement] : movesOf(left, right, leftKeys, rightKeys);
+  const step: JoinStep = {
+    ...{ kind: 'join', name: planner.nameOf('join'), type: join.type, isForeign, window: left.window, within: withinOf(join) },
+    left: { input: left.step, width: left.width, keys: leftKeys, isOnKey: isOnKeys[0], moves: movesLeft },
+    right: { input: right.step, width: right.width, keys: rightKeys, isOnKey: isOnKeys[1], moves: movesRight },
+  };
+  const width = left.width + right.width;
+  if (isForeign) return { step, width, fields, key: left.key, window: undefined, placement };
+  const key = pairs.map((pair, at): KeyColumn => {
+    const earlier = isOnKeys[0] ? (left.key[at]?.equals ?? []) : [];
+    const own = columnAt(width + at, pair.left.type);
+    const equals = join.type === 'outer' ? [own] : [...earlier, pair.left, moved(pair.right, left.width), own];
+    const names = fields.filter(({ index }) => equals.some((each) => each.kind === 'column' && each.index === index));
+    return { type: pair.left.type, equals, label: names.map(({ source, name }) => `${source}.${name}`).join(' or ') };
+  });
+  return { step, width: width + pairs.length, fields, key, window: left.window, placement };
+}
+
+/** A stored result can take only a plain column as the key. If the last join has none, its key becomes the column ROWKEY. */
+export function withNamedKey(joined: Relation, scope: FieldScope): Relation {
+  const aliases = new Aliases(scope);
+  const places = new Set(joined.fields.map(({ index }) => index));
+  const made: Field[] = [];
+  const key = joined.key.map((column) => {
+    const equals = column.equals.filter((each) => each.kind === 'column' && places.has(each.index));
+    const own = column.equals.at(-1);
+    if (equals.length > 0 || own?.kind !== 'column') return { ...column, equals };
+    const name = aliases.after('ROWKEY');
+    made.push({ name, type: own.type, source: undefined, index: own.index, role: 'column' });
+    return { ...column, equals: [own], label: name };
+  });
+  return { ...joined, key, fields: [...made, ...joined.fields] };
+}
+
+function pairsOf(on: Expression, scope: FieldScope, leftWidth: number): Pair[] {
+  const sideOf = (expression: Expression) => {
+    const checked = check(expression, scope);
+    const indexes = columnsOf(checked);
+    const fields = scope.fields.filter(({ index }) => indexes.has(index));
+    if (new Set(fields.map(({ source }) => source)).size !== 1)
+      throw new SqlError('Each side of = in ON must use the columns of exactly one source.', expression);
+    return { checked, isRight: fields.some(({ index }) => index >= leftWidth) };
+  };
+  return conjunctsOf(on).map((part) => {
+    if (part.kind !== 'comparison' || part.operator !== '=')
+      throw new SqlError('In a streaming query, ON takes only = and AND. Put other conditions into WHERE.', part);
+    const [first, second] = [sideOf(part.left), sideOf(part.right)];
+    if (first.isRight === second.isRight)
+      throw new SqlError('One side of = in ON must use the source that is joined, and the other an earlier one.', part);
+    const [left, right] = first.isRight ? [second.checked, first.checked] : [first.checked, second.checked];
+    if (!isSameType(left.type, right.type)) {
+      const types = [first, second].map(({ checked }) => typeText(checked.type)).join(' and ');
+      throw new SqlError(`The sides of = in ON must have one type, and these are ${types}. CAST one of them.`, part);
+    }
+    if (containsKind(left.type, 'MAP')) throw new SqlError('A join cannot have a map in its key.', part);
+    return { left, right: moved(right, -leftWidth) };
+  });
+}
+
+/** Puts the pairs into the order of the right side's key, or else of the left side's. */
+function ordered(pairs: readonly Pair[], left: Relation, right: Relation): readonly Pair[] {
+  for (const [side, { key }] of [['right', right] as const, ['left', left] as const]) {
+    const found = key.flatMap((column) => pairs.find((pair) => isEqualTo(column, pair[side])) ?? []);
+    if (found.length === key.length && new Set(found).size === pairs.length) return found;
+  }
+  return pairs;
+}
+
+function checkKinds(left: Relation, right: Relation, join: Join, isForeign: boolean, isOnKeys: readonly boolean[]): void {
+  const refuse = (isWrong: boolean, message: string, place: SqlError['place'] = join) => {
+    if (isWrong) throw new SqlError(message, place);
+  };
+  const [isLeftTable, isRightTable] = [kindOf(left.step) === 'TABLE', kindOf(right.step) === 'TABLE'];
+  const keepsRight = join.type === 'right' || join.type === 'outer';
+  refuse(isLeftTable && !isRightTable, 'A table cannot be joined with a stream. Name the stream first.');
+  refuse(!isRightTable && join.within === undefined, 'A join of two streams needs a span of time before ON, such as WITHIN 1 HOUR.');
+  refuse(isRightTable && join.within !== undefined, 'WITHIN is only for a join of two streams. Leave it out.');
+  refuse(!isLeftTable && isRightTable && keepsRight, 'A stream and a table have only JOIN and LEFT JOIN.');
+  const labels = right.key.map(({ label }) => label).join(' and ');
+  refuse(isRightTable && !isOnKeys[1], `A table must be joined on its whole key, and on nothing else. Its key is ${labels}.`, join.on);
+  refuse(isForeign && keepsRight, "A join on something other than the left table's key has only JOIN and LEFT JOIN.");
+  refuse(isForeign && left.step.kind === 'join', "Only the first join may be on something other than the left table's key.", join.on);
+  if (left.window === undefined && right.window === undefined) return;
+  refuse(left.window === undefined || right.window === undefined, 'A windowed source can be joined only with another windowed one.');
+  refuse((left.window?.kind === 'SESSION') !== (right.window?.kind === 'SESSION'), 'Sessions can be joined only with sessions.');
+  refuse(isOnKeys.includes(false), 'Windowed sources must be joined on their keys.', join.on);
+}
+
+/** A side stays where it is if it can. A table stays rather than a stream, and the left table rather than the right one. */
+function movesOf(left: Relation, right: Relation, leftKeys: Checked[], rightKeys: Checked[]): [boolean, boolean, Placement] {
+  const placementOf = (side: Relation, keys: Checked[]) => (hasKey(side, keys) && side.window === undefined ? side.placement : undefined);
+  const [first, second] = [placementOf(left, leftKeys), placementOf(right, rightKeys)];
+  if (first !== undefined && first.bytes === second?.bytes) {
+    const partitions = first.partitions ?? second.partitions;
+    if (partitions === (second.partitions ?? partitions)) return [false, false, { ...first, partitions }];
+  }
+  const isLookup = kindOf(left.step) !== kindOf(right.step);
+  if (first !== undefined && !isLookup) return [false, true, first];
+  return [true, second === undefined, second ?? OWN_PLACEMENT];
+}
+
+function withinOf({ within }: Join): JoinStep['within'] {
+  if (within === undefined) return undefined;
+  const { beforeMs, afterMs, graceMs } = within;
+  return { beforeMs, afterMs, graceMs: graceMs ?? Math.max(0, DAY_MS - 2 * beforeMs), isEager: graceMs === undefined };
+}

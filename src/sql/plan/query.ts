@@ -1,0 +1,105 @@
+/** Plans a whole streaming query: a lasting one, whose result is stored, or a push query. */
+import { firstColumnOf, isReserved, type KeyWindow, type Source, type SourceColumn } from '../catalog/source.ts';
+import { SqlError } from '../errors.ts';
+import type { Checked, Dialect } from '../expressions/checked.ts';
+import type { Query } from '../syntax/tree.ts';
+import type { Column } from '../types.ts';
+import { ONLY_KEY } from './aggregates.ts';
+import { columnAt, idOf } from './fields.ts';
+import { type KeyColumn, type Planner, sourceRelation } from './relation.ts';
+import { type Item, planSelect, type Selection } from './select.ts';
+import type { ProjectStep } from './steps.ts';
+
+/** A query of WITH is planned once for each use, so a short text can name very many sources. */
+const MAX_SOURCES = 100;
+
+export type Resolve = Planner['resolve'];
+
+function select(query: Query, dialect: Dialect, resolve: Resolve, isLasting: boolean): Selection {
+  const counts = new Map<string, number>();
+  const tasks: (() => void)[] = [];
+  let sources = 0;
+  const selection = planSelect(query, {
+    ...{ dialect, isLasting, later: (task) => void tasks.push(task) },
+    resolve(item) {
+      if (++sources > MAX_SOURCES) throw new SqlError(`A query can read at most ${MAX_SOURCES} sources.`, item);
+      return resolve(item);
+    },
+    nameOf(kind) {
+      counts.set(kind, (counts.get(kind) ?? 0) + 1);
+      return `${kind}-${counts.get(kind)}`;
+    },
+  });
+  for (const task of tasks) task();
+  return selection;
+}
+
+export interface Stored {
+  /** Its row has `columns`. */
+  readonly root: ProjectStep;
+  readonly columns: readonly SourceColumn[];
+  readonly window: KeyWindow | undefined;
+}
+
+/** @throws SqlError */
+export function planStored(query: Query, dialect: Dialect, resolve: Resolve): Stored {
+  if (query.limit !== undefined) throw new SqlError('A lasting query never ends, so it cannot have LIMIT.', query);
+  const { input, items: all } = select(query, dialect, resolve, true);
+  const items = all.filter(({ field, name }) => !(field?.role === 'bound' && field.name === name));
+  const reserved = items.find(({ name }) => isReserved(name));
+  if (reserved !== undefined)
+    throw new SqlError(`${reserved.name} is reserved, so a stored result cannot have it. Rename it with AS.`, reserved.expression);
+  const keys = input.key.map((column) => keyItemOf(column, items, query));
+  const values = items.filter((item) => !keys.includes(item));
+  if (values.length === 0)
+    throw new SqlError('A stored result needs a column besides its key. AS_VALUE(column) copies a key column.', query.items[0]);
+  const columnOf = (role: SourceColumn['role']) => (item: Pick<Item, 'name' | 'checked'>) => ({
+    name: item.name,
+    type: item.checked.type,
+    role,
+  });
+  return {
+    root: { kind: 'project', input: input.step, items: [...keys, ...values].map(({ checked }) => checked) },
+    columns: [...keys.map(columnOf('key')), ...values.map(columnOf('value'))],
+    window: input.window,
+  };
+}
+
+function itemsEqualTo({ equals }: KeyColumn, items: readonly Item[]): Item[][] {
+  const byId = Map.groupBy(items, ({ checked }) => idOf(checked));
+  return equals.flatMap((each: Checked) => (byId.has(idOf(each)) ? [byId.get(idOf(each)) as Item[]] : []));
+}
+
+function keyItemOf(column: KeyColumn, items: readonly Item[], query: Query): Pick<Item, 'name' | 'checked'> {
+  if (column.isImplicit && !items.some(({ name }) => name === column.label)) return { name: column.label, checked: ONLY_KEY };
+  const [[item, again] = []] = itemsEqualTo(column, items);
+  if (item === undefined) throw new SqlError(`A stored result must select its key. Add ${column.label} to SELECT.`, query.items[0]);
+  if (again === undefined) return item;
+  throw new SqlError('A key column can be selected only once. To copy it into the value, write AS_VALUE(column).', again.expression);
+}
+
+/** Plans the query that keeps a SOURCE TABLE for pull queries. Its row has the table's columns. */
+export function planKept(source: Source): ProjectStep {
+  const { step } = sourceRelation({ source, partitions: 1 }, source.name, { nameOf: (kind) => `${kind}-1`, later: () => {} }, false);
+  return { kind: 'project', input: step, items: source.columns.map(({ type }, at) => columnAt(firstColumnOf(source) + at, type)) };
+}
+
+export interface Pushed {
+  /** Its row has `columns`. */
+  readonly root: ProjectStep;
+  readonly columns: readonly Column[];
+  /** For each column of the key, the places in the row that show it. A tombstone has only these. */
+  readonly keyPlaces: readonly (readonly number[])[];
+  readonly window: KeyWindow | undefined;
+}
+
+/** @throws SqlError */
+export function planPushed(query: Query, dialect: Dialect, resolve: Resolve): Pushed {
+  const { input, items } = select(query, dialect, resolve, false);
+  return {
+    root: { kind: 'project', input: input.step, items: items.map(({ checked }) => checked) },
+    columns: items.map(({ name, checked }) => ({ name, type: checked.type })),
+    keyPlaces: input.key.map((column) => itemsEqualTo(column, items).flatMap((same) => same.map((item) => items.indexOf(item)))),
+    window: input.window,
+  };
+}

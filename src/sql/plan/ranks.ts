@@ -1,0 +1,60 @@
+/** Plans the first N rows of each group: `ROW_NUMBER() OVER (PARTITION BY … ORDER BY …)` with `QUALIFY … <= N`. */
+import { SqlError } from '../errors.ts';
+import { check } from '../expressions/check.ts';
+import type { Scope } from '../expressions/checked.ts';
+import { isOrderable } from '../expressions/compare.ts';
+import type { Call, Expression, Query } from '../syntax/tree.ts';
+import { BIGINT, typeText } from '../types.ts';
+import { columnAt } from './fields.ts';
+import { checkKeys } from './grouping.ts';
+import type { KeyColumn, Planner, Relation } from './relation.ts';
+import type { PlannedOrdering, RankStep } from './steps.ts';
+
+/** A change near the top moves every row below it. */
+export const MAX_RANK = 1_000;
+const FORM = 'ROW_NUMBER() OVER (PARTITION BY … ORDER BY …) AS name in SELECT, and QUALIFY name <= number';
+
+export interface Ranking {
+  readonly call: Call;
+  readonly limit: number;
+}
+
+/** Returns the call that QUALIFY limits, or undefined if the query has no QUALIFY. */
+export function rankingOf({ qualify, items }: Query): Ranking | undefined {
+  if (qualify === undefined) return undefined;
+  const wrong = new SqlError(`A streaming query ranks rows with ${FORM}.`, qualify);
+  if (qualify.kind !== 'comparison' || qualify.left.kind !== 'column' || qualify.right.kind !== 'integer') throw wrong;
+  const { left, operator, right } = qualify;
+  const item = items.find((each) => each.kind === 'expression' && each.alias?.name === left.name);
+  const call = item?.kind === 'expression' ? item.expression : undefined;
+  if (call?.kind !== 'call' || call.name !== 'ROW_NUMBER' || call.args.length > 0 || !call.over?.orderBy.length) throw wrong;
+  const limit = Number(right.text) - Number(operator === '<');
+  if (operator !== '<' && operator !== '<=' && !(operator === '=' && limit === 1)) throw wrong;
+  if (limit < 1 || limit > MAX_RANK) throw new SqlError(`A streaming query keeps 1 to ${MAX_RANK} rows of each group.`, right);
+  return { call, limit };
+}
+
+export function refuseOver(node: Expression): never {
+  throw new SqlError(`In a streaming query, OVER works only as ${FORM}.`, node);
+}
+
+export function checkOrdering({ expression, ...order }: Query['orderBy'][number], scope: Scope): PlannedOrdering {
+  const checked = check(expression, scope);
+  if (!isOrderable(checked.type)) throw new SqlError(`Values of the type ${typeText(checked.type)} have no order.`, expression);
+  return { expression: checked, isDescending: order.isDescending, areNullsFirst: order.areNullsFirst };
+}
+
+/** Checks the clause. The function that it returns adds the step, once the input's width is final. */
+export function planRank({ call, limit }: Ranking, scope: Scope, planner: Planner): (input: Relation) => Relation {
+  const { partitionBy = [], orderBy: orderings = [] } = call.over ?? {};
+  const keys = checkKeys(partitionBy, scope, 'PARTITION BY');
+  const orderBy = orderings.map((ordering) => checkOrdering(ordering, scope));
+  return (input) => {
+    const step: RankStep = { kind: 'rank', input: input.step, name: planner.nameOf('rank'), keys, orderBy, limit };
+    const key: KeyColumn[] = [
+      ...keys.map((each, at) => ({ type: each.type, equals: [each], label: `expression ${at + 1} of PARTITION BY` })),
+      { type: BIGINT, equals: [columnAt(input.width, BIGINT)], label: 'ROW_NUMBER()' },
+    ];
+    return { step, width: input.width + 1, fields: input.fields, key, window: undefined, placement: undefined };
+  };
+}

@@ -1,0 +1,50 @@
+/** Decides whether CREATE OR REPLACE can keep a running query's state. */
+import { kindOf, type Plan, type Step } from './steps.ts';
+
+/** What decides the contents of each store, by the step's name. */
+function stateOf(step: Step, found = new Map<string, string>()): Map<string, string> {
+  if (step.kind === 'aggregate' || step.kind === 'rank' || step.kind === 'join') {
+    found.set(step.name, JSON.stringify(inputOf(step, step.kind !== 'aggregate')));
+    return found;
+  }
+  if (step.kind === 'source') return step.source.kind === 'TABLE' ? found.set(step.name, step.source.topic) : found;
+  return stateOf(step.input, found);
+}
+
+/** `keepsRows` is true if a later step stores the rows that this one gives, and not only values that it computes from them. */
+function inputOf(step: Step, keepsRows: boolean): unknown {
+  switch (step.kind) {
+    case 'source': {
+      const { topic, kind, columns, timestamp } = step.source;
+      return { topic, kind, timestamp, ...(keepsRows && { needed: step.needed, width: columns.length }) };
+    }
+    case 'filter':
+      // A changed filter on a stream applies to new rows. On a table, it would take back rows that it never added.
+      return kindOf(step) === 'STREAM' ? inputOf(step.input, keepsRows) : { ...step, input: inputOf(step.input, keepsRows) };
+    case 'join':
+      return {
+        ...step,
+        left: { ...step.left, input: inputOf(step.left.input, true) },
+        right: { ...step.right, input: inputOf(step.right.input, true) },
+      };
+    default:
+      return { ...step, input: inputOf(step.input, keepsRows || step.kind === 'rank') };
+  }
+}
+
+const CHANGES: Readonly<Record<string, string>> = {
+  aggregate: 'its aggregates, its GROUP BY, its WINDOW, or the rows that they are computed from',
+  join: 'a join, or the columns that a join has stored',
+  rank: 'its ranking, or the columns that the ranking has stored',
+  table: 'the table that it reads',
+};
+
+/** Returns what the new plan changes that the old one's state depends on, or undefined if it can go on from that state. */
+export function stateLostBy(old: Plan, next: Plan): string | undefined {
+  if (old.ttlMs !== next.ttlMs) return 'its TTL';
+  const [before, after] = [stateOf(old.root), stateOf(next.root)];
+  const changed = [...before.keys(), ...after.keys()].find((name) => before.get(name) !== after.get(name));
+  if (changed !== undefined) return CHANGES[changed.slice(0, changed.indexOf('-'))];
+  const topicOf = (step: Step): string => (step.kind === 'source' ? step.source.topic : step.kind === 'join' ? '' : topicOf(step.input));
+  return topicOf(old.root) === topicOf(next.root) ? undefined : 'the source that it reads';
+}

@@ -1,0 +1,20 @@
+/** The queries that WITH has named. */
+import { SqlError } from '../errors.ts';
+import { nameText } from '../syntax/names.ts';
+import type { Query } from '../syntax/tree.ts';
+
+/** Each comes with those that it can see. */
+export type Views = ReadonlyMap<string, { readonly query: Query; readonly views: Views }>;
+
+const MAX_VIEWS = 100;
+
+export function viewsOf(query: Query, outer: Views): Views {
+  let views = outer;
+  for (const [at, named] of query.with.entries()) {
+    if (views.size >= MAX_VIEWS) throw new SqlError(`WITH can name at most ${MAX_VIEWS} queries.`, named);
+    if (query.with.findIndex(({ name }) => name === named.name) < at)
+      throw new SqlError(`WITH names ${nameText(named.name)} twice.`, named);
+    views = new Map(views).set(named.name, { query: named.query, views });
+  }
+  return views;
+}
