@@ -1,0 +1,76 @@
+/** Builds GROUP BY. A stream's repartition topic carries only the arguments of the aggregates. */
+import { aggregate, aggregateTable, type Folding } from '../../streams/dsl/aggregates.ts';
+import type { TableFlow } from '../../streams/dsl/graph.ts';
+import type { Windows } from '../../streams/dsl/windows.ts';
+import type { Fold } from '../../streams/operators/aggregate.ts';
+import type { Windowed } from '../../streams/state/keys.ts';
+import { structuredValues as values } from '../../streams/state/values.ts';
+import { itemOf } from '../../streams/topology/item.ts';
+import { ONLY_KEY } from '../plan/aggregates.ts';
+import type { AggregateStep, PlannedWindow } from '../plan/steps.ts';
+import type { Row, Value } from '../types.ts';
+import { type Building, type Built, queryFailed } from './context.ts';
+import { Aggregates, compileKey } from './evaluation.ts';
+import { valuesOfKey } from './keys.ts';
+import { onStream, onTable } from './rows.ts';
+
+export function buildAggregate(building: Building, step: AggregateStep, input: Built): Built {
+  const { name, keys, window, moves } = step;
+  const aggregates = new Aggregates(step.calls, building.runtime);
+  const keyOf = compileKey(keys.length === 0 ? [ONLY_KEY] : keys, building.runtime);
+  let table: TableFlow;
+  if (input.materialized === undefined) {
+    const grouped = onStream(building, input.flow, 'group by', ({ id, value, timestamp, headers }) => {
+      const key = value === null ? null : keyOf(value as Row);
+      return key === null ? undefined : itemOf(key, moves ? undefined : id, aggregates.argumentsOf(value as Row), timestamp, headers);
+    });
+    const options = window ? { emit: window.isFinal ? 'final' : 'updates', retention: window.keepMs } : { ttl: building.plan.ttlMs };
+    const flow = moves ? { ...grouped, keys: undefined } : grouped;
+    table = aggregate(
+      [{ flow, values }],
+      name,
+      window && windowsOf(window),
+      foldingOf(aggregates, options, (args) => args),
+    );
+  } else {
+    const { flow } = onTable(building, input, 'group by', (row: Row) => [keyOf(row), aggregates.argumentsOf(row)]);
+    const folding = foldingOf(aggregates, undefined, (pair) => (pair as Row)[1]);
+    table = aggregateTable(flow as TableFlow, (pair) => (pair as Row)[0], values, name, folding);
+  }
+  const rowOf = (state: unknown[], key: unknown): Row => {
+    const windowed = window && (key as Windowed<Value>);
+    const row = keys.length === 0 ? [] : [...valuesOfKey(windowed ? windowed.key : (key as Value), keys.length)];
+    if (windowed) row.push(windowed.start, windowed.end);
+    return aggregates.results(state, row);
+  };
+  return onTable(building, { flow: table, materialized: { table, rowOf: (state) => state as Row } }, 'results', rowOf);
+}
+
+function windowsOf({ kind, sizeMs, advanceMs, graceMs }: PlannedWindow): Windows {
+  return kind === 'SESSION' ? { type: 'session', gapMs: sizeMs, graceMs } : { type: 'time', sizeMs, advanceMs, graceMs };
+}
+
+/** An aggregate that fails stops the query, because all its later results would be wrong. */
+function foldingOf(aggregates: Aggregates, options: Folding['options'], argumentsIn: (value: unknown) => unknown): Folding {
+  const guarded =
+    (fold: (state: never, other: never) => unknown): Fold =>
+    (state, other) => {
+      try {
+        return fold(state as never, other as never);
+      } catch (cause) {
+        throw queryFailed('An aggregate failed', cause);
+      }
+    };
+  return {
+    ...{ kind: 'aggregate', options, known: [] },
+    aggregatorOf(_, { store }) {
+      const sequence = store.counter('sequence');
+      return {
+        initial: () => aggregates.initial(),
+        adders: [guarded((state, value) => aggregates.add(state, argumentsIn(value) as Row[], ++sequence.value))],
+        subtract: guarded((state, value) => aggregates.subtract(state, argumentsIn(value) as Row[])),
+        merge: guarded((earlier, later) => aggregates.merge(earlier, later)),
+      };
+    },
+  };
+}

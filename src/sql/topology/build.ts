@@ -1,0 +1,175 @@
+/** Turns a plan into a streams topology. It makes no choices: the plan has them all. */
+import { FlotillaError } from '../../base/errors.ts';
+import { type Flow, Graph, type TableFlow } from '../../streams/dsl/graph.ts';
+import { byKey } from '../../streams/dsl/topics.ts';
+import { LatestTable } from '../../streams/operators/table.ts';
+import type { Queryable } from '../../streams/query/stores.ts';
+import type { Definition } from '../../streams/runtime/instance.ts';
+import { computedKeys, windowedKeys } from '../../streams/state/keys.ts';
+import { type Codec, structuredValues } from '../../streams/state/values.ts';
+import { type Item, itemOf } from '../../streams/topology/item.ts';
+import type { Source as NodeSource, Step as TaskStep } from '../../streams/topology/node.ts';
+import { columnsIn, firstColumnOf, layoutOf } from '../catalog/source.ts';
+import { openWriter } from '../formats/index.ts';
+import type { Registry } from '../formats/layout.ts';
+import type { Functions, Host } from '../functions/definition.ts';
+import { PLAN_VERSION, type Plan, type SourceStep, type Step, stepsOf } from '../plan/steps.ts';
+import { THROW_ON_BAD_TIME } from '../statements/settings.ts';
+import type { Row, Value } from '../types.ts';
+import { buildAggregate } from './aggregates.ts';
+import { type Building, type Built, Failures, queryFailed } from './context.ts';
+import { buildJoin } from './joins.ts';
+import { type Key, topicKeys } from './keys.ts';
+import { buildRank } from './ranks.ts';
+import { openEncoder, RowDecoder, TimestampError, timeReaderOf } from './records.ts';
+import { buildExplode, buildFilter, buildProject, buildRekey } from './rows.ts';
+
+export interface BuildOptions {
+  readonly application: string;
+  readonly functions: Functions;
+  readonly host: Host;
+  readonly registry: Registry;
+  readonly signal: AbortSignal;
+  /** Gets each result of a plan without a sink. A null row is a tombstone. */
+  readonly emit?: ((key: Key, row: Row | null) => void) | undefined;
+}
+
+export interface QueryTopology {
+  /** If the result is a table, its `tables` has the entry {@link RESULT}. */
+  readonly definition: Definition;
+  /** Turns what a query of that table gives into the row of the plan's root, or into null if the result has no such row. */
+  readonly rowOf: ((value: unknown, key: Key) => Row | null) | undefined;
+}
+
+export const RESULT = 'result';
+/** Rows must expire on a quiet topic too. */
+const EXPIRY_IDLE_MS = 1_000;
+
+/** @throws FlotillaError QUERY_FAILED (the plan is of a newer release), INVALID_SQL (a function or a schema is gone), and the registry's */
+export async function buildTopology(plan: Plan, options: BuildOptions): Promise<QueryTopology> {
+  if (plan.version > PLAN_VERSION)
+    throw new FlotillaError('QUERY_FAILED', 'A newer release of Flotilla has planned this query. Upgrade this worker.');
+  const failures = new Failures();
+  const runtime = { functions: options.functions, host: options.host, settings: plan.settings, report: failures.report };
+  const building: Building = { graph: new Graph(options.application), plan, runtime, failures };
+  const built = new Map<Step, Built>();
+  const steps = stepsOf(plan.root);
+  for (const step of steps)
+    built.set(step, step.kind === 'source' ? await buildSource(building, step, options) : buildStep(building, step, built));
+  const { flow, materialized } = built.get(plan.root) as Built;
+  await buildSink(building, flow, options);
+  building.graph.complete();
+  const hasWindows = steps.some((step) => (step.kind === 'aggregate' && step.window) || (step.kind === 'join' && step.within));
+  const definition: Definition = {
+    topology: building.graph,
+    tables: new Map(materialized && [[RESULT, materialized.table as Queryable]]),
+    policies: { onError: plan.deadLetterTopic === undefined ? 'skip' : { deadLetter: plan.deadLetterTopic }, onLate: 'skip' },
+    idleAfterMs: plan.ttlMs === undefined || hasWindows ? undefined : EXPIRY_IDLE_MS,
+    drop: [],
+  };
+  return { definition, rowOf: materialized?.rowOf };
+}
+
+function buildStep(building: Building, step: Exclude<Step, SourceStep>, built: ReadonlyMap<Step, Built>): Built {
+  if (step.kind === 'join') return buildJoin(building, step, built.get(step.left.input) as Built, built.get(step.right.input) as Built);
+  const input = built.get(step.input) as Built;
+  switch (step.kind) {
+    case 'filter':
+      return buildFilter(building, step, input);
+    case 'project':
+      return buildProject(building, step, input);
+    case 'explode':
+      return buildExplode(building, step, input);
+    case 'rekey':
+      return buildRekey(building, step, input);
+    case 'aggregate':
+      return buildAggregate(building, step, input);
+    case 'rank':
+      return buildRank(building, step, input);
+  }
+}
+
+async function buildSource({ graph, plan }: Building, step: SourceStep, { registry, signal }: BuildOptions): Promise<Built> {
+  const { source, name, isPlaced } = step;
+  const isTable = source.kind === 'TABLE';
+  const decoder = await RowDecoder.open(source, step.needed, registry, signal);
+  const isText = source.key.format.name === 'KAFKA' && columnsIn(source, 'key')[0]?.type.kind === 'STRING';
+  const ownKeys = async () =>
+    isText ? computedKeys : topicKeys(decoder.keyReader, await openWriter(layoutOf(source, 'key'), registry, signal));
+  const keys = isPlaced ? await ownKeys() : undefined;
+  const read: NodeSource['read'] = (record, needsId, partition) => {
+    try {
+      const { key, row, timestamp } = decoder.decode(record, record.partition ?? partition);
+      if (key === null && isTable) return undefined;
+      return itemOf(key, needsId && key !== null ? keys?.idOf(key) : undefined, row, timestamp, record.headers);
+    } catch (error) {
+      throw stopping(plan, error);
+    }
+  };
+  const spec = { topic: source.topic, isTable, hasOwnTime: source.timestamp !== undefined, load: decoder.load, read };
+  const node = graph.add({ kind: 'source', parents: [], source: spec, create: (task) => ({ process: (item) => task.forward(item) }) });
+  if (!isTable) return { flow: { graph, node, keys } };
+  const values = padded(firstColumnOf(source) + source.columns.length);
+  const placed = byKey({ graph, node, keys }, name, {
+    keys: source.window ? windowedKeys(computedKeys) : computedKeys,
+    values,
+    needsKey: true,
+  });
+  const create = (task: TaskStep) => new LatestTable(task, { keys: placed.keys, values, ttlMs: plan.ttlMs });
+  const stored = { values, ...(source.window && { windowKeys: computedKeys }) };
+  const table: TableFlow = {
+    graph,
+    keys: placed.keys,
+    stored,
+    node: graph.add({ kind: 'table', name, parents: [placed.node], layout: 'table', create }),
+  };
+  return { flow: table, materialized: { table, rowOf: (row) => row as Row } };
+}
+
+function stopping({ settings }: Plan, error: unknown): unknown {
+  return error instanceof TimestampError && settings[THROW_ON_BAD_TIME] === 'true'
+    ? queryFailed('A record has no valid time', error)
+    : error;
+}
+
+/** A row that was stored before ALTER added columns is shorter. */
+function padded(width: number): Codec {
+  return {
+    encode: structuredValues.encode,
+    decode(text) {
+      const row = structuredValues.decode(text) as Row;
+      while (row.length < width) row.push(null);
+      return row;
+    },
+  };
+}
+
+async function buildSink({ graph, plan }: Building, { node }: Flow, { registry, signal, emit }: BuildOptions): Promise<void> {
+  const { sink, timestamp: time } = plan;
+  if (sink === undefined) {
+    const process = ({ key, value, kind }: Item) => void (kind === 'expiry' || emit?.(key as Key, value as Row | null));
+    if (emit !== undefined) graph.add({ kind: 'emit', parents: [node], create: () => ({ process }) });
+    return;
+  }
+  const { topic } = sink;
+  const encode = await openEncoder(sink, registry, signal);
+  const timeAt = sink.columns.findIndex(({ name }) => name === time?.column);
+  const readTime = time && timeReaderOf(time);
+  const create = (task: TaskStep) => {
+    const partitions = sink.window === undefined ? 0 : task.partitionsOf(topic);
+    return {
+      process(item: Item) {
+        if (item.kind === 'expiry') return;
+        const row = item.value as Row | null;
+        try {
+          const timestamp = readTime === undefined || row === null ? item.timestamp : readTime(row[timeAt] as Value);
+          const { key, value, partition } = encode(item.key as Key, row, partitions);
+          task.send({ topic, key, value, timestamp, headers: item.headers, partition });
+        } catch (error) {
+          throw error instanceof TimestampError ? stopping(plan, error) : queryFailed(`A row cannot be written to ${topic}`, error);
+        }
+      },
+    };
+  };
+  graph.add({ kind: 'to', parents: [node], sink: topic, create });
+}

@@ -1,0 +1,94 @@
+/** Compiles lists of expressions. Streaming queries and queries that end share these. */
+import type { Checked, CheckedCall, Evaluate, Runtime } from '../expressions/checked.ts';
+import { bind, compileItem } from '../expressions/compile.ts';
+import type { AggregateBody } from '../functions/definition.ts';
+import type { Row, Value } from '../types.ts';
+
+/** An item that fails is null. */
+export function compileRow(items: readonly Checked[], runtime: Runtime): (row: Row) => Row {
+  const evaluators = items.map((item) => compileItem(item, runtime));
+  return (row) => {
+    const values: Row = new Array(evaluators.length);
+    for (let at = 0; at < values.length; at++) values[at] = (evaluators[at] as Evaluate)(row);
+    return values;
+  };
+}
+
+/** Returns null if any part of the key is null or fails. A key of several parts is an array. */
+export function compileKey(keys: readonly Checked[], runtime: Runtime): Evaluate {
+  if (keys.length === 1) return compileItem(keys[0] as Checked, runtime);
+  const valuesOf = compileRow(keys, runtime);
+  return (row) => {
+    const values = valuesOf(row);
+    return values.includes(null) ? null : values;
+  };
+}
+
+/** The items of the calls are zipped, padded with null, and appended to the row. A call that fails has none. */
+export function compileExplosion(calls: readonly CheckedCall[], runtime: Runtime): (row: Row) => Iterable<Row> {
+  const lists = calls.map((call) => {
+    const [body, argsOf] = [bind(call, runtime) as (...args: Value[]) => readonly Value[], compileRow(call.args, runtime)];
+    return (row: Row) => {
+      try {
+        return body(...argsOf(row));
+      } catch (error) {
+        runtime.report(error);
+        return [];
+      }
+    };
+  });
+  function* zipped(row: Row, results: readonly (readonly Value[])[]): Generator<Row> {
+    const count = Math.max(...results.map(({ length }) => length));
+    for (let at = 0; at < count; at++) yield [...row, ...results.map((items) => items[at] ?? null)];
+  }
+  return (row) =>
+    zipped(
+      row,
+      lists.map((list) => list(row)),
+    );
+}
+
+/** All aggregates of a query. A state is an array with the state of each call. */
+export class Aggregates {
+  readonly #bodies: readonly AggregateBody[];
+  readonly #arguments: readonly ((row: Row) => Row)[];
+
+  constructor(calls: readonly CheckedCall[], runtime: Runtime) {
+    const sequence: Checked = { kind: 'literal', type: { kind: 'BIGINT' }, value: 0 };
+    this.#bodies = calls.map((call) => bind(call, runtime) as AggregateBody);
+    this.#arguments = calls.map(({ args }) => compileRow([...args, sequence], runtime));
+  }
+
+  /** Returns the arguments of each call. The last of each is kept free for the number that orders the rows. */
+  argumentsOf(row: Row): Row[] {
+    return this.#arguments.map((argsOf) => argsOf(row));
+  }
+
+  initial(): unknown[] {
+    return this.#bodies.map((body) => body.initial());
+  }
+
+  /** `sequence` grows with each row. It changes `state`. @throws RowError */
+  add(state: unknown[], args: readonly Row[], sequence: number): unknown[] {
+    for (let at = 0; at < state.length; at++) {
+      const own = args[at] as Row;
+      own[own.length - 1] = sequence;
+      state[at] = (this.#bodies[at] as AggregateBody).add(state[at], own);
+    }
+    return state;
+  }
+
+  subtract(state: unknown[], args: readonly Row[]): unknown[] {
+    return this.#bodies.map((body, at) => body.subtract?.(state[at], args[at] as Row));
+  }
+
+  merge(earlier: unknown[], later: unknown[]): unknown[] {
+    return this.#bodies.map((body, at) => body.merge(earlier[at], later[at]));
+  }
+
+  /** Appends the results to the row. */
+  results(state: readonly unknown[], row: Row): Row {
+    for (let at = 0; at < state.length; at++) row.push((this.#bodies[at] as AggregateBody).result(state[at]));
+    return row;
+  }
+}

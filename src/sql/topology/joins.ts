@@ -1,0 +1,61 @@
+/** Builds a join. The plan has decided which sides move. */
+import type { Flow, TableFlow } from '../../streams/dsl/graph.ts';
+import { type Join, joinStreams, joinTable, joinTables } from '../../streams/dsl/joins.ts';
+import { toTable } from '../../streams/dsl/stateful.ts';
+import { toStream } from '../../streams/dsl/stateless.ts';
+import { repartition } from '../../streams/dsl/topics.ts';
+import { computedKeys, type KeyFormat, type Windowed, windowedKeys } from '../../streams/state/keys.ts';
+import { structuredValues as values } from '../../streams/state/values.ts';
+import { withKey } from '../../streams/topology/item.ts';
+import type { JoinSide, JoinStep } from '../plan/steps.ts';
+import type { Row, Value } from '../types.ts';
+import type { Building, Built } from './context.ts';
+import { compileKey } from './evaluation.ts';
+import { valuesOfKey } from './keys.ts';
+import { onStream } from './rows.ts';
+
+export function buildJoin(building: Building, step: JoinStep, leftInput: Built, rightInput: Built): Built {
+  const { name, type, within, isForeign, window } = step;
+  const isSwapped = type === 'right';
+  const [noLeft, noRight] = [step.left, step.right].map(({ width }) => new Array<Value>(width).fill(null)) as [Row, Row];
+  const keyCount = isForeign ? 0 : step.left.keys.length;
+  const joined = (left: unknown, right: unknown, key: unknown): Row => {
+    const own =
+      keyCount === 0 ? [] : valuesOfKey(window === undefined ? (key as Value) : ((key as Windowed<Value> | null)?.key ?? null), keyCount);
+    return ((left as Row | null) ?? noLeft).concat((right as Row | null) ?? noRight, own);
+  };
+  const joiner: Join['joiner'] = isSwapped ? (right, left, key) => joined(left, right, key) : joined;
+  const join = (options?: Join['options']): Join => ({ type: isSwapped ? 'left' : type, kind: `${type} join`, name, joiner, options });
+  const stored = (table: TableFlow): Built => ({ flow: table, materialized: { table, rowOf: (row) => row as Row } });
+  if (isForeign) {
+    const keyOf = compileKey(step.left.keys, building.runtime);
+    return stored(joinTables(leftInput.flow as TableFlow, rightInput.flow as TableFlow, join({ on: (row: Row) => keyOf(row) })));
+  }
+  const staying = step.right.moves ? (step.left.moves ? undefined : leftInput) : rightInput;
+  const keys = staying?.flow.keys ?? (window === undefined ? computedKeys : windowedKeys(computedKeys));
+  const left = placed(building, step, 'left', leftInput, keys);
+  const right = placed(building, step, 'right', rightInput, keys);
+  const [first, second] = isSwapped ? [right, left] : [left, right];
+  if (leftInput.materialized !== undefined) return stored(joinTables(first as TableFlow, second as TableFlow, join()));
+  if (within === undefined) return { flow: joinTable(left, right as TableFlow, join()) };
+  const [before, after] = isSwapped ? [within.afterMs, within.beforeMs] : [within.beforeMs, within.afterMs];
+  return { flow: joinStreams(first, second, join({ within: { before, after }, grace: within.graceMs }), within.isEager) };
+}
+
+/** Returns one side with the join's key, in the partitions of that key. */
+function placed(building: Building, step: JoinStep, which: 'left' | 'right', { flow, materialized }: Built, keys: KeyFormat): Flow {
+  const side: JoinSide = step[which];
+  if (!side.moves) return { ...flow, keys };
+  const keyOf = compileKey(side.keys, building.runtime);
+  const { sizeMs } = step.window ?? {};
+  // The bytes of a time window have only its start, so windows of different sizes meet.
+  const resized = (key: Windowed<Value> | null) => (key === null || sizeMs === undefined ? key : { ...key, end: key.start + sizeMs });
+  const keyed = onStream(building, materialized ? toStream(flow as TableFlow) : flow, 'join on', (item) => {
+    if (item.value === null && materialized === undefined) return undefined;
+    return withKey(item, side.isOnKey ? resized(item.key as Windowed<Value> | null) : keyOf(item.value as Row), item.value);
+  });
+  const name = `${step.name}-${which}`;
+  const needsKey = materialized !== undefined || (step.type !== which && step.type !== 'outer');
+  const moved = repartition(keyed, name, { keys, values, needsKey });
+  return materialized ? toTable(moved, name, undefined) : moved;
+}

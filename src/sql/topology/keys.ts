@@ -1,0 +1,58 @@
+/** Converts between a record's key and the bytes in a topic. */
+
+import { binaryOf, bytesOf, utf8Of } from '../../streams/state/binary.ts';
+import type { KeyFormat, Windowed } from '../../streams/state/keys.ts';
+import type { KeyWindow } from '../catalog/source.ts';
+import { RowError } from '../errors.ts';
+import type { Reader, Writer } from '../formats/layout.ts';
+import type { Value } from '../types.ts';
+
+/** See `plan/steps.ts`. */
+export type Key = Value | Windowed<Value>;
+
+export function keyOf(values: readonly Value[]): Value {
+  return values.length > 1 ? (values as Value[]) : (values[0] ?? null);
+}
+
+/** `key` has no window. */
+export function valuesOfKey(key: Value, count: number): readonly Value[] {
+  return count === 1 ? [key] : ((key as Value[] | null) ?? new Array<Value>(count).fill(null));
+}
+
+/** Returns the format in which a topic has its keys of one column. */
+export function topicKeys(reader: Reader, write: Writer): KeyFormat {
+  return {
+    isText: false,
+    idOf(key) {
+      const data = write([key as Value]) as Uint8Array | string;
+      return typeof data === 'string' ? utf8Of(data) : binaryOf(data);
+    },
+    keyOf(id) {
+      const values: Value[] = [null];
+      reader.read(bytesOf(id), values, 0);
+      return values[0];
+    },
+  };
+}
+
+const TIME_BYTES = 8;
+
+/** As in Kafka Streams, a windowed key is its inner bytes, then the end if it is a session, and then the start. Times are int64. */
+export function withWindow(inner: Uint8Array, { start, end }: Omit<Windowed<unknown>, 'key'>, { kind }: KeyWindow): Uint8Array {
+  const times = kind === 'SESSION' ? [end, start] : [start];
+  const bytes = new Uint8Array(inner.length + times.length * TIME_BYTES);
+  bytes.set(inner);
+  for (const [at, time] of times.entries()) new DataView(bytes.buffer).setBigInt64(inner.length + at * TIME_BYTES, BigInt(time));
+  return bytes;
+}
+
+/** @throws RowError */
+export function splitWindow(bytes: Uint8Array, { kind, sizeMs = 0 }: KeyWindow): Windowed<Uint8Array> {
+  const length = bytes.length - (kind === 'SESSION' ? 2 : 1) * TIME_BYTES;
+  if (length < 0) throw new RowError('The key is too short to hold a window.');
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const start = Number(view.getBigInt64(bytes.length - TIME_BYTES));
+  const end = kind === 'SESSION' ? Number(view.getBigInt64(length)) : start + sizeMs;
+  if (start < 0 || end < start || !Number.isSafeInteger(end)) throw new RowError('The key does not end with a window.');
+  return { key: bytes.subarray(0, length), start, end };
+}

@@ -1,0 +1,98 @@
+/**
+ * Keeps the first rows of each group.
+ *
+ * The tree `r` of a group holds its rows under their sort text, which ends with the row's key in a table, and with its number in a stream.
+ * A stream's rows below the limit are dropped. A table's are kept, because they move up when a row above them leaves.
+ */
+import type { TableFlow } from '../../streams/dsl/graph.ts';
+import { repartition } from '../../streams/dsl/topics.ts';
+import { StoredTable } from '../../streams/operators/table.ts';
+import { AFTER_ALL, type Entry } from '../../streams/state/disk.ts';
+import { computedKeys, type KeyFormat, timeText } from '../../streams/state/keys.ts';
+import type { Counter } from '../../streams/state/store.ts';
+import { Trees } from '../../streams/state/trees.ts';
+import { structuredValues as values } from '../../streams/state/values.ts';
+import { type Item, itemOf } from '../../streams/topology/item.ts';
+import type { Operator, Step as TaskStep } from '../../streams/topology/node.ts';
+import type { RankStep } from '../plan/steps.ts';
+import type { Row, Value } from '../types.ts';
+import type { Building, Built } from './context.ts';
+import { compileRow } from './evaluation.ts';
+import { keyOf, valuesOfKey } from './keys.ts';
+import { sortTextOf } from './sort-text.ts';
+
+/** The sort text of the row that leaves the group, and the sort text and the row that join it. */
+type Move = [removed: string | null, added: string | null, row: Row | null];
+
+export function buildRank({ graph, runtime, failures }: Building, rank: RankStep, input: Built): Built {
+  const { name, orderBy } = rank;
+  const isTable = input.materialized !== undefined;
+  const groupOf = compileRow(rank.keys, runtime);
+  const sortValuesOf = compileRow(
+    orderBy.map(({ expression }) => expression),
+    runtime,
+  );
+  const sortText = sortTextOf(orderBy);
+  const placeOf = (row: unknown, id: string | undefined) =>
+    row === null ? undefined : { group: groupOf(row as Row), text: sortText(sortValuesOf(row as Row)) + (isTable ? id : '') };
+  const regroup = (step: TaskStep): Operator => ({
+    process(item) {
+      if (item.kind !== 'update') return;
+      const from = isTable ? placeOf(item.old, item.id) : undefined;
+      failures.clear();
+      const to = placeOf(item.value, item.id);
+      failures.flush(step, item);
+      const send = (group: Row, move: Move) => step.forward(itemOf(group, undefined, move, item.timestamp, item.headers));
+      const stays = from !== undefined && to !== undefined && computedKeys.idOf(from.group) === computedKeys.idOf(to.group);
+      if (from !== undefined && !stays) send(from.group, [from.text, null, null]);
+      if (to !== undefined) send(to.group, [stays ? from.text : null, to.text, item.value as Row]);
+    },
+  });
+  const node = graph.add({ kind: 'partition by', parents: [input.flow.node], usesOld: isTable, create: regroup });
+  const moved = repartition({ graph, node, keys: undefined }, name, { keys: computedKeys, values });
+  const groupIdOf = (id: string) => computedKeys.idOf(valuesOfKey(computedKeys.keyOf(id) as Value, rank.keys.length + 1).slice(0, -1));
+  const keys: KeyFormat = { ...computedKeys, isText: false, partitionIdOf: groupIdOf };
+  const create = (step: TaskStep) => new Ranks(step, keys, rank.limit, isTable);
+  const table: TableFlow = {
+    graph,
+    keys,
+    stored: { values },
+    node: graph.add({ kind: 'rank', name, parents: [moved.node], layout: 'ranks', create }),
+  };
+  return { flow: table, materialized: { table, rowOf: (row) => row as Row } };
+}
+
+class Ranks extends StoredTable {
+  readonly #limit: number;
+  readonly #sorted: Trees;
+  /** Undefined for a table. */
+  readonly #sequence: Counter | undefined;
+
+  constructor(step: TaskStep, keys: KeyFormat, limit: number, isTable: boolean) {
+    super(step, { keys, values });
+    this.#limit = limit;
+    this.#sorted = new Trees(step.store, 'r');
+    this.#sequence = isTable ? undefined : step.store.counter('sequence');
+  }
+
+  process(item: Item): void {
+    const [removed, added, row] = item.value as Move;
+    const group = item.id as string;
+    const first = (count: number) => this.#sorted.range(group, { from: '', to: AFTER_ALL }, count);
+    const before = first(this.#limit);
+    if (removed !== null) this.#sorted.delete(group, removed);
+    if (added !== null) this.#sorted.set(group, added + (this.#sequence ? timeText(++this.#sequence.value) : ''), values.encode(row));
+    const after = first(this.#limit + 1);
+    const below = after[this.#limit];
+    if (this.#sequence !== undefined && below !== undefined) this.#sorted.delete(group, below[0]);
+    for (let at = 0; at < Math.min(this.#limit, Math.max(before.length, after.length)); at++)
+      if (before[at]?.[1] !== after[at]?.[1]) this.#set(item, at + 1, after[at]);
+  }
+
+  #set({ key: group, timestamp, headers }: Item, rank: number, entry: Entry | undefined): void {
+    const key = keyOf([...(group as Row), rank]);
+    const id = this.shape.keys.idOf(key);
+    const row = entry === undefined ? null : [...(values.decode(entry[1]) as Row), rank];
+    this.update(itemOf(key, id, row, timestamp, headers), this.rows.get(id), row, timestamp);
+  }
+}

@@ -1,0 +1,164 @@
+/** Turns the records of a stream or a table into rows, and rows into records. */
+import { partitionForKey, type RecordHeader } from '../../client/index.ts';
+import type { Windowed } from '../../streams/state/keys.ts';
+import type { Loader, SourceRecord } from '../../streams/topology/node.ts';
+import { columnsIn, firstColumnOf, layoutOf, type Source, type TimestampColumn } from '../catalog/source.ts';
+import { RowError } from '../errors.ts';
+import { openReader, openWriter } from '../formats/index.ts';
+import type { Reader, Registry, Writer } from '../formats/layout.ts';
+import { timestampParser } from '../functions/times/index.ts';
+import type { Row, Value } from '../types.ts';
+import { type Key, keyOf, splitWindow, valuesOfKey, withWindow } from './keys.ts';
+
+/** A record's key is one thing, its time another, and both exist without a row. */
+export interface Decoded {
+  readonly key: Key;
+  /** Null for a tombstone. */
+  readonly row: Row | null;
+  readonly timestamp: number;
+}
+
+/** The time column is missing, wrong or negative. */
+export class TimestampError extends RowError {}
+
+/** Returns a function that reads a time from a column's value. @throws SyntaxError */
+export function timeReaderOf({ column, format }: TimestampColumn): (value: Value) => number {
+  const parse = format === undefined ? undefined : timestampParser(format);
+  return (value) => {
+    let time = value;
+    try {
+      if (typeof value === 'string' && parse !== undefined) time = parse(value);
+    } catch (error) {
+      throw new TimestampError(`The time in ${column} cannot be read. ${(error as Error).message}`);
+    }
+    if (typeof time === 'number' && time >= 0) return time;
+    throw new TimestampError(`The time in ${column} is ${time === null ? 'null' : 'before 1970, or too large'}.`);
+  };
+}
+
+export class RowDecoder {
+  readonly source: Source;
+  readonly keyReader: Reader;
+  /** Set if records name their schemas. */
+  readonly load: Loader | undefined;
+  readonly #valueReader: Reader;
+  readonly #first: number;
+  readonly #keyCount: number;
+  readonly #empty: Row;
+  /** Where the value's columns go. The reader fills one span, so they are moved if a header column lies among them. */
+  readonly #scattered: readonly number[] | undefined;
+  readonly #headers: readonly (readonly [index: number, name: string | undefined])[];
+  readonly #time: { readonly index: number; readonly read: (value: Value) => number } | undefined;
+
+  /** `needed` has the places in the row that will be read. Default: all. */
+  static async open(source: Source, needed: readonly number[] | undefined, registry: Registry, signal: AbortSignal): Promise<RowDecoder> {
+    const places = placesOf(source, 'value');
+    const wanted = new Set([...(needed ?? places), timePlaceOf(source)]);
+    const columns = new Set([...places.keys()].filter((at) => wanted.has(places[at] as number)));
+    const key = await openReader(layoutOf(source, 'key'), registry, signal);
+    return new RowDecoder(source, key, await openReader(layoutOf(source, 'value'), registry, signal, columns));
+  }
+
+  private constructor(source: Source, key: Reader, value: Reader) {
+    const places = placesOf(source, 'value');
+    this.source = source;
+    this.keyReader = key;
+    this.#valueReader = value;
+    this.#first = firstColumnOf(source);
+    this.#keyCount = columnsIn(source, 'key').length;
+    this.#empty = Array.from({ length: this.#first + source.columns.length }, () => null);
+    this.#scattered = places.every((place, at) => place === this.#first + this.#keyCount + at) ? undefined : places;
+    this.#headers = placesOf(source, 'header').map((place) => [place, source.columns[place - this.#first]?.header]);
+    this.#time = source.timestamp && { index: timePlaceOf(source), read: timeReaderOf(source.timestamp) };
+    this.load = key.load === undefined && value.load === undefined ? undefined : this.#load.bind(this);
+  }
+
+  /** @throws RowError */
+  decode(record: SourceRecord, partition: number): Decoded {
+    const row = this.#empty.slice();
+    const key = record.key === null || this.#keyCount === 0 ? null : this.#readKey(record.key, row);
+    const hasRow = record.value !== null && this.#readValue(record.value, row);
+    for (const [index, name] of this.#headers) row[index] = headerValueOf(record.headers, name);
+    const time = this.#time;
+    const timestamp = time !== undefined && (hasRow || row[time.index] !== null) ? time.read(row[time.index] as Value) : record.timestamp;
+    if (timestamp < 0) throw new TimestampError('The record has no timestamp.');
+    row[0] = timestamp;
+    row[1] = partition;
+    row[2] = record.offset;
+    return { key, row: hasRow ? row : null, timestamp };
+  }
+
+  #readKey(bytes: Uint8Array, row: Row): Key {
+    const { window } = this.source;
+    const first = this.#first;
+    const windowed = window && splitWindow(bytes, window);
+    if (!this.keyReader.read(windowed?.key ?? bytes, row, first)) return null;
+    const key = this.#keyCount === 1 ? (row[first] as Value) : keyOf(row.slice(first, first + this.#keyCount));
+    if (windowed === undefined || key === null) return key;
+    row[first - 2] = windowed.start;
+    row[first - 1] = windowed.end;
+    return { key, start: windowed.start, end: windowed.end };
+  }
+
+  #readValue(bytes: Uint8Array, row: Row): boolean {
+    const places = this.#scattered;
+    if (places === undefined) return this.#valueReader.read(bytes, row, this.#first + this.#keyCount);
+    const values: Row = places.map(() => null);
+    const isPresent = this.#valueReader.read(bytes, values, 0);
+    for (const [at, place] of places.entries()) row[place] = values[at] as Value;
+    return isPresent;
+  }
+
+  /** A window follows the key, so it does not hide the schema's id. */
+  #load(records: readonly SourceRecord[], signal: AbortSignal, from = 0): Promise<unknown> | undefined {
+    for (let at = from; at < records.length; at++) {
+      const { key, value } = records[at] as SourceRecord;
+      const loading = (key && this.keyReader.load?.(key, signal)) || (value && this.#valueReader.load?.(value, signal));
+      if (loading)
+        return loading.then(() => value && this.#valueReader.load?.(value, signal)).then(() => this.#load(records, signal, at + 1));
+    }
+    return undefined;
+  }
+}
+
+function placesOf(source: Source, role: 'value' | 'header'): number[] {
+  return source.columns.flatMap((column, at) => (column.role === role ? firstColumnOf(source) + at : []));
+}
+
+function timePlaceOf(source: Source): number {
+  return firstColumnOf(source) + source.columns.findIndex(({ name }) => name === source.timestamp?.column);
+}
+
+function headerValueOf(headers: readonly RecordHeader[], name: string | undefined): Value {
+  if (name !== undefined) return headers.findLast(({ key }) => key === name)?.value ?? null;
+  return headers.map(({ key, value }) => ({ KEY: key, VALUE: value }));
+}
+
+export interface Encoded {
+  readonly key: Uint8Array | string | null;
+  readonly value: Uint8Array | string | null;
+  /** Set for a windowed key, because all windows of a key share a partition. */
+  readonly partition: number | undefined;
+}
+
+/** `row` has the columns of a source without header columns. @throws RowError */
+export type RowEncoder = (key: Key, row: Row | null, partitions: number) => Encoded;
+
+const utf8 = new TextEncoder();
+
+/** Registers the source's schemas. @throws SqlError */
+export async function openEncoder(source: Source, registry: Registry, signal: AbortSignal): Promise<RowEncoder> {
+  const writeKey: Writer = await openWriter(layoutOf(source, 'key'), registry, signal);
+  const writeValue = await openWriter(layoutOf(source, 'value'), registry, signal);
+  const count = columnsIn(source, 'key').length;
+  const { window } = source;
+  return (key, row, partitions) => {
+    const value = row && writeValue(count === 0 ? row : row.slice(count));
+    if (key === null || count === 0) return { key: null, value, partition: undefined };
+    if (window === undefined) return { key: writeKey(valuesOfKey(key as Value, count)), value, partition: undefined };
+    const written = writeKey(valuesOfKey((key as Windowed<Value>).key, count));
+    if (written === null) return { key: null, value, partition: undefined };
+    const inner = typeof written === 'string' ? utf8.encode(written) : written;
+    return { key: withWindow(inner, key as Windowed<Value>, window), value, partition: partitionForKey(inner, partitions) };
+  };
+}
