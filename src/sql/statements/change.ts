@@ -1,0 +1,82 @@
+/** The statements that change the catalog. Each creates the topics and schemas that it needs, and returns its edits. */
+import { edits, type LastingQuery } from '../catalog/catalog.ts';
+import { SqlError, suggestion } from '../errors.ts';
+import { resolveType } from '../expressions/type-names.ts';
+import type { Statement, StatementOf } from '../syntax/tree.ts';
+import { typeText } from '../types.ts';
+import type { Change, Context } from './context.ts';
+import { alter, create } from './create.ts';
+import { startQuery } from './lasting.ts';
+import { commandIdOf, sourceOfKind } from './lifecycle.ts';
+import { placed } from './storage.ts';
+
+const CHANGES = { create, alter, createAs: startQuery, insertSelect: startQuery, drop, createType, dropType, control };
+
+export type Changing = StatementOf<keyof typeof CHANGES>;
+
+export function isChanging(statement: Statement): statement is Changing {
+  return Object.hasOwn(CHANGES, statement.kind);
+}
+
+/** It may be run again after a failure. @throws SqlError, and what `context.topics` throws */
+export function changeOf(statement: Changing, context: Context): Promise<Change> {
+  const run = CHANGES[statement.kind] as (statement: Changing, context: Context) => Change | Promise<Change>;
+  return placed('target' in statement ? statement.target : statement, () => run(statement, context));
+}
+
+async function drop({ target, sourceKind, ifExists, deletesTopic }: StatementOf<'drop'>, context: Context): Promise<Change> {
+  const { catalog, topics } = context;
+  const { name } = target;
+  const commandId = commandIdOf(sourceKind, name, 'drop');
+  if (ifExists && !catalog.sources.has(name))
+    return { edits: [], commandId, message: `Source \`${name}\` does not exist.`, isSkipped: true };
+  const { topic, isReadOnly } = sourceOfKind(target, sourceKind, context);
+  const users = [...catalog.readersOf(name), ...catalog.writersOf(name).filter(({ isInsert }) => isInsert)];
+  if (users.length > 0) throw new SqlError(`Queries use ${name}. First terminate ${users.map(({ id }) => id).join(', ')}.`);
+  if (deletesTopic && isReadOnly) throw new SqlError(`${name} is a SOURCE, so its topic cannot be deleted. Leave DELETE TOPIC out.`);
+  const sharer = [...catalog.sources.values()].find((other) => other.topic === topic && other.name !== name);
+  if (deletesTopic && sharer !== undefined) throw new SqlError(`${sharer.name} also uses the topic ${topic}. Drop it first.`);
+  const creator = catalog.creatorOf(name);
+  await topics.require(isReadOnly || (creator === undefined && !deletesTopic) ? 'read' : 'write', topic);
+  return {
+    edits: [edits.source(name, null), ...(creator === undefined ? [] : [edits.query(creator.id, null)])],
+    ...{ commandId, message: `Source \`${name}\` (topic: ${topic}) was dropped.`, deletedTopic: deletesTopic ? topic : undefined },
+  };
+}
+
+function createType({ target, type: node, ifNotExists }: StatementOf<'createType'>, { catalog }: Context): Change {
+  const { name } = target;
+  const commandId = commandIdOf('type', name, 'create');
+  if (catalog.types.has(name) && ifNotExists) return { edits: [], commandId, message: `The type ${name} exists already.`, isSkipped: true };
+  if (catalog.types.has(name)) throw new SqlError(`The type ${name} exists. Drop it first.`);
+  const type = resolveType(node, catalog.types);
+  return {
+    edits: [edits.type(name, type)],
+    commandId,
+    message: `Registered custom type with name '${name}' and SQL type ${typeText(type)}`,
+  };
+}
+
+function dropType({ target: { name }, ifExists }: StatementOf<'dropType'>, { catalog }: Context): Change {
+  const commandId = commandIdOf('type', name, 'drop');
+  if (catalog.types.has(name)) return { edits: [edits.type(name, null)], commandId, message: `Dropped type '${name}'` };
+  if (ifExists) return { edits: [], commandId, message: `Type '${name}' does not exist`, isSkipped: true };
+  throw new SqlError(`There is no type ${name}.${suggestion(name, catalog.types.keys())}`);
+}
+
+const DONE = { TERMINATE: 'terminated', PAUSE: 'paused', RESUME: 'resumed' };
+
+/** Besides its owner, whoever may write a query's result may control the query. */
+async function control({ action, queryId }: StatementOf<'control'>, { catalog, topics, owner }: Context): Promise<Change> {
+  const keepsSource = ({ plan }: LastingQuery) => plan.sink === undefined;
+  const queries = queryId === undefined ? [...catalog.queries.values()].filter((query) => !keepsSource(query)) : [catalog.query(queryId)];
+  for (const query of queries) {
+    if (keepsSource(query)) throw new SqlError(`${query.id} keeps a SOURCE TABLE. It ends with DROP TABLE ${query.target}.`);
+    if (query.owner.principal !== owner.principal) await topics.require('write', query.plan.sink?.topic as string);
+  }
+  return {
+    edits: queries.map((query) => edits.query(query.id, action === 'TERMINATE' ? null : { ...query, isPaused: action === 'PAUSE' })),
+    commandId: `${action.toLowerCase()}/${queryId === undefined ? 'ALL' : queries[0]?.id}/execute`,
+    message: `Query ${DONE[action]}.`,
+  };
+}

@@ -1,0 +1,72 @@
+/** What a statement runs against. A worker gives it the cluster, and `flotilla sql test` gives it topics in memory. */
+import type { Catalog, Edit, Owner } from '../catalog/catalog.ts';
+import type { Dialect } from '../expressions/checked.ts';
+import type { Registry } from '../formats/layout.ts';
+import type { Functions, Host } from '../functions/definition.ts';
+import type { Encoded } from '../topology/records.ts';
+import type { Settings } from './settings.ts';
+
+export interface TopicFacts {
+  readonly partitions: number;
+  readonly replicas: number;
+}
+
+export interface NewTopic {
+  readonly name: string;
+  /** Default: the cluster's. */
+  readonly partitions: number | undefined;
+  readonly replicas: number | undefined;
+  readonly configs: Readonly<Record<string, string>>;
+}
+
+export interface NewRecord extends Encoded {
+  readonly timestamp: number;
+}
+
+/** Every call acts for the statement's caller, and is refused if the caller lacks the right to it. */
+export interface Topics {
+  readonly registry: Registry;
+  /** False if CREATE needs PARTITIONS to create a missing topic, as it does on a cluster. */
+  readonly createsAny: boolean;
+  /** Resolves with undefined if the topic does not exist. */
+  describe(topic: string): Promise<TopicFacts | undefined>;
+  /** Rejects if the caller lacks the right. */
+  require(operation: 'read' | 'write', topic: string): Promise<void>;
+  /** Does nothing if the topic exists. */
+  create(topic: NewTopic): Promise<void>;
+  send(topic: string, records: readonly NewRecord[]): Promise<void>;
+  /** The topics that a query may read without a declaration. */
+  names(): Promise<readonly string[]>;
+  /** Returns some committed records of a topic. */
+  sample(topic: string): Promise<readonly { readonly key: Uint8Array | null; readonly value: Uint8Array | null }[]>;
+}
+
+export interface Context {
+  readonly catalog: Catalog;
+  readonly topics: Topics;
+  readonly functions: Functions;
+  readonly host: Host;
+  readonly settings: Settings;
+  readonly owner: Owner;
+  readonly signal: AbortSignal;
+}
+
+/** What a statement changes. Nothing is in force until the edits are stored. */
+export interface Change {
+  readonly edits: readonly Edit[];
+  /** As in ksqlDB's answers, such as ``stream/`ORDERS`/create``. */
+  readonly commandId: string;
+  readonly message: string;
+  /** The query that it starts or replaces. */
+  readonly queryId?: string | undefined;
+  /** True if IF EXISTS or IF NOT EXISTS has left nothing to do. */
+  readonly isSkipped?: boolean | undefined;
+  /** The topics that a new query reads from their present end. Commit those offsets for its application before the edits are stored. */
+  readonly skippedTopics?: readonly string[] | undefined;
+  /** Delete this topic and its subjects once the edits are stored. */
+  readonly deletedTopic?: string | undefined;
+}
+
+export function dialectOf({ functions, catalog, settings }: Pick<Context, 'functions' | 'catalog' | 'settings'>): Dialect {
+  return { functions, types: catalog.types, settings };
+}

@@ -1,0 +1,161 @@
+/** CREATE … AS SELECT and INSERT INTO … SELECT. */
+import { edits } from '../catalog/catalog.ts';
+import { columnsIn, type Source } from '../catalog/source.ts';
+import { SqlError } from '../errors.ts';
+import { assigned, coerced } from '../expressions/check.ts';
+import type { Checked } from '../expressions/checked.ts';
+import { planStored, type Stored } from '../plan/query.ts';
+import { stateLostBy } from '../plan/replacement.ts';
+import { kindOf, PLAN_VERSION, type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
+import type { Query, StatementOf } from '../syntax/tree.ts';
+import { openEncoder } from '../topology/records.ts';
+import { columnText, isSameType } from '../types.ts';
+import { type Change, type Context, dialectOf, type NewTopic } from './context.ts';
+import { checkReplacement, commandIdOf, existingOf, newQuery, skipped } from './lifecycle.ts';
+import { PROPERTIES, Properties } from './properties.ts';
+import { resolverOf } from './resolve.ts';
+import { OFFSET_RESET, TOPIC_PREFIX } from './settings.ts';
+import { checkFormats, encodingOf, formatOf, missingTopic, timestampOf } from './storage.ts';
+
+type Lasting = StatementOf<'createAs' | 'insertSelect'>;
+
+export interface Prepared {
+  readonly plan: Plan & { readonly sink: Source };
+  /** Undefined if the result's topic exists. */
+  readonly missing: NewTopic | undefined;
+}
+
+/** Plans the statement, and changes nothing. EXPLAIN stops here. */
+export async function prepare(statement: Lasting, context: Context): Promise<Prepared> {
+  const properties = new Properties(statement.properties, PROPERTIES[statement.kind]);
+  const stored = planStored(statement.query, dialectOf(context), await resolverOf(statement.query, context));
+  const shared = { version: PLAN_VERSION, settings: context.settings, deadLetterTopic: properties.topic('DEAD_LETTER_TOPIC') };
+  if (statement.kind === 'insertSelect') {
+    const sink = writableSource(statement.target, context);
+    return { plan: { ...shared, sink, root: fitted(stored, sink, statement.query) }, missing: undefined };
+  }
+  const { root } = stored;
+  if (kindOf(root) !== statement.sourceKind)
+    throw new SqlError(`This query gives a ${kindOf(root).toLowerCase()}. Write CREATE ${kindOf(root)}.`, statement.target);
+  const ttlMs = properties.duration('TTL');
+  if (ttlMs !== undefined && (kindOf(root) === 'STREAM' || stepsOf(root).some((step) => step.kind === 'rank') || stored.window))
+    throw properties.refusal('TTL', 'TTL is for a table without windows or ranks. Streams have RETENTION_MS, and windows RETENTION.');
+  const sink = sinkOf(statement, stored, properties, context);
+  const { partitions = 1 } = (await context.topics.describe((sourcesOf(root)[0] as Source).topic)) ?? {};
+  const missing = await missingTopic(sink, properties, context, { partitions, retentionMs: statement.query.window?.retentionMs });
+  return { plan: { ...shared, root, sink, timestamp: sink.timestamp, ttlMs }, missing };
+}
+
+export async function startQuery(statement: Lasting, context: Context): Promise<Change> {
+  const { catalog, topics, settings, signal } = context;
+  const { name } = statement.target;
+  const existing = statement.kind === 'createAs' ? existingOf(statement, context) : undefined;
+  if (existing !== undefined && statement.kind === 'createAs' && statement.ifNotExists) return skipped(statement);
+  const { plan, missing } = await prepare(statement, context);
+  const { sink, deadLetterTopic } = plan;
+  const replaced = existing && catalog.creatorOf(name);
+  if (existing !== undefined) checkReplacement(existing, sink, context, true);
+  const lost = replaced && stateLostBy(replaced.plan, plan);
+  if (lost !== undefined)
+    throw new SqlError(
+      `OR REPLACE cannot keep the state of ${name}, because the new query changes ${lost}. Drop it, or choose a new name.`,
+    );
+  checkNoCycle(plan, context);
+  const written = deadLetterTopic === undefined ? [sink.topic] : [sink.topic, deadLetterTopic];
+  for (const topic of written) await topics.require('write', topic);
+  await openEncoder(sink, topics.registry, signal);
+  if (missing !== undefined) await topics.create(missing);
+  if (deadLetterTopic !== undefined)
+    await topics.create({ name: deadLetterTopic, partitions: undefined, replicas: undefined, configs: {} });
+  const read = sourcesOf(plan.root);
+  const draft = {
+    statement: statement.text,
+    target: name,
+    plan,
+    sources: read.flatMap((each) => (each.statement === '' ? [] : each.name)),
+  };
+  const commandId = commandIdOf(sink.kind, name, 'create');
+  const declared = statement.kind === 'createAs' ? [edits.source(name, sink)] : [];
+  if (replaced !== undefined) {
+    const edit = edits.query(replaced.id, { ...replaced, ...draft, owner: context.owner });
+    return { edits: [...declared, edit], commandId, queryId: replaced.id, message: `Replaced query with ID ${replaced.id}` };
+  }
+  const prefix = statement.kind === 'insertSelect' ? 'INSERTQUERY' : `${sink.kind === 'TABLE' ? 'CTAS' : 'CSAS'}_${name}`;
+  const started = newQuery({ ...draft, prefix, id: statement.kind === 'insertSelect' ? queryIdOf(statement) : undefined }, context);
+  // A table is always read whole. So is a topic without a declaration, unless the setting says otherwise.
+  const isWhole = (source: Source) =>
+    source.kind === 'TABLE' || (settings[OFFSET_RESET] ?? (source.statement ? 'latest' : '')) !== 'latest';
+  const skippedTopics = read.map(({ topic }) => topic).filter((topic) => !read.some((each) => each.topic === topic && isWhole(each)));
+  return {
+    edits: [...declared, ...started.edits],
+    commandId,
+    queryId: started.id,
+    message: `Created query with ID ${started.id}`,
+    skippedTopics,
+  };
+}
+
+function queryIdOf({ properties: given }: Lasting): string | undefined {
+  const properties = new Properties(given, PROPERTIES.insertSelect);
+  const id = properties.text('QUERY_ID')?.toUpperCase();
+  if (id === undefined || (/^\w{1,100}$/.test(id) && !/^(?:INSERTQUERY|CTAS|CSAS|CST)_|^ALL$/.test(id))) return id;
+  throw properties.refusal('QUERY_ID', "QUERY_ID takes up to 100 letters, digits and '_', and must not look like a generated id.");
+}
+
+function sinkOf(
+  statement: StatementOf<'createAs'>,
+  { root, columns, window }: Stored,
+  properties: Properties,
+  { settings }: Context,
+): Source {
+  const { name } = statement.target;
+  const first = sourcesOf(root)[0] as Source;
+  const [keyCount, valueCount] = [columnsIn({ columns }, 'key').length, columnsIn({ columns }, 'value').length];
+  const keyFormat = formatOf(properties, 'key', settings, first.key.format.name === 'NONE' && keyCount > 0 ? undefined : first.key.format);
+  const sink: Source = {
+    ...{ name, kind: statement.sourceKind, columns, window, statement: statement.text, timestamp: timestampOf(properties, columns) },
+    topic: properties.topic('KAFKA_TOPIC', (settings[TOPIC_PREFIX] ?? '') + name) as string,
+    key: encodingOf(properties, 'key', keyFormat, keyCount, settings),
+    value: encodingOf(properties, 'value', formatOf(properties, 'value', settings, first.value.format), valueCount, settings),
+  };
+  checkFormats(sink);
+  return sink;
+}
+
+/** Returns a source that INSERT and DELETE may write. */
+export function writableSource(target: Lasting['target'], { catalog }: Pick<Context, 'catalog'>): Source {
+  const source = catalog.source(target);
+  if (source.isReadOnly) throw new SqlError(`${source.name} is a SOURCE, so it can only be read.`, target);
+  if (columnsIn(source, 'header').length > 0) throw new SqlError(`${source.name} has header columns, so it can only be read.`, target);
+  return source;
+}
+
+/** Widens the values of INSERT INTO to the target's types. */
+function fitted({ root, columns, window }: Stored, sink: Source, query: Query): Stored['root'] {
+  if (sink.kind === 'TABLE' || kindOf(root) === 'TABLE') throw new SqlError('INSERT INTO … SELECT needs a stream on both sides.', query);
+  if (JSON.stringify(window) !== JSON.stringify(sink.window)) throw new SqlError(`The keys of ${sink.name} have another window.`, query);
+  const items = sink.columns.map(({ name, type, role }, at) => {
+    const [column, item] = [columns[at], root.items[at] as Checked];
+    if (column?.name !== name || column.role !== role) return undefined;
+    if (role === 'key') return isSameType(column.type, type) ? item : undefined;
+    return (
+      coerced(item, type, query) ?? (item.kind === 'literal' && item.type.kind === 'DECIMAL' ? assigned(item, type, query) : undefined)
+    );
+  });
+  if (columns.length === items.length && !items.includes(undefined)) return { ...root, items: items as Checked[] };
+  const listed = (some: Source['columns']) => some.map((each) => columnText(each) + (each.role === 'key' ? ' KEY' : '')).join(', ');
+  throw new SqlError(`The query gives (${listed(columns)}), but ${sink.name} has (${listed(sink.columns)}).`, query.items[0]);
+}
+
+/** A query that fed itself would write without end. */
+function checkNoCycle(plan: Plan, { catalog }: Context): void {
+  const writtenBy = ({ sink, deadLetterTopic }: Plan) => [sink?.topic ?? [], deadLetterTopic ?? []].flat();
+  const readBy = ({ root }: Plan) => sourcesOf(root).map(({ topic }) => topic);
+  const reached = new Set(writtenBy(plan));
+  // A set's iterator also visits what is added meanwhile.
+  for (const topic of reached) {
+    if (readBy(plan).includes(topic)) throw new SqlError(`The query would feed the topic ${topic}, which it reads, and so never rest.`);
+    for (const other of catalog.queries.values())
+      if (readBy(other.plan).includes(topic)) for (const next of writtenBy(other.plan)) reached.add(next);
+  }
+}

@@ -1,0 +1,76 @@
+/** What the statements that create, replace and drop have in common. */
+import { type Edit, edits, type LastingQuery } from '../catalog/catalog.ts';
+import type { Source } from '../catalog/source.ts';
+import { SqlError } from '../errors.ts';
+import type { Name, SourceKind, StatementOf } from '../syntax/tree.ts';
+import { columnText } from '../types.ts';
+import type { Change, Context } from './context.ts';
+
+/** No caller may use a topic or a group that begins so. */
+export const APPLICATION_PREFIX = '__flotilla_sql_query_';
+/** Each has tasks, topics and a memory budget on every worker. */
+export const MAX_QUERIES = 200;
+
+type Creation = StatementOf<'create' | 'createAs'>;
+
+export function commandIdOf(kind: string, name: string, action: string): string {
+  return `${kind.toLowerCase()}/\`${name}\`/${action}`;
+}
+
+export function sourceOfKind(name: Name, kind: SourceKind, { catalog }: Context): Source {
+  const source = catalog.source(name);
+  if (source.kind === kind) return source;
+  throw new SqlError(`${source.name} is a ${source.kind.toLowerCase()}. Write ${source.kind} instead of ${kind}.`, name);
+}
+
+/** Returns the source that has the name already. @throws SqlError unless the statement allows that */
+export function existingOf({ target, orReplace, ifNotExists }: Creation, { catalog }: Context): Source | undefined {
+  const existing = catalog.sources.get(target.name);
+  if (existing === undefined || orReplace || ifNotExists) return existing;
+  throw new SqlError(`The ${existing.kind.toLowerCase()} ${target.name} exists. Drop it first, or write CREATE OR REPLACE.`, target);
+}
+
+export function skipped({ sourceKind, target }: Creation): Change {
+  return {
+    edits: [],
+    commandId: commandIdOf(sourceKind, target.name, 'create'),
+    message: `${target.name} exists already.`,
+    isSkipped: true,
+  };
+}
+
+/** The records in its topic, and the queries that read them, must stay valid. So a replacement may only append value columns. */
+export function checkReplacement(old: Source, next: Source, { catalog }: Context, isQuery = false): void {
+  const refuse = (what: string) => new SqlError(`OR REPLACE cannot change ${what}. Drop ${old.name}, or choose a new name.`);
+  if (old.isReadOnly) throw refuse('a SOURCE');
+  if (!isQuery && catalog.creatorOf(old.name) !== undefined) throw refuse('the result of a query without AS SELECT');
+  const aspects = { kind: 'a stream into a table, or back', topic: 'the topic', window: 'the window', timestamp: 'the time column' };
+  for (const [aspect, what] of Object.entries(aspects) as [keyof typeof aspects, string][])
+    if (JSON.stringify(old[aspect]) !== JSON.stringify(next[aspect])) throw refuse(what);
+  for (const part of ['key', 'value'] as const) {
+    const [before, after] = [old[part], next[part]];
+    const isWrappedAlike = before.isWrapped === after.isWrapped || before.format.name === 'DELIMITED';
+    if (before.format.name !== after.format.name || before.format.delimiter !== after.format.delimiter || !isWrappedAlike)
+      throw refuse(`the format of the ${part}`);
+  }
+  const texts = next.columns.map((column) => `${columnText(column)} ${column.role} ${column.header}`);
+  const changed = old.columns.find((column, at) => `${columnText(column)} ${column.role} ${column.header}` !== texts[at]);
+  if (changed !== undefined) throw refuse(`the column ${columnText(changed)} or its place; it can only add columns at the end`);
+  if (next.columns.slice(old.columns.length).some(({ role }) => role === 'key')) throw refuse('the key');
+}
+
+type Draft = Pick<LastingQuery, 'statement' | 'target' | 'sources' | 'plan'> & {
+  readonly prefix: string;
+  readonly id?: string | undefined;
+};
+
+export function newQuery({ prefix, ...draft }: Draft, { catalog, owner, host }: Context): { readonly id: string; readonly edits: Edit[] } {
+  if (catalog.queries.size >= MAX_QUERIES) throw new SqlError(`A cluster runs at most ${MAX_QUERIES} lasting queries. Terminate one.`);
+  const { queryCount } = catalog;
+  const id = draft.id ?? `${prefix}_${queryCount}`;
+  if (catalog.queries.has(id)) throw new SqlError(`A query has the id ${id} already. Choose another QUERY_ID.`);
+  // An attempt that failed may have left offsets under this number.
+  const application = `${APPLICATION_PREFIX}${queryCount}_${host.uint32().toString(36)}`;
+  const query = { ...draft, id, isInsert: prefix === 'INSERTQUERY', application, owner, isPaused: false };
+  return { id, edits: [edits.query(id, query), edits.counter(queryCount + 1)] };
+}

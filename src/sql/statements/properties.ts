@@ -1,0 +1,82 @@
+/** Reads the properties of WITH. */
+import { isTopicName } from '../../base/group-name.ts';
+import { SqlError, suggestion } from '../errors.ts';
+import { UNIT_MS } from '../syntax/keywords.ts';
+import type { Property } from '../syntax/tree.ts';
+
+const OF_FORMAT = ['DELIMITER', 'SCHEMA_ID', 'SCHEMA_FULL_NAME', 'PROTOBUF_NULLABLE_REPRESENTATION'];
+const OF_CREATE = [
+  ...['KAFKA_TOPIC', 'PARTITIONS', 'REPLICAS', 'RETENTION_MS', 'CLEANUP_POLICY', 'TIMESTAMP', 'TIMESTAMP_FORMAT'],
+  ...['FORMAT', 'KEY_FORMAT', 'VALUE_FORMAT', 'WRAP_SINGLE_VALUE', 'VALUE_AVRO_SCHEMA_FULL_NAME'],
+  ...OF_FORMAT.flatMap((name) => [`KEY_${name}`, `VALUE_${name}`]),
+];
+
+export const PROPERTIES = {
+  create: [...OF_CREATE, 'WINDOW_TYPE', 'WINDOW_SIZE', 'SOURCE_CONNECTOR'],
+  createAs: [...OF_CREATE, 'TTL', 'DEAD_LETTER_TOPIC'],
+  insertSelect: ['QUERY_ID', 'DEAD_LETTER_TOPIC'],
+  assertTopic: ['PARTITIONS', 'REPLICAS'],
+} as const;
+
+/** Each method returns undefined if the property is not given, and throws a SqlError if its value does not fit. */
+export class Properties {
+  readonly #given = new Map<string, Property>();
+
+  constructor(given: readonly Property[], known: readonly string[]) {
+    for (const property of given) {
+      const name = property.name.toUpperCase();
+      if (!known.includes(name)) throw new SqlError(`This statement has no property ${name}.${suggestion(name, known)}`, property);
+      this.#given.set(name, property);
+    }
+  }
+
+  has(name: string): boolean {
+    return this.#given.has(name);
+  }
+
+  /** Returns an error that marks the property. */
+  refusal(name: string, message: string): SqlError {
+    return new SqlError(message, this.#given.get(name));
+  }
+
+  text(name: string): string | undefined {
+    const value = this.#given.get(name)?.value;
+    if (value?.kind === 'null') throw this.refusal(name, `${name} cannot be NULL. Leave it out.`);
+    return value && ('text' in value ? value.text : String(value.value));
+  }
+
+  /** `words` are in upper case. */
+  word<Word extends string>(name: string, words: readonly Word[]): Word | undefined {
+    const text = this.text(name);
+    const word = words.find((each) => each === text?.trim().toUpperCase());
+    if (text !== undefined && word === undefined) throw this.refusal(name, `${name} must be one of ${words.join(', ')}, not '${text}'.`);
+    return word;
+  }
+
+  flag(name: string): boolean | undefined {
+    return this.has(name) ? this.word(name, ['TRUE', 'FALSE']) === 'TRUE' : undefined;
+  }
+
+  count(name: string, least: number, most = 2 ** 31 - 1): number | undefined {
+    const text = this.text(name)?.trim();
+    if (text === undefined) return undefined;
+    if (/^-?\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
+    throw this.refusal(name, `${name} must be a whole number from ${least} to ${most}, not '${text}'.`);
+  }
+
+  /** Returns milliseconds. */
+  duration(name: string): number | undefined {
+    const text = this.text(name);
+    if (text === undefined) return undefined;
+    const [, count, unit = ''] = /^(\d{1,16})\s*([A-Z]+)$/.exec(text.trim().toUpperCase()) ?? [];
+    const ms = Number(count) * (UNIT_MS.get(unit) ?? Number.NaN);
+    if (Number.isSafeInteger(ms) && ms > 0) return ms;
+    throw this.refusal(name, `${name} must be a number and a unit from MILLISECONDS to DAYS, such as '30 SECONDS', not '${text}'.`);
+  }
+
+  topic(name: string, fallback?: string): string | undefined {
+    const topic = this.text(name) ?? fallback;
+    if (topic === undefined || isTopicName(topic)) return topic;
+    throw this.refusal(name, `'${topic}' cannot name a topic. Set ${name} to at most 249 letters, digits, '.', '_' and '-'.`);
+  }
+}

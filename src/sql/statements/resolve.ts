@@ -1,0 +1,65 @@
+/** Finds what the names in FROM stand for: a stream, a table, or else a topic. Planning is synchronous, so this comes first. */
+import { isTopicName } from '../../base/group-name.ts';
+import { isReserved, type Source, type SourceColumn } from '../catalog/source.ts';
+import { SqlError, suggestion } from '../errors.ts';
+import { inferTopic } from '../formats/index.ts';
+import type { Layout } from '../formats/layout.ts';
+import type { Resolve } from '../plan/query.ts';
+import type { Resolved } from '../plan/relation.ts';
+import type { FromItem, Query } from '../syntax/tree.ts';
+import { queriesIn } from '../syntax/walk.ts';
+import type { Context } from './context.ts';
+
+type Named = FromItem & { readonly kind: 'source' };
+
+const MAX_NAMES = 100;
+
+/** It also checks that the caller may read each topic. A name that WITH defines may fail here, so a refusal waits until it is used. */
+export async function resolverOf(root: Query, context: Context): Promise<Resolve> {
+  const found = new Map<string, Resolved | Error>();
+  const keyOf = ({ name, spelling }: Named) => (context.catalog.sources.has(name) ? `source ${name}` : `topic ${spelling}`);
+  for (const { from, joins } of [root, ...queriesIn(root)]) {
+    for (const item of [from, ...joins.map(({ right }) => right)]) {
+      if (item?.kind !== 'source' || found.has(keyOf(item))) continue;
+      if (found.size === MAX_NAMES) throw new SqlError(`A query can read at most ${MAX_NAMES} sources.`, item);
+      found.set(keyOf(item), await resolve(item, context).catch((error: Error) => error));
+    }
+  }
+  return (item) => {
+    const resolved = found.get(keyOf(item)) as Resolved | Error;
+    if (resolved instanceof Error) throw resolved;
+    return resolved;
+  };
+}
+
+async function resolve(item: Named, context: Context): Promise<Resolved> {
+  const source = context.catalog.sources.get(item.name) ?? (await undeclared(item, context));
+  await context.topics.require('read', source.topic);
+  const facts = await context.topics.describe(source.topic);
+  if (facts === undefined) throw new SqlError(`The topic ${source.topic} of ${source.name} was deleted. Create it again.`, item);
+  return { source, partitions: facts.partitions };
+}
+
+async function undeclared(item: Named, { catalog, topics, signal }: Context): Promise<Source> {
+  const names = isTopicName(item.spelling) ? await topics.names() : [];
+  const [topic, other] = names.includes(item.spelling)
+    ? [item.spelling]
+    : names.filter((name) => name.toUpperCase() === item.name.toUpperCase());
+  if (topic === undefined)
+    throw new SqlError(
+      `There is no stream, table or topic ${item.spelling}.${suggestion(item.name, [...names, ...catalog.sources.keys()])}`,
+      item,
+    );
+  if (other !== undefined) throw new SqlError(`The topics ${topic} and ${other} differ only in case. Write one of them exactly.`, item);
+  const records = await topics.sample(topic);
+  const samples = { topic, keys: records.map(({ key }) => key), values: records.map(({ value }) => value) };
+  const { key, value } = await inferTopic(samples, topics.registry, signal);
+  // A field that has a pseudo column's name is left out, and so stays unread.
+  const columnsOf = ({ columns, part }: Layout) =>
+    columns.filter(({ name }) => !isReserved(name)).map((each): SourceColumn => ({ ...each, role: part }));
+  return {
+    ...{ name: item.name, kind: 'STREAM', topic, columns: [...columnsOf(key), ...columnsOf(value)], statement: '' },
+    key: { format: key.format, isWrapped: key.isWrapped },
+    value: { format: value.format, isWrapped: value.isWrapped },
+  };
+}

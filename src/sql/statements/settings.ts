@@ -1,0 +1,59 @@
+/** The settings of SET. A lasting query keeps those with which it was made. */
+import { SqlError, suggestion } from '../errors.ts';
+import { FORMAT_NAMES } from '../formats/layout.ts';
+
+export type Settings = Readonly<Record<string, string>>;
+
+export const OFFSET_RESET = 'auto.offset.reset';
+export const DEFAULT_KEY_FORMAT = 'ksql.persistence.default.format.key';
+export const DEFAULT_VALUE_FORMAT = 'ksql.persistence.default.format.value';
+export const WRAP_SINGLE_VALUES = 'ksql.persistence.wrap.single.values';
+export const TOPIC_PREFIX = 'ksql.output.topic.name.prefix';
+export const THROW_ON_BAD_TIME = 'ksql.timestamp.throw.on.invalid';
+
+export interface Setting {
+  readonly doc: string;
+  /** Undefined if it has none. */
+  readonly fallback: string | undefined;
+  /** The values that it takes, in any case. */
+  readonly values: readonly string[] | 'count' | 'text';
+}
+
+const FLAG = ['true', 'false'];
+
+export const SETTINGS: ReadonlyMap<string, Setting> = new Map<string, Setting>([
+  [OFFSET_RESET, { doc: 'Where a new streaming query begins to read.', fallback: 'latest', values: ['earliest', 'latest'] }],
+  [DEFAULT_KEY_FORMAT, { doc: 'The format of keys if WITH names none.', fallback: 'KAFKA', values: FORMAT_NAMES }],
+  [DEFAULT_VALUE_FORMAT, { doc: 'The format of values if WITH names none.', fallback: undefined, values: FORMAT_NAMES }],
+  [WRAP_SINGLE_VALUES, { doc: 'Whether a value of one column is a record, if WITH does not say.', fallback: 'true', values: FLAG }],
+  [TOPIC_PREFIX, { doc: "Goes before a result's name to make its topic's.", fallback: '', values: 'text' }],
+  [THROW_ON_BAD_TIME, { doc: 'Whether a wrong time stops a query. Otherwise its row is dropped.', fallback: 'false', values: FLAG }],
+  ['ksql.functions.collect_list.limit', { doc: 'The most items that COLLECT_LIST keeps.', fallback: undefined, values: 'count' }],
+  ['ksql.functions.collect_set.limit', { doc: 'The most items that COLLECT_SET keeps.', fallback: undefined, values: 'count' }],
+]);
+
+/** ksqlDB's scripts and clients set these to tune what Flotilla does anyway, or does not have. */
+const WITHOUT_EFFECT =
+  /^(?:ksql\.(?:query|streams|suppress|internal|runtime|new)\.|(?:cache|statestore|commit|processing|num|max|producer|consumer)\.)/;
+
+/**
+ * Returns the settings with one of them changed. Undefined unsets it.
+ * @throws SqlError if the name is unknown, or the value does not fit
+ */
+export function withSetting(settings: Settings, given: string, value: string | undefined): Settings {
+  const name = given.replace(/^(?:ksql\.streams\.)?(?:consumer\.)?(?=auto\.offset\.reset$)/, '');
+  const setting = SETTINGS.get(name);
+  if (setting === undefined) {
+    if (WITHOUT_EFFECT.test(name)) return settings;
+    throw new SqlError(`There is no setting '${name}'.${suggestion(name, SETTINGS.keys()) || ' SHOW PROPERTIES lists them.'}`);
+  }
+  const { [name]: _, ...others } = settings;
+  return value === undefined ? others : { ...others, [name]: checked(name, setting, value) };
+}
+
+function checked(name: string, { values }: Setting, value: string): string {
+  if (values === 'text' || (values === 'count' && /^\d{1,9}$/.test(value))) return value;
+  const found = values === 'count' ? undefined : values.find((each) => each.toUpperCase() === value.trim().toUpperCase());
+  if (found !== undefined) return found;
+  throw new SqlError(`'${name}' must be ${values === 'count' ? 'a whole number' : `one of ${values.join(', ')}`}, not '${value}'.`);
+}
