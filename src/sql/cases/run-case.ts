@@ -1,0 +1,182 @@
+/** Runs one case in memory: its statements, and then each input through all queries. It uses the planner and the tasks of a worker. */
+import { InvariantError } from '../../base/assert.ts';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { MemoryRun, type Written } from '../../streams/memory-run.ts';
+import type { Loader } from '../../streams/topology/node.ts';
+import { loaderOf } from '../../streams/topology/plan.ts';
+import { Catalog, type Entry, type LastingQuery } from '../catalog/catalog.ts';
+import { columnsIn, layoutOf, type Source } from '../catalog/source.ts';
+import { explained, SqlError } from '../errors.ts';
+import type { Functions, Host } from '../functions/definition.ts';
+import { sourcesOf } from '../plan/steps.ts';
+import { changeOf, isChanging } from '../statements/change.ts';
+import type { Context } from '../statements/context.ts';
+import { insertValues } from '../statements/insert.ts';
+import { Session } from '../statements/session.ts';
+import { SETTINGS, withSetting } from '../statements/settings.ts';
+import { splitScript } from '../syntax/parser.ts';
+import type { Statement } from '../syntax/tree.ts';
+import { buildTopology } from '../topology/build.ts';
+import { splitWindow, withWindow } from '../topology/keys.ts';
+import type { Case, CaseRecord } from './case-file.ts';
+import { MemoryTopics } from './memory-topics.ts';
+import { decodePart, encodePart } from './records.ts';
+import { differencesOf } from './verdict.ts';
+
+export interface CaseOptions {
+  readonly functions: Functions;
+  readonly host: Host;
+  readonly signal: AbortSignal;
+  /** Starts each query again from its stored state after each input, as after a crash. Default: false. */
+  readonly restarts?: boolean | undefined;
+}
+
+export interface CaseResult {
+  readonly passed: boolean;
+  /** Set if a statement was refused or a query stopped. */
+  readonly error: string | undefined;
+  /** All that the queries wrote to their result topics, in order. */
+  readonly outputs: readonly CaseRecord[];
+  /** Empty if the case expects an error. */
+  readonly differences: readonly string[];
+}
+
+interface Running {
+  readonly run: MemoryRun;
+  /** By the topics that it reads. */
+  readonly loaders: ReadonlyMap<string, Loader | undefined>;
+}
+
+export async function runCase(test: Case, options: CaseOptions): Promise<CaseResult> {
+  const run = new CaseRun(options);
+  let error: string | undefined;
+  try {
+    await run.prepare(test);
+    await run.feed(test.inputs);
+  } catch (thrown) {
+    if (thrown instanceof InvariantError || !(thrown instanceof FlotillaError)) throw thrown;
+    error = thrown.message;
+  }
+  const differences = test.expectsError ? [] : differencesOf(test.outputs, run.outputs);
+  return {
+    passed: test.expectsError ? error !== undefined : error === undefined && differences.length === 0,
+    error,
+    outputs: run.outputs,
+    differences,
+  };
+}
+
+class CaseRun {
+  readonly outputs: CaseRecord[] = [];
+  readonly #options: CaseOptions;
+  readonly #topics = new MemoryTopics();
+  readonly #entries = new Map<string, Entry>();
+  readonly #session = new Session();
+  readonly #running: Running[] = [];
+  /** What the queries have written and not yet read. A dead letter has no sink. */
+  readonly #queue: { readonly record: Written; readonly sink?: Source | undefined }[] = [];
+  #catalog = new Catalog([]);
+
+  constructor(options: CaseOptions) {
+    this.#options = options;
+  }
+
+  async prepare({ topics, properties, statements }: Case): Promise<void> {
+    const session = this.#session;
+    for (const topic of topics) await this.#topics.add(topic);
+    for (const [name, value] of properties) if (SETTINGS.has(name)) session.settings = withSetting(session.settings, name, value);
+    for (const script of statements) {
+      try {
+        for (const place of splitScript(script)) await this.#execute(session.parse(script, place));
+      } catch (error) {
+        throw error instanceof SqlError ? new SqlError(explained(error, script)) : error;
+      }
+    }
+    for (const query of this.#catalog.queries.values()) if (!query.isPaused) this.#running.push(await this.#start(query));
+  }
+
+  async feed(inputs: readonly CaseRecord[]): Promise<void> {
+    for (const record of this.#topics.inserted) await this.#process(record);
+    for (const [at, input] of inputs.entries()) {
+      const record = await this.#encode(input).catch((cause) => {
+        throw new FlotillaError('INVALID_RECORD', `Input ${at + 1} cannot be written to ${input.topic}. ${messageOf(cause)}`, { cause });
+      });
+      await this.#process(record);
+    }
+  }
+
+  async #execute(statement: Statement): Promise<void> {
+    if (this.#session.apply(statement)) return;
+    const owner = { principal: 'User:ANONYMOUS', host: '' };
+    const context: Context = { ...this.#options, catalog: this.#catalog, topics: this.#topics, settings: this.#session.settings, owner };
+    if (statement.kind === 'insertValues') return void (await insertValues(statement, context));
+    if (!isChanging(statement)) {
+      const advice = statement.kind === 'query' ? 'Put CREATE STREAM name AS or CREATE TABLE name AS before it.' : 'Leave it out.';
+      throw new SqlError(`A case compares topics, and this statement cannot run in one. ${advice}`, statement);
+    }
+    const { edits, deletedTopic } = await changeOf(statement, context);
+    for (const [key, entry] of edits) {
+      // A worker reads what was stored.
+      if (entry === null) this.#entries.delete(key);
+      else this.#entries.set(key, JSON.parse(JSON.stringify(entry)));
+    }
+    this.#catalog = new Catalog(this.#entries);
+    if (deletedTopic !== undefined) await this.#topics.delete(deletedTopic);
+  }
+
+  async #start({ plan, application }: LastingQuery): Promise<Running> {
+    const { definition } = await buildTopology(plan, { ...this.#options, application, registry: this.#topics.registry });
+    const written = (record: Written) => {
+      this.#queue.push({
+        record: this.#topics.append(record.topic, record),
+        sink: record.topic === plan.sink?.topic ? plan.sink : undefined,
+      });
+    };
+    const sourcesIn = (topic: string) => definition.topology.nodes.filter(({ source }) => source?.topic === topic);
+    const loaders = new Map(sourcesOf(plan.root).map(({ topic }) => [topic, loaderOf({ sources: sourcesIn(topic) })]));
+    return { run: new MemoryRun(definition, { partitionsOf: () => 1, nowMs: 0, cacheBytes: 0, written }), loaders };
+  }
+
+  async #process(input: Written): Promise<void> {
+    const { signal, restarts } = this.#options;
+    this.#queue.push({ record: input });
+    try {
+      for (const { record } of this.#queue) {
+        for (const { run, loaders } of this.#running) {
+          if (!loaders.has(record.topic)) continue;
+          await loaders.get(record.topic)?.([record], signal);
+          run.process(record);
+          if (restarts) run.restart();
+        }
+      }
+    } finally {
+      for (const { record, sink } of this.#queue.splice(0)) if (sink !== undefined) this.outputs.push(await this.#decode(record, sink));
+    }
+  }
+
+  async #encode({ topic, key, value, timestamp = 0, window, headers }: CaseRecord): Promise<Written> {
+    const { registry } = this.#topics;
+    const source = [...this.#catalog.sources.values()].find((each) => each.topic === topic);
+    if (source === undefined) throw new Error('No stream or table has this topic.');
+    const inner = columnsIn(source, 'key').length === 0 ? null : await encodePart(key, layoutOf(source, 'key'), registry);
+    const keyBytes = inner && window && source.window ? withWindow(inner, window, source.window) : inner;
+    return this.#topics.append(topic, {
+      key: keyBytes,
+      value: await encodePart(value, layoutOf(source, 'value'), registry),
+      timestamp,
+      headers,
+    });
+  }
+
+  async #decode({ topic, key, value, timestamp, headers }: Written, sink: Source): Promise<CaseRecord> {
+    const decode = (bytes: Uint8Array | null, part: 'key' | 'value') =>
+      bytes && decodePart(bytes, layoutOf(sink, part), this.#topics.registry);
+    const windowed = key && sink.window && splitWindow(key, sink.window);
+    return {
+      ...{ topic, key: await decode(windowed?.key ?? key, 'key'), value: await decode(value, 'value'), timestamp, headers },
+      window: windowed
+        ? { start: windowed.start, end: windowed.end, type: sink.window?.kind === 'SESSION' ? 'session' : 'time' }
+        : undefined,
+    };
+  }
+}

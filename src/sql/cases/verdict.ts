@@ -1,0 +1,55 @@
+/** Compares the records that a case expects with those that its queries wrote. */
+import { toBase64 } from '../../base/base64.ts';
+import { type JsonNode, JsonNumber, printJson } from '../../base/json/tree.ts';
+import { Decimal } from '../../values/decimal.ts';
+import type { CaseRecord } from './case-file.ts';
+
+const DOUBLE_TOLERANCE = 1e-6;
+
+/** Returns the first difference in each topic that the case names. */
+export function differencesOf(expected: readonly CaseRecord[], written: readonly CaseRecord[]): string[] {
+  const byTopic = Map.groupBy(written, ({ topic }) => topic);
+  return [...Map.groupBy(expected, ({ topic }) => topic)].flatMap(([topic, wanted]) => {
+    const got = byTopic.get(topic) ?? [];
+    let at = 0;
+    while (at < wanted.length && at < got.length && isSameRecord(wanted[at] as CaseRecord, got[at] as CaseRecord)) at++;
+    if (at === wanted.length && at === got.length) return [];
+    const shown = (record: CaseRecord | undefined) => (record === undefined ? 'no further record' : printJson(jsonOf(record)));
+    return `Record ${at + 1} of ${topic} differs.\n  expected ${shown(wanted[at])}\n  written  ${shown(got[at])}`;
+  });
+}
+
+/** Returns a record as a case file has it. */
+export function jsonOf({ topic, key, value, timestamp, window, headers }: CaseRecord): JsonNode {
+  const number = (time: number) => new JsonNumber(String(time));
+  const object = (fields: Record<string, JsonNode | undefined>) =>
+    new Map(Object.entries(fields).filter((entry): entry is [string, JsonNode] => entry[1] !== undefined));
+  return object({
+    ...{ topic, key, value, timestamp: timestamp === undefined ? undefined : number(timestamp) },
+    window: window && object({ start: number(window.start), end: number(window.end), type: window.type }),
+    headers: headers?.map((header) => object({ KEY: header.key, VALUE: header.value && toBase64(header.value) })),
+  });
+}
+
+/** A timestamp, a window and headers count only where the case gives them. */
+function isSameRecord(expected: CaseRecord, written: CaseRecord): boolean {
+  const { timestamp, window, headers } = expected;
+  const compared = { ...written, timestamp: timestamp === undefined ? undefined : written.timestamp };
+  return isSame(jsonOf(expected), jsonOf({ ...compared, window: window && written.window, headers: headers && written.headers }));
+}
+
+/** A field may be expected in lower case, and a decimal as a string. */
+function isSame(expected: JsonNode, written: JsonNode | undefined): boolean {
+  if (expected instanceof Map) {
+    if (!(written instanceof Map) || written.size !== expected.size) return false;
+    return [...expected].every(([name, value]) => isSame(value, written.has(name) ? written.get(name) : written.get(name.toUpperCase())));
+  }
+  if (Array.isArray(expected))
+    return Array.isArray(written) && written.length === expected.length && expected.every((item, at) => isSame(item, written[at]));
+  if (!(written instanceof JsonNumber)) return expected === written;
+  const text = expected instanceof JsonNumber ? expected.text : typeof expected === 'string' ? expected : '';
+  const [wanted, got] = [Decimal.parse(text), Decimal.parse(written.text)];
+  if (wanted === undefined || got === undefined) return false;
+  // JSON cannot tell a double from a decimal, but a whole number is always exact.
+  return wanted.compare(got) === 0 || (/[.eE]/.test(written.text) && Math.abs(Number(text) - Number(written.text)) < DOUBLE_TOLERANCE);
+}
