@@ -17,7 +17,8 @@ import { invalid } from './topology/quantities.ts';
 /** The tables to query, by the names that `stores` gives them. */
 export type QueriedTables = Readonly<Record<string, { readonly [queried]?: unknown }>>;
 
-const nodePlatform: StreamsPlatform = {
+/** @internal */
+export const nodeStreamsPlatform: StreamsPlatform = {
   cryptography: nodeCryptography,
   fetch: (url, options) => fetch(url, options),
   async openDisk({ directory, memory }, application) {
@@ -46,7 +47,7 @@ export class StreamsApplication<Tables> {
    *   UNSUPPORTED_VERSION (the cluster is below feature level 10), REQUEST_TIMED_OUT, ABORTED, and the errors for missing rights
    */
   start(client: Client, options?: StartOptions): Promise<StreamsInstance<Tables>> {
-    return this.startOn(nodePlatform, client, options);
+    return this.startOn(nodeStreamsPlatform, client, options);
   }
 
   /** @internal A simulation brings its own disks and network. */

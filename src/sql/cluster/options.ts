@@ -1,0 +1,46 @@
+/** What SQL needs from its worker, and the limits that the worker may set. */
+import type { Disk, Environment, Logger } from '../../base/environment.ts';
+import type { Client } from '../../client/index.ts';
+import type { StreamsPlatform } from '../../streams/runtime/instance.ts';
+import type { Functions } from '../functions/definition.ts';
+
+export interface Limits {
+  /** What all open queries of the worker may hold together: rows for sorting, grouping and joining, and the state of push queries. */
+  readonly memoryBytes: number;
+  /** What one open query may hold of that. */
+  readonly queryMemoryBytes: number;
+  /** How many queries may be open at once. */
+  readonly openQueries: number;
+  /** The budget for the caches and buffers of each lasting query. At least 8 MiB. */
+  readonly lastingMemoryBytes: number;
+}
+
+export const DEFAULT_LIMITS: Limits = {
+  memoryBytes: 512 << 20,
+  queryMemoryBytes: 128 << 20,
+  openQueries: 1_000,
+  lastingMemoryBytes: 32 << 20,
+};
+
+export interface EngineOptions {
+  readonly client: Client;
+  readonly environment: Environment;
+  readonly log: Logger;
+  /** Where other workers reach this one, such as `http://worker-1:8083`. Without its scheme, it is the worker's id. */
+  readonly url: string;
+  /** On Node, `nodeStreamsPlatform`. */
+  readonly platform: StreamsPlatform;
+  /** Each lasting query keeps its local state in a folder of it. */
+  readonly directory: string;
+  /** Deletes the folders of queries that have ended. */
+  readonly disk: Pick<Disk, 'list' | 'removeTree'>;
+  readonly functions: Functions;
+  /** Default: {@link DEFAULT_LIMITS}. */
+  readonly limits?: { readonly [Name in keyof Limits]?: number | undefined } | undefined;
+  /** The replicas of SQL's own two topics, if this worker creates them. Default: the cluster's. */
+  readonly replicas?: number | undefined;
+  /** Milliseconds of silence after which this worker's tasks go to others. Default: 6,000. */
+  readonly sessionTimeoutMs?: number | undefined;
+  /** Ends the start. */
+  readonly signal: AbortSignal;
+}
