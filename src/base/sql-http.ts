@@ -1,0 +1,362 @@
+/**
+ * ksqlDB's HTTP API: its paths, requests and answers, so that brokers, the command line and the console need not load SQL.
+ * What ksqlDB lacks is marked as Flotilla's. docs/sql/http.md has examples.
+ */
+import type { ErrorCode } from './errors.ts';
+
+/** The answers of all paths but the two that stream by lines. */
+export const KSQL_TYPE = 'application/vnd.ksql.v1+json';
+/** One JSON value a line. `/query-stream` and `/inserts-stream` answer with it unless `Accept` asks for `application/json`. */
+export const DELIMITED_TYPE = 'application/vnd.ksqlapi.delimited.v1';
+
+/** With `true` among its properties, `/query-stream` sends each deletion of a table's row as a {@link Tombstone}. */
+export const TOMBSTONES_PROPERTY = 'flotilla.sql.tombstones';
+/** With `true` among its properties, `/query-stream` sends a fuller {@link QueryHeader}, and a {@link QuerySummary} at its end. */
+export const DETAILS_PROPERTY = 'flotilla.sql.details';
+
+/** The instances of a lasting query call each other here, followed by the application's name. Brokers do not pass it on. */
+export const STATE_PATH = '/ksql/state/';
+
+const PATHS =
+  /^\/(?:(?:ksql(?:\/catalog|\/terminate)?|query|query-stream|close-query|inserts-stream|ws\/query|info|healthcheck|clusterStatus|status)\/?$|(?:status|is_valid_property)\/.)/;
+
+/** `path` has no query. */
+export function isSqlPath(path: string): boolean {
+  return PATHS.test(path);
+}
+
+/** Settings and variables may also be numbers and booleans, which count as their texts. */
+export type Values = Readonly<Record<string, string | number | boolean>>;
+
+/** `POST /ksql`, which answers with one {@link Entity} for each statement that has a result, and `POST /query`. */
+export interface KsqlRequest {
+  readonly ksql: string;
+  readonly streamsProperties?: Values | undefined;
+  readonly sessionVariables?: Values | undefined;
+  /** The statements wait until this worker knows of that command. */
+  readonly commandSequenceNumber?: number | undefined;
+}
+
+/** `POST /query-stream`, for SELECT and PRINT. PRINT answers with lines of text, and no header. */
+export interface QueryRequest {
+  readonly sql: string;
+  readonly properties?: Values | undefined;
+  readonly sessionVariables?: Values | undefined;
+}
+
+/** `POST /close-query`, which answers with an empty body. */
+export interface CloseRequest {
+  readonly queryId: string;
+}
+
+/** The first line of `POST /inserts-stream`. An object for each row follows. */
+export interface InsertsTarget {
+  readonly target: string;
+  readonly properties?: Values | undefined;
+}
+
+export type InsertAck = { readonly status: 'ok'; readonly seq: number } | ({ readonly status: 'error'; readonly seq: number } & SqlFailure);
+
+/** The body of every refusal. If a query fails after its header, this is its last line. */
+export interface SqlFailure {
+  readonly '@type': 'generic_error' | 'statement_error';
+  /** Its first three digits are the HTTP status. 40001 is a bad statement, and 40002 a query that was sent to `/ksql`. */
+  readonly error_code: number;
+  /** If there is a place, the message shows its line and marks it. */
+  readonly message: string;
+  readonly statementText?: string | undefined;
+  /** The results of the statements before it. */
+  readonly entities?: readonly Entity[] | undefined;
+  /** Flotilla's. */
+  readonly code: ErrorCode;
+  /** Flotilla's: where the mistake is in the request's SQL, in UTF-16 code units. */
+  readonly place?: { readonly start: number; readonly end: number } | undefined;
+}
+
+/**
+ * BIGINT and DECIMAL are numbers with all their digits, so do not read them with a plain `JSON.parse`. BYTES are base64. DATE, TIME and
+ * TIMESTAMP are ISO texts in UTC without a zone. A DOUBLE that is not finite is a text. A MAP and a STRUCT are objects.
+ */
+export type RowValues = readonly unknown[];
+
+export interface QueryHeader {
+  /** `/close-query` takes it. */
+  readonly queryId: string;
+  readonly columnNames: readonly string[];
+  /** Such as `DECIMAL(4, 2)` and ``STRUCT<`A` INTEGER>``. */
+  readonly columnTypes: readonly string[];
+  /** Flotilla's, with details: the names of the columns that identify a table's row. Empty if the query does not select them all. */
+  readonly keyColumns?: readonly string[] | undefined;
+  /** Flotilla's, with details: whether a row replaces the earlier one with the same key. */
+  readonly isTable?: boolean | undefined;
+  /** Flotilla's, with details: whether the query has EMIT. */
+  readonly isPush?: boolean | undefined;
+}
+
+/** Flotilla's. The row has its key columns, and the others are null. */
+export interface Tombstone {
+  readonly tombstone: RowValues;
+}
+
+/** Flotilla's. It ends a query that has not failed. A push query also sends it while it runs, whenever more rows have failed. */
+export interface QuerySummary {
+  /** How many rows could not be read, or had an expression that failed. */
+  readonly failedRows: number;
+  readonly firstFailure: string | null;
+}
+
+/** A line of `/query-stream`. The header comes first. */
+export type QueryLine = QueryHeader | RowValues | Tombstone | QuerySummary | SqlFailure;
+
+/** An item of the array that `/query` answers with. */
+export type QueryItem =
+  | { readonly header: { readonly queryId: string; readonly schema: string } }
+  | { readonly row: { readonly columns: RowValues; readonly tombstone?: true } }
+  | { readonly finalMessage: string }
+  | { readonly errorMessage: SqlFailure };
+
+export interface TypeSchema {
+  /** The kind alone, such as `DECIMAL` or `ARRAY`. */
+  readonly type: string;
+  readonly fields: readonly Field[] | null;
+  /** An array's items, or a map's values. */
+  readonly memberSchema: TypeSchema | null;
+  readonly parameters?: { readonly precision: number; readonly scale: number } | undefined;
+}
+
+export interface Field {
+  readonly name: string;
+  readonly schema: TypeSchema;
+  /** Absent for a value column. */
+  readonly type?: 'KEY' | 'HEADER' | undefined;
+  readonly headerKey?: string | undefined;
+  /** Flotilla's: the whole type as SQL writes it. The fields of a struct lack it. */
+  readonly typeText?: string | undefined;
+}
+
+export interface SourceInfo {
+  readonly type: 'STREAM' | 'TABLE';
+  readonly name: string;
+  readonly topic: string;
+  readonly keyFormat: string;
+  readonly valueFormat: string;
+  /** The same as `valueFormat`. */
+  readonly format: string;
+  readonly isWindowed: boolean;
+}
+
+export type QueryState = 'RUNNING' | 'PAUSED' | 'ERROR' | 'UNRESPONSIVE';
+
+export interface QueryInfo {
+  readonly id: string;
+  readonly queryString: string;
+  readonly sinks: readonly string[];
+  readonly sinkKafkaTopics: readonly string[];
+  readonly queryType: 'PERSISTENT' | 'PUSH';
+  readonly state: QueryState;
+  /** How many workers are in each state. */
+  readonly statusCount: Readonly<Partial<Record<QueryState, number>>>;
+}
+
+export interface QueryDescription {
+  /** Empty for a statement that was only explained. */
+  readonly id: string;
+  readonly statementText: string;
+  readonly queryType: 'PERSISTENT' | 'PUSH' | 'PULL';
+  readonly windowType: string | null;
+  readonly fields: readonly Field[];
+  readonly sources: readonly string[];
+  readonly sinks: readonly string[];
+  /** Lines of text, a step on each. */
+  readonly executionPlan: string;
+  /** Lines of text: the topics that it reads and writes, and its stores. */
+  readonly topology: string;
+  readonly overriddenProperties: Readonly<Record<string, string>>;
+  readonly state: QueryState | null;
+  /** By the workers' `host:port`. */
+  readonly ksqlHostQueryStatus: Readonly<Record<string, QueryState>>;
+  readonly queryErrors: readonly { readonly errorMessage: string; readonly timestamp: number; readonly type: string }[];
+}
+
+export interface SourceDescription {
+  readonly name: string;
+  readonly type: 'STREAM' | 'TABLE';
+  readonly windowType: string | null;
+  readonly readQueries: readonly QueryInfo[];
+  readonly writeQueries: readonly QueryInfo[];
+  readonly fields: readonly Field[];
+  /** The first key column, and the column of TIMESTAMP. Each is empty if there is none. */
+  readonly key: string;
+  readonly timestamp: string;
+  readonly keyFormat: string;
+  readonly valueFormat: string;
+  readonly format: string;
+  readonly topic: string;
+  /** Empty for a topic that has no declaration. */
+  readonly statement: string;
+  /** The streams and tables whose queries keep it from being dropped. */
+  readonly sourceConstraints: readonly string[];
+  /** Without it, the following are empty or 0. */
+  readonly extended: boolean;
+  readonly statistics: string;
+  readonly errorStats: string;
+  readonly partitions: number;
+  readonly replication: number;
+}
+
+export interface TopicInfo {
+  readonly name: string;
+  /** The number of replicas of each partition. */
+  readonly replicaInfo: readonly number[];
+  /** With EXTENDED. */
+  readonly consumerCount?: number | undefined;
+  readonly consumerGroupCount?: number | undefined;
+}
+
+export type FunctionKind = 'SCALAR' | 'AGGREGATE' | 'TABLE';
+
+export interface FunctionVariant {
+  readonly arguments: readonly {
+    readonly name: string;
+    readonly type: string;
+    readonly description: string;
+    readonly isVariadic: boolean;
+  }[];
+  readonly returnType: string;
+  readonly description: string;
+}
+
+export interface CommandStatus {
+  readonly status: 'SUCCESS' | 'TERMINATED';
+  readonly message: string;
+  readonly queryId?: string | null | undefined;
+}
+
+export interface ConnectorStatus {
+  readonly name: string;
+  readonly type: string;
+  readonly connector: { readonly state: string; readonly worker_id: string; readonly trace?: string | undefined };
+  readonly tasks: readonly {
+    readonly id: number;
+    readonly state: string;
+    readonly worker_id: string;
+    readonly trace?: string | undefined;
+  }[];
+}
+
+/** The fields of each `@type` of entity. */
+export interface Entities {
+  /** CREATE, DROP, ALTER, INSERT INTO … SELECT, TERMINATE, PAUSE, RESUME. Flotilla's DELETE too, with the number -1. */
+  readonly currentStatus: { readonly commandId: string; readonly commandStatus: CommandStatus; readonly commandSequenceNumber: number };
+  /** IF EXISTS or IF NOT EXISTS has left nothing to do. */
+  readonly warning_entity: { readonly message: string };
+  readonly streams: { readonly streams: readonly SourceInfo[] };
+  readonly tables: { readonly tables: readonly SourceInfo[] };
+  readonly queries: { readonly queries: readonly QueryInfo[] };
+  readonly kafka_topics: { readonly topics: readonly TopicInfo[] };
+  readonly kafka_topics_extended: { readonly topics: readonly TopicInfo[] };
+  readonly type_list: { readonly types: Readonly<Record<string, TypeSchema>> };
+  readonly function_names: {
+    readonly functions: readonly { readonly name: string; readonly type: FunctionKind; readonly category: string }[];
+  };
+  readonly variables: { readonly variables: readonly { readonly name: string; readonly value: string }[] };
+  readonly properties: {
+    readonly properties: readonly { readonly name: string; readonly scope: string; readonly value: string | null }[];
+    readonly overwrittenProperties: readonly string[];
+    readonly defaultProperties: readonly string[];
+  };
+  readonly sourceDescription: { readonly sourceDescription: SourceDescription };
+  /** SHOW STREAMS EXTENDED, DESCRIBE STREAMS, and the same for tables. */
+  readonly source_descriptions: { readonly sourceDescriptions: readonly SourceDescription[] };
+  readonly queryDescription: { readonly queryDescription: QueryDescription };
+  /** SHOW QUERIES EXTENDED. */
+  readonly query_descriptions: { readonly queryDescriptions: readonly QueryDescription[] };
+  readonly describe_function: {
+    readonly name: string;
+    readonly description: string;
+    readonly author: string;
+    readonly version: string;
+    readonly path: string;
+    readonly type: FunctionKind;
+    readonly functions: readonly FunctionVariant[];
+  };
+  readonly assert_topic: { readonly topicName: string; readonly exists: boolean };
+  readonly assert_schema: { readonly subject: string | null; readonly id: number | null; readonly exists: boolean };
+  /** CREATE CONNECTOR. */
+  readonly connector_info: {
+    readonly info: {
+      readonly name: string;
+      readonly type: string;
+      readonly config: Readonly<Record<string, string>>;
+      readonly tasks: readonly unknown[];
+    };
+  };
+  readonly drop_connector: { readonly connectorName: string };
+  readonly connector_list: {
+    readonly connectors: readonly { readonly name: string; readonly type: string; readonly className: string; readonly state: string }[];
+  };
+  readonly connector_plugins_list: {
+    readonly connectorsPlugins: readonly { readonly className: string; readonly type: string; readonly version: string }[];
+  };
+  readonly connector_description: {
+    readonly connectorClass: string;
+    readonly status: ConnectorStatus;
+    readonly sources: readonly SourceDescription[];
+    readonly topics: readonly string[];
+  };
+}
+
+export type EntityOf<Type extends keyof Entities> = Entities[Type] & {
+  readonly '@type': Type;
+  readonly statementText: string;
+  readonly warnings: readonly { readonly message: string }[];
+};
+
+/** INSERT VALUES, SET, UNSET, DEFINE and UNDEFINE have none. */
+export type Entity = { [Type in keyof Entities]: EntityOf<Type> }[keyof Entities];
+
+export interface CatalogColumn {
+  readonly name: string;
+  /** As SQL writes it. */
+  readonly type: string;
+  readonly role: 'key' | 'value' | 'header';
+}
+
+/** Flotilla's: `GET /ksql/catalog`. It has what the caller may see. */
+export interface SqlCatalog {
+  readonly sources: readonly (SourceInfo & { readonly columns: readonly CatalogColumn[]; readonly statement: string })[];
+  readonly types: readonly { readonly name: string; readonly type: string }[];
+  readonly functions: readonly {
+    readonly name: string;
+    readonly type: FunctionKind;
+    readonly category: string;
+    readonly doc: string;
+    /** Such as `(STRING, INTEGER) => STRING`. */
+    readonly signatures: readonly string[];
+  }[];
+  /** The lasting queries. */
+  readonly queries: readonly {
+    readonly id: string;
+    readonly statement: string;
+    readonly state: QueryState;
+    readonly error: string | null;
+    /** The stream or table that it writes or keeps, and the declared ones that it reads. */
+    readonly target: string;
+    readonly sources: readonly string[];
+    readonly readTopics: readonly string[];
+    readonly writtenTopics: readonly string[];
+  }[];
+  readonly topics: readonly string[];
+  /** What SET takes. */
+  readonly settings: readonly { readonly name: string; readonly doc: string }[];
+}
+
+/** `GET /info`. */
+export interface ServerInfo {
+  readonly KsqlServerInfo: {
+    readonly version: string;
+    readonly kafkaClusterId: string;
+    readonly ksqlServiceId: string;
+    readonly serverStatus: 'RUNNING';
+  };
+}
