@@ -107,6 +107,7 @@ const allowed: Record<string, readonly string[]> = {
     'values',
     'server',
     'connect',
+    'sql',
     'worker',
   ],
 };

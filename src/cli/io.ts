@@ -41,8 +41,7 @@ export class Output {
   }
 
   json(value: unknown): Promise<void> | undefined {
-    // JSON.stringify does not escape DEL and the C1 controls, and terminals interpret some of them.
-    return this.line(JSON.stringify(value).replace(/[\x7f-\x9f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`));
+    return this.line(printableJson(JSON.stringify(value)));
   }
 
   /** Resolves when all output has left the process, or the pipe is closed. */
@@ -72,6 +71,11 @@ export class Output {
 }
 
 const newline = new Uint8Array([0x0a]);
+
+/** JSON.stringify does not escape DEL and the C1 controls, and terminals interpret some of them. */
+export function printableJson(json: string): string {
+  return json.replace(/[\x7f-\x9f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);
+}
 
 /** Colours only on a terminal, never with NO_COLOR (https://no-color.org). */
 export function wantsColour(stream: { readonly isTTY?: boolean }, env: Streams['env']): boolean {

@@ -14,6 +14,7 @@ import * as value from './arguments/options.ts';
 import { defineSchema } from './arguments/schema-commands.ts';
 import { defineAcl, defineProfile, defineQuota, defineUser } from './arguments/security-commands.ts';
 import { defineSecuritySetup } from './arguments/setup-commands.ts';
+import { defineSql } from './arguments/sql-commands.ts';
 import { defineStreams } from './arguments/streams-commands.ts';
 import { defineTopic } from './arguments/topic-commands.ts';
 import { defineTransactions } from './arguments/transaction-commands.ts';
@@ -90,6 +91,7 @@ export function defineProgram(streams: Pick<Streams, 'stdout' | 'stderr' | 'env'
   defineSchema(program, choose);
   defineConnect(program, choose);
   defineStreams(program, choose);
+  defineSql(program, choose);
   defineUser(program, choose);
   defineAcl(program, choose);
   defineQuota(program, choose);

@@ -1,0 +1,87 @@
+/** `flotilla sql test`. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { createColors } from 'picocolors';
+import { throwIfAborted } from '../../base/abort.ts';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { printable, quoted } from '../../base/format-value.ts';
+import { objectOf } from '../../base/json/text.ts';
+import { printJson } from '../../base/json/tree.ts';
+import { nodeCryptography } from '../../platform/cryptography.ts';
+import { nodeEnvironment } from '../../platform/environment.ts';
+import { type Case, readCases } from '../../sql/cases/case-file.ts';
+import { type CaseOptions, type CaseResult, runCase } from '../../sql/cases/run-case.ts';
+import { jsonOf } from '../../sql/cases/verdict.ts';
+import { BUILT_IN } from '../../sql/functions/index.ts';
+import { Exit, explainJson, Failure } from '../failures.ts';
+import { fileName, printableJson, textOf } from '../io.ts';
+import { count, integerText } from '../output/format.ts';
+import type { Session } from '../session.ts';
+
+export interface TestOptions {
+  readonly only?: string;
+}
+
+export async function testSql(session: Session, files: readonly string[], { only = '' }: TestOptions): Promise<void> {
+  const host = { ...nodeEnvironment, md5: (bytes: Uint8Array) => nodeCryptography.hash('md5', bytes) };
+  const options = { functions: BUILT_IN, host, signal: session.signal };
+  const tally = { passed: 0, failed: 0, unread: 0 };
+  for (const file of files) {
+    const all = await casesIn(session, file);
+    if (all === undefined) tally.unread++;
+    const cases = (all ?? []).filter(({ name }) => name.toLowerCase().includes(only.toLowerCase()));
+    if (!session.json && files.length > 1 && cases.length > 0) await session.out.line(printable(fileName(file)));
+    for (const test of cases) {
+      // A case never waits, so only here can Ctrl-C or a closed pipe be noticed.
+      await nextTurn();
+      throwIfAborted(session.signal);
+      const result = await resultOf(test, options);
+      tally[result.passed ? 'passed' : 'failed']++;
+      await session.out.line(session.json ? jsonLine(test, result) : report(test, result, session.colour));
+    }
+  }
+  const { passed, failed, unread } = tally;
+  if (passed + failed + unread === 0) throw new Failure(`No case has ${quoted(only)} in its name. Check --only.`);
+  if (failed + unread > 0) session.exitCode = Exit.failed;
+  if (session.json || passed + failed === 0) return;
+  const skipped = unread === 0 ? '' : ` ${count(unread, 'file')} could not be read.`;
+  await session.out.line(`\n${count(passed, 'case')} passed, ${integerText(failed)} failed.${skipped}`);
+}
+
+/** Returns undefined after it has said what is wrong with the file. */
+async function casesIn(session: Session, file: string): Promise<Case[] | undefined> {
+  try {
+    return readCases(await textOf(session.streams, file));
+  } catch (cause) {
+    // A Failure names the file already.
+    const message = printable(cause instanceof Failure ? cause.message : `${fileName(file)}: ${messageOf(cause)}`);
+    session.note(session.json ? explainJson(new FlotillaError('INVALID_REQUEST', message)) : `flotilla: ${message}`);
+    return undefined;
+  }
+}
+
+async function resultOf(test: Case, options: CaseOptions): Promise<CaseResult> {
+  try {
+    return await runCase(test, options);
+  } catch (thrown) {
+    const error = `This is a bug in Flotilla. Please report it with the case.\n${(thrown instanceof Error && thrown.stack) || messageOf(thrown)}`;
+    return { passed: false, error, outputs: [], differences: [] };
+  }
+}
+
+function jsonLine({ name }: Case, { passed, error, outputs }: CaseResult): string {
+  const members = {
+    name: JSON.stringify(name),
+    passed: String(passed),
+    error: JSON.stringify(error),
+    outputs: printJson(outputs.map(jsonOf)),
+  };
+  return printableJson(objectOf(members));
+}
+
+function report({ name }: Case, { passed, error, differences }: CaseResult, colour: boolean): string {
+  const { green, red } = createColors(colour);
+  if (passed) return `${green('ok')}    ${printable(name)}`;
+  // After an error, the missing records are no news.
+  const reason = error ?? (differences.join('\n') || 'The case expects an error, but there was none.');
+  return [`${red('FAIL')}  ${printable(name)}`, ...reason.split('\n').map((line) => `      ${printable(line)}`)].join('\n');
+}
