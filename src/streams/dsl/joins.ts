@@ -21,9 +21,12 @@ export interface Join {
   readonly name: string;
   readonly joiner: Joiner;
   readonly options: Options;
+  /** These two are for SQL. See `StreamJoinShape` and `TableShape`. */
+  readonly isEager?: boolean | undefined;
+  readonly repeatsDeletes?: boolean | undefined;
 }
 
-export function joinStreams(left: Flow, right: Flow, { type, kind, name, joiner, options }: Join, isEager = false): Flow {
+export function joinStreams(left: Flow, right: Flow, { type, kind, name, joiner, options, isEager }: Join): Flow {
   const read = checkOptions(options, ['within', 'grace', 'left', 'right'], kind);
   const { within } = read;
   const { before, after } =
@@ -72,7 +75,7 @@ export function joinGlobal({ graph, node: parent, keys }: Flow, table: GlobalFlo
 }
 
 export function joinTables(first: TableFlow, second: TableFlow, join: Join): TableFlow {
-  const { type, kind, name, joiner } = join;
+  const { type, kind, name, joiner, repeatsDeletes } = join;
   const { on, value } = checkOptions(join.options, type === 'outer' ? ['value'] : ['value', 'on'], kind);
   if (on !== undefined) return joinByForeignKey(first, second, join, checkFunction(on, `The option 'on' of ${kind}`) as UserFunction);
   const values = codecOf(value);
@@ -82,13 +85,21 @@ export function joinTables(first: TableFlow, second: TableFlow, join: Join): Tab
   const right = differ && second.keys.isText ? rekeyed(second, `${name}-right`, first.keys) : second;
   const { keys, parents, checked } = copartitioned([left, right].map((flow) => ({ flow, name, values, needsKey: true })));
   const create = checked((step) => {
-    return new TableJoin(step, { keys, values, type, joiner, readers: [step.readerOf(left.node), step.readerOf(right.node)] });
+    return new TableJoin(step, {
+      keys,
+      values,
+      type,
+      joiner,
+      repeatsDeletes,
+      readers: [step.readerOf(left.node), step.readerOf(right.node)],
+    });
   });
   const node = left.graph.add({ kind, name, parents, layout: `${type} join of tables`, mirrors: parents.flatMap(storesBehind), create });
   return { graph: left.graph, keys, stored: { values }, node };
 }
 
-function joinByForeignKey(left: TableFlow, right: TableFlow, { type, kind, name, joiner, options }: Join, on: UserFunction): TableFlow {
+function joinByForeignKey(left: TableFlow, right: TableFlow, join: Join, on: UserFunction): TableFlow {
+  const { type, kind, name, joiner, options, repeatsDeletes } = join;
   const { graph, keys } = left;
   const values = codecOf(options?.['value']);
   const rightValues = structuredValues;
@@ -110,7 +121,16 @@ function joinByForeignKey(left: TableFlow, right: TableFlow, { type, kind, name,
   });
   const answers = repartition({ graph, node: publishing, keys }, `${name}-answers`, { keys, values: structuredValues });
   const create = (step: Step) =>
-    new Resolver(step, { keys, values, isLeft: type === 'left', left: step.readerOf(left.node), rightValues, foreignId, joiner });
+    new Resolver(step, {
+      keys,
+      values,
+      isLeft: type === 'left',
+      left: step.readerOf(left.node),
+      rightValues,
+      foreignId,
+      joiner,
+      repeatsDeletes,
+    });
   const layout = `${type} join by a foreign key`;
   const node = graph.add({ kind, name, parents: [answers.node, left.node], layout, mirrors: storesBehind(left.node), create });
   return { graph, keys, stored: { values }, node };

@@ -17,9 +17,10 @@ import type { Operator, RowReader, Step } from '../topology/node.ts';
 import type { Joiner } from './stream-join.ts';
 import { attempt, StoredTable, type TableShape } from './table.ts';
 
-type Subscription = readonly [action: 'subscribe' | 'cancel', leftId: string];
-/** The row is in the text of the right table's codec. */
-type Answer = readonly [rightId: string, row: string | null];
+/** `move` subscribes a row that named another key before. */
+type Subscription = readonly [action: 'subscribe' | 'move' | 'cancel', leftId: string];
+/** The row is in the text of the right table's codec. The flag is set if there is none, and the subscriber may have had one. */
+type Answer = readonly [rightId: string, row: string | null, mayBeLoss?: true];
 
 /** Returns the id of the right row that a left row names, or null if it names none. */
 export type ForeignId = (value: unknown, key: unknown) => string | null;
@@ -33,7 +34,7 @@ export function subscriber(step: Step, foreignId: ForeignId): Operator {
       const [before, after] = [attempt(step, () => foreignId(old, key)), attempt(step, () => foreignId(value, key), item)];
       const send = (to: string, action: Subscription[0]) => step.forward(itemOf(null, to, [action, id], timestamp, headers));
       if (before !== null && before !== after) send(before, 'cancel');
-      if (after !== null) send(after, 'subscribe');
+      if (after !== null) send(after, before === null || before === after ? 'subscribe' : 'move');
     },
   };
 }
@@ -62,7 +63,7 @@ export class Publisher implements Operator {
     const id = item.id as string;
     if (input === 1) {
       if (item.kind !== 'update' || this.#subscribers.floor(id, AFTER_ALL) === undefined) return;
-      this.#broadcasts.set('', [...(this.#broadcasts.get('') ?? []), [this.#answerOf(id, item.value), item.timestamp, '']]);
+      this.#broadcasts.set('', [...(this.#broadcasts.get('') ?? []), [this.#answerOf(id, item.value, true), item.timestamp, '']]);
       this.#step.drain();
       return;
     }
@@ -72,7 +73,7 @@ export class Publisher implements Operator {
       return;
     }
     const row = this.#right(id, item.key);
-    const answer = this.#answerOf(id, row === undefined ? null : row.value);
+    const answer = this.#answerOf(id, row === undefined ? null : row.value, action === 'move');
     this.#subscribers.set(id, leftId, '');
     this.#step.forward(itemOf(null, leftId, answer, Math.max(item.timestamp, row?.timestamp ?? 0), item.headers));
   }
@@ -89,8 +90,9 @@ export class Publisher implements Operator {
     return rest.length > 0;
   }
 
-  #answerOf(id: string, value: unknown): Answer {
-    return [id, value === null ? null : this.#values.encode(value)];
+  #answerOf(id: string, value: unknown, mayBeLoss: boolean): Answer {
+    if (value !== null) return [id, this.#values.encode(value)];
+    return mayBeLoss ? [id, null, true] : [id, null];
   }
 }
 
@@ -118,18 +120,20 @@ export class Resolver extends StoredTable {
     if (item.kind === 'expiry') this.forget(item);
     if (item.kind !== 'update') return;
     if (input === 1) {
-      if (foreignId(item.value, item.key) === null) this.#resolve(item, item.value, null);
+      if (foreignId(item.value, item.key) === null) this.#resolve(item, item.value, null, foreignId(item.old, item.key) !== null);
       return;
     }
-    const [rightId, text] = item.value as Answer;
+    const [rightId, text, mayBeLoss = false] = item.value as Answer;
     const row = left(item.id as string, item.key);
     if (row !== undefined && foreignId(row.value, item.key) === rightId)
-      this.#resolve(item, row.value, text === null ? null : rightValues.decode(text));
+      this.#resolve(item, row.value, text === null ? null : rightValues.decode(text), mayBeLoss);
   }
 
-  #resolve(item: Item, left: unknown, right: unknown): void {
+  #resolve(item: Item, left: unknown, right: unknown, mayBeLoss: boolean): void {
     const { isLeft, joiner } = this.#join;
     const exists = left !== null && (isLeft || right !== null);
-    this.update(item, this.rows.get(item.id as string), exists ? joiner(left, right, item.key) : null, item.timestamp);
+    const row = this.rows.get(item.id as string);
+    if (!exists && row === undefined && mayBeLoss) this.repeatDelete(item, item.timestamp);
+    this.update(item, row, exists ? joiner(left, right, item.key) : null, item.timestamp);
   }
 }

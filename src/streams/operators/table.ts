@@ -14,6 +14,8 @@ export interface TableShape {
   readonly values: Codec;
   /** A row is deleted when stream time is this far past its timestamp. */
   readonly ttlMs?: number | undefined;
+  /** True if a join also passes on the needless deletes that Kafka Streams gives. SQL's results have them. */
+  readonly repeatsDeletes?: boolean | undefined;
 }
 
 /** A window whose value is null has no colon. */
@@ -104,6 +106,11 @@ export abstract class StoredTable implements Operator {
       this.rows.set(id, row);
     }
     this.step.forward(itemOf(item.key, id, value, timestamp, item.headers, old));
+  }
+
+  /** Passes on the delete of a row that does not exist, if the table does that. */
+  protected repeatDelete({ key, id, headers }: Item, timestamp: number): void {
+    if (this.shape.repeatsDeletes) this.step.forward(itemOf(key, id, null, timestamp, headers));
   }
 
   /** Drops the row of a window that has expired. */

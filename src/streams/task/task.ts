@@ -12,7 +12,7 @@ import type { Item } from '../topology/item.ts';
 import type { Node, Output, SourceRecord } from '../topology/node.ts';
 import type { Input, Piece, TaskId } from '../topology/plan.ts';
 import { Outputs } from './outputs.ts';
-import { deadLetterOf, type Policies, StepFailedError } from './policy.ts';
+import { deadLetterOf, type Policies, StepFailedError, stopsTask } from './policy.ts';
 import { type StepOwner, type Surroundings, TaskStep } from './step.ts';
 
 export interface TaskOptions extends Surroundings {
@@ -230,6 +230,7 @@ export class Task implements StepOwner {
       if (item === undefined) this.counts.dropped++;
       return item;
     } catch (error) {
+      if (stopsTask(error)) throw error;
       this.reject('onError', 'source', record, error);
       return undefined;
     }
