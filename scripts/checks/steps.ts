@@ -23,7 +23,7 @@ export interface Step {
 }
 
 const { cc, cxx, java, python, go, kcat, chromium, nginx, haproxy, caddy, systemd, helm, mount, namespaces, docker, kubernetes } = TOOLS;
-const { postgresql, search } = TOOLS;
+const { postgresql, search, ksqldbCases } = TOOLS;
 const CLIENTS = [java, python, go, kcat];
 const SIM = 'node test/sim/main.ts';
 const JEPSEN = 'node test/jepsen-lite/main.ts';
@@ -99,6 +99,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'long-flink', tests: long('test/interop/flink/'), needs: [java] },
     { name: 'long-spark', tests: long('test/interop/spark/'), needs: [java, python] },
     { name: 'long-streams', tests: long('test/streams/'), needs: [java] },
+    { name: 'long-ksqldb', tests: long('test/sql/ksqldb/'), needs: [ksqldbCases] },
     { name: 'long-console', tests: long('test/console/'), needs: [chromium], reads: ['docs'] },
     { name: 'long-worker', tests: long('test/worker/') },
     { name: 'long-connectors', tests: long('test/connectors/'), needs: [java, postgresql] },

@@ -47,6 +47,10 @@ export const TOOLS = {
     isPresent: () => !!process.env['OPENSEARCH_URL'] && !!process.env['ELASTICSEARCH_URL'],
     remedy: 'Start both servers without a login, and name them in OPENSEARCH_URL and ELASTICSEARCH_URL.',
   },
+  ksqldbCases: {
+    isPresent: () => !!process.env['KSQLDB_CASES'],
+    remedy: "Name a folder with ksqlDB's test cases in KSQLDB_CASES. docs/sql/testing.md has their format.",
+  },
   kubernetes: {
     isPresent: () => {
       const { KUBERNETES_TEST_CONTEXT: context, KUBERNETES_TEST_STOP_NODE: stop, KUBERNETES_TEST_START_NODE: start } = process.env;

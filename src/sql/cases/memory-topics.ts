@@ -1,30 +1,39 @@
-/** The topics of one case. Each has one partition, whatever number it reports. */
+/** The topics of one case. */
 import { JsonNumber, type JsonObject } from '../../base/json/tree.ts';
-import type { RecordHeader } from '../../client/index.ts';
+import { partitionForKey, type RecordHeader } from '../../client/index.ts';
 import { bytesOfData, type Written } from '../../streams/memory-run.ts';
 import type { NewRecord, NewTopic, TopicFacts, Topics } from '../statements/context.ts';
 import { MemoryRegistry } from './registry.ts';
 
 export class MemoryTopics implements Topics {
   readonly registry = new MemoryRegistry();
-  readonly createsAny = true;
+  readonly isLenient = true;
   /** The records of INSERT VALUES. */
   readonly inserted: Written[] = [];
   readonly #partitions = new Map<string, number>();
   readonly #ends = new Map<string, number>();
+  readonly #spreads: boolean;
 
-  /** Takes an entry of a case's `topics`. Without `partitions`, a statement may still choose them. */
+  /** Unless `spreads` is true, all records lie in partition 0, whatever number of partitions a topic reports. */
+  constructor(spreads: boolean) {
+    this.#spreads = spreads;
+  }
+
+  readonly partitionsOf = (topic: string): number => (this.#spreads ? (this.#partitions.get(topic) ?? 1) : 1);
+
+  /** Takes an entry of a case's `topics`. */
   async add(topic: JsonObject): Promise<void> {
     const partitions = topic.get('partitions');
     if (partitions instanceof JsonNumber) this.#partitions.set(topic.get('name') as string, Number(partitions.text));
     await this.registry.add(topic);
   }
 
-  append(topic: string, record: Omit<NewRecord, 'partition'> & { readonly headers?: readonly RecordHeader[] | undefined }): Written {
-    const offset = this.#ends.get(topic) ?? 0;
-    this.#ends.set(topic, offset + 1);
-    const { timestamp, headers = [] } = record;
-    return { topic, partition: 0, offset, timestamp, key: bytesOfData(record.key), value: bytesOfData(record.value), headers };
+  append(topic: string, record: NewRecord & { readonly headers?: readonly RecordHeader[] | undefined }): Written {
+    const [key, value] = [bytesOfData(record.key), bytesOfData(record.value)];
+    const partition = record.partition ?? (key === null ? 0 : partitionForKey(key, this.partitionsOf(topic)));
+    const offset = this.#ends.get(`${topic}/${partition}`) ?? 0;
+    this.#ends.set(`${topic}/${partition}`, offset + 1);
+    return { topic, partition, offset, timestamp: record.timestamp, key, value, headers: record.headers ?? [] };
   }
 
   async describe(topic: string): Promise<TopicFacts | undefined> {
@@ -40,7 +49,7 @@ export class MemoryTopics implements Topics {
 
   async delete(topic: string): Promise<void> {
     this.#partitions.delete(topic);
-    for (const part of ['key', 'value']) await this.registry.delete(`${topic}-${part}`).catch(() => {});
+    for (const part of ['key', 'value']) this.registry.delete(`${topic}-${part}`);
   }
 
   async send(topic: string, records: readonly NewRecord[]): Promise<void> {

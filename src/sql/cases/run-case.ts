@@ -29,6 +29,8 @@ export interface CaseOptions {
   readonly signal: AbortSignal;
   /** Starts each query again from its stored state after each input, as after a crash. Default: false. */
   readonly restarts?: boolean | undefined;
+  /** Spreads the records over their topics' partitions by their keys. Default: all lie in partition 0. */
+  readonly spreads?: boolean | undefined;
 }
 
 export interface CaseResult {
@@ -69,7 +71,7 @@ export async function runCase(test: Case, options: CaseOptions): Promise<CaseRes
 class CaseRun {
   readonly outputs: CaseRecord[] = [];
   readonly #options: CaseOptions;
-  readonly #topics = new MemoryTopics();
+  readonly #topics: MemoryTopics;
   readonly #entries = new Map<string, Entry>();
   readonly #session = new Session();
   readonly #running: Running[] = [];
@@ -79,6 +81,7 @@ class CaseRun {
 
   constructor(options: CaseOptions) {
     this.#options = options;
+    this.#topics = new MemoryTopics(options.spreads ?? false);
   }
 
   async prepare({ topics, properties, statements }: Case): Promise<void> {
@@ -134,7 +137,7 @@ class CaseRun {
     };
     const sourcesIn = (topic: string) => definition.topology.nodes.filter(({ source }) => source?.topic === topic);
     const loaders = new Map(sourcesOf(plan.root).map(({ topic }) => [topic, loaderOf({ sources: sourcesIn(topic) })]));
-    return { run: new MemoryRun(definition, { partitionsOf: () => 1, nowMs: 0, cacheBytes: 0, written }), loaders };
+    return { run: new MemoryRun(definition, { partitionsOf: this.#topics.partitionsOf, nowMs: 0, cacheBytes: 0, written }), loaders };
   }
 
   async #process(input: Written): Promise<void> {
@@ -162,6 +165,7 @@ class CaseRun {
     const keyBytes = inner && window && source.window ? withWindow(inner, window, source.window) : inner;
     return this.#topics.append(topic, {
       key: keyBytes,
+      partition: undefined,
       value: await encodePart(value, layoutOf(source, 'value'), registry),
       timestamp,
       headers,

@@ -5,7 +5,7 @@ import type { Column, Value } from '../types.ts';
 export const FORMAT_NAMES = ['NONE', 'KAFKA', 'DELIMITED', 'JSON', 'JSON_SR', 'AVRO', 'PROTOBUF', 'PROTOBUF_NOSR'] as const;
 export type FormatName = (typeof FORMAT_NAMES)[number];
 
-/** A format with the options of WITH. A query's result inherits it, except for `schemaId`. */
+/** A format with the options of WITH. A query's result inherits it, except for `schemaId` and the name of an Avro record. */
 export interface FormatChoice {
   readonly name: FormatName;
   /** One character. Default: a comma. */

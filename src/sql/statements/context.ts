@@ -26,8 +26,8 @@ export interface NewRecord extends Encoded {
 /** Every call acts for the statement's caller, and is refused if the caller lacks the right to it. */
 export interface Topics {
   readonly registry: Registry;
-  /** False if CREATE needs PARTITIONS to create a missing topic, as it does on a cluster. */
-  readonly createsAny: boolean;
+  /** True in a test case, where a missing topic needs no PARTITIONS, and one that exists may have another number. */
+  readonly isLenient?: boolean;
   /** Resolves with undefined if the topic does not exist. */
   describe(topic: string): Promise<TopicFacts | undefined>;
   /** Rejects if the caller lacks the right. */

@@ -38,6 +38,7 @@ export async function create(statement: StatementOf<'create'>, context: Context)
     ...{ name: target.name, kind, topic, columns, key: key.encoding, value: value.encoding, isReadOnly, statement: statement.text },
     ...{ window: windowOf(properties), timestamp: timestampOf(properties, columns) },
   };
+  if (source.window !== undefined && key.columns.length === 0) throw properties.refusal('WINDOW_TYPE', 'A window needs a key column.');
   checkFormats(source);
   if (existing !== undefined) checkReplacement(existing, source, context);
   const missing = await missingTopic(source, properties, context);

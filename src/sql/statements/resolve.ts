@@ -1,6 +1,6 @@
 /** Finds what the names in FROM stand for: a stream, a table, or else a topic. Planning is synchronous, so this comes first. */
 import { isTopicName } from '../../base/group-name.ts';
-import { isReserved, type Source, type SourceColumn } from '../catalog/source.ts';
+import type { Source, SourceColumn } from '../catalog/source.ts';
 import { SqlError, suggestion } from '../errors.ts';
 import { inferTopic } from '../formats/index.ts';
 import type { Layout } from '../formats/layout.ts';
@@ -54,9 +54,7 @@ async function undeclared(item: Named, { catalog, topics, signal }: Context): Pr
   const records = await topics.sample(topic);
   const samples = { topic, keys: records.map(({ key }) => key), values: records.map(({ value }) => value) };
   const { key, value } = await inferTopic(samples, topics.registry, signal);
-  // A field that has a pseudo column's name is left out, and so stays unread.
-  const columnsOf = ({ columns, part }: Layout) =>
-    columns.filter(({ name }) => !isReserved(name)).map((each): SourceColumn => ({ ...each, role: part }));
+  const columnsOf = ({ columns, part }: Layout) => columns.map((each): SourceColumn => ({ ...each, role: part }));
   return {
     ...{ name: item.name, kind: 'STREAM', topic, columns: [...columnsOf(key), ...columnsOf(value)], statement: '' },
     key: { format: key.format, isWrapped: key.isWrapped },

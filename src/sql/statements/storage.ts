@@ -34,7 +34,7 @@ export function formatOf(properties: Properties, part: Part, settings: Settings,
     name,
     delimiter: delimiterOf(properties, `${prefix}_DELIMITER`) ?? kept?.delimiter,
     schemaId: properties.count(`${prefix}_SCHEMA_ID`, 0),
-    schemaFullName: schemaNameOf(properties, prefix, name),
+    schemaFullName: schemaNameOf(properties, prefix, name) ?? (name === 'PROTOBUF' ? kept?.schemaFullName : undefined),
     nullableRepresentation: nullable ?? kept?.nullableRepresentation,
   };
 }
@@ -121,10 +121,10 @@ export async function missingTopic(
     throw properties.refusal('RETENTION_MS', "A table's topic is compacted, so it has no retention unless the table is windowed.");
   const existing = await topics.describe(name);
   if (existing !== undefined) {
-    if (partitions === undefined || partitions === existing.partitions) return undefined;
+    if (partitions === undefined || partitions === existing.partitions || topics.isLenient) return undefined;
     throw properties.refusal('PARTITIONS', `The topic ${name} exists with ${existing.partitions} partitions. Leave PARTITIONS out.`);
   }
-  if (partitions === undefined && defaults === undefined && !topics.createsAny) {
+  if (partitions === undefined && defaults === undefined && !topics.isLenient) {
     const meant = suggestion(name, await topics.names());
     throw properties.refusal('KAFKA_TOPIC', `The topic ${name} does not exist.${meant} To create it, add PARTITIONS to WITH.`);
   }

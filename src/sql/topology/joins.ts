@@ -25,7 +25,15 @@ export function buildJoin(building: Building, step: JoinStep, leftInput: Built, 
     return ((left as Row | null) ?? noLeft).concat((right as Row | null) ?? noRight, own);
   };
   const joiner: Join['joiner'] = isSwapped ? (right, left, key) => joined(left, right, key) : joined;
-  const join = (options?: Join['options']): Join => ({ type: isSwapped ? 'left' : type, kind: `${type} join`, name, joiner, options });
+  const join = (options?: Join['options']): Join => ({
+    type: isSwapped ? 'left' : type,
+    kind: `${type} join`,
+    name,
+    joiner,
+    options,
+    isEager: within?.isEager,
+    repeatsDeletes: true,
+  });
   const stored = (table: TableFlow): Built => ({ flow: table, materialized: { table, rowOf: (row) => row as Row } });
   if (isForeign) {
     const keyOf = compileKey(step.left.keys, building.runtime);
@@ -39,7 +47,7 @@ export function buildJoin(building: Building, step: JoinStep, leftInput: Built, 
   if (leftInput.materialized !== undefined) return stored(joinTables(first as TableFlow, second as TableFlow, join()));
   if (within === undefined) return { flow: joinTable(left, right as TableFlow, join()) };
   const [before, after] = isSwapped ? [within.afterMs, within.beforeMs] : [within.beforeMs, within.afterMs];
-  return { flow: joinStreams(first, second, join({ within: { before, after }, grace: within.graceMs }), within.isEager) };
+  return { flow: joinStreams(first, second, join({ within: { before, after }, grace: within.graceMs })) };
 }
 
 /** Returns one side with the join's key, in the partitions of that key. */
