@@ -68,7 +68,7 @@ const allowed: Record<string, readonly string[]> = {
   ],
   kafka: ['base', 'security', 'record', 'metadata', 'port', 'broker'],
   client: ['base', 'security', 'gen', 'record', 'schema', 'values', 'rpc/types'],
-  admin: ['base', 'client'],
+  admin: ['base', 'schema', 'client'],
   connect: ['base', 'schema', 'values', 'java', 'client', 'admin'],
   streams: ['base', 'values', 'client', 'admin'],
   sql: ['base', 'schema', 'values', 'java', 'client', 'admin', 'streams'],

@@ -12,6 +12,11 @@ export const SCHEMAS_TOPIC = '_schemas';
 /** The group in which the workers share their tasks. Each member's client id is its URL, to which brokers pass Connect's calls on. */
 export const WORKERS_GROUP = '__flotilla_workers';
 
+/** No connector or query may use such a topic or group, whatever the rights of its owner. */
+export function isWorkersOwn(name: string): boolean {
+  return name.startsWith('__flotilla_');
+}
+
 /** A legal name that no topic should have. Clients request its metadata to get only the list of brokers. */
 export const NO_TOPIC = '__none';
 

@@ -2,11 +2,11 @@
 import { readFileSync } from 'node:fs';
 import { TestCluster } from 'flotilla/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { RIGHTS_MS } from '../../src/admin/rights.ts';
 import { silentLogger } from '../../src/base/environment.ts';
 import { aclsOf } from '../../src/cli/access/acl-words.ts';
 import { Client } from '../../src/client/client.ts';
 import type { Call, Connectors } from '../../src/connect/cluster/connectors.ts';
-import { RIGHTS_MS } from '../../src/connect/cluster/rights.ts';
 import { ConnectRuntime } from '../../src/connect/cluster/runtime.ts';
 import { installed } from '../../src/connect/config/plugins.ts';
 import { defineConverter, type RawConfig } from '../../src/connect/index.ts';

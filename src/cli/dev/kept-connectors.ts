@@ -1,7 +1,8 @@
 /** Whether the kept data of `flotilla dev` has connectors, which must run again without a call that asks for a worker. */
+
+import { CompactedLog } from '../../admin/compacted-log.ts';
 import { silentLogger } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { CompactedLog } from '../../connect/cluster/compacted-log.ts';
 import { CONFIGS_TOPIC } from '../../connect/cluster/names.ts';
 import { nodeEnvironment } from '../../platform/environment.ts';
 import { connectCluster } from '../connect.ts';

@@ -1,14 +1,10 @@
-/**
- * The connectors' definitions. Any worker may change one, without a leader: it takes the writers' transactional id, reads to the end, and
- * writes in a transaction. If another worker takes the id meanwhile, the commit fails and the change starts again.
- */
-import { abortable, abortError } from '../../base/abort.ts';
-import { backoffMs } from '../../base/backoff.ts';
+/** The connectors' definitions. Any worker may change one. */
+
+import { type Access, CompactedLog } from '../../admin/compacted-log.ts';
+import { LogWriter } from '../../admin/log-writer.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { randomUuid } from '../../base/ids.ts';
-import { pause } from '../../base/pause.ts';
-import type { Transaction } from '../../client/index.ts';
-import { type Access, CompactedLog } from './compacted-log.ts';
+import type { Producer, Transaction } from '../../client/index.ts';
 import { type Definition, slotCount } from './definition.ts';
 import { CONFIGS_TOPIC, CONFIGS_WRITER, writerOf } from './names.ts';
 
@@ -24,36 +20,22 @@ export type Change = (
 
 /** With the longest names, this many just fit into the list of the workers' group. */
 export const MAX_CLUSTER_TASKS = 6_000;
-const MAX_WAITING = 1_000;
-const MAX_ATTEMPTS = 50;
-/** A worker that dies in a change holds up the readers of offsets for at most this long. */
-const TRANSACTION_TIMEOUT_MS = 15_000;
-
-/** Whether a transaction failed for a reason that a new producer does not meet again. */
-export function isTransactionLost(error: unknown): boolean {
-  const lost = /^(?:PRODUCER_FENCED|TRANSACTION_(?:ABORTED|OUTCOME_UNKNOWN)|INVALID_(?:PRODUCER_(?:EPOCH|ID_MAPPING)|TXN_STATE))$/;
-  return error instanceof FlotillaError && lost.test(error.code);
-}
 
 export class ConfigLog extends CompactedLog<Definition> {
   readonly #access: Access;
-  /** The changes of one worker take turns, so that they do not fence each other. */
-  #last: Promise<unknown> = Promise.resolve();
-  #waiting = 0;
+  readonly #writer: LogWriter;
 
   constructor(access: Access) {
     super(access, CONFIGS_TOPIC);
     this.#access = access;
+    this.#writer = new LogWriter(access, this, CONFIGS_WRITER, 'connectors');
   }
 
   /** Resolves with the definition after the change. @throws what `change` throws; FlotillaError REQUEST_TIMED_OUT, ABORTED */
   async update(name: string, change: Change, signal: AbortSignal): Promise<Definition | undefined> {
-    if (this.#waiting >= MAX_WAITING)
-      throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `${MAX_WAITING} changes of connectors are waiting. Try again later.`);
-    this.#waiting++;
-    const done = this.#last.then(() => this.#update(name, change, signal)).finally(() => this.#waiting--);
-    this.#last = done.catch(() => {});
-    return abortable(done, signal);
+    const { environment } = this.#access;
+    const attempt = { id: randomUuid(() => environment.uint32()), hasDeleted: false };
+    return this.#writer.change((producer) => this.#attempt(producer, name, change, attempt, signal), signal);
   }
 
   /** Resolves when no task of a source that has started so far can commit. */
@@ -64,27 +46,13 @@ export class ConfigLog extends CompactedLog<Definition> {
     }
   }
 
-  async #update(name: string, change: Change, signal: AbortSignal): Promise<Definition | undefined> {
-    const { environment } = this.#access;
-    const attempt = { id: randomUuid(() => environment.uint32()), hasDeleted: false };
-    for (let failures = 0; ; failures++) {
-      try {
-        const definition = await this.#attempt(name, change, attempt, signal);
-        await this.sync(signal);
-        return definition;
-      } catch (error) {
-        if (!isTransactionLost(error)) throw error;
-        if (failures === MAX_ATTEMPTS)
-          throw new FlotillaError('REQUEST_TIMED_OUT', 'Other workers keep changing connectors. Try again.', { cause: error });
-      }
-      await pause(environment, backoffMs(failures, environment), signal, abortError);
-    }
-  }
-
-  async #attempt(name: string, change: Change, attempt: { readonly id: string; hasDeleted: boolean }, signal: AbortSignal) {
-    await using producer = this.#access.client.producer({ transactionalId: CONFIGS_WRITER, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS });
-    await producer.initTransactions({ signal });
-    await this.sync(signal);
+  async #attempt(
+    producer: Producer,
+    name: string,
+    change: Change,
+    attempt: { readonly id: string; hasDeleted: boolean },
+    signal: AbortSignal,
+  ) {
     const current = this.entries.get(name);
     if (current === undefined ? attempt.hasDeleted : current.change === attempt.id) return current;
     const write = async (tx: Transaction) => {

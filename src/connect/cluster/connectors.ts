@@ -1,4 +1,7 @@
 /** Everything that a caller can ask about connectors, independent of the protocol. Any worker answers, after it has read to the end. */
+
+import type { Access } from '../../admin/compacted-log.ts';
+import { Rights } from '../../admin/rights.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import { nearest } from '../../base/nearest.ts';
@@ -10,11 +13,9 @@ import { invalidConfig } from '../config/resolve.ts';
 import { masked } from '../config/secrets.ts';
 import type { Inspector, Validation } from '../task/inspector.ts';
 import type { Preview, PreviewRequest } from '../task/preview.ts';
-import type { Access } from './compacted-log.ts';
 import type { ConfigLog } from './config-log.ts';
 import { type Caller, type Definition, type TargetState, withdrawn } from './definition.ts';
 import { alterOffsets, type OffsetChange, offsetsOf } from './offset-changes.ts';
-import { Rights } from './rights.ts';
 import type { StatusLog } from './status-log.ts';
 import { type ConnectorView, viewOf } from './view.ts';
 

@@ -1,14 +1,11 @@
 /** A connector as the topic of configurations stores it: the key is its name, and the value is a `Definition` as JSON. */
+import type { Caller } from '../../admin/rights.ts';
 import type { Run } from '../../base/connect-state.ts';
 import type { Problem, RawConfig } from '../api/settings.ts';
 
 export { type Run, runOf } from '../../base/connect-state.ts';
 
-/** A principal, and the address that it called from. */
-export interface Caller {
-  readonly principal: string;
-  readonly host: string;
-}
+export type { Caller };
 
 export type TargetState = 'RUNNING' | 'PAUSED' | 'STOPPED';
 

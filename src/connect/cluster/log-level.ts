@@ -2,9 +2,10 @@
  * A level of the log for all workers that are running (KIP-976). It is in the status topic, where a worker that does not know the key never
  * looks at it. In the topic of definitions, such a worker would take it for a connector.
  */
+
+import type { CompactedLog } from '../../admin/compacted-log.ts';
 import type { LogLevel } from '../../base/environment.ts';
 import type { Client } from '../../client/index.ts';
-import type { CompactedLog } from './compacted-log.ts';
 import { STATUS_TOPIC } from './names.ts';
 
 interface Announcement {

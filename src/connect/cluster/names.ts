@@ -12,8 +12,3 @@ export const CONFIGS_WRITER = '__flotilla_connect_configs';
 export function writerOf(connector: string, task: number): string {
   return `__flotilla_connect_task_${task}_${connector}`;
 }
-
-/** No connector may read or write these, whatever the rights of its owner. */
-export function isWorkersOwn(name: string): boolean {
-  return name.startsWith('__flotilla_');
-}

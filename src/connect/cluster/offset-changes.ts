@@ -1,15 +1,16 @@
 /** Shows and changes a connector's offsets. Those of a sink are its group's, and those of a source are in the topic of offsets. */
+
+import type { Access } from '../../admin/compacted-log.ts';
+import { Rights } from '../../admin/rights.ts';
 import { abortError } from '../../base/abort.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import type { GroupOffset, Transaction } from '../../client/index.ts';
 import type { Struct } from '../api/record.ts';
 import type { Inspector } from '../task/inspector.ts';
-import type { Access } from './compacted-log.ts';
 import type { ConfigLog } from './config-log.ts';
 import type { Caller, Definition } from './definition.ts';
 import { OFFSETS_TOPIC } from './names.ts';
-import { Rights } from './rights.ts';
 import { canonicalJson, offsetRecord, readOffsets } from './source-offsets.ts';
 
 /** For a sink, the partition is `{ kafka_topic, kafka_partition }` and the offset `{ kafka_offset }`. Null removes an offset. */

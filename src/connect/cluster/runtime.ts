@@ -1,10 +1,10 @@
 /** Connect on one worker. It joins the workers' group, runs its share of the tasks, and answers calls about all connectors. */
+
+import { type Access, createCompactedTopic } from '../../admin/compacted-log.ts';
 import type { LogLevel } from '../../base/environment.ts';
-import { FlotillaError } from '../../base/errors.ts';
 import type { TaskGroup } from '../../client/index.ts';
 import type { Inspector } from '../task/inspector.ts';
 import type { JobHost } from '../task/job.ts';
-import type { Access } from './compacted-log.ts';
 import { ConfigLog } from './config-log.ts';
 import { Connectors } from './connectors.ts';
 import { statusEnd, watchLogLevel } from './log-level.ts';
@@ -29,9 +29,6 @@ export interface RuntimeOptions extends Access {
 }
 
 export const SESSION_TIMEOUT_MS = 6_000;
-
-/** Each start reads these topics, and only closed segments are compacted. So they are small. */
-const TOPIC_CONFIGS = { 'cleanup.policy': 'compact', 'segment.bytes': String(4 << 20), 'delete.retention.ms': String(30 * 86_400_000) };
 
 export class ConnectRuntime {
   readonly connectors: Connectors;
@@ -61,7 +58,7 @@ export class ConnectRuntime {
   /** @throws FlotillaError INVALID_CONFIG (one of the workers' topics exists with wrong settings), and the errors of `createTopic` */
   static async start(options: RuntimeOptions): Promise<ConnectRuntime> {
     const topics = { [CONFIGS_TOPIC]: 1, [STATUS_TOPIC]: 1, [OFFSETS_TOPIC]: OFFSETS_PARTITIONS };
-    await Promise.all(Object.entries(topics).map(([name, partitions]) => createTopic(options, name, partitions)));
+    await Promise.all(Object.entries(topics).map(([name, partitions]) => createCompactedTopic(options, name, partitions)));
     const configs = new ConfigLog(options);
     const [statusStart] = await Promise.all([statusEnd(options.client, options.signal), configs.sync(options.signal)]);
     return new ConnectRuntime(options, configs, statusStart);
@@ -83,11 +80,4 @@ export class ConnectRuntime {
     this.#closing.abort();
     await this.#statuses.close(deadlineMs * 0.1);
   }
-}
-
-async function createTopic({ client, replicas, signal }: RuntimeOptions, name: string, partitions: number): Promise<void> {
-  const topic = await client.admin.createTopic({ name, partitions, replicas, configs: TOPIC_CONFIGS, ifNotExists: true }, { signal });
-  if (topic.configs['cleanup.policy'] === 'compact' && topic.partitions.length >= partitions) return;
-  const wanted = `cleanup.policy=compact and at least ${partitions} partitions`;
-  throw new FlotillaError('INVALID_CONFIG', `The topic ${name} needs ${wanted}, or connectors would lose their state. Alter the topic.`);
 }

@@ -1,10 +1,11 @@
 /** Runs the jobs that the workers' group gives to this worker, as the definitions want them now. */
+
+import type { Access } from '../../admin/compacted-log.ts';
 import { onAbort } from '../../base/abort.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { RawConfig } from '../api/settings.ts';
 import type { Job, JobHost, Report } from '../task/job.ts';
 import { aborted } from '../task/waits.ts';
-import type { Access } from './compacted-log.ts';
 import type { ConfigLog } from './config-log.ts';
 import { type Definition, isSameRun, type Run, runOf, slotCount, withdrawn } from './definition.ts';
 import { type Status, type StatusLog, statusKey } from './status-log.ts';

@@ -4,6 +4,7 @@
  */
 
 import { readStable } from '../../admin/committed-records.ts';
+import type { Access } from '../../admin/compacted-log.ts';
 import { abortError } from '../../base/abort.ts';
 import { backoffMs } from '../../base/backoff.ts';
 import { isObject } from '../../base/json/exact.ts';
@@ -13,7 +14,6 @@ import type { ConsumerRecord, RecordToSend } from '../../client/index.ts';
 import { parseText } from '../../values/json/format.ts';
 import { utf8Of } from '../../values/primitives.ts';
 import type { Struct } from '../api/record.ts';
-import type { Access } from './compacted-log.ts';
 import { OFFSETS_TOPIC } from './names.ts';
 
 export const OFFSETS_PARTITIONS = 8;

@@ -4,11 +4,12 @@
  *
  * A worker that has lost a job may still write a late status. The job's holder then sees that the log differs, and writes its own again.
  */
+
+import { type Access, CompactedLog } from '../../admin/compacted-log.ts';
 import { statusKey } from '../../base/connect-state.ts';
 import { pause } from '../../base/pause.ts';
 import type { Producer } from '../../client/index.ts';
 import type { Report } from '../task/job.ts';
-import { type Access, CompactedLog } from './compacted-log.ts';
 import type { Run } from './definition.ts';
 import { STATUS_TOPIC } from './names.ts';
 

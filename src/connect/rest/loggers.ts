@@ -1,8 +1,9 @@
 /** The calls under `/admin/loggers`. A worker has one logger, `root`. */
+
+import { Rights } from '../../admin/rights.ts';
 import type { LogLevel } from '../../base/environment.ts';
 import { quoted } from '../../base/format-value.ts';
 import { announceLogLevel } from '../cluster/log-level.ts';
-import { Rights } from '../cluster/rights.ts';
 import { textAt } from './bodies.ts';
 import { type Asked, ok, type Reply, RestError, type Routes } from './route.ts';
 

@@ -1,9 +1,10 @@
 /** What the calls of the REST API are made of. */
+
+import type { Access } from '../../admin/compacted-log.ts';
 import type { LogLevel } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { JsonObject } from '../../base/json/tree.ts';
 import type { Problem } from '../api/settings.ts';
-import type { Access } from '../cluster/compacted-log.ts';
 import type { Call, Connectors } from '../cluster/connectors.ts';
 import type { Inspector } from '../task/inspector.ts';
 

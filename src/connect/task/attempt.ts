@@ -1,4 +1,7 @@
 /** One attempt of a job: from its start until it stops, fails, or meets an outage. */
+
+import type { Access } from '../../admin/compacted-log.ts';
+import type { Rights } from '../../admin/rights.ts';
 import { abortError } from '../../base/abort.ts';
 import { exponentialMs, withJitter } from '../../base/backoff.ts';
 import { sentenceOf } from '../../base/errors.ts';
@@ -7,8 +10,6 @@ import type { Context, RetryOptions, TaskContext } from '../api/connector.ts';
 import { isOutage, OutageError } from '../api/errors.ts';
 import type { ConfigOf, Settings } from '../api/settings.ts';
 import type { System } from '../api/system.ts';
-import type { Access } from '../cluster/compacted-log.ts';
-import type { Rights } from '../cluster/rights.ts';
 import type { Resolved } from '../config/resolve.ts';
 import type { Redact } from '../config/secrets.ts';
 import type { Job, Supervisor } from './job.ts';

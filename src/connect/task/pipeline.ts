@@ -1,7 +1,6 @@
 /** Takes one record through the converters and the transforms. It makes no promise for a record unless one of them does. */
-import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { sentenceOf } from '../../base/errors.ts';
 import type { RecordToSend, Record as StoredRecord } from '../../client/index.ts';
-import { topicOfSubject } from '../../schema/framing.ts';
 import { ConnectorError, DataError, isOutage } from '../api/errors.ts';
 import type { Converter, ConverterContext, Transform } from '../api/plugin.ts';
 import type { ConnectRecord, Data, Header, SinkRecord, SourceRecord } from '../api/record.ts';
@@ -206,25 +205,8 @@ function isDenial(error: unknown): boolean {
   return /_AUTH(?:ORIZ|ENTIC)ATION_FAILED$/.test(String((error as { readonly code?: unknown } | undefined)?.code));
 }
 
-/** A subject has the rights of its topic. */
-function converterContextOf({ client, rights, system, signal }: Attempt, part: Part): ConverterContext {
-  const { schemas } = client.admin;
-  const require = (operation: 'describe' | 'write', subject: string) => rights.require(operation, 'topic', topicOfSubject(subject), signal);
-  // As at a broker, any one subject of the schema is enough.
-  const byId: ConverterContext['registry']['byId'] = async (id, options) => {
-    const schema = await schemas.byId(id, { ...options, signal });
-    const subjects = await schemas.subjectsOf(id, { subject: options?.subject, signal });
-    for (const subject of subjects) if (await rights.allows('describe', 'topic', topicOfSubject(subject), signal)) return schema;
-    const advice = "Grant the connector's owner describe on the topic of one of its subjects.";
-    throw new FlotillaError('TOPIC_AUTHORIZATION_FAILED', `The connector may not read the schema ${id}. ${advice}`);
-  };
-  const registry: ConverterContext['registry'] = {
-    register: (subject, spec, options) => require('write', subject).then(() => schemas.register(subject, spec, { ...options, signal })),
-    lookUp: (subject, spec, options) => require('describe', subject).then(() => schemas.lookUp(subject, spec, { ...options, signal })),
-    get: (subject, options) => require('describe', subject).then(() => schemas.get(subject, { ...options, signal })),
-    byId,
-  };
-  return { ...systemOf(system, signal), part, registry, signal };
+function converterContextOf({ rights, system, signal }: Attempt, part: Part): ConverterContext {
+  return { ...systemOf(system, signal), part, registry: rights.registry(signal), signal };
 }
 
 /**

@@ -1,4 +1,6 @@
 /** Shows one record before and after each transform. It stores no record, offset or schema, and never opens a sink. */
+
+import { Rights } from '../../admin/rights.ts';
 import { must } from '../../base/assert.ts';
 import { toBase64 } from '../../base/base64.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
@@ -13,7 +15,6 @@ import type { ConnectRecord } from '../api/record.ts';
 import type { RawConfig } from '../api/settings.ts';
 import type { System } from '../api/system.ts';
 import type { Caller } from '../cluster/definition.ts';
-import { Rights } from '../cluster/rights.ts';
 import { type ConfigSources, invalidConfig, type Resolved, resolveConfig, type Step } from '../config/resolve.ts';
 import { type Redact, redacting } from '../config/secrets.ts';
 import { type Attempt, cleanUp, contextOf } from './attempt.ts';

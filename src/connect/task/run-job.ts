@@ -1,12 +1,13 @@
 /** Runs a job in this thread. It waits out each outage and starts the job again, from the stored offsets. */
+
+import type { Access } from '../../admin/compacted-log.ts';
+import { isTransactionLost } from '../../admin/log-writer.ts';
+import { Rights } from '../../admin/rights.ts';
 import { onAbort } from '../../base/abort.ts';
 import type { Timer } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { isOutage } from '../api/errors.ts';
 import type { System } from '../api/system.ts';
-import type { Access } from '../cluster/compacted-log.ts';
-import { isTransactionLost } from '../cluster/config-log.ts';
-import { Rights } from '../cluster/rights.ts';
 import { type ConfigSources, invalidConfig, resolveConfig } from '../config/resolve.ts';
 import { type Redact, redacting } from '../config/secrets.ts';
 import { type Attempt, waitOut } from './attempt.ts';

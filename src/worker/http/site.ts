@@ -1,8 +1,9 @@
 /** What a worker's port serves: Kafka Connect's REST API and the metrics to callers that it has identified, and the probes to all. */
+
+import { Rights } from '../../admin/rights.ts';
 import { CALLER_HEADER, isConnectPath, WORKER_HEADER } from '../../base/connect-http.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { Caller } from '../../connect/cluster/definition.ts';
-import { Rights } from '../../connect/cluster/rights.ts';
 import { answer, MAX_BODY_BYTES } from '../../connect/rest/api.ts';
 import { connectErrorBody, errorHeaders, HttpError, statusOf } from '../../http/errors.ts';
 import type { Exchange } from '../../http/exchange.ts';

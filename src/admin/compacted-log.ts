@@ -1,0 +1,127 @@
+/** A compacted topic with one partition, as a map from keys to JSON. */
+
+import { backoffMs } from '../base/backoff.ts';
+import type { Environment, Logger } from '../base/environment.ts';
+import { FlotillaError } from '../base/errors.ts';
+import { pause } from '../base/pause.ts';
+import type { Client, ConsumerRecord } from '../client/index.ts';
+import { committedFrom, type Reading, readStable } from './committed-records.ts';
+
+/** A connection to the cluster, with the clock and the log of its user. */
+export interface Access {
+  readonly client: Client;
+  readonly environment: Environment;
+  readonly log: Logger;
+}
+
+const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+const lenient = new TextDecoder('utf-8', { ignoreBOM: true });
+
+export class CompactedLog<Entry> {
+  readonly entries = new Map<string, Entry>();
+  /** The keys whose last record this release cannot read. */
+  readonly unreadable = new Set<string>();
+  readonly #access: Access;
+  readonly #topic: string;
+  readonly #listeners = new Set<() => void>();
+  /** The records of a change whose last record has not come yet. */
+  readonly #held: ConsumerRecord[] = [];
+  #position = 0;
+  #version = 0;
+  #isNotifying = false;
+
+  constructor(access: Access, topic: string) {
+    this.#access = access;
+    this.#topic = topic;
+  }
+
+  /** The offset after the last record that was applied. It is the same for all readers with the same entries. */
+  get version(): number {
+    return this.#version;
+  }
+
+  /** Calls the listener soon after entries have changed. Returns a function that cancels this. */
+  watch(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Resolves when the entries include all that was committed before the call. */
+  async sync(signal: AbortSignal): Promise<void> {
+    const position = await readStable(this.#access.client, this.#reading(signal), this.#apply);
+    this.#position = Math.max(this.#position, position);
+  }
+
+  /** Applies new records until the signal fires. */
+  async follow(signal: AbortSignal): Promise<void> {
+    const { client, environment, log } = this.#access;
+    for (let failures = 0; !signal.aborted; failures++) {
+      try {
+        await using consumer = client.consumer(committedFrom(this.#reading(signal)));
+        for await (const record of consumer) this.#apply(record);
+      } catch (error) {
+        if (!signal.aborted) log.warn('connect.topic-unreadable', { topic: this.#topic, error });
+      }
+      await pause(environment, backoffMs(failures, environment), signal);
+    }
+  }
+
+  /** A log whose changes have several records says here which is the last. Readers then never see a part of a change. */
+  protected endsChange(_key: string): boolean {
+    return true;
+  }
+
+  #reading(signal: AbortSignal): Reading {
+    return { topic: this.#topic, partition: 0, from: this.#position, signal };
+  }
+
+  /** `sync` and `follow` read side by side, each in order, so the first one to bring a record applies it. */
+  readonly #apply = (record: ConsumerRecord): void => {
+    if (record.offset < this.#position) return;
+    this.#position = record.offset + 1;
+    this.#held.push(record);
+    if (!this.endsChange(keyOf(record))) return;
+    for (const each of this.#held.splice(0)) this.#set(each);
+    this.#version = record.offset + 1;
+    if (this.#isNotifying) return;
+    this.#isNotifying = true;
+    this.#access.environment.nextTurn(() => {
+      this.#isNotifying = false;
+      for (const listener of [...this.#listeners]) listener();
+    });
+  };
+
+  #set(record: ConsumerRecord): void {
+    const name = keyOf(record);
+    try {
+      const entry = record.value === null ? undefined : JSON.parse(utf8.decode(record.value));
+      if (entry === undefined) this.entries.delete(name);
+      else if (entry?.version === 1) this.entries.set(name, entry);
+      else throw new Error('The record has an unknown version.');
+      this.unreadable.delete(name);
+    } catch {
+      this.unreadable.add(name);
+      // The parser's message would quote the record, which may hold a password.
+      this.#access.log.error('connect.record-unreadable', { topic: this.#topic, offset: record.offset });
+    }
+  }
+}
+
+function keyOf({ key }: ConsumerRecord): string {
+  return lenient.decode(key ?? undefined);
+}
+
+/** Each start reads the workers' topics, and only closed segments are compacted. So they are small. */
+const TOPIC_CONFIGS = { 'cleanup.policy': 'compact', 'segment.bytes': String(4 << 20), 'delete.retention.ms': String(30 * 86_400_000) };
+
+/** @throws FlotillaError INVALID_CONFIG (it exists with wrong settings), and the errors of `createTopic` */
+export async function createCompactedTopic(
+  { client, replicas, signal }: { readonly client: Client; readonly replicas?: number | undefined; readonly signal: AbortSignal },
+  name: string,
+  partitions: number,
+): Promise<void> {
+  const topic = await client.admin.createTopic({ name, partitions, replicas, configs: TOPIC_CONFIGS, ifNotExists: true }, { signal });
+  if (topic.configs['cleanup.policy'] === 'compact' && topic.partitions.length >= partitions) return;
+  const wanted = `cleanup.policy=compact and at least ${partitions} partitions`;
+  throw new FlotillaError('INVALID_CONFIG', `The topic ${name} needs ${wanted}, or the workers would lose their state. Alter the topic.`);
+}

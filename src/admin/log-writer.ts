@@ -1,0 +1,77 @@
+/**
+ * Lets any worker change a compacted log, without a leader. It takes the writers' transactional id, reads to the end, and writes in a
+ * transaction. If another worker takes the id meanwhile, the commit fails and the change starts again.
+ */
+import { abortable, abortError } from '../base/abort.ts';
+import { backoffMs } from '../base/backoff.ts';
+import { FlotillaError } from '../base/errors.ts';
+import { pause } from '../base/pause.ts';
+import type { Producer } from '../client/index.ts';
+import type { Access, CompactedLog } from './compacted-log.ts';
+
+const MAX_WAITING = 1_000;
+const MAX_ATTEMPTS = 50;
+/** A worker that dies in a change holds up the readers for at most this long. */
+const TRANSACTION_TIMEOUT_MS = 15_000;
+
+/** Whether a transaction failed for a reason that a new producer does not meet again. */
+export function isTransactionLost(error: unknown): boolean {
+  const lost = /^(?:PRODUCER_FENCED|TRANSACTION_(?:ABORTED|OUTCOME_UNKNOWN)|INVALID_(?:PRODUCER_(?:EPOCH|ID_MAPPING)|TXN_STATE))$/;
+  return error instanceof FlotillaError && lost.test(error.code);
+}
+
+export class LogWriter {
+  readonly #access: Access;
+  readonly #log: Pick<CompactedLog<unknown>, 'sync'>;
+  readonly #transactionalId: string;
+  readonly #what: string;
+  /** The changes of one worker take turns, so that they do not fence each other. */
+  #last: Promise<unknown> = Promise.resolve();
+  #waiting = 0;
+
+  /** `what` names the log's contents in messages. */
+  constructor(access: Access, log: Pick<CompactedLog<unknown>, 'sync'>, transactionalId: string, what: string) {
+    this.#access = access;
+    this.#log = log;
+    this.#transactionalId = transactionalId;
+    this.#what = what;
+  }
+
+  /**
+   * Calls `attempt` while the log is current, and again whenever its transaction is lost. A lost transaction may have committed, so
+   * `attempt` must recognize its own work in the log. Resolves when the log has the change.
+   * @throws what `attempt` throws; FlotillaError THROTTLING_QUOTA_EXCEEDED, REQUEST_TIMED_OUT, ABORTED
+   */
+  async change<Result>(attempt: (producer: Producer) => Promise<Result>, signal: AbortSignal): Promise<Result> {
+    if (this.#waiting >= MAX_WAITING)
+      throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `${MAX_WAITING} changes of ${this.#what} are waiting. Try again later.`);
+    this.#waiting++;
+    const done = this.#last.then(() => this.#persist(attempt, signal)).finally(() => this.#waiting--);
+    this.#last = done.catch(() => {});
+    return abortable(done, signal);
+  }
+
+  async #persist<Result>(attempt: (producer: Producer) => Promise<Result>, signal: AbortSignal): Promise<Result> {
+    const { environment } = this.#access;
+    for (let failures = 0; ; failures++) {
+      try {
+        const result = await this.#locked(attempt, signal);
+        await this.#log.sync(signal);
+        return result;
+      } catch (error) {
+        if (!isTransactionLost(error)) throw error;
+        if (failures === MAX_ATTEMPTS)
+          throw new FlotillaError('REQUEST_TIMED_OUT', `Other workers keep changing ${this.#what}. Try again.`, { cause: error });
+      }
+      await pause(environment, backoffMs(failures, environment), signal, abortError);
+    }
+  }
+
+  async #locked<Result>(attempt: (producer: Producer) => Promise<Result>, signal: AbortSignal): Promise<Result> {
+    const options = { transactionalId: this.#transactionalId, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS };
+    await using producer = this.#access.client.producer(options);
+    await producer.initTransactions({ signal });
+    await this.#log.sync(signal);
+    return await attempt(producer);
+  }
+}
