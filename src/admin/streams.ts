@@ -10,14 +10,15 @@ import {
   type StreamsSummary,
   streamsNames,
 } from '../base/streams-state.ts';
-import type { Client, GroupMember } from '../client/index.ts';
+import type { Client, GroupMember, GroupOffset } from '../client/index.ts';
 import { readStable } from './committed-records.ts';
 
 /** Each instance reports at least every 5 s and at most twice a second, so these many records have a report of each. */
 const REPORTS_PER_INSTANCE = 12;
 const decoder = new TextDecoder();
 
-function unless<Absent>(code: string, absent: Absent): (error: unknown) => Absent {
+/** Returns a handler that gives `absent` for an error with this code. */
+export function unless<Absent>(code: string, absent: Absent): (error: unknown) => Absent {
   return (error) => {
     if (error instanceof FlotillaError && error.code === code) return absent;
     throw error;
@@ -55,7 +56,8 @@ async function findManifest(client: Client, name: string, signal: AbortSignal): 
   throw new FlotillaError('GROUP_ID_NOT_FOUND', `There is no streams application ${quoted(name)}.`);
 }
 
-function membersOf(client: Client, name: string, signal: AbortSignal): Promise<readonly GroupMember[]> {
+/** The client id of each is its instance's id. */
+export function membersOf(client: Client, name: string, signal: AbortSignal): Promise<readonly GroupMember[]> {
   return client.admin.groups
     .describe(streamsNames.instances(name), { signal })
     .then(({ members }) => members, unless('GROUP_ID_NOT_FOUND', []));
@@ -78,8 +80,8 @@ export async function describeStreams(client: Client, name: string, signal: Abor
   return describe(client, name, await findManifest(client, name, signal), signal);
 }
 
-async function describe(client: Client, name: string, topology: Manifest, signal: AbortSignal): Promise<StreamsDescription> {
-  const members = await membersOf(client, name, signal);
+/** Returns the newest report of each member that has written one. */
+export async function reportsOf(client: Client, name: string, members: readonly GroupMember[], signal: AbortSignal) {
   const newest = new Map<string, string>();
   if (members.length > 0) {
     const place = { topic: streamsNames.status(name), partition: 0 };
@@ -88,16 +90,44 @@ async function describe(client: Client, name: string, topology: Manifest, signal
       if (key !== null && value !== null) newest.set(decoder.decode(key), decoder.decode(value));
     });
   }
-  const reports = members.flatMap(({ clientId, host }) => {
+  return members.flatMap(({ clientId, host }) => {
     const report = newest.get(clientId);
     return report === undefined ? [] : { ...(JSON.parse(report) as InstanceReport), host };
   });
+}
+
+async function describe(client: Client, name: string, topology: Manifest, signal: AbortSignal): Promise<StreamsDescription> {
+  const members = await membersOf(client, name, signal);
+  const reports = await reportsOf(client, name, members, signal);
   const running = reports.flatMap(({ tasks }) => tasks.filter(({ state }) => state === 'running'));
   const tasks = topology.pieces.reduce((sum, { partitions }) => sum + partitions, 0);
   const state = members.length === 0 ? 'stopped' : new Set(running.map(({ task }) => task)).size < tasks ? 'starting' : 'running';
   const recordsPerSecond = running.reduce((sum, task) => sum + task.recordsPerSecond, 0);
   const lag = running.reduce((sum, task) => sum + (task.lag ?? 0), 0);
   return { name, state, instances: members.length, tasks, recordsPerSecond, lag, topology, reports };
+}
+
+/**
+ * Commits offsets of a stopped application again, so that they do not expire. It does so under the ids of their tasks. So it cannot undo a
+ * commit, even if the application starts meanwhile.
+ * @throws FlotillaError PRODUCER_FENCED if a task has started
+ */
+export async function renewOffsets(client: Client, name: string, offsets: readonly GroupOffset[], signal: AbortSignal): Promise<void> {
+  for (const { topic, topicId, partition } of offsets) {
+    const writerOf = (piece: string) => client.producer({ transactionalId: streamsNames.writer(name, piece, partition) });
+    await using producer = writerOf(topic);
+    await producer.initTransactions({ signal });
+    // A task that starts from now on fences this producer. One that has started before is named in the manifest.
+    const manifest = await manifestOf(client, name, signal).catch(unless('UNKNOWN_TOPIC_OR_PARTITION', undefined));
+    const piece = manifest?.pieces.find(({ inputs }) => inputs.includes(topic))?.name ?? topic;
+    if (piece !== topic) {
+      await using fence = writerOf(piece);
+      await fence.initTransactions({ signal });
+    }
+    const [offset] = await client.admin.groups.stableOffsets(name, [{ topicId, partition }], { signal });
+    if (offset === undefined) continue;
+    await producer.transaction((tx) => tx.commitOffsets({ group: name, offsets: [{ topic, partition, offset }] }), { signal });
+  }
 }
 
 /**

@@ -13,6 +13,8 @@ export const streamsNames = {
   changelog: (application: string, store: string) => `${application}-${store}-changelog`,
   /** The group whose members are the instances. Their client ids are their instance ids. */
   instances: (application: string) => `${application}-instances`,
+  /** The transactional id of a task. A piece is named after one of its topics, and a task that starts claims the ids of them all. */
+  writer: (application: string, topic: string, partition: number) => `${application}/${topic}/${partition}`,
 };
 
 export interface Manifest {

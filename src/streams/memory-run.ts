@@ -129,7 +129,7 @@ export class MemoryRun {
 
   local(store: string, partition: number): LocalStore {
     const name = localNameOf(store, partition);
-    const local = this.#locals.get(name) ?? new LocalStore(this.#disk, name);
+    const local = this.#locals.get(name) ?? new LocalStore(this.#disk, name, true);
     this.#locals.set(name, local);
     return local;
   }

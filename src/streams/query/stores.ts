@@ -158,7 +158,7 @@ function idOf(keys: KeyFormat, key: unknown): string {
   }
 }
 
-class QueriedStore {
+export class QueriedStore {
   readonly decode: (text: string) => unknown;
   readonly #name: string;
   readonly #isGlobal: boolean;

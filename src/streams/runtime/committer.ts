@@ -4,6 +4,7 @@
  * Each task has its own transactional id. Whoever claims it fences the task's previous owner and ends that owner's open transaction, so a
  * takeover never waits for a timeout. The offsets belong to the group with the application's name, which has no members.
  */
+import { streamsNames } from '../../base/streams-state.ts';
 import { otherTimeUnit } from '../../base/time-units.ts';
 import type { Producer, RecordMetadata, Transaction } from '../../client/index.ts';
 import type { PackedOutput } from '../task/outputs.ts';
@@ -85,7 +86,7 @@ export class Committer {
   #producerOf(piece: string): Producer {
     const { client, application } = this.#context;
     return client.producer({
-      transactionalId: `${application}/${piece}/${this.#id.partition}`,
+      transactionalId: streamsNames.writer(application, piece, this.#id.partition),
       transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
       maxBatchBytes: MAX_BATCH_BYTES,
     });

@@ -26,6 +26,8 @@ import { keepUp } from './upkeep.ts';
 export interface Definition extends ApplicationSettings {
   readonly topology: Topology;
   readonly tables: ReadonlyMap<string, Queryable>;
+  /** Tells versions of the steps' code apart, which the manifest cannot. Only the instances with the highest get tasks. */
+  readonly revision?: number | undefined;
 }
 
 /** What an instance needs besides its client, whose clock and log it uses. */
@@ -34,6 +36,9 @@ export interface StreamsPlatform {
   readonly fetch: Fetch;
   openDisk(settings: InstanceSettings, application: string): Promise<StateDisk>;
 }
+
+/** No topology topic has this many records. */
+const VERSIONS_PER_REVISION = 2 ** 24;
 
 /** A running instance of an application. Close it, or declare it with `await using`. */
 export class StreamsInstance<Tables> implements AsyncDisposable {
@@ -47,6 +52,8 @@ export class StreamsInstance<Tables> implements AsyncDisposable {
    * instances. If nothing handles that rejection, Node ends the process.
    */
   readonly ended: Promise<void>;
+  /** @internal Reaches the state of all instances, for queries that {@link stores} does not offer. */
+  readonly asker: Asker;
   readonly #definition: Definition;
   readonly #base: Omit<Context, 'plan' | 'topicOf' | 'taskCount'>;
   readonly #cryptography: Cryptography;
@@ -90,11 +97,11 @@ export class StreamsInstance<Tables> implements AsyncDisposable {
     this.#base = base;
     this.#cryptography = cryptography;
     this.#wire = new QueryWire(cryptography, base.environment, fetch);
-    const asker: Asker = {
+    this.asker = {
       partitionsOf: (store) => this.#member?.context.plan.partitions.get(streamsNames.changelog(base.application, store)) ?? 1,
       ask: (query, options) => this.#ask(query, options),
     };
-    this.stores = queriesOf(definition.tables, asker) as QueriesOf<Tables>;
+    this.stores = queriesOf(definition.tables, this.asker) as QueriesOf<Tables>;
     const joined = Promise.withResolvers<void>();
     this.#joined = joined.promise;
     this.ended = this.#run(joined).finally(() => base.state.close());
@@ -152,9 +159,11 @@ export class StreamsInstance<Tables> implements AsyncDisposable {
 
   async #takePart(joined: () => void): Promise<void> {
     const { signal } = this.#closing;
-    const deployment = await deploy(this.#definition.topology, { ...this.#base, signal });
-    const fingerprint = hex(this.#cryptography.hash('sha256', deployment.manifest).subarray(0, 12));
-    const member = new Member(this.#base, deployment, { id: this.id, key: this.#wire.key, fingerprint });
+    const { topology, revision } = this.#definition;
+    const deployment = await deploy(topology, { ...this.#base, signal });
+    const fingerprint = hex(this.#cryptography.hash('sha256', `${deployment.manifest}${revision ?? ''}`).subarray(0, 12));
+    const version = (revision ?? 0) * VERSIONS_PER_REVISION + deployment.version;
+    const member = new Member(this.#base, { ...deployment, version }, { id: this.id, key: this.#wire.key, fingerprint });
     this.#member = member;
     await together([(stop) => member.run(stop, joined), (stop) => keepUp(member, stop), (stop) => report(member, stop)], signal);
   }

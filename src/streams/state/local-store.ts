@@ -28,11 +28,14 @@ export class LocalStore {
   readonly #prefix: string;
   #unsaved = new Map<string, string | null>();
   #unsavedBytes = 0;
+  #isBlank: boolean;
   #saving: ReadonlyMap<string, string | null> | undefined;
   #savedCheckpoint: Checkpoint | undefined;
   #lastWrite: Promise<void> = Promise.resolve();
 
-  constructor(disk: StateDisk, name: string) {
+  /** @param isBlank True if the disk surely has nothing of it. Until the first save, a delete then frees its key's memory. */
+  constructor(disk: StateDisk, name: string, isBlank = false) {
+    this.#isBlank = isBlank;
     this.name = name;
     this.#disk = disk;
     this.#prefix = `d${name}/`;
@@ -61,6 +64,9 @@ export class LocalStore {
     const old = this.#unsaved.get(key);
     this.#unsavedBytes += (value?.length ?? 0) + (old === undefined ? ENTRY_BYTES + key.length : -(old?.length ?? 0));
     this.#unsaved.set(key, value);
+    if (value !== null || !this.#isBlank) return;
+    this.#unsaved.delete(key);
+    this.#unsavedBytes -= ENTRY_BYTES + key.length;
   }
 
   async range({ from, to }: KeyRange, limit: number): Promise<Entry[]> {
@@ -75,6 +81,7 @@ export class LocalStore {
       const { checkpoint } = this;
       if (this.#unsaved.size === 0 && checkpoint === this.#savedCheckpoint) return;
       const changes = this.#unsaved;
+      this.#isBlank = false;
       [this.#saving, this.#unsaved, this.#unsavedBytes] = [changes, new Map(), 0];
       await this.#disk.write(this.#batchOf(changes, checkpoint));
       [this.#saving, this.#savedCheckpoint] = [undefined, checkpoint];
