@@ -5,6 +5,7 @@
  *   type/NAME     { version: 1, type }
  *   query/ID      { version: 1, query }
  *   counter       { version: 1, queries }: how many queries were ever made
+ *   writer/ID     see `cluster/catalog-log.ts`
  */
 import { SqlError, suggestion } from '../errors.ts';
 import type { Plan } from '../plan/steps.ts';
@@ -28,6 +29,8 @@ export interface LastingQuery {
   readonly plan: Plan;
   /** The streams application that runs it. No two queries ever have the same. */
   readonly application: string;
+  /** How often OR REPLACE has changed it. */
+  readonly revision: number;
   readonly owner: Owner;
   readonly isPaused: boolean;
 }

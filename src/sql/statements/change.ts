@@ -38,6 +38,7 @@ async function drop({ target, sourceKind, ifExists, deletesTopic }: StatementOf<
   if (deletesTopic && sharer !== undefined) throw new SqlError(`${sharer.name} also uses the topic ${topic}. Drop it first.`);
   const creator = catalog.creatorOf(name);
   await topics.require(isReadOnly || (creator === undefined && !deletesTopic) ? 'read' : 'write', topic);
+  if (deletesTopic) await topics.require('delete', topic);
   return {
     edits: [edits.source(name, null), ...(creator === undefined ? [] : [edits.query(creator.id, null)])],
     ...{ commandId, message: `Source \`${name}\` (topic: ${topic}) was dropped.`, deletedTopic: deletesTopic ? topic : undefined },

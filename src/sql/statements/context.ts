@@ -31,7 +31,7 @@ export interface Topics {
   /** Resolves with undefined if the topic does not exist. */
   describe(topic: string): Promise<TopicFacts | undefined>;
   /** Rejects if the caller lacks the right. */
-  require(operation: 'read' | 'write', topic: string): Promise<void>;
+  require(operation: 'read' | 'write' | 'delete', topic: string): Promise<void>;
   /** Does nothing if the topic exists. */
   create(topic: NewTopic): Promise<void>;
   send(topic: string, records: readonly NewRecord[]): Promise<void>;

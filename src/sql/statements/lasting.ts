@@ -77,7 +77,7 @@ export async function startQuery(statement: Lasting, context: Context): Promise<
   const commandId = commandIdOf(sink.kind, name, 'create');
   const declared = statement.kind === 'createAs' ? [edits.source(name, sink)] : [];
   if (replaced !== undefined) {
-    const edit = edits.query(replaced.id, { ...replaced, ...draft, owner: context.owner });
+    const edit = edits.query(replaced.id, { ...replaced, ...draft, revision: replaced.revision + 1, owner: context.owner });
     return { edits: [...declared, edit], commandId, queryId: replaced.id, message: `Replaced query with ID ${replaced.id}` };
   }
   const prefix = statement.kind === 'insertSelect' ? 'INSERTQUERY' : `${sink.kind === 'TABLE' ? 'CTAS' : 'CSAS'}_${name}`;

@@ -1,13 +1,12 @@
 /** What the statements that create, replace and drop have in common. */
 import { type Edit, edits, type LastingQuery } from '../catalog/catalog.ts';
+import { applicationName } from '../catalog/names.ts';
 import type { Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import type { Name, SourceKind, StatementOf } from '../syntax/tree.ts';
 import { columnText } from '../types.ts';
 import type { Change, Context } from './context.ts';
 
-/** No caller may use a topic or a group that begins so. */
-export const APPLICATION_PREFIX = '__flotilla_sql_query_';
 /** Each has tasks, topics and a memory budget on every worker. */
 export const MAX_QUERIES = 200;
 
@@ -69,8 +68,7 @@ export function newQuery({ prefix, ...draft }: Draft, { catalog, owner, host }: 
   const { queryCount } = catalog;
   const id = draft.id ?? `${prefix}_${queryCount}`;
   if (catalog.queries.has(id)) throw new SqlError(`A query has the id ${id} already. Choose another QUERY_ID.`);
-  // An attempt that failed may have left offsets under this number.
-  const application = `${APPLICATION_PREFIX}${queryCount}_${host.uint32().toString(36)}`;
-  const query = { ...draft, id, isInsert: prefix === 'INSERTQUERY', application, owner, isPaused: false };
+  const application = applicationName(queryCount, host.uint32());
+  const query = { ...draft, id, isInsert: prefix === 'INSERTQUERY', application, revision: 0, owner, isPaused: false };
   return { id, edits: [edits.query(id, query), edits.counter(queryCount + 1)] };
 }
