@@ -104,12 +104,17 @@ export function connectAnnotations(type: SqlType): object {
 
 /** A named type is written out wherever it is used, so a short schema can have any number of parts. */
 const MAX_PARTS = 100_000;
+/** A nullable field takes up to three steps. */
+const MAX_STEPS_DOWN = 3 * MAX_DEPTH;
 
-/** Bounds the walk through a schema. */
+/** Visits each part of a schema once, and bounds the size that the schema has when it is written out. */
 export class Walk {
   isRecursive = false;
   readonly #enclosing = new Set<unknown>();
+  readonly #visited = new Map<unknown, { readonly result: unknown; readonly parts: number; readonly height: number }>();
   #parts = 0;
+  /** The greatest depth within the part that is being visited. */
+  #deepest = 0;
 
   /** Returns undefined for a part that holds itself. @throws INVALID_SCHEMA */
   enter<Result>(part: unknown, visit: () => Result): Result | undefined {
@@ -117,11 +122,17 @@ export class Walk {
       this.isRecursive = true;
       return undefined;
     }
-    if (this.#enclosing.size >= 3 * MAX_DEPTH || ++this.#parts > MAX_PARTS)
+    const [depth, partsBefore, deepestBefore] = [this.#enclosing.size, this.#parts, this.#deepest];
+    const known = this.#visited.get(part);
+    this.#parts += known?.parts ?? 1;
+    this.#deepest = depth + (known?.height ?? 1);
+    if (this.#deepest > MAX_STEPS_DOWN || this.#parts > MAX_PARTS)
       throw new FlotillaError('INVALID_SCHEMA', `Written out, the schema is nested too deeply or has more than ${MAX_PARTS} parts.`);
     this.#enclosing.add(part);
-    const result = visit();
+    const result = known === undefined ? visit() : (known.result as Result);
     this.#enclosing.delete(part);
+    this.#visited.set(part, { result, parts: this.#parts - partsBefore, height: this.#deepest - depth });
+    this.#deepest = Math.max(this.#deepest, deepestBefore);
     return result;
   }
 }

@@ -66,9 +66,9 @@ function scalarReading(stored: StoredType, wanted: SqlType): Convert | undefined
   return stored.form === 'float' ? (floatText as Convert) : scalarPrinter(stored);
 }
 
-function countReading({ kind, form = 'float' }: StoredType, wanted: SqlType): Convert {
+function countReading({ kind, form }: StoredType, wanted: SqlType): Convert {
   if (wanted.kind === 'BIGINT' || (wanted.kind === 'INTEGER' && kind === 'INTEGER')) return same;
-  const unit = wanted.kind === 'TIME' || wanted.kind === 'TIMESTAMP' ? PER_MILLISECOND[form] : undefined;
+  const unit = wanted.kind === 'TIME' || wanted.kind === 'TIMESTAMP' ? PER_MILLISECOND[form ?? ''] : undefined;
   const millis = (count: bigint, per: bigint) => Number((count < 0n ? count - per + 1n : count) / per);
   return (value) => inRange(wanted, unit === undefined ? (value as number) : millis(BigInt(value as number), unit)) ?? unfit(wanted, value);
 }

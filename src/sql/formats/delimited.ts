@@ -9,7 +9,7 @@ import { lenientText, scalarParser, scalarPrinter } from './scalars.ts';
 export function delimitedReader({ columns, format: { delimiter = ',' } }: Layout): Reader['read'] {
   const fields = columns.map(({ name, type }, index) => ({ name, index, parse: scalarParser(type) }));
   return (bytes, row, at) => {
-    const cells = new RowSplitter().take(lenientText(bytes.at(-1) === 0x0a ? bytes.subarray(0, -1) : bytes), delimiter, 'The line');
+    const cells = new RowSplitter().take(lenientText(bytes, 0, bytes.length - Number(bytes.at(-1) === 0x0a)), delimiter, 'The line');
     if (cells === undefined) throw new RowError('The line has a quote that is not closed.');
     if (cells.length !== fields.length) throw new RowError(`The line has ${many(cells.length, 'field')}, and not ${fields.length}.`);
     for (const { name, index, parse } of fields) {

@@ -1,4 +1,5 @@
 /** Reads and writes records that begin with their schema's id. */
+import { must } from '../../base/assert.ts';
 import { BoundedCache, byIdentity } from '../../base/cache.ts';
 import { quoted } from '../../base/format-value.ts';
 import { frame, subjectOf, unframe } from '../../schema/framing.ts';
@@ -64,8 +65,7 @@ export function framedReader(layout: Layout, registry: Registry, needed: Readonl
     read: guardedReader((bytes, row, at) => {
       const id = idOf(bytes);
       if (id === undefined) throw new RowError(`The ${layout.part} does not begin with a schema's id, as ${layout.format.name} does.`);
-      const entry = cache.get(id);
-      if (entry === undefined) throw new Error(`The schema ${id} is not loaded.`);
+      const entry = must(cache.get(id), "a record's schema is loaded before the record is read");
       entry.uses--;
       return entry.read(bodyOf(bytes), row, at);
     }),

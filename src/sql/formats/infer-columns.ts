@@ -39,8 +39,8 @@ export async function inferColumns(
   return { columns: type.fields, isWrapped: true, format };
 }
 
-/** Returns the plain type for a supported one that a schema stores. */
-export function inferredType(stored: SqlType, keepsCase: boolean): SqlType {
+/** Returns the plain type for a supported one that a schema stores. `reserved` applies to its outermost fields. */
+export function inferredType(stored: SqlType, keepsCase: boolean, reserved: readonly string[] = []): SqlType {
   switch (stored.kind) {
     case 'DECIMAL':
       return decimalOf(stored.precision, stored.scale);
@@ -50,15 +50,15 @@ export function inferredType(stored: SqlType, keepsCase: boolean): SqlType {
       return mapOf(STRING, inferredType(stored.value, keepsCase));
     case 'STRUCT': {
       const fields = stored.fields.flatMap(({ name, type }) => (isSupported(type) ? { name, type: inferredType(type, keepsCase) } : []));
-      return structOf(keepsCase ? fields : inUpperCase(fields));
+      return structOf(keepsCase ? fields : inUpperCase(fields, reserved));
     }
     default:
       return { kind: stored.kind };
   }
 }
 
-/** Names that would then be the same keep their case. */
-export function inUpperCase(fields: readonly Column[]): Column[] {
-  const groups = Map.groupBy(fields, ({ name }) => name.toUpperCase());
+/** A name keeps its case if it would become another field's, or a reserved one. */
+export function inUpperCase(fields: readonly Column[], reserved: readonly string[]): Column[] {
+  const groups = Map.groupBy([...reserved, ...fields.map(({ name }) => name)], (name) => name.toUpperCase());
   return fields.map(({ name, type }) => ({ name: groups.get(name.toUpperCase())?.length === 1 ? name.toUpperCase() : name, type }));
 }

@@ -4,6 +4,7 @@ import { parseInteger } from '../../java/numbers.ts';
 import { Mismatch } from '../../schema/mismatch.ts';
 import { MAX_DIGITS } from '../../values/decimal.ts';
 import { utf8Of } from '../../values/primitives.ts';
+import { RowError } from '../errors.ts';
 import {
   arrayOf,
   BIGINT,
@@ -37,6 +38,7 @@ const MAX_COLUMNS = 1_000;
 const MAX_FIELDS = 100;
 /** What lies deeper is a STRING that holds JSON. */
 const MAX_LEVELS = 20;
+/** A field that would get one of these names keeps its case. One that has it already is left out. */
 const RESERVED = ['ROWTIME', 'ROWPARTITION', 'ROWOFFSET', 'WINDOWSTART', 'WINDOWEND'];
 
 /** The layouts are for reading. The key has one column or none, and the value at least one. */
@@ -90,10 +92,11 @@ async function registered(
     const schema = latest !== undefined && (own === undefined || own.spec.type === latest.spec.type) ? latest : own;
     if (schema === undefined) return undefined;
     const { type } = schema === own ? (written as Codec) : schema.codecs.named(written?.name);
-    return isSupported(type) ? { format: { name: FORMAT_OF[schema.spec.type] }, type: inferredType(type, false) } : undefined;
+    return isSupported(type) ? { format: { name: FORMAT_OF[schema.spec.type] }, type: inferredType(type, false, RESERVED) } : undefined;
   } catch (error) {
+    const isUnread = error instanceof Mismatch || error instanceof RowError;
     // A cluster without a registry answers UNSUPPORTED_VERSION.
-    if (error instanceof Mismatch || hasCode(error, 'INVALID_RECORD', 'INVALID_SCHEMA', 'UNSUPPORTED_VERSION')) return undefined;
+    if (isUnread || hasCode(error, 'INVALID_RECORD', 'INVALID_SCHEMA', 'UNSUPPORTED_VERSION')) return undefined;
     throw error;
   }
 }
@@ -147,7 +150,10 @@ function membersOf(objects: readonly JsonObject[]): Map<string, JsonNode[]> {
 }
 
 function fieldsOf(members: readonly [string, JsonNode[]][], level: number): Column[] {
-  return inUpperCase(members.map(([name, all]) => ({ name, type: mergedType(all, level) })));
+  return inUpperCase(
+    members.map(([name, all]) => ({ name, type: mergedType(all, level) })),
+    level === 1 ? RESERVED : [],
+  );
 }
 
 function mergedType(all: readonly JsonNode[], level: number): SqlType {

@@ -1,11 +1,25 @@
-/** Unions and lists of entries in JSON. A union is its bare value there, and a struct with one field for each branch in SQL. */
+/** The JSON of what only a schema knows. A union is its bare value there, and a struct with one field for each branch in SQL. */
+import { fromLenientBase64 } from '../../base/base64.ts';
 import { type JsonNode, JsonNumber, printJson } from '../../base/json/tree.ts';
 import { parseInteger } from '../../java/numbers.ts';
+import { decimalOfBytes } from '../../values/refusals.ts';
 import type { Struct, StructType, Value } from '../types.ts';
 import type { StoredType } from './codec.ts';
 import { type JsonReader, type JsonWriter, jsonWriterOf, type WriteStyle } from './json-text.ts';
 import { unfit } from './row-errors.ts';
 import { inRange, isWhole } from './scalars.ts';
+
+/** Reads JSON as its JSON Schema has it. A property that is missing or null takes its default. */
+export function storedStyle(type: StoredType, usual: JsonReader): JsonReader {
+  if (type.form === 'json') return (json) => json as Value;
+  if (type.kind === 'DECIMAL' && type.form === 'base64')
+    return (json) => (typeof json === 'string' ? decimalOfBytes(fromLenientBase64(json) ?? unfit(type, json), type.scale) : usual(json));
+  if (type.form === 'entries') return entriesReader(usual);
+  if (type.kind !== 'STRUCT') return usual;
+  if (type.form === 'union') return untaggedReader(type, usual);
+  const defaults = type.fields.map((field) => [field.name, (field.type as StoredType).default ?? null] as const);
+  return (json) => usual(json instanceof Map ? new Map(defaults.map(([name, fallback]) => [name, json.get(name) ?? fallback])) : json);
+}
 
 /** The value goes to the first of the branches that fit it best. `usual` reads the struct. */
 export function untaggedReader(union: StructType, usual: JsonReader): JsonReader {

@@ -22,9 +22,6 @@ const MAX_SKIPPED_DEPTH = 100;
 /** A double holds any whole number of this many digits, so one division gives the nearest double. */
 const EXACT_DIGITS = 15;
 const POWERS = Array.from({ length: EXACT_DIGITS + 1 }, (_, power) => Number(`1e${power}`));
-/** Up to this length, copying ASCII by hand is faster than a call to the decoder. */
-const SHORT_STRING = 48;
-const codes = Array.from({ length: SHORT_STRING + 1 }, (_, length) => Array.from({ length }, () => 0));
 /** 1 for each byte that stands for itself in a string. */
 const IS_PLAIN = Uint8Array.from({ length: 256 }, (_, byte) => Number(byte >= 0x20 && byte !== QUOTE && byte !== BACKSLASH));
 
@@ -159,18 +156,7 @@ export class JsonInput {
   }
 
   text(start: number, end: number): string {
-    const { bytes } = this;
-    if (end - start <= SHORT_STRING) {
-      const short = codes[end - start] as number[];
-      let bits = 0;
-      for (let at = start; at < end; at++) {
-        const byte = bytes[at] as number;
-        short[at - start] = byte;
-        bits |= byte;
-      }
-      if (bits < 128) return String.fromCharCode(...short);
-    }
-    return lenientText(bytes.subarray(start, end));
+    return lenientText(this.bytes, start, end);
   }
 
   /** Appends at least one digit to the number. */

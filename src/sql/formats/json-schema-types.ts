@@ -1,10 +1,13 @@
 /** The types of a JSON Schema. It reads the JSON itself, because the parsed schema has no titles or annotations. */
 import { type JsonNode, JsonNumber, type JsonObject } from '../../base/json/tree.ts';
 import { parseJson } from '../../schema/json-text.ts';
+import { Mismatch } from '../../schema/mismatch.ts';
 import { referencedSources } from '../../schema/references.ts';
 import type { SchemaSource } from '../../schema/types.ts';
 import { arrayOf, BIGINT, BOOLEAN, BYTES, type Column, DOUBLE, INTEGER, mapOf, STRING, structOf } from '../types.ts';
 import { CONNECT_NAMES, type StoredType, storedDecimal, Walk } from './codec.ts';
+import { storedStyle } from './json-forms.ts';
+import { jsonReaderOf } from './json-text.ts';
 
 const ANY: StoredType = { kind: 'NULL', form: 'json' };
 const BRANCH = 'io.confluent.connect.json.OneOf.field.';
@@ -35,7 +38,7 @@ export class JsonSchemaTypes {
     if (!(json instanceof Map)) return ANY;
     const type = this.walk.enter(json, () => this.#composed(json, document) ?? this.#single(json, document)) ?? ANY;
     const fallback = json.get('default') ?? undefined;
-    return type.isRequired && fallback !== undefined ? { ...type, isRequired: false, default: fallback } : type;
+    return type.isRequired && fallback !== undefined && fits(type, fallback) ? { ...type, isRequired: false, default: fallback } : type;
   }
 
   #composed(json: JsonObject, document: JsonNode): StoredType | undefined {
@@ -109,6 +112,17 @@ export class JsonSchemaTypes {
       return { field, index: index instanceof JsonNumber ? Number(index.text) : at };
     });
     return structOf(members.sort((one, other) => one.index - other.index).map(({ field }) => field));
+  }
+}
+
+/** JSON Schema allows a default that does not fit. */
+function fits(type: StoredType, json: JsonNode): boolean {
+  try {
+    jsonReaderOf(type, storedStyle)(json);
+    return true;
+  } catch (error) {
+    if (error instanceof Mismatch) return false;
+    throw error;
   }
 }
 

@@ -1,17 +1,15 @@
 /** The format JSON_SR, by the rules of Confluent's converter, through which ksqlDB reads and writes it. */
-import { fromLenientBase64, toBase64 } from '../../base/base64.ts';
+import { toBase64 } from '../../base/base64.ts';
 import { type JsonNode, printJson } from '../../base/json/tree.ts';
 import type { SchemaSource } from '../../schema/types.ts';
 import type { Decimal } from '../../values/decimal.ts';
 import { utf8Bytes } from '../../values/primitives.ts';
-import { decimalOfBytes } from '../../values/refusals.ts';
 import type { SqlType, Struct, StructType, Value } from '../types.ts';
 import { CONNECT_NAMES, type Codec, connectAnnotations, type Dialect, type StoredType, soleCodec } from './codec.ts';
-import { entriesReader, untaggedReader, untaggedWriter } from './json-forms.ts';
+import { storedStyle, untaggedWriter } from './json-forms.ts';
 import { JsonSchemaTypes } from './json-schema-types.ts';
-import { documentOf, type JsonReader, type JsonWriter, jsonReaderOf, jsonWriterOf } from './json-text.ts';
+import { documentOf, type JsonWriter, jsonReaderOf, jsonWriterOf } from './json-text.ts';
 import type { Layout } from './layout.ts';
-import { unfit } from './row-errors.ts';
 import { typeOf } from './rows.ts';
 import { lenientText } from './scalars.ts';
 
@@ -55,7 +53,7 @@ function required(type: SqlType): object {
 function codecOf(source: SchemaSource): Codec {
   const types = new JsonSchemaTypes(source);
   const type = types.root();
-  const [read, write] = [jsonReaderOf(type, readStyle), jsonWriterOf(type, writeStyle)];
+  const [read, write] = [jsonReaderOf(type, storedStyle), jsonWriterOf(type, writeStyle)];
   return {
     type,
     name: undefined,
@@ -70,21 +68,6 @@ function isPlain(type: StoredType): boolean {
   if ((type.form !== undefined && type.form !== 'json') || type.default !== undefined) return false;
   if (type.kind === 'ARRAY' || type.kind === 'MAP') return isPlain(type.kind === 'ARRAY' ? type.element : type.value);
   return type.kind !== 'STRUCT' || type.fields.every((field) => isPlain(field.type));
-}
-
-function readStyle(type: StoredType, usual: JsonReader): JsonReader {
-  if (type.form === 'json') return (json) => json as Value;
-  if (type.kind === 'DECIMAL' && type.form === 'base64')
-    return (json) => (typeof json === 'string' ? decimalOfBytes(fromLenientBase64(json) ?? unfit(type, json), type.scale) : usual(json));
-  if (type.form === 'entries') return entriesReader(usual);
-  if (type.kind !== 'STRUCT') return usual;
-  if (type.form === 'union') return untaggedReader(type, usual);
-  const absent = type.fields.map((field) => [field.name, (field.type as StoredType).default ?? null] as const);
-  return (json) => usual(json instanceof Map ? withDefaults(json, absent) : json);
-}
-
-function withDefaults(object: Map<string, JsonNode>, defaults: readonly (readonly [string, JsonNode])[]): JsonNode {
-  return new Map(defaults.map(([name, fallback]) => [name, object.get(name) ?? fallback]));
 }
 
 function writeStyle(type: StoredType, usual: JsonWriter): JsonWriter {

@@ -10,7 +10,7 @@ import { put } from '../../values/types.ts';
 import { dateText, parseDate, parseTime, parseTimestamp, timestampText } from '../expressions/times.ts';
 import type { Column, SqlType, Struct, Value } from '../types.ts';
 import { rowError, unfit } from './row-errors.ts';
-import { inRange, isWhole, scalarParser, scalarPrinter } from './scalars.ts';
+import { inRange, isWhole, scalarParser, scalarPrinter, tryingParser } from './scalars.ts';
 
 export type JsonWriter = (value: Value) => string;
 /** It throws a `Mismatch`. */
@@ -147,7 +147,7 @@ function usualReader(type: SqlType, style: ReadStyle): JsonReader {
       return (json) => (json instanceof Map ? structIn(json, fields) : unfit(type, json));
     }
     default: {
-      const parse = scalarParser(type);
+      const parse = tryingParser(type);
       const ofNumber = isWhole(type) ? (text: string) => narrowed(type, text) : type.kind === 'BYTES' ? () => undefined : parse;
       return (json) =>
         (typeof json === 'string' ? parse(json) : json instanceof JsonNumber ? ofNumber(json.text) : undefined) ?? unfit(type, json);

@@ -7,7 +7,7 @@ import { wireTypeOf } from '../../schema/protobuf/scalars.ts';
 import { refuse } from '../../values/refusals.ts';
 import { int64Of } from '../../values/types.ts';
 import { arrayOf, BIGINT, BOOLEAN, BYTES, DOUBLE, INTEGER, NULL, STRING, type Struct, structOf, type Value } from '../types.ts';
-import type { StoredType } from './codec.ts';
+import { type StoredType, same } from './codec.ts';
 import { structBuilder } from './coercion.ts';
 
 /** One value on the wire, without its tag. */
@@ -49,7 +49,6 @@ export function scalarItem(scalar: ScalarType): Item {
     read: (input) => read(input[method]() as never),
     write: (output, value) => void output[method](write((value ?? zero) as never) as number),
   });
-  const same = (value: Value) => value;
   if (scalar === ScalarType.BOOL) return item(BOOLEAN, false, same, same);
   if (scalar === ScalarType.STRING) return item(STRING, '', same, same);
   if (scalar === ScalarType.BYTES) return item(BYTES, new Uint8Array(0), copyOf, same);

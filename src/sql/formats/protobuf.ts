@@ -3,6 +3,7 @@ import { type DescEnum, type DescField, type DescMessage, getExtension, type Reg
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
 import { byIdentity } from '../../base/cache.ts';
+import { sentenceOf } from '../../base/errors.ts';
 import type { ProtobufCodec } from '../../schema/protobuf/codec.ts';
 import type { ProtobufSchema } from '../../schema/protobuf/format.ts';
 import { readIndexes } from '../../schema/protobuf/message-indexes.ts';
@@ -52,7 +53,12 @@ function codecOf(schema: ProtobufCodec, descriptor: DescMessage): Codec {
       const { mismatch, declaredFields } = checkWire(schema.registry, descriptor, bytes);
       if (mismatch !== undefined) throw new RowError(`The bytes do not fit their schema: ${mismatch}`);
       if (declaredFields > MAX_FIELDS) throw new RowError(`The record's messages have more than ${MAX_FIELDS} fields, set or not.`);
-      return message.decode(new BinaryReader(bytes, lenientText), bytes.length);
+      try {
+        return message.decode(new BinaryReader(bytes, (text) => lenientText(text)), bytes.length);
+      } catch (error) {
+        // The library refuses some needlessly long numbers that the check lets pass.
+        throw error instanceof Error ? new RowError(`The bytes are not Protobuf: ${sentenceOf(error)}`) : error;
+      }
     },
     write(value) {
       const output = new BinaryWriter().raw(prefix);
@@ -85,14 +91,11 @@ class ProtobufMapping {
     const { name, number, message, presence } = field;
     const [key, value, third] = message?.fields ?? [];
     // Confluent writes a map as a list of messages that are named like this.
-    if (
-      field.fieldKind === 'list' &&
-      message?.name.endsWith('Entry') &&
-      key?.name === 'key' &&
-      value?.name === 'value' &&
-      third === undefined
-    )
-      return this.walk.enter(message, () => mapMember(name, number, this.#member(key), this.#member(value))) ?? skippedMember(name, number);
+    const isEntry = message?.name.endsWith('Entry') && key?.name === 'key' && value?.name === 'value' && third === undefined;
+    if (field.fieldKind === 'list' && isEntry) {
+      const entry = this.walk.enter(message?.proto, () => [this.#member(key), this.#member(value)] as const);
+      return entry === undefined ? skippedMember(name, number) : mapMember(name, number, ...entry);
+    }
     const item = 'delimitedEncoding' in field && field.delimitedEncoding ? undefined : this.#item(field);
     if (item === undefined) return skippedMember(name, number);
     if (field.fieldKind === 'list') return listMember(name, number, item, field.packed);
@@ -119,7 +122,9 @@ class ProtobufMapping {
     const logical = logicalMessageOf(field.message);
     const type = logical?.kind === 'decimal' ? this.#decimal(field) : logical && ({ kind: logical.kind.toUpperCase() } as SqlType);
     if (logical === undefined || type === undefined) return messageItem(message);
-    return messageItem(message, type, logical.valueOf, (value) => logical.membersOf(value) as Struct);
+    const item = messageItem(message, type, logical.valueOf, (value) => logical.membersOf(value) as Struct);
+    // An empty message is no date, so a null in a list becomes the first day of 1970.
+    return type.kind === 'DATE' ? { ...item, write: (output, value) => item.write(output, value ?? 0) } : item;
   }
 
   #decimal({ proto: { options } }: DescField): SqlType | undefined {

@@ -18,10 +18,23 @@ export const RANGES: Readonly<Partial<Record<SqlType['kind'], readonly [number, 
 };
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+/** Up to this length, copying ASCII by hand is faster than a call to the decoder. */
+const SHORT_STRING = 48;
+const codes = Array.from({ length: SHORT_STRING + 1 }, (_, length) => Array.from({ length }, () => 0));
 
 /** As in Java, bytes that are not UTF-8 become U+FFFD. */
-export function lenientText(bytes: Uint8Array): string {
-  return decoder.decode(bytes);
+export function lenientText(bytes: Uint8Array, start = 0, end = bytes.length): string {
+  if (end - start <= SHORT_STRING) {
+    const short = codes[end - start] as number[];
+    let bits = 0;
+    for (let at = start; at < end; at++) {
+      const byte = bytes[at] as number;
+      short[at - start] = byte;
+      bits |= byte;
+    }
+    if (bits < 128) return String.fromCharCode(...short);
+  }
+  return decoder.decode(end - start === bytes.length ? bytes : bytes.subarray(start, end));
 }
 
 export function isWhole({ kind }: SqlType): boolean {
@@ -36,20 +49,28 @@ export function inRange({ kind }: SqlType, whole: number | bigint | undefined): 
 
 /** The function throws a `Mismatch`. */
 export function scalarParser(type: SqlType): (text: string) => Value {
+  const parse = tryingParser(type);
+  return (text) => parse(text) ?? unfit(type, text);
+}
+
+/** The function returns undefined for a text that does not fit. */
+export function tryingParser(type: SqlType): (text: string) => Value | undefined {
   switch (type.kind) {
     case 'STRING':
       return (text) => text;
     case 'BOOLEAN':
       return (text) => text.toLowerCase() === 'true';
     case 'DOUBLE':
-      return (text) => parseFloating(text, 64) ?? unfit(type, text);
-    case 'DECIMAL':
-      return (text) => fitted(Decimal.parse(text), { ...type, kind: 'decimal' }) ?? unfit(type, text);
+      return (text) => parseFloating(text, 64);
+    case 'DECIMAL': {
+      const limits = { ...type, kind: 'decimal' } as const;
+      return (text) => fitted(Decimal.parse(text), limits);
+    }
     case 'BYTES':
-      return (text) => fromLenientBase64(text) ?? unfit(type, text);
+      return fromLenientBase64;
     default:
-      if (!isWhole(type)) return (text) => unfit(type, text);
-      return (text) => inRange(type, /^-?[1-9]\d{0,14}$/.test(text) ? Number(text) : parseInteger(text, 64)) ?? unfit(type, text);
+      if (!isWhole(type)) return () => undefined;
+      return (text) => inRange(type, /^-?[1-9]\d{0,14}$/.test(text) ? Number(text) : parseInteger(text, 64));
   }
 }
 
