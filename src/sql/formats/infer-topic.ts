@@ -4,6 +4,7 @@ import { parseInteger } from '../../java/numbers.ts';
 import { Mismatch } from '../../schema/mismatch.ts';
 import { MAX_DIGITS } from '../../values/decimal.ts';
 import { utf8Of } from '../../values/primitives.ts';
+import { PSEUDO_COLUMNS, WINDOW_BOUNDS } from '../catalog/source.ts';
 import { RowError } from '../errors.ts';
 import {
   arrayOf,
@@ -39,7 +40,7 @@ const MAX_FIELDS = 100;
 /** What lies deeper is a STRING that holds JSON. */
 const MAX_LEVELS = 20;
 /** A field that would get one of these names keeps its case. One that has it already is left out. */
-const RESERVED = ['ROWTIME', 'ROWPARTITION', 'ROWOFFSET', 'WINDOWSTART', 'WINDOWEND'];
+const RESERVED = [...PSEUDO_COLUMNS, ...WINDOW_BOUNDS].map(({ name }) => name);
 
 /** The layouts are for reading. The key has one column or none, and the value at least one. */
 export async function inferTopic(sample: Sample, registry: Registry, signal: AbortSignal): Promise<{ key: Layout; value: Layout }> {
