@@ -48,7 +48,7 @@ export class MemoryRegistry implements Registry {
   }
 
   /** As after a soft deletion, the ids stay valid. */
-  delete(subject: string): void {
+  async delete(subject: string): Promise<void> {
     this.#subjects.delete(subject);
   }
 

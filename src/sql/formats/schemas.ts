@@ -34,6 +34,8 @@ const DIALECTS: Readonly<Record<SchemaType, () => Promise<Dialect>>> = {
 
 /** The schema that an id names never changes. */
 const cacheOf = byIdentity((_: Registry) => new BoundedCache<number | string, Schema>());
+/** By their type and text. Every query opens its readers and writers anew. */
+const ownSchemas = new BoundedCache<string, Schema>();
 
 /** Returns the schema that ksqlDB makes of the columns. @throws SqlError */
 export function ownSchema(layout: Layout): Promise<Schema> {
@@ -41,7 +43,8 @@ export function ownSchema(layout: Layout): Promise<Schema> {
   const type = name === 'AVRO' ? 'AVRO' : name === 'JSON_SR' ? 'JSON' : 'PROTOBUF';
   return refusing(`The columns have no schema in the format ${name}.`, async () => {
     const spec = { type, schema: (await DIALECTS[type]()).describe(layout), references: [] } as const;
-    return opened(spec, spec);
+    const key = `${type} ${spec.schema}`;
+    return ownSchemas.get(key) ?? ownSchemas.set(key, await opened(spec, spec), key.length);
   });
 }
 

@@ -23,7 +23,7 @@ describe('MemoryRegistry', () => {
 
   test('a deleted subject is gone, and its ids stay', async () => {
     const registry = await registryWith(avro('int'));
-    registry.delete('t-value');
+    await registry.delete('t-value');
     expect(await registry.byId(1)).toMatchObject({ schema: '"int"' });
     for (const call of [() => registry.get('t-value'), () => registry.byId(2), () => registry.lookUp('t-value', { schema: '"int"' })])
       await expect(call()).rejects.toMatchObject({ code: 'SCHEMA_NOT_FOUND' });

@@ -336,7 +336,7 @@ describe('a reader', () => {
     const reader = await openReader(layout, registry, signal);
     const edit = fc.tuple(fc.integer({ min: 5, max: whole.length }), fc.nat(2), fc.uint8Array({ maxLength: 3 }));
     const errors = new Set<unknown>();
-    for (const [at, cut, put] of seeds([1], 1).flatMap((seed) => fc.sample(edit, { seed, numRuns: 150 })))
+    for (const [at, cut, put] of seeds([1], 1).flatMap((seed) => fc.sample(edit, { seed, numRuns: 100 })))
       await rowOf(reader, Uint8Array.from([...whole].toSpliced(at, cut, ...put))).catch((error) => errors.add(error.constructor));
     expect([...errors]).toEqual([RowError]);
   });

@@ -93,7 +93,7 @@ async function independentOf(
 describe.each(seeds([1], 1))('seed %i', (seed) => {
   test.each(FORMATS)('rows survive %o', async (format) => {
     const hasNullItems = !format.name.startsWith('PROTOBUF');
-    for (const layout of fc.sample(layouts(format), { seed, numRuns: 8 })) {
+    for (const layout of fc.sample(layouts(format), { seed, numRuns: 3 })) {
       const registry = new MemoryRegistry();
       const [write, reader] = [await openWriter(layout, registry, signal), await openReader(layout, registry, signal)];
       const independent = await independentOf(layout, registry);

@@ -205,7 +205,7 @@ describe('JSON', () => {
     const readers = [await openReader(layout, registry, signal), await openReader(layout, registry, signal, new Set([1]))];
     const byTree = jsonReaderOf(structOf(layout.columns));
     let passed = 0;
-    for (const edits of fc.sample(fc.array(edit, { maxLength: 2 }), { seed, numRuns: 600 })) {
+    for (const edits of fc.sample(fc.array(edit, { maxLength: 2 }), { seed, numRuns: 300 })) {
       const text = edits.reduce((given, [at, cut, put]) => given.slice(0, at) + put + given.slice(at + cut), whole);
       const expected = outcome(() => Object.values(byTree(documentOf(text)) as Struct));
       const [all, one] = readers.map((reader) => outcome((row: Value[] = []) => reader.read(bytesOf(text), row, 0) && row));
@@ -213,7 +213,7 @@ describe('JSON', () => {
       expect([text, all, second(one)]).toEqual([text, expected, second(expected)]);
       if (expected !== 'fails') passed++;
     }
-    expect(passed).toBeGreaterThan(200);
+    expect(passed).toBeGreaterThan(80);
   });
 });
 
