@@ -21,6 +21,7 @@ import { dashboard } from './dashboard.ts';
 import { errorReference } from './error-reference.ts';
 import { table } from './markdown.ts';
 import { root } from './repository.ts';
+import { functionReference, reservedWords, settingReference } from './sql-reference.ts';
 
 const INT32_MAX = 2_147_483_647;
 
@@ -39,6 +40,9 @@ export function parts(): readonly Part[] {
     { page: 'docs/reference/connector-keys.md', name: 'connector keys', text: connectorReference() },
     { page: 'docs/reference/plugin-keys.md', name: 'plugin keys', text: pluginReference() },
     { page: 'docs/reference/worker-keys.md', name: 'worker keys', text: workerReference() },
+    { page: 'docs/reference/sql-functions.md', name: 'SQL functions', text: functionReference() },
+    { page: 'docs/sql/statements.md', name: 'SQL settings', text: settingReference() },
+    { page: 'docs/sql/statements.md', name: 'reserved words', text: reservedWords() },
     { page: 'docs/reference/cli.md', name: 'commands', text: cliReference() },
     { page: 'docs/reference/errors.md', name: 'errors', text: errorReference() },
     { page: 'docs/kafka-compatibility.md', name: "Kafka's APIs", text: apiTable() },
