@@ -311,7 +311,7 @@ describe('the house is in order', () => {
       'broker/time/trusted-clock.ts',
     ];
     const client = ['client/health/fetch-reports.ts', 'client/login/credentials.ts', 'client/producer/sender.ts'];
-    const streams = ['operators/processor', 'query/wire', 'runtime/follower', 'runtime/task-loop', 'task/task', 'test-driver'];
+    const streams = ['operators/processor', 'query/wire', 'runtime/follower', 'runtime/task-loop', 'task/task', 'memory-run'];
     const allowed = [
       'base/environment.ts',
       'broker/access/authorization/audit.ts',
@@ -324,6 +324,7 @@ describe('the house is in order', () => {
       'controller/controller.ts',
       'sql/functions/definition.ts',
       'sql/functions/times/index.ts',
+      'sql/statements/insert.ts',
       ...streams.map((path) => `streams/${path}.ts`),
     ];
     const readers = sources

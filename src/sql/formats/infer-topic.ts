@@ -121,7 +121,9 @@ function ofJson(values: readonly Uint8Array[]): Found | undefined {
   const hasEnvelope = objects.every((object) => object.size === 2 && object.has('schema') && isObjectOrNull(object.get('payload')));
   const records = hasEnvelope ? objects.map((object) => object.get('payload')).filter((payload) => payload instanceof Map) : objects;
   const fields = fieldsOf([...membersOf(records)].slice(0, MAX_COLUMNS), 1);
-  return fields.length === 0 ? undefined : { format: { name: 'JSON', ...(hasEnvelope && { hasEnvelope }) }, type: structOf(fields) };
+  return fields.length === 0
+    ? undefined
+    : { format: { name: 'JSON', isSampled: true, ...(hasEnvelope && { hasEnvelope }) }, type: structOf(fields) };
 }
 
 function isObjectOrNull(json: JsonNode | undefined): boolean {

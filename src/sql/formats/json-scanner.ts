@@ -7,7 +7,7 @@ import { JsonNumber } from '../../base/json/tree.ts';
 import { structReader } from '../../values/structs.ts';
 import type { Column, SqlType, Value } from '../types.ts';
 import { CLOSE_ARRAY, CLOSE_OBJECT, COLON, GIVE_UP, type JsonInput, NO_BYTES, OPEN_ARRAY, OPEN_OBJECT, QUOTE } from './json-input.ts';
-import { documentOf, jsonReaderOf } from './json-text.ts';
+import { documentOf, jsonReaderOf, type ReadStyle } from './json-text.ts';
 import { isWhole, RANGES } from './scalars.ts';
 
 /** `first` is the value's first byte. It throws GIVE_UP or a `Mismatch`. */
@@ -36,8 +36,8 @@ export class ObjectScanner {
   readonly #seen: Float64Array;
   #count = 0;
 
-  constructor(fields: readonly Column[], isNeeded: (index: number) => boolean) {
-    this.#scans = fields.map(({ type }, index) => scannerOf(type, isNeeded(index)));
+  constructor(fields: readonly Column[], isNeeded: (index: number) => boolean, style?: ReadStyle) {
+    this.#scans = fields.map(({ type }, index) => scannerOf(type, isNeeded(index), style));
     this.#positions = new Map(fields.map(({ name }, index) => [name, index]));
     this.#seen = new Float64Array(fields.length);
   }
@@ -83,8 +83,8 @@ export class ObjectScanner {
 }
 
 /** A value that is not needed is checked all the same, and may come out as null. */
-export function scannerOf(type: SqlType, isNeeded: boolean): Scan {
-  const read = jsonReaderOf(type);
+export function scannerOf(type: SqlType, isNeeded: boolean, style?: ReadStyle): Scan {
+  const read = jsonReaderOf(type, style);
   const other: Scan = (input, first) => {
     if (first === QUOTE) return read(input.string());
     const start = input.at;
@@ -95,7 +95,7 @@ export function scannerOf(type: SqlType, isNeeded: boolean): Scan {
   };
   if (type.kind === 'STRING') return isNeeded ? (input, first) => (first === QUOTE ? input.string() : other(input, first)) : skipped;
   if (type.kind === 'DOUBLE') return doubleScanner(other, isNeeded);
-  return isWhole(type) ? wholeScanner(type, other) : (containerScanner(type, other, isNeeded) ?? other);
+  return isWhole(type) ? wholeScanner(type, other) : (containerScanner(type, other, isNeeded, style) ?? other);
 }
 
 function skipped(input: JsonInput): null {
@@ -129,9 +129,9 @@ function wholeScanner({ kind }: SqlType, other: Scan): Scan {
   };
 }
 
-function containerScanner(type: SqlType, other: Scan, isNeeded: boolean): Scan | undefined {
+function containerScanner(type: SqlType, other: Scan, isNeeded: boolean, style: ReadStyle | undefined): Scan | undefined {
   if (type.kind === 'ARRAY') {
-    const scan = scannerOf(type.element, isNeeded);
+    const scan = scannerOf(type.element, isNeeded, style);
     return (input, first) => {
       if (first !== OPEN_ARRAY) return other(input, first);
       const items: Value[] | null = isNeeded ? [] : null;
@@ -143,7 +143,7 @@ function containerScanner(type: SqlType, other: Scan, isNeeded: boolean): Scan |
     };
   }
   if (type.kind === 'MAP') {
-    const scan = scannerOf(type.value, isNeeded);
+    const scan = scannerOf(type.value, isNeeded, style);
     return (input, first) => {
       if (first !== OPEN_OBJECT) return other(input, first);
       const map = isNeeded ? new Map<Value, Value>() : null;
@@ -157,7 +157,7 @@ function containerScanner(type: SqlType, other: Scan, isNeeded: boolean): Scan |
     };
   }
   if (type.kind !== 'STRUCT') return undefined;
-  const object = new ObjectScanner(type.fields, () => isNeeded);
+  const object = new ObjectScanner(type.fields, () => isNeeded, style);
   const values: Value[] = type.fields.map(() => null);
   const build = structReader<Value[]>(
     type.fields.map(({ name }) => name),

@@ -86,7 +86,7 @@ function usualWriter(type: SqlType, style: WriteStyle): JsonWriter {
 
 /** Reads a client's value. A time is a number or an ISO text, and a number must fit its type exactly. @throws RowError */
 export function valueOfJson(type: SqlType, json: JsonNode): Value {
-  const read = clientReaders.get(type) ?? jsonReaderOf(type, clientStyle);
+  const read = clientReaders.get(type) ?? jsonReaderOf(type, exactStyle);
   clientReaders.set(type, read);
   try {
     return read(json);
@@ -97,7 +97,8 @@ export function valueOfJson(type: SqlType, json: JsonNode): Value {
 
 const clientReaders = new WeakMap<SqlType, JsonReader>();
 
-function clientStyle(type: SqlType, usual: JsonReader): JsonReader {
+/** A number must fit its type exactly. */
+export function exactStyle(type: SqlType, usual: JsonReader): JsonReader {
   if (!isWhole(type)) return usual;
   return (json) => {
     if (typeof json === 'string') return TIMES[type.kind]?.parse(json) ?? usual(json);

@@ -3,14 +3,15 @@ import { Mismatch } from '../../schema/mismatch.ts';
 import { type Column, type Struct, structOf, type Value } from '../types.ts';
 import { GIVE_UP, JsonInput, NO_BYTES, OPEN_OBJECT } from './json-input.ts';
 import { ObjectScanner, scannerOf } from './json-scanner.ts';
-import { documentOf, jsonReaderOf, jsonWriterOf, memberWriters, RECORD_STYLE } from './json-text.ts';
+import { documentOf, exactStyle, jsonReaderOf, jsonWriterOf, memberWriters, RECORD_STYLE, type ReadStyle } from './json-text.ts';
 import type { Layout, Reader, Writer } from './layout.ts';
 import { spreader, typeOf } from './rows.ts';
 import { lenientText } from './scalars.ts';
 
 export function jsonReader(layout: Layout, needed: ReadonlySet<number> | undefined): Reader['read'] {
   if (layout.format.hasEnvelope) return envelopeReader(layout);
-  const [scan, read, spread] = [scanner(layout, needed), jsonReaderOf(typeOf(layout)), spreader(layout)];
+  const style = layout.format.isSampled ? exactStyle : undefined;
+  const [scan, read, spread] = [scanner(layout, needed, style), jsonReaderOf(typeOf(layout), style), spreader(layout)];
   const input = new JsonInput();
   return (bytes, row, at) => {
     input.bytes = bytes;
@@ -26,9 +27,13 @@ export function jsonReader(layout: Layout, needed: ReadonlySet<number> | undefin
   };
 }
 
-function scanner(layout: Layout, needed: ReadonlySet<number> | undefined): (input: JsonInput, row: Value[], at: number) => boolean {
-  const object = layout.isWrapped ? new ObjectScanner(layout.columns, (index) => needed?.has(index) ?? true) : undefined;
-  const bare = scannerOf(layout.isWrapped ? structOf([]) : typeOf(layout), true);
+function scanner(
+  layout: Layout,
+  needed: ReadonlySet<number> | undefined,
+  style: ReadStyle | undefined,
+): (input: JsonInput, row: Value[], at: number) => boolean {
+  const object = layout.isWrapped ? new ObjectScanner(layout.columns, (index) => needed?.has(index) ?? true, style) : undefined;
+  const bare = scannerOf(layout.isWrapped ? structOf([]) : typeOf(layout), true, style);
   return (input, row, at) => {
     const first = input.peek();
     if (object !== undefined && first === OPEN_OBJECT) {
@@ -46,7 +51,7 @@ function scanner(layout: Layout, needed: ReadonlySet<number> | undefined): (inpu
 
 function envelopeReader(layout: Layout): Reader['read'] {
   const columns: Column[] = [{ name: 'payload', type: typeOf(layout) }];
-  const read = jsonReader({ ...layout, format: { name: 'JSON' }, columns, isWrapped: true }, undefined);
+  const read = jsonReader({ ...layout, format: { ...layout.format, hasEnvelope: false }, columns, isWrapped: true }, undefined);
   const spread = spreader(layout);
   return (bytes, row, at) => {
     const envelope: Value[] = [null];

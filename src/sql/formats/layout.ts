@@ -15,6 +15,8 @@ export interface FormatChoice {
   readonly nullableRepresentation?: 'OPTIONAL' | 'WRAPPER' | undefined;
   /** JSON only: the document is the `payload` of Connect's envelope. No option of WITH sets it. Default: false. */
   readonly hasEnvelope?: boolean | undefined;
+  /** JSON only: the types come from a sample, so a number that does not fit its whole type fails instead of losing digits. */
+  readonly isSampled?: boolean | undefined;
 }
 
 /** It is plain JSON, and the catalog and plans store it. */

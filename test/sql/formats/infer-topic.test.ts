@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { frame } from '../../../src/schema/framing.ts';
 import { MemoryRegistry } from '../../../src/sql/cases/registry.ts';
-import { inferTopic } from '../../../src/sql/formats/index.ts';
+import { inferTopic, openReader } from '../../../src/sql/formats/index.ts';
 import type { Layout } from '../../../src/sql/formats/layout.ts';
 import { columnText } from '../../../src/sql/types.ts';
 import { avro, bytesOf, proto, read, record, registryWith, signal, write } from './layouts.ts';
@@ -75,4 +75,14 @@ test('a cluster needs no registry', async () => {
   const registry = new MemoryRegistry();
   vi.spyOn(registry, 'get').mockRejectedValue(new FlotillaError('UNSUPPORTED_VERSION', 'The cluster has no registry.'));
   expect(shown((await infer([], [], registry)).value)).toBe('KAFKA ROWVAL STRING');
+});
+
+test('a number that the sample did not foresee fails, instead of losing its fraction', async () => {
+  const sample = { topic: 't', keys: [], values: [new TextEncoder().encode('{"price": 12, "parts": [{"size": 1}]}')] };
+  const registry = new MemoryRegistry();
+  const reader = await openReader((await inferTopic(sample, registry, signal)).value, registry, signal);
+  const read = (text: string) => reader.read(new TextEncoder().encode(text), [], 0);
+  expect(read('{"price": 12.0}')).toBe(true);
+  expect(() => read('{"price": 12.5}')).toThrow(/PRICE/);
+  expect(() => read('{"parts": [{"size": 1e30}]}')).toThrow(/SIZE/);
 });

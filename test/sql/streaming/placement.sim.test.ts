@@ -1,4 +1,4 @@
-/** Random queries over topics with random key formats and partition counts. A wrong choice of what moves shows only with several partitions. */
+/** Random queries over topics with random key formats and partition counts. Only several partitions show a missing repartition. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SEED } from '../../seeds.ts';
