@@ -46,7 +46,7 @@ export async function writeProfile(name: string, profile: Profile | undefined, e
 }
 
 /** Replaces the file atomically. Only its owner can read it at any point. */
-async function replaceFile(file: string, text: string): Promise<void> {
+export async function replaceFile(file: string, text: string): Promise<void> {
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
   const draft = `${file}.${process.pid}.new`;
   try {

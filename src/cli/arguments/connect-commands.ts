@@ -139,7 +139,7 @@ function defineOffsets(connect: Command, choose: Choose): void {
     .action((name, given, options) => choose(async (session) => (await load()).connectorOffsets(session, name, given, options)));
 }
 
-function workerUrl(text: string): string {
+export function workerUrl(text: string): string {
   if (/^https?:\/\/[^/]/i.test(text) && URL.canParse(text)) return text;
   throw new InvalidArgumentError('Give a URL such as http://worker-1:8083 or https://worker-1:8083.');
 }
