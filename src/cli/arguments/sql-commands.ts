@@ -1,9 +1,42 @@
 /** Defines the `sql` commands for program.ts. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { type Choose, examples } from './choose.ts';
+import { workerUrl } from './connect-commands.ts';
+import * as value from './options.ts';
+
+export const SQL_FORMATS = ['table', 'json', 'csv'] as const;
+export type SqlFormat = (typeof SQL_FORMATS)[number];
+export type SqlInput = { readonly text: string } | { readonly file: string };
 
 export function defineSql(program: Command, choose: Choose): void {
-  const sql = program.command('sql').description('Runs SQL on streams');
+  // Commander would collect each option by itself, and lose the order between them.
+  const inputs: SqlInput[] = [];
+  const sql: Command = program
+    .command('sql')
+    .description('Runs SQL on streams: as a shell on a terminal, and otherwise from -e, -f or stdin until the first error')
+    .option('-e, --execute <text>', 'Runs these statements; can be repeated', (text) => inputs.push({ text: value.filled(text) }))
+    .option('-f, --file <file>', 'Runs a file, or stdin for -; can be repeated', (file) => inputs.push({ file: value.filled(file) }))
+    .addOption(
+      new Option('--format <format>', 'Format of results (default: table)').choices(SQL_FORMATS).argParser(value.word(SQL_FORMATS)),
+    )
+    .option('--set <key=value>', 'Changes a setting, as SET does; can be repeated', value.keyValue)
+    .option('--define <name=value>', 'Gives a variable its value, as DEFINE does; can be repeated', value.keyValue)
+    .option('--url <url>', 'Calls this worker instead of a broker, such as https://worker-1:8083', workerUrl)
+    .addHelpText(
+      'after',
+      examples(
+        'flotilla sql',
+        "flotilla sql -e 'SELECT * FROM orders LIMIT 5' --format csv",
+        'flotilla sql -f streams.sql -f tables.sql --define partitions=6',
+        "flotilla sql -e 'SELECT * FROM orders EMIT CHANGES' --set auto.offset.reset=earliest --json",
+      ),
+    )
+    .allowExcessArguments()
+    .action((options) => {
+      if (sql.args.length > 0)
+        sql.error('error: Give statements with -e TEXT, a file with -f FILE, or cases with `flotilla sql test FILE`.');
+      choose(async (session) => (await import('../commands/sql.ts')).sql(session, inputs, options));
+    });
   sql
     .command('test')
     .argument('<files...>', 'JSON files with cases, or - for stdin')

@@ -1,0 +1,172 @@
+/** Shows the answer to a statement that is not a query. */
+import { printable } from '../../base/format-value.ts';
+import { JsonNumber } from '../../base/json/tree.ts';
+import type {
+  Entities,
+  Entity,
+  Field,
+  QueryDescription,
+  QueryInfo,
+  SourceDescription,
+  SourceInfo,
+  TypeSchema,
+} from '../../base/sql-http.ts';
+import { nameText } from '../../sql/syntax/names.ts';
+import { printableJson } from '../io.ts';
+import type { Display } from './display.ts';
+import { printerOf } from './printers.ts';
+
+type Cell = string | number | null;
+/** A text, or a table with the names of its columns. An empty text is left out. */
+type Part = string | { readonly names: readonly string[]; readonly rows: readonly (readonly Cell[])[] };
+
+/** In CSV only the tables are results, and the texts are notes. */
+export async function showEntity(entity: Entity, display: Display): Promise<void> {
+  const partsOf = Object.hasOwn(PARTS, entity['@type']) ? (PARTS[entity['@type']] as (entity: Entity) => Part[]) : undefined;
+  if (display.format === 'json' || partsOf === undefined) return display.lines([printableJson(JSON.stringify(entity))]);
+  for (const [at, part] of partsOf(entity).filter(Boolean).entries()) {
+    if (at > 0 && display.format === 'table') await display.lines(['']);
+    if (typeof part !== 'string') await showTable(part, display);
+    else if (display.format === 'table') await display.lines([printableLines(part)]);
+    else display.note(printableLines(part));
+  }
+  for (const { message } of entity.warnings) display.note(printableLines(message));
+}
+
+/** Keeps the line breaks. */
+export function printableLines(text: string): string {
+  return text.replaceAll('\t', '  ').split(/\r?\n/).map(printable).join('\n');
+}
+
+async function showTable({ names, rows }: Exclude<Part, string>, display: Display): Promise<void> {
+  const columnTypes = names.map((_, at) => (typeof rows[0]?.[at] === 'number' ? 'INTEGER' : 'STRING'));
+  const printer = printerOf({ queryId: '', columnNames: names, columnTypes }, display);
+  const jsonOf = (cell: Cell) => (typeof cell === 'number' ? new JsonNumber(String(cell)) : cell);
+  await printer.add(rows.map((row) => ({ values: row.map(jsonOf), isTombstone: false })));
+  await printer.end();
+}
+
+/** `names` has a comma between the names of the columns. */
+function listing<Item>(what: string, names: string, items: readonly Item[], rowOf: (item: Item) => Cell[]): Part[] {
+  return [items.length === 0 ? `There are no ${what}.` : { names: names.split(','), rows: items.map(rowOf) }];
+}
+
+/** Aligns labels and values, and leaves out those without a value. */
+function facts(values: Readonly<Record<string, Cell | readonly string[]>>): string {
+  const given = Object.entries(values).flatMap(([label, value]) => {
+    const text = Array.isArray(value) ? value.join(', ') : String(value ?? '').trimEnd();
+    return text === '' ? [] : [[`${label}:`, text] as const];
+  });
+  const width = Math.max(...given.map(([label]) => label.length)) + 1;
+  return given.map(([label, text]) => label.padEnd(width) + text.replaceAll('\n', `\n${' '.repeat(width)}`)).join('\n');
+}
+
+const section = (title: string, text: string) => text && `${title}:\n  ${text.trimEnd().replaceAll('\n', '\n  ')}`;
+const oneLine = (statement: string) => statement.replace(/\s+/g, ' ');
+const idsOf = (queries: readonly QueryInfo[]) => queries.map(({ id, state }) => `${id} (${state})`);
+
+function typeText({ type, fields, memberSchema, parameters }: TypeSchema): string {
+  if (fields) return `STRUCT<${fields.map(({ name, schema }) => `${nameText(name)} ${typeText(schema)}`).join(', ')}>`;
+  if (memberSchema) return `${type}<${type === 'MAP' ? 'STRING, ' : ''}${typeText(memberSchema)}>`;
+  return parameters ? `${type}(${parameters.precision}, ${parameters.scale})` : type;
+}
+
+function columns(fields: readonly Field[], key = 'KEY'): Part {
+  const roleOf = ({ type, headerKey }: Field) => (type === 'HEADER' ? (headerKey ? `HEADER('${headerKey}')` : 'HEADERS') : type ? key : '');
+  const rows = fields.map((field) => [field.name, field.typeText ?? typeText(field.schema), roleOf(field)]);
+  return rows.length === 0 ? '' : { names: ['COLUMN', 'TYPE', 'ROLE'], rows };
+}
+
+function sources(what: string, all: readonly SourceInfo[]): Part[] {
+  const names = 'NAME,TOPIC,KEY FORMAT,VALUE FORMAT,WINDOWED';
+  return listing(what, names, all, (each) => [each.name, each.topic, each.keyFormat, each.valueFormat, each.isWindowed ? 'yes' : 'no']);
+}
+
+function source(it: SourceDescription): Part[] {
+  const title = `${it.statement === '' ? 'TOPIC' : it.type} ${it.name}`;
+  const stored = {
+    Topic: it.topic,
+    'Key format': it.keyFormat,
+    'Value format': it.valueFormat,
+    Window: it.windowType,
+    Timestamp: it.timestamp,
+  };
+  const extended = it.extended && {
+    ...{ Partitions: it.partitions, Replicas: it.replication, 'Written by': idsOf(it.writeQueries), 'Read by': idsOf(it.readQueries) },
+    ...{ Statistics: it.statistics, Errors: it.errorStats, Statement: it.statement },
+  };
+  return [`${title}\n${facts({ ...stored, ...extended })}`, columns(it.fields, it.type === 'TABLE' ? 'PRIMARY KEY' : 'KEY')];
+}
+
+function query(it: QueryDescription): Part[] {
+  const pairs = (values: Readonly<Record<string, string>>) => Object.entries(values).map(([name, value]) => `${name}: ${value}`);
+  const about = facts({
+    ...{ Query: it.id, Type: it.queryType, State: it.state, Workers: pairs(it.ksqlHostQueryStatus), Reads: it.sources, Writes: it.sinks },
+    ...{ Window: it.windowType, Settings: pairs(it.overriddenProperties), Statement: it.statementText },
+  });
+  const errors = it.queryErrors.map(({ errorMessage }) => errorMessage).join('\n');
+  return [about, section('Errors', errors), columns(it.fields), section('Plan', it.executionPlan), section('Topology', it.topology)];
+}
+
+function describedFunction({ name, type, description, functions }: Entities['describe_function']): Part[] {
+  const signatures = functions.map((each) => {
+    const types = each.arguments.map((argument) => argument.type + (argument.isVariadic && !argument.type.endsWith('...') ? '...' : ''));
+    return `  ${name}(${types.join(', ')}) => ${each.returnType}`;
+  });
+  return [`${name} (${type.toLowerCase()} function)\n${description}`, signatures.join('\n')];
+}
+
+function connector({ connectorClass, status, topics }: Entities['connector_description']): Part[] {
+  const { name, type, connector: job, tasks } = status;
+  return [
+    facts({ Connector: name, Type: type, Class: connectorClass, State: job.state, Worker: job.worker_id, Topics: topics }),
+    ...listing('tasks', 'TASK,STATE,WORKER', tasks, (task) => [task.id, task.state, task.worker_id]),
+    section('The connector has failed', job.trace ?? ''),
+    ...tasks.map(({ id, trace }) => section(`Task ${id} has failed`, trace ?? '')),
+  ];
+}
+
+const orNone = (parts: Part[]) => (parts.length === 0 ? ['There are none.'] : parts);
+const exists = (yes: boolean) => (yes ? 'exists' : 'does not exist');
+
+const PARTS: { readonly [Type in keyof Entities]: (entity: Entities[Type]) => Part[] } = {
+  currentStatus: ({ commandStatus }) => [commandStatus.message],
+  warning_entity: ({ message }) => [message],
+  streams: ({ streams }) => sources('streams. SHOW TOPICS lists the topics, which SELECT can read too', streams),
+  tables: ({ tables }) => sources('tables', tables),
+  queries: ({ queries }) =>
+    listing('queries', 'ID,TYPE,STATE,WRITES,STATEMENT', queries, (each) => [
+      ...[each.id, each.queryType, each.state, each.sinks.join(', '), oneLine(each.queryString)],
+    ]),
+  kafka_topics: ({ topics }) =>
+    listing('topics', 'TOPIC,PARTITIONS,REPLICAS', topics, ({ name, replicaInfo }) => [name, replicaInfo.length, replicaInfo[0] ?? 0]),
+  kafka_topics_extended: ({ topics }) =>
+    listing('topics', 'TOPIC,PARTITIONS,REPLICAS,CONSUMERS,GROUPS', topics, (each) => [
+      ...[each.name, each.replicaInfo.length, each.replicaInfo[0] ?? 0, each.consumerCount ?? 0, each.consumerGroupCount ?? 0],
+    ]),
+  type_list: ({ types }) => listing('types', 'NAME,TYPE', Object.entries(types), ([name, schema]) => [name, typeText(schema)]),
+  function_names: ({ functions }) => listing('functions', 'NAME,KIND,CATEGORY', functions, (each) => [each.name, each.type, each.category]),
+  variables: ({ variables }) => listing('variables', 'NAME,VALUE', variables, ({ name, value }) => [name, value]),
+  properties: ({ properties, overwrittenProperties }) =>
+    listing('settings', 'NAME,VALUE,SET', properties, ({ name, value }) => [
+      name,
+      value,
+      overwrittenProperties.includes(name) ? 'yes' : '',
+    ]),
+  sourceDescription: ({ sourceDescription }) => source(sourceDescription),
+  source_descriptions: ({ sourceDescriptions }) => orNone(sourceDescriptions.flatMap(source)),
+  queryDescription: ({ queryDescription }) => query(queryDescription),
+  query_descriptions: ({ queryDescriptions }) => orNone(queryDescriptions.flatMap(query)),
+  describe_function: describedFunction,
+  assert_topic: (entity) => [`The topic ${entity.topicName} ${exists(entity.exists)}.`],
+  assert_schema: ({ subject, id, exists: yes }) => [
+    `The schema ${[subject, id].filter((each) => each !== null).join(' with the id ')} ${exists(yes)}.`,
+  ],
+  connector_info: ({ info }) => [`Created the connector ${info.name}.`],
+  drop_connector: ({ connectorName }) => [`Dropped the connector ${connectorName}.`],
+  connector_list: ({ connectors }) =>
+    listing('connectors', 'NAME,TYPE,CLASS,STATE', connectors, (each) => [each.name, each.type, each.className, each.state]),
+  connector_plugins_list: ({ connectorsPlugins }) =>
+    listing('plugins', 'CLASS,TYPE,VERSION', connectorsPlugins, (each) => [each.className, each.type, each.version]),
+  connector_description: connector,
+};

@@ -1,0 +1,89 @@
+/** Lays rows out in columns. Unlike `output/table.ts`, it takes rows bit by bit, and fits them to a terminal. */
+import { printable } from '../../base/format-value.ts';
+import { type JsonNode, printJson } from '../../base/json/tree.ts';
+import { shortened, widthOf, wrapped } from './width.ts';
+
+export interface Column {
+  readonly name: string;
+  readonly isNumber: boolean;
+}
+
+export type Cells = readonly string[];
+
+const GAP = '  ';
+/** A column of text gets no narrower than this to make room for others. */
+const MIN_WIDTH = 12;
+/** Outside a terminal a wider cell sticks out, so that it does not pad all other rows. */
+const MAX_PADDED = 100;
+
+export function cellOf(value: JsonNode): string {
+  return printable(typeof value === 'string' ? value : printJson(value));
+}
+
+export class Grid {
+  readonly #columns: readonly Column[];
+  readonly #names: Cells;
+  /** Of the widest cell so far. */
+  readonly #widest: number[];
+  #widths: readonly number[] = [];
+  #room: number | undefined;
+
+  constructor(columns: readonly Column[]) {
+    this.#columns = columns;
+    this.#names = columns.map(({ name }) => printable(name));
+    this.#widest = this.#names.map(widthOf);
+  }
+
+  /** Widens the columns for these rows, within the `room` of a terminal. Returns whether a width has changed. */
+  fit(rows: readonly Cells[], room: number | undefined): boolean {
+    const widest = this.#widest;
+    for (const row of rows) for (const [at, cell] of row.entries()) widest[at] = Math.max(widest[at] ?? 0, widthOf(cell));
+    // A number stays on one line.
+    const within = (limit: number) => widest.map((width, at) => (this.#columns[at]?.isNumber ? width : Math.min(width, limit)));
+    let limit = room ?? MAX_PADDED;
+    while (room !== undefined && limit > MIN_WIDTH && totalOf(within(limit)) > room) limit--;
+    const before = this.#widths.join();
+    [this.#widths, this.#room] = [within(limit), room];
+    return this.#widths.join() !== before;
+  }
+
+  /** Whether the columns cannot stand side by side. {@link lines} then gives each cell a line of its own. */
+  get isTooWide(): boolean {
+    return this.#room !== undefined && totalOf(this.#widths) > this.#room;
+  }
+
+  get names(): Cells {
+    return this.#names;
+  }
+
+  /** Loses nothing: on a terminal, a long cell goes on in the next lines. */
+  lines(row: Cells): string[] {
+    if (this.#room === undefined) return [this.#joined(row)];
+    if (this.isTooWide) {
+      const width = Math.max(...this.#names.map(widthOf));
+      return [...this.#names.map((name, at) => name + ' '.repeat(width - widthOf(name)) + GAP + (row[at] ?? '')), ''];
+    }
+    const parts = this.#widths.map((width, at) => [...wrapped(row[at] ?? '', width)]);
+    const length = Math.max(...parts.map((each) => each.length));
+    return Array.from({ length }, (_, line) => this.#joined(parts.map((each) => each[line] ?? '')));
+  }
+
+  /** Cuts the row to one line of the terminal. */
+  line(row: Cells): string {
+    const cells = this.#widths.map((width, at) => shortened(row[at] ?? '', width));
+    return shortened(this.#joined(cells), this.#room ?? Number.POSITIVE_INFINITY);
+  }
+
+  #joined(row: Cells): string {
+    const padded = this.#widths.map((width, at) => {
+      const cell = row[at] ?? '';
+      const padding = ' '.repeat(Math.max(0, width - widthOf(cell)));
+      return this.#columns[at]?.isNumber ? padding + cell : cell + padding;
+    });
+    return padded.join(GAP).trimEnd();
+  }
+}
+
+function totalOf(widths: readonly number[]): number {
+  return widths.reduce((sum, width) => sum + GAP.length + width, -GAP.length);
+}

@@ -1,0 +1,105 @@
+/** Draws a push query on a table in place: one line for each key, within the terminal's height. */
+import { type JsonNode, JsonNumber, printJson } from '../../base/json/tree.ts';
+import type { QueryHeader } from '../../base/sql-http.ts';
+import { count, integerText } from '../output/format.ts';
+import type { Row } from './api.ts';
+import type { Display } from './display.ts';
+import { type Cells, cellOf, Grid } from './grid.ts';
+import { columnsOf, type Printer } from './printers.ts';
+import { shortened } from './width.ts';
+
+const FRAME_MS = 100;
+/** Past either limit, the rows that have not changed for longest are forgotten. */
+const MAX_ROWS = 10_000;
+const MAX_CHARS = 16 << 20;
+/** The names, the status, and the line of the cursor. */
+const OTHER_LINES = 3;
+
+interface Held {
+  readonly key: readonly JsonNode[];
+  readonly cells: Cells;
+  readonly chars: number;
+}
+
+export class LiveTable implements Printer {
+  /** Follows the number of rows in the last line. */
+  remark = '';
+  readonly #grid: Grid;
+  readonly #keyPlaces: readonly number[];
+  readonly #display: Display;
+  /** In the order of their last changes. */
+  readonly #rows = new Map<string, Held>();
+  #chars = 0;
+  #hasForgotten = false;
+  #drawnLines = 0;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(header: QueryHeader, display: Display) {
+    this.#grid = new Grid(columnsOf(header));
+    this.#keyPlaces = (header.keyColumns ?? []).map((name) => header.columnNames.indexOf(name));
+    this.#display = display;
+  }
+
+  async add(rows: readonly Row[]): Promise<void> {
+    for (const { values, isTombstone } of rows) {
+      const key = this.#keyPlaces.map((at) => values[at] ?? null);
+      const id = printJson(key);
+      this.#remove(id);
+      if (isTombstone) continue;
+      const cells = values.map(cellOf);
+      const chars = cells.reduce((sum, cell) => sum + cell.length, 0);
+      this.#rows.set(id, { key, cells, chars });
+      this.#chars += chars;
+    }
+    for (const id of this.#rows.keys()) {
+      if (this.#rows.size === 1 || (this.#rows.size <= MAX_ROWS && this.#chars <= MAX_CHARS)) break;
+      this.#remove(id);
+      this.#hasForgotten = true;
+    }
+    this.#timer ??= setTimeout(() => {
+      this.#timer = undefined;
+      const lines = this.#frame(`${this.remark} Ctrl-C ends the query.`);
+      // One write that overwrites the old lines does not flicker.
+      this.#display.draw(`${this.#back()}${lines.map((line) => `\x1b[2K${line}\n`).join('')}\x1b[J`);
+      this.#drawnLines = lines.length;
+    }, FRAME_MS);
+  }
+
+  /** Leaves the last state as an ordinary result. */
+  end(): Promise<void> {
+    clearTimeout(this.#timer);
+    this.#display.draw(`${this.#back()}\x1b[J`);
+    return this.#display.lines(this.#frame(''));
+  }
+
+  #remove(id: string): void {
+    this.#chars -= this.#rows.get(id)?.chars ?? 0;
+    this.#rows.delete(id);
+  }
+
+  #back(): string {
+    return this.#drawnLines === 0 ? '\r' : `\r\x1b[${this.#drawnLines}A`;
+  }
+
+  #frame(ending: string): string[] {
+    const { size: { columns, rows } = { columns: 80, rows: 24 }, colours } = this.#display;
+    const latest = [...this.#rows.values()].slice(-Math.max(1, rows - OTHER_LINES));
+    const shown = latest.sort((a, b) => compareKeys(a.key, b.key)).map(({ cells }) => cells);
+    this.#grid.fit(shown, columns);
+    const total = `${this.#hasForgotten ? 'At least ' : ''}${count(this.#rows.size, 'row')}`;
+    const status = shown.length < this.#rows.size ? `${total}; these ${integerText(shown.length)} changed last.` : `${total}.`;
+    const body = shown.map((cells) => this.#grid.line(cells));
+    return [colours.bold(this.#grid.line(this.#grid.names)), ...body, colours.dim(shortened(status + ending, columns))];
+  }
+}
+
+function compareKeys(a: readonly JsonNode[], b: readonly JsonNode[]): number {
+  for (const [at, left] of a.entries()) {
+    const right = b[at] ?? null;
+    const [x, y] = [printJson(left), printJson(right)];
+    // Numbers that a double cannot tell apart are ordered by their digits.
+    const order = (left instanceof JsonNumber && right instanceof JsonNumber && Number(x) - Number(y)) || (x < y ? -1 : Number(x > y));
+    if (order !== 0) return order;
+  }
+  return 0;
+}

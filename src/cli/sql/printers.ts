@@ -1,0 +1,100 @@
+/** Prints rows as they come: as a table, JSON lines or CSV. */
+import { printable } from '../../base/format-value.ts';
+import { type JsonNode, JsonNumber, printJson } from '../../base/json/tree.ts';
+import type { QueryHeader } from '../../base/sql-http.ts';
+import { quotedCell, withoutFormulas } from '../../values/csv/rows.ts';
+import { printableJson } from '../io.ts';
+import { PRINT_HEADER, type Row } from './api.ts';
+import type { Display } from './display.ts';
+import { type Cells, type Column, cellOf, Grid } from './grid.ts';
+
+export interface Printer {
+  /** Await it to limit buffering. */
+  add(rows: readonly Row[]): Promise<void>;
+  end(): Promise<void>;
+}
+
+/** Marks a tombstone. Only a name in quotes has lower case, so a column is unlikely to have it. */
+const DELETED = '_deleted';
+/** A table waits for this many characters, or this long, before it chooses the widths of its columns. */
+const SAMPLE_CHARS = 1 << 20;
+const SAMPLE_MS = 200;
+
+export function columnsOf({ columnNames, columnTypes }: QueryHeader): Column[] {
+  return columnNames.map((name, at) => ({ name, isNumber: /^(?:INT|BIGINT|DOUBLE|DECIMAL)/.test(columnTypes[at] ?? '') }));
+}
+
+export function printerOf(header: QueryHeader, display: Display): Printer {
+  const linePrinter = (lineOf: (row: Row) => string) => ({
+    add: (rows: readonly Row[]) => display.lines(rows.map(lineOf)),
+    end: async () => {},
+  });
+  if (display.format === 'json') return linePrinter(jsonLines(header.columnNames));
+  if (display.format === 'table' && header === PRINT_HEADER) return linePrinter(({ values }) => values.map(cellOf).join());
+  const hasTombstones = header.isTable === true && header.isPush === true;
+  const columns = [...columnsOf(header), ...(hasTombstones ? [{ name: DELETED, isNumber: false }] : [])];
+  const valuesOf = ({ values, isTombstone }: Row) => (hasTombstones ? [...values, isTombstone] : values);
+  if (display.format === 'table') return new TablePrinter(columns, (row) => valuesOf(row).map(cellOf), display);
+  const csvLine = (values: readonly JsonNode[]) => {
+    const line = values.map(csvCell).join(',');
+    return display.size === undefined ? line : printable(line);
+  };
+  void display.lines([csvLine(columns.map(({ name }) => name))]);
+  return linePrinter((row) => csvLine(valuesOf(row)));
+}
+
+function jsonLines(names: readonly string[]): (row: Row) => string {
+  const labels = names.map((name) => `${JSON.stringify(name)}:`);
+  return ({ values, isTombstone }) => {
+    const members = labels.map((label, at) => label + printJson(values[at] ?? null));
+    return printableJson(`{${members.join(',')}${isTombstone ? `,"${DELETED}":true` : ''}}`);
+  };
+}
+
+/** Null is an empty cell, and an empty text is `""`. */
+function csvCell(value: JsonNode): string {
+  if (value === null) return '';
+  if (value instanceof JsonNumber) return value.text;
+  const text = withoutFormulas(typeof value === 'string' ? value : printJson(value));
+  return /^$|^\s|\s$|[",;\t\r\n]/.test(text) ? quotedCell(text) : text;
+}
+
+class TablePrinter implements Printer {
+  readonly #grid: Grid;
+  readonly #cellsOf: (row: Row) => Cells;
+  readonly #display: Display;
+  #held: Cells[] = [];
+  #heldChars = 0;
+  #timer: NodeJS.Timeout | undefined;
+  #hasBegun = false;
+
+  constructor(columns: readonly Column[], cellsOf: (row: Row) => Cells, display: Display) {
+    this.#grid = new Grid(columns);
+    this.#cellsOf = cellsOf;
+    this.#display = display;
+  }
+
+  async add(rows: readonly Row[]): Promise<void> {
+    for (const cells of rows.map(this.#cellsOf)) {
+      this.#held.push(cells);
+      for (const cell of cells) this.#heldChars += cell.length + 1;
+    }
+    if (this.#hasBegun || this.#heldChars > SAMPLE_CHARS) await this.#flush();
+    else this.#timer ??= setTimeout(() => void this.#flush(), SAMPLE_MS);
+  }
+
+  end(): Promise<void> {
+    return this.#flush();
+  }
+
+  #flush(): Promise<void> {
+    clearTimeout(this.#timer);
+    const [grid, display, rows] = [this.#grid, this.#display, this.#held];
+    const hasChanged = grid.fit(rows, display.size?.columns);
+    // A person needs the names again above columns that have moved. A program would take them for a row.
+    const needsNames = !grid.isTooWide && (!this.#hasBegun || (hasChanged && rows.length > 0 && display.size !== undefined));
+    const names = needsNames ? grid.lines(grid.names).map(display.colours.bold) : [];
+    [this.#held, this.#hasBegun] = [[], true];
+    return display.lines([...names, ...rows.flatMap((row) => grid.lines(row))]);
+  }
+}

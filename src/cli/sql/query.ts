@@ -1,0 +1,57 @@
+/** Shows a running query: its rows, that it waits, and how many rows have failed. */
+import { FlotillaError } from '../../base/errors.ts';
+import { printable } from '../../base/format-value.ts';
+import type { QueryHeader, QuerySummary } from '../../base/sql-http.ts';
+import { count } from '../output/format.ts';
+import type { QueryEvent } from './api.ts';
+import type { Display } from './display.ts';
+import { LiveTable } from './live-table.ts';
+import { type Printer, printerOf } from './printers.ts';
+
+const QUIET_MS = 1_000;
+
+/** `advice` says how to read from the beginning. Returns normally if the signal ends a push query, which has no other end. */
+export async function showQuery(events: AsyncIterable<QueryEvent>, display: Display, advice: string, signal: AbortSignal): Promise<void> {
+  let header: QueryHeader | undefined;
+  let printer: Printer | undefined;
+  let waiting: NodeJS.Timeout | undefined;
+  let summary: QuerySummary | undefined;
+  let [rows, warned] = [0, 0];
+  const warn = () => {
+    if (summary === undefined || summary.failedRows === warned) return;
+    warned = summary.failedRows;
+    display.note(`${count(warned, 'row')} failed. The first failure: ${printable(summary.firstFailure ?? 'unknown')}`);
+  };
+  const showNone = () => display.note(`Waiting for new records. Ctrl-C ends the query.${advice && `\n${advice}`}`);
+  try {
+    for await (const event of events) {
+      if ('header' in event) {
+        ({ header } = event);
+        printer = isLive(header, display) ? new LiveTable(header, display) : printerOf(header, display);
+        if (header.isPush) waiting = setTimeout(showNone, QUIET_MS);
+      } else if ('rows' in event) {
+        clearTimeout(waiting);
+        rows += event.rows.length;
+        await printer?.add(event.rows);
+      } else {
+        ({ summary } = event);
+        // A note under a live table would be overwritten.
+        if (printer instanceof LiveTable && rows > 0) printer.remark = ` ${count(summary.failedRows, 'row')} failed.`;
+        else if (header?.isPush && warned === 0) warn();
+      }
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    if (!header?.isPush) throw new FlotillaError('ABORTED', 'The query was interrupted before its end.');
+  } finally {
+    clearTimeout(waiting);
+    await printer?.end();
+    warn();
+  }
+  const hasFooter = display.format === 'table' && display.size !== undefined && !(printer instanceof LiveTable);
+  if (hasFooter) await display.lines([display.colours.dim(`${count(rows, 'row')}.`)]);
+}
+
+function isLive({ isTable, isPush, keyColumns = [] }: QueryHeader, { format, canRedraw }: Display): boolean {
+  return format === 'table' && canRedraw && isTable === true && isPush === true && keyColumns.length > 0;
+}

@@ -1,0 +1,39 @@
+/** Cuts a script into statements and the shell's own commands. */
+import type { Place } from '../../sql/errors.ts';
+import { scan } from '../../sql/syntax/lexer.ts';
+import { splitScript } from '../../sql/syntax/parser.ts';
+
+export interface Script {
+  /** For messages. Undefined if the user has just typed it. */
+  readonly name: string | undefined;
+  readonly text: string;
+}
+
+export interface Step extends Place {
+  /** In upper case. */
+  readonly firstWord: string;
+}
+
+/** The first words of the commands. A command ends at a semicolon or with its line. */
+export const COMMANDS: ReadonlySet<string> = new Set(['HELP', 'EXIT', 'QUIT', 'CLEAR', 'OUTPUT', 'RUN', 'SPOOL']);
+
+export function* stepsOf(text: string): Generator<Step> {
+  for (const place of splitScript(text)) {
+    let command: Step | undefined;
+    for (const token of scan(text.slice(place.start, place.end), place.start)) {
+      if (command !== undefined && /[\r\n]/.test(text.slice(command.end, token.start))) {
+        yield command;
+        command = undefined;
+      }
+      if (token.text === ';' || (token.kind === 'comment' && !token.isUnfinished)) continue;
+      const firstWord = token.kind === 'word' ? token.value : '';
+      if (command !== undefined) command = { ...command, end: token.end };
+      else if (COMMANDS.has(firstWord)) command = { firstWord, start: token.start, end: token.end };
+      else {
+        yield { firstWord, start: token.start, end: place.end };
+        break;
+      }
+    }
+    if (command !== undefined) yield command;
+  }
+}

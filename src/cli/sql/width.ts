@@ -1,0 +1,36 @@
+/** Measures and cuts text by the columns that it takes on a terminal. The text has no control characters. */
+
+const ASCII = /^[ -~]*$/;
+/** A character with the marks and modifiers that are drawn on it. */
+const GLYPH = /.[\p{Mn}\p{Me}\p{Emoji_Modifier}\u1160-\u11ff]*/gsu;
+/** Unicode's East Asian widths W and F, and emoji. Two regional indicators make one flag. */
+const WIDE =
+  /^(?:(?!\p{RI})\p{Emoji_Presentation}|.\ufe0f|[\u1100-\u115f\u2e80-\u303e\u3041-\ua4cf\ua960-\ua97f\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff01-\uff60\uffe0-\uffe6\u{1f200}-\u{1f2ff}\u{20000}-\u{3fffd}])/u;
+
+const glyphWidth = (glyph: string) => (WIDE.test(glyph) ? 2 : 1);
+
+export function widthOf(text: string): number {
+  if (ASCII.test(text)) return text.length;
+  let width = 0;
+  for (const [glyph] of text.matchAll(GLYPH)) width += glyphWidth(glyph);
+  return width;
+}
+
+/** Gives at least one line. */
+export function* wrapped(text: string, width: number): Generator<string, undefined> {
+  let start = 0;
+  let used = 0;
+  for (const { 0: glyph, index } of text.matchAll(GLYPH)) {
+    if (used > 0 && used + glyphWidth(glyph) > width) {
+      yield text.slice(start, index);
+      [start, used] = [index, 0];
+    }
+    used += glyphWidth(glyph);
+  }
+  yield text.slice(start);
+}
+
+/** Ends the text with … if it is too wide. */
+export function shortened(text: string, width: number): string {
+  return widthOf(text) <= width ? text : `${wrapped(text, width - 1).next().value}…`;
+}

@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest';
+import { Grid } from '../../../src/cli/sql/grid.ts';
+import { shortened, widthOf } from '../../../src/cli/sql/width.ts';
+
+it.each([
+  ['abc', 3],
+  ['日本語', 6],
+  ['한글', 4],
+  ['한글'.normalize('NFD'), 4],
+  ['e\u0301', 1],
+  ['ｱＡ', 3],
+  ['👍🏽', 2],
+  ['🇸🇪', 2],
+  ['❤️', 2],
+  ['𠮷', 2],
+])('%s takes %d columns', (text, width) => {
+  expect(widthOf(text)).toBe(width);
+});
+
+it('cuts between characters', () => {
+  expect([4, 5, 6].map((width) => shortened('𠮷日本', width))).toEqual(['𠮷…', '𠮷日…', '𠮷日本']);
+});
+
+it.each([
+  [undefined, ['12345678901234567890  日本語日本語日本語']],
+  [35, ['12345678901234567890  日本語日本語', '                      日本語']],
+  [33, ['N     12345678901234567890', 'TEXT  日本語日本語日本語', '']],
+])('fits a row into %s columns, and never breaks a number', (room, lines) => {
+  const grid = new Grid(['N', 'TEXT'].map((name) => ({ name, isNumber: name === 'N' })));
+  const row = ['12345678901234567890', '日本語日本語日本語'];
+  grid.fit([row], room);
+  expect(grid.lines(row)).toEqual(lines);
+});
