@@ -115,18 +115,16 @@ async function describe(client: Client, name: string, topology: Manifest, signal
 export async function renewOffsets(client: Client, name: string, offsets: readonly GroupOffset[], signal: AbortSignal): Promise<void> {
   for (const { topic, topicId, partition } of offsets) {
     const writerOf = (piece: string) => client.producer({ transactionalId: streamsNames.writer(name, piece, partition) });
-    await using producer = writerOf(topic);
-    await producer.initTransactions({ signal });
-    // A task that starts from now on fences this producer. One that has started before is named in the manifest.
+    await using first = writerOf(topic);
+    await first.initTransactions({ signal });
+    // Without a manifest no task has started, and one that starts later fences the ids of all its topics.
     const manifest = await manifestOf(client, name, signal).catch(unless('UNKNOWN_TOPIC_OR_PARTITION', undefined));
     const piece = manifest?.pieces.find(({ inputs }) => inputs.includes(topic))?.name ?? topic;
-    if (piece !== topic) {
-      await using fence = writerOf(piece);
-      await fence.initTransactions({ signal });
-    }
+    await using own = piece === topic ? undefined : writerOf(piece);
+    await own?.initTransactions({ signal });
     const [offset] = await client.admin.groups.stableOffsets(name, [{ topicId, partition }], { signal });
     if (offset === undefined) continue;
-    await producer.transaction((tx) => tx.commitOffsets({ group: name, offsets: [{ topic, partition, offset }] }), { signal });
+    await (own ?? first).transaction((tx) => tx.commitOffsets({ group: name, offsets: [{ topic, partition, offset }] }), { signal });
   }
 }
 
