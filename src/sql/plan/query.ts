@@ -91,15 +91,19 @@ export interface Pushed {
   /** For each column of the key, the places in the row that show it. A tombstone has only these. */
   readonly keyPlaces: readonly (readonly number[])[];
   readonly window: KeyWindow | undefined;
+  /** The places in the row that show the window's bounds, which a tombstone has too. */
+  readonly boundPlaces: Readonly<Record<'start' | 'end', readonly number[]>>;
 }
 
 /** @throws SqlError */
 export function planPushed(query: Query, dialect: Dialect, resolve: Resolve): Pushed {
   const { input, items } = select(query, dialect, resolve, false);
+  const placesOf = (name: string) => items.flatMap(({ expression: each }, at) => (each.kind === 'column' && each.name === name ? at : []));
   return {
     root: { kind: 'project', input: input.step, items: items.map(({ checked }) => checked) },
     columns: items.map(({ name, checked }) => ({ name, type: checked.type })),
     keyPlaces: input.key.map((column) => itemsEqualTo(column, items).flatMap((same) => same.map((item) => items.indexOf(item)))),
+    boundPlaces: { start: placesOf('WINDOWSTART'), end: placesOf('WINDOWEND') },
     window: input.window,
   };
 }
