@@ -35,7 +35,8 @@ export interface OpenQuery {
    * null for null).
    */
   readonly kind: 'finite' | 'push' | 'print';
-  readonly columns: readonly Column[];
+  /** A finite query marks the key columns of its one source. */
+  readonly columns: readonly (Column & { readonly isKey?: boolean })[];
   /** For each column of a push query's key, the indexes of the columns that show it. */
   readonly keyPlaces?: readonly (readonly number[])[] | undefined;
   /** True if a push query gives the changes of a table. */
@@ -47,6 +48,8 @@ export interface OpenQuery {
    * CLOSED if the engine closes, and QUERY_FAILED or the error of a lost right. Iterate once.
    */
   readonly batches: AsyncIterable<Batch>;
+  /** So far: the records that could not be read, and the rows on which an expression failed. A finite query also has the first message. */
+  failures(): { readonly count: number; readonly first?: string | undefined };
   close(): void;
 }
 

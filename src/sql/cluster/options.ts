@@ -1,8 +1,8 @@
 /** What SQL needs from its worker, and the limits that the worker may set. */
-import type { Disk, Environment, Logger } from '../../base/environment.ts';
-import type { Client } from '../../client/index.ts';
+import type { Access } from '../../admin/compacted-log.ts';
+import type { Disk } from '../../base/environment.ts';
 import type { StreamsPlatform } from '../../streams/runtime/instance.ts';
-import type { Functions } from '../functions/definition.ts';
+import type { Functions, Host } from '../functions/definition.ts';
 
 export interface Limits {
   /** What all open queries of the worker may hold together: rows for sorting, grouping and joining, and the state of push queries. */
@@ -22,10 +22,7 @@ export const DEFAULT_LIMITS: Limits = {
   lastingMemoryBytes: 32 << 20,
 };
 
-export interface EngineOptions {
-  readonly client: Client;
-  readonly environment: Environment;
-  readonly log: Logger;
+export interface EngineOptions extends Access {
   /** Where other workers reach this one, such as `http://worker-1:8083`. Without its scheme, it is the worker's id. */
   readonly url: string;
   /** On Node, `nodeStreamsPlatform`. */
@@ -43,4 +40,37 @@ export interface EngineOptions {
   readonly sessionTimeoutMs?: number | undefined;
   /** Ends the start. */
   readonly signal: AbortSignal;
+}
+
+/** What the parts of an engine share. Its signal fires when the engine closes. */
+export interface Site extends Omit<EngineOptions, 'limits'> {
+  readonly workerId: string;
+  readonly host: Host;
+  readonly limits: Limits;
+  readonly sessionTimeoutMs: number;
+}
+
+const SESSION_TIMEOUT_MS = 6_000;
+
+export function siteOf(options: EngineOptions, signal: AbortSignal): Site {
+  const { environment, platform, url, sessionTimeoutMs = SESSION_TIMEOUT_MS } = options;
+  const given = Object.entries(options.limits ?? {}).filter(([, value]) => value !== undefined);
+  const host: Host = {
+    wallMs: () => environment.wallMs(),
+    uint32: () => environment.uint32(),
+    md5: (bytes) => platform.cryptography.hash('md5', bytes),
+  };
+  return {
+    ...options,
+    workerId: workerIdOf(url),
+    host,
+    limits: { ...DEFAULT_LIMITS, ...Object.fromEntries(given) },
+    sessionTimeoutMs,
+    signal,
+  };
+}
+
+/** It also takes the longer URL of a worker's instance. */
+export function workerIdOf(url: string): string {
+  return url.replace(/^\w+:\/\/([^/]*).*/, '$1');
 }

@@ -1,14 +1,36 @@
-/** Tells a worker whether it must load SQL. It imports nothing else of SQL. */
-import type { Environment, Logger } from '../../base/environment.ts';
-import type { Client } from '../../client/index.ts';
+/** Tells a worker whether it must load SQL. It imports no part of the language. */
+import type { Access } from '../../admin/compacted-log.ts';
+import { applicationIn, CATALOG_TOPIC } from '../catalog/names.ts';
+import { LateLog } from './late-log.ts';
 
 /** A worker passes GET of this path, with an application's name after it, to `stateHandler`. The calls are signed, and have no login. */
 export const STATE_PATH = '/sql-state/';
 
-type Access = { readonly client: Client; readonly environment: Environment; readonly log: Logger };
+/** Whether the cluster has a lasting query now, or the topics of one that an engine must still delete. */
+export function hasQueries(access: Access, signal: AbortSignal): Promise<boolean> {
+  return look(access, new LateLog(access, CATALOG_TOPIC), signal);
+}
 
-/** Whether the cluster has a lasting query now. */
-export declare function hasQueries(access: Access, signal: AbortSignal): Promise<boolean>;
+/** Resolves with true as soon as {@link hasQueries} would, or with false when the signal fires. It never rejects. */
+export async function untilQueries(access: Access, signal: AbortSignal): Promise<boolean> {
+  const catalog = new LateLog(access, CATALOG_TOPIC);
+  // If the cluster does not answer now, following the catalog finds its queries later.
+  if (await look(access, catalog, signal).catch(() => false)) return true;
+  const found = new AbortController();
+  catalog.watch(() => listsQuery(catalog) && found.abort());
+  if (listsQuery(catalog)) return true;
+  await catalog.follow(AbortSignal.any([signal, found.signal]));
+  return found.signal.aborted;
+}
 
-/** Resolves with true as soon as the cluster has a lasting query, or with false when the signal fires. It never rejects. */
-export declare function untilQueries(access: Access, signal: AbortSignal): Promise<boolean>;
+async function look({ client }: Access, catalog: LateLog<unknown>, signal: AbortSignal): Promise<boolean> {
+  const topics = await client.admin.listTopics({ signal });
+  if (!topics.some(({ name }) => name === CATALOG_TOPIC)) return false;
+  if (topics.some(({ name }) => applicationIn(name) !== undefined)) return true;
+  await catalog.sync(signal);
+  return listsQuery(catalog);
+}
+
+function listsQuery({ entries }: LateLog<unknown>): boolean {
+  return [...entries.keys()].some((key) => key.startsWith('query/'));
+}

@@ -1,0 +1,74 @@
+/** Runs a statement that changes the catalog, with what must come before and after its edits. */
+import { membersOf } from '../../admin/streams.ts';
+import { pause } from '../../base/pause.ts';
+import type { Catalog, LastingQuery } from '../catalog/catalog.ts';
+import { type Changing, changeOf } from '../statements/change.ts';
+import type { Change, Context } from '../statements/context.ts';
+import { placed } from '../statements/storage.ts';
+import type { CatalogLog } from './catalog-log.ts';
+import type { Site } from './options.ts';
+import { rangesOf } from './scans.ts';
+import type { ClusterTopics } from './topics.ts';
+
+interface Parts {
+  readonly site: Site;
+  readonly catalogLog: CatalogLog;
+  readonly topics: ClusterTopics;
+}
+
+/** The ids of instances, by their application. */
+type Instances = ReadonlyMap<string, ReadonlySet<string>>;
+
+const LOOK_MS = 25;
+/** How long a worker that has died stays in its groups beyond its session. */
+const MARGIN_MS = 2_000;
+
+/** Resolves when no instance runs a plan that the statement has stopped or replaced, unless its worker does not react in time. */
+export async function applyChange({ site, catalogLog, topics }: Parts, statement: Changing, context: Context): Promise<Change> {
+  const make = async (catalog: Catalog) => {
+    const change = await changeOf(statement, { ...context, catalog });
+    await skipToEnd(topics, change, context.signal);
+    return { ...change, outdated: await instancesOf(site, outdatedBy(change, catalog), context.signal) };
+  };
+  const change = await placed('target' in statement ? statement.target : statement, () => catalogLog.change(make, context.signal));
+  // The change is stored, so the rest goes on if the caller leaves.
+  await untilGone(site, change.outdated).catch(() => {});
+  if (change.deletedTopic !== undefined) await topics.delete(change.deletedTopic, site.signal);
+  return change;
+}
+
+async function skipToEnd(topics: ClusterTopics, { edits, skippedTopics = [] }: Change, signal: AbortSignal): Promise<void> {
+  const { client } = topics.site;
+  const [query] = edits.flatMap(([, entry]) => (entry !== null && 'query' in entry ? entry.query : []));
+  if (query === undefined || skippedTopics.length === 0) return;
+  const endsOf = async (topic: string) => {
+    const ranges = await rangesOf(client, topic, topics.partitionsOf(topic), {}, signal);
+    return ranges.map(({ partition, to }) => ({ topic, partition, offset: to }));
+  };
+  const offsets = await Promise.all([...new Set(skippedTopics)].map(endsOf));
+  await client.admin.groups.resetOffsets(query.application, offsets.flat(), { signal });
+}
+
+function outdatedBy({ edits }: Change, catalog: Catalog): LastingQuery[] {
+  const next = new Map(edits);
+  return [...catalog.queries.values()].filter(({ id, revision }) => {
+    const entry = next.get(`query/${id}`);
+    return entry === null || (entry !== undefined && 'query' in entry && (entry.query.isPaused || entry.query.revision !== revision));
+  });
+}
+
+async function instancesOf({ client }: Site, queries: readonly LastingQuery[], signal: AbortSignal): Promise<Instances> {
+  const idsOf = async ({ application }: LastingQuery) => {
+    const members = await membersOf(client, application, signal);
+    return [application, new Set(members.map(({ clientId }) => clientId))] as const;
+  };
+  return new Map(await Promise.all(queries.map(idsOf)));
+}
+
+async function untilGone({ client, environment, sessionTimeoutMs, signal }: Site, instances: Instances): Promise<void> {
+  const deadline = environment.monotonicMs() + sessionTimeoutMs + MARGIN_MS;
+  for (const [application, ids] of instances) {
+    const isLeft = async () => (await membersOf(client, application, signal)).some(({ clientId }) => ids.has(clientId));
+    while (ids.size > 0 && environment.monotonicMs() < deadline && (await isLeft())) await pause(environment, LOOK_MS, signal);
+  }
+}

@@ -1,0 +1,73 @@
+/** Runs the queries that end on the cluster's topics and on the state of lasting queries. */
+import { FlotillaError } from '../../base/errors.ts';
+import { nextTurn } from '../../streams/runtime/wakeup.ts';
+import type { Catalog } from '../catalog/catalog.ts';
+import type { Data } from '../finite/data.ts';
+import type { FinitePlan, FiniteRun } from '../finite/query.ts';
+import type { Query } from '../syntax/tree.ts';
+import { queriesIn } from '../syntax/walk.ts';
+import type { Batch } from './calls.ts';
+import type { LastingQueries } from './lasting.ts';
+import type { Prepared, Slot } from './open-queries.ts';
+import { watchReach } from './rights.ts';
+import { batchesOf, rangesOf, SCAN_BYTES } from './scans.ts';
+import type { ClusterTopics } from './topics.ts';
+
+interface Parts {
+  readonly topics: ClusterTopics;
+  readonly lasting: LastingQueries;
+}
+
+/** Whether the query reads only tables that running queries keep. It then needs no broker. */
+export function isPull(root: Query, catalog: Catalog, lasting: LastingQueries): boolean {
+  return [root, ...queriesIn(root)]
+    .flatMap(({ from, joins }) => [from, ...joins.map(({ right }) => right)])
+    .every((item) => item?.kind !== 'source' || lasting.storedTable(catalog, item.name) !== undefined);
+}
+
+export function dataOf({ topics, lasting }: Parts, catalog: Catalog, slot: Slot): Data {
+  const { site } = topics;
+  const { client, environment } = site;
+  const watched = new Set<string>();
+  return {
+    async *records(topic, extent, signal) {
+      if (!watched.has(topic)) watchReach(site, slot.owner, { read: [topic], write: [] }, slot.signal).catch(slot.close);
+      watched.add(topic);
+      const ranges = await rangesOf(client, topic, topics.partitionsOf(topic), extent, signal);
+      slot.buffer(SCAN_BYTES);
+      try {
+        yield* batchesOf(client, topic, ranges, signal);
+      } finally {
+        slot.buffer(-SCAN_BYTES);
+      }
+    },
+    stored: ({ name, statement }) => (statement === '' ? undefined : lasting.storedTable(catalog, name)),
+    yield: () => nextTurn(environment),
+    nowMs: () => environment.monotonicMs(),
+  };
+}
+
+export function prepareFinite(plan: FinitePlan, data: Data, slot: Slot): Prepared {
+  let run: FiniteRun | undefined;
+  async function* batches(): AsyncGenerator<Batch> {
+    let hasRows = false;
+    try {
+      run = plan.run(data, slot, slot.signal);
+      for await (const rows of run) {
+        hasRows = true;
+        yield { rows };
+      }
+    } catch (error) {
+      if (hasRows || slot.signal.aborted || !(error instanceof FlotillaError && error.code === 'CLOSED')) throw error;
+      // The query that keeps a table has just stopped.
+      run = plan.run({ ...data, stored: () => undefined }, slot, slot.signal);
+      for await (const rows of run) yield { rows };
+    }
+  }
+  return {
+    columns: plan.columns,
+    topics: [],
+    batches: batches(),
+    failures: () => ({ count: run?.failedRows ?? 0, first: run?.firstFailure }),
+  };
+}

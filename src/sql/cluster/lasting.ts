@@ -1,0 +1,69 @@
+/** Gives each lasting query that is not paused an instance on this worker. The instances of all workers share its tasks. */
+import { byIdentity } from '../../base/cache.ts';
+import type { Catalog, LastingQuery } from '../catalog/catalog.ts';
+import type { StoredTable } from '../finite/data.ts';
+import type { EngineMetrics, QueryStatus } from './calls.ts';
+import type { CatalogLog } from './catalog-log.ts';
+import type { FailureLog } from './failure-log.ts';
+import type { Site } from './options.ts';
+import { Runner } from './runner.ts';
+
+const keepersOf = byIdentity(
+  ({ queries }: Catalog) => new Map([...queries.values()].filter(({ isInsert }) => !isInsert).map((query) => [query.target, query])),
+);
+
+export class LastingQueries {
+  /** By application. A runner that was stopped stays until it has ended. */
+  readonly runners = new Map<string, Runner>();
+  readonly #site: Site;
+  readonly #catalogLog: CatalogLog;
+  readonly #failures: FailureLog;
+  readonly #onEnded: () => void;
+
+  constructor(site: Site, catalogLog: CatalogLog, failures: FailureLog, onEnded: () => void) {
+    this.#site = site;
+    this.#catalogLog = catalogLog;
+    this.#failures = failures;
+    this.#onEnded = onEnded;
+  }
+
+  /** Starts and stops runners, so that they fit the catalog. Once the engine is closing, it stops them all. */
+  reconcile(): void {
+    const queries = this.#site.signal.aborted ? [] : [...this.#catalogLog.catalog.queries.values()];
+    const wanted = new Map(queries.filter(({ isPaused }) => !isPaused).map((query) => [query.application, query]));
+    for (const [application, runner] of this.runners) if (wanted.get(application)?.revision !== runner.query.revision) runner.stop();
+    for (const [application, query] of wanted) {
+      const previous = this.runners.get(application);
+      if (previous?.isStopped === false) continue;
+      const runner = new Runner(this.#site, this.#failures, query, previous?.ended);
+      this.runners.set(application, runner);
+      void runner.ended.then(() => {
+        if (this.runners.get(application) === runner) this.runners.delete(application);
+        this.#onEnded();
+      });
+    }
+  }
+
+  /** Returns undefined unless a query keeps the table, runs here as the catalog has it, and fails nowhere. */
+  storedTable(catalog: Catalog, name: string): StoredTable | undefined {
+    const query = keepersOf(catalog).get(name);
+    const runner = query && this.runners.get(query.application);
+    if (query === undefined || runner?.query.revision !== query.revision || this.stateOf(query) !== 'RUNNING') return undefined;
+    return runner.running?.table;
+  }
+
+  stateOf(query: LastingQuery): QueryStatus['state'] {
+    return query.isPaused ? 'PAUSED' : this.#failures.failingOn(query).length > 0 ? 'ERROR' : 'RUNNING';
+  }
+
+  get metrics(): EngineMetrics['lasting'] {
+    return [...this.#catalogLog.catalog.queries.values()].map((query) => {
+      const tasks = this.runners.get(query.application)?.running?.instance.tasks.filter(({ state }) => state === 'running') ?? [];
+      return { id: query.id, state: this.stateOf(query), tasks: tasks.length, ...sumsOf(tasks, ['lag', 'records', 'failed', 'late']) };
+    });
+  }
+}
+
+export function sumsOf<Name extends string>(tasks: readonly Record<NoInfer<Name>, number | undefined>[], names: readonly Name[]) {
+  return Object.fromEntries(names.map((name) => [name, tasks.reduce((sum, task) => sum + (task[name] ?? 0), 0)])) as Record<Name, number>;
+}

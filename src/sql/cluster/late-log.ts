@@ -1,0 +1,45 @@
+/** A compacted log whose topic is created only by the first statement that needs it. Until then it is empty. */
+import { type Access, CompactedLog } from '../../admin/compacted-log.ts';
+import { unless } from '../../admin/streams.ts';
+import { pause } from '../../base/pause.ts';
+
+const LOOK_MS = 2_000;
+
+export class LateLog<Entry> extends CompactedLog<Entry> {
+  readonly #access: Access;
+  readonly #topic: string;
+  readonly #found = new AbortController();
+
+  constructor(access: Access, topic: string) {
+    super(access, topic);
+    this.#access = access;
+    this.#topic = topic;
+  }
+
+  get exists(): boolean {
+    return this.#found.signal.aborted;
+  }
+
+  /** Call it after creating the topic, because some brokers may not know it yet. */
+  created(): void {
+    this.#found.abort();
+  }
+
+  override async sync(signal: AbortSignal): Promise<void> {
+    if (!this.exists) await this.#look(signal);
+    if (this.exists) await super.sync(signal);
+  }
+
+  override async follow(signal: AbortSignal): Promise<void> {
+    const { environment, log } = this.#access;
+    const woken = AbortSignal.any([signal, this.#found.signal]);
+    for (await pause(environment, LOOK_MS, woken); !woken.aborted; await pause(environment, LOOK_MS, woken))
+      await this.#look(signal).catch((error) => signal.aborted || log.warn('connect.topic-unreadable', { topic: this.#topic, error }));
+    await super.follow(signal);
+  }
+
+  #look(signal: AbortSignal): Promise<void> {
+    const described = this.#access.client.admin.describeTopic(this.#topic, { signal });
+    return described.then(() => this.created(), unless('UNKNOWN_TOPIC_OR_PARTITION', undefined));
+  }
+}

@@ -1,0 +1,125 @@
+/** The queries that are open on this worker, and the memory that they share. Each gives all its room back when it ends, however it ends. */
+import { abortError, onAbort, throwIfAborted } from '../../base/abort.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Owner } from '../catalog/catalog.ts';
+import type { Memory } from '../finite/data.ts';
+import type { Batch, Call, OpenQuery } from './calls.ts';
+import type { Site } from './options.ts';
+import { watchReach } from './rights.ts';
+
+/** What a kind of query has prepared. Its batches may be empty. */
+export type Prepared = Omit<OpenQuery, 'id' | 'kind' | 'close'> & { readonly topics: readonly string[] };
+
+/** One query's share of the worker. */
+export interface Slot extends Memory {
+  readonly id: string;
+  readonly kind: OpenQuery['kind'];
+  readonly statement: string;
+  readonly owner: Owner;
+  readonly startedMs: number;
+  /** Fires when the query ends. */
+  readonly signal: AbortSignal;
+  /** Set once the query is prepared. */
+  prepared?: Prepared;
+  /** Fetched records count only against the pool, so that a small bound does not rule out every query. Negative bytes are given back. */
+  buffer(bytes: number): void;
+  /** Without a reason, the batches end as they do at LIMIT. */
+  close(reason?: unknown): void;
+}
+
+const DONE = new FlotillaError('ABORTED', 'The query was closed.');
+
+export class OpenQueries {
+  readonly slots = new Map<string, Slot>();
+  readonly totals = { queries: 0, refused: 0, rowsReturned: 0, rowsFailed: 0 };
+  bytes = 0;
+  readonly #site: Site;
+  /** Makes ids differ between workers and their restarts. */
+  readonly #suffix: number;
+
+  constructor(site: Site) {
+    this.#site = site;
+    this.#suffix = site.environment.uint32();
+    onAbort(site.signal, () => {
+      for (const slot of this.slots.values()) slot.close(site.signal.reason);
+    });
+  }
+
+  /** Close the slot afterwards. @throws FlotillaError THROTTLING_QUOTA_EXCEEDED */
+  take(kind: Slot['kind'], statement: string, { caller, signal }: Call): Slot {
+    const { limits, environment } = this.#site;
+    throwIfAborted(this.#site.signal);
+    throwIfAborted(signal);
+    if (this.slots.size >= limits.openQueries) throw this.#full(`This worker has ${limits.openQueries} open queries, which is its limit.`);
+    const ending = new AbortController();
+    const id = `${kind === 'finite' ? 'query' : 'transient'}_${++this.totals.queries}_${this.#suffix}`;
+    let [held, own] = [0, 0];
+    const buffer = (bytes: number) => {
+      if (ending.signal.aborted) return;
+      if (bytes > 0 && this.bytes + bytes > limits.memoryBytes)
+        throw this.#full(`The open queries of this worker hold all their memory, ${limits.memoryBytes} bytes.`);
+      held += bytes;
+      this.bytes += bytes;
+    };
+    const take = (bytes: number) => {
+      if (own + bytes > limits.queryMemoryBytes) throw tooLarge(limits.queryMemoryBytes);
+      buffer(bytes);
+      own += bytes;
+    };
+    const close = (reason: unknown = DONE) => {
+      if (!this.slots.delete(id)) return;
+      release();
+      this.bytes -= held;
+      this.totals.rowsFailed += slot.prepared?.failures().count ?? 0;
+      ending.abort(reason);
+    };
+    const release = onAbort(signal, () => close(abortError(signal)));
+    const slot: Slot = { id, kind, statement, owner: caller, startedMs: environment.wallMs(), signal: ending.signal, take, buffer, close };
+    this.slots.set(id, slot);
+    return slot;
+  }
+
+  async open(kind: Slot['kind'], statement: string, call: Call, prepare: (slot: Slot) => Promise<Prepared>): Promise<OpenQuery> {
+    const slot = this.take(kind, statement, call);
+    try {
+      const prepared = await prepare(slot);
+      const { topics, batches, ...described } = prepared;
+      slot.prepared = prepared;
+      if (topics.length > 0) watchReach(this.#site, call.caller, { read: topics, write: [] }, slot.signal).catch(slot.close);
+      return { ...described, id: slot.id, kind, batches: this.#pass(slot, batches), close: () => slot.close() };
+    } catch (error) {
+      slot.close();
+      throw error;
+    }
+  }
+
+  async *#pass({ signal, close }: Slot, batches: AsyncIterable<Batch>): AsyncGenerator<Batch> {
+    try {
+      throwIfAborted(signal);
+      for await (const batch of batches) {
+        throwIfAborted(signal);
+        this.totals.rowsReturned += batch.rows.length;
+        if (batch.rows.length > 0) yield batch;
+        throwIfAborted(signal);
+      }
+    } catch (error) {
+      if (signal.reason !== DONE) throw signal.aborted ? signal.reason : error;
+    } finally {
+      close();
+    }
+  }
+
+  #full(message: string): FlotillaError {
+    this.totals.refused++;
+    return new FlotillaError('THROTTLING_QUOTA_EXCEEDED', `${message} Close a query, or try again later.`);
+  }
+}
+
+function tooLarge(maxBytes: number): FlotillaError {
+  const advice =
+    'Narrow it with WHERE or a window, or make it a lasting query with CREATE TABLE … AS SELECT, which keeps its state on disk.';
+  return new FlotillaError(
+    'QUERY_FAILED',
+    `The query needs more than ${maxBytes} bytes of memory, which is the limit for one query. ${advice}`,
+  );
+}

@@ -1,0 +1,115 @@
+/** PRINT. It shows any record as text: with its schema from the registry, or as it is. */
+import { hex } from '../../base/bytes.ts';
+import { BoundedCache } from '../../base/cache.ts';
+import { isTopicName } from '../../base/group-name.ts';
+import type { SourceRecord } from '../../streams/topology/node.ts';
+import { utf8Of } from '../../values/primitives.ts';
+import { PSEUDO_COLUMNS } from '../catalog/source.ts';
+import { SqlError, suggestion } from '../errors.ts';
+import { bodyOf, idOf } from '../formats/framed.ts';
+import { inferTopic } from '../formats/index.ts';
+import { jsonWriterOf, RECORD_STYLE } from '../formats/json-text.ts';
+import type { Layout } from '../formats/layout.ts';
+import { hasCode, type Schema, schemaById } from '../formats/schemas.ts';
+import type { Context } from '../statements/context.ts';
+import type { StatementOf } from '../syntax/tree.ts';
+import { type Row, STRING } from '../types.ts';
+import type { Batch } from './calls.ts';
+import { Feed, type Taker } from './feed.ts';
+import type { Prepared, Slot } from './open-queries.ts';
+import type { ClusterTopics } from './topics.ts';
+
+const COLUMNS = [...PSEUDO_COLUMNS, { name: 'KEY', type: STRING }, { name: 'VALUE', type: STRING }];
+const BATCH_ROWS = 1_000;
+const PARTS = ['key', 'value'] as const;
+
+export async function preparePrint(
+  statement: StatementOf<'print'>,
+  context: Context,
+  cluster: ClusterTopics,
+  slot: Slot,
+): Promise<Prepared> {
+  const { topics, signal } = context;
+  const { topic: name, isFromBeginning, interval = 1, limit = Number.POSITIVE_INFINITY } = statement;
+  const topic = name.name;
+  if (!isTopicName(topic) || (await topics.describe(topic)) === undefined) {
+    const meant = suggestion(topic, await topics.names()) || ' SHOW TOPICS lists them.';
+    throw new SqlError(`There is no topic ${topic}.${meant}`, name);
+  }
+  const sample = await topics.sample(topic);
+  const layouts = await inferTopic(
+    { topic, keys: sample.map(({ key }) => key), values: sample.map(({ value }) => value) },
+    topics.registry,
+    signal,
+  );
+  const printer = new Printer(topic, context);
+  const feed = await Feed.open(cluster, slot, [{ topic, from: isFromBeginning ? 'beginning' : 'end', load: printer.load }]);
+  async function* batches(): AsyncGenerator<Batch> {
+    const rows: Row[] = [];
+    let [seen, left] = [0, limit];
+    const take: Taker = ({ timestamp, partition, offset, key, value }) => {
+      if (seen++ % interval !== 0) return true;
+      rows.push([timestamp, partition, offset, key && printer.textOf(key), value && printer.textOf(value)]);
+      return --left > 0 && rows.length < BATCH_ROWS;
+    };
+    while (left > 0) {
+      await feed.next(take);
+      yield { rows: rows.splice(0) };
+    }
+  }
+  const formats = {
+    key: formatOf(layouts.key),
+    value: sample.length === 0 && layouts.value.format.name === 'KAFKA' ? 'UNKNOWN' : formatOf(layouts.value),
+  };
+  return { columns: COLUMNS, formats, topics: [topic], batches: batches(), failures: () => ({ count: 0 }) };
+}
+
+function formatOf({ format: { name }, columns: [column] }: Layout): string {
+  return column === undefined ? 'UNKNOWN' : name === 'KAFKA' ? `KAFKA_${column.type.kind}` : name;
+}
+
+class Printer {
+  readonly #topic: string;
+  readonly #context: Context;
+  /** Null if the id names no schema that the caller can use. */
+  readonly #schemas = new BoundedCache<number | string, Schema | null>();
+
+  constructor(topic: string, context: Context) {
+    this.#topic = topic;
+    this.#context = context;
+  }
+
+  readonly load = async (records: readonly SourceRecord[], signal: AbortSignal): Promise<void> => {
+    for (const record of records) {
+      for (const part of PARTS) {
+        const bytes = record[part];
+        const id = bytes === null || isNumber(bytes) ? undefined : idOf(bytes);
+        if (id === undefined || this.#schemas.get(id) !== undefined) continue;
+        const schema = await schemaById(id, { topic: this.#topic, part }, this.#context.topics.registry, signal).catch((error: unknown) => {
+          if (!hasCode(error, 'INVALID_SCHEMA', 'UNSUPPORTED_VERSION', 'TOPIC_AUTHORIZATION_FAILED')) throw error;
+        });
+        this.#schemas.set(id, schema ?? null, schema?.spec.schema.length ?? 0);
+      }
+    }
+  };
+
+  textOf(bytes: Uint8Array): string {
+    const schema = this.#schemas.get(idOf(bytes) ?? '');
+    try {
+      const codec = schema?.codecs.of(bodyOf(bytes));
+      if (codec?.isPlainJson) return utf8Of(bodyOf(bytes));
+      if (codec !== undefined) return jsonWriterOf(codec.type, RECORD_STYLE)(codec.read(bodyOf(bytes)));
+      const text = utf8Of(bytes);
+      if (!text.includes('\0')) return text;
+    } catch {
+      // It is no text, or only looks as if it had a schema.
+    }
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    return bytes.length === 4 ? String(view.getInt32(0)) : bytes.length === 8 ? String(view.getBigInt64(0)) : `0x${hex(bytes)}`;
+  }
+}
+
+/** A BIGINT such as a time would look like a new id in each record. Few registries have ids this high. */
+function isNumber(bytes: Uint8Array): boolean {
+  return bytes.length === 8 && (idOf(bytes) as number) >= 1 << 16;
+}

@@ -1,0 +1,131 @@
+/** A push query. It runs its whole topology in memory, as one partition, and has no topics or groups of its own. */
+import { MemoryRun } from '../../streams/memory-run.ts';
+import type { Definition } from '../../streams/runtime/instance.ts';
+import type { Windowed } from '../../streams/state/keys.ts';
+import { loaderOf } from '../../streams/topology/plan.ts';
+import { type Pushed, planPushed } from '../plan/query.ts';
+import { kindOf, PLAN_VERSION } from '../plan/steps.ts';
+import { type Context, dialectOf } from '../statements/context.ts';
+import { resolverOf } from '../statements/resolve.ts';
+import { OFFSET_RESET } from '../statements/settings.ts';
+import type { Query } from '../syntax/tree.ts';
+import { buildTopology } from '../topology/build.ts';
+import { queryFailed } from '../topology/context.ts';
+import { type Key, valuesOfKey } from '../topology/keys.ts';
+import type { Row, Value } from '../types.ts';
+import type { Batch } from './calls.ts';
+import { Feed, type FeedTopic, type Taker } from './feed.ts';
+import type { Prepared, Slot } from './open-queries.ts';
+import { reachOf } from './rights.ts';
+import type { ClusterTopics } from './topics.ts';
+
+const BATCH_ROWS = 1_000;
+/** Decoded values of the state. */
+const CACHE_BYTES = 256 << 10;
+/** Estimates for a row that waits in a batch. */
+const [ROW_BYTES, VALUE_BYTES] = [64, 32];
+
+export async function preparePush(query: Query, context: Context, topics: ClusterTopics, slot: Slot): Promise<Prepared> {
+  const { functions, host, settings, signal } = context;
+  const pushed = planPushed(query, dialectOf(context), await resolverOf(query, context));
+  const { root, columns, keyPlaces } = pushed;
+  const results = new Results(pushed, query.limit ?? Number.POSITIVE_INFINITY, slot);
+  const building = { application: 'push', functions, host, registry: context.topics.registry, signal, emit: results.add };
+  const { definition } = await buildTopology({ version: PLAN_VERSION, root, settings }, building);
+  const { read } = reachOf({ root });
+  const isEarliest = settings[OFFSET_RESET] === 'earliest';
+  const feed = await Feed.open(
+    topics,
+    slot,
+    read.map((topic) => feedTopicOf(definition, topic, isEarliest)),
+  );
+  const run = new MemoryRun(definition, { partitionsOf: () => 1, nowMs: host.wallMs(), cacheBytes: CACHE_BYTES, written() {} });
+  let stateBytes = 0;
+  const take: Taker = (record, isOld) => {
+    results.isSilent = isOld;
+    run.process(record);
+    const bytes = run.stateBytes;
+    slot.take(bytes - stateBytes);
+    stateBytes = bytes;
+    return !results.isFull;
+  };
+  async function* batches(): AsyncGenerator<Batch> {
+    while (results.left > 0) {
+      const failure = await feed.next(take).then(undefined, (error: unknown) => ({ error }));
+      yield results.takeBatch();
+      if (failure && results.left > 0) throw failure.error;
+    }
+  }
+  return { columns, keyPlaces, isTable: results.isTable, topics: read, batches: batches(), failures: () => ({ count: run.counts.failed }) };
+}
+
+function feedTopicOf({ topology }: Definition, topic: string, isEarliest: boolean): FeedTopic {
+  const sources = topology.nodes.filter(({ source }) => source?.topic === topic);
+  const source = sources[0]?.source;
+  const from = isEarliest ? 'beginning' : sources.some((each) => each.source?.isTable) ? 'silent' : 'end';
+  const timeOf: FeedTopic['timeOf'] = (record, partition) => {
+    try {
+      return source?.read(record, false, partition)?.timestamp ?? -1;
+    } catch {
+      // The task reports it.
+      return -1;
+    }
+  };
+  return { topic, from, load: loaderOf({ sources }), timeOf: source?.hasOwnTime ? timeOf : undefined };
+}
+
+/** Collects the rows of the next batch. */
+class Results {
+  readonly isTable: boolean;
+  /** How many more rows LIMIT allows. */
+  left: number;
+  isSilent = false;
+  readonly #pushed: Pushed;
+  readonly #slot: Slot;
+  readonly #rowBytes: number;
+  #rows: Row[] = [];
+  #tombstones: Set<number> | undefined;
+
+  constructor(pushed: Pushed, limit: number, slot: Slot) {
+    this.isTable = kindOf(pushed.root) === 'TABLE';
+    this.left = limit;
+    this.#pushed = pushed;
+    this.#slot = slot;
+    this.#rowBytes = ROW_BYTES + VALUE_BYTES * pushed.columns.length;
+  }
+
+  get isFull(): boolean {
+    return this.left === 0 || this.#rows.length >= BATCH_ROWS;
+  }
+
+  /** A stream's record without a value is no row. */
+  readonly add = (key: Key, row: Row | null): void => {
+    if (this.isSilent || this.left === 0 || (row === null && !this.isTable)) return;
+    try {
+      // One record may give any number of rows.
+      if (this.#rows.length >= BATCH_ROWS) this.#slot.take(this.#rowBytes);
+    } catch (error) {
+      throw queryFailed('One record gives too many rows', error);
+    }
+    if (row === null) this.#tombstones = (this.#tombstones ?? new Set()).add(this.#rows.length);
+    this.#rows.push(row ?? this.#tombstoneOf(key));
+    this.left--;
+  };
+
+  takeBatch(): Batch {
+    const batch = { rows: this.#rows, tombstones: this.#tombstones };
+    this.#slot.take(-Math.max(0, this.#rows.length - BATCH_ROWS) * this.#rowBytes);
+    [this.#rows, this.#tombstones] = [[], undefined];
+    return batch;
+  }
+
+  #tombstoneOf(key: Key): Row {
+    const { columns, keyPlaces, window, boundPlaces } = this.#pushed;
+    const row: Row = columns.map(() => null);
+    const windowed = window && (key as Windowed<Value>);
+    const values = valuesOfKey(windowed ? windowed.key : (key as Value), keyPlaces.length);
+    for (const [at, places] of keyPlaces.entries()) for (const place of places) row[place] = values[at] ?? null;
+    if (windowed) for (const bound of ['start', 'end'] as const) for (const place of boundPlaces[bound]) row[place] = windowed[bound];
+    return row;
+  }
+}

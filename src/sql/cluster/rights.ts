@@ -1,0 +1,45 @@
+/** Which topics SQL may touch for whom. */
+import { RIGHTS_MS, Rights } from '../../admin/rights.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { quoted } from '../../base/format-value.ts';
+import { isInternal, isWorkersOwn, SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
+import { pause } from '../../base/pause.ts';
+import type { Owner } from '../catalog/catalog.ts';
+import { type Plan, sourcesOf } from '../plan/steps.ts';
+import type { Site } from './options.ts';
+
+/** The topics that a query reads and writes. */
+export interface Reach {
+  readonly read: readonly string[];
+  readonly write: readonly string[];
+}
+
+export function reachOf({ root, sink, deadLetterTopic }: Pick<Plan, 'root' | 'sink' | 'deadLetterTopic'>): Reach {
+  return { read: [...new Set(sourcesOf(root).map(({ topic }) => topic))], write: [sink?.topic ?? [], deadLetterTopic ?? []].flat() };
+}
+
+export function isHidden(topic: string): boolean {
+  return isInternal(topic) || isWorkersOwn(topic) || topic === SCHEMAS_TOPIC;
+}
+
+export function refuseHidden(topic: string): void {
+  if (isHidden(topic))
+    throw new FlotillaError('TOPIC_AUTHORIZATION_FAILED', `The topic ${quoted(topic)} is internal, so SQL cannot use it.`);
+}
+
+/** Asks the brokers, and remembers nothing. @throws FlotillaError TOPIC_AUTHORIZATION_FAILED */
+export async function requireReach(site: Site, owner: Owner, reach: Reach, signal: AbortSignal): Promise<void> {
+  const rights = new Rights(site, owner);
+  for (const operation of ['read', 'write'] as const)
+    for (const topic of reach[operation]) await rights.require(operation, 'topic', topic, signal);
+}
+
+/** Resolves when the signal fires. Rejects soon after the owner has lost a right. */
+export async function watchReach(site: Site, owner: Owner, reach: Reach, signal: AbortSignal): Promise<void> {
+  for (await pause(site.environment, RIGHTS_MS, signal); !signal.aborted; await pause(site.environment, RIGHTS_MS, signal)) {
+    await requireReach(site, owner, reach, signal).catch((error: unknown) => {
+      // A query outlasts brokers that do not answer.
+      if (!signal.aborted && !(error instanceof FlotillaError && error.retriable)) throw error;
+    });
+  }
+}

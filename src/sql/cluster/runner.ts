@@ -1,0 +1,108 @@
+/** Keeps one revision of a lasting query running on this worker. After a failure it tries again, less and less often. */
+import { Rights } from '../../admin/rights.ts';
+import { abortable } from '../../base/abort.ts';
+import { exponentialMs, withJitter } from '../../base/backoff.ts';
+import { messageOf } from '../../base/errors.ts';
+import { pause } from '../../base/pause.ts';
+import { together } from '../../streams/runtime/follower.ts';
+import { StreamsInstance } from '../../streams/runtime/instance.ts';
+import { instanceSettings } from '../../streams/runtime/settings.ts';
+import type { LastingQuery } from '../catalog/catalog.ts';
+import type { StoredTable } from '../finite/data.ts';
+import { buildTopology } from '../topology/build.ts';
+import { type FailureLog, MAX_RETRY_MS } from './failure-log.ts';
+import type { Site } from './options.ts';
+import { STATE_PATH } from './presence.ts';
+import { reachOf, requireReach, watchReach } from './rights.ts';
+import { storedTableOf } from './stored.ts';
+
+const FIRST_RETRY_MS = 500;
+/** A query that has run for this long is well. */
+const WELL_MS = 5_000;
+
+export class Runner {
+  readonly query: LastingQuery;
+  /** Resolves after {@link stop}, when the last commit is done and the local state is closed. */
+  readonly ended: Promise<void>;
+  /** Set while the instance is in its group. */
+  running: { readonly instance: StreamsInstance<unknown>; readonly table: StoredTable | undefined } | undefined;
+  readonly #site: Site;
+  readonly #failures: FailureLog;
+  readonly #stopping = new AbortController();
+  #failuresInRow = 0;
+
+  /** It starts after `previous`, which is the end of the application's last runner here. */
+  constructor(site: Site, failures: FailureLog, query: LastingQuery, previous: Promise<void> | undefined) {
+    this.query = query;
+    this.#site = site;
+    this.#failures = failures;
+    this.ended = this.#run(previous);
+  }
+
+  get isStopped(): boolean {
+    return this.#stopping.signal.aborted;
+  }
+
+  stop(): void {
+    this.running = undefined;
+    this.#stopping.abort();
+  }
+
+  async #run(previous: Promise<void> | undefined): Promise<void> {
+    const { environment, log } = this.#site;
+    const { signal } = this.#stopping;
+    await previous;
+    for (let isFirst = true; !signal.aborted; isFirst = false) {
+      try {
+        await this.#attempt(signal);
+      } catch (error) {
+        if (signal.aborted) break;
+        // The broker that was asked may not have heard of the query's new topics yet.
+        if (isFirst && this.running === undefined) {
+          await pause(environment, FIRST_RETRY_MS / 2, signal);
+          continue;
+        }
+        log.error('sql.query-failed', { query: this.query.id, error });
+        this.running = undefined;
+        void this.#failures.failed(this.query, messageOf(error));
+      }
+      this.running = undefined;
+      const waitMs = exponentialMs(this.#failuresInRow++, FIRST_RETRY_MS, MAX_RETRY_MS);
+      await pause(environment, withJitter(waitMs, environment.uint32() / 2 ** 32), signal);
+    }
+    void this.#failures.recovered(this.query);
+  }
+
+  async #attempt(signal: AbortSignal): Promise<void> {
+    const site = this.#site;
+    const { client, platform, functions, host, directory, limits, url } = site;
+    const { plan, application, revision, owner } = this.query;
+    const reach = reachOf(plan);
+    await requireReach(site, owner, reach, signal);
+    const built = await buildTopology(plan, { application, functions, host, registry: new Rights(site, owner).registry(signal), signal });
+    const given = { directory, memory: limits.lastingMemoryBytes, sessionTimeout: site.sessionTimeoutMs };
+    const settings = instanceSettings({ ...given, url: new URL(STATE_PATH + application, url).href });
+    await using instance = await StreamsInstance.start({ ...built.definition, revision }, client, platform, settings, signal);
+    instance.ended.catch(() => {});
+    if (signal.aborted) return;
+    this.running = { instance, table: storedTableOf(built, instance.asker, plan.sink) };
+    const untilEnded = (stop: AbortSignal) =>
+      abortable(instance.ended, stop).then(() => {
+        throw new Error("The worker's client is closed.");
+      });
+    await together([untilEnded, (stop) => watchReach(site, owner, reach, stop), (stop) => this.#watchHealth(instance, stop)], signal);
+  }
+
+  async #watchHealth(instance: StreamsInstance<unknown>, signal: AbortSignal): Promise<void> {
+    const { environment } = this.#site;
+    const isRestoring = () => instance.tasks.some(({ state }) => state === 'restoring');
+    // A record that fails again is reached only after the restore.
+    for (let wasRestoring = false; ; wasRestoring = isRestoring()) {
+      await pause(environment, WELL_MS, signal);
+      if (signal.aborted) return;
+      if (wasRestoring || isRestoring()) continue;
+      this.#failuresInRow = 0;
+      void this.#failures.recovered(this.query);
+    }
+  }
+}

@@ -1,0 +1,80 @@
+/** Reads the committed records of a topic, up to the end that it has at the call. It checks no right. */
+import { offsetsAt } from '../../admin/offsets-at.ts';
+import { copyOf } from '../../base/bytes.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Client, NormalizedOffsetSpec, OffsetRange } from '../../client/index.ts';
+import type { Batch, Extent } from '../finite/data.ts';
+
+/** What a scan fetches ahead from each broker. */
+export const SCAN_BYTES = 1 << 20;
+const SAMPLE_RECORDS = 100;
+const SAMPLE_PARTITIONS = 16;
+const SAMPLE_BYTES = 4 << 20;
+/** How many offsets a sample reads in all. Markers, aborted records and tombstones may fill the first tries. */
+const SAMPLE_OFFSETS = [200, 3_200, 51_200];
+
+/** Returns one range for each partition of the extent. Some may be empty. */
+export async function rangesOf(client: Client, topic: string, count: number, extent: Extent, signal: AbortSignal): Promise<OffsetRange[]> {
+  const { fromOffset = 0, toOffset = Number.POSITIVE_INFINITY, fromTime = 0 } = extent;
+  const chosen = extent.partitions && new Set(extent.partitions);
+  const places = Array.from({ length: count }, (_, partition) => ({ topic, partition })).filter(
+    (each) => chosen?.has(each.partition) ?? true,
+  );
+  if (places.length === 0) return [];
+  const find = (where: NormalizedOffsetSpec) => offsetsAt(client.admin, places, where, { signal, isolation: 'read_committed' });
+  // The ends come first, so that a time which is found later cannot miss a record before them.
+  const ends = await find('end');
+  const starts = await find(fromTime > 0 ? { time: Math.min(fromTime, Number.MAX_SAFE_INTEGER) } : 'beginning');
+  return places.map(({ partition }, at) => ({
+    partition,
+    from: Math.max(starts[at] as number, fromOffset),
+    to: Math.min(ends[at] as number, toOffset),
+  }));
+}
+
+export async function* batchesOf(client: Client, topic: string, all: readonly OffsetRange[], signal: AbortSignal): AsyncGenerator<Batch> {
+  const ranges = all.filter(({ from, to }) => from < to);
+  if (ranges.length === 0) return;
+  const open = new Map(ranges.map(({ partition, to }) => [partition, to]));
+  const reading = { from: { offset: ranges[0]?.from ?? 0 }, until: 'end', isolation: 'read_committed', onOutOfRange: 'beginning' } as const;
+  await using consumer = client.consumer({
+    topics: [{ topic, partitions: [...open.keys()] }],
+    ...reading,
+    creditBytes: SCAN_BYTES,
+    signal,
+  });
+  await consumer.seekRanges(topic, ranges);
+  for await (const { partition, records } of consumer.batches()) {
+    const to = open.get(partition) ?? 0;
+    const isLast = (records.at(-1)?.offset ?? -1) + 1 >= to;
+    if (isLast && open.delete(partition)) consumer.finish(topic, partition);
+    const wanted = isLast ? records.filter(({ offset }) => offset < to) : records;
+    if (wanted.length > 0) yield { partition, records: wanted };
+  }
+  // The loop also ends when the client closes.
+  if ([...open].some(([partition, to]) => (consumer.position(topic, partition) ?? 0) < to))
+    throw new FlotillaError('NETWORK_EXCEPTION', `The reading of ${topic} ended early.`);
+}
+
+/** Returns some of the newest records that have a value, with the newest last. */
+export async function sampleOf(client: Client, topic: string, count: number, signal: AbortSignal) {
+  const filled = (await rangesOf(client, topic, count, {}, signal)).filter(({ from, to }) => from < to);
+  const stride = Math.ceil(filled.length / SAMPLE_PARTITIONS);
+  const ranges = filled.filter((_, at) => at % stride === 0);
+  const [maxRecords, maxBytes] = [Math.ceil(SAMPLE_RECORDS / ranges.length), SAMPLE_BYTES / ranges.length];
+  const kept = new Map<number, { readonly key: Uint8Array | null; readonly value: Uint8Array; readonly timestamp: number }[]>();
+  for (const offsets of SAMPLE_OFFSETS) {
+    const tails = ranges.map((range) => ({ ...range, from: Math.max(range.from, range.to - Math.ceil(offsets / ranges.length)) }));
+    for await (const { partition, records } of batchesOf(client, topic, tails, signal)) {
+      const own = kept.get(partition) ?? [];
+      for (const { key, value, timestamp } of records)
+        if (value !== null) own.push({ key: key && copyOf(key), value: copyOf(value), timestamp });
+      own.splice(0, Math.max(0, own.length - maxRecords));
+      let bytes = own.reduce((sum, { key, value }) => sum + (key?.length ?? 0) + value.length, 0);
+      for (; bytes > maxBytes && own.length > 1; own.shift()) bytes -= (own[0]?.key?.length ?? 0) + (own[0]?.value.length ?? 0);
+      if (own.length > 0) kept.set(partition, own);
+    }
+    if (kept.size > 0 || tails.every(({ from }, at) => from === ranges[at]?.from)) break;
+  }
+  return [...kept.values()].flat().sort((a, b) => a.timestamp - b.timestamp);
+}

@@ -1,0 +1,37 @@
+/** The status of lasting queries over all workers, from what their instances and runners have reported. */
+import { membersOf, reportsOf, unless } from '../../admin/streams.ts';
+import { concurrently } from '../../base/concurrently.ts';
+import type { LastingQuery } from '../catalog/catalog.ts';
+import type { QueryStatus } from './calls.ts';
+import type { FailureLog } from './failure-log.ts';
+import { type LastingQueries, sumsOf } from './lasting.ts';
+import { type Site, workerIdOf } from './options.ts';
+
+const QUERIES_AT_ONCE = 16;
+const MAX_ERRORS = 10;
+
+export async function statusesOf(
+  { site, failures, lasting }: { readonly site: Site; readonly failures: FailureLog; readonly lasting: LastingQueries },
+  queries: readonly LastingQuery[],
+  signal: AbortSignal,
+): Promise<QueryStatus[]> {
+  const { client } = site;
+  const statuses = new Map<LastingQuery, QueryStatus>();
+  if (queries.length > 0) await failures.sync(signal);
+  await concurrently(queries, QUERIES_AT_ONCE, async (query) => {
+    const { id, application, isPaused } = query;
+    const members = isPaused ? [] : await membersOf(client, application, signal);
+    const reports = await reportsOf(client, application, members, signal).catch(unless('UNKNOWN_TOPIC_OR_PARTITION', []));
+    const running = new Map(reports.map(({ url = '', tasks }) => [workerIdOf(url), tasks.filter(({ state }) => state === 'running')]));
+    const failing = isPaused ? [] : failures.failingOn(query);
+    const workers = [...new Set([...running.keys(), ...failing])].sort().map((worker) => {
+      return { id: worker, state: failing.includes(worker) ? 'ERROR' : 'RUNNING', tasks: running.get(worker)?.length ?? 0 } as const;
+    });
+    const errors = failures.of(query).flatMap((failure) => failure.errors);
+    statuses.set(query, {
+      ...{ id, state: lasting.stateOf(query), workers, errors: errors.sort((a, b) => b.atMs - a.atMs).slice(0, MAX_ERRORS) },
+      ...sumsOf([...running.values()].flat(), ['lag', 'recordsPerSecond', 'records', 'failed', 'late']),
+    });
+  });
+  return queries.map((query) => statuses.get(query) as QueryStatus);
+}

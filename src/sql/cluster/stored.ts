@@ -1,0 +1,122 @@
+/** Reads a table from the state of the query that keeps it, on whichever workers that is. */
+import { rowCodec } from '../../streams/operators/table.ts';
+import { type Asker, QueriedStore } from '../../streams/query/stores.ts';
+import { AFTER_ALL, type Entry, type KeyRange } from '../../streams/state/disk.ts';
+import { type KeyFormat, splitWindowId, timeText, windowPrefix } from '../../streams/state/keys.ts';
+import type { Node, Topology } from '../../streams/topology/node.ts';
+import type { Source } from '../catalog/source.ts';
+import type { Range, Span, StoredRow, StoredTable } from '../finite/data.ts';
+import { type QueryTopology, RESULT } from '../topology/build.ts';
+import type { Key } from '../topology/keys.ts';
+import { timeReaderOf } from '../topology/records.ts';
+import type { Row, Value } from '../types.ts';
+
+const BATCH_ROWS = 500;
+/** SQL compares text by UTF-16 and a store by UTF-8. They agree on a bound without these. */
+const SORTED_APART = /[\ud800-\uffff]/;
+
+/** Returns undefined if the result is a stream. `sink` is undefined for a SOURCE TABLE. */
+export function storedTableOf({ definition, rowOf }: QueryTopology, asker: Asker, sink: Source | undefined): StoredTable | undefined {
+  const table = definition.tables.get(RESULT);
+  if (table === undefined || rowOf === undefined || !('stored' in table)) return undefined;
+  const { decode } = rowCodec(table.stored.values);
+  const stamp = stamperOf(sink);
+  return new KeptTable(new QueriedStore(table, asker), {
+    keys: table.stored.windowKeys ?? table.keys,
+    isWindowed: table.stored.windowKeys !== undefined,
+    isPlacedByUser: readsUserTopic(table.node, definition.topology),
+    partitions: () => asker.partitionsOf(table.node.name as string),
+    rowOf(key, text) {
+      const { value, timestamp } = decode(text);
+      const row = value === null ? null : rowOf(value, key);
+      return row === null ? undefined : { key, row, timestamp: stamp(row, timestamp) };
+    },
+  });
+}
+
+/** ROWTIME is what the result's record has. */
+function stamperOf(sink: Source | undefined): (row: Row, timestamp: number) => number {
+  if (sink?.timestamp === undefined) return (_, timestamp) => timestamp;
+  const [at, read] = [sink.columns.findIndex(({ name }) => name === sink.timestamp?.column), timeReaderOf(sink.timestamp)];
+  return (row, timestamp) => {
+    try {
+      return read(row[at] as Value);
+    } catch {
+      return timestamp;
+    }
+  };
+}
+
+function readsUserTopic({ source, parents }: Node, topology: Topology): boolean {
+  return source === undefined ? parents.some((parent) => readsUserTopic(parent, topology)) : !topology.repartitions.has(source.topic);
+}
+
+interface Shape {
+  /** Without the window. */
+  readonly keys: KeyFormat;
+  readonly isWindowed: boolean;
+  /** True if a user's producer has chosen each key's partition. */
+  readonly isPlacedByUser: boolean;
+  partitions(): number;
+  rowOf(key: Key, text: string): StoredRow | undefined;
+}
+
+class KeptTable implements StoredTable {
+  readonly #store: QueriedStore;
+  readonly #shape: Shape;
+
+  constructor(store: QueriedStore, shape: Shape) {
+    this.#store = store;
+    this.#shape = shape;
+  }
+
+  async get(key: Value, span: Span | undefined, signal: AbortSignal): Promise<StoredRow[]> {
+    const { keys, isWindowed, isPlacedByUser, partitions } = this.#shape;
+    if (key === null) return [];
+    const id = keys.idOf(key);
+    const home = this.#store.partitionOf(keys.partitionIdOf?.(id) ?? id);
+    const rows = this.#rowsOf(await this.#ask(home, id, span, signal));
+    if (rows.length > 0 || !isPlacedByUser) return rows;
+    // librdkafka, for one, hashes keys in another way than Kafka's Java client.
+    const others = Array.from({ length: partitions() }, (_, partition) => partition).filter((partition) => partition !== home);
+    const entries = (await Promise.all(others.map((partition) => this.#ask(partition, id, span, signal)))).flat();
+    const found = this.#rowsOf(entries.sort(([a], [b]) => (a < b ? -1 : Number(a > b))));
+    return isWindowed ? found : found.sort((a, b) => b.timestamp - a.timestamp).slice(0, 1);
+  }
+
+  async *scan(range: Range, signal: AbortSignal): AsyncGenerator<StoredRow[]> {
+    const ids = this.#idsOf(range);
+    for (let partition = 0; partition < this.#shape.partitions(); partition++) {
+      const entries: Entry[] = [];
+      for await (const entry of this.#store.pages(partition, ids, { signal }))
+        if (entries.push(entry) === BATCH_ROWS) yield this.#rowsOf(entries.splice(0));
+      if (entries.length > 0) yield this.#rowsOf(entries);
+    }
+  }
+
+  async #ask(partition: number, id: string, span: Span | undefined, signal: AbortSignal): Promise<Entry[]> {
+    if (!this.#shape.isWindowed) return this.#store.ask(partition, { type: 'get', id }, { signal });
+    const prefix = windowPrefix(id);
+    const range = { from: prefix + timeText(span?.from ?? 0), to: prefix + (span === undefined ? '' : timeText(span.to)) + AFTER_ALL };
+    const entries: Entry[] = [];
+    for await (const entry of this.#store.pages(partition, range, { signal })) entries.push(entry);
+    return entries;
+  }
+
+  #idsOf({ from, to }: Range): KeyRange {
+    const { keys } = this.#shape;
+    const idOf = (bound: string | undefined) =>
+      !keys.isText || bound === undefined || SORTED_APART.test(bound) ? undefined : keys.idOf(bound);
+    const [least, greatest] = [idOf(from), idOf(to)];
+    const first = (id: string) => (this.#shape.isWindowed ? windowPrefix(id) : id);
+    return { from: least === undefined ? '' : first(least), to: greatest === undefined ? AFTER_ALL : first(`${greatest}\0`) };
+  }
+
+  #rowsOf(entries: readonly Entry[]): StoredRow[] {
+    const { keys, isWindowed, rowOf } = this.#shape;
+    return entries.flatMap(([id, text]) => {
+      const window = isWindowed ? splitWindowId(id) : undefined;
+      return rowOf((window === undefined ? keys.keyOf(id) : { ...window, key: keys.keyOf(window.key) }) as Key, text) ?? [];
+    });
+  }
+}

@@ -1,0 +1,158 @@
+/** The cluster's topics, as each caller may use them. The worker calls with its own login, so every method checks the caller first. */
+import { Rights } from '../../admin/rights.ts';
+import { unless } from '../../admin/streams.ts';
+import { abortable } from '../../base/abort.ts';
+import { BoundedCache } from '../../base/cache.ts';
+import { concurrently } from '../../base/concurrently.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Producer } from '../../client/index.ts';
+import { subjectOf } from '../../schema/framing.ts';
+import type { Owner } from '../catalog/catalog.ts';
+import type { Registry } from '../formats/layout.ts';
+import type { NewRecord, NewTopic, TopicFacts, Topics } from '../statements/context.ts';
+import type { TopicListing } from './calls.ts';
+import type { Site } from './options.ts';
+import { isHidden, refuseHidden } from './rights.ts';
+import { sampleOf } from './scans.ts';
+
+type Listing = ReadonlyMap<string, TopicListing>;
+
+const REFRESH_MS = 10_000;
+const CHECKS_AT_ONCE = 32;
+const RECORDS_AT_ONCE = 10_000;
+
+/** What the calls of one engine share. */
+export class ClusterTopics {
+  /** The last listing. It is enough for a query that reads no topic. */
+  known: Listing = new Map();
+  readonly site: Site;
+  readonly producer: Producer;
+  readonly #rights = new BoundedCache<string, Rights>();
+  #refreshedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(site: Site) {
+    this.site = site;
+    this.producer = site.client.producer();
+  }
+
+  rightsOf(caller: Owner): Rights {
+    const key = `${caller.host} ${caller.principal}`;
+    return this.#rights.get(key) ?? this.#rights.set(key, new Rights(this.site, caller), key.length);
+  }
+
+  async list(signal: AbortSignal): Promise<Listing> {
+    const topics = (await this.site.client.admin.listTopics({ signal })).filter(({ name }) => !isHidden(name));
+    this.known = new Map(
+      topics.map(({ name, partitions }) => [name, { name, partitions: partitions.length, replicas: partitions[0]?.replicas.length ?? 0 }]),
+    );
+    return this.known;
+  }
+
+  /** Lists the topics in the background, unless that was done lately. */
+  refresh(): void {
+    const { environment, signal } = this.site;
+    if (environment.monotonicMs() < this.#refreshedMs + REFRESH_MS) return;
+    this.#refreshedMs = environment.monotonicMs();
+    this.list(signal).catch(() => {});
+  }
+
+  /** For a topic that the call has described. @throws FlotillaError UNKNOWN_TOPIC_OR_PARTITION */
+  partitionsOf(topic: string): number {
+    const partitions = this.known.get(topic)?.partitions;
+    if (partitions !== undefined) return partitions;
+    throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `The topic ${topic} was deleted.`);
+  }
+
+  /** Deletes a topic with its subjects. It checks no right. */
+  async delete(topic: string, signal: AbortSignal): Promise<void> {
+    const { admin } = this.site.client;
+    await admin.deleteTopic(topic, { signal }).catch(unless('UNKNOWN_TOPIC_OR_PARTITION', undefined));
+    for (const part of ['key', 'value'] as const) {
+      const deleted = admin.schemas.delete(subjectOf(topic, part), { signal });
+      // A cluster without a registry answers UNSUPPORTED_VERSION.
+      await deleted.catch(unless('SCHEMA_NOT_FOUND', undefined)).catch(unless('UNSUPPORTED_VERSION', undefined));
+    }
+  }
+}
+
+/** For one call. */
+export class CallerTopics implements Topics {
+  readonly createsAny = false;
+  readonly rights: Rights;
+  readonly #cluster: ClusterTopics;
+  readonly #signal: AbortSignal;
+  readonly #trustsKnown: boolean;
+  #registry: Registry | undefined;
+
+  /** @param trustsKnown True if `describe` may answer from an earlier call's listing. */
+  constructor(cluster: ClusterTopics, caller: Owner, signal: AbortSignal, trustsKnown = false) {
+    this.rights = cluster.rightsOf(caller);
+    this.#cluster = cluster;
+    this.#signal = signal;
+    this.#trustsKnown = trustsKnown;
+  }
+
+  get registry(): Registry {
+    this.#registry ??= this.rights.registry(this.#signal);
+    return this.#registry;
+  }
+
+  async require(operation: 'describe' | 'read' | 'write' | 'delete', topic: string): Promise<void> {
+    refuseHidden(topic);
+    await this.rights.require(operation, 'topic', topic, this.#signal);
+  }
+
+  async describe(topic: string): Promise<TopicFacts | undefined> {
+    await this.require('describe', topic);
+    const listed = this.#trustsKnown ? this.#cluster.known.get(topic) : undefined;
+    return listed ?? (await this.#cluster.list(this.#signal)).get(topic);
+  }
+
+  async create(topic: NewTopic): Promise<void> {
+    const signal = this.#signal;
+    if ((await this.describe(topic.name)) !== undefined) return;
+    if (!(await this.rights.allows('create', 'cluster', undefined, signal)))
+      await this.rights.require('create', 'topic', topic.name, signal);
+    await this.#cluster.site.client.admin.createTopic({ ...topic, ifNotExists: true }, { signal });
+  }
+
+  async send(topic: string, records: readonly NewRecord[]): Promise<void> {
+    for (let at = 0; at < records.length; at += RECORDS_AT_ONCE) {
+      await this.require('write', topic);
+      await abortable(Promise.all(records.slice(at, at + RECORDS_AT_ONCE).map((record) => this.write(topic, record))), this.#signal);
+    }
+  }
+
+  /** It checks no right. */
+  async write(topic: string, record: NewRecord): Promise<void> {
+    // A producer takes a time that looks like another unit only from a record that was read, which it knows by its offset.
+    const read = { ...record, offset: 0 };
+    await this.#cluster.producer.send(topic, read);
+  }
+
+  async names(): Promise<string[]> {
+    return (await this.listed()).map(({ name }) => name);
+  }
+
+  /** The topics that the caller may describe, by name. */
+  async listed(): Promise<TopicListing[]> {
+    const listing = await this.#cluster.list(this.#signal);
+    const visible = await this.visible(listing.keys());
+    return [...listing.values()].filter(({ name }) => visible.has(name)).sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /** Returns those of the topics that the caller may describe. */
+  async visible(topics: Iterable<string>): Promise<Set<string>> {
+    const visible = new Set<string>();
+    await concurrently([...new Set(topics)], CHECKS_AT_ONCE, async (topic) => {
+      if (await this.rights.allows('describe', 'topic', topic, this.#signal)) visible.add(topic);
+    });
+    return visible;
+  }
+
+  async sample(topic: string) {
+    await this.require('read', topic);
+    if (!this.#cluster.known.has(topic)) await this.#cluster.list(this.#signal);
+    return sampleOf(this.#cluster.site.client, topic, this.#cluster.partitionsOf(topic), this.#signal);
+  }
+}

@@ -1,0 +1,87 @@
+/**
+ * What every worker does now and then: it deletes what ended queries have left, and keeps the offsets of those that stand still.
+ *
+ * An application's name has the count of queries that the catalog had when it was drafted. Once the count is higher, the application is in
+ * the catalog or never will be. So a sweep cannot hit a query that is being created.
+ */
+import { membersOf, renewOffsets, unless } from '../../admin/streams.ts';
+import { onAbort } from '../../base/abort.ts';
+import { exponentialMs, withJitter } from '../../base/backoff.ts';
+import type { Wakeup } from '../../streams/runtime/wakeup.ts';
+import { applicationIn } from '../catalog/names.ts';
+import type { CatalogLog } from './catalog-log.ts';
+import type { FailureLog } from './failure-log.ts';
+import type { LastingQueries } from './lasting.ts';
+import type { Site } from './options.ts';
+
+interface Parts {
+  readonly site: Site;
+  readonly catalogLog: CatalogLog;
+  readonly failures: FailureLog;
+  readonly lasting: LastingQueries;
+}
+
+const ROUND_MS = 60_000;
+const FIRST_RETRY_MS = 500;
+/** A running task commits this often. Offsets expire after a week by default. */
+const RENEW_MS = 3_600_000;
+const KEEP_FAILURES_MS = 7 * 86_400_000;
+
+/** Runs until the engine closes. `wakeup` begins a round at once. */
+export async function keepUp(parts: Parts, wakeup: Wakeup): Promise<void> {
+  const { environment, log, signal } = parts.site;
+  if (!signal.aborted) onAbort(signal, wakeup.wake);
+  const attempt = (work: (parts: Parts) => Promise<boolean>) =>
+    work(parts).catch((error: unknown) => void (signal.aborted || log.warn('sql.upkeep-failed', { error })));
+  for (let retries = 0; !signal.aborted; ) {
+    const isDone = !parts.catalogLog.exists || [await attempt(sweep), await attempt(renew)].every(Boolean);
+    const waitMs = isDone ? ROUND_MS : exponentialMs(retries, FIRST_RETRY_MS, ROUND_MS);
+    retries = isDone ? 0 : retries + 1;
+    await wakeup.wait(withJitter(waitMs, environment.uint32() / 2 ** 32));
+  }
+}
+
+/** Returns false if an ended query still has an instance. */
+async function sweep({ site, catalogLog, failures, lasting }: Parts): Promise<boolean> {
+  const { client, environment, disk, directory, log, signal } = site;
+  const { admin } = client;
+  const topics = (await admin.listTopics({ signal })).map(({ name }) => name);
+  const groups = (await admin.groups.list({ signal })).map(({ group }) => group);
+  const folders = await disk.list(directory);
+  const names = [...topics, ...groups, ...folders, ...failures.entries.keys()];
+  const found = new Map(names.flatMap((name) => applicationIn(name) ?? []).map(({ application, number }) => [application, number]));
+  await catalogLog.sync(signal);
+  // A query of a newer release is missing from this one's catalog.
+  if (catalogLog.unreadable.size > 0) return true;
+  const { queries, queryCount } = catalogLog.catalog;
+  for (const { application } of queries.values()) found.delete(application);
+  let isDone = true;
+  for (const [application, number] of found) {
+    if (number >= queryCount) continue;
+    if (lasting.runners.has(application) || (await membersOf(client, application, signal)).length > 0) {
+      isDone = false;
+      continue;
+    }
+    const own = (some: Iterable<string>) => [...some].filter((name) => applicationIn(name)?.application === application);
+    for (const folder of own(folders)) await disk.removeTree(`${directory}/${folder}`);
+    await failures.forget(own(failures.entries.keys()));
+    for (const group of own(groups)) await admin.groups.delete(group, { signal }).catch(unless('GROUP_ID_NOT_FOUND', undefined));
+    for (const topic of own(topics)) await admin.deleteTopic(topic, { signal }).catch(unless('UNKNOWN_TOPIC_OR_PARTITION', undefined));
+    log.debug('sql.query-swept', { application });
+  }
+  const oldMs = environment.wallMs() - KEEP_FAILURES_MS;
+  await failures.forget([...failures.entries].filter(([, { errors }]) => (errors[0]?.atMs ?? 0) < oldMs).map(([key]) => key));
+  return isDone;
+}
+
+async function renew({ site: { client, environment, signal }, catalogLog, lasting }: Parts): Promise<boolean> {
+  for (const query of catalogLog.catalog.queries.values()) {
+    if (lasting.stateOf(query) === 'RUNNING') continue;
+    const { application } = query;
+    const group = await client.admin.groups.describe(application, { signal }).catch(unless('GROUP_ID_NOT_FOUND', undefined));
+    const old = group?.offsets.filter(({ topic, committedAt }) => topic !== '' && committedAt < environment.wallMs() - RENEW_MS) ?? [];
+    // Another worker is renewing them too, or the query runs again.
+    await renewOffsets(client, application, old, signal).catch(unless('PRODUCER_FENCED', undefined));
+  }
+  return true;
+}
