@@ -72,7 +72,7 @@ const allowed: Record<string, readonly string[]> = {
   connect: ['base', 'schema', 'values', 'java', 'client', 'admin'],
   streams: ['base', 'values', 'client', 'admin'],
   sql: ['base', 'schema', 'values', 'java', 'client', 'admin', 'streams'],
-  worker: ['base', 'security', 'record', 'platform', 'port', 'http', 'client', 'connect'],
+  worker: ['base', 'security', 'record', 'platform', 'port', 'http', 'client', 'admin', 'connect'],
   testing: [
     'base',
     'security',
@@ -322,6 +322,7 @@ describe('the house is in order', () => {
       'connect/task/preview.ts',
       'connect/transforms/timestamp-converter.ts',
       'controller/controller.ts',
+      ...['catalog-log', 'failure-log', 'open-queries', 'options', 'push', 'upkeep'].map((name) => `sql/cluster/${name}.ts`),
       'sql/functions/definition.ts',
       'sql/functions/times/index.ts',
       'sql/statements/insert.ts',

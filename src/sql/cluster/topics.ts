@@ -28,6 +28,8 @@ export class ClusterTopics {
   readonly site: Site;
   readonly producer: Producer;
   readonly #rights = new BoundedCache<string, Rights>();
+  #listings = 0;
+  #knownNumber = 0;
   #refreshedMs = Number.NEGATIVE_INFINITY;
 
   constructor(site: Site) {
@@ -41,11 +43,14 @@ export class ClusterTopics {
   }
 
   async list(signal: AbortSignal): Promise<Listing> {
+    const number = ++this.#listings;
     const topics = (await this.site.client.admin.listTopics({ signal })).filter(({ name }) => !isHidden(name));
-    this.known = new Map(
+    const listing = new Map(
       topics.map(({ name, partitions }) => [name, { name, partitions: partitions.length, replicas: partitions[0]?.replicas.length ?? 0 }]),
     );
-    return this.known;
+    // Answers may overtake each other.
+    if (number > this.#knownNumber) [this.known, this.#knownNumber] = [listing, number];
+    return listing;
   }
 
   /** Lists the topics in the background, unless that was done lately. */
