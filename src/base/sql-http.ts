@@ -8,13 +8,20 @@ import type { ErrorCode } from './errors.ts';
 export const KSQL_TYPE = 'application/vnd.ksql.v1+json';
 /** One JSON value a line. `/query-stream` and `/inserts-stream` answer with it unless `Accept` asks for `application/json`. */
 export const DELIMITED_TYPE = 'application/vnd.ksqlapi.delimited.v1';
+/** `/query` and `/query-stream` then give each row as a Protobuf message. */
+export const PROTOBUF_TYPE = 'application/vnd.ksql.v1+protobuf';
 
 /** With `true` among its properties, `/query-stream` sends each deletion of a table's row as a {@link Tombstone}. */
 export const TOMBSTONES_PROPERTY = 'flotilla.sql.tombstones';
 /** With `true` among its properties, `/query-stream` sends a fuller {@link QueryHeader}, and a {@link QuerySummary} at its end. */
 export const DETAILS_PROPERTY = 'flotilla.sql.details';
 
-/** The instances of a lasting query call each other here, followed by the application's name. Brokers do not pass it on. */
+/** How long a worker works on one statement, or on opening a query. ASSERT and DELETE take as long as they need. */
+export const SQL_CALL_MS = 90_000;
+/** A query's client may read nothing for this long, as in a pager. It holds up only its own query. */
+export const SQL_STALL_MS = 600_000;
+
+/** Workers ask each other here for a query's state, with its application's name after it. The calls are signed, and have no login. */
 export const STATE_PATH = '/ksql/state/';
 
 const PATHS =
@@ -73,6 +80,11 @@ export interface SqlFailure {
   readonly place?: { readonly start: number; readonly end: number } | undefined;
 }
 
+export function sqlFailure({ code, message }: Pick<SqlFailure, 'code' | 'message'>, status: number): SqlFailure {
+  // ksqlDB has a number of its own for what the cluster's ACLs refuse.
+  return { '@type': 'generic_error', error_code: status * 100 + Number(code === 'TOPIC_AUTHORIZATION_FAILED'), message, code };
+}
+
 /**
  * BIGINT and DECIMAL are numbers with all their digits, so do not read them with a plain `JSON.parse`. BYTES are base64. DATE, TIME and
  * TIMESTAMP are ISO texts in UTC without a zone. A DOUBLE that is not finite is a text. A MAP and a STRUCT are objects.
@@ -98,7 +110,7 @@ export interface Tombstone {
   readonly tombstone: RowValues;
 }
 
-/** Flotilla's. It ends a query that has not failed. A push query also sends it while it runs, whenever more rows have failed. */
+/** Flotilla's. It ends a query that has not failed. A push query also sends it when more rows have failed, and after 15 quiet seconds. */
 export interface QuerySummary {
   /** How many rows could not be read, or had an expression that failed. */
   readonly failedRows: number;

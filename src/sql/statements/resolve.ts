@@ -6,7 +6,7 @@ import { inferTopic } from '../formats/index.ts';
 import type { Layout } from '../formats/layout.ts';
 import type { Resolve } from '../plan/query.ts';
 import type { Resolved } from '../plan/relation.ts';
-import type { FromItem, Query } from '../syntax/tree.ts';
+import type { FromItem, Name, Query } from '../syntax/tree.ts';
 import { queriesIn } from '../syntax/walk.ts';
 import type { Context } from './context.ts';
 
@@ -40,7 +40,8 @@ async function resolve(item: Named, context: Context): Promise<Resolved> {
   return { source, partitions: facts.partitions };
 }
 
-async function undeclared(item: Named, { catalog, topics, signal }: Context): Promise<Source> {
+/** Returns the stream that a topic without a declaration stands for. */
+export async function undeclared(item: Name & Pick<Named, 'spelling'>, { catalog, topics, signal }: Context): Promise<Source> {
   const names = isTopicName(item.spelling) ? await topics.names() : [];
   const [topic, other] = names.includes(item.spelling)
     ? [item.spelling]

@@ -1,0 +1,95 @@
+/** Reads the bodies of requests. No message quotes a value, because any value may be a secret. */
+import { quoted } from '../../base/format-value.ts';
+import { type JsonNode, JsonNumber, type JsonObject, parseTree, TooDeep } from '../../base/json/tree.ts';
+import { DETAILS_PROPERTY, TOMBSTONES_PROPERTY } from '../../base/sql-http.ts';
+import type { Place } from '../errors.ts';
+import { MAX_JSON_DEPTH } from '../formats/json-text.ts';
+import { Session } from '../statements/session.ts';
+import { withSetting } from '../statements/settings.ts';
+import { splitScript } from '../syntax/parser.ts';
+import { invalid } from './failures.ts';
+
+export const MAX_STATEMENTS = 10_000;
+/** For properties, and for variables. */
+const MAX_ENTRIES = 1_000;
+
+export interface Script {
+  readonly text: string;
+  readonly statements: readonly [Place, ...Place[]];
+  readonly session: Session;
+  readonly version: number | undefined;
+  readonly hasTombstones: boolean;
+  readonly hasDetails: boolean;
+}
+
+/** `what` begins a sentence. */
+export function objectIn(text: string, what = 'The body'): JsonObject {
+  let json: JsonNode;
+  try {
+    json = parseTree(text, MAX_JSON_DEPTH);
+  } catch (error) {
+    if (error instanceof TooDeep) throw invalid(`${what} has more than ${MAX_JSON_DEPTH} levels.`);
+    throw invalid(`${what} is not JSON: ${(error as SyntaxError).message.replace(/, found .*/s, '')}.`);
+  }
+  if (json instanceof Map) return json;
+  throw invalid(`${what} must be a JSON object.`);
+}
+
+export function textIn(body: JsonObject, field: string): string {
+  const text = body.get(field);
+  if (typeof text === 'string') return text;
+  throw invalid(`The request needs the field "${field}" with a string.`);
+}
+
+/** The paths differ in the names of their fields, and each takes those of the other too. */
+export function scriptIn(body: JsonObject, field: 'ksql' | 'sql'): Script {
+  const other = field === 'sql' ? 'ksql' : 'sql';
+  const text = textIn(body, !body.has(field) && body.has(other) ? other : field);
+  const [first, ...rest] = splitScript(text);
+  if (first === undefined) throw invalid('The request has no statement.');
+  if (rest.length >= MAX_STATEMENTS) throw invalid(`A request may have at most ${MAX_STATEMENTS} statements. Split it into several.`);
+  const session = new Session();
+  const flags = new Set<string>();
+  for (const [name, value] of [...entriesIn(body, 'streamsProperties'), ...entriesIn(body, 'properties')]) {
+    if (!isFlag(name)) session.settings = withSetting(session.settings, name, value);
+    else if (value.toLowerCase() === 'true') flags.add(name);
+  }
+  for (const [name, value] of entriesIn(body, 'sessionVariables')) session.variables.set(name.toLowerCase(), value);
+  const [hasTombstones, hasDetails] = [flags.has(TOMBSTONES_PROPERTY), flags.has(DETAILS_PROPERTY)];
+  return { text, statements: [first, ...rest], session, version: versionIn(body), hasTombstones, hasDetails };
+}
+
+/** Whether the property shapes the answer, and not the query. */
+export function isFlag(name: string): boolean {
+  return name === TOMBSTONES_PROPERTY || name === DETAILS_PROPERTY;
+}
+
+/** An entry whose value is null is not set. */
+function entriesIn(body: JsonObject, field: string): [string, string][] {
+  const object = body.get(field) ?? null;
+  if (object === null) return [];
+  if (!(object instanceof Map && object.size <= MAX_ENTRIES)) throw invalid(`"${field}" must be an object of at most ${MAX_ENTRIES} keys.`);
+  return [...object].flatMap(([name, value]): [string, string][] => {
+    if (value === null) return [];
+    if (value instanceof JsonNumber) return [[name, value.text]];
+    if (typeof value !== 'object') return [[name, String(value)]];
+    throw invalid(`In "${field}", the value of ${quoted(name)} must be a string, a number or a boolean.`);
+  });
+}
+
+/** An answer has -1 if it has no number, and clients send that back. */
+function versionIn(body: JsonObject): number | undefined {
+  const given = body.get('commandSequenceNumber') ?? null;
+  if (given === null) return undefined;
+  if (!(given instanceof JsonNumber && /^-?\d{1,15}$/.test(given.text))) throw invalid('"commandSequenceNumber" must be a whole number.');
+  return Number(given.text) < 0 ? undefined : Number(given.text);
+}
+
+/** Reads a part of a URL. */
+export function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    throw invalid('The URL is not percent-encoded UTF-8. Write a percent sign as %25.');
+  }
+}

@@ -1,0 +1,110 @@
+/** What the calls of the HTTP API are made of. */
+import { abortable, onAbort, throwIfAborted } from '../../base/abort.ts';
+import type { Environment, Logger } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { type Entities, KSQL_TYPE, SQL_CALL_MS } from '../../base/sql-http.ts';
+import type { Client } from '../../client/index.ts';
+import type { Owner } from '../catalog/catalog.ts';
+import type { Call, SqlEngine } from '../cluster/engine.ts';
+import type { Session } from '../statements/session.ts';
+import type { Connectors } from './connect.ts';
+
+export interface RestParts {
+  readonly engine: SqlEngine;
+  /** The worker's own. */
+  readonly client: Client;
+  readonly environment: Environment;
+  readonly log: Logger;
+  readonly connectors: Connectors;
+}
+
+export interface RestRequest {
+  readonly method: string;
+  /** Percent-encoded, and without the query. */
+  readonly path: string;
+  /** Without the `?`. */
+  readonly search: string;
+  readonly accept: string;
+  /** Empty for `/inserts-stream`, which reads `lines`. */
+  readonly body: string;
+  /** Yields the body's lines as they arrive. The signal ends a wait for more. */
+  lines(signal: AbortSignal): AsyncIterable<readonly string[]>;
+  /** Asks the other workers to close a query for this caller. Resolves with whether one had it. */
+  closeElsewhere(queryId: string, signal: AbortSignal): Promise<boolean>;
+  readonly caller: Owner;
+  /** It must fire if the answer is not read to its end. */
+  readonly signal: AbortSignal;
+}
+
+export interface RestAnswer {
+  readonly status: number;
+  /** By names in lower case. */
+  readonly headers: Readonly<Record<string, string>>;
+  /** The chunks never throw. A failure is their last line. */
+  readonly body: string | AsyncIterable<string>;
+}
+
+export interface Asked {
+  readonly parts: RestParts;
+  readonly request: RestRequest;
+}
+
+/** One statement of `/ksql`. */
+export interface Running extends Asked {
+  readonly script: string;
+  readonly session: Session;
+  readonly call: Call;
+}
+
+/** An entity. Unless it says otherwise, it gets the statement's text and no warnings. */
+export type Result = {
+  [Type in keyof Entities]: Entities[Type] & {
+    readonly '@type': Type;
+    readonly statementText?: string;
+    readonly warnings?: readonly { readonly message: string }[];
+  };
+}[keyof Entities];
+
+export function jsonAnswer({ accept }: Pick<RestRequest, 'accept'>, json: string, status = 200): RestAnswer {
+  return { status, headers: { 'content-type': preferredType(accept, [KSQL_TYPE, 'application/json']) }, body: json };
+}
+
+/** Returns the type that `Accept` gives the most weight, or the first if it names none of them. */
+export function preferredType<Type extends string>(accept: string, types: readonly [Type, ...Type[]]): Type {
+  let [best, most] = [types[0], 0];
+  for (const range of accept.toLowerCase().split(',')) {
+    const name = range.split(';', 1)[0]?.trim();
+    const type = types.find((each) => each === name);
+    const weight = Number(/;\s*q=([\d.]+)/.exec(range)?.[1] ?? 1);
+    if (type !== undefined && weight > most) [best, most] = [type, weight];
+  }
+  return best;
+}
+
+/**
+ * Gives `work` a deadline, because a call waits for as long as the cluster is down. What the work opens lives on, until the request's
+ * signal fires.
+ */
+export async function inTime<Value>(
+  { parts, request }: Asked,
+  work: (signal: AbortSignal) => Promise<Value>,
+  ms = SQL_CALL_MS,
+): Promise<Value> {
+  throwIfAborted(request.signal);
+  const ending = new AbortController();
+  onAbort(request.signal, () => ending.abort(request.signal.reason));
+  const timer = parts.environment.after(ms, () => {
+    const advice = 'A change may still take effect. Check that the brokers are running.';
+    ending.abort(new FlotillaError('REQUEST_TIMED_OUT', `The cluster has not answered in ${ms / 1_000} s. ${advice}`));
+  });
+  try {
+    return await abortable(work(ending.signal), ending.signal);
+  } finally {
+    timer.cancel();
+  }
+}
+
+/** Runs a call that has no settings. */
+export function callInTime<Value>(asked: Asked, work: (call: Call) => Promise<Value>): Promise<Value> {
+  return inTime(asked, (signal) => work({ caller: asked.request.caller, settings: {}, signal }));
+}

@@ -1,0 +1,37 @@
+/** `/ksql/catalog`: what an editor needs for completion and for a graph, in one call. */
+import type { SqlCatalog } from '../../base/sql-http.ts';
+import type { Call, SqlEngine } from '../cluster/engine.ts';
+import { sourcesOf } from '../plan/steps.ts';
+import { SETTINGS } from '../statements/settings.ts';
+import { typeText } from '../types.ts';
+import { type Asked, callInTime, jsonAnswer, type RestAnswer } from './call.ts';
+import { kindOf } from './functions.ts';
+import { byName, sourceInfoOf, watched } from './shapes.ts';
+
+export async function catalog(asked: Asked): Promise<RestAnswer> {
+  return jsonAnswer(asked.request, JSON.stringify(await callInTime(asked, (call) => catalogOf(asked.parts.engine, call))));
+}
+
+async function catalogOf(engine: SqlEngine, call: Call): Promise<SqlCatalog> {
+  const [{ catalog, functions }, topics] = await Promise.all([engine.context(call), engine.topics(call)]);
+  const queries = await watched(engine, catalog.queries.values(), call);
+  return {
+    sources: byName(catalog.sources.values()).map((source) => ({
+      ...sourceInfoOf(source),
+      columns: source.columns.map(({ name, type, role }) => ({ name, type: typeText(type), role })),
+      statement: source.statement,
+    })),
+    types: byName(Array.from(catalog.types, ([name, type]) => ({ name, type: typeText(type) }))),
+    functions: byName(functions.values()).map((each) => ({
+      ...{ name: each.name, type: kindOf(each), category: each.category, doc: each.doc },
+      signatures: each.overloads.map(({ signature }) => signature),
+    })),
+    queries: queries.map(({ id, statement, target, sources, plan, status: { state, errors } }) => ({
+      ...{ id, statement, state, error: state === 'ERROR' ? (errors[0]?.message ?? null) : null, target, sources },
+      readTopics: [...new Set(sourcesOf(plan.root).map(({ topic }) => topic))],
+      writtenTopics: [plan.sink?.topic ?? [], plan.deadLetterTopic ?? []].flat(),
+    })),
+    topics: topics.map(({ name }) => name),
+    settings: Array.from(SETTINGS, ([name, { doc }]) => ({ name, doc })),
+  };
+}

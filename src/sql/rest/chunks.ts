@@ -1,0 +1,98 @@
+/** Turns an open query into the chunks of an answer. It reads a batch only when the client has room for it. */
+import type { Environment } from '../../base/environment.ts';
+import type { SqlFailure } from '../../base/sql-http.ts';
+import type { OpenQuery } from '../cluster/engine.ts';
+import type { Form } from './forms.ts';
+
+const CHUNK_CHARS = 64 << 10;
+/** A query that ends holds its rows back for this long, so that a short answer goes in one piece. */
+const GATHER_MS = 100;
+const PROGRESS_MS = 1_000;
+/** Proxies and clients give up on a connection that stays silent, often after a minute. */
+const QUIET_MS = 15_000;
+
+/** Resolves with a text if the whole answer is there at once. */
+export async function bodyOf(
+  query: OpenQuery,
+  form: Form,
+  environment: Environment,
+  failureOf: (thrown: unknown) => SqlFailure,
+): Promise<string | AsyncIterable<string>> {
+  const chunks = chunksOf(query, form, environment, failureOf);
+  const first = await chunks.next();
+  if (first.done) return first.value;
+  return (async function* () {
+    try {
+      yield first.value;
+      yield yield* chunks;
+    } finally {
+      query.close();
+    }
+  })();
+}
+
+/** Returns the last chunk. */
+async function* chunksOf(
+  query: OpenQuery,
+  form: Form,
+  environment: Environment,
+  failureOf: (thrown: unknown) => SqlFailure,
+): AsyncGenerator<string, string> {
+  const ends = query.kind === 'finite';
+  let text = form.head;
+  let sentMs = environment.monotonicMs();
+  let progressMs = sentMs;
+  function* flush(): Generator<string> {
+    const chunk = text;
+    text = '';
+    yield chunk;
+    sentMs = environment.monotonicMs();
+  }
+  try {
+    if (!ends) yield* flush();
+    for await (const batch of withTicks(query.batches, environment, ends ? GATHER_MS : PROGRESS_MS)) {
+      for (const [at, row] of batch?.rows.entries() ?? []) {
+        text += form.row(row, batch?.tombstones?.has(at) === true);
+        if (text.length >= CHUNK_CHARS) yield* flush();
+      }
+      const nowMs = environment.monotonicMs();
+      if (!ends && (batch === undefined || nowMs - progressMs >= PROGRESS_MS)) {
+        text += form.progress?.(nowMs - sentMs >= QUIET_MS) ?? '';
+        progressMs = nowMs;
+      }
+      if (text !== '' && (!ends || batch === undefined || nowMs - sentMs >= GATHER_MS)) yield* flush();
+    }
+    return text + form.end(undefined);
+  } catch (error) {
+    return text + form.end(failureOf(error));
+  } finally {
+    query.close();
+  }
+}
+
+/** Yields undefined after each `ms` without an item. `Promise.race` would leave a listener on the waiting item at each tick. */
+async function* withTicks<Item>(items: AsyncIterable<Item>, environment: Environment, ms: number): AsyncGenerator<Item | undefined> {
+  const iterator = items[Symbol.asyncIterator]();
+  for (;;) {
+    let isSettled = false;
+    let wake = () => {};
+    const settled = () => {
+      isSettled = true;
+      wake();
+    };
+    const next = iterator.next();
+    next.then(settled, settled);
+    while (!isSettled) {
+      const woken = new Promise<void>((resolve) => {
+        wake = resolve;
+      });
+      const timer = environment.after(ms, wake);
+      await woken;
+      timer.cancel();
+      if (!isSettled) yield undefined;
+    }
+    const { done, value } = await next;
+    if (done) return;
+    yield value;
+  }
+}

@@ -1,0 +1,89 @@
+/** EXPLAIN, of a query's id or of a statement. */
+import type { QueryDescription } from '../../base/sql-http.ts';
+import type { SourceColumn } from '../catalog/source.ts';
+import type { PushListing } from '../cluster/engine.ts';
+import { SqlError } from '../errors.ts';
+import { planFinite } from '../finite/query.ts';
+import { planPushed } from '../plan/query.ts';
+import { type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
+import { type Context, dialectOf } from '../statements/context.ts';
+import { prepare } from '../statements/lasting.ts';
+import { resolverOf } from '../statements/resolve.ts';
+import type { Query, Statement, StatementOf } from '../syntax/tree.ts';
+import { queriesIn } from '../syntax/walk.ts';
+import type { Column } from '../types.ts';
+import type { Result, Running } from './call.ts';
+import { planText, topologyText } from './plan-text.ts';
+import { fieldOf, type Watched, watched } from './shapes.ts';
+
+const NOT_RUNNING = {
+  ...{ id: '', state: null, ksqlHostQueryStatus: {}, queryErrors: [], overriddenProperties: {} },
+  ...{ windowType: null, fields: [], sources: [], sinks: [], executionPlan: '', topology: '' },
+} as const;
+
+export async function explainQuery({ target }: StatementOf<'explainQuery'>, running: Running): Promise<Result> {
+  const { engine } = running.parts;
+  const pushed = (await engine.pushQueries(running.call)).find(({ id }) => id === target.name.toLowerCase());
+  if (pushed !== undefined) return { '@type': 'queryDescription', queryDescription: pushDescription(pushed, engine.workerId) };
+  const [query] = await watched(engine, [(await engine.context(running.call)).catalog.query(target)], running.call);
+  if (query === undefined) throw new SqlError(`The query ${target.name} has just ended.`, target);
+  return { '@type': 'queryDescription', queryDescription: lastingDescription(query) };
+}
+
+export async function explain({ statement }: StatementOf<'explain'>, { parts, call }: Running): Promise<Result> {
+  const planned = await plannedOf(statement, await parts.engine.context(call));
+  const queryDescription = { ...NOT_RUNNING, statementText: statement.text, overriddenProperties: call.settings, ...planned };
+  return { '@type': 'queryDescription', queryDescription };
+}
+
+export function lastingDescription({ id, statement, plan, status }: Watched): QueryDescription {
+  const isPaused = status.state === 'PAUSED';
+  return {
+    ...{ id, statementText: statement, queryType: 'PERSISTENT', state: status.state, overriddenProperties: plan.settings },
+    ...streaming(plan),
+    ksqlHostQueryStatus: Object.fromEntries(status.workers.map((worker) => [worker.id, isPaused ? 'PAUSED' : worker.state])),
+    queryErrors: status.errors.map(({ message, atMs }) => ({ errorMessage: message, timestamp: atMs, type: 'UNKNOWN' })),
+  };
+}
+
+export function pushDescription({ id, statement, topics }: PushListing, workerId: string): QueryDescription {
+  const status = { state: 'RUNNING', ksqlHostQueryStatus: { [workerId]: 'RUNNING' } } as const;
+  return { ...NOT_RUNNING, ...status, id, statementText: statement, queryType: 'PUSH', topology: `Reads: ${topics.join(', ')}\n` };
+}
+
+async function plannedOf(statement: Statement, context: Context): Promise<Pick<QueryDescription, 'queryType'> & Partial<QueryDescription>> {
+  if (statement.kind === 'createAs' || statement.kind === 'insertSelect')
+    return { queryType: 'PERSISTENT', ...streaming((await prepare(statement, context)).plan) };
+  if (statement.kind !== 'query')
+    throw new SqlError("EXPLAIN takes a query's id, a SELECT, a CREATE … AS SELECT or an INSERT INTO … SELECT.", statement);
+  const { query } = statement;
+  if (query.emit !== undefined) {
+    const { root, columns } = planPushed(query, dialectOf(context), await resolverOf(query, context));
+    return { queryType: 'PUSH', ...streaming({ root }, columns) };
+  }
+  const plan = await planFinite(query, context);
+  const fields = plan.columns.map((column) => fieldOf({ ...column, role: column.isKey ? 'key' : 'value' }));
+  return { queryType: 'PULL', fields, sources: namesIn(query), executionPlan: plan.explain() };
+}
+
+/** The plan that keeps a SOURCE TABLE has no sink. */
+function streaming(plan: Omit<Plan, 'version' | 'settings'>, pushed?: readonly Column[]) {
+  const sources = sourcesOf(plan.root);
+  const columns: readonly (Column | SourceColumn)[] = pushed ?? (plan.sink ?? sources[0])?.columns ?? [];
+  const windows = stepsOf(plan.root).flatMap((step) => (step.kind === 'aggregate' ? (step.window ?? []) : []));
+  return {
+    windowType: (plan.sink?.window ?? windows.at(-1))?.kind ?? null,
+    fields: columns.map(fieldOf),
+    sources: [...new Set(sources.map(({ name }) => name))],
+    sinks: plan.sink === undefined ? [] : [plan.sink.name],
+    executionPlan: planText(plan, columns),
+    topology: topologyText(plan),
+  };
+}
+
+function namesIn(root: Query): string[] {
+  const queries = [root, ...queriesIn(root)];
+  const views = new Set(queries.flatMap((query) => query.with.map(({ name }) => name)));
+  const items = queries.flatMap(({ from, joins }) => [from, ...joins.map(({ right }) => right)]);
+  return [...new Set(items.flatMap((item) => (item?.kind === 'source' && !views.has(item.name) ? item.name : [])))];
+}

@@ -1,0 +1,132 @@
+/** The forms in which a query's rows are sent. */
+import { toBase64 } from '../../base/base64.ts';
+import type { QueryHeader, QuerySummary, SqlFailure } from '../../base/sql-http.ts';
+import type { Call, OpenQuery } from '../cluster/engine.ts';
+import { timestampText } from '../expressions/times.ts';
+import { openWriter } from '../formats/index.ts';
+import { HTTP_STYLE, jsonWriterOf } from '../formats/json-text.ts';
+import type { Layout, Registry } from '../formats/layout.ts';
+import { protoFileOf } from '../formats/protobuf-schema.ts';
+import { type Column, columnText, type Row, typeText, type Value } from '../types.ts';
+import type { Script } from './bodies.ts';
+import { fieldOf } from './shapes.ts';
+
+const YEAR_10000_MS = 253_402_300_800_000;
+
+/** Each method returns the text to send, which may be empty. */
+export interface Form {
+  readonly head: string;
+  row(row: Row, isTombstone: boolean): string;
+  /** Called about once a second while a push query runs. */
+  progress?(isQuiet: boolean): string;
+  end(failure: SqlFailure | undefined): string;
+}
+
+/** `/query-stream`: the header, and then an array for each row. They are lines, or the items of one array. */
+export function streamForm(query: OpenQuery, { hasDetails, hasTombstones }: Script, isArray: boolean): Form {
+  const values = rowWriter(query.columns);
+  const item = isArray ? (json: string) => `,${json}` : (json: string) => `${json}\n`;
+  const header = JSON.stringify(headerOf(query, hasDetails));
+  let reported = 0;
+  const summary = () => {
+    const { count, first = null } = query.failures();
+    reported = count;
+    return item(JSON.stringify({ failedRows: count, firstFailure: first } satisfies QuerySummary));
+  };
+  return {
+    head: isArray ? `[${header}` : item(header),
+    row(row, isTombstone) {
+      if (!isTombstone) return item(values(row));
+      return hasTombstones ? item(`{"tombstone":${values(row)}}`) : '';
+    },
+    // ksqlDB's clients may take an empty line for a row.
+    progress: (isQuiet) => (hasDetails && (isQuiet || query.failures().count > reported) ? summary() : isArray && isQuiet ? ' ' : ''),
+    end: (failure) => (failure ? item(JSON.stringify(failure)) : hasDetails ? summary() : '') + (isArray ? ']' : ''),
+  };
+}
+
+function headerOf({ id, kind, columns, keyPlaces, isTable = false }: OpenQuery, hasDetails: boolean): QueryHeader {
+  const header = { queryId: id, columnNames: columns.map(({ name }) => name), columnTypes: columns.map(({ type }) => typeText(type)) };
+  if (!hasDetails) return header;
+  const keys = keyPlaces?.map(([at = -1]) => columns[at]?.name) ?? columns.flatMap(({ name, isKey }) => (isKey ? name : []));
+  return { ...header, keyColumns: keys.every((name) => name !== undefined) ? keys : [], isTable, isPush: kind === 'push' };
+}
+
+/** `/query`: one array, with an item on each line. Its clients read it line by line, so the comma comes before the line break. */
+export function arrayForm(query: OpenQuery, hasLimit: boolean): Form {
+  const values = rowWriter(query.columns);
+  return itemsForm(query, hasLimit, {}, (row) => `"columns":${values(row)}`);
+}
+
+/** As {@link arrayForm}, but each row is a message of the header's `protoSchema`. @throws SqlError if Protobuf cannot hold the columns */
+export async function protobufForm(query: OpenQuery, hasLimit: boolean, registry: Registry, { signal }: Call): Promise<Form> {
+  const columns = query.columns.map(({ name, type }) => ({ name, type }));
+  const layout: Layout = { topic: '', part: 'value', source: '', format: { name: 'PROTOBUF_NOSR' }, columns, isWrapped: true };
+  const write = await openWriter(layout, registry, signal);
+  return itemsForm(
+    query,
+    hasLimit,
+    { protoSchema: protoFileOf(layout) },
+    (row) => `"protobufBytes":"${toBase64(write(row) as Uint8Array)}"`,
+  );
+}
+
+function itemsForm({ id, kind, columns }: OpenQuery, hasLimit: boolean, more: object, member: (row: Row) => string): Form {
+  const isPush = kind === 'push';
+  const schema = columns.map((column) => columnText(column) + (column.isKey ? ' KEY' : '')).join(', ');
+  // A push query's line must be whole at once. It always has a last item, so each can end with a comma.
+  const item = isPush ? (json: string) => `${json},\n` : (json: string) => `,\n${json}`;
+  const header = JSON.stringify({ header: { queryId: id, schema, ...more } });
+  return {
+    head: `[${isPush ? item(header) : header}`,
+    row: (row, isTombstone) => item(`{"row":{${member(row)}${isTombstone ? ',"tombstone":true' : ''}}}`),
+    progress: (isQuiet) => (isQuiet ? '\n' : ''),
+    end(failure) {
+      const last = JSON.stringify(failure ? { errorMessage: failure } : { finalMessage: hasLimit ? 'Limit Reached' : 'Query Completed' });
+      return `${isPush ? last : failure ? item(last) : ''}]`;
+    },
+  };
+}
+
+/** `/ws/query`: a line for each message. The first has the fields. */
+export function socketForm(query: OpenQuery): Form {
+  const values = rowWriter(query.columns);
+  return {
+    head: query.kind === 'print' ? '' : `${JSON.stringify(query.columns.map(fieldOf))}\n`,
+    row(row, isTombstone) {
+      if (query.kind === 'print') return `${JSON.stringify(printed(row))}\n`;
+      return `{"row":{"columns":${values(row)}${isTombstone ? ',"tombstone":true' : ''}}}\n`;
+    },
+    end: (failure) => (failure ? `${JSON.stringify(failure)}\n` : ''),
+  };
+}
+
+/** PRINT: a line of text for each record. */
+export function printForm({ formats }: OpenQuery, showsFormats: boolean): Form {
+  return {
+    head: showsFormats && formats ? `Key format: ${formats.key}\nValue format: ${formats.value}\n` : '',
+    row: (row) => `${printed(row)}\n`,
+    end: (failure) => (failure ? `${JSON.stringify(failure)}\n` : ''),
+  };
+}
+
+function printed([time, partition, , key, value]: Row): string {
+  const when =
+    typeof time === 'number' && time >= 0 && time < YEAR_10000_MS
+      ? `${timestampText(time).replaceAll('-', '/').replace('T', ' ')} Z`
+      : 'N/A';
+  const shown = (text: Value = null) =>
+    String(text ?? '<null>')
+      .replaceAll('\n', '\\n')
+      .replaceAll('\r', '\\r');
+  return `rowtime: ${when}, key: ${shown(key)}, value: ${shown(value)}, partition: ${partition}`;
+}
+
+function rowWriter(columns: readonly Column[]): (row: Row) => string {
+  const writers = columns.map(({ type }) => jsonWriterOf(type, HTTP_STYLE));
+  return (row) => {
+    let text = '';
+    for (const [at, write] of writers.entries()) text += (at === 0 ? '[' : ',') + write(row[at] ?? null);
+    return `${text || '['}]`;
+  };
+}

@@ -1,0 +1,49 @@
+/** DESCRIBE FUNCTION. */
+import { RELEASE } from '../../base/release.ts';
+import type { FunctionKind, FunctionVariant } from '../../base/sql-http.ts';
+import { functionNamed } from '../expressions/overloads.ts';
+import { type Pattern, signatureOf } from '../expressions/signatures.ts';
+import type { SqlFunction } from '../functions/definition.ts';
+import { BUILT_IN } from '../functions/index.ts';
+import { nameText } from '../syntax/names.ts';
+import type { StatementOf } from '../syntax/tree.ts';
+import { typeText } from '../types.ts';
+import type { Result, Running } from './call.ts';
+
+export async function describeFunction({ target }: StatementOf<'describeFunction'>, { parts, call }: Running): Promise<Result> {
+  const found = functionNamed((await parts.engine.context(call)).functions, target.name.toUpperCase(), target);
+  const origin = BUILT_IN.has(found.name)
+    ? { author: 'Flotilla', version: RELEASE, path: 'internal' }
+    : { author: '', version: '', path: '' };
+  const functions = found.overloads.map(({ signature }) => variantOf(signature, found.doc));
+  return { '@type': 'describe_function', name: found.name, description: found.doc, ...origin, type: kindOf(found), functions };
+}
+
+export function kindOf({ kind }: SqlFunction): FunctionKind {
+  return kind.toUpperCase() as FunctionKind;
+}
+
+function variantOf(signature: string, description: string): FunctionVariant {
+  const { parameters, repeated, result } = signatureOf(signature);
+  const args = parameters.map((each, at) => ({ name: '', type: patternText(each), description: '', isVariadic: at === repeated }));
+  return { arguments: args, returnType: patternText(result), description };
+}
+
+function patternText(pattern: Pattern): string {
+  switch (pattern.kind) {
+    case 'type':
+      return typeText(pattern.type);
+    case 'variable':
+      return pattern.name;
+    case 'array':
+      return `ARRAY<${patternText(pattern.element)}>`;
+    case 'map':
+      return `MAP<${patternText(pattern.key)}, ${patternText(pattern.value)}>`;
+    case 'struct':
+      return `STRUCT<${pattern.fields.map((field) => `${nameText(field.name)} ${patternText(field.pattern)}`).join(', ')}>`;
+    case 'lambda':
+      return `(${pattern.parameters.map(patternText).join(', ')}) => ${patternText(pattern.result)}`;
+    default:
+      return pattern.kind === '?' ? 'ANY' : pattern.kind;
+  }
+}

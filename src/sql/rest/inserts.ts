@@ -1,0 +1,170 @@
+/** `/inserts-stream`: writes rows as they arrive, and acknowledges them in their order. The first row that fails ends the stream. */
+import { onAbort } from '../../base/abort.ts';
+import type { JsonObject } from '../../base/json/tree.ts';
+import { DELIMITED_TYPE, type InsertAck } from '../../base/sql-http.ts';
+import type { Source } from '../catalog/source.ts';
+import type { OpenInsert } from '../cluster/engine.ts';
+import { RowError, suggestion } from '../errors.ts';
+import { valueOfJson } from '../formats/json-text.ts';
+import { BIGINT, type Column, type Row } from '../types.ts';
+import { objectIn, textIn } from './bodies.ts';
+import { type Asked, callInTime, preferredType, type RestAnswer } from './call.ts';
+import { failureOf, invalid } from './failures.ts';
+
+/** No more is read while this much waits for the cluster, or for the client to read its acknowledgements. */
+export const MAX_WAITING_ROWS = 10_000;
+const MAX_WAITING_CHARS = 4 << 20;
+
+export async function inserts(asked: Asked): Promise<RestAnswer> {
+  const { request, parts } = asked;
+  const reading = new AbortController();
+  onAbort(request.signal, () => reading.abort(request.signal.reason));
+  const lines = filled(request.lines(reading.signal));
+  const [first, ...rest] = (await callInTime(asked, () => lines.next())).value ?? [];
+  if (first === undefined) throw invalid('The body must begin with a line such as {"target": "ORDERS"}.');
+  const target = { name: nameOf(textIn(objectIn(first, 'The first line'), 'target')), start: 0, end: 0 };
+  const insertion = new Insertion(asked, await callInTime(asked, (call) => parts.engine.openInsert(target, call)), reading);
+  const type = preferredType(request.accept, [DELIMITED_TYPE, 'application/json']);
+  void insertion.write(rest, lines);
+  return {
+    status: 200,
+    headers: { 'content-type': type },
+    body: type === DELIMITED_TYPE ? asLines(insertion.acks()) : asArray(insertion.acks()),
+  };
+}
+
+interface Waiting {
+  readonly chars: number;
+  /** Undefined until the cluster has answered. */
+  ack: InsertAck | undefined;
+}
+
+class Insertion {
+  readonly #asked: Asked;
+  readonly #insert: OpenInsert;
+  readonly #reading: AbortController;
+  readonly #waiting: Waiting[] = [];
+  #chars = 0;
+  #count = 0;
+  #isRead = false;
+  #changed = Promise.withResolvers<void>();
+
+  constructor(asked: Asked, insert: OpenInsert, reading: AbortController) {
+    this.#asked = asked;
+    this.#insert = insert;
+    this.#reading = reading;
+    onAbort(reading.signal, () => this.#notify());
+  }
+
+  /** Never rejects. */
+  async write(first: readonly string[], more: AsyncIterable<readonly string[]>): Promise<void> {
+    const read = rowReader(this.#insert.source);
+    const { signal } = this.#reading;
+    const take = async (lines: readonly string[]) => {
+      for (const line of lines) {
+        while (!signal.aborted && (this.#waiting.length >= MAX_WAITING_ROWS || this.#chars >= MAX_WAITING_CHARS))
+          await this.#changed.promise;
+        signal.throwIfAborted();
+        this.#add(line.length, this.#insert.send(...read(objectIn(line, 'The row'))));
+        // A wrong row is refused by now, and so keeps the next one from being sent.
+        await undefined;
+      }
+    };
+    try {
+      await take(first);
+      for await (const lines of more) await take(lines);
+    } catch (error) {
+      if (!signal.aborted || this.#asked.request.signal.aborted) this.#add(0, Promise.reject(error));
+    }
+    this.#isRead = true;
+    this.#notify();
+  }
+
+  /** Every row that was sent to the cluster gets its acknowledgement, also after one that has failed. */
+  async *acks(): AsyncGenerator<string[]> {
+    try {
+      while (!this.#isRead || this.#waiting.length > 0) {
+        const open = this.#waiting.findIndex(({ ack }) => ack === undefined);
+        const done = this.#waiting.splice(0, open < 0 ? this.#waiting.length : open);
+        if (done.length === 0) {
+          await this.#changed.promise;
+          continue;
+        }
+        for (const { chars } of done) this.#chars -= chars;
+        this.#notify();
+        yield done.map(({ ack }) => JSON.stringify(ack));
+      }
+    } finally {
+      this.#reading.abort();
+    }
+  }
+
+  #add(chars: number, sending: Promise<void>): void {
+    const seq = this.#count++;
+    const waiting: Waiting = { chars, ack: undefined };
+    const settle = (ack: InsertAck) => {
+      waiting.ack = ack;
+      if (waiting === this.#waiting[0]) this.#notify();
+    };
+    this.#waiting.push(waiting);
+    this.#chars += chars;
+    sending.then(
+      () => settle({ status: 'ok', seq }),
+      (error: unknown) => {
+        settle({ status: 'error', seq, ...failureOf(this.#asked, error) });
+        this.#reading.abort();
+      },
+    );
+  }
+
+  #notify(): void {
+    this.#changed.resolve();
+    this.#changed = Promise.withResolvers();
+  }
+}
+
+/** A name is in upper case, unless it is in backticks or double quotes. */
+function nameOf(given: string): string {
+  return /^([`"])(.*)\1$/s.exec(given)?.[2] ?? given.toUpperCase();
+}
+
+/** Returns what gives the row and its ROWTIME. A member may also have a column's exact name. A missing one is null. */
+function rowReader({ columns }: Source): (object: JsonObject) => [row: Row, timestamp: number | undefined] {
+  const all: readonly Column[] = [...columns, { name: 'ROWTIME', type: BIGINT }];
+  const places = new Map(all.map(({ name }, at) => [name, at]));
+  return (object) => {
+    const row: Row = all.map(() => null);
+    for (const [member, json] of object) {
+      const at = places.get(member) ?? places.get(nameOf(member));
+      if (at === undefined) throw new RowError(`There is no column ${nameOf(member.slice(0, 100))}.${suggestion(member, places.keys())}`);
+      const { name, type } = all[at] as Column;
+      try {
+        row[at] = valueOfJson(type, json);
+      } catch (error) {
+        throw error instanceof RowError ? new RowError(`${name}: ${error.message}`) : error;
+      }
+    }
+    const timestamp = row.pop() as number | null;
+    return [row, timestamp ?? undefined];
+  };
+}
+
+async function* filled(batches: AsyncIterable<readonly string[]>): AsyncGenerator<readonly string[], undefined> {
+  for await (const batch of batches) {
+    const lines = batch.filter((line) => /\S/.test(line));
+    if (lines.length > 0) yield lines;
+  }
+}
+
+async function* asLines(batches: AsyncIterable<readonly string[]>): AsyncGenerator<string> {
+  for await (const acks of batches) yield `${acks.join('\n')}\n`;
+}
+
+async function* asArray(batches: AsyncIterable<readonly string[]>): AsyncGenerator<string> {
+  let lead = '[';
+  for await (const acks of batches) {
+    yield lead + acks.join(',');
+    lead = ',';
+  }
+  yield lead === '[' ? '[]' : ']';
+}

@@ -1,0 +1,100 @@
+/** SHOW and LIST. */
+import { concurrently } from '../../base/concurrently.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { QueryInfo, TopicInfo } from '../../base/sql-http.ts';
+import type { PushListing } from '../cluster/engine.ts';
+import { SETTINGS } from '../statements/settings.ts';
+import type { StatementOf } from '../syntax/tree.ts';
+import type { Result, Running } from './call.ts';
+import { listConnectors, listPlugins } from './connectors.ts';
+import { lastingDescription, pushDescription } from './explanations.ts';
+import { kindOf } from './functions.ts';
+import { byName, queryInfoOf, schemaOf, sourceInfoOf, sourcesIn, watched } from './shapes.ts';
+import { describeAll } from './sources.ts';
+
+const GROUPS_AT_ONCE = 16;
+
+export async function show({ what, isExtended, scope }: StatementOf<'show'>, running: Running): Promise<Result> {
+  const context = () => running.parts.engine.context(running.call);
+  switch (what) {
+    case 'STREAMS':
+    case 'TABLES': {
+      const sourceKind = what === 'STREAMS' ? 'STREAM' : 'TABLE';
+      if (isExtended) return describeAll({ sourceKind, isExtended }, running);
+      const sources = sourcesIn((await context()).catalog, sourceKind).map(sourceInfoOf);
+      return what === 'STREAMS' ? { '@type': 'streams', streams: sources } : { '@type': 'tables', tables: sources };
+    }
+    case 'QUERIES':
+      return listQueries(isExtended, running);
+    case 'TOPICS':
+      return listTopics(isExtended, running);
+    case 'TYPES': {
+      const { types } = (await context()).catalog;
+      return { '@type': 'type_list', types: Object.fromEntries(Array.from(types, ([name, type]) => [name, schemaOf(type)])) };
+    }
+    case 'FUNCTIONS': {
+      const all = byName((await context()).functions.values());
+      return {
+        '@type': 'function_names',
+        functions: all.map((each) => ({ name: each.name, type: kindOf(each), category: each.category })),
+      };
+    }
+    case 'PROPERTIES':
+      return listProperties(running);
+    case 'VARIABLES':
+      return { '@type': 'variables', variables: Array.from(running.session.variables, ([name, value]) => ({ name, value })) };
+    case 'CONNECTORS':
+      return listConnectors(scope?.toLowerCase(), running);
+    case 'CONNECTOR PLUGINS':
+      return listPlugins(running);
+  }
+}
+
+async function listQueries(isExtended: boolean, { parts: { engine }, call }: Running): Promise<Result> {
+  const { catalog } = await engine.context(call);
+  const [lasting, pushed] = await Promise.all([watched(engine, catalog.queries.values(), call), engine.pushQueries(call)]);
+  if (!isExtended) return { '@type': 'queries', queries: [...lasting.map(queryInfoOf), ...pushed.map(pushInfoOf)] };
+  const queryDescriptions = [...lasting.map(lastingDescription), ...pushed.map((each) => pushDescription(each, engine.workerId))];
+  return { '@type': 'query_descriptions', queryDescriptions };
+}
+
+function pushInfoOf({ id, statement }: PushListing): QueryInfo {
+  return { id, queryString: statement, queryType: 'PUSH', state: 'RUNNING', sinks: [], sinkKafkaTopics: [], statusCount: { RUNNING: 1 } };
+}
+
+async function listTopics(isExtended: boolean, running: Running): Promise<Result> {
+  const listed = await running.parts.engine.topics(running.call);
+  const topics = listed.map(({ name, partitions, replicas }): TopicInfo => ({ name, replicaInfo: new Array(partitions).fill(replicas) }));
+  if (!isExtended) return { '@type': 'kafka_topics', topics };
+  const groups = await consumersByTopic(running);
+  const counted = topics.map((topic) => {
+    const sizes = groups.get(topic.name) ?? [];
+    return { ...topic, consumerCount: sizes.reduce((sum, size) => sum + size, 0), consumerGroupCount: sizes.length };
+  });
+  return { '@type': 'kafka_topics_extended', topics: counted };
+}
+
+/** For each topic, how many members read it in each of its groups. No name of a group leaves here, so the worker's rights will do. */
+async function consumersByTopic({ parts: { client }, call: { signal } }: Running): Promise<Map<string, number[]>> {
+  const sizes = new Map<string, number[]>();
+  const active = (await client.admin.groups.list({ signal })).filter(({ members }) => members > 0);
+  await concurrently(active, GROUPS_AT_ONCE, async ({ group }) => {
+    const { members } = await client.admin.groups.describe(group, { signal }).catch((error: unknown) => {
+      if (error instanceof FlotillaError && error.code === 'GROUP_ID_NOT_FOUND') return { members: [] };
+      throw error;
+    });
+    const topics = members.flatMap(({ assigned }) => [...new Set(assigned.map(({ topic }) => topic))]);
+    for (const [topic, readers] of Map.groupBy(topics, String)) sizes.set(topic, [...(sizes.get(topic) ?? []), readers.length]);
+  });
+  return sizes;
+}
+
+function listProperties({ session: { settings } }: Running): Result {
+  const names = [...SETTINGS.keys()].sort();
+  return {
+    '@type': 'properties',
+    properties: names.map((name) => ({ name, scope: 'KSQL', value: settings[name] ?? SETTINGS.get(name)?.fallback ?? null })),
+    overwrittenProperties: names.filter((name) => name in settings),
+    defaultProperties: names.filter((name) => !(name in settings)),
+  };
+}

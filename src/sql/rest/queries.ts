@@ -1,0 +1,77 @@
+/** The calls that run SELECT and PRINT, and the one that closes them. */
+import { FlotillaError } from '../../base/errors.ts';
+import { quoted } from '../../base/format-value.ts';
+import { DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, sqlFailure } from '../../base/sql-http.ts';
+import type { Call, OpenQuery } from '../cluster/engine.ts';
+import { SqlError } from '../errors.ts';
+import { decoded, objectIn, type Script, scriptIn, textIn } from './bodies.ts';
+import { type Asked, callInTime, inTime, preferredType, type RestAnswer } from './call.ts';
+import { bodyOf } from './chunks.ts';
+import { failureOf, invalid, refusal, statementFailure } from './failures.ts';
+import { arrayForm, type Form, printForm, protobufForm, socketForm, streamForm } from './forms.ts';
+import { parseDiscreetly } from './secrets.ts';
+
+type Path = 'query' | 'query-stream' | 'socket';
+
+export function query(asked: Asked): Promise<RestAnswer> {
+  const type = preferredType(asked.request.accept, [KSQL_TYPE, 'application/json', DELIMITED_TYPE, PROTOBUF_TYPE]);
+  return run(asked, scriptIn(objectIn(asked.request.body), 'ksql'), 'query', type);
+}
+
+export function queryStream(asked: Asked): Promise<RestAnswer> {
+  const type = preferredType(asked.request.accept, [DELIMITED_TYPE, 'application/json', KSQL_TYPE, PROTOBUF_TYPE]);
+  return run(asked, scriptIn(objectIn(asked.request.body), 'sql'), 'query-stream', type);
+}
+
+/** Each line of the answer is a message, which the listener sends on the WebSocket. */
+export function socketQuery(asked: Asked): Promise<RestAnswer> {
+  const given = /(?:^|&)request=([^&]*)/.exec(asked.request.search)?.[1];
+  if (given === undefined) throw invalid('The URL needs the parameter request={"ksql": "…"}, percent-encoded.');
+  return run(asked, scriptIn(objectIn(decoded(given.replaceAll('+', ' ')), 'The request'), 'ksql'), 'socket', DELIMITED_TYPE);
+}
+
+export async function closeQuery(asked: Asked): Promise<RestAnswer> {
+  const id = textIn(objectIn(asked.request.body), 'queryId');
+  if (await callInTime(asked, (call) => closeAnywhere(asked, id, call))) return { status: 200, headers: {}, body: '' };
+  throw invalid(`No open query has the id ${quoted(id)}. It may have ended. TERMINATE ends a lasting query.`);
+}
+
+/** Resolves with whether a worker had the query. */
+export async function closeAnywhere({ parts, request }: Asked, id: string, call: Call): Promise<boolean> {
+  return (await parts.engine.closeQuery(id, call)) || request.closeElsewhere(id, call.signal);
+}
+
+/** SET and DEFINE may come before the query. */
+async function run(asked: Asked, script: Script, path: Path, type: string): Promise<RestAnswer> {
+  const { engine, environment } = asked.parts;
+  const { text, session, statements, version } = script;
+  let [place] = statements;
+  let opened: OpenQuery | undefined;
+  try {
+    for (place of statements.slice(0, -1)) {
+      const earlier = parseDiscreetly(session, text, place);
+      if (!session.apply(earlier)) throw new SqlError('A request has one query, and only SET and DEFINE may come before it.', earlier);
+    }
+    place = statements.at(-1) ?? place;
+    const statement = parseDiscreetly(session, text, place);
+    if (statement.kind !== 'query' && statement.kind !== 'print')
+      throw new SqlError('This path runs SELECT and PRINT. Send other statements to /ksql.', statement);
+    if (statement.kind === 'print' && path === 'query-stream' && type !== DELIMITED_TYPE)
+      return refusal(sqlFailure(new FlotillaError('INVALID_REQUEST', `PRINT answers only with ${DELIMITED_TYPE}.`), 406));
+    const hasLimit = statement.kind === 'query' && statement.query.limit !== undefined;
+    const form = await inTime(asked, async (signal): Promise<Form> => {
+      const call = { caller: asked.request.caller, settings: session.settings, signal, version };
+      opened = await engine.query(statement, call);
+      if (path === 'socket') return socketForm(opened);
+      if (opened.kind === 'print') return printForm(opened, path === 'query' || script.hasDetails);
+      if (type === PROTOBUF_TYPE) return protobufForm(opened, hasLimit, (await engine.context(call)).topics.registry, call);
+      if (type === DELIMITED_TYPE) return streamForm(opened, script, false);
+      return path === 'query-stream' && type === 'application/json' ? streamForm(opened, script, true) : arrayForm(opened, hasLimit);
+    });
+    const body = await bodyOf(opened as OpenQuery, form, environment, (thrown) => failureOf(asked, thrown));
+    return { status: 200, headers: { 'content-type': type }, body };
+  } catch (error) {
+    opened?.close();
+    return refusal(statementFailure(asked, error, text, place));
+  }
+}

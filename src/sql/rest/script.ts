@@ -1,0 +1,113 @@
+/** `/ksql`: runs statements one after the other, until one fails. */
+import { throwIfAborted } from '../../base/abort.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { pause } from '../../base/pause.ts';
+import type { SqlFailure } from '../../base/sql-http.ts';
+import { SqlError } from '../errors.ts';
+import type { Statement, StatementOf } from '../syntax/tree.ts';
+import { assertSchema, assertTopic } from './assertions.ts';
+import { objectIn, type Script, scriptIn } from './bodies.ts';
+import { type Asked, callInTime, inTime, jsonAnswer, type RestAnswer, type Result, type Running } from './call.ts';
+import { createConnector, describeConnector, dropConnector } from './connectors.ts';
+import { explain, explainQuery } from './explanations.ts';
+import { invalid, refusal, statementFailure } from './failures.ts';
+import { describeFunction } from './functions.ts';
+import { show } from './listings.ts';
+import { closeAnywhere } from './queries.ts';
+import { parseDiscreetly } from './secrets.ts';
+import { describe, describeAll } from './sources.ts';
+
+const QUERY_ENDPOINT = 40_002;
+const MAX_ANSWER_CHARS = 32 << 20;
+/** Statements that never wait give other work a turn after this long. */
+const TURN_MS = 10;
+/** How long a call waits for its `commandSequenceNumber`, as in ksqlDB. */
+const CATCH_UP_MS = 5_000;
+const POLL_MS = 100;
+
+const RUNS: { readonly [Kind in Statement['kind']]?: (statement: StatementOf<Kind>, running: Running) => Promise<Result | undefined> } = {
+  ...{ show, describe, describeAll, describeFunction, explain, explainQuery, assertTopic, assertSchema, control },
+  ...{ createConnector, describeConnector, dropConnector },
+};
+/** These take as long as they say, or as their table needs. */
+const WITHOUT_DEADLINE: readonly Statement['kind'][] = ['assertTopic', 'assertSchema', 'delete'];
+
+export async function runScript(asked: Asked): Promise<RestAnswer> {
+  const { environment } = asked.parts;
+  const script = scriptIn(objectIn(asked.request.body), 'ksql');
+  if (script.version !== undefined) await catchUp(asked, script.version);
+  const entities: Result[] = [];
+  let [chars, turnMs] = [0, environment.monotonicMs()];
+  for (const place of script.statements) {
+    let isQuery = false;
+    try {
+      if (environment.monotonicMs() - turnMs > TURN_MS) {
+        await new Promise<void>((resolve) => environment.nextTurn(resolve));
+        turnMs = environment.monotonicMs();
+      }
+      throwIfAborted(asked.request.signal);
+      if (chars > MAX_ANSWER_CHARS) throw invalid('The answer is too large. Send this statement and the rest in another request.');
+      const statement = parseDiscreetly(script.session, script.text, place);
+      isQuery = statement.kind === 'query' || statement.kind === 'print';
+      if (isQuery) throw new SqlError('Send SELECT and PRINT to /query-stream or /query.', statement);
+      const result = script.session.apply(statement) ? undefined : await run(statement, script, asked);
+      if (result === undefined) continue;
+      const entity = { ...{ '@type': result['@type'], statementText: statement.text }, ...result, warnings: result.warnings ?? [] };
+      chars += JSON.stringify(entity).length;
+      entities.push(entity as Result);
+    } catch (error) {
+      const failure = statementFailure(asked, error, script.text, place);
+      return refusal({ ...failure, ...(isQuery && { error_code: QUERY_ENDPOINT }), entities } as SqlFailure);
+    }
+  }
+  return jsonAnswer(asked.request, JSON.stringify(entities));
+}
+
+/** A worker reads the catalog to its end before each statement, so only a number that was never given out has to wait. */
+async function catchUp(asked: Asked, version: number): Promise<void> {
+  const { engine, environment } = asked.parts;
+  const endMs = environment.monotonicMs() + CATCH_UP_MS;
+  while ((await callInTime(asked, (call) => engine.context(call))).version < version) {
+    if (environment.monotonicMs() >= endMs)
+      throw new FlotillaError('BROKER_NOT_AVAILABLE', `There is no command ${version} yet. Check commandSequenceNumber.`);
+    await pause(environment, POLL_MS, asked.request.signal);
+  }
+}
+
+function run(statement: Statement, { text, session }: Script, asked: Asked): Promise<Result | undefined> {
+  const { caller, signal } = asked.request;
+  const handle = (RUNS[statement.kind] ?? execute) as typeof execute;
+  const work = (signal: AbortSignal) =>
+    handle(statement, { ...asked, script: text, session, call: { caller, settings: session.settings, signal } });
+  return WITHOUT_DEADLINE.includes(statement.kind) ? work(signal) : inTime(asked, work);
+}
+
+async function execute(statement: Statement, { parts, call }: Running): Promise<Result | undefined> {
+  const outcome = await parts.engine.execute(statement, call);
+  if (outcome.kind === 'rows') {
+    if (statement.kind !== 'delete') return undefined;
+    return done(`table/\`${statement.target.name}\`/delete`, `Deleted ${outcome.count} row${outcome.count === 1 ? '' : 's'}.`, -1);
+  }
+  const { commandId, message, queryId, version, isSkipped } = outcome;
+  // Clients expect a status from every DROP.
+  if (isSkipped && !statement.kind.startsWith('drop')) return { '@type': 'warning_entity', message };
+  return done(commandId, message, version, queryId);
+}
+
+/** TERMINATE also takes the id of a push query, which the catalog does not have. */
+async function control(statement: StatementOf<'control'>, running: Running): Promise<Result | undefined> {
+  const { action, queryId } = statement;
+  try {
+    return await execute(statement, running);
+  } catch (error) {
+    if (!(error instanceof SqlError) || action !== 'TERMINATE' || queryId === undefined) throw error;
+    const id = queryId.name.toLowerCase();
+    if (!(await closeAnywhere(running, id, running.call))) throw error;
+    return done(`terminate/${id}/execute`, 'Query terminated.', -1);
+  }
+}
+
+function done(commandId: string, message: string, commandSequenceNumber: number, queryId?: string): Result {
+  const commandStatus = { status: 'SUCCESS', message, queryId: queryId ?? null } as const;
+  return { '@type': 'currentStatus', commandId, commandStatus, commandSequenceNumber };
+}

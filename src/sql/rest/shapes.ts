@@ -1,0 +1,56 @@
+/** Types, sources and queries, as ksqlDB's answers show them. */
+import type { Field, QueryInfo, QueryState, SourceInfo, TypeSchema } from '../../base/sql-http.ts';
+import type { Catalog, LastingQuery } from '../catalog/catalog.ts';
+import type { Source, SourceColumn } from '../catalog/source.ts';
+import type { Call, QueryStatus, SqlEngine } from '../cluster/engine.ts';
+import { type Column, type SqlType, typeText } from '../types.ts';
+
+export function schemaOf(type: SqlType): TypeSchema {
+  const member = type.kind === 'ARRAY' ? type.element : type.kind === 'MAP' ? type.value : undefined;
+  return {
+    type: type.kind,
+    fields: type.kind === 'STRUCT' ? type.fields.map((field) => ({ name: field.name, schema: schemaOf(field.type) })) : null,
+    memberSchema: member === undefined ? null : schemaOf(member),
+    ...(type.kind === 'DECIMAL' && { parameters: { precision: type.precision, scale: type.scale } }),
+  };
+}
+
+export function fieldOf({ name, type, role, header }: Column & Partial<SourceColumn>): Field {
+  const mark = role === 'key' ? 'KEY' : role === 'header' ? 'HEADER' : undefined;
+  return { name, schema: schemaOf(type), type: mark, headerKey: header, typeText: typeText(type) };
+}
+
+export function sourceInfoOf({ kind, name, topic, key, value, window }: Source): SourceInfo {
+  const format = value.format.name;
+  return { type: kind, name, topic, keyFormat: key.format.name, valueFormat: format, format, isWindowed: window !== undefined };
+}
+
+export function byName<Item extends { readonly name: string }>(items: Iterable<Item>): Item[] {
+  return [...items].sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+export interface Watched extends LastingQuery {
+  readonly status: QueryStatus;
+}
+
+/** Returns the queries with their statuses, in the order of their creation. One that has ended meanwhile is left out. */
+export async function watched(engine: SqlEngine, queries: Iterable<LastingQuery>, call: Call): Promise<Watched[]> {
+  const byId = new Map(Array.from(queries, (query) => [query.id, query]));
+  const statuses = byId.size === 0 ? [] : await engine.statuses(call, [...byId.keys()]);
+  return statuses.map((status) => ({ ...(byId.get(status.id) as LastingQuery), status }));
+}
+
+export function queryInfoOf({ id, statement, plan: { sink }, status }: Watched): QueryInfo {
+  const statusCount: Partial<Record<QueryState, number>> = {};
+  for (const { state } of status.workers) statusCount[state] = (statusCount[state] ?? 0) + 1;
+  return {
+    ...{ id, queryString: statement, queryType: 'PERSISTENT', state: status.state },
+    sinks: sink === undefined ? [] : [sink.name],
+    sinkKafkaTopics: sink === undefined ? [] : [sink.topic],
+    statusCount: status.workers.length === 0 || status.state === 'PAUSED' ? { [status.state]: 1 } : statusCount,
+  };
+}
+
+export function sourcesIn({ sources }: Catalog, kind: Source['kind']): Source[] {
+  return byName(sources.values()).filter((source) => source.kind === kind);
+}

@@ -1,0 +1,71 @@
+/** DESCRIBE of streams, tables and topics. */
+import type { SourceDescription } from '../../base/sql-http.ts';
+import { columnsIn, type Source } from '../catalog/source.ts';
+import type { Context } from '../statements/context.ts';
+import { undeclared } from '../statements/resolve.ts';
+import type { Name, StatementOf } from '../syntax/tree.ts';
+import type { Result, Running } from './call.ts';
+import { fieldOf, queryInfoOf, sourceInfoOf, sourcesIn, type Watched, watched } from './shapes.ts';
+
+/** A topic without a declaration has the columns that a query would give it. */
+export async function describe({ target, isExtended }: StatementOf<'describe'>, running: Running): Promise<Result> {
+  const context = await running.parts.engine.context(running.call);
+  const source =
+    context.catalog.sources.get(target.name) ?? (await undeclared({ ...target, spelling: spellingOf(target, running) }, context));
+  const [sourceDescription] = await descriptionsOf([source], isExtended, context, running);
+  return { '@type': 'sourceDescription', sourceDescription: sourceDescription as SourceDescription };
+}
+
+export async function describeAll(
+  { sourceKind, isExtended }: Pick<StatementOf<'describeAll'>, 'sourceKind' | 'isExtended'>,
+  running: Running,
+): Promise<Result> {
+  const context = await running.parts.engine.context(running.call);
+  const sourceDescriptions = await descriptionsOf(sourcesIn(context.catalog, sourceKind), isExtended, context, running);
+  return { '@type': 'source_descriptions', sourceDescriptions };
+}
+
+/** Returns a name without quotes in the case in which it was typed. */
+export function spellingOf({ name, start, end }: Name, { script }: Running): string {
+  const typed = script.slice(start, end);
+  return typed.toUpperCase() === name ? typed : name;
+}
+
+export async function descriptionsOf(
+  sources: readonly Source[],
+  extended: boolean,
+  { catalog }: Context,
+  { parts: { engine }, call }: Running,
+): Promise<SourceDescription[]> {
+  const names = new Set(sources.map(({ name }) => name));
+  const related = [...catalog.queries.values()].filter((query) => [query.target, ...query.sources].some((name) => names.has(name)));
+  const [queries, topics] = await Promise.all([watched(engine, related, call), extended ? engine.topics(call) : []]);
+  const facts = new Map(topics.map((topic) => [topic.name, topic]));
+  return sources.map((source) => {
+    const { isWindowed: _, ...info } = sourceInfoOf(source);
+    const readers = queries.filter((query) => query.sources.includes(source.name));
+    const writers = queries.filter(({ target }) => target === source.name);
+    const { partitions = 0, replicas = 0 } = facts.get(source.topic) ?? {};
+    const lines = (lineOf: (query: Watched) => string) => (extended ? writers.map(lineOf).join('\n') : '');
+    return {
+      ...info,
+      windowType: source.window?.kind ?? null,
+      readQueries: readers.map(queryInfoOf),
+      writeQueries: writers.map(queryInfoOf),
+      fields: source.columns.map(fieldOf),
+      key: columnsIn(source, 'key')[0]?.name ?? '',
+      timestamp: source.timestamp?.column ?? '',
+      statement: source.statement,
+      sourceConstraints: [...new Set(readers.map(({ target }) => target))].filter((name) => name !== source.name),
+      ...{ extended, partitions, replication: replicas, statistics: lines(statisticsOf), errorStats: lines(errorsOf) },
+    };
+  });
+}
+
+function statisticsOf({ id, status }: Watched): string {
+  return `${id}: messages-per-sec: ${Math.round(status.recordsPerSecond)}  total-messages: ${status.records}  lag: ${status.lag}`;
+}
+
+function errorsOf({ id, status }: Watched): string {
+  return `${id}: failed-messages: ${status.failed}  late-messages: ${status.late}`;
+}
