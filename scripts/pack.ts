@@ -121,6 +121,7 @@ function manifestOfWhole({ name, version, description, license, dependencies }: 
       './browser': entry('browser/index'),
       './connect': entry('connect/index'),
       './connect/testing': entry('testing/connect/index'),
+      './sql': entry('sql/index'),
       './streams': entry('streams/index'),
       './testing': entry('testing/index'),
       './client/lz4': entry('platform/compression/lz4'),
@@ -139,6 +140,7 @@ Event streaming in TypeScript: every partition is a Raft group, and its replicat
 - \`flotilla/client\` is the SDK. A service that only produces and consumes needs only the package \`@flotilla/client\`.
 - \`npx flotilla worker\` runs connectors. \`flotilla/connect\` is for writing one, and \`flotilla/connect/testing\` for testing it.
 - \`flotilla/streams\` computes counts, windows and joins inside your service, exactly once.
+- \`npx flotilla sql\` runs SQL on streams. \`flotilla/sql\` is for writing your own functions for it.
 - \`flotilla/testing\` runs a cluster of real brokers inside a unit test.
 `;
 

@@ -1,0 +1,172 @@
+/** The functions that an operator writes. Their bodies get copies, and their results are checked, so a mistake in one spoils no row. */
+import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { formatValue } from '../../base/format-value.ts';
+import { RowError } from '../errors.ts';
+import { type Pattern, signatureOf } from '../expressions/signatures.ts';
+import { parseExpression } from '../syntax/parser.ts';
+import type { Value } from '../types.ts';
+import type { AggregateBody, BoundSite, SqlFunction } from './definition.ts';
+import { BUILT_IN } from './index.ts';
+import { argumentMaker, resultChecker } from './own-values.ts';
+
+/** What both kinds of function have. */
+export interface SharedDefinition {
+  /** Letters, digits and `_`, in any case. No built-in function may have it. */
+  readonly name: string;
+  /** One or two sentences, for DESCRIBE FUNCTION and for editors. */
+  readonly doc: string;
+  /**
+   * In SQL's types, such as `(STRING, INTEGER) => ARRAY<STRING>`, or several of them. `T` stands for any type, and `STRING...` for any
+   * number of strings. A lasting query stores the signature that it uses, so add others, and do not change one.
+   */
+  readonly signature: string | readonly string[];
+  /** Default: false. A null argument then gives null, or leaves the row out of an aggregate, and the body is not called. */
+  readonly takesNulls?: boolean | undefined;
+}
+
+/** What {@link defineFunction} takes. */
+export interface FunctionDefinition extends SharedDefinition {
+  /** It must not wait. If it throws, or its result does not fit the signature, the row counts as failed and gets null. */
+  run(...args: never[]): unknown;
+}
+
+/** What {@link defineAggregate} takes. A state is stored, so it is plain data. The methods may change the state that they return. */
+export interface AggregateDefinition<State> extends SharedDefinition {
+  /** Returns the state of a group without rows. */
+  initial(): State;
+  /** Returns the state with one more row. */
+  add(state: NoInfer<State>, ...args: never[]): NoInfer<State>;
+  /** Takes a row out again. Without it, the aggregate works only on streams. */
+  subtract?(state: NoInfer<State>, ...args: never[]): NoInfer<State>;
+  /** Returns the state of the rows of both. Sessions need it. */
+  merge(earlier: NoInfer<State>, later: NoInfer<State>): NoInfer<State>;
+  /** Returns the value of the signature's result. It must not change the state. */
+  result(state: NoInfer<State>): unknown;
+}
+
+/** A checked definition, with its name in upper case. Export it from a module. */
+export type OwnFunction =
+  | (FunctionDefinition & { readonly kind: 'sql-function' })
+  | (AggregateDefinition<unknown> & { readonly kind: 'sql-aggregate' });
+
+/**
+ * Defines a function of one row.
+ *
+ * ```ts
+ * export const domain = defineFunction({
+ *   name: 'DOMAIN',
+ *   doc: 'Returns what follows the @ of an address.',
+ *   signature: '(STRING) => STRING',
+ *   run: (address: string) => address.split('@')[1],
+ * });
+ * ```
+ * @throws FlotillaError INVALID_CONFIG
+ */
+export function defineFunction(definition: FunctionDefinition): OwnFunction {
+  return { ...definition, name: checkedName(definition, ['run']), kind: 'sql-function' };
+}
+
+/**
+ * Defines an aggregate for GROUP BY. If one of its methods throws, or its result does not fit, the query stops.
+ * @throws FlotillaError INVALID_CONFIG
+ */
+export function defineAggregate<State>(definition: AggregateDefinition<State>): OwnFunction {
+  const methods = ['initial', 'add', 'merge', 'result', ...(definition?.subtract === undefined ? [] : ['subtract'])];
+  return { ...(definition as AggregateDefinition<unknown>), name: checkedName(definition, methods), kind: 'sql-aggregate' };
+}
+
+/** @internal */
+export function isOwnFunction(value: unknown): value is OwnFunction {
+  return ['sql-function', 'sql-aggregate'].includes(Object(value).kind);
+}
+
+/** @internal */
+export function sqlFunctionOf(own: OwnFunction): SqlFunction {
+  const described = { name: own.name, doc: own.doc, category: 'Own functions' };
+  const signatures = [own.signature].flat();
+  if (own.kind === 'sql-aggregate') {
+    const overloads = signatures.map((signature) => ({ signature, create: (site: BoundSite) => aggregateOf(own, site) }));
+    return { ...described, kind: 'aggregate', overloads, worksOnTables: own.subtract !== undefined };
+  }
+  const create = (site: BoundSite) => {
+    const [argumentsOf, checked] = [argumentMaker(site.types), resultChecker(own.name, site.result)];
+    return guarded(own, (...args: Value[]) => checked(own.run(...argumentsOf(args))));
+  };
+  return { ...described, kind: 'scalar', overloads: signatures.map((signature) => ({ signature, create, takesNulls: own.takesNulls })) };
+}
+
+function aggregateOf(own: AggregateDefinition<unknown>, site: BoundSite): AggregateBody {
+  const [argumentsOf, checked] = [argumentMaker(site.types), resultChecker(own.name, site.result)];
+  const stateFrom = (method: string, state: unknown) => {
+    if (state !== undefined && !(state instanceof Promise)) return state;
+    if (state instanceof Promise) state.catch(() => {});
+    throw new RowError(`${own.name} must return a state from ${method}, and at once.`);
+  };
+  const fold = (method: 'add' | 'subtract') =>
+    guarded(own, (state: unknown, args: readonly Value[]) =>
+      !own.takesNulls && args.includes(null) ? state : stateFrom(method, own[method]?.(state, ...argumentsOf(args))),
+    );
+  return {
+    initial: guarded(own, () => stateFrom('initial', own.initial())),
+    add: fold('add'),
+    ...(own.subtract !== undefined && { subtract: fold('subtract') }),
+    merge: guarded(own, (earlier: unknown, later: unknown) => stateFrom('merge', own.merge(earlier, later))),
+    result: guarded(own, (state: unknown) => checked(own.result(state))),
+  };
+}
+
+function guarded<Args extends unknown[], Result>({ name }: SharedDefinition, work: (...args: Args) => Result): (...args: Args) => Result {
+  return (...args) => {
+    try {
+      return work(...args);
+    } catch (error) {
+      throw error instanceof RowError ? error : new RowError(`${name} failed: ${sentenceOf(error)}`);
+    }
+  };
+}
+
+function checkedName(definition: SharedDefinition, methods: readonly string[]): string {
+  const { name: given, doc, signature } = Object(definition) as Partial<SharedDefinition>;
+  const refuse = (message: string) => new FlotillaError('INVALID_CONFIG', message);
+  if (typeof given !== 'string' || !/^[A-Z_]\w{0,99}$/i.test(given))
+    throw refuse(`A function's name has up to 100 letters, digits and '_', and begins with no digit. This is ${formatValue(given)}.`);
+  const name = given.toUpperCase();
+  if (BUILT_IN.has(name)) throw refuse(`${name} is a built-in function. Choose another name.`);
+  if (!isCallable(name)) throw refuse(`${name} is a word of SQL. Choose another name.`);
+  if (typeof doc !== 'string') throw refuse(`${name} needs a doc, with a sentence that says what it does.`);
+  const missing = methods.find((method) => typeof Object.getOwnPropertyDescriptor(definition, method)?.value !== 'function');
+  if (missing !== undefined) throw refuse(`${name} needs the function ${missing}.`);
+  const signatures = [signature].flat();
+  for (const each of signatures.length === 0 ? [undefined] : signatures) {
+    const problem = signatureProblem(each);
+    if (problem !== undefined) throw refuse(`The signature ${formatValue(each)} of ${name} ${problem}`);
+  }
+  return name;
+}
+
+function isCallable(name: string): boolean {
+  try {
+    return parseExpression(`${name}(1)`).kind === 'call';
+  } catch {
+    return false;
+  }
+}
+
+function signatureProblem(text: unknown): string | undefined {
+  try {
+    const { parameters, result } = signatureOf(text as string);
+    const [given, returned] = [parameters.flatMap(leavesOf), leavesOf(result)];
+    if (given.some(({ kind }) => kind === 'lambda' || kind === 'UNIT' || kind === '?')) return 'may take only values.';
+    const names = given.flatMap((leaf) => (leaf.kind === 'variable' ? leaf.name : []));
+    if (returned.every((leaf) => leaf.kind === 'type' || (leaf.kind === 'variable' && names.includes(leaf.name)))) return undefined;
+    return 'needs an exact result, such as DECIMAL(10, 2), or a T that an argument has too.';
+  } catch {
+    return 'cannot be read. Write it as (STRING, INTEGER) => ARRAY<STRING>, with the types in upper case.';
+  }
+}
+
+function leavesOf(pattern: Pattern): Pattern[] {
+  if (pattern.kind === 'array') return leavesOf(pattern.element);
+  if (pattern.kind === 'map') return [...leavesOf(pattern.key), ...leavesOf(pattern.value)];
+  return pattern.kind === 'struct' ? pattern.fields.flatMap((field) => leavesOf(field.pattern)) : [pattern];
+}
