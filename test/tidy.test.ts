@@ -72,7 +72,7 @@ const allowed: Record<string, readonly string[]> = {
   connect: ['base', 'schema', 'values', 'java', 'client', 'admin'],
   streams: ['base', 'values', 'client', 'admin'],
   sql: ['base', 'schema', 'values', 'java', 'client', 'admin', 'streams'],
-  worker: ['base', 'security', 'record', 'platform', 'port', 'http', 'client', 'admin', 'connect'],
+  worker: ['base', 'security', 'record', 'platform', 'port', 'http', 'client', 'admin', 'connect', 'streams', 'sql'],
   testing: [
     'base',
     'security',
@@ -325,6 +325,7 @@ describe('the house is in order', () => {
       ...['catalog-log', 'failure-log', 'open-queries', 'options', 'push', 'upkeep'].map((name) => `sql/cluster/${name}.ts`),
       'sql/functions/definition.ts',
       'sql/functions/times/index.ts',
+      'sql/rest/server.ts',
       'sql/statements/insert.ts',
       ...streams.map((path) => `streams/${path}.ts`),
     ];

@@ -184,15 +184,26 @@ export class Exchange {
    * Sends each chunk when the client has room for it. If the chunks throw, it cuts the connection, so that a partial response never looks
    * complete.
    */
-  async stream(status: number, headers: OutgoingHttpHeaders, chunks: AsyncIterable<string | Uint8Array>): Promise<void> {
+  async stream(
+    status: number,
+    headers: OutgoingHttpHeaders,
+    chunks: AsyncIterable<string | Uint8Array>,
+    stallTimeoutMs?: number,
+  ): Promise<void> {
     const { response } = this;
     // Without this header, nginx buffers the stream.
     response.writeHead(status, { ...ALWAYS, 'x-accel-buffering': 'no', ...headers });
     response.flushHeaders();
     try {
       for await (const chunk of chunks) {
-        if (chunk.length > PIECE_BYTES) await this.#write(chunk, this.signal);
-        else if (!response.write(chunk)) await this.#drained(this.signal);
+        if (chunk.length > PIECE_BYTES) await this.#write(chunk, this.signal, stallTimeoutMs);
+        else if (!response.write(chunk)) await this.#drained(this.signal, stallTimeoutMs);
+      }
+      const { request } = this;
+      if (!request.complete && this.hasBody && request.httpVersionMajor === 1) {
+        // The answer has ended before the body, whose rest may be endless.
+        await this.#dropBody();
+        if (!request.complete) response.once('finish', () => request.socket.destroySoon());
       }
       this.#end('');
     } catch (error) {
@@ -229,19 +240,19 @@ export class Exchange {
     response.once('close', () => clearTimeout(timer));
   }
 
-  async #write(data: string | Uint8Array, signal: AbortSignal): Promise<void> {
+  async #write(data: string | Uint8Array, signal: AbortSignal, stallTimeoutMs?: number): Promise<void> {
     const bytes = typeof data === 'string' ? Buffer.from(data) : data;
     for (let at = 0; at < bytes.length; at += PIECE_BYTES)
-      if (!this.response.write(bytes.subarray(at, at + PIECE_BYTES))) await this.#drained(signal);
+      if (!this.response.write(bytes.subarray(at, at + PIECE_BYTES))) await this.#drained(signal, stallTimeoutMs);
   }
 
-  async #drained(signal: AbortSignal): Promise<void> {
+  async #drained(signal: AbortSignal, stallTimeoutMs = this.#bounds.stallTimeoutMs): Promise<void> {
     const { response } = this;
     const stalled = () => {
       this.abort(new FlotillaError('ABORTED', 'The client stopped reading the response for too long.'));
       response.destroy();
     };
-    const timer = setTimeout(stalled, this.#bounds.stallTimeoutMs);
+    const timer = setTimeout(stalled, stallTimeoutMs);
     try {
       await once(response, 'drain', { signal });
     } catch {

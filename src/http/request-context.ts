@@ -69,7 +69,7 @@ function endWith(login: Login, origin: Origin, exchange: Exchange, { logins, bro
   };
 }
 
-function authorizationOf({ authorization, 'sec-websocket-protocol': protocols }: IncomingHttpHeaders): string | undefined {
+export function authorizationOf({ authorization, 'sec-websocket-protocol': protocols }: IncomingHttpHeaders): string | undefined {
   const offered = protocols?.split(/[\s,]+/).find((each) => each.startsWith(AUTHORIZATION_PROTOCOL));
   return offered === undefined ? authorization : Buffer.from(offered.slice(AUTHORIZATION_PROTOCOL.length), 'base64url').toString();
 }

@@ -2,15 +2,17 @@
 import type { IncomingMessage } from 'node:http';
 import { isConnectPath, serverInfo } from '../base/connect-http.ts';
 import type { Logger } from '../base/environment.ts';
+import type { FlotillaError } from '../base/errors.ts';
+import { isSqlPath } from '../base/sql-http.ts';
 import { failureOf } from '../broker/operations/failures.ts';
 import { isRegistryPath } from '../registry/paths.ts';
-import { confluentErrorBody, connectErrorBody, errorBody, errorHeaders, HttpError, statusOf } from './errors.ts';
+import { confluentErrorBody, connectErrorBody, errorBody, errorHeaders, HttpError, sqlErrorBody, statusOf } from './errors.ts';
 import type { Exchange } from './exchange.ts';
 import type { Site } from './exchanges.ts';
 import { authenticate } from './request-context.ts';
 import type { SiteOptions } from './routes.ts';
 
-type Part = 'root' | 'console' | 'api' | 'registry' | 'connect';
+type Part = 'root' | 'console' | 'api' | 'registry' | 'connect' | 'sql';
 
 /** Node looks a module up again at each `import()`, which costs more than a request. */
 function lazily<T>(load: () => Promise<T>): () => Promise<T> {
@@ -28,6 +30,7 @@ const consoleFiles = lazily(() => import('./console-files.ts'));
 const api = lazily(() => import('./api/serve.ts'));
 const registry = lazily(() => import('./registry.ts'));
 const workerProxy = lazily(() => import('./worker-proxy.ts'));
+const sqlProxy = lazily(() => import('./sql-proxy.ts'));
 
 function partOf(url: string): Part | undefined {
   const path = url.split('?', 1)[0] ?? '';
@@ -35,6 +38,7 @@ function partOf(url: string): Part | undefined {
   if (/^\/console(?:\/|$)/.test(path) || path === '/api/client.js') return 'console';
   if (/^\/(?:api|v3|kafka\/v3)(?:\/|$)/.test(path)) return 'api';
   if (isConnectPath(path)) return 'connect';
+  if (isSqlPath(path)) return 'sql';
   return isRegistryPath(path) ? 'registry' : undefined;
 }
 
@@ -67,7 +71,7 @@ export class BrokerSite implements Site {
     if (path.startsWith('//')) return "The path begins with two slashes. Remove the slash at the end of the client's base URL.";
     if (/^\/(?:topics|consumers|brokers)(?:\/|$)/.test(path))
       return "Version 2 of Confluent's REST Proxy is not supported. Use version 3 under /v3, or the REST API under /api.";
-    return 'The REST API is under /api and /v3, the schema registry under /subjects and /schemas, Kafka Connect under /connectors, and the console under /console/.';
+    return 'The REST API is under /api and /v3, the schema registry under /subjects and /schemas, Kafka Connect under /connectors, SQL at /ksql and /query-stream, and the console under /console/.';
   }
 
   async route(exchange: Exchange, head: Buffer | undefined): Promise<void> {
@@ -80,6 +84,7 @@ export class BrokerSite implements Site {
     using requestContext = await authenticate(exchange, this.#options);
     if (part === 'registry') await (await registry()).serveRegistry(exchange, requestContext);
     else if (part === 'connect') await (await workerProxy()).passToWorker(exchange, requestContext, this.#options);
+    else if (part === 'sql') await (await sqlProxy()).passSql(exchange, requestContext, this.#options, head);
     else await (await api()).serveApi(exchange, requestContext, head);
   }
 
@@ -107,10 +112,14 @@ export class BrokerSite implements Site {
     const hasDetails = thrown instanceof HttpError && thrown.extras.details !== undefined;
     const error = failureOf({ log: this.#log, fatal: this.#options.fatal }, signal.aborted && !hasDetails ? signal.reason : thrown);
     if (response.headersSent) return void response.destroy();
-    const bodyOf = /^\/(?:api|console)(?:\/|$)/.test(path) ? errorBody : isConnectPath(path) ? connectErrorBody : confluentErrorBody;
-    const body = bodyOf(error);
+    const body = errorBodyFor(path)(error);
     exchange.send(statusOf(error), { ...errorHeaders(error), 'content-type': 'application/json' }, `${JSON.stringify(body)}\n`);
   }
+}
+
+function errorBodyFor(path: string): (error: FlotillaError) => object {
+  if (/^\/(?:api|console)(?:\/|$)/.test(path)) return errorBody;
+  return isConnectPath(path) ? connectErrorBody : isSqlPath(path) ? sqlErrorBody : confluentErrorBody;
 }
 
 function isOff(what: string, key: string): HttpError {

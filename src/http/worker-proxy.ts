@@ -4,9 +4,8 @@
  */
 import { once } from 'node:events';
 import type { ClientRequest, IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http';
-import { connect, isIP, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
-import { connect as connectTls } from 'node:tls';
 import { abortError } from '../base/abort.ts';
 import { CALLER_HEADER, CONNECT_CALL_MS, PASSIVE_HEADER, WORKER_HEADER } from '../base/connect-http.ts';
 import { FlotillaError, sentenceOf } from '../base/errors.ts';
@@ -14,21 +13,20 @@ import { pause } from '../base/pause.ts';
 import { liveWorkers } from '../broker/operations/workers.ts';
 import { within } from '../broker/time/deadline.ts';
 import { isEncrypted } from '../port/tls.ts';
-import { isLoopback } from '../security/address.ts';
 import { HttpError } from './errors.ts';
 import type { Exchange } from './exchange.ts';
 import type { RequestContext } from './request-context.ts';
 import type { SiteOptions } from './routes.ts';
 import { nodeHttp } from './server.ts';
+import { dial } from './worker-connections.ts';
 
-type ProxyOptions = Pick<SiteOptions, 'workerTls' | 'needsWorker'>;
+export type ProxyOptions = Pick<SiteOptions, 'workerTls' | 'needsWorker'>;
 
 /** How long a call waits for the workers' group while it has no coordinator, and for a worker that `flotilla dev` starts. */
 const LOOKUP_MS = 10_000;
 const START_MS = 30_000;
 const POLL_MS = 100;
-const CONNECT_MS = 3_000;
-const MAX_TRIED = 8;
+export const MAX_TRIED = 8;
 const MAX_REFUSAL_BYTES = 64 << 10;
 /** The worker's own deadline comes first, because it knows more about the reason. */
 const ANSWER_MS = CONNECT_CALL_MS + 15_000;
@@ -38,13 +36,13 @@ const ANSWER_HEADERS = ['content-length', 'allow', 'warning', 'retry-after'];
 
 export async function passToWorker(exchange: Exchange, context: RequestContext, options: ProxyOptions): Promise<void> {
   const { broker } = context.served;
-  const isPassive = exchange.request.headers[PASSIVE_HEADER] !== undefined;
-  const workers = await findWorkers(context, isPassive ? {} : options, exchange.signal);
+  const workers = await findWorkers(exchange, context, options, 'connectors run');
   refuseUnseen(context, workers);
   const authorization = context.login.mechanism === 'none' ? undefined : exchange.request.headers.authorization;
   const failures: string[] = [];
   for (const worker of workers.slice(0, MAX_TRIED)) {
-    const socket = await dial(worker, authorization !== undefined, options, exchange.signal).catch((error: unknown) => {
+    // Each call has its own connection. On one that is reused, a failure would not tell whether the worker has received the call.
+    const socket = await dial(worker, authorization !== undefined, options.workerTls, exchange.signal).catch((error: unknown) => {
       if (exchange.signal.aborted) throw error;
       failures.push(`${worker.origin}: ${sentenceOf(error)}`);
     });
@@ -61,7 +59,13 @@ export async function passToWorker(exchange: Exchange, context: RequestContext, 
 }
 
 /** Returns at least one, and always in the same order, so that successive calls about loggers reach the same worker. */
-async function findWorkers({ served }: RequestContext, { needsWorker }: ProxyOptions, signal: AbortSignal): Promise<URL[]> {
+export async function findWorkers(
+  { request, signal }: Exchange,
+  { served }: RequestContext,
+  options: ProxyOptions,
+  what: string,
+): Promise<URL[]> {
+  const needsWorker = request.headers[PASSIVE_HEADER] === undefined ? options.needsWorker : undefined;
   const { environment } = served.broker;
   const endMs = environment.monotonicMs() + (needsWorker === undefined ? LOOKUP_MS : START_MS);
   for (let hasAsked = false; ; await pause(environment, POLL_MS, signal, abortError)) {
@@ -73,10 +77,7 @@ async function findWorkers({ served }: RequestContext, { needsWorker }: ProxyOpt
     const workers = urls.flatMap((url) => (/^https?:\/\//.test(url) && URL.canParse(url) ? new URL(url) : []));
     if (workers.length > 0) return workers;
     if (needsWorker === undefined)
-      throw new FlotillaError(
-        'BROKER_NOT_AVAILABLE',
-        'No worker is running, and connectors run in workers. Start one with `flotilla worker`.',
-      );
+      throw new FlotillaError('BROKER_NOT_AVAILABLE', `No worker is running, and ${what} in workers. Start one with \`flotilla worker\`.`);
     if (environment.monotonicMs() >= endMs)
       throw new FlotillaError(
         'BROKER_NOT_AVAILABLE',
@@ -87,7 +88,7 @@ async function findWorkers({ served }: RequestContext, { needsWorker }: ProxyOpt
   }
 }
 
-function refuseUnseen({ caller: { principal }, login, served }: RequestContext, workers: readonly URL[]): void {
+export function refuseUnseen({ caller: { principal }, login, served }: RequestContext, workers: readonly URL[]): void {
   const { config, metadata } = served.broker;
   const refused = (why: string) =>
     new HttpError(403, 'CLUSTER_AUTHORIZATION_FAILED', `${why} Call a worker's own port, such as ${workers[0]?.origin}.`);
@@ -96,33 +97,6 @@ function refuseUnseen({ caller: { principal }, login, served }: RequestContext, 
   for (const [, acl] of metadata.image.security.acls)
     if (acl.host !== '*' && (acl.principal === principal || acl.principal === 'User:*'))
       throw refused(`An ACL of ${acl.principal} names a host, and a worker would see this broker's address in place of yours.`);
-}
-
-/** Each call has its own connection. On one that is reused, a failure would not tell whether the worker has received the call. */
-async function dial(
-  { protocol, hostname, port }: URL,
-  hasSecret: boolean,
-  { workerTls }: ProxyOptions,
-  signal: AbortSignal,
-): Promise<Socket> {
-  const [host, hasTls] = [hostname.replace(/^\[|\]$/g, ''), protocol === 'https:'];
-  if (hasSecret && !hasTls && !isLoopback(host))
-    throw new Error('A password or token is not sent to another machine without TLS. Give the worker TLS.');
-  const address = { host, port: Number(port || (hasTls ? 443 : 80)), noDelay: true };
-  const socket = hasTls
-    ? connectTls({ ...address, ...(isIP(host) === 0 && { servername: host }), ...workerTls?.(), rejectUnauthorized: true })
-    : connect(address);
-  socket.on('error', () => socket.destroy());
-  const timer = setTimeout(() => socket.destroy(new Error(`It accepted no connection in ${CONNECT_MS / 1_000} s.`)), CONNECT_MS);
-  try {
-    await once(socket, hasTls ? 'secureConnect' : 'connect', { signal });
-    return socket;
-  } catch (error) {
-    socket.destroy();
-    throw error;
-  } finally {
-    clearTimeout(timer);
-  }
 }
 
 async function relay(exchange: Exchange, worker: URL, socket: Socket, caller: OutgoingHttpHeaders, signal: AbortSignal): Promise<void> {
@@ -155,7 +129,7 @@ async function relay(exchange: Exchange, worker: URL, socket: Socket, caller: Ou
   exchange.send(status, shown, await buffer(chunks));
 }
 
-async function upload(exchange: Exchange, request: ClientRequest, signal: AbortSignal): Promise<void> {
+export async function upload(exchange: Exchange, request: ClientRequest, signal: AbortSignal): Promise<void> {
   if (exchange.hasBody) {
     for await (const chunk of exchange.chunks(signal)) {
       if (!request.write(chunk)) await once(request, 'drain', { signal });
@@ -166,7 +140,7 @@ async function upload(exchange: Exchange, request: ClientRequest, signal: AbortS
 }
 
 /** Node's own errors would be reported as those of a disk. */
-async function* withErrors(response: IncomingMessage, failure: () => Error): AsyncGenerator<Buffer> {
+export async function* withErrors(response: IncomingMessage, failure: () => Error): AsyncGenerator<Buffer> {
   try {
     yield* response;
   } catch {

@@ -1,16 +1,25 @@
 /** The TLS of a worker's listener. As on a broker, renewed certificates take effect without a restart. */
+import { createSecureContext, rootCertificates } from 'node:tls';
+import { byIdentity } from '../base/cache.ts';
 import type { Logger } from '../base/environment.ts';
 import { pause } from '../base/pause.ts';
+import type { TlsOptions } from '../client/index.ts';
+import type { WorkerTls } from '../http/worker-connections.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
 import type { TlsVersion } from '../platform/tls/ciphers.ts';
-import { ListenerTls as Stores } from '../platform/tls/listener.ts';
+import { type LoadedStores, ListenerTls as Stores } from '../platform/tls/listener.ts';
 import type { WorkerConfig } from './config/config.ts';
 import type { ListenerTls } from './http/listener.ts';
 
 const POLL_MS = 1_000;
 
-/** Watches the files until the signal fires. @throws FlotillaError INVALID_CONFIG */
-export async function openTls({ keys }: WorkerConfig, log: Logger, signal: AbortSignal): Promise<ListenerTls> {
+/** Watches the files until the signal fires. `calling` is for calls to other workers. @throws FlotillaError INVALID_CONFIG */
+export async function openTls(
+  { keys }: WorkerConfig,
+  ca: TlsOptions['ca'],
+  log: Logger,
+  signal: AbortSignal,
+): Promise<ListenerTls & { readonly calling: WorkerTls }> {
   const settings = {
     keystore: {
       location: keys['listeners.https.ssl.keystore.location'],
@@ -28,7 +37,14 @@ export async function openTls({ keys }: WorkerConfig, log: Logger, signal: Abort
   void (async () => {
     for (; !signal.aborted; await pause(nodeEnvironment, POLL_MS, signal)) await stores.reloadIfChanged();
   })();
+  // A worker that demands a certificate gets this one's. Its truststore must then have the workers' authority anyway.
+  const contextOf = byIdentity(({ context, chain, authorities }: LoadedStores) => {
+    if (keys['listeners.https.ssl.client.auth'] === 'required') return context;
+    const ofCluster = [ca ?? rootCertificates].flat().map((pem) => Buffer.from(pem).toString());
+    return createSecureContext({ ca: [...ofCluster, ...[...authorities, ...chain].map(String)] });
+  });
   return {
+    calling: () => ({ secureContext: contextOf(stores.current) }),
     context: () => stores.current.context,
     clientAuth: keys['listeners.https.ssl.client.auth'],
     principalMappingRules: keys['listeners.https.ssl.principal.mapping.rules'],

@@ -1,4 +1,4 @@
-/** Runs a worker in this process: listens, waits for the cluster, runs connectors until it is told to stop, and stops them. */
+/** Runs a worker in this process: listens, waits for the cluster, runs connectors and SQL until it is told to stop, and stops them. */
 import { hostname } from 'node:os';
 import { connect, type SaslOptions } from '../client/index.ts';
 import { ConnectRuntime } from '../connect/cluster/runtime.ts';
@@ -8,6 +8,9 @@ import type { ProcessLogger } from '../platform/logger.ts';
 import { type ClusterAccess, connectWhenUp, whenUp } from './cluster.ts';
 import type { WorkerConfig } from './config/config.ts';
 import { type ListenerOptions, openListener, type StartedWorker } from './http/listener.ts';
+import type { SqlOptions } from './sql/running.ts';
+import { SqlService } from './sql/service.ts';
+import { type FileLimits, isOpenToConnectors } from './system/files.ts';
 import { threadOptions, type WorkerParts } from './thread-options.ts';
 import { ThreadInspector } from './threads/inspector-thread.ts';
 import { JobThreads } from './threads/job-threads.ts';
@@ -21,6 +24,7 @@ export interface WorkerRun extends WorkerParts {
 
 /** How long the calls in hand, and then the client, may take when the worker stops. */
 const CLOSE_MS = 2_000;
+const MIB = 2 ** 20;
 
 /** Resolves after a clean stop. @throws FlotillaError LISTENER, INVALID_CONFIG, a refused login, or why the worker left its group */
 export async function runWorker(run: WorkerRun): Promise<void> {
@@ -30,9 +34,12 @@ export async function runWorker(run: WorkerRun): Promise<void> {
   const inspector = new ThreadInspector(threads);
   let started: StartedWorker | undefined;
   const { host, port, scheme } = config.listener;
+  const functions = await ownFunctions(config, threads.settings.limits.files);
+  const tls = scheme === 'https' ? await (await import('./listener-tls.ts')).openTls(config, access.tls?.ca, log, signal) : undefined;
   const listener = await openListener({
     address: { host, port },
-    tls: scheme === 'https' ? await (await import('./listener-tls.ts')).openTls(config, log, signal) : undefined,
+    tls,
+    maxOpenQueries: config.keys['flotilla.sql.max.open.queries'],
     names: [advertisedHost(config), ...config.keys['flotilla.connect.host.names']],
     origins: config.keys['access.control.allow.origin'],
     connectAs: (login, calling) => connect({ ...accessAs(access, login), logger: log, signal: calling }),
@@ -45,19 +52,41 @@ export async function runWorker(run: WorkerRun): Promise<void> {
     const common = { client, environment: nodeEnvironment, log, url, inspector, signal, replicas: config.replicas };
     const options = { ...common, host: new JobThreads(threads), sessionTimeoutMs: threads.settings.sessionTimeoutMs };
     const runtime = await whenUp(log, signal, () => ConnectRuntime.start({ ...options, setLogLevel: logLevel.set }));
-    started = { runtime, inspector, client };
+    const sql = new SqlService({ ...options, ...sqlSettings(config), connectors: runtime.connectors, functions, tls: tls?.calling });
+    started = { runtime, inspector, client, sql };
     log.info('worker.ready', { url, pid: process.pid });
     run.ready(url);
     await Promise.race([runtime.ended, aborted(signal)]);
     started = undefined;
     log.info('worker.stopping');
-    await Promise.all([listener.close(CLOSE_MS), runtime.close()]);
+    await Promise.all([listener.close(CLOSE_MS), runtime.close(), sql.close()]);
     await client.close({ deadlineMs: CLOSE_MS });
   } catch (error) {
     if (!signal.aborted) throw error;
   }
   inspector.close();
   log.info('worker.stopped');
+}
+
+/** They are loaded at the start, so that the operator sees a mistake at once. @throws FlotillaError INVALID_CONFIG */
+async function ownFunctions({ keys }: WorkerConfig, files: FileLimits): Promise<SqlOptions['functions']> {
+  if (keys['flotilla.sql.functions'].length === 0) return undefined;
+  return (await import('./sql/functions.ts')).loadFunctions(keys['flotilla.sql.functions'], (file) => {
+    if (isOpenToConnectors(files, file))
+      throw new Error(
+        `Connectors may write to ${file}. Put the modules in a folder of their own, or add it to flotilla.connect.forbidden.files.`,
+      );
+  });
+}
+
+function sqlSettings({ keys }: WorkerConfig): Pick<SqlOptions, 'directory' | 'limits'> {
+  const limits = {
+    openQueries: keys['flotilla.sql.max.open.queries'],
+    memoryBytes: keys['flotilla.sql.open.memory.mb'] * MIB,
+    queryMemoryBytes: keys['flotilla.sql.query.memory.mb'] * MIB,
+    lastingMemoryBytes: keys['flotilla.sql.lasting.memory.mb'] * MIB,
+  };
+  return { directory: keys['flotilla.sql.state.dir'], limits };
 }
 
 /** The threads read the level from shared memory, so that they send no line that would be dropped. */

@@ -1,5 +1,5 @@
 /** Puts together what a worker's threads start with, and what the main thread does for them. */
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import type { Logger } from '../base/environment.ts';
 import type { SaslOptions } from '../client/index.ts';
 import type { ClusterAccess } from './cluster.ts';
@@ -9,6 +9,8 @@ import type { PluginPlaces } from './plugins/modules.ts';
 import { PluginScanner } from './plugins/scanner.ts';
 import { HOME, moduleFolders } from './plugins/shipped.ts';
 import { type ProviderSources, providerOf } from './providers.ts';
+import { stateDirectory } from './sql/state-directory.ts';
+import { contains } from './system/files.ts';
 import type { ThreadEntry, ThreadOptions } from './threads/plugin-thread.ts';
 import { LOG_LEVELS } from './threads/protocol.ts';
 
@@ -57,8 +59,16 @@ function forbiddenFiles({ config: { keys }, places, ownFiles }: WorkerParts): st
   // A clone is the usual working directory of `flotilla dev`, so its other files stay open.
   const own = import.meta.url.endsWith('.ts') ? ['bin', 'src', 'package.json'].map((name) => join(HOME, name)) : [HOME];
   const code = [...own, places.shipped, ...places.path, ...[HOME, ...places.path].flatMap(moduleFolders)];
-  const all = [...code, ...stores, ...ownFiles, ...keys['flotilla.connect.forbidden.files'], '/proc'];
+  const sql = [stateDirectory(keys['flotilla.sql.state.dir']), ...keys['flotilla.sql.functions'].flatMap((file) => placesOf(file, keys))];
+  const all = [...code, ...sql, ...stores, ...ownFiles, ...keys['flotilla.connect.forbidden.files'], '/proc'];
   return [...new Set(all.map((path) => resolve(path)))];
+}
+
+/** A module of SQL functions closes its whole directory, unless that would close a root. */
+function placesOf(file: string, keys: WorkerConfig['keys']): string[] {
+  const directory = dirname(resolve(file));
+  const hasRoot = keys['flotilla.connect.file.roots'].some((root) => contains(directory, resolve(root)));
+  return [file, hasRoot ? join(directory, 'package.json') : directory, ...moduleFolders(directory)];
 }
 
 async function secretOf(sasl: SaslOptions): Promise<string> {

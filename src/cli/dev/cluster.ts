@@ -94,7 +94,7 @@ export class DevCluster implements AsyncDisposable {
       await cluster.end();
       throw error;
     }
-    if (isKept && note !== undefined) void cluster.#resumeConnectors(note);
+    if (isKept && note !== undefined) void cluster.#resumeWork(note);
     return cluster;
   }
 
@@ -124,12 +124,12 @@ export class DevCluster implements AsyncDisposable {
     await this.end();
   }
 
-  async #resumeConnectors(note: (text: string) => void): Promise<void> {
+  async #resumeWork(note: (text: string) => void): Promise<void> {
     const { signal } = this.#ending;
     try {
-      if (await (await import('./kept-connectors.ts')).hasConnectors(this.bootstrap, this.login, signal)) this.#worker?.start();
+      if (await (await import('./kept-work.ts')).hasWork(this.bootstrap, this.login, signal)) this.#worker?.start();
     } catch (error) {
-      if (!signal.aborted) note(`could not look for connectors to resume: ${messageOf(error)}`);
+      if (!signal.aborted) note(`could not look for connectors and queries to resume: ${messageOf(error)}`);
     }
   }
 }

@@ -1,24 +1,30 @@
-/** Whether the kept data of `flotilla dev` has connectors, which must run again without a call that asks for a worker. */
+/** Whether the kept data of `flotilla dev` has connectors or lasting queries, which must run again without any call. */
 
-import { CompactedLog } from '../../admin/compacted-log.ts';
+import { type Access, CompactedLog } from '../../admin/compacted-log.ts';
 import { silentLogger } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { CONFIGS_TOPIC } from '../../connect/cluster/names.ts';
 import { nodeEnvironment } from '../../platform/environment.ts';
+import { hasQueries } from '../../sql/cluster/presence.ts';
 import { connectCluster } from '../connect.ts';
 import { fileText } from '../io.ts';
 import type { DevLogin } from './security.ts';
 
-export async function hasConnectors(bootstrap: string, login: DevLogin | undefined, signal: AbortSignal): Promise<boolean> {
+export async function hasWork(bootstrap: string, login: DevLogin | undefined, signal: AbortSignal): Promise<boolean> {
   const access = login && { tls: { ca: await fileText(login.ca) }, sasl: { username: login.user, password: login.password } };
   await using client = await connectCluster(bootstrap, signal, access);
+  const parts = { client, environment: nodeEnvironment, log: silentLogger };
+  return (await hasConnectors(parts, signal)) || hasQueries(parts, signal);
+}
+
+async function hasConnectors(access: Access, signal: AbortSignal): Promise<boolean> {
   try {
-    await client.admin.describeTopic(CONFIGS_TOPIC, { signal });
+    await access.client.admin.describeTopic(CONFIGS_TOPIC, { signal });
   } catch (error) {
     if (error instanceof FlotillaError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION') return false;
     throw error;
   }
-  const definitions = new CompactedLog({ client, environment: nodeEnvironment, log: silentLogger }, CONFIGS_TOPIC);
+  const definitions = new CompactedLog(access, CONFIGS_TOPIC);
   await definitions.sync(signal);
   return definitions.entries.size > 0;
 }

@@ -31,7 +31,7 @@ const NOT_INHERITED = /^FLOTILLA_(?:BOOTSTRAP(?:_SERVERS)?|PROFILE|USER|PASSWORD
 export function isForWorker(assignment: string): boolean {
   const key = assignment.slice(0, assignment.indexOf('=')).trim();
   const isBrokers = rowOf(key) !== undefined || kafkaKeyOf(key, '') !== undefined;
-  return !isBrokers && (key.startsWith('flotilla.connect.') || workerSetting(key) !== undefined);
+  return !isBrokers && (/^flotilla\.(?:connect|sql)\./.test(key) || workerSetting(key) !== undefined);
 }
 
 export class DevWorker {
@@ -53,7 +53,7 @@ export class DevWorker {
     const inherited = Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name));
     // As for a broker: Ctrl-C reaches only the parent, and the closing of the IPC channel tells the child that its parent has died.
     const child = spawn(process.execPath, [MAIN, 'worker', ...this.#arguments()], {
-      env: { ...brokerMallocSettings, ...DEFAULTS, ...Object.fromEntries(inherited) },
+      env: { ...brokerMallocSettings, ...DEFAULTS, FLOTILLA_SQL_STATE_DIR: join(directory, 'sql-state'), ...Object.fromEntries(inherited) },
       stdio: ['ignore', log, log, 'ipc'],
       detached: true,
     });

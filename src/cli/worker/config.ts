@@ -22,7 +22,7 @@ export async function readWorkerConfig(options: ConfigOptions, env: Streams['env
     return key === undefined || !value ? [] : [[key, unquoted(value)] as const];
   });
   const config = workerConfig(Object.fromEntries([...inFile, ...inVariables, ...readAssignments(options.set ?? [])]));
-  const strays = Object.keys(env).filter((name) => name.startsWith('FLOTILLA_CONNECT_') && keyOf(name) === undefined);
+  const strays = Object.keys(env).filter((name) => /^FLOTILLA_(?:CONNECT|SQL)_/.test(name) && keyOf(name) === undefined);
   const warnings = strays.length === 0 ? [] : [`These variables are not settings and are ignored: ${strays.join(', ')}.`];
   return { ...config, warnings: [...config.warnings, ...warnings] };
 }

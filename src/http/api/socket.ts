@@ -12,8 +12,8 @@ export const MAX_MESSAGE_BYTES = 2 * 1024 * 1024;
 const PING_INTERVAL_MS = 30_000;
 /** The header and the mask of a client's ping or pong. */
 const CONTROL_FRAME_BYTES = 6;
-const NORMAL = 1000;
-const FAILED = 1011;
+export const NORMAL = 1000;
+export const FAILED = 1011;
 
 const { WebSocketServer } = createRequire(import.meta.url)('ws') as typeof import('ws');
 const server = new WebSocketServer({
@@ -26,9 +26,24 @@ const server = new WebSocketServer({
 
 export async function serveSocket(endpoint: SocketEndpoint, request: ApiRequest<Record<string, unknown>>, head: Buffer): Promise<void> {
   const { exchange, signal, broker } = request;
-  signal.throwIfAborted();
-  const raw = accept(exchange, head);
+  const raw = openSocket(exchange, head);
   if (raw === undefined) return;
+  try {
+    await endpoint.handle({ ...request, socket: { raw, send: (message) => sendText(raw, JSON.stringify(message), signal) } });
+    signal.throwIfAborted();
+    raw.close(NORMAL);
+  } catch (thrown) {
+    const error = broker.failureOf(signal.aborted ? signal.reason : thrown);
+    raw.send(JSON.stringify({ type: 'error', ...errorBody(error) }), () => {});
+    raw.close(FAILED, error.code);
+  }
+}
+
+/** The exchange is aborted when the socket closes. Returns undefined if the handshake was invalid, and has then sent the refusal. */
+export function openSocket(exchange: Exchange, head: Buffer): WebSocket | undefined {
+  exchange.signal.throwIfAborted();
+  const raw = accept(exchange, head);
+  if (raw === undefined) return undefined;
   let isAlive = true;
   const alive = () => {
     isAlive = true;
@@ -41,18 +56,11 @@ export async function serveSocket(endpoint: SocketEndpoint, request: ApiRequest<
   exchange.request.socket.on('data', alive).on('drain', alive);
   holdPartialMessages(raw, exchange);
   raw.on('error', (error) => exchange.abort(new FlotillaError('INVALID_REQUEST', `The WebSocket failed: ${sentenceOf(error)}`)));
-  raw.on('close', () => exchange.abort(clientDisconnected()));
-  try {
-    await endpoint.handle({ ...request, socket: { raw, send: (message) => send(raw, message, signal) } });
-    signal.throwIfAborted();
-    raw.close(NORMAL);
-  } catch (thrown) {
-    const error = broker.failureOf(signal.aborted ? signal.reason : thrown);
-    raw.send(JSON.stringify({ type: 'error', ...errorBody(error) }), () => {});
-    raw.close(FAILED, error.code);
-  } finally {
+  raw.on('close', () => {
     clearInterval(pings);
-  }
+    exchange.abort(clientDisconnected());
+  });
+  return raw;
 }
 
 /** Counts the bytes of an incomplete message against the listener's limit. */
@@ -89,7 +97,6 @@ function holdPartialMessages(raw: WebSocket, exchange: Exchange): void {
   raw.once('close', () => exchange.release());
 }
 
-/** Returns undefined if the handshake was invalid. The error response has then been sent. */
 function accept({ request }: Exchange, head: Buffer): WebSocket | undefined {
   let accepted: WebSocket | undefined;
   // It calls back synchronously, because no client verification is configured.
@@ -99,12 +106,13 @@ function accept({ request }: Exchange, head: Buffer): WebSocket | undefined {
   return accepted;
 }
 
-function send(raw: WebSocket, message: object, signal: AbortSignal): Promise<void> {
+/** Resolves when the message is written. */
+export function sendText(raw: WebSocket, text: string, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.reject(signal.reason);
   return new Promise((resolve, reject) => {
     const aborted = () => reject(signal.reason);
     signal.addEventListener('abort', aborted, { once: true });
-    raw.send(JSON.stringify(message), (error) => {
+    raw.send(text, (error) => {
       signal.removeEventListener('abort', aborted);
       if (error) reject(clientDisconnected());
       else resolve();

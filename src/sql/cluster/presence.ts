@@ -3,9 +3,6 @@ import type { Access } from '../../admin/compacted-log.ts';
 import { applicationIn, CATALOG_TOPIC } from '../catalog/names.ts';
 import { LateLog } from './late-log.ts';
 
-/** A worker passes GET of this path, with an application's name after it, to `stateHandler`. The calls are signed, and have no login. */
-export const STATE_PATH = '/sql-state/';
-
 /** Whether the cluster has a lasting query now, or the topics of one that an engine must still delete. */
 export function hasQueries(access: Access, signal: AbortSignal): Promise<boolean> {
   return look(access, new LateLog(access, CATALOG_TOPIC), signal);

@@ -4,6 +4,7 @@ import { abortable } from '../../base/abort.ts';
 import { exponentialMs, withJitter } from '../../base/backoff.ts';
 import { messageOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
+import { STATE_PATH } from '../../base/sql-http.ts';
 import { together } from '../../streams/runtime/follower.ts';
 import { StreamsInstance } from '../../streams/runtime/instance.ts';
 import { instanceSettings } from '../../streams/runtime/settings.ts';
@@ -12,7 +13,6 @@ import type { StoredTable } from '../finite/data.ts';
 import { buildTopology } from '../topology/build.ts';
 import { type FailureLog, MAX_RETRY_MS } from './failure-log.ts';
 import type { Site } from './options.ts';
-import { STATE_PATH } from './presence.ts';
 import { reachOf, requireReach, watchReach } from './rights.ts';
 import { storedTableOf } from './stored.ts';
 

@@ -102,6 +102,31 @@ export const WORKER_KEYS = {
     default: false,
     doc: "Installs a shipped connector's client library at its first use. `flotilla dev` turns it on.",
   },
+  'flotilla.sql.state.dir': {
+    type: 'string',
+    default: null,
+    doc: 'The directory for the local state of lasting queries. Each cluster and worker gets a folder in it. Default: a temporary one.',
+  },
+  'flotilla.sql.functions': { type: 'list', default: [], doc: 'The files of the modules that export your own SQL functions.' },
+  'flotilla.sql.lasting.memory.mb': {
+    type: 'int',
+    default: 32,
+    min: 8,
+    doc: 'The MiB for the caches and buffers of each lasting query on this worker.',
+  },
+  'flotilla.sql.max.open.queries': {
+    type: 'int',
+    default: 1_000,
+    min: 1,
+    doc: 'How many SELECT and PRINT statements may run on this worker at once.',
+  },
+  'flotilla.sql.open.memory.mb': {
+    type: 'int',
+    default: 512,
+    min: 16,
+    doc: 'The MiB that they may hold together, for sorting, grouping, joining and the state of push queries.',
+  },
+  'flotilla.sql.query.memory.mb': { type: 'int', default: 128, min: 8, doc: 'The MiB that one of them may hold.' },
   'flotilla.log.level': {
     type: 'enum',
     values: ['debug', 'info', 'warn', 'error'],

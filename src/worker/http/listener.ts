@@ -1,8 +1,9 @@
-/** A worker's port: Kafka Connect's REST API, probes and metrics, by HTTP/1.1 and HTTP/2. */
+/** A worker's port: Kafka Connect's REST API, ksqlDB's, probes and metrics, by HTTP/1.1 and HTTP/2. */
 import { performServerHandshake } from 'node:http2';
 import type { Socket } from 'node:net';
 import { HttpConnections } from '../../http/connections.ts';
 import { METHODS } from '../../http/protocol.ts';
+import { PROBE_AFTER_MS } from '../../http/worker-connections.ts';
 import { openPorts } from '../../port/port.ts';
 import { beginsWith, type Protocol } from '../../port/protocol.ts';
 import { refuseInHttp } from '../../port/refusal.ts';
@@ -18,7 +19,10 @@ export interface WorkerListener {
   close(deadlineMs: number): Promise<void>;
 }
 
-const MAX_STREAMS = 100;
+/** A client of SQL runs all its push queries on one connection. */
+const MAX_STREAMS = 1_000;
+/** In MB. It counts what waits for slow readers, and a session above it refuses new streams. */
+const SESSION_MEMORY = 128;
 /** How long a connection may stay silent before its first request. */
 const SILENT_MS = 30_000;
 
@@ -30,14 +34,14 @@ export async function openListener(options: ListenerOptions): Promise<WorkerList
   const http: Protocol = {
     name: 'HTTP',
     recognizes: (first) => beginsWith(first, METHODS),
-    take: (socket) => connections.take(socket),
+    take: (socket) => connections.take(socket.setKeepAlive(true, PROBE_AFTER_MS)),
     refuse: (socket, error) => refuseInHttp(socket, error.message),
     close: () => connections.close(),
   };
   const http2: Protocol = {
     name: 'HTTP/2',
     recognizes: (first) => beginsWith(first, ['PRI ']),
-    take: (socket) => serveHttp2(socket, connections),
+    take: (socket) => serveHttp2(socket.setKeepAlive(true, PROBE_AFTER_MS), connections),
     close: async () => {},
   };
   const settings = { maxIdleMs: SILENT_MS, max: site.maxConnections, maxPerAddress: site.maxConnections, maxByHost: new Map() };
@@ -52,7 +56,7 @@ export async function openListener(options: ListenerOptions): Promise<WorkerList
 }
 
 function serveHttp2(socket: Socket, connections: HttpConnections): void {
-  const session = performServerHandshake(socket, { settings: { maxConcurrentStreams: MAX_STREAMS } });
+  const session = performServerHandshake(socket, { maxSessionMemory: SESSION_MEMORY, settings: { maxConcurrentStreams: MAX_STREAMS } });
   const silent = setTimeout(() => session.destroy(), SILENT_MS);
   const connection = { socket, claim: () => clearTimeout(silent), release: () => session.close() };
   session.once('close', connection.claim);

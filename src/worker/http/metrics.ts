@@ -1,5 +1,6 @@
 /** A worker's /metrics in Prometheus' text format. Each worker reports the jobs that it holds, so sums over all workers are right. */
 import type { Status } from '../../connect/cluster/status-log.ts';
+import type { EngineMetrics } from '../../sql/cluster/calls.ts';
 
 export const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
@@ -16,8 +17,25 @@ const OF_A_TASK: readonly (readonly [name: string, help: string, read: (status: 
   ['waiting', '1 while the task waits out an outage, and otherwise 0.', ({ waiting }) => Number(waiting !== undefined)],
 ];
 
-/** `statuses` is `ConnectRuntime.jobs`. */
-export function metricsOf(statuses: ReadonlyMap<string, Status>): string {
+const OF_A_QUERY = [
+  ['tasks', 'tasks', "A lasting query's tasks on this worker."],
+  ['lag', 'lag_records', 'How many records they are behind.'],
+  ['records', 'records_total', 'Records that they have read.'],
+  ['failed', 'failed_rows_total', 'Rows that could not be read, or on which an expression failed.'],
+  ['late', 'late_rows_total', 'Rows that came after their window had closed.'],
+] as const;
+
+const OF_SQL = [
+  ['statements', 'statements_total', 'Statements that change the catalog or write rows.'],
+  ['queries', 'opened_queries_total', 'SELECT and PRINT statements.'],
+  ['refused', 'refused_queries_total', 'Those for which there was no room.'],
+  ['rowsReturned', 'returned_rows_total', 'Rows that they have returned.'],
+  ['rowsFailed', 'failed_rows_total', 'Rows on which they have failed.'],
+  ['rowsInserted', 'inserted_rows_total', 'Rows of INSERT VALUES and /inserts-stream.'],
+] as const;
+
+/** `statuses` is `ConnectRuntime.jobs`. `sql` is undefined while SQL is not loaded. */
+export function metricsOf(statuses: ReadonlyMap<string, Status>, sql?: EngineMetrics): string {
   const jobs = [...statuses].map(([key, status]) => {
     const [kind, connector, task] = JSON.parse(key) as [string, string, number?];
     return { kind, connector, task: String(task), status };
@@ -43,15 +61,35 @@ export function metricsOf(statuses: ReadonlyMap<string, Status>): string {
         tasks.map(({ connector, task, status }) => [{ connector, task }, read(status)]),
       ),
     ),
+    ...(sql === undefined ? [] : sqlFamilies(sql)),
     family('process_cpu_seconds_total', 'User and system CPU time together.', [[{}, (user + system) / 1e6]]),
     family('process_resident_memory_bytes', 'Resident memory.', [[{}, process.memoryUsage.rss()]]),
   ].join('');
 }
 
+function sqlFamilies({ lasting, open, memoryBytes, totals }: EngineMetrics): string[] {
+  const states = lasting.flatMap(({ id, state }) =>
+    ['RUNNING', 'PAUSED', 'ERROR'].map((each): Sample => [{ query: id, state: each.toLowerCase() }, Number(each === state)]),
+  );
+  const kinds = Object.entries(open).map(([kind, count]): Sample => [{ kind }, count]);
+  return [
+    family('flotilla_sql_query_state', '1 for the state of a lasting query on this worker, and 0 for the others.', states),
+    ...OF_A_QUERY.map(([field, name, help]) =>
+      family(
+        `flotilla_sql_query_${name}`,
+        help,
+        lasting.map((query) => [{ query: query.id }, query[field]]),
+      ),
+    ),
+    family('flotilla_sql_open_queries', 'SELECT and PRINT statements that are running, by kind.', kinds),
+    family('flotilla_sql_open_memory_bytes', 'What they hold.', [[{}, memoryBytes]]),
+    ...OF_SQL.map(([field, name, help]) => family(`flotilla_sql_${name}`, help, [[{}, totals[field]]])),
+  ];
+}
+
 function family(name: string, help: string, samples: readonly Sample[]): string {
   const lines = samples.flatMap(([labels, value]) => {
-    // A connector's name has no line break.
-    const pairs = Object.entries(labels).map(([label, text]) => `${label}="${text.replaceAll(/["\\]/g, '\\$&')}"`);
+    const pairs = Object.entries(labels).map(([label, text]) => `${label}="${text.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`);
     return value === undefined ? [] : `${name}${pairs.length > 0 ? `{${pairs.join()}}` : ''} ${value}\n`;
   });
   return `# HELP ${name} ${help}\n# TYPE ${name} ${name.endsWith('_total') ? 'counter' : 'gauge'}\n${lines.join('')}`;

@@ -5,12 +5,14 @@ import type { ConnectRuntime } from '../../connect/cluster/runtime.ts';
 import type { RestParts } from '../../connect/rest/route.ts';
 import type { Inspector } from '../../connect/task/inspector.ts';
 import type { ServerTls } from '../../port/handshake.ts';
+import type { SqlService } from '../sql/service.ts';
 
 export interface StartedWorker {
   readonly runtime: Pick<ConnectRuntime, 'connectors' | 'jobs' | 'workerId'>;
   readonly inspector: Inspector;
   /** The worker's own client. */
   readonly client: Client;
+  readonly sql: SqlService;
 }
 
 export interface ListenerTls extends ServerTls {
@@ -27,6 +29,8 @@ export interface ListenerOptions {
   readonly names: readonly string[];
   /** The web pages that may call it, such as `https://tools.example.com`. Default: none. */
   readonly origins?: readonly string[] | undefined;
+  /** Each open query may take a connection and a stream, besides those of other calls. Default: 0. */
+  readonly maxOpenQueries?: number | undefined;
   /**
    * Connects to the worker's bootstrap with a caller's login, or with none, in place of the worker's `sasl`. Keep the worker's
    * `sasl.allowPlaintext`. Leave out the worker's client certificate, unless the worker has a `sasl` too. The listener closes the client.

@@ -1,13 +1,15 @@
-/** What a worker's port serves: Kafka Connect's REST API and the metrics to callers that it has identified, and the probes to all. */
+/** What a worker's port serves: Connect's and ksqlDB's APIs and the metrics to callers that it has identified, and the probes to all. */
 
 import { Rights } from '../../admin/rights.ts';
 import { CALLER_HEADER, isConnectPath, WORKER_HEADER } from '../../base/connect-http.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import { isSqlPath, STATE_PATH } from '../../base/sql-http.ts';
 import type { Caller } from '../../connect/cluster/definition.ts';
 import { answer, MAX_BODY_BYTES } from '../../connect/rest/api.ts';
-import { connectErrorBody, errorHeaders, HttpError, statusOf } from '../../http/errors.ts';
+import { connectErrorBody, errorHeaders, HttpError, sqlErrorBody, statusOf } from '../../http/errors.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import type { Site } from '../../http/exchanges.ts';
+import { authorizationOf } from '../../http/request-context.ts';
 import type { HttpRoutes } from '../../http/routes.ts';
 import { nodeEnvironment as environment } from '../../platform/environment.ts';
 import { certificateSubjectOf, isEncrypted } from '../../port/tls.ts';
@@ -21,10 +23,11 @@ const HEALTHY = { status: 'healthy', message: 'Worker has completed startup and 
 const STARTING = { status: 'starting', message: 'Worker is still starting up.' };
 /** Prometheus gives up after this long. */
 const SCRAPE_MS = 10_000;
+const MAX_CONNECTIONS = 1_024;
 
 export class WorkerSite implements Site {
   readonly role = 'worker';
-  readonly maxConnections = 1_024;
+  readonly maxConnections: number;
   readonly allowedOrigins: readonly string[];
   readonly probes: HttpRoutes = {
     '/livez': () => ({ status: 200, body: { status: 'alive' } }),
@@ -37,12 +40,13 @@ export class WorkerSite implements Site {
   constructor(options: ListenerOptions) {
     this.#options = options;
     this.#callers = new Callers(options);
+    this.maxConnections = MAX_CONNECTIONS + 2 * (options.maxOpenQueries ?? 0);
     this.allowedOrigins = options.origins ?? [];
   }
 
   has(url: string): boolean {
     const [path = ''] = url.split('?', 1);
-    return path === '/' || path === '/metrics' || isConnectPath(path);
+    return path === '/' || path === '/metrics' || isConnectPath(path) || isSqlPath(path) || path.startsWith(STATE_PATH);
   }
 
   isPublic(): boolean {
@@ -50,21 +54,23 @@ export class WorkerSite implements Site {
   }
 
   adviceFor(): string {
-    return "This is a worker. Kafka Connect's REST API is under /connectors and /connector-plugins, and the metrics are at /metrics.";
+    return "This is a worker. Kafka Connect's REST API is under /connectors and /connector-plugins, SQL at /ksql and /query-stream, and the metrics are at /metrics.";
   }
 
-  async route(exchange: Exchange): Promise<void> {
+  async route(exchange: Exchange, head: Buffer | undefined): Promise<void> {
     const { method, path, mediaType, request, signal } = exchange;
     const { log, logLevel } = this.#options;
     const worker = this.#options.started();
     if (/^\/health\/?$/.test(path)) return exchange.send(worker ? 200 : 503, JSON_ANSWER, JSON.stringify(worker ? HEALTHY : STARTING));
     if (worker === undefined) throw new FlotillaError('BROKER_NOT_AVAILABLE', 'This worker is starting or stopping. Try again.');
-    const { runtime, inspector, client } = worker;
+    const { runtime, inspector, client, sql } = worker;
+    if (path.startsWith(STATE_PATH)) return serveState(exchange, worker);
     const caller = await this.#callerOf(exchange, worker);
+    if (isSqlPath(path)) return (await sql.open(signal)).serve(exchange, caller, () => this.#callerOf(exchange, worker), head);
     if (path === '/metrics') {
       const limited = AbortSignal.any([signal, AbortSignal.timeout(SCRAPE_MS)]);
       await new Rights({ client, environment, log }, caller).require('describe', 'cluster', undefined, limited);
-      return exchange.send(200, { 'content-type': METRICS_TYPE }, metricsOf(runtime.jobs));
+      return exchange.send(200, { 'content-type': METRICS_TYPE }, metricsOf(runtime.jobs, sql.running?.engine.metrics));
     }
     const parts = { client, environment, log, inspector, connectors: runtime.connectors, logLevel };
     const text = await exchange.text(MAX_BODY_BYTES);
@@ -78,11 +84,12 @@ export class WorkerSite implements Site {
     const cause = exchange.signal.aborted ? exchange.signal.reason : thrown;
     const error = cause instanceof FlotillaError ? cause : this.#defect(cause);
     if (exchange.response.headersSent) return void exchange.response.destroy();
-    exchange.send(statusOf(error), { ...errorHeaders(error), ...JSON_ANSWER }, JSON.stringify(connectErrorBody(error)));
+    const body = isSqlPath(exchange.path) ? sqlErrorBody(error) : connectErrorBody(error);
+    exchange.send(statusOf(error), { ...errorHeaders(error), ...JSON_ANSWER }, JSON.stringify(body));
   }
 
   async #callerOf({ request: { socket, headers }, signal }: Exchange, { client }: StartedWorker): Promise<Caller> {
-    const { authorization, [CALLER_HEADER]: expected } = headers;
+    const [authorization, expected] = [authorizationOf(headers), headers[CALLER_HEADER]];
     const host = plainAddress(socket.remoteAddress ?? '');
     if (expected === undefined)
       return {
@@ -103,4 +110,12 @@ export class WorkerSite implements Site {
     this.#options.log.error('request.defect', { error });
     return new FlotillaError('UNKNOWN_SERVER_ERROR', 'This is a defect of the worker. Its log has the details.');
   }
+}
+
+/** The handler checks the call's signature. Without a login, a call must not load SQL. */
+async function serveState(exchange: Exchange, { sql }: StartedWorker): Promise<void> {
+  const handle = sql.running?.engine.stateHandler(exchange.path.slice(STATE_PATH.length));
+  if (handle === undefined) throw new FlotillaError('BROKER_NOT_AVAILABLE', 'This worker does not run the query now.');
+  let head: [status: number, headers: Record<string, string>] = [500, {}];
+  await handle(exchange.request, { writeHead: (...given) => (head = given), end: (body) => exchange.send(...head, body) });
 }

@@ -1,4 +1,5 @@
 /** Enforces `flotilla.connect.file.roots`. */
+import { existsSync, realpathSync } from 'node:fs';
 import { readlink, realpath } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { quoted } from '../../base/format-value.ts';
@@ -51,7 +52,13 @@ export async function realPathWithin({ roots, forbidden = [] }: FileLimits, path
   return real;
 }
 
-function contains(directory: string, path: string): boolean {
+/** Whether a connector may use the file with this real path. */
+export function isOpenToConnectors({ roots, forbidden = [] }: FileLimits, real: string): boolean {
+  const isBelow = (directories: readonly string[]) => directories.some((each) => existsSync(each) && contains(realpathSync(each), real));
+  return isBelow(roots) && !isBelow(forbidden);
+}
+
+export function contains(directory: string, path: string): boolean {
   const rest = relative(directory, path);
   return rest !== '..' && !rest.startsWith(`..${sep}`) && !isAbsolute(rest);
 }

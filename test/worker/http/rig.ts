@@ -1,6 +1,10 @@
 /** A worker's runtime and listener in this process, on real ports, and a caller that can set any header. */
+import { randomUUID } from 'node:crypto';
+import { rm } from 'node:fs/promises';
 import { request as plainRequest } from 'node:http';
 import { type RequestOptions, request as tlsRequest } from 'node:https';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { type LogLevel, silentLogger } from '../../../src/base/environment.ts';
 import { connect } from '../../../src/client/connect.ts';
 import type { ConnectOptions } from '../../../src/client/connect-options.ts';
@@ -10,6 +14,8 @@ import { inspectorOf } from '../../../src/connect/task/inspector.ts';
 import { runJob } from '../../../src/connect/task/run-job.ts';
 import { nodeEnvironment as environment } from '../../../src/platform/environment.ts';
 import { type ListenerOptions, openListener, type StartedWorker } from '../../../src/worker/http/listener.ts';
+import type { SqlOptions } from '../../../src/worker/sql/running.ts';
+import { SqlService } from '../../../src/worker/sql/service.ts';
 import { nodeSystem } from '../../../src/worker/system/system.ts';
 
 export interface RigOptions extends Partial<Pick<ListenerOptions, 'tls' | 'connectAs' | 'origins'>> {
@@ -17,14 +23,17 @@ export interface RigOptions extends Partial<Pick<ListenerOptions, 'tls' | 'conne
   readonly cluster: ConnectOptions;
   readonly plugins?: readonly Plugin[];
   readonly fileRoots?: readonly string[];
+  /** How it calls other workers. */
+  readonly callingTls?: SqlOptions['tls'];
 }
 
 /** The listener is open at once, and the runtime after `start`. */
-export async function openWorker({ cluster, plugins = [], fileRoots = [], ...options }: RigOptions) {
+export async function openWorker({ cluster, plugins = [], fileRoots = [], callingTls, ...options }: RigOptions) {
   const log = silentLogger;
   const system = nodeSystem({ files: { roots: fileRoots }, hosts: [] });
   const client = await connect({ ...cluster, logger: log });
   let started: (StartedWorker & { runtime: ConnectRuntime }) | undefined;
+  const directory = join(tmpdir(), `flotilla-rig-${randomUUID()}`);
   let level: LogLevel = 'info';
   const listener = await openListener({
     ...{ address: { host: '127.0.0.1', port: 0 }, names: ['worker.example'], log, started: () => started },
@@ -49,12 +58,14 @@ export async function openWorker({ cluster, plugins = [], fileRoots = [], ...opt
         ...{ client, environment, log, url, inspector, signal: AbortSignal.timeout(60_000) },
         host: { run: (job, supervisor, signal) => runJob(platform, job, supervisor, signal) },
       });
-      started = { runtime, inspector, client };
+      const sql = new SqlService({ client, log, url, inspector, connectors: runtime.connectors, directory, tls: callingTls });
+      started = { runtime, inspector, client, sql };
       return worker;
     },
     async [Symbol.asyncDispose]() {
       await listener.close(0);
-      await started?.runtime.close();
+      await Promise.all([started?.runtime.close(), started?.sql.close()]);
+      await rm(directory, { recursive: true, force: true });
       await client.close({ deadlineMs: 0 }).catch(() => {});
       system.close();
     },

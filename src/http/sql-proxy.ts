@@ -1,0 +1,114 @@
+/** Passes ksqlDB's calls on to a worker, as `worker-proxy.ts` does Connect's. The worker has the deadlines, since a query may never end. */
+import type { ClientRequest, IncomingMessage } from 'node:http';
+import { buffer } from 'node:stream/consumers';
+import { CALLER_HEADER, WORKER_HEADER } from '../base/connect-http.ts';
+import { FlotillaError, sentenceOf } from '../base/errors.ts';
+import { DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, SQL_STALL_MS } from '../base/sql-http.ts';
+import { crc32 } from '../platform/crc32.ts';
+import { HttpError } from './errors.ts';
+import type { Exchange } from './exchange.ts';
+import { authorizationOf, type RequestContext } from './request-context.ts';
+import { PROBE_AFTER_MS, Unreached, type WorkerCall, WorkerConnections } from './worker-connections.ts';
+import { findWorkers, MAX_TRIED, type ProxyOptions, refuseUnseen, upload, withErrors } from './worker-proxy.ts';
+
+/** Looking for the workers costs more than a pull query, so a list that has worked is kept for this long. */
+const KEPT_MS = 1_000;
+/** A shorter answer is read whole, and sent in one piece. */
+const MAX_WHOLE_BYTES = 256 << 10;
+/** No other type passes, because a page from a worker would have the origin of the console. */
+const TYPES = [KSQL_TYPE, DELIMITED_TYPE, PROTOBUF_TYPE];
+
+interface Shared {
+  readonly connections: WorkerConnections;
+  kept: { readonly workers: readonly URL[]; readonly untilMs: number } | undefined;
+}
+
+const ofListeners = new WeakMap<ProxyOptions, Shared>();
+
+/** `head` is set for a WebSocket request. */
+export async function passSql(exchange: Exchange, context: RequestContext, options: ProxyOptions, head: Buffer | undefined): Promise<void> {
+  const sockets = exchange.path.startsWith('/ws/') ? await import('./sql-socket.ts') : undefined;
+  if (sockets !== undefined && head === undefined) throw sockets.needsSocket();
+  const shared = ofListeners.get(options) ?? { connections: new WorkerConnections(options.workerTls), kept: undefined };
+  ofListeners.set(options, shared);
+  const ended = new AbortController();
+  const [worker, response] = await reach(exchange, context, options, shared, await callOf(exchange, context, ended.signal));
+  const lost = (why: string) => new HttpError(502, 'NETWORK_EXCEPTION', `The worker ${worker.origin} ${why}`);
+  const { statusCode: status = 502, headers } = response;
+  try {
+    if (headers[WORKER_HEADER] === undefined) throw lost('is not at its address. Another server has answered.');
+    const chunks = withErrors(response, () => lost('broke off its answer.'));
+    if (sockets !== undefined && head !== undefined) {
+      response.setEncoding('utf8');
+      return await sockets.sendLines(exchange, head, chunks as AsyncIterable<never>);
+    }
+    const { allow, 'retry-after': retry, 'content-type': type } = headers;
+    const shown = {
+      'content-type': TYPES.find((each) => each === type) ?? 'application/json',
+      ...(allow && { allow }),
+      ...(retry && { 'retry-after': retry }),
+    };
+    if (Number(headers['content-length']) <= MAX_WHOLE_BYTES) return exchange.send(status, shown, await buffer(chunks));
+    exchange.release();
+    exchange.request.socket.setKeepAlive?.(true, PROBE_AFTER_MS);
+    await exchange.stream(status, shown, chunks, SQL_STALL_MS);
+  } finally {
+    if (exchange.path.startsWith('/inserts-stream')) ended.abort();
+    if (!response.complete) response.destroy();
+  }
+}
+
+/** The body of `/inserts-stream` is passed on as it arrives, until `ended` fires. All others are read first. */
+async function callOf(exchange: Exchange, { login, caller }: RequestContext, ended: AbortSignal): Promise<WorkerCall> {
+  const { method, path, request, signal } = exchange;
+  const authorization = login.mechanism === 'none' ? undefined : authorizationOf(request.headers);
+  const body = path.startsWith('/inserts-stream') ? undefined : await exchange.bytes();
+  const headers = {
+    [CALLER_HEADER]: encodeURIComponent(caller.principal),
+    accept: request.headers.accept ?? '*/*',
+    ...(authorization !== undefined && { authorization }),
+    ...(body === undefined ? { 'transfer-encoding': 'chunked' } : { 'content-length': body.length }),
+  };
+  const send = (outgoing: ClientRequest) => {
+    if (body !== undefined) return void outgoing.end(body);
+    // Nothing is read before there is a connection, so that another worker can still get all of it.
+    outgoing.once('socket', () =>
+      upload(exchange, outgoing, AbortSignal.any([signal, ended])).catch((error: unknown) => {
+        if (!ended.aborted) exchange.abort(error as FlotillaError);
+      }),
+    );
+  };
+  return { method, path: request.url ?? path, headers, isRepeatable: path.startsWith('/query'), send, signal };
+}
+
+async function reach(
+  exchange: Exchange,
+  context: RequestContext,
+  options: ProxyOptions,
+  shared: Shared,
+  call: WorkerCall,
+): Promise<[URL, IncomingMessage]> {
+  const nowMs = context.served.broker.environment.monotonicMs();
+  const kept = shared.kept !== undefined && nowMs < shared.kept.untilMs ? shared.kept : undefined;
+  const workers = kept?.workers ?? (await findWorkers(exchange, context, options, 'SQL runs'));
+  refuseUnseen(context, workers);
+  // A client stays with one worker, so it sees its own push queries and its latest statement. Different clients spread out.
+  const first = crc32(Buffer.from(context.caller.host)) % workers.length;
+  const failures: string[] = [];
+  for (const worker of [...workers.slice(first), ...workers.slice(0, first)].slice(0, MAX_TRIED)) {
+    try {
+      const response = await shared.connections.call(worker, call);
+      if (kept === undefined && failures.length === 0) shared.kept = { workers, untilMs: nowMs + KEPT_MS };
+      return [worker, response];
+    } catch (error) {
+      if (call.signal.aborted) throw error;
+      shared.kept = undefined;
+      const advice = 'The call may have taken effect, so check before you repeat it.';
+      if (!(error instanceof Unreached || call.isRepeatable))
+        throw new HttpError(502, 'NETWORK_EXCEPTION', `The worker ${worker.origin} closed the connection. ${advice}`);
+      failures.push(`${worker.origin}: ${sentenceOf(error)}`);
+    }
+  }
+  if (kept !== undefined) return reach(exchange, context, options, shared, call);
+  throw new FlotillaError('BROKER_NOT_AVAILABLE', `This broker cannot reach a worker. ${failures.join(' ')}`);
+}

@@ -1,0 +1,132 @@
+/** Gives SQL's engine the real clock, disk and network, and answers its HTTP API on a worker's port. */
+
+import { CALLER_HEADER, WORKER_HEADER } from '../../base/connect-http.ts';
+import type { DiskLock, Logger } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { SQL_STALL_MS } from '../../base/sql-http.ts';
+import type { Client } from '../../client/index.ts';
+import type { Connectors } from '../../connect/cluster/connectors.ts';
+import type { Inspector } from '../../connect/task/inspector.ts';
+import { linesOf } from '../../http/api/records/lines.ts';
+import type { Exchange } from '../../http/exchange.ts';
+import type { WorkerTls } from '../../http/worker-connections.ts';
+import { NodeDisk } from '../../platform/disk/disk.ts';
+import { nodeEnvironment as environment } from '../../platform/environment.ts';
+import type { Owner } from '../../sql/catalog/catalog.ts';
+import { type EngineOptions, SqlEngine } from '../../sql/cluster/engine.ts';
+import type { Functions } from '../../sql/functions/definition.ts';
+import { BUILT_IN } from '../../sql/functions/index.ts';
+import { answer, type RestParts } from '../../sql/rest/api.ts';
+import { nodeStreamsPlatform } from '../../streams/application.ts';
+import { Peers } from './peers.ts';
+import { claimFolder } from './state-directory.ts';
+
+export interface SqlOptions extends Pick<EngineOptions, 'url' | 'limits' | 'replicas' | 'sessionTimeoutMs'> {
+  readonly client: Client;
+  readonly log: Logger;
+  readonly connectors: Connectors;
+  readonly inspector: Inspector;
+  /** `flotilla.sql.state.dir`, if it is set. */
+  readonly directory: string | undefined;
+  /** Default: the built-in ones. */
+  readonly functions?: Functions | undefined;
+  /** For calls to other workers. */
+  readonly tls?: WorkerTls;
+}
+
+/** How often the login of a call that lasts is checked again. */
+const RECHECK_MS = 30_000;
+
+export class RunningSql {
+  readonly engine: SqlEngine;
+  readonly #parts: RestParts;
+  readonly #peers: Peers;
+  readonly #lock: DiskLock;
+
+  private constructor(parts: RestParts, peers: Peers, lock: DiskLock) {
+    this.engine = parts.engine;
+    this.#parts = parts;
+    this.#peers = peers;
+    this.#lock = lock;
+  }
+
+  static async start(options: SqlOptions, signal: AbortSignal): Promise<RunningSql> {
+    const { client, log, url, limits, replicas, sessionTimeoutMs, functions = BUILT_IN } = options;
+    const { clusterId } = await client.admin.metadata({ signal });
+    if (!clusterId) throw new FlotillaError('BROKER_NOT_AVAILABLE', 'The cluster is still starting. Try again.');
+    const disk = new NodeDisk();
+    const { directory, lock } = await claimFolder(disk, options.directory, clusterId);
+    const peers = new Peers(options.tls);
+    try {
+      const platform = { ...nodeStreamsPlatform, fetch: peers.fetch };
+      const access = { client, environment, log };
+      const engine = await SqlEngine.start({
+        ...access,
+        url,
+        limits,
+        replicas,
+        sessionTimeoutMs,
+        functions,
+        platform,
+        disk,
+        directory,
+        signal,
+      });
+      log.info('sql.started', { directory });
+      return new RunningSql({ ...access, engine, connectors: connectorsOf(options) }, peers, lock);
+    } catch (error) {
+      await lock.release();
+      throw error;
+    }
+  }
+
+  /** `identify` finds the caller again. `head` is set for a WebSocket request. */
+  async serve(exchange: Exchange, caller: Owner, identify: () => Promise<Owner>, head: Buffer | undefined): Promise<void> {
+    const { method, path, search, request, signal } = exchange;
+    const sockets = path.startsWith('/ws/') ? await import('../../http/sql-socket.ts') : undefined;
+    // A broker holds its client's WebSocket, and asks for the lines.
+    if (sockets !== undefined && head === undefined && !(CALLER_HEADER in request.headers)) throw sockets.needsSocket();
+    const isSocket = sockets !== undefined && head !== undefined;
+    const { status, headers, body } = await answer(this.#parts, {
+      ...{ method, path, search, caller, signal, accept: request.headers.accept ?? '' },
+      body: path.startsWith('/inserts-stream') ? '' : await exchange.text(),
+      lines: (reading) => linesIn(exchange, reading),
+      closeElsewhere: (id, closing) => this.#peers.closeQuery(this.engine, id, request, caller, closing),
+    });
+    const marked = { ...headers, [WORKER_HEADER]: '1', ...((status === 429 || status === 503) && { 'retry-after': '1' }) };
+    if (typeof body === 'string' && !isSocket) return exchange.send(status, marked, body);
+    exchange.release();
+    // A cluster that cannot answer now is no reason to end the call.
+    const isRefusal = (error: unknown) => error instanceof FlotillaError && /_(?:AUTHENTICATION|AUTHORIZATION)_FAILED$/.test(error.code);
+    const timer = setInterval(() => identify().catch((error: FlotillaError) => isRefusal(error) && exchange.abort(error)), RECHECK_MS);
+    try {
+      if (isSocket) await sockets.sendLines(exchange, head, typeof body === 'string' ? [body] : body);
+      else await exchange.stream(status, marked, body as AsyncIterable<string>, SQL_STALL_MS);
+    } finally {
+      clearInterval(timer);
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.engine.close();
+    await this.#lock.release();
+  }
+}
+
+async function* linesIn(exchange: Exchange, signal: AbortSignal): AsyncGenerator<string[]> {
+  for await (const lines of linesOf(exchange.chunks(signal))) {
+    yield lines;
+    exchange.release();
+  }
+}
+
+function connectorsOf({ connectors, inspector }: SqlOptions): RestParts['connectors'] {
+  return {
+    list: (call) => connectors.list(call),
+    get: (name, call) => connectors.get(name, call),
+    create: (name, config, call) => connectors.create(name, config, 'RUNNING', call),
+    delete: (name, call) => connectors.delete(name, call),
+    topics: (name, call) => connectors.topics(name, call),
+    plugins: ({ signal }) => inspector.plugins(signal),
+  };
+}
