@@ -1,5 +1,5 @@
 /** The columns that a clause can name, and their places in the row. */
-import { firstColumnOf, PSEUDO_COLUMNS, type Source, WINDOW_BOUNDS } from '../catalog/source.ts';
+import { firstColumnOf, isReserved, PSEUDO_COLUMNS, type Source, WINDOW_BOUNDS } from '../catalog/source.ts';
 import { SqlError, suggestion } from '../errors.ts';
 import type { Checked, CheckedColumn, Dialect, Scope } from '../expressions/checked.ts';
 import { nameText } from '../syntax/names.ts';
@@ -40,6 +40,14 @@ export function fieldsOf(source: Source, alias: string, needed: Set<number>): Fi
   const bounds = source.window === undefined ? [] : WINDOW_BOUNDS.map(field('bound', PSEUDO_COLUMNS.length));
   const keyCount = source.columns.filter(({ role }) => role === 'key').length;
   return [...PSEUDO_COLUMNS.map(field('pseudo', 0)), ...columns.slice(0, keyCount), ...bounds, ...columns.slice(keyCount)];
+}
+
+/** Returns the fields of a subquery in FROM. */
+export function selectedFields(columns: readonly Column[], alias: string): Field[] {
+  return columns.map(({ name, type }, index) => {
+    const role = name === 'WINDOWSTART' || name === 'WINDOWEND' ? 'bound' : isReserved(name) ? 'pseudo' : 'column';
+    return { name, type, source: alias, index, role };
+  });
 }
 
 /** Returns the fields as they lie in a row that has `width` others before them. */

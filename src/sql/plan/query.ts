@@ -11,7 +11,7 @@ import { type Item, planSelect, type Selection } from './select.ts';
 import type { ProjectStep } from './steps.ts';
 
 /** A query of WITH is planned once for each use, so a short text can name very many sources. */
-const MAX_SOURCES = 100;
+export const MAX_SOURCES = 100;
 
 export type Resolve = Planner['resolve'];
 

@@ -1,5 +1,4 @@
 /** Plans a streaming SELECT, clause by clause, up to its list of items. */
-import { isReserved } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import { check, checkCondition } from '../expressions/check.ts';
 import type { Checked, Scope } from '../expressions/checked.ts';
@@ -8,7 +7,7 @@ import type { Expression, FromItem, Query } from '../syntax/tree.ts';
 import { BIGINT, containsKind } from '../types.ts';
 import { isGrouped, planGroups } from './aggregates.ts';
 import { Explosion } from './explosion.ts';
-import { columnAt, type Field, FieldScope, idOf } from './fields.ts';
+import { columnAt, FieldScope, idOf, selectedFields } from './fields.ts';
 import { planJoin, withNamedKey } from './joins.ts';
 import { planPartitioning } from './partitioning.ts';
 import { planRank, rankingOf, refuseOver } from './ranks.ts';
@@ -98,10 +97,8 @@ function planFrom(query: Query, planner: Planner, views: Views, isPruned: boolea
 
 function subqueryRelation(query: Query, { input, items }: Selection, alias: string): Relation {
   if (query.limit !== undefined) throw new SqlError('In a streaming query, a subquery cannot have LIMIT.', query);
-  const fields = items.map(({ name, checked }, index): Field => {
-    const role = name === 'WINDOWSTART' || name === 'WINDOWEND' ? 'bound' : isReserved(name) ? 'pseudo' : 'column';
-    return { name, type: checked.type, source: alias, index, role };
-  });
+  const columns = items.map(({ name, checked }) => ({ name, type: checked.type }));
+  const fields = selectedFields(columns, alias);
   const ids = items.map(({ checked }) => idOf(checked));
   const key = input.key.map((column) => {
     const found = fields.filter(({ index }) => column.equals.some((each) => idOf(each) === ids[index]));
