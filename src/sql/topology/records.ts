@@ -1,4 +1,5 @@
 /** Turns the records of a stream or a table into rows, and rows into records. */
+import { copyOf } from '../../base/bytes.ts';
 import { partitionForKey, type RecordHeader } from '../../client/index.ts';
 import type { Windowed } from '../../streams/state/keys.ts';
 import type { Loader, SourceRecord } from '../../streams/topology/node.ts';
@@ -56,10 +57,10 @@ export class RowDecoder {
     const wanted = new Set([...(needed ?? places), timePlaceOf(source)]);
     const columns = new Set([...places.keys()].filter((at) => wanted.has(places[at] as number)));
     const key = await openReader(layoutOf(source, 'key'), registry, signal);
-    return new RowDecoder(source, key, await openReader(layoutOf(source, 'value'), registry, signal, columns));
+    return new RowDecoder(source, key, await openReader(layoutOf(source, 'value'), registry, signal, columns), needed);
   }
 
-  private constructor(source: Source, key: Reader, value: Reader) {
+  private constructor(source: Source, key: Reader, value: Reader, needed: readonly number[] | undefined) {
     const places = placesOf(source, 'value');
     this.source = source;
     this.keyReader = key;
@@ -68,7 +69,8 @@ export class RowDecoder {
     this.#keyCount = columnsIn(source, 'key').length;
     this.#empty = Array.from({ length: this.#first + source.columns.length }, () => null);
     this.#scattered = places.every((place, at) => place === this.#first + this.#keyCount + at) ? undefined : places;
-    this.#headers = placesOf(source, 'header').map((place) => [place, source.columns[place - this.#first]?.header]);
+    const headers = placesOf(source, 'header').filter((place) => needed?.includes(place) ?? true);
+    this.#headers = headers.map((place) => [place, source.columns[place - this.#first]?.header]);
     this.#time = source.timestamp && { index: timePlaceOf(source), read: timeReaderOf(source.timestamp) };
     this.load = key.load === undefined && value.load === undefined ? undefined : this.#load.bind(this);
   }
@@ -129,9 +131,11 @@ function timePlaceOf(source: Source): number {
   return firstColumnOf(source) + source.columns.findIndex(({ name }) => name === source.timestamp?.column);
 }
 
+/** The bytes are copied, or a row that is held would keep its whole fetch in memory. */
 function headerValueOf(headers: readonly RecordHeader[], name: string | undefined): Value {
-  if (name !== undefined) return headers.findLast(({ key }) => key === name)?.value ?? null;
-  return headers.map(({ key, value }) => ({ KEY: key, VALUE: value }));
+  const bytesOf = (header: RecordHeader | undefined) => (header?.value ? copyOf(header.value) : null);
+  if (name !== undefined) return bytesOf(headers.findLast(({ key }) => key === name));
+  return headers.map((header) => ({ KEY: header.key, VALUE: bytesOf(header) }));
 }
 
 export interface Encoded {
