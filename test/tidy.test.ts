@@ -323,6 +323,8 @@ describe('the house is in order', () => {
       'connect/transforms/timestamp-converter.ts',
       'controller/controller.ts',
       ...['catalog-log', 'failure-log', 'open-queries', 'options', 'push', 'upkeep'].map((name) => `sql/cluster/${name}.ts`),
+      'sql/finite/query.ts',
+      'sql/finite/run/execution.ts',
       'sql/functions/definition.ts',
       'sql/functions/times/index.ts',
       'sql/rest/server.ts',

@@ -1,16 +1,28 @@
 /** Queries that end: every SELECT without EMIT, and DELETE. */
+import type { Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
-import type { Context } from '../statements/context.ts';
-import type { Query, StatementOf } from '../syntax/tree.ts';
+import { type Context, dialectOf, type NewRecord } from '../statements/context.ts';
+import { writableSource } from '../statements/lasting.ts';
+import { resolverOf } from '../statements/resolve.ts';
+import type { FromItem, Name, Query, StatementOf } from '../syntax/tree.ts';
 import type { Column, Row } from '../types.ts';
 import type { Data, Memory } from './data.ts';
+import { explainPlan } from './plan/explain.ts';
+import { InnerScope, Planner, type Surroundings } from './plan/planner.ts';
+import { prunedPlan } from './plan/pruning.ts';
+import { sourceRelation } from './plan/relations.ts';
+import { planSelect, planSubqueries, planWhere } from './plan/select.ts';
+import type { Plan } from './plan/steps.ts';
+import { Execution, quietRuntimeOf } from './run/execution.ts';
+import type { Location } from './run/fold.ts';
+import { runPlan } from './run/steps.ts';
 
 export interface ResultColumn extends Column {
-  /** True for a key column of the one source, or a bound of its window, as ksqlDB's pull answers mark them. */
+  /** True for a key column or a window's bound of the one table that is read, under its own name. */
   readonly isKey: boolean;
 }
 
-/** It reads only as its batches are asked for, and no batch is empty. It rejects with the signal's reason, or with QUERY_FAILED. */
+/** It reads only as its batches are asked for, and no batch is empty. It can be read once. It rejects with ABORTED or QUERY_FAILED. */
 export interface FiniteRun extends AsyncIterable<Row[]> {
   /** So far: the records that could not be read, and the rows on which an expression failed. */
   readonly failedRows: number;
@@ -18,7 +30,7 @@ export interface FiniteRun extends AsyncIterable<Row[]> {
   readonly firstFailure: string | undefined;
 }
 
-/** It may be run many times, also at once. */
+/** It may be run many times, also at once. It holds its sources as they were declared, and their numbers of partitions. */
 export interface FinitePlan {
   readonly columns: readonly ResultColumn[];
   /** One line for each step. */
@@ -27,11 +39,83 @@ export interface FinitePlan {
 }
 
 /** It checks that the caller may read each source. @throws SqlError, and what `context.topics` throws */
-export async function planFinite(query: Query, _context: Context): Promise<FinitePlan> {
-  throw new SqlError('Queries that end cannot run yet.', query);
+export async function planFinite(query: Query, context: Context): Promise<FinitePlan> {
+  const around = await surroundingsOf(query, context);
+  const { step, columns } = planSelect(query, around);
+  const plan = prunedPlan(step, [...columns.keys()], around.planner.subqueries.values());
+  return {
+    columns,
+    explain: () => explainPlan(plan, quietRuntimeOf(context)),
+    run: (data, memory, signal) => new Run(plan, new Execution(context, data, memory, signal)),
+  };
 }
 
-/** Writes a tombstone for each row that matches, and resolves with their number. @throws SqlError, and what a run throws */
-export async function deleteRows(statement: StatementOf<'delete'>, _context: Context, _data: Data, _memory: Memory): Promise<number> {
-  throw new SqlError('DELETE cannot run yet.', statement);
+class Run implements FiniteRun {
+  readonly #execution: Execution;
+  readonly #batches: AsyncIterable<Row[]>;
+
+  constructor(plan: Plan, execution: Execution) {
+    this.#execution = execution;
+    this.#batches = runPlan(plan, execution);
+  }
+
+  get failedRows(): number {
+    return this.#execution.failedRows;
+  }
+
+  get firstFailure(): string | undefined {
+    return this.#execution.firstFailure;
+  }
+
+  [Symbol.asyncIterator](): AsyncIterator<Row[]> {
+    return this.#batches[Symbol.asyncIterator]();
+  }
+}
+
+async function surroundingsOf(query: Query, context: Context): Promise<Surroundings> {
+  return { planner: new Planner(dialectOf(context), await resolverOf(query, context)), views: new Map(), outer: [] };
+}
+
+/**
+ * Writes a tombstone for each row that matches, and resolves with the number of those rows. It reads the whole topic before it writes. If
+ * a write fails, earlier ones stay.
+ * @throws SqlError, and what a run throws
+ */
+export async function deleteRows(statement: StatementOf<'delete'>, context: Context, data: Data, memory: Memory): Promise<number> {
+  const { topics, signal, host } = context;
+  const { topic } = deletableSource(statement.target, context);
+  await topics.require('write', topic);
+  let count = 0;
+  for await (const rows of runPlan(await planDelete(statement, context), new Execution(context, data, memory, signal))) {
+    const timestamp = Math.floor(host.wallMs());
+    const locations = rows.flatMap((row) => row.at(-1) as Location[]);
+    const tombstones = locations.map(([partition, key]): NewRecord => ({ key, value: null, partition, timestamp }));
+    await topics.send(topic, tombstones);
+    count += rows.length;
+  }
+  return count;
+}
+
+function deletableSource(target: Name, { catalog }: Context): Source {
+  const source = writableSource(target, { catalog });
+  if (source.kind === 'STREAM')
+    throw new SqlError(`DELETE needs a table. ${source.name} is a stream, whose rows stay until they expire.`, target);
+  const writer = [...catalog.queries.values()].find(({ plan }) => plan.sink?.topic === source.topic);
+  if (writer === undefined) return source;
+  const advice = `Delete from what it reads, or first TERMINATE ${writer.id}.`;
+  throw new SqlError(`A query writes ${source.name}. It would keep the rows in its state, and write them again. ${advice}`, target);
+}
+
+async function planDelete({ target, where, start, end }: StatementOf<'delete'>, context: Context): Promise<Plan> {
+  const from: FromItem = { ...target, kind: 'source', spelling: target.name, alias: undefined };
+  const query: Query = {
+    ...{ start, end, from, where, with: [], isDistinct: false, items: [], joins: [], groupBy: [], partitionBy: [], orderBy: [] },
+    ...{ window: undefined, having: undefined, qualify: undefined, emit: undefined, limit: undefined, offset: undefined },
+  };
+  const around = await surroundingsOf(query, context);
+  const { planner } = around;
+  const table = sourceRelation(planner.resolve(from), target.name);
+  planSubqueries(where === undefined ? [] : [where], [table], around);
+  const root = planWhere(query, { ...table.step, isLocating: true }, new InnerScope(around, table.fields), planner);
+  return prunedPlan(root, [], planner.subqueries.values());
 }

@@ -1,0 +1,27 @@
+/** Makes keys for a Map or a Set from lists of values. */
+import { type Identity, identityOf } from '../expressions/compare.ts';
+import { type Row, type SqlType, structOf, type Value } from '../types.ts';
+
+/** For groups and DISTINCT, where null equals null. It reads the first values of the row, one for each type. */
+export function tupleIdentityOf(types: readonly SqlType[]): (values: Row) => Identity {
+  const [first, second] = types;
+  if (first === undefined) return () => 0;
+  // A row has its values under the names 0, 1 and so on.
+  if (second !== undefined) return identityOf(structOf(types.map((type, at) => ({ name: String(at), type }))));
+  const identity = identityOf(first);
+  return (values) => identity(values[0] as Value);
+}
+
+/** For joins and IN, which follow `=`. It gives null for values that equal nothing. It may change the row. */
+export function matchIdentityOf(types: readonly SqlType[]): (values: Row) => Identity {
+  const identity = tupleIdentityOf(types);
+  return (values) => {
+    for (let at = 0; at < types.length; at++) {
+      const value = values[at];
+      if (value === null || Number.isNaN(value)) return null;
+      // -0.0 equals 0.0.
+      if (value === 0) values[at] = 0;
+    }
+    return identity(values);
+  };
+}

@@ -1,0 +1,87 @@
+/** Describes a plan, with one line for each step. A step's inputs stand below it, indented. */
+import type { Runtime } from '../../expressions/checked.ts';
+import { fieldsOf } from '../../plan/fields.ts';
+import { nameText } from '../../syntax/names.ts';
+import { Reach } from './reach.ts';
+import type { JoinStep, Plan, ScanStep, Step, UnaryStep } from './steps.ts';
+
+const JOINS = { inner: 'Inner', left: 'Left', right: 'Right', outer: 'Full' };
+
+/** See `Reach` for the runtime. */
+export function explainPlan({ root, subqueries }: Plan, runtime: Runtime): string {
+  const linesOf = (step: Step, indent: string): string[] => {
+    if (step.kind === 'single') return [`${indent}Make one row`];
+    if (step.kind === 'scan') return [indent + scanText(step, new Reach(step, runtime))];
+    const [text, inputs] = step.kind === 'join' ? [joinText(step), [step.left.input, step.right.input]] : [stepText(step), [step.input]];
+    return [indent + text, ...inputs.flatMap((input) => linesOf(input, `${indent}  `))];
+  };
+  return [...subqueries.flatMap((each) => [`Run ${each.name} first`, ...linesOf(each.root, '  ')]), ...linesOf(root, '')].join('\n');
+}
+
+const counted = ({ length }: { readonly length: number }, noun: string) => `${length} ${noun}${length === 1 ? '' : 's'}`;
+
+function stepText(step: UnaryStep): string {
+  switch (step.kind) {
+    case 'filter':
+      return `Filter by ${counted(step.conditions, 'condition')}`;
+    case 'project':
+      return 'Select';
+    case 'explode':
+      return `Make rows with ${step.calls.map(({ name }) => name).join(', ')}`;
+    case 'group': {
+      const window = step.window === undefined ? '' : ` and ${step.window.kind} windows`;
+      return `Group by ${counted(step.keys, 'key')}${window}, with ${counted(step.aggregates, 'aggregate')}; holds the groups`;
+    }
+    case 'over':
+      return `Compute ${counted(step.calls, 'function')} with OVER; holds all rows`;
+    case 'distinct':
+      return 'Drop duplicates; holds the distinct rows';
+    case 'sort':
+      return `Sort; holds ${Number.isFinite(step.count) ? `the first ${counted({ length: step.count }, 'row')}` : 'all rows'}`;
+    case 'limit':
+      return [...(Number.isFinite(step.count) ? [`Limit ${step.count}`] : []), ...(step.offset > 0 ? [`Offset ${step.offset}`] : [])].join(
+        '; ',
+      );
+  }
+}
+
+function joinText({ type, left: { keys }, within, conditions }: JoinStep): string {
+  const parts = [
+    `${JOINS[type]} join by ${keys.length === 0 ? 'nested loop' : `hash on ${counted(keys, 'key')}`}`,
+    within && 'WITHIN',
+    conditions.length > 0 && counted(conditions, 'other condition'),
+    'holds the second input',
+  ];
+  return parts.filter(Boolean).join('; ');
+}
+
+function scanText({ source, needed, conditions }: ScanStep, reach: Reach): string {
+  const byPlace = new Map(fieldsOf(source, '', new Set()).map(({ index, name }) => [index, nameText(name)]));
+  const names = needed.map((place) => byPlace.get(place));
+  const parts = [
+    `Read the ${source.kind.toLowerCase()} ${nameText(source.name)}`,
+    ...(source.kind === 'STREAM' ? streamParts(reach) : tableParts(reach)),
+    `columns: ${names.join(', ') || 'none'}`,
+    conditions.length > 0 && counted(conditions, 'condition'),
+  ];
+  return parts.filter(Boolean).join('; ');
+}
+
+function streamParts(reach: Reach): (string | false)[] {
+  const { partitions, fromOffset, toOffset, fromTime } = reach.extent();
+  return [
+    partitions !== undefined && `partitions: ${partitions.join(', ') || 'none'}`,
+    fromOffset !== undefined && `from offset ${fromOffset}`,
+    toOffset !== undefined && `before offset ${toOffset}`,
+    fromTime !== undefined && `from time ${fromTime}`,
+  ];
+}
+
+function tableParts(reach: Reach): (string | false)[] {
+  const [keys, { from, to, span }] = [reach.keys(), reach.range()];
+  return [
+    keys !== undefined ? counted(keys, 'key') : from !== undefined || to !== undefined ? 'a range of keys' : 'all keys',
+    span !== undefined && span.from > 0 && `window starts from ${span.from}`,
+    span !== undefined && span.to < Number.MAX_SAFE_INTEGER && `window starts up to ${span.to}`,
+  ];
+}

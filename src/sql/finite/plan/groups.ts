@@ -1,0 +1,70 @@
+/** Plans GROUP BY, WINDOW and HAVING. */
+import { SqlError } from '../../errors.ts';
+import { checkCall, checkCondition } from '../../expressions/check.ts';
+import type { CheckedCall, Scope } from '../../expressions/checked.ts';
+import type { SqlFunction } from '../../functions/definition.ts';
+import { itemsOf } from '../../plan/explosion.ts';
+import { columnAt, idOf } from '../../plan/fields.ts';
+import { functionOf, GroupScope } from '../../plan/grouping.ts';
+import { type Selecting, selectionOf } from '../../plan/selection.ts';
+import { planWindow } from '../../plan/windows.ts';
+import type { Call, Expression, Query } from '../../syntax/tree.ts';
+import { conjunctsIn, filtered } from './filters.ts';
+import { findAll, type Planner } from './planner.ts';
+import { type Relation, timeOf } from './relations.ts';
+import { type ItemAliases, positionOf, replacing, type Stage } from './scopes.ts';
+import { exploded, type GroupStep } from './steps.ts';
+
+/** Returns the expressions that are computed after HAVING. */
+export function lateExpressionsOf(query: Query): Expression[] {
+  return [...itemsOf(query), ...(query.qualify ? [query.qualify] : []), ...query.orderBy.map(({ expression }) => expression)];
+}
+
+/** Returns undefined if the query has no groups. `selecting` is over the rows of `from`. */
+export function planGroups(query: Query, from: Relation, selecting: Selecting, aliases: ItemAliases, planner: Planner): Stage | undefined {
+  const { dialect } = planner;
+  const { having, window: clause } = query;
+  const calls = findAll([...lateExpressionsOf(query), ...(having ? [having] : [])], (node) => functionOf(node, dialect, 'aggregate'));
+  if (calls.length === 0 && query.groupBy.length === 0 && having === undefined) {
+    if (clause !== undefined) throw new SqlError('WINDOW needs GROUP BY or an aggregate.', clause);
+    return undefined;
+  }
+  const groupBy = keysOf(query, selecting, aliases, planner);
+  const input = explodedFor(groupBy, { step: from.step, scope: selecting.itemScope });
+  const scope = new GroupScope(input.scope, groupBy, clause !== undefined);
+  // The steps that follow append to the row, so its width must be final.
+  for (const call of calls) scope.replace(call);
+  const step: GroupStep = {
+    ...{ kind: 'group', input: input.step, keys: scope.keys, width: scope.width },
+    aggregates: scope.aggregates.map(({ call, node }) => ({ call, isDistinct: node.isDistinct })),
+    // All rows are there, so none is late and no window expires.
+    window: clause && { ...planWindow({ ...clause, retentionMs: undefined }, false, false), time: timeOf(from, dialect, 'WINDOW', clause) },
+  };
+  return { step: having ? filtered(step, conjunctsIn(checkCondition(having, aliases.addTo(scope), 'HAVING'))) : step, scope };
+}
+
+/** Replaces positions and aliases by the expressions that they stand for. */
+function keysOf({ groupBy, items }: Query, selecting: Selecting, aliases: ItemAliases, planner: Planner): Expression[] {
+  const last = groupBy.reduce((most, node) => Math.max(most, node.kind === 'integer' ? Number(node.text) : 0), 0);
+  // A later item may spread an aggregate's struct, whose fields are not known yet.
+  const selected = selectionOf(items.slice(0, last), selecting);
+  return groupBy.map((node) => {
+    const item = selected[positionOf(node, selected.length) ?? -1];
+    if (item !== undefined) planner.expand(node, item.expression);
+    return item?.expression ?? aliases.expressionOf(node, selecting.scope) ?? node;
+  });
+}
+
+/** A table function in GROUP BY makes its rows before they are grouped. Any other makes them afterwards. */
+function explodedFor(groupBy: readonly Expression[], { step, scope }: Stage): Stage {
+  const tableFunctionOf = (node: Expression) => functionOf(node, scope.dialect, 'table');
+  const callOf = (node: Expression) => checkCall(node as Call, tableFunctionOf(node) as SqlFunction, scope);
+  const calls = new Map<string, CheckedCall>(
+    findAll(groupBy, tableFunctionOf)
+      .map(callOf)
+      .map((call) => [idOf(call), call]),
+  );
+  const columns = new Map(Array.from(calls, ([id, { type }], at) => [id, columnAt(step.width + at, type)]));
+  const replace: Scope['replace'] = (node) => (tableFunctionOf(node) ? columns.get(idOf(callOf(node))) : scope.replace?.(node));
+  return { step: exploded(step, [...calls.values()]), scope: replacing(scope, replace) };
+}

@@ -1,0 +1,82 @@
+/** Plans the calls with OVER, and QUALIFY. */
+import { SqlError, suggestion } from '../../errors.ts';
+import { check, checkCall, checkCondition } from '../../expressions/check.ts';
+import type { CheckedColumn, Scope } from '../../expressions/checked.ts';
+import { unifiedList } from '../../expressions/coercion.ts';
+import { literalOf } from '../../expressions/literals.ts';
+import { columnAt } from '../../plan/fields.ts';
+import { checkKeys } from '../../plan/grouping.ts';
+import { checkOrdering } from '../../plan/ranks.ts';
+import { checkItem } from '../../plan/select.ts';
+import type { Call, Expression, Query } from '../../syntax/tree.ts';
+import { BIGINT, NULL } from '../../types.ts';
+import { conjunctsIn, filtered } from './filters.ts';
+import { lateExpressionsOf } from './groups.ts';
+import { findAll } from './planner.ts';
+import { type ItemAliases, replacing, type Stage } from './scopes.ts';
+import type { OverCall, OverFunction, Step } from './steps.ts';
+
+const RANKINGS = ['ROW_NUMBER', 'RANK', 'DENSE_RANK'] as const;
+const NAMES: readonly string[] = [...RANKINGS, 'LAG', 'LEAD'];
+
+export function planOver(query: Query, input: Stage, aliases: ItemAliases): Stage {
+  const { functions } = input.scope.dialect;
+  const needsOver = (node: Expression) => node.kind === 'call' && (node.over || (NAMES.includes(node.name) && !functions.has(node.name)));
+  const nodes = findAll(lateExpressionsOf(query), needsOver) as Call[];
+  const { qualify } = query;
+  if (nodes.length === 0 && qualify === undefined) return input;
+  if (nodes.length === 0) throw new SqlError('QUALIFY needs a function with OVER. To filter rows, use WHERE or HAVING.', qualify);
+  const inner = aliases.addTo(input.scope);
+  const calls: OverCall[] = [];
+  const byId = new Map<string, CheckedColumn>();
+  const columns = new Map<Expression, CheckedColumn>();
+  for (const node of nodes) {
+    const call = checkOver(node, inner);
+    const id = JSON.stringify(call);
+    if (!byId.has(id)) byId.set(id, columnAt(input.step.width + calls.push(call) - 1, typeOf(call.function)));
+    columns.set(node, byId.get(id) as CheckedColumn);
+  }
+  const step: Step = { kind: 'over', input: input.step, calls, width: input.step.width + calls.length };
+  const scope = replacing(input.scope, (node) => columns.get(node) ?? input.scope.replace?.(node));
+  if (qualify === undefined) return { step, scope };
+  return { step: filtered(step, conjunctsIn(checkCondition(qualify, aliases.addTo(scope, 'aliases'), 'QUALIFY'))), scope };
+}
+
+function typeOf(called: OverFunction) {
+  return called.kind === 'neighbour' ? called.value.type : called.kind === 'aggregate' ? called.call.type : BIGINT;
+}
+
+function checkOver(node: Call, scope: Scope): OverCall {
+  if (node.over === undefined) throw new SqlError(`${node.name} needs OVER, as in ${node.name}(…) OVER (ORDER BY column).`, node);
+  return {
+    function: checkFunction(node, scope),
+    keys: checkKeys(node.over.partitionBy, scope, 'PARTITION BY'),
+    orderBy: node.over.orderBy.map((ordering) => checkOrdering(ordering, scope)),
+  };
+}
+
+function checkFunction(node: Call, scope: Scope): OverFunction {
+  const { name, args, isDistinct } = node;
+  const found = scope.dialect.functions.get(name);
+  if (found?.kind === 'aggregate') return { kind: 'aggregate', call: checkCall(node, found, scope), isDistinct };
+  if (!NAMES.includes(name)) {
+    const meant = found === undefined ? suggestion(name, [...NAMES, ...scope.dialect.functions.keys()]) : '';
+    throw new SqlError(`OVER goes with ${NAMES.join(', ')} and the aggregates, and ${name} is none of them.${meant}`, node);
+  }
+  if (isDistinct) throw new SqlError(`DISTINCT is for aggregate functions, and ${name} is not one.`, node);
+  const ranking = RANKINGS.find((each) => each === name);
+  if (ranking === undefined) return checkNeighbour(node, scope);
+  if (args[0] !== undefined) throw new SqlError(`${name} takes no arguments. Put the column into ORDER BY.`, args[0]);
+  return { kind: ranking };
+}
+
+function checkNeighbour(node: Call, scope: Scope): OverFunction {
+  const [first, count, third] = node.args;
+  if (first === undefined || first.kind === 'lambda' || third?.kind === 'lambda' || node.args.length > 3)
+    throw new SqlError(`${node.name} takes a value, and perhaps a number of rows and a default.`, node);
+  const rows = count === undefined ? 1 : count.kind === 'integer' ? Number(count.text) : -1;
+  if (rows < 0) throw new SqlError(`The number of rows of ${node.name} must be a whole number of 0 or more.`, count);
+  const given = [checkItem(first, scope), third === undefined ? literalOf(null, NULL) : check(third, scope)];
+  const [value, fallback] = unifiedList(given, [first, third ?? node]).items;
+  return { kind: 'neighbour', value, fallback, distance: node.name === 'LAG' ? -rows : rows } as OverFunction;
+}

@@ -1,0 +1,45 @@
+/** Finds the columns that a plan reads, so that no others are decoded, computed or held. */
+import type { Checked } from '../../expressions/checked.ts';
+import { literalOf } from '../../expressions/literals.ts';
+import { columnsOf } from '../../expressions/walk.ts';
+import { expressionsOf, type JoinSide, type Plan, type Step, type Subquery } from './steps.ts';
+
+/** `needed` has the places in the root's row that are read. */
+export function prunedPlan(root: Step, needed: readonly number[], subqueries: Iterable<Subquery>): Plan {
+  return {
+    root: pruned(root, needed),
+    subqueries: Array.from(subqueries, (each) => ({ ...each, root: pruned(each.root, placesIn([each.value])) })),
+  };
+}
+
+function pruned(step: Step, needed: readonly number[]): Step {
+  switch (step.kind) {
+    case 'single':
+      return step;
+    case 'scan':
+      return { ...step, needed: placesIn(step.conditions, needed).sort((a, b) => a - b) };
+    case 'project': {
+      const kept = new Set(needed);
+      const items = step.items.map((item, at) => (kept.has(at) ? item : literalOf(null, item.type)));
+      return { ...step, items, input: pruned(step.input, placesIn(items)) };
+    }
+    case 'join': {
+      const places = placesIn(step.conditions, needed);
+      const sideOf = (side: JoinSide, first: number): JoinSide => {
+        const own = places.map((place) => place - first).filter((place) => place >= 0 && place < side.input.width);
+        return { ...side, input: pruned(side.input, placesIn(side.time ? [...side.keys, side.time] : side.keys, own)) };
+      };
+      return { ...step, left: sideOf(step.left, 0), right: sideOf(step.right, step.left.input.width) };
+    }
+    default: {
+      const passed = step.kind === 'group' ? [] : needed.filter((place) => place < step.input.width);
+      return { ...step, input: pruned(step.input, placesIn(expressionsOf(step), passed)) };
+    }
+  }
+}
+
+function placesIn(expressions: readonly Checked[], others: readonly number[] = []): number[] {
+  const places = new Set(others);
+  for (const expression of expressions) for (const place of columnsOf(expression)) places.add(place);
+  return [...places];
+}

@@ -1,0 +1,163 @@
+/** Works out from a scan's conditions which records or keys it needs. Each answer may take in too much, and never too little. */
+import { columnsIn, firstColumnOf } from '../../catalog/source.ts';
+import type { Checked, Comparison, Runtime } from '../../expressions/checked.ts';
+import { compileItem } from '../../expressions/compile.ts';
+import { MIRRORED } from '../../expressions/compile-conditions.ts';
+import { constantOf } from '../../expressions/literals.ts';
+import { columnsOf } from '../../expressions/walk.ts';
+import { keyOf } from '../../topology/keys.ts';
+import type { Row, Value } from '../../types.ts';
+import type { Extent, Range, Span } from '../data.ts';
+import { tupleIdentityOf } from '../identities.ts';
+import { conjunctsIn } from './filters.ts';
+import type { ScanStep } from './steps.ts';
+
+/** A query that names more keys scans the table. */
+export const MAX_KEYS = 10_000;
+const [ROWTIME, ROWPARTITION, ROWOFFSET] = [0, 1, 2];
+const ALL: Span = { from: 0, to: Number.MAX_SAFE_INTEGER };
+/** Below the surrogates, UTF-8 and UTF-16 sort alike. */
+const SORTS_ALIKE = /^[^\ud800-\uffff]*$/;
+
+export class Reach {
+  readonly #scan: ScanStep;
+  readonly #runtime: Runtime;
+
+  /** The runtime reports nothing. It lacks the subqueries that have not run. */
+  constructor(scan: ScanStep, runtime: Runtime) {
+    this.#scan = scan;
+    this.#runtime = runtime;
+  }
+
+  /** The timestamps of a stream's records that can match. A TIMESTAMP column says nothing about them. */
+  times(): Span {
+    return this.#scan.source.timestamp === undefined ? this.#spanOf(this.#scan.conditions, ROWTIME) : ALL;
+  }
+
+  /** The part of a stream's topic that can match. */
+  extent(): Extent {
+    const offsets = this.#spanOf(this.#scan.conditions, ROWOFFSET);
+    return {
+      partitions: this.#partitions(),
+      fromOffset: offsets.from || undefined,
+      toOffset: offsets.to === ALL.to ? undefined : Math.max(0, offsets.to + 1),
+      fromTime: this.times().from || undefined,
+    };
+  }
+
+  /** The keys of a table that can match, each once and without a window. Undefined if the conditions name none. */
+  keys(): Value[] | undefined {
+    const tuples = this.#tuplesOf(this.#scan.conditions);
+    if (tuples === undefined || tuples.length < 2) return tuples?.map(keyOf);
+    const identity = tupleIdentityOf(columnsIn(this.#scan.source, 'key').map(({ type }) => type));
+    return Array.from(new Map(tuples.map((tuple) => [identity(tuple), tuple])).values(), keyOf);
+  }
+
+  /** The starts of a table's windows that can match. */
+  windows(): Span | undefined {
+    const { source, conditions } = this.#scan;
+    if (source.window === undefined) return undefined;
+    const first = firstColumnOf(source);
+    const [starts, ends] = [this.#spanOf(conditions, first - 2), this.#spanOf(conditions, first - 1)];
+    const { sizeMs } = source.window;
+    const from = Math.max(starts.from, sizeMs === undefined ? 0 : ends.from - sizeMs);
+    const to = Math.min(starts.to, ends.to === ALL.to ? ALL.to : ends.to - (sizeMs ?? 0));
+    return from === ALL.from && to === ALL.to ? undefined : { from, to };
+  }
+
+  /** The part of a table that can match. */
+  range(): Range {
+    const { source, conditions } = this.#scan;
+    const [key, other] = columnsIn(source, 'key');
+    const tests = key?.type.kind === 'STRING' && other === undefined ? conditions : [];
+    const bounds = tests.flatMap((condition) => this.#comparisonOf(condition, firstColumnOf(source)) ?? []);
+    const endOf = (sign: string) =>
+      bounds.find(
+        ({ operator, value }) => operator !== '<>' && operator[0] === sign && typeof value === 'string' && SORTS_ALIKE.test(value),
+      );
+    return { from: endOf('>')?.value as string | undefined, to: endOf('<')?.value as string | undefined, span: this.windows() };
+  }
+
+  #partitions(): number[] | undefined {
+    const own = this.#scan.conditions.filter((condition) => {
+      const places = columnsOf(condition);
+      return places.size === 1 && places.has(ROWPARTITION) && this.#canRun(condition);
+    });
+    if (own.length === 0) return undefined;
+    const tests = own.map((condition) => compileItem(condition, this.#runtime));
+    const all = Array.from({ length: this.#scan.partitions }, (_, partition) => partition);
+    return all.filter((partition) => tests.every((test) => test([null, partition]) === true));
+  }
+
+  /** Returns bounds on a column of whole numbers that are not negative. `from` lies above `to` if no value can match. */
+  #spanOf(conditions: readonly Checked[], place: number): Span {
+    let { from, to } = ALL;
+    for (const condition of conditions) {
+      const span = this.#spanOfOne(condition, place);
+      [from, to] = [Math.max(from, span.from), Math.min(to, span.to)];
+    }
+    return { from: Math.min(from, ALL.to), to };
+  }
+
+  #spanOfOne(condition: Checked, place: number): Span {
+    const hullOf = (spans: readonly Span[]) =>
+      spans.reduce((a, b) => ({ from: Math.min(a.from, b.from), to: Math.max(a.to, b.to) }), { from: ALL.to, to: -1 });
+    if (condition.kind === 'or') return hullOf(condition.args.map((arg) => this.#spanOf(conjunctsIn(arg), place)));
+    const values = this.#valuesOf(condition, place);
+    if (values !== undefined) return hullOf(values.map((value) => ({ from: Number(value), to: Number(value) })));
+    const { operator, value } = this.#comparisonOf(condition, place) ?? {};
+    if (typeof value !== 'number') return ALL;
+    if (operator === '>' || operator === '>=') return { from: value + Number(operator === '>'), to: ALL.to };
+    return operator === '<' || operator === '<=' ? { from: 0, to: value - Number(operator === '<') } : ALL;
+  }
+
+  #tuplesOf(conditions: readonly Checked[]): Row[] | undefined {
+    for (const condition of conditions) {
+      const choices = condition.kind === 'or' ? condition.args.map((arg) => this.#tuplesOf(conjunctsIn(arg))) : [undefined];
+      if (choices.reduce((count, tuples) => count + (tuples?.length ?? MAX_KEYS + 1), 0) <= MAX_KEYS) return (choices as Row[][]).flat();
+    }
+    const { source } = this.#scan;
+    let tuples: Row[] = [[]];
+    for (const at of columnsIn(source, 'key').keys()) {
+      const lists = conditions.map((condition) => this.#valuesOf(condition, firstColumnOf(source) + at));
+      const [values] = lists.filter((list) => list !== undefined).sort((a, b) => a.length - b.length);
+      if (values === undefined || tuples.length * values.length > MAX_KEYS) return undefined;
+      tuples = tuples.flatMap((tuple) => values.map((value) => [...tuple, value]));
+    }
+    return tuples;
+  }
+
+  /** Returns the values that `=`, IN and OR leave to a column. */
+  #valuesOf(condition: Checked, place: number): Value[] | undefined {
+    if (condition.kind === 'or') {
+      const lists = condition.args.map((arg) => this.#valuesOf(arg, place));
+      return lists.every((list) => list !== undefined) ? lists.flat() : undefined;
+    }
+    const compared = condition.kind === '=' ? this.#comparisonOf(condition, place) : undefined;
+    const isList = condition.kind === 'in' && isColumn(condition.args[0], place);
+    const values = isList ? condition.args.slice(1).map((item) => this.#constantOf(item)) : [compared?.value];
+    return values.every((value) => value !== undefined) ? values.filter((value) => value !== null) : undefined;
+  }
+
+  /** Reads a condition as `column operator constant`. */
+  #comparisonOf(condition: Checked, place: number): { operator: Comparison; value: Value | undefined } | undefined {
+    if (!Object.hasOwn(MIRRORED, condition.kind) || !('args' in condition)) return undefined;
+    const [operator, [left, right]] = [condition.kind as Comparison, condition.args as [Checked, Checked]];
+    if (isColumn(left, place)) return { operator, value: this.#constantOf(right) };
+    return isColumn(right, place) ? { operator: MIRRORED[operator], value: this.#constantOf(left) } : undefined;
+  }
+
+  #constantOf(checked: Checked): Value | undefined {
+    if (checked.kind === 'literal') return constantOf(checked);
+    return columnsOf(checked).size === 0 && this.#canRun(checked) ? compileItem(checked, this.#runtime)([]) : undefined;
+  }
+
+  #canRun(checked: Checked): boolean {
+    if (checked.kind === 'column' || checked.kind === 'literal') return true;
+    return (checked.kind !== 'call' || this.#runtime.functions.has(checked.name)) && checked.args.every((arg) => this.#canRun(arg));
+  }
+}
+
+function isColumn(checked: Checked | undefined, place: number): boolean {
+  return checked?.kind === 'column' && checked.index === place;
+}

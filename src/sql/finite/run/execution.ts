@@ -1,0 +1,151 @@
+/** What the steps of one run share: its turns, its memory and its count of failures. */
+import { throwIfAborted } from '../../../base/abort.ts';
+import { FlotillaError, messageOf } from '../../../base/errors.ts';
+import type { Checked, Runtime } from '../../expressions/checked.ts';
+import { compileCondition } from '../../expressions/compile.ts';
+import type { Registry } from '../../formats/layout.ts';
+import type { Functions, Host } from '../../functions/definition.ts';
+import type { Context } from '../../statements/context.ts';
+import type { Row } from '../../types.ts';
+import type { Data, Memory } from '../data.ts';
+import { allOf } from '../plan/filters.ts';
+
+/** No batch is empty. */
+export type Batches = AsyncIterable<Row[]>;
+/** Synchronous work in small pieces. A piece gives a row, or undefined if it has made none. */
+export type Work<Result = void> = Generator<Row | undefined, Result>;
+
+/** How long a query runs before it gives other work a turn. */
+const TURN_MS = 5;
+/** The clock is read when work of this cost is done. An operator on one row costs 1. */
+export const CLOCK_COST = 256;
+/** Reading or holding this many bytes costs 1. */
+export const BYTES_PER_COST = 256;
+const MAX_BATCH_ROWS = 1_024;
+
+/** A function may take any time, so the clock is read after each row that calls one. */
+export function costOf(expressions: readonly Checked[]): number {
+  let cost = 1;
+  for (const node of expressions) {
+    if (node.kind === 'call' || node.kind === 'like' || cost >= CLOCK_COST) return CLOCK_COST;
+    cost += node.kind === 'column' || node.kind === 'literal' ? 1 : costOf(node.args);
+  }
+  return cost;
+}
+
+/** Returns a runtime that reports nothing, and whose time stands still, so that a condition with it can choose what is read. */
+export function quietRuntimeOf({ functions, settings, host }: Context): Runtime {
+  const now = host.wallMs();
+  const frozen: Host = { wallMs: () => now, uint32: () => host.uint32(), md5: (bytes) => host.md5(bytes) };
+  return { functions, settings, host: frozen, report: () => {} };
+}
+
+export class Execution {
+  readonly data: Data;
+  readonly registry: Registry;
+  readonly signal: AbortSignal;
+  failedRows = 0;
+  firstFailure: string | undefined;
+  /** It counts the rows that fail. */
+  runtime: Runtime;
+  quietRuntime: Runtime;
+  readonly #memory: Memory;
+  #heldBytes = 0;
+  #takenBytes = 0;
+  /** Whether the present piece of work has reported a failure. */
+  #hasFailed = false;
+  #budget = CLOCK_COST;
+  #turnEndMs: number;
+
+  constructor(context: Context, data: Data, memory: Memory, signal: AbortSignal) {
+    this.data = data;
+    this.registry = context.topics.registry;
+    this.signal = signal;
+    this.quietRuntime = quietRuntimeOf(context);
+    this.runtime = { ...this.quietRuntime, report: (error) => this.#report(error) };
+    this.#memory = memory;
+    this.#turnEndMs = data.nowMs() + TURN_MS;
+  }
+
+  /** For the expressions that are compiled from now on. */
+  setFunctions(functions: Functions): void {
+    this.runtime = { ...this.runtime, functions };
+    this.quietRuntime = { ...this.quietRuntime, functions };
+  }
+
+  /** Returns a test for all of the conditions. */
+  testOf(conditions: readonly Checked[], runtime = this.runtime): (row: Row) => boolean {
+    return conditions.length === 0 ? () => true : compileCondition(allOf(conditions), runtime);
+  }
+
+  /** Charges bytes, or gives them back if the number is negative. `advice` tells the user how to need fewer. */
+  hold(bytes: number, advice: string): void {
+    this.spend(Math.abs(bytes) / BYTES_PER_COST);
+    this.#heldBytes += bytes;
+    if (this.#heldBytes <= this.#takenBytes) return;
+    try {
+      this.#memory.take(this.#heldBytes - this.#takenBytes);
+    } catch (cause) {
+      if (!(cause instanceof FlotillaError) || cause.code !== 'QUERY_FAILED') throw cause;
+      throw new FlotillaError('QUERY_FAILED', `${cause.message} ${advice}`, { cause });
+    }
+    this.#takenBytes = this.#heldBytes;
+  }
+
+  /** Adds to the cost of the present piece of work. */
+  spend(cost: number): void {
+    this.#budget -= cost;
+  }
+
+  /** Does the work, and gives other work a turn whenever one is due. `cost` is that of one piece. */
+  async *batchesOf(work: Iterator<Row | undefined, unknown>, cost: number): Batches {
+    for (let isDone = false; !isDone; ) {
+      const rows: Row[] = [];
+      const end = this.#fill(rows, work, cost);
+      isDone = end === 'done';
+      throwIfAborted(this.signal);
+      if (rows.length > 0) yield rows;
+      if (end === 'due') await this.#pause();
+    }
+  }
+
+  #fill(rows: Row[], work: Iterator<Row | undefined, unknown>, cost: number): 'done' | 'full' | 'due' {
+    while (rows.length < MAX_BATCH_ROWS) {
+      this.#hasFailed = false;
+      const { done, value } = work.next();
+      if (done) return 'done';
+      if (value !== undefined) rows.push(value);
+      this.#budget -= cost;
+      if (this.#budget > 0) continue;
+      this.#budget = CLOCK_COST;
+      if (this.signal.aborted || this.data.nowMs() >= this.#turnEndMs) return 'due';
+    }
+    return 'full';
+  }
+
+  async #pause(): Promise<void> {
+    await this.data.yield();
+    throwIfAborted(this.signal);
+    this.#turnEndMs = this.data.nowMs() + TURN_MS;
+  }
+
+  #report(error: unknown): void {
+    if (!this.#hasFailed) this.failedRows++;
+    this.#hasFailed = true;
+    this.firstFailure ??= messageOf(error);
+  }
+}
+
+/** A step that takes batches. It does no I/O and never waits, so {@link drive} alone decides when it runs. */
+export interface Operator<Input = readonly Row[]> {
+  /** That of one piece of its work. */
+  readonly cost: number;
+  take(input: Input): Work;
+  /** Runs after the last batch. */
+  finish?(): Work;
+}
+
+export async function* drive<Input>(inputs: AsyncIterable<Input>, operator: Operator<Input>, run: Execution): Batches {
+  for await (const input of inputs) yield* run.batchesOf(operator.take(input), operator.cost);
+  if (operator.finish !== undefined) yield* run.batchesOf(operator.finish(), operator.cost);
+}

@@ -1,0 +1,153 @@
+/**
+ * Makes a table's rows from its topic. In a partition, a key's last record counts. Producers may spell or place one key differently, so
+ * between partitions the latest timestamp decides.
+ */
+import { copyOf, isSameBytes } from '../../../base/bytes.ts';
+import type { Windowed } from '../../../streams/state/keys.ts';
+import type { SourceRecord } from '../../../streams/topology/node.ts';
+import { columnsIn, firstColumnOf } from '../../catalog/source.ts';
+import type { Identity } from '../../expressions/compare.ts';
+import { columnsOf } from '../../expressions/walk.ts';
+import { type Key, valuesOfKey } from '../../topology/keys.ts';
+import { BIGINT, type Row, type Value } from '../../types.ts';
+import type { Batch } from '../data.ts';
+import { tupleIdentityOf } from '../identities.ts';
+import type { ScanStep } from '../plan/steps.ts';
+import { costOf, type Execution, type Operator, type Work } from './execution.ts';
+import type { Records } from './records.ts';
+import { ENTRY_BYTES, OBJECT_BYTES, sizeOf } from './sizes.ts';
+
+/** Where a key has a value. See `ScanStep.isLocating`. */
+export type Location = [partition: number, key: Uint8Array];
+
+/** The last record of a key in one partition. */
+interface Version {
+  readonly partition: number;
+  timestamp: number;
+  /** Null for a tombstone, and undefined for a row that does not match. */
+  row: Row | null | undefined;
+  /** For DELETE: each spelling of the key whose last record has a value. */
+  spellings: readonly Uint8Array[];
+  bytes: number;
+  /** That of another partition. */
+  readonly next: Version | undefined;
+}
+
+const VERSION_BYTES = 2 * OBJECT_BYTES;
+const NONE: readonly Uint8Array[] = [];
+
+export class Fold implements Operator<Batch> {
+  readonly cost: number;
+  readonly #step: ScanStep;
+  readonly #records: Records;
+  readonly #run: Execution;
+  readonly #advice: string;
+  readonly #versions = new Map<Identity, Version>();
+  readonly #keyCount: number;
+  /** The place of the window's bounds, or without them of the key. */
+  readonly #keyPlace: number;
+  readonly #identity: (values: Row) => Identity;
+  readonly #canKeyMatch: (row: Row) => boolean;
+  readonly #canMatch: (row: Row) => boolean;
+
+  constructor(step: ScanStep, records: Records, run: Execution) {
+    const { source, conditions } = step;
+    const types = [...(source.window ? [BIGINT, BIGINT] : []), ...columnsIn(source, 'key').map(({ type }) => type)];
+    this.cost = costOf(conditions);
+    this.#step = step;
+    this.#records = records;
+    this.#run = run;
+    const other = step.isLocating ? 'delete one range of keys at a time' : 'keep the table with CREATE SOURCE TABLE';
+    this.#advice = `To read ${source.name} from its topic, the query holds its keys. Name some keys in WHERE, or ${other}.`;
+    this.#keyCount = columnsIn(source, 'key').length;
+    this.#keyPlace = firstColumnOf(source) + this.#keyCount - types.length;
+    this.#identity = tupleIdentityOf(types);
+    const isInKey = (place: number) => place >= this.#keyPlace && place < this.#keyPlace + types.length;
+    this.#canKeyMatch = this.#hopefulTestOf(conditions.filter((condition) => [...columnsOf(condition)].every(isInKey)));
+    this.#canMatch = this.#hopefulTestOf(conditions);
+  }
+
+  *take({ partition, records }: Batch): Work {
+    const keyRow: Row = new Array(this.#step.width).fill(null);
+    for (const record of records) {
+      const { key = null, row = null } = this.#records.decode(record, partition) ?? {};
+      if (key !== null) {
+        const values = this.#valuesOf(key);
+        for (let at = 0; at < values.length; at++) keyRow[this.#keyPlace + at] = values[at] as Value;
+        if (this.#canKeyMatch(keyRow)) this.#put(this.#identity(values), row, record, partition);
+      }
+      yield;
+    }
+  }
+
+  *finish(): Work {
+    const test = this.#run.testOf(this.#step.conditions);
+    for (const first of this.#versions.values()) {
+      let latest = first;
+      for (let other = first.next; other !== undefined; other = other.next) if (isLater(other, latest)) latest = other;
+      const { row } = latest;
+      if (!row || !test(row)) yield;
+      else yield this.#step.isLocating ? [...row, locationsOf(first)] : row;
+    }
+  }
+
+  /** A row on which a condition fails passes, because the failure counts only if no later row replaces it. */
+  #hopefulTestOf(conditions: ScanStep['conditions']): (row: Row) => boolean {
+    let hasFailed = false;
+    const report = () => {
+      hasFailed = true;
+    };
+    const test = this.#run.testOf(conditions, { ...this.#run.runtime, report });
+    return (row) => {
+      hasFailed = false;
+      return test(row) || hasFailed;
+    };
+  }
+
+  #valuesOf(key: Key): Row {
+    if (this.#step.source.window === undefined) return valuesOfKey(key as Value, this.#keyCount) as Row;
+    const { start, end, key: inner } = key as Windowed<Value>;
+    return [start, end, ...valuesOfKey(inner, this.#keyCount)];
+  }
+
+  #put(identity: Identity, row: Row | null, record: SourceRecord, partition: number): void {
+    const first = this.#versions.get(identity);
+    let version = first;
+    while (version !== undefined && version.partition !== partition) version = version.next;
+    const kept = row === null || this.#canMatch(row) ? row : undefined;
+    const oldBytes = version?.bytes ?? 0;
+    // With one partition, no other can have an earlier row that this record must hide.
+    if (!kept && this.#step.partitions === 1 && !this.#step.isLocating) {
+      this.#versions.delete(identity);
+      this.#run.hold(-oldBytes, this.#advice);
+      return;
+    }
+    if (version === undefined) {
+      version = { partition, timestamp: 0, row: null, spellings: NONE, bytes: 0, next: first };
+      this.#versions.set(identity, version);
+    }
+    version.timestamp = record.timestamp;
+    version.row = kept;
+    version.bytes = ENTRY_BYTES + VERSION_BYTES + sizeOf(identity) + sizeOf(kept);
+    if (this.#step.isLocating) {
+      const key = record.key as Uint8Array;
+      const others = version.spellings.filter((spelling) => !isSameBytes(spelling, key));
+      version.spellings = record.value === null ? others : [...others, copyOf(key)];
+      version.bytes += sizeOf(version.spellings);
+      this.#run.spend(others.length);
+    }
+    this.#run.hold(version.bytes - oldBytes, this.#advice);
+  }
+}
+
+/** Within one millisecond, a row counts before a tombstone, because DELETE leaves no row in any partition. */
+function isLater(one: Version, other: Version): boolean {
+  return (one.timestamp - other.timestamp || Number(one.row !== null) - Number(other.row !== null) || one.partition - other.partition) > 0;
+}
+
+function locationsOf(first: Version): Location[] {
+  const locations: Location[] = [];
+  for (let version: Version | undefined = first; version !== undefined; version = version.next)
+    for (const key of version.spellings) locations.push([version.partition, key]);
+  return locations;
+}

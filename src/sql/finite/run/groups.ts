@@ -1,0 +1,139 @@
+/** GROUP BY, with or without windows. */
+import { RowError } from '../../errors.ts';
+import type { Evaluate } from '../../expressions/checked.ts';
+import type { Identity } from '../../expressions/compare.ts';
+import { compileItem } from '../../expressions/compile.ts';
+import type { Row } from '../../types.ts';
+import { tupleIdentityOf } from '../identities.ts';
+import type { GroupStep } from '../plan/steps.ts';
+import { BYTES_PER_COST, costOf, type Execution, type Operator, type Work } from './execution.ts';
+import { ENTRY_BYTES, MAP_BYTES, OBJECT_BYTES, sizeOf } from './sizes.ts';
+import { type Total, Totals } from './totals.ts';
+
+interface Group {
+  readonly keys: Row;
+  readonly total: Total;
+  /** The times of its earliest and its latest row. */
+  firstMs: number;
+  lastMs: number;
+}
+
+const ADVICE = 'The query holds each group, with the values that DISTINCT and its aggregates keep. Make fewer groups, or add WHERE.';
+
+/**
+ * Rows come in any order of time. So sessions are first counted as tumbling windows of the gap's size, each of which lies in one session,
+ * and neighbours are merged at the end.
+ */
+export class Grouping implements Operator {
+  readonly cost: number;
+  readonly #step: GroupStep;
+  readonly #run: Execution;
+  readonly #totals: Totals;
+  readonly #evaluators: readonly Evaluate[];
+  readonly #identity: (keys: Row) => Identity;
+  /** Those of the present row. */
+  readonly #keys: Row;
+  /** By the starts of their windows. Without WINDOW, all have the start 0. */
+  readonly #windows = new Map<number, Map<Identity, Group>>();
+
+  constructor(step: GroupStep, run: Execution) {
+    this.#step = step;
+    this.#run = run;
+    this.#totals = new Totals(step.aggregates, run, ADVICE, step.window?.kind === 'SESSION');
+    this.cost = costOf(step.keys) + this.#totals.cost;
+    this.#evaluators = step.keys.map((key) => compileItem(key, run.runtime));
+    this.#identity = tupleIdentityOf(step.keys.map(({ type }) => type));
+    this.#keys = step.keys.map(() => null);
+  }
+
+  *take(rows: readonly Row[]): Work {
+    const { window } = this.#step;
+    if (window !== undefined) return yield* this.#takeWindowed(rows, window);
+    const groups = this.#groupsAt(0);
+    for (const row of rows) {
+      this.#totals.add(this.#groupOf(groups, this.#read(row), 0).total);
+      yield;
+    }
+  }
+
+  *finish(): Work {
+    const { window, keys } = this.#step;
+    if (window === undefined && keys.length === 0) this.#groupOf(this.#groupsAt(0), this.#identity([]), 0);
+    for (const [start, groups] of this.#windows) {
+      for (const [identity, group] of groups) {
+        if (window?.kind === 'SESSION') yield* this.#session(start, identity, group, window.sizeMs);
+        else yield this.#rowOf(group, window === undefined ? [] : [start, start + window.sizeMs]);
+      }
+    }
+  }
+
+  *#takeWindowed(rows: readonly Row[], { time, sizeMs, advanceMs }: NonNullable<GroupStep['window']>): Work {
+    const timeOf = compileItem(time, this.#run.runtime);
+    for (const row of rows) {
+      const ms = timeOf(row);
+      if (typeof ms !== 'number' || ms < 0) {
+        this.#run.runtime.report(new RowError('A row is in no window, because its ROWTIME is null, before 1970 or too large.'));
+        yield;
+        continue;
+      }
+      const identity = this.#read(row);
+      // As in a streaming query, no window starts before 1970.
+      const earliest = Math.max(0, ms - sizeMs + advanceMs);
+      for (let start = earliest - (earliest % advanceMs); start <= ms; start += advanceMs) {
+        const group = this.#groupOf(this.#groupsAt(start), identity, ms);
+        group.firstMs = Math.min(group.firstMs, ms);
+        group.lastMs = Math.max(group.lastMs, ms);
+        this.#totals.add(group.total);
+        yield;
+      }
+    }
+  }
+
+  /** Computes the keys and the arguments of a row, and returns the identity of the keys. */
+  #read(row: Row): Identity {
+    const evaluators = this.#evaluators;
+    for (let at = 0; at < evaluators.length; at++) this.#keys[at] = (evaluators[at] as Evaluate)(row);
+    this.#totals.read(row);
+    return this.#identity(this.#keys);
+  }
+
+  #groupsAt(start: number): Map<Identity, Group> {
+    let groups = this.#windows.get(start);
+    if (groups === undefined) {
+      this.#run.hold(ENTRY_BYTES + MAP_BYTES, ADVICE);
+      groups = new Map();
+      this.#windows.set(start, groups);
+    }
+    return groups;
+  }
+
+  #groupOf(groups: Map<Identity, Group>, identity: Identity, ms: number): Group {
+    let group = groups.get(identity);
+    if (group === undefined) {
+      this.#run.hold(ENTRY_BYTES + OBJECT_BYTES + sizeOf(identity) + sizeOf(this.#keys), ADVICE);
+      group = { keys: this.#keys.slice(), total: this.#totals.start(), firstMs: ms, lastMs: ms };
+      groups.set(identity, group);
+    }
+    return group;
+  }
+
+  /** Gives the session that begins with this group, if one does. */
+  *#session(start: number, identity: Identity, first: Group, gapMs: number): Work {
+    const groupAt = (at: number) => this.#windows.get(at)?.get(identity);
+    const before = groupAt(start - gapMs);
+    if (before !== undefined && first.firstMs - before.lastMs <= gapMs) return yield;
+    let { lastMs } = first;
+    for (let at = start + gapMs, next = groupAt(at); next !== undefined && next.firstMs - lastMs <= gapMs; next = groupAt(at)) {
+      yield* this.#totals.merge(first.total, next.total);
+      yield;
+      lastMs = next.lastMs;
+      at += gapMs;
+    }
+    yield this.#rowOf(first, [first.firstMs, lastMs]);
+  }
+
+  #rowOf({ keys, total }: Group, bounds: Row): Row {
+    this.#run.spend(total.stateBytes / BYTES_PER_COST);
+    return keys.concat(bounds, this.#totals.results(total));
+  }
+}

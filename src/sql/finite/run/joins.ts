@@ -1,0 +1,118 @@
+/** Joins by a hash table of the right side. Without an equality, all its rows have one key. */
+import type { Identity } from '../../expressions/compare.ts';
+import { compileItem } from '../../expressions/compile.ts';
+import { compileRow } from '../../topology/evaluation.ts';
+import type { Row, Value } from '../../types.ts';
+import { matchIdentityOf } from '../identities.ts';
+import type { JoinSide, JoinStep } from '../plan/steps.ts';
+import { type Batches, costOf, drive, type Execution, type Work } from './execution.ts';
+import { ENTRY_BYTES, OBJECT_BYTES, sizeOf } from './sizes.ts';
+import { SORT_BYTES, sorted } from './sort.ts';
+
+interface Held {
+  readonly row: Row;
+  /** 0 without WITHIN. */
+  readonly time: number;
+  isMatched: boolean;
+}
+
+/** Reads the rows of one side. A row with a null key or time matches none. */
+interface Reader {
+  readonly cost: number;
+  identityOf(row: Row): Identity;
+  timeOf(row: Row): Value;
+}
+
+const ADVICE = 'A join holds its right side. Name the smaller source after JOIN, select fewer of its columns, or filter it in a subquery.';
+
+export class Join {
+  readonly #step: JoinStep;
+  readonly #run: Execution;
+  /** Each list is in the order of time. The key null has the rows that match none. */
+  readonly #table = new Map<Identity, Held[]>();
+  readonly #keepsLeft: boolean;
+  readonly #keepsRight: boolean;
+
+  constructor(step: JoinStep, run: Execution) {
+    this.#step = step;
+    this.#run = run;
+    this.#keepsLeft = step.type === 'left' || step.type === 'outer';
+    this.#keepsRight = step.type === 'right' || step.type === 'outer';
+  }
+
+  async *rows(leftRows: Batches, rightRows: Batches): Batches {
+    const [step, run] = [this.#step, this.#run];
+    const [left, right] = [this.#readerOf(step.left), this.#readerOf(step.right)];
+    yield* drive(rightRows, { cost: right.cost, take: (rows) => this.#hold(rows, right), finish: () => this.#sort() }, run);
+    if (this.#table.size === 0 && !this.#keepsLeft) return;
+    const test = run.testOf(step.conditions);
+    const cost = costOf(step.conditions) + step.width / 8;
+    yield* drive(leftRows, { cost, take: (rows) => this.#match(rows, left, test), finish: () => this.#unmatched() }, run);
+  }
+
+  #readerOf({ keys, time }: JoinSide): Reader {
+    const { runtime } = this.#run;
+    const [valuesOf, identity] = [compileRow(keys, runtime), matchIdentityOf(keys.map(({ type }) => type))];
+    return { cost: costOf(keys), identityOf: (row) => identity(valuesOf(row)), timeOf: time ? compileItem(time, runtime) : () => 0 };
+  }
+
+  *#hold(rows: readonly Row[], reader: Reader): Work {
+    for (const row of rows) {
+      const time = reader.timeOf(row);
+      const identity = time === null ? null : reader.identityOf(row);
+      if (identity !== null || this.#keepsRight) {
+        const list = this.#table.get(identity);
+        const held = { row, time: Number(time), isMatched: false };
+        this.#run.hold(OBJECT_BYTES + SORT_BYTES + sizeOf(row) + (list ? 0 : ENTRY_BYTES + OBJECT_BYTES + sizeOf(identity)), ADVICE);
+        if (list === undefined) this.#table.set(identity, [held]);
+        else list.push(held);
+      }
+      yield;
+    }
+  }
+
+  *#sort(): Work {
+    if (this.#step.within === undefined) return;
+    for (const [identity, list] of this.#table) this.#table.set(identity, yield* sorted(list, (a, b) => a.time - b.time, this.#run));
+  }
+
+  *#match(rows: readonly Row[], reader: Reader, test: (row: Row) => boolean): Work {
+    const { beforeMs = 0, afterMs = 0 } = this.#step.within ?? {};
+    const noRight: Row = new Array(this.#step.right.input.width).fill(null);
+    for (const row of rows) {
+      this.#run.spend(reader.cost);
+      const time = reader.timeOf(row);
+      const identity = time === null ? null : reader.identityOf(row);
+      const list = (identity !== null && this.#table.get(identity)) || [];
+      const pair = row.concat(noRight);
+      let isMatched = false;
+      for (let at = firstFrom(list, Number(time) - beforeMs); at < list.length; at++) {
+        const held = list[at] as Held;
+        if (held.time > Number(time) + afterMs) break;
+        for (let place = 0; place < noRight.length; place++) pair[row.length + place] = held.row[place] as Value;
+        const isMatch = test(pair);
+        held.isMatched ||= isMatch;
+        isMatched ||= isMatch;
+        yield isMatch ? pair.slice() : undefined;
+      }
+      yield this.#keepsLeft && !isMatched ? pair.fill(null, row.length) : undefined;
+    }
+  }
+
+  *#unmatched(): Work {
+    if (!this.#keepsRight) return;
+    const noLeft: Row = new Array(this.#step.left.input.width).fill(null);
+    for (const list of this.#table.values()) for (const { row, isMatched } of list) yield isMatched ? undefined : noLeft.concat(row);
+  }
+}
+
+/** Returns the place of the first row with this time or a later one. */
+function firstFrom(list: readonly Held[], time: number): number {
+  let [low, high] = [0, list.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((list[middle] as Held).time < time) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

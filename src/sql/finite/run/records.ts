@@ -1,0 +1,48 @@
+/** Reads and decodes the records of a scan's topic. */
+import type { SourceRecord } from '../../../streams/topology/node.ts';
+import { RowError } from '../../errors.ts';
+import { THROW_ON_BAD_TIME } from '../../statements/settings.ts';
+import { queryFailed } from '../../topology/context.ts';
+import { type Decoded, RowDecoder, TimestampError } from '../../topology/records.ts';
+import type { Batch, Extent } from '../data.ts';
+import type { ScanStep } from '../plan/steps.ts';
+import { BYTES_PER_COST, type Execution } from './execution.ts';
+
+export class Records {
+  readonly #decoder: RowDecoder;
+  readonly #run: Execution;
+
+  static async open({ source, needed }: ScanStep, run: Execution): Promise<Records> {
+    return new Records(await RowDecoder.open(source, needed, run.registry, run.signal), run);
+  }
+
+  private constructor(decoder: RowDecoder, run: Execution) {
+    this.#decoder = decoder;
+    this.#run = run;
+  }
+
+  /** Gives each batch once its schemas are loaded. */
+  async *read(extent: Extent): AsyncIterable<Batch> {
+    const { data, signal } = this.#run;
+    for await (const batch of data.records(this.#decoder.source.topic, extent, signal)) {
+      await this.#decoder.load?.(batch.records, signal);
+      yield batch;
+    }
+  }
+
+  /** Reports a record that cannot be read, and returns undefined for it. */
+  decode(record: SourceRecord, partition: number): Decoded | undefined {
+    this.#run.spend(((record.key?.length ?? 0) + (record.value?.length ?? 0)) / BYTES_PER_COST);
+    try {
+      return this.#decoder.decode(record, partition);
+    } catch (error) {
+      if (!(error instanceof RowError)) throw error;
+      const { runtime } = this.#run;
+      const where = `The record at offset ${record.offset} of partition ${partition} of ${this.#decoder.source.topic}`;
+      if (error instanceof TimestampError && runtime.settings[THROW_ON_BAD_TIME] === 'true')
+        throw queryFailed(`${where} has no valid time`, error);
+      runtime.report(new RowError(`${where} cannot be read: ${error.message}`));
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,101 @@
+/** Reads the rows of a stream or a table. */
+
+import type { Windowed } from '../../../streams/state/keys.ts';
+import { firstColumnOf } from '../../catalog/source.ts';
+import type { Row, Value } from '../../types.ts';
+import type { Batch, Extent, StoredRow, StoredTable } from '../data.ts';
+import { Reach } from '../plan/reach.ts';
+import type { ScanStep } from '../plan/steps.ts';
+import { type Batches, costOf, drive, type Execution, type Operator, type Work } from './execution.ts';
+import { Fold } from './fold.ts';
+import { Records } from './records.ts';
+
+/** How many keys are looked up at once. */
+const PARALLEL_LOOKUPS = 32;
+
+export async function* scan(step: ScanStep, run: Execution): Batches {
+  const reach = new Reach(step, run.quietRuntime);
+  // A store has neither ROWPARTITION nor ROWOFFSET.
+  const needsRecords = step.source.kind === 'STREAM' || step.isLocating || step.needed.includes(1) || step.needed.includes(2);
+  const table = needsRecords ? undefined : run.data.stored(step.source);
+  if (table !== undefined) return yield* drive(storedRows(table, reach, run.signal), new StoredScan(step, run), run);
+  const records = await Records.open(step, run);
+  // A later record replaces an earlier one, so a table needs all of them.
+  if (step.source.kind === 'TABLE') return yield* drive(records.read({}), new Fold(step, records, run), run);
+  const stream = new StreamScan(step, reach, records, run);
+  if (!stream.isEmpty) yield* drive(records.read(stream.extent), stream, run);
+}
+
+class StreamScan implements Operator<Batch> {
+  readonly cost: number;
+  readonly extent: Extent;
+  readonly #times: { readonly from: number; readonly to: number };
+  readonly #partitions: ReadonlySet<number> | undefined;
+  readonly #records: Records;
+  readonly #test: (row: Row) => boolean;
+
+  constructor({ conditions }: ScanStep, reach: Reach, records: Records, run: Execution) {
+    this.cost = costOf(conditions);
+    this.extent = reach.extent();
+    const { from, to } = reach.times();
+    // A record without a timestamp has a negative one, and counts as a failure unless a condition excludes it.
+    this.#times = { from: from || Number.NEGATIVE_INFINITY, to };
+    this.#partitions = this.extent.partitions && new Set(this.extent.partitions);
+    this.#records = records;
+    this.#test = run.testOf(conditions);
+  }
+
+  get isEmpty(): boolean {
+    const { partitions, fromOffset = 0, toOffset = Number.POSITIVE_INFINITY } = this.extent;
+    return partitions?.length === 0 || fromOffset >= toOffset || this.#times.from > this.#times.to;
+  }
+
+  *take({ partition, records }: Batch): Work {
+    if (this.#partitions?.has(partition) === false) return;
+    const { fromOffset = 0, toOffset = Number.POSITIVE_INFINITY } = this.extent;
+    const { from, to } = this.#times;
+    for (const record of records) {
+      const { offset, timestamp } = record;
+      const isWanted = offset >= fromOffset && offset < toOffset && timestamp >= from && timestamp <= to && record.value !== null;
+      const row = isWanted ? this.#records.decode(record, partition)?.row : undefined;
+      yield row && this.#test(row) ? row : undefined;
+    }
+  }
+}
+
+async function* storedRows(table: StoredTable, reach: Reach, signal: AbortSignal): AsyncIterable<readonly StoredRow[]> {
+  const [keys, span] = [reach.keys(), reach.windows()];
+  if (span !== undefined && span.from > span.to) return;
+  if (keys === undefined) {
+    const range = reach.range();
+    if (range.from === undefined || range.to === undefined || range.from <= range.to) yield* table.scan(range, signal);
+    return;
+  }
+  for (let at = 0; at < keys.length; at += PARALLEL_LOOKUPS)
+    yield* await Promise.all(keys.slice(at, at + PARALLEL_LOOKUPS).map((key) => table.get(key, span, signal)));
+}
+
+class StoredScan implements Operator<readonly StoredRow[]> {
+  readonly cost: number;
+  readonly #step: ScanStep;
+  readonly #test: (row: Row) => boolean;
+
+  constructor(step: ScanStep, run: Execution) {
+    this.cost = costOf(step.conditions) + step.needed.length;
+    this.#step = step;
+    this.#test = run.testOf(step.conditions);
+  }
+
+  *take(rows: readonly StoredRow[]): Work {
+    const { source, width, needed } = this.#step;
+    const first = firstColumnOf(source);
+    const empty: Row = new Array(width).fill(null);
+    for (const stored of rows) {
+      const row = empty.slice();
+      row[0] = stored.timestamp;
+      if (source.window !== undefined) ({ start: row[first - 2], end: row[first - 1] } = stored.key as Windowed<Value>);
+      for (const place of needed) if (place >= first) row[place] = stored.row[place - first] ?? null;
+      yield this.#test(row) ? row : undefined;
+    }
+  }
+}

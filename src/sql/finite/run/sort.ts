@@ -1,0 +1,101 @@
+/** ORDER BY, with a sort that can be interrupted. */
+import type { CheckedColumn } from '../../expressions/checked.ts';
+import { comparatorOf } from '../../expressions/compare.ts';
+import type { PlannedOrdering } from '../../plan/steps.ts';
+import type { Row, Value } from '../../types.ts';
+import type { SortStep } from '../plan/steps.ts';
+import { CLOCK_COST, type Execution, type Operator, type Work } from './execution.ts';
+import { sizeOf } from './sizes.ts';
+
+type Compare<Item> = (a: Item, b: Item) => number;
+
+/** How many items are sorted or merged in one piece of work. */
+const PIECE = 1_024;
+/** The slots of a row in the two arrays of a merge. */
+export const SORT_BYTES = 24;
+const ADVICE = 'ORDER BY holds the rows that it sorts. Add a small LIMIT, select fewer columns, or add WHERE.';
+
+/** Each ordering is a column. */
+export function rowOrderOf(orderBy: readonly PlannedOrdering[]): Compare<Row> {
+  const parts = orderBy.map(({ expression, isDescending, areNullsFirst }) => {
+    const { index, type } = expression as CheckedColumn;
+    return { index, compare: comparatorOf(type), sign: isDescending ? -1 : 1, nullSign: areNullsFirst ? -1 : 1 };
+  });
+  return (a, b) => {
+    for (const { index, compare, sign, nullSign } of parts) {
+      const [one, other] = [a[index] as Value, b[index] as Value];
+      const order = one === null ? (other === null ? 0 : nullSign) : other === null ? -nullSign : sign * compare(one, other);
+      if (order !== 0) return order;
+    }
+    return 0;
+  };
+}
+
+/** A merge sort. Equal items keep their order. */
+export function* sorted<Item>(items: readonly Item[], compare: Compare<Item>, run: Execution): Work<Item[]> {
+  let parts: Item[][] = [];
+  for (let at = 0; at < items.length; at += PIECE) {
+    parts.push(items.slice(at, at + PIECE).sort(compare));
+    run.spend(CLOCK_COST);
+    yield;
+  }
+  while (parts.length > 1) {
+    const longer: Item[][] = [];
+    for (let at = 0; at < parts.length; at += 2) longer.push(yield* merged(parts[at] as Item[], parts[at + 1] ?? [], compare, run));
+    parts = longer;
+  }
+  return parts[0] ?? [];
+}
+
+function* merged<Item>(first: readonly Item[], second: readonly Item[], compare: Compare<Item>, run: Execution): Work<Item[]> {
+  const all: Item[] = [];
+  for (let [a, b] = [0, 0]; a < first.length || b < second.length; ) {
+    const isFirst = b === second.length || (a < first.length && compare(first[a] as Item, second[b] as Item) <= 0);
+    if (all.push((isFirst ? first[a++] : second[b++]) as Item) % PIECE !== 0) continue;
+    run.spend(CLOCK_COST);
+    yield;
+  }
+  return all;
+}
+
+/** With LIMIT it holds at most twice the rows that are needed. */
+export class Sort implements Operator {
+  readonly cost: number;
+  readonly #count: number;
+  readonly #compare: Compare<Row>;
+  readonly #run: Execution;
+  #rows: Row[] = [];
+  /** A row that does not come before this one is not needed. */
+  #last: Row | undefined;
+
+  constructor({ orderBy, count }: SortStep, run: Execution) {
+    this.cost = orderBy.length;
+    this.#count = count;
+    this.#compare = rowOrderOf(orderBy);
+    this.#run = run;
+  }
+
+  *take(rows: readonly Row[]): Work {
+    for (const row of rows) {
+      if (this.#last === undefined || this.#compare(row, this.#last) < 0) {
+        this.#run.hold(SORT_BYTES + sizeOf(row), ADVICE);
+        if (this.#rows.push(row) >= 2 * this.#count) yield* this.#trim();
+      }
+      yield;
+    }
+  }
+
+  *finish(): Work {
+    yield* this.#trim();
+    yield* this.#rows;
+  }
+
+  *#trim(): Work {
+    this.#rows = yield* sorted(this.#rows, this.#compare, this.#run);
+    while (this.#rows.length > this.#count) {
+      this.#run.hold(-SORT_BYTES - sizeOf(this.#rows.pop()), ADVICE);
+      yield;
+    }
+    this.#last = this.#rows.at(-1);
+  }
+}

@@ -1,0 +1,157 @@
+/** Computes aggregates, also over distinct values, and charges their states as they grow. */
+import type { FlotillaError } from '../../../base/errors.ts';
+import type { Evaluate } from '../../expressions/checked.ts';
+import type { Identity } from '../../expressions/compare.ts';
+import { bind, compileItem } from '../../expressions/compile.ts';
+import type { AggregateBody } from '../../functions/definition.ts';
+import { queryFailed } from '../../topology/context.ts';
+import type { Row } from '../../types.ts';
+import { tupleIdentityOf } from '../identities.ts';
+import type { AggregateCall } from '../plan/steps.ts';
+import { costOf, type Execution, type Work } from './execution.ts';
+import { ENTRY_BYTES, MAP_BYTES, OBJECT_BYTES, sizeOf } from './sizes.ts';
+
+/** The aggregates of one group. */
+export interface Total {
+  readonly states: unknown[];
+  /** For each call with DISTINCT, the arguments that it has got. Only totals that may merge keep more than their identities. */
+  readonly seen: (Map<Identity, Row | undefined> | undefined)[] | undefined;
+  /** What is charged for `seen`. */
+  seenBytes: number;
+  /** What is charged for the states. */
+  stateBytes: number;
+  /** The size of the arguments since the states were measured. */
+  addedBytes: number;
+}
+
+interface Call {
+  readonly body: AggregateBody;
+  readonly evaluators: readonly Evaluate[];
+  /** Those of the present row, and then the number that orders the rows. */
+  readonly args: Row;
+  /** Set with DISTINCT. */
+  readonly identity: ((args: Row) => Identity) | undefined;
+}
+
+/** A state is charged more than its size: a set has an index beside it, and a state is measured only when it may have grown by half. */
+const STATE_FACTOR = 2;
+
+export class Totals {
+  /** That of adding one row. */
+  readonly cost: number;
+  readonly #calls: readonly Call[];
+  readonly #run: Execution;
+  readonly #advice: string;
+  readonly #mayMerge: boolean;
+  #sequence = 0;
+
+  constructor(aggregates: readonly AggregateCall[], run: Execution, advice: string, mayMerge = false) {
+    this.cost = aggregates.reduce((cost, { call }) => cost + costOf(call.args), 0);
+    this.#calls = aggregates.map(({ call, isDistinct }) => ({
+      body: bind<AggregateBody>(call, run.runtime),
+      evaluators: call.args.map((arg) => compileItem(arg, run.runtime)),
+      args: new Array(call.args.length + 1).fill(null),
+      identity: isDistinct ? tupleIdentityOf(call.args.map(({ type }) => type)) : undefined,
+    }));
+    this.#run = run;
+    this.#advice = advice;
+    this.#mayMerge = mayMerge;
+  }
+
+  start(): Total {
+    const calls = this.#calls;
+    const seen = calls.some(({ identity }) => identity) ? calls.map(({ identity }) => identity && new Map()) : undefined;
+    const total = { states: calls.map(({ body }) => body.initial()), seen, seenBytes: 0, stateBytes: 0, addedBytes: 0 };
+    this.#holdSeen(total, OBJECT_BYTES + (seen?.length ?? 0) * MAP_BYTES);
+    this.#measure(total);
+    return total;
+  }
+
+  /** Computes the arguments for {@link add}. */
+  read(row: Row): void {
+    this.#sequence++;
+    for (const { evaluators, args } of this.#calls) {
+      for (let at = 0; at < evaluators.length; at++) args[at] = (evaluators[at] as Evaluate)(row);
+      args[evaluators.length] = this.#sequence;
+    }
+  }
+
+  /** Adds the row that was read last. */
+  add(total: Total): void {
+    for (let at = 0; at < this.#calls.length; at++) this.#addTo(total, at, (this.#calls[at] as Call).args);
+  }
+
+  /** Moves all of `later` into `earlier`. */
+  *merge(earlier: Total, later: Total): Work {
+    for (const [at, { body }] of this.#calls.entries()) {
+      const seen = later.seen?.[at];
+      if (seen === undefined) earlier.states[at] = guarded(() => body.merge(earlier.states[at], later.states[at]));
+      for (const args of seen?.values() ?? []) {
+        this.#addTo(earlier, at, args as Row);
+        yield;
+      }
+    }
+    // What was charged for `later` now pays for what `earlier` has taken over.
+    earlier.stateBytes += later.stateBytes;
+    this.#run.hold(-later.seenBytes, this.#advice);
+    later.seen?.fill(undefined);
+  }
+
+  results({ states }: Total): Row {
+    return guarded(() => this.#calls.map(({ body }, at) => body.result(states[at])));
+  }
+
+  /** Gives back the memory of a total that is no longer used. */
+  release({ seenBytes, stateBytes }: Total): void {
+    this.#run.hold(-seenBytes - stateBytes, this.#advice);
+  }
+
+  #addTo(total: Total, at: number, args: Row): void {
+    const { body, identity } = this.#calls[at] as Call;
+    if (identity !== undefined && !this.#isNew(total, at, identity(args), args)) return;
+    let state: unknown;
+    try {
+      state = body.add(total.states[at], args);
+    } catch (cause) {
+      throw failureOf(cause);
+    }
+    total.states[at] = state;
+    if (typeof state === 'number') return;
+    total.addedBytes += sizeOf(args) - OBJECT_BYTES;
+    if (2 * STATE_FACTOR * total.addedBytes > total.stateBytes) this.#measure(total);
+  }
+
+  #isNew(total: Total, at: number, identity: Identity, args: Row): boolean {
+    const seen = total.seen?.[at] as Map<Identity, Row | undefined>;
+    if (seen.has(identity)) return false;
+    const kept = this.#mayMerge ? args.slice() : undefined;
+    this.#holdSeen(total, ENTRY_BYTES + sizeOf(identity) + sizeOf(kept));
+    seen.set(identity, kept);
+    return true;
+  }
+
+  #holdSeen(total: Total, bytes: number): void {
+    total.seenBytes += bytes;
+    this.#run.hold(bytes, this.#advice);
+  }
+
+  #measure(total: Total): void {
+    const bytes = STATE_FACTOR * sizeOf(total.states);
+    this.#run.hold(bytes - total.stateBytes, this.#advice);
+    total.stateBytes = bytes;
+    total.addedBytes = 0;
+  }
+}
+
+function guarded<Result>(compute: () => Result): Result {
+  try {
+    return compute();
+  } catch (cause) {
+    throw failureOf(cause);
+  }
+}
+
+/** An aggregate that fails stops the query, because its result would be wrong. */
+function failureOf(cause: unknown): FlotillaError {
+  return queryFailed('An aggregate failed', cause);
+}
