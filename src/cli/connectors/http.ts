@@ -15,8 +15,10 @@ export interface Request {
   readonly body: string | undefined;
   readonly tls: TlsOptions | undefined;
   readonly signal: AbortSignal;
-  /** A query changes nothing, and its answer has no deadline. */
-  readonly isQuery?: boolean | undefined;
+  /** Default: whether the method is GET. */
+  readonly isReadOnly?: boolean | undefined;
+  /** Whether the answer must end in time. Default: true. */
+  readonly hasDeadline?: boolean | undefined;
 }
 
 export interface Answer {
@@ -36,7 +38,8 @@ const KEEP_ALIVE_MS = 30_000;
 const MAX_ANSWER_BYTES = 64 << 20;
 
 /** Resolves when the answer begins. Follows no redirect. @throws NotConnected; FlotillaError NETWORK_EXCEPTION, ABORTED */
-export function send(server: URL, { method, path, headers, body, tls, signal, isQuery = false }: Request): Promise<Answer> {
+export function send(server: URL, given: Request): Promise<Answer> {
+  const { method, path, headers, body, tls, signal, isReadOnly = method === 'GET', hasDeadline = true } = given;
   const hasTls = server.protocol === 'https:';
   // On a connection that is reused, a failure would not tell whether the server has received the request.
   const options = { method, path: server.pathname.replace(/\/+$/, '') + path, headers, signal, agent: false };
@@ -49,7 +52,7 @@ export function send(server: URL, { method, path, headers, body, tls, signal, is
     if (signal.aborted) return abortError(signal);
     if (stage === 'connect') return new NotConnected('BROKER_NOT_AVAILABLE', `${server.host}: ${reason}`);
     if (stage === 'handshake') return new NotConnected('SSL_HANDSHAKE_FAILED', `TLS with ${server.host} failed: ${reason}`);
-    const effect = method === 'GET' || isQuery ? '' : ' The call may have taken effect, so check before you repeat it.';
+    const effect = isReadOnly ? '' : ' The call may have taken effect, so check before you repeat it.';
     const advice = hasTls || stage === 'body' ? '' : ' If the port uses TLS, add --tls or --ca FILE, or https:// to --url.';
     return new AdvisedError('NETWORK_EXCEPTION', `${server.host} gave no complete answer: ${reason}${effect}${advice}`);
   };
@@ -66,8 +69,8 @@ export function send(server: URL, { method, path, headers, body, tls, signal, is
     socket.once(hasTls ? 'secureConnect' : 'connect', () => {
       stage = 'answer';
       clearTimeout(timer);
-      if (isQuery) socket.setKeepAlive(true, KEEP_ALIVE_MS);
-      else timer = giveUpAfter(ANSWER_MS);
+      if (hasDeadline) timer = giveUpAfter(ANSWER_MS);
+      else socket.setKeepAlive(true, KEEP_ALIVE_MS);
       request.end(body);
     });
   });

@@ -28,7 +28,11 @@ export interface Row {
 }
 
 /** What a query sends. Rows that arrive together are one event. */
-export type QueryEvent = { readonly header: QueryHeader } | { readonly rows: readonly Row[] } | { readonly summary: QuerySummary };
+export type QueryEvent =
+  | { readonly header: QueryHeader }
+  | { readonly rows: readonly Row[] }
+  | { readonly summary: QuerySummary }
+  | { readonly note: string };
 
 /** The server has refused a statement, or a query has failed. The message is not printable yet. */
 export class Refusal extends FlotillaError {
@@ -68,18 +72,32 @@ export class SqlApi {
   }
 
   /** Runs any statement but SELECT and PRINT. */
-  async execute(request: KsqlRequest, signal: AbortSignal): Promise<Entity[]> {
+  async execute(request: KsqlRequest, signal: AbortSignal, hasDeadline = true): Promise<Entity[]> {
     const headers = { accept: KSQL_TYPE };
-    const json = await this.#whole(await this.#servers.send({ method: 'POST', path: '/ksql', headers, json: request, signal }));
+    const json = await this.#whole(
+      await this.#servers.send({ method: 'POST', path: '/ksql', headers, json: request, signal, hasDeadline }),
+    );
     if (!Array.isArray(json)) throw this.#foreign(200);
     return json;
   }
 
   /** Reads only as fast as the caller asks. The first event is the header. Leaving the loop closes the connection, and so the query. */
-  async *query(request: QueryRequest, isPrint: boolean, signal: AbortSignal): AsyncGenerator<QueryEvent> {
+  async *query(
+    request: QueryRequest & Pick<KsqlRequest, 'commandSequenceNumber'>,
+    isPrint: boolean,
+    signal: AbortSignal,
+  ): AsyncGenerator<QueryEvent> {
     const json = { ...request, properties: { ...request.properties, [TOMBSTONES_PROPERTY]: true, [DETAILS_PROPERTY]: true } };
     const headers = { accept: DELIMITED_TYPE };
-    const answer = await this.#servers.send({ method: 'POST', path: '/query-stream', headers, json, signal, isQuery: true });
+    const answer = await this.#servers.send({
+      method: 'POST',
+      path: '/query-stream',
+      headers,
+      json,
+      signal,
+      isReadOnly: true,
+      hasDeadline: false,
+    });
     if (answer.status !== 200) await this.#whole(answer);
     if (isPrint) yield { header: PRINT_HEADER };
     let hasHeader = isPrint;
@@ -89,7 +107,7 @@ export class SqlApi {
       for (const line of lines) {
         if (line.length === 0) continue;
         const text = decoder.decode(line);
-        const node = isPrint && !text.startsWith('{') ? [text] : treeOf(text);
+        const node = !isPrint || text.startsWith('{') ? treeOf(text) : /^(?:Key|Value) format: /.test(text) ? text : [text];
         const values = node instanceof Map ? node.get('tombstone') : node;
         if (hasHeader && Array.isArray(values)) {
           rows.push({ values, isTombstone: values !== node });
@@ -97,7 +115,7 @@ export class SqlApi {
         }
         if (rows.length > 0) yield { rows };
         rows = [];
-        yield this.#eventOf(node, hasHeader);
+        yield node === text ? { note: text } : this.#eventOf(node, hasHeader);
         hasHeader = true;
       }
       if (rows.length > 0) yield { rows };

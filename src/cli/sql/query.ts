@@ -20,7 +20,7 @@ export async function showQuery(events: AsyncIterable<QueryEvent>, display: Disp
   const warn = () => {
     if (summary === undefined || summary.failedRows === warned) return;
     warned = summary.failedRows;
-    display.note(`${count(warned, 'row')} failed. The first failure: ${printable(summary.firstFailure ?? 'unknown')}`);
+    display.note(`${count(warned, 'row')} failed.${summary.firstFailure ? ` The first failure: ${printable(summary.firstFailure)}` : ''}`);
   };
   const showNone = () => display.note(`Waiting for new records. Ctrl-C ends the query.${advice && `\n${advice}`}`);
   try {
@@ -33,7 +33,8 @@ export async function showQuery(events: AsyncIterable<QueryEvent>, display: Disp
         clearTimeout(waiting);
         rows += event.rows.length;
         await printer?.add(event.rows);
-      } else {
+      } else if ('note' in event) display.note(printable(event.note));
+      else if (event.summary.failedRows > 0) {
         ({ summary } = event);
         // A note under a live table would be overwritten.
         if (printer instanceof LiveTable && rows > 0) printer.remark = ` ${count(summary.failedRows, 'row')} failed.`;

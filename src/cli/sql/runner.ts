@@ -18,6 +18,8 @@ import { holdsSecret } from './secrets.ts';
 
 export const PROMPT = 'sql> ';
 const MAX_NESTED_SCRIPTS = 10;
+const QUERIES = new Set(['SELECT', 'WITH', 'PRINT']);
+const WITHOUT_DEADLINE = new Set(['ASSERT', 'DELETE']);
 const OF_THE_SESSION = new Set(['SET', 'UNSET', 'DEFINE', 'UNDEFINE']);
 
 /** Its message says where in which script. */
@@ -50,30 +52,31 @@ export class Runner {
           this.#display.record(PROMPT + (holdsSecret(text) ? '-- A statement with a secret' : printableLines(text)));
         if (COMMANDS.has(step.firstWord)) await this.#command(step.firstWord, text, signal, depth);
         else if (OF_THE_SESSION.has(step.firstWord)) this.#session.apply(this.#session.parse(text));
-        else if (['SELECT', 'WITH', 'PRINT'].includes(step.firstWord)) await this.#query(text, step.firstWord === 'PRINT', signal);
-        else await this.#execute(text, signal);
+        else if (QUERIES.has(step.firstWord)) await this.#query(text, step.firstWord === 'PRINT', signal);
+        else await this.#execute(text, !WITHOUT_DEADLINE.has(step.firstWord), signal);
       } catch (error) {
         throw placed(error, script, step);
       }
     }
   }
 
+  get #carried() {
+    return { sessionVariables: Object.fromEntries(this.#session.variables), commandSequenceNumber: this.#commandSequenceNumber };
+  }
+
   #query(sql: string, isPrint: boolean, signal: AbortSignal): Promise<void> {
-    const { settings, variables } = this.#session;
-    const events = this.#api.query({ sql, properties: settings, sessionVariables: Object.fromEntries(variables) }, isPrint, signal);
+    const { settings } = this.#session;
+    const events = this.#api.query({ sql, properties: settings, ...this.#carried }, isPrint, signal);
     const readsAll = isPrint ? /\bFROM\s+BEGINNING\b/i.test(sql) : settings[OFFSET_RESET] === 'earliest';
     const way = isPrint ? 'put FROM BEGINNING after the topic.' : `first run: SET '${OFFSET_RESET}' = 'earliest';`;
     return showQuery(events, this.#display, readsAll ? '' : `To read from the beginning, ${way}`, signal);
   }
 
-  async #execute(ksql: string, signal: AbortSignal): Promise<void> {
-    const { settings: streamsProperties, variables } = this.#session;
-    const [sessionVariables, commandSequenceNumber] = [Object.fromEntries(variables), this.#commandSequenceNumber];
-    const entities = await this.#api
-      .execute({ ksql, streamsProperties, sessionVariables, commandSequenceNumber }, signal)
-      .catch((error) => {
-        throw signal.aborted ? new FlotillaError('ABORTED', 'The statement was interrupted, but may have taken effect.') : error;
-      });
+  async #execute(ksql: string, hasDeadline: boolean, signal: AbortSignal): Promise<void> {
+    const request = { ksql, streamsProperties: this.#session.settings, ...this.#carried };
+    const entities = await this.#api.execute(request, signal, hasDeadline).catch((error) => {
+      throw signal.aborted ? new FlotillaError('ABORTED', 'The statement was interrupted, but may have taken effect.') : error;
+    });
     for (const entity of entities) {
       if (entity['@type'] === 'currentStatus' && entity.commandSequenceNumber >= 0)
         this.#commandSequenceNumber = entity.commandSequenceNumber;

@@ -30,7 +30,7 @@ describe('scripts', () => {
       0,
       { path, ksql: 'DROP STREAM a', streamsProperties: { 'auto.offset.reset': 'earliest' }, sessionVariables: { a: '1' } },
       { path, ksql: 'DROP STREAM b;', streamsProperties: {}, sessionVariables, commandSequenceNumber: 7 },
-      { path: '/query-stream', sql: 'SELECT 1', properties, sessionVariables },
+      { path: '/query-stream', sql: 'SELECT 1', properties, sessionVariables, commandSequenceNumber: 7 },
       { path, ksql: 'DROP STREAM c;', streamsProperties: {}, sessionVariables, commandSequenceNumber: 7 },
     ]);
   });
@@ -130,6 +130,11 @@ describe('rows', () => {
   ])('are kept if %s follows', async (last, code, err) => {
     const { argv } = await mockSql(() => `${header('A INTEGER')}[1]\n${last}\n`);
     expect(await flotilla([...argv, '-e', 'SELECT 1'])).toMatchObject({ code, out: 'A\n1\n', err });
+  });
+
+  it('of PRINT are lines of text, and its formats are notes', async () => {
+    const { argv } = await mockSql(() => 'Key format: JSON\nrowtime: \x1b\n');
+    expect(await flotilla([...argv, '-e', 'PRINT a'])).toMatchObject({ code: 0, out: 'rowtime: \\u{1b}\n', err: 'Key format: JSON\n' });
   });
 
   it('that break off are an error', async () => {
