@@ -42,6 +42,14 @@ export function defineSql(program: Command, choose: Choose): void {
     .argument('<files...>', 'JSON files with cases, or - for stdin')
     .description('Runs test cases in memory, with no broker. Exits with 1 if one fails')
     .option('--only <text>', 'Runs only the cases whose names contain this text, in any case')
-    .addHelpText('after', examples('flotilla sql test orders.json', 'flotilla sql test tests/*.json --only refund --json'))
+    .option('--functions <modules...>', 'Modules with your own functions, as in flotilla.sql.functions. Give the files of cases first')
+    .addHelpText(
+      'after',
+      examples(
+        'flotilla sql test orders.json',
+        'flotilla sql test tests/*.json --only refund --json',
+        'flotilla sql test orders.json --functions functions.ts',
+      ),
+    )
     .action((files, options) => choose(async (session) => (await import('../commands/sql-test.ts')).testSql(session, files, options)));
 }

@@ -1,4 +1,5 @@
 /** `flotilla sql test`. */
+import { Console } from 'node:console';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createColors } from 'picocolors';
 import { throwIfAborted } from '../../base/abort.ts';
@@ -11,7 +12,7 @@ import { nodeEnvironment } from '../../platform/environment.ts';
 import { type Case, readCases } from '../../sql/cases/case-file.ts';
 import { type CaseOptions, type CaseResult, runCase } from '../../sql/cases/run-case.ts';
 import { jsonOf } from '../../sql/cases/verdict.ts';
-import { BUILT_IN } from '../../sql/functions/index.ts';
+import { loadFunctions } from '../../worker/sql/functions.ts';
 import { Exit, explainJson, Failure } from '../failures.ts';
 import { fileName, printableJson, textOf } from '../io.ts';
 import { count, integerText } from '../output/format.ts';
@@ -19,11 +20,23 @@ import type { Session } from '../session.ts';
 
 export interface TestOptions {
   readonly only?: string;
+  readonly functions?: readonly string[];
 }
 
-export async function testSql(session: Session, files: readonly string[], { only = '' }: TestOptions): Promise<void> {
+export async function testSql(session: Session, files: readonly string[], options: TestOptions): Promise<void> {
+  // What a user's function logs must not get between the results.
+  const usual = globalThis.console;
+  globalThis.console = new Console(session.streams.stderr);
+  try {
+    await runFiles(session, files, options);
+  } finally {
+    globalThis.console = usual;
+  }
+}
+
+async function runFiles(session: Session, files: readonly string[], { only = '', functions = [] }: TestOptions): Promise<void> {
   const host = { ...nodeEnvironment, md5: (bytes: Uint8Array) => nodeCryptography.hash('md5', bytes) };
-  const options = { functions: BUILT_IN, host, signal: session.signal };
+  const options = { functions: loadFunctions(functions), host, signal: session.signal };
   const tally = { passed: 0, failed: 0, unread: 0 };
   for (const file of files) {
     const all = await casesIn(session, file);

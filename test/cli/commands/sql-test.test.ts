@@ -58,6 +58,20 @@ describe('sql test', () => {
     expect([code, out]).toEqual([1, expect.stringContaining('2 cases passed, 0 failed. 2 files could not be read.')]);
   });
 
+  it("loads a user's functions, and keeps what they log out of the results", async () => {
+    using directory = new TemporaryDirectory();
+    const module = directory.join('twice.mjs');
+    const definition = "{ name: 'twice', doc: '.', signature: '(BIGINT) => BIGINT', run: (n) => (console.log('called'), n * 2n) }";
+    writeFileSync(module, `import { defineFunction } from 'flotilla/sql'; export const twice = defineFunction(${definition});`);
+    const cases = [copying('a', '{"n": 4}').replace('*', 'TWICE(n) AS n')];
+    expect(await run(cases, '--json', '--functions', module)).toMatchObject({ out: expect.stringContaining('{"N":8}'), err: 'called\n' });
+    expect(await run(cases, '--functions', 'none.ts')).toMatchObject({
+      code: 1,
+      out: '',
+      err: expect.stringContaining('of none.ts cannot'),
+    });
+  });
+
   it('fails a case that meets a defect, even if it expects an error, and goes on', async () => {
     using _ = vi.spyOn(MemoryTopics.prototype, 'describe').mockRejectedValueOnce(new TypeError('x is not a function'));
     const { code, out } = await run([copying('a', '{}', ', "expectedException": {}'), copying('b', '{}')], '--json');
