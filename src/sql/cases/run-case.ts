@@ -35,13 +35,16 @@ export interface CaseOptions {
 
 export interface CaseResult {
   readonly passed: boolean;
-  /** Set if a statement was refused or a query stopped. */
+  /** Set if a statement was refused, a query stopped, or an input does not fit its topic. */
   readonly error: string | undefined;
   /** All that the queries wrote to their result topics, in order. */
   readonly outputs: readonly CaseRecord[];
   /** Empty if the case expects an error. */
   readonly differences: readonly string[];
 }
+
+/** A mistake in the case itself. It is never the error that a case expects. */
+class WrongInput extends FlotillaError {}
 
 interface Running {
   readonly run: MemoryRun;
@@ -52,16 +55,18 @@ interface Running {
 export async function runCase(test: Case, options: CaseOptions): Promise<CaseResult> {
   const run = new CaseRun(options);
   let error: string | undefined;
+  let isMistake = false;
   try {
     await run.prepare(test);
     await run.feed(test.inputs);
   } catch (thrown) {
     if (thrown instanceof InvariantError || !(thrown instanceof FlotillaError)) throw thrown;
     error = thrown.message;
+    isMistake = thrown instanceof WrongInput;
   }
   const differences = test.expectsError ? [] : differencesOf(test.outputs, run.outputs);
   return {
-    passed: test.expectsError ? error !== undefined : error === undefined && differences.length === 0,
+    passed: test.expectsError ? error !== undefined && !isMistake : error === undefined && differences.length === 0,
     error,
     outputs: run.outputs,
     differences,
@@ -102,7 +107,7 @@ class CaseRun {
     for (const record of this.#topics.inserted) await this.#process(record);
     for (const [at, input] of inputs.entries()) {
       const record = await this.#encode(input).catch((cause) => {
-        throw new FlotillaError('INVALID_RECORD', `Input ${at + 1} cannot be written to ${input.topic}. ${messageOf(cause)}`, { cause });
+        throw new WrongInput('INVALID_RECORD', `Input ${at + 1} cannot be written to ${input.topic}. ${messageOf(cause)}`, { cause });
       });
       await this.#process(record);
     }

@@ -37,6 +37,8 @@ export interface Source {
   readonly timestamp?: TimestampColumn | undefined;
   /** Made by CREATE SOURCE. */
   readonly isReadOnly?: boolean | undefined;
+  /** The principal that made it. */
+  readonly owner?: string | undefined;
   /** Empty for a topic that is read without a declaration. */
   readonly statement: string;
 }

@@ -82,7 +82,6 @@ export class ClusterTopics {
 
 /** For one call. */
 export class CallerTopics implements Topics {
-  readonly createsAny = false;
   readonly rights: Rights;
   readonly #cluster: ClusterTopics;
   readonly #signal: AbortSignal;

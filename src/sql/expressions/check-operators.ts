@@ -77,7 +77,7 @@ export function comparable(given: readonly Checked[], place: Place): Checked[] {
   const parts = withNarrowLiterals(given);
   let type = NULL;
   for (const part of parts) {
-    if (part.type.kind === 'NULL') throw new SqlError('A comparison with NULL is never true. Write IS NULL or IS NOT NULL.', place);
+    if (part.type.kind === 'NULL') throw new SqlError('The literal NULL cannot be compared. Write IS NULL or IS NOT NULL.', place);
     const both = sharedType(type, part.type) ?? timeOf(type, part.type) ?? timeOf(part.type, type);
     if (both === undefined) throw new SqlError(`${typeText(type)} cannot be compared with ${typeText(part.type)}. Cast one side.`, place);
     type = both;

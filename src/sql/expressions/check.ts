@@ -157,7 +157,7 @@ class Checker {
     if (node.over !== undefined) throw new SqlError('A function with OVER cannot be used here.', node);
     const fn = functionNamed(this.#scope.dialect.functions, node.name, node);
     if (fn.kind !== 'scalar') {
-      const reason = this.#usersOfParameters.has(node) ? "on a lambda's parameter" : 'here';
+      const reason = this.#usersOfParameters.has(node) ? "on a lambda's parameter" : 'here. Call it in the SELECT of a subquery';
       throw new SqlError(`The ${fn.kind} function ${fn.name} cannot be used ${reason}.`, node);
     }
     if (node.isDistinct) throw new SqlError(`DISTINCT is for aggregate functions, and ${fn.name} is not one.`, node);

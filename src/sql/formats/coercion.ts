@@ -113,7 +113,8 @@ export function structWriting<Input>(
     }
   }
   const missing = stored.fields.find((field) => !getters.has(field) && (field.type as StoredType).isRequired);
-  if (missing !== undefined) throw new Mismatch(`the schema requires the field ${quoted(missing.name)}, and no column has that name`);
+  if (missing !== undefined)
+    throw new Mismatch(`the schema allows no null in the field ${quoted(missing.name)}, and no column has that name`);
   return structBuilder(
     stored.fields,
     stored.fields.map((field) => getters.get(field) ?? (() => null)),

@@ -59,8 +59,11 @@ export class FieldScope implements Scope {
   readonly dialect: Dialect;
   readonly fields: readonly Field[];
   readonly #byName: ReadonlyMap<string, readonly Field[]>;
+  readonly #aliases: readonly string[];
 
-  constructor(dialect: Dialect, fields: readonly Field[]) {
+  /** `aliases` are the names that SELECT gives, for a better message. */
+  constructor(dialect: Dialect, fields: readonly Field[], aliases: readonly string[] = []) {
+    this.#aliases = aliases;
     this.dialect = dialect;
     this.fields = fields;
     this.#byName = Map.groupBy(fields, ({ name }) => name);
@@ -101,15 +104,19 @@ export class FieldScope implements Scope {
     const advice = this.named(source).some(({ type }) => type.kind === 'STRUCT')
       ? ' To read a field of a struct, write -> instead of the dot.'
       : suggestion(source, sources) || ` It has ${[...sources].map(nameText).join(', ') || 'none'}.`;
-    throw new SqlError(`The query has no source ${nameText(source)}.${advice}`, place);
+    throw new SqlError(`There is no source ${nameText(source)} at this point of the query.${advice}`, place);
   }
 
   #unknown(reference: ColumnReference): SqlError {
     const { source, name } = reference;
     const names = (source === undefined ? this.fields : this.of(source, reference)).map((field) => field.name);
-    const advice = WINDOW_BOUNDS.some((bound) => bound.name === name)
-      ? ' The bounds of a WINDOW clause may stand only in SELECT, outside of aggregates.'
-      : suggestion(name, names);
+    if (WINDOW_BOUNDS.some((bound) => bound.name === name))
+      return new SqlError(
+        `${name} needs a windowed source. With a WINDOW clause, it may stand only in SELECT, outside of aggregates.`,
+        reference,
+      );
+    const isAlias = source === undefined && this.#aliases.includes(name);
+    const advice = isAlias ? ' Only a later query sees a name of AS. Repeat its expression here.' : suggestion(name, names);
     return new SqlError(
       `There is no column ${nameText(name)}${source === undefined ? '' : ` in ${nameText(source)}`}.${advice}`,
       reference,

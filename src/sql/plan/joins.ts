@@ -109,7 +109,8 @@ function checkKinds(left: Relation, right: Relation, join: Join, isForeign: bool
   const labels = right.key.map(({ label }) => label).join(' and ');
   refuse(isRightTable && !isOnKeys[1], `A table must be joined on its whole key, and on nothing else. Its key is ${labels}.`, join.on);
   refuse(isForeign && keepsRight, "A join on something other than the left table's key has only JOIN and LEFT JOIN.");
-  refuse(isForeign && left.step.kind === 'join', "Only the first join may be on something other than the left table's key.", join.on);
+  const onKey = "A later join of tables must be on the key of the joins before it, which after FULL JOIN is no source's column.";
+  refuse(isForeign && left.step.kind === 'join', `${onKey} Put those joins into a subquery.`, join.on);
   if (left.window === undefined && right.window === undefined) return;
   refuse(left.window === undefined || right.window === undefined, 'A windowed source can be joined only with another windowed one.');
   refuse((left.window?.kind === 'SESSION') !== (right.window?.kind === 'SESSION'), 'Sessions can be joined only with sessions.');

@@ -33,7 +33,8 @@ const RANK = columnAt(-1, BIGINT);
 export function planSelect(query: Query, planner: Planner, outer: Views = new Map(), isPruned = false): Selection {
   refuseFiniteClauses(query);
   const from = planFrom(query, planner, viewsOf(query, outer), isPruned || query.joins.length > 0);
-  const source = new FieldScope(planner.dialect, from.fields);
+  const aliases = query.items.flatMap((item) => (item.kind === 'expression' ? (item.alias?.name ?? []) : []));
+  const source = new FieldScope(planner.dialect, from.fields, aliases);
   const filtered: Relation =
     query.where === undefined
       ? from

@@ -7,7 +7,7 @@ import { typeText } from '../types.ts';
 import type { Change, Context } from './context.ts';
 import { alter, create } from './create.ts';
 import { startQuery } from './lasting.ts';
-import { commandIdOf, sourceOfKind } from './lifecycle.ts';
+import { commandIdOf, requireControl, sourceOfKind } from './lifecycle.ts';
 import { placed } from './storage.ts';
 
 const CHANGES = { create, alter, createAs: startQuery, insertSelect: startQuery, drop, createType, dropType, control };
@@ -30,14 +30,15 @@ async function drop({ target, sourceKind, ifExists, deletesTopic }: StatementOf<
   const commandId = commandIdOf(sourceKind, name, 'drop');
   if (ifExists && !catalog.sources.has(name))
     return { edits: [], commandId, message: `Source \`${name}\` does not exist.`, isSkipped: true };
-  const { topic, isReadOnly } = sourceOfKind(target, sourceKind, context);
+  const source = sourceOfKind(target, sourceKind, context);
+  const { topic, isReadOnly } = source;
+  await requireControl(source, context);
   const users = [...catalog.readersOf(name), ...catalog.writersOf(name).filter(({ isInsert }) => isInsert)];
   if (users.length > 0) throw new SqlError(`Queries use ${name}. First terminate ${users.map(({ id }) => id).join(', ')}.`);
   if (deletesTopic && isReadOnly) throw new SqlError(`${name} is a SOURCE, so its topic cannot be deleted. Leave DELETE TOPIC out.`);
   const sharer = [...catalog.sources.values()].find((other) => other.topic === topic && other.name !== name);
   if (deletesTopic && sharer !== undefined) throw new SqlError(`${sharer.name} also uses the topic ${topic}. Drop it first.`);
   const creator = catalog.creatorOf(name);
-  await topics.require(isReadOnly || (creator === undefined && !deletesTopic) ? 'read' : 'write', topic);
   if (deletesTopic) await topics.require('delete', topic);
   return {
     edits: [edits.source(name, null), ...(creator === undefined ? [] : [edits.query(creator.id, null)])],

@@ -9,7 +9,7 @@ import { PLAN_VERSION } from '../plan/steps.ts';
 import type { ColumnDefinition, SourceKind, StatementOf } from '../syntax/tree.ts';
 import { arrayOf, BYTES, isSameType, STRING, structOf, typeText } from '../types.ts';
 import type { Change, Context } from './context.ts';
-import { checkReplacement, commandIdOf, existingOf, newQuery, skipped, sourceOfKind } from './lifecycle.ts';
+import { checkReplacement, commandIdOf, existingOf, newQuery, requireControl, skipped, sourceOfKind } from './lifecycle.ts';
 import { PROPERTIES, Properties } from './properties.ts';
 import { checkFormats, encodingOf, formatOf, missingTopic, timestampOf, wantsBare } from './storage.ts';
 
@@ -36,14 +36,14 @@ export async function create(statement: StatementOf<'create'>, context: Context)
   checkColumns(columns, kind);
   const source: Source = {
     ...{ name: target.name, kind, topic, columns, key: key.encoding, value: value.encoding, isReadOnly, statement: statement.text },
-    ...{ window: windowOf(properties), timestamp: timestampOf(properties, columns) },
+    ...{ window: windowOf(properties), timestamp: timestampOf(properties, columns), owner: context.owner.principal },
   };
   if (source.window !== undefined && key.columns.length === 0) throw properties.refusal('WINDOW_TYPE', 'A window needs a key column.');
   checkFormats(source);
   if (existing !== undefined) checkReplacement(existing, source, context);
   const missing = await missingTopic(source, properties, context);
   await topics.require('read', topic);
-  if (existing !== undefined) await topics.require('write', topic);
+  if (existing !== undefined) await requireControl(existing, context);
   if (missing !== undefined) await topics.create(missing);
   for (const part of ['key', 'value'] as const) await declareSchema(layoutOf(source, part), topics.registry, signal);
   const change = { commandId: commandIdOf(kind, target.name, 'create'), message: `${kind === 'TABLE' ? 'Table' : 'Stream'} created` };
@@ -67,7 +67,7 @@ export async function alter(statement: StatementOf<'alter'>, context: Context): 
     throw new SqlError(`The values of ${old.name} are bare, so they cannot have a second column.`, target);
   const altered = { ...source, value: { ...old.value, isWrapped: true } };
   checkFormats(altered);
-  await context.topics.require('write', old.topic);
+  await requireControl(old, context);
   const message = `${kind === 'TABLE' ? 'Table' : 'Stream'} ${old.name} altered.`;
   return { edits: [edits.source(old.name, altered)], commandId: commandIdOf(kind, old.name, 'alter'), message };
 }

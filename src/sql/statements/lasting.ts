@@ -133,7 +133,8 @@ export function writableSource(target: Lasting['target'], { catalog }: Pick<Cont
 /** Widens the values of INSERT INTO to the target's types. */
 function fitted({ root, columns, window }: Stored, sink: Source, query: Query): Stored['root'] {
   if (sink.kind === 'TABLE' || kindOf(root) === 'TABLE') throw new SqlError('INSERT INTO … SELECT needs a stream on both sides.', query);
-  if (JSON.stringify(window) !== JSON.stringify(sink.window)) throw new SqlError(`The keys of ${sink.name} have another window.`, query);
+  if (JSON.stringify(window) !== JSON.stringify(sink.window))
+    throw new SqlError(`The query's keys and those of ${sink.name} must have the same window, or none.`, query);
   const items = sink.columns.map(({ name, type, role }, at) => {
     const [column, item] = [columns[at], root.items[at] as Checked];
     if (column?.name !== name || column.role !== role) return undefined;

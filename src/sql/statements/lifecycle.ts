@@ -22,6 +22,11 @@ export function sourceOfKind(name: Name, kind: SourceKind, { catalog }: Context)
   throw new SqlError(`${source.name} is a ${source.kind.toLowerCase()}. Write ${source.kind} instead of ${kind}.`, name);
 }
 
+/** Whoever may read a topic may declare it. Only the owner of that declaration, and whoever may write the topic, may change it. */
+export async function requireControl(source: Source, { topics, owner }: Context): Promise<void> {
+  await topics.require(source.owner === owner.principal ? 'read' : 'write', source.topic);
+}
+
 /** Returns the source that has the name already. @throws SqlError unless the statement allows that */
 export function existingOf({ target, orReplace, ifNotExists }: Creation, { catalog }: Context): Source | undefined {
   const existing = catalog.sources.get(target.name);

@@ -2,7 +2,7 @@
 import type { Place } from '../errors.ts';
 import { parseStatement } from '../syntax/parser.ts';
 import type { Statement } from '../syntax/tree.ts';
-import { type Settings, withSetting } from './settings.ts';
+import { type Settings, SUBSTITUTES, withSetting } from './settings.ts';
 
 export class Session {
   settings: Settings = {};
@@ -11,7 +11,7 @@ export class Session {
 
   /** @throws SqlError */
   parse(script: string, place?: Place): Statement {
-    return parseStatement(script, { place, variables: this.variables });
+    return parseStatement(script, { place, variables: this.settings[SUBSTITUTES] === 'false' ? undefined : this.variables });
   }
 
   /** Runs SET, UNSET, DEFINE and UNDEFINE. Returns false for any other statement. @throws SqlError */

@@ -9,6 +9,7 @@ export const DEFAULT_KEY_FORMAT = 'ksql.persistence.default.format.key';
 export const DEFAULT_VALUE_FORMAT = 'ksql.persistence.default.format.value';
 export const WRAP_SINGLE_VALUES = 'ksql.persistence.wrap.single.values';
 export const TOPIC_PREFIX = 'ksql.output.topic.name.prefix';
+export const SUBSTITUTES = 'ksql.variable.substitution.enable';
 export const THROW_ON_BAD_TIME = 'ksql.timestamp.throw.on.invalid';
 
 export interface Setting {
@@ -28,13 +29,14 @@ export const SETTINGS: ReadonlyMap<string, Setting> = new Map<string, Setting>([
   [WRAP_SINGLE_VALUES, { doc: 'Whether a value of one column is a record, if WITH does not say.', fallback: 'true', values: FLAG }],
   [TOPIC_PREFIX, { doc: "Goes before a result's name to make its topic's.", fallback: '', values: 'text' }],
   [THROW_ON_BAD_TIME, { doc: 'Whether a wrong time stops a query. Otherwise its row is dropped.', fallback: 'false', values: FLAG }],
+  [SUBSTITUTES, { doc: 'Whether variables get their values.', fallback: 'true', values: FLAG }],
   ['ksql.functions.collect_list.limit', { doc: 'The most items that COLLECT_LIST keeps.', fallback: undefined, values: 'count' }],
   ['ksql.functions.collect_set.limit', { doc: 'The most items that COLLECT_SET keeps.', fallback: undefined, values: 'count' }],
 ]);
 
 /** ksqlDB's scripts and clients set these to tune what Flotilla does anyway, or does not have. */
 const WITHOUT_EFFECT =
-  /^(?:ksql\.(?:query|streams|suppress|internal|runtime|new)\.|(?:cache|statestore|commit|processing|num|max|producer|consumer)\.)/;
+  /^(?:ksql\.(?:query|streams|suppress|internal|runtime|new|create|lambdas|headers)\.|(?:cache|statestore|commit|processing|num|max|producer|consumer)\.)/;
 
 /**
  * Returns the settings with one of them changed. Undefined unsets it.

@@ -214,10 +214,8 @@ function readCase(cursor: Cursor): Expression {
 
 function readCall(cursor: Cursor, name: string, first: Token): Call {
   cursor.advance();
-  if (cursor.sees('*', ')')) {
-    const star = cursor.advance();
-    if (name !== 'COUNT') throw new SqlError('Only COUNT takes *. Name the columns that this function should get.', star);
-  }
+  // As in ksqlDB, `f(*)` is `f()`.
+  if (cursor.sees('*', ')')) cursor.advance();
   const isDistinct = cursor.sees('DISTINCT') && cursor.take('DISTINCT');
   const args = cursor.sees(')') && !isDistinct ? [] : cursor.list(readArgument);
   cursor.expect(')');

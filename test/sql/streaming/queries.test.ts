@@ -1,5 +1,8 @@
 /** What lasting queries write. */
 import { describe, expect, test } from 'vitest';
+import { type Case, readCases } from '../../../src/sql/cases/case-file.ts';
+import { runCase } from '../../../src/sql/cases/run-case.ts';
+import { caseOptions } from '../host.ts';
 import { folded, type Input, json, outcome, results, SHOP } from './run.ts';
 
 const order = (id: number, customer: string | null, amount: number | null, timestamp = 0): Input => [
@@ -103,6 +106,10 @@ describe('aggregates', () => {
       ['a', { TOTAL: 5 }],
       ['a', null],
     ]);
+  });
+
+  test('in an aggregate other than COUNT, * means ROWTIME', async () => {
+    expect(await table('SELECT MAX(*) AS latest FROM orders', order(1, 'a', 1, 7))).toEqual([[1, { LATEST: 7 }]]);
   });
 
   test('without GROUP BY there is one row, with the key 1', async () => {
@@ -242,6 +249,12 @@ describe('subqueries', () => {
 });
 
 describe('statements', () => {
+  test('an input for a misspelled topic is not the error that a case expects', async () => {
+    const tests = [{ name: '', statements: [SHOP], inputs: [{ topic: 'ordres', value: {} }], expectedException: {} }];
+    const [given] = readCases(JSON.stringify({ tests }));
+    expect(await runCase(given as Case, caseOptions)).toMatchObject({ passed: false, error: expect.stringMatching(/Input 1/) });
+  });
+
   test('INSERT VALUES converts literals, and sets the time', async () => {
     const script = `CREATE STREAM s (k INT KEY, d DECIMAL(4, 2), at TIMESTAMP, n BIGINT) ${json('s')};
       CREATE STREAM out AS SELECT k, d, at, n, ROWTIME AS t FROM s;

@@ -56,7 +56,6 @@ describe('a refusal marks its place and says what to do', () => {
     ['SELECT s.a.b', '.', 'with ->'],
     ['SELECT 1 WHERE a->*', '->', 'an item of SELECT'],
     ['SELECT x => 1', '=>', 'argument of a function'],
-    ['SELECT sum(*)', '*', 'Only COUNT'],
     ['SELECT count(DISTINCT)', ')', 'Expected an expression'],
     ['SELECT left(a, 1)', 'left', 'SUBSTRING'],
     ['SELECT sum(a) FILTER (WHERE b)', 'FILTER', 'CASE WHEN'],
