@@ -16,6 +16,9 @@ export const TOMBSTONES_PROPERTY = 'flotilla.sql.tombstones';
 /** With `true` among its properties, `/query-stream` sends a fuller {@link QueryHeader}, and a {@link QuerySummary} at its end. */
 export const DETAILS_PROPERTY = 'flotilla.sql.details';
 
+/** Marks an answer whose lines each get a frame of HTTP/2. ksqlDB sends them so, and some of its clients parse frames in place of lines. */
+export const BY_LINE_HEADER = 'flotilla-by-line';
+
 /** How long a worker works on one statement, or on opening a query. ASSERT and DELETE take as long as they need. */
 export const SQL_CALL_MS = 90_000;
 /** A query's client may read nothing for this long, as in a pager. It holds up only its own query. */

@@ -6,12 +6,16 @@ import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { constants, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import { Writable } from 'node:stream';
+import { BY_LINE_HEADER } from '../base/sql-http.ts';
 import { isEncrypted } from '../port/tls.ts';
 import type { HttpResponse } from './routes.ts';
 import { nodeHttp } from './server.ts';
 
 /** HTTP/2 forbids these headers (RFC 9113, 8.2.2). */
 const OF_A_CONNECTION = new Set(['connection', 'keep-alive', 'transfer-encoding', 'upgrade']);
+const LINE_FEED = 0x0a;
+/** The default size of a frame. A longer line is split anyway. */
+const FRAME_BYTES = 16 << 10;
 
 /** The request's `socket` is the stream, with the address and the certificate of the real socket. */
 export function requestOn(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, socket: Socket): IncomingMessage {
@@ -42,6 +46,8 @@ export class StreamResponse extends Writable implements HttpResponse {
   headersSent = false;
   readonly #stream: ServerHttp2Stream;
   readonly #headers: OutgoingHttpHeaders = {};
+  /** The start of a line whose end has not been written yet. Undefined unless each line gets a frame. */
+  #partial: Buffer | undefined;
 
   constructor(stream: ServerHttp2Stream) {
     super();
@@ -57,6 +63,7 @@ export class StreamResponse extends Writable implements HttpResponse {
     const allowed = Object.entries({ ...this.#headers, ...headers }).filter(([name]) => !OF_A_CONNECTION.has(name));
     if (!this.#stream.destroyed && !this.#stream.closed) this.#stream.respond({ ...Object.fromEntries(allowed), ':status': status });
     this.headersSent = true;
+    if (BY_LINE_HEADER in headers) this.#partial = Buffer.alloc(0);
     return this;
   }
 
@@ -64,11 +71,22 @@ export class StreamResponse extends Writable implements HttpResponse {
 
   /** The stream has already ended if the response can have no body, as for HEAD. It closes if a write fails. */
   override _write(chunk: Buffer, _: string, done: () => void): void {
-    if (this.#stream.writable) this.#stream.write(chunk, () => done());
+    if (this.#partial !== undefined) this.#writeLines(this.#partial.length === 0 ? chunk : Buffer.concat([this.#partial, chunk]), done);
+    else if (this.#stream.writable) this.#stream.write(chunk, () => done());
     else done();
   }
 
+  /** Node joins the writes that wait into one frame, so each line waits for the one before it. */
+  #writeLines(bytes: Buffer, done: () => void): void {
+    const end = bytes.indexOf(LINE_FEED) + 1 || (bytes.length < FRAME_BYTES ? 0 : bytes.length);
+    if (end > 0 && this.#stream.writable)
+      return void this.#stream.write(bytes.subarray(0, end), () => this.#writeLines(bytes.subarray(end), done));
+    this.#partial = this.#stream.writable ? bytes : undefined;
+    done();
+  }
+
   override _final(done: () => void): void {
+    if (this.#partial?.length && this.#stream.writable) this.#stream.write(this.#partial);
     this.#stream.end(() => done());
   }
 

@@ -3,13 +3,13 @@ import type { ClientRequest, IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { CALLER_HEADER, WORKER_HEADER } from '../base/connect-http.ts';
 import { FlotillaError, sentenceOf } from '../base/errors.ts';
-import { DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, SQL_STALL_MS } from '../base/sql-http.ts';
+import { BY_LINE_HEADER, DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, SQL_STALL_MS } from '../base/sql-http.ts';
 import { crc32 } from '../platform/crc32.ts';
 import { HttpError } from './errors.ts';
 import type { Exchange } from './exchange.ts';
 import { authorizationOf, type RequestContext } from './request-context.ts';
 import { PROBE_AFTER_MS, Unreached, type WorkerCall, WorkerConnections } from './worker-connections.ts';
-import { findWorkers, MAX_TRIED, type ProxyOptions, refuseUnseen, upload, withErrors } from './worker-proxy.ts';
+import { findWorkers, MAX_TRIED, type ProxyOptions, picked, refuseUnseen, upload, withErrors } from './worker-proxy.ts';
 
 /** Looking for the workers costs more than a pull query, so a list that has worked is kept for this long. */
 const KEPT_MS = 1_000;
@@ -17,6 +17,7 @@ const KEPT_MS = 1_000;
 const MAX_WHOLE_BYTES = 256 << 10;
 /** No other type passes, because a page from a worker would have the origin of the console. */
 const TYPES = [KSQL_TYPE, DELIMITED_TYPE, PROTOBUF_TYPE];
+const ANSWER_HEADERS = ['allow', 'retry-after', BY_LINE_HEADER];
 
 interface Shared {
   readonly connections: WorkerConnections;
@@ -42,11 +43,9 @@ export async function passSql(exchange: Exchange, context: RequestContext, optio
       response.setEncoding('utf8');
       return await sockets.sendLines(exchange, head, chunks as AsyncIterable<never>);
     }
-    const { allow, 'retry-after': retry, 'content-type': type } = headers;
     const shown = {
-      'content-type': TYPES.find((each) => each === type) ?? 'application/json',
-      ...(allow && { allow }),
-      ...(retry && { 'retry-after': retry }),
+      ...picked(headers, ANSWER_HEADERS),
+      'content-type': TYPES.find((each) => each === headers['content-type']) ?? 'application/json',
     };
     if (Number(headers['content-length']) <= MAX_WHOLE_BYTES) return exchange.send(status, shown, await buffer(chunks));
     exchange.release();

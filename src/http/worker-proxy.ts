@@ -148,6 +148,6 @@ export async function* withErrors(response: IncomingMessage, failure: () => Erro
   }
 }
 
-function picked(headers: IncomingHttpHeaders, names: readonly string[]): OutgoingHttpHeaders {
+export function picked(headers: IncomingHttpHeaders, names: readonly string[]): OutgoingHttpHeaders {
   return Object.fromEntries(Object.entries(headers).filter(([name]) => names.includes(name)));
 }

@@ -26,11 +26,8 @@ export async function inserts(asked: Asked): Promise<RestAnswer> {
   const insertion = new Insertion(asked, await callInTime(asked, (call) => parts.engine.openInsert(target, call)), reading);
   const type = preferredType(request.accept, [DELIMITED_TYPE, 'application/json']);
   void insertion.write(rest, lines);
-  return {
-    status: 200,
-    headers: { 'content-type': type },
-    body: type === DELIMITED_TYPE ? asLines(insertion.acks()) : asArray(insertion.acks()),
-  };
+  if (type !== DELIMITED_TYPE) return { status: 200, headers: { 'content-type': type }, body: asArray(insertion.acks()) };
+  return { status: 200, headers: { 'content-type': type }, body: asLines(insertion.acks()) };
 }
 
 interface Waiting {

@@ -1,7 +1,7 @@
 /** The calls that run SELECT and PRINT, and the one that closes them. */
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
-import { DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, sqlFailure } from '../../base/sql-http.ts';
+import { BY_LINE_HEADER, DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, sqlFailure } from '../../base/sql-http.ts';
 import type { Call, OpenQuery } from '../cluster/engine.ts';
 import { SqlError } from '../errors.ts';
 import { decoded, objectIn, type Script, scriptIn, textIn } from './bodies.ts';
@@ -69,7 +69,8 @@ async function run(asked: Asked, script: Script, path: Path, type: string): Prom
       return path === 'query-stream' && type === 'application/json' ? streamForm(opened, script, true) : arrayForm(opened, hasLimit);
     });
     const body = await bodyOf(opened as OpenQuery, form, environment, (thrown) => failureOf(asked, thrown));
-    return { status: 200, headers: { 'content-type': type }, body };
+    const isByLine = type === DELIMITED_TYPE && !script.hasDetails;
+    return { status: 200, headers: { 'content-type': type, ...(isByLine && { [BY_LINE_HEADER]: '1' }) }, body };
   } catch (error) {
     opened?.close();
     return refusal(statementFailure(asked, error, text, place));
