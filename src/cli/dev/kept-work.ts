@@ -14,7 +14,7 @@ export async function hasWork(bootstrap: string, login: DevLogin | undefined, si
   const access = login && { tls: { ca: await fileText(login.ca) }, sasl: { username: login.user, password: login.password } };
   await using client = await connectCluster(bootstrap, signal, access);
   const parts = { client, environment: nodeEnvironment, log: silentLogger };
-  return (await hasConnectors(parts, signal)) || hasQueries(parts, signal);
+  return (await hasConnectors(parts, signal)) || (await hasQueries(parts, signal));
 }
 
 async function hasConnectors(access: Access, signal: AbortSignal): Promise<boolean> {
