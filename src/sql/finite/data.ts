@@ -1,5 +1,4 @@
 /** Where a query that ends gets its data. A worker gives it the cluster, and tests give it records in memory. */
-import { FlotillaError } from '../../base/errors.ts';
 import type { SourceRecord } from '../../streams/topology/node.ts';
 import type { Source } from '../catalog/source.ts';
 import type { Key } from '../topology/keys.ts';
@@ -56,7 +55,7 @@ export interface StoredTable {
 export interface Data {
   /**
    * Gives the committed records up to the end that the topic has at the call. A partition's batches come in the order of their offsets,
-   * and those of different partitions in any order. The query may stop early, and it keeps no bytes of a record without copying them.
+   * and those of different partitions in any order. The query may stop early.
    */
   records(topic: string, extent: Extent, signal: AbortSignal): AsyncIterable<Batch>;
   /** Returns undefined if no running query keeps this table. Its topic is then read. */
@@ -71,15 +70,4 @@ export interface Data {
 export interface Memory {
   /** @throws FlotillaError QUERY_FAILED past the bound */
   take(bytes: number): void;
-}
-
-/** Returns an account for one query. `setting` names the worker's key that sets the bound. */
-export function memoryOf(maxBytes: number, setting: string): Memory {
-  let taken = 0;
-  return {
-    take(bytes) {
-      taken += bytes;
-      if (taken > maxBytes) throw new FlotillaError('QUERY_FAILED', `The query needs more than ${maxBytes} bytes of memory (${setting}).`);
-    },
-  };
 }

@@ -35,7 +35,7 @@ describe('memory', () => {
     ['SELECT COUNT(*) FROM t', 'CREATE SOURCE TABLE'],
   ])('%s is refused', async (sql, advice) => {
     const world = worldWith({ maxBytes: 50_000 });
-    const message = expect.stringMatching(new RegExp(`^The query needs more than 50000 bytes of memory \\(the.bound\\)\\. .*${advice}`));
+    const message = expect.stringMatching(new RegExp(`^The memory is full\\. .*${advice}`));
     await expect(world.query(sql)).rejects.toMatchObject({ code: 'QUERY_FAILED', message });
     expect(world.openReaders).toBe(0);
   });
@@ -50,6 +50,11 @@ describe('memory', () => {
     ['SELECT k FROM t WHERE n < 5', 5],
   ])('%s holds little', async (sql, count) => {
     expect(await worldWith({ maxBytes: 50_000, batchSize: 100 }).rows(sql)).toHaveLength(count);
+  });
+
+  test('a row whose arrays share their items is not as small as it looks', async () => {
+    const sql = 'SELECT TRANSFORM(a, x => a) FROM (SELECT GENERATE_SERIES(1, 100000) AS a)';
+    await expect(worldWith().query(sql)).rejects.toThrow('A row holds more than');
   });
 
   test('large rows come in small batches', async () => {

@@ -19,6 +19,7 @@ test.each([
   ['SELECT «id» FROM orders JOIN users ON true', 'Several sources have a column ID'],
   ['SELECT 1 FROM orders o JOIN users u ON «o.id = u.id»', 'cannot be compared'],
   ['SELECT 1 FROM orders o JOIN users u ON «v.id» = u.id JOIN users v ON true', 'no source V'],
+  ['SELECT id + 1 AS next FROM orders WHERE «next» > 1', 'Repeat its expression here'],
   ['SELECT 1 FROM orders «JOIN (SELECT COUNT(*) FROM users) WITHIN 1 HOUR ON true»', 'WITHIN needs rows with a time'],
   ['SELECT «id», COUNT(*) FROM orders', 'no single value in a group'],
   ['SELECT user_id FROM orders GROUP BY user_id ORDER BY «id»', 'no single value in a group'],

@@ -1,9 +1,10 @@
 /** A catalog with topics and stored tables in memory, for queries that end. It notes what they read. */
+import { FlotillaError } from '../../../src/base/errors.ts';
 import { partitionForKey } from '../../../src/client/index.ts';
 import { MemoryRegistry } from '../../../src/sql/cases/registry.ts';
 import { Catalog, type Entry } from '../../../src/sql/catalog/catalog.ts';
 import type { Source } from '../../../src/sql/catalog/source.ts';
-import { type Batch, type Data, type Extent, memoryOf, type StoredRow, type StoredTable } from '../../../src/sql/finite/data.ts';
+import type { Batch, Data, Extent, Memory, StoredRow, StoredTable } from '../../../src/sql/finite/data.ts';
 import { deleteRows, type FinitePlan, planFinite } from '../../../src/sql/finite/query.ts';
 import { changeOf, isChanging } from '../../../src/sql/statements/change.ts';
 import type { Context, Topics } from '../../../src/sql/statements/context.ts';
@@ -115,8 +116,14 @@ export class World implements Data {
     return planFinite((this.#session.parse(`${sql};`) as StatementOf<'query'>).query, this.context);
   }
 
-  memory() {
-    return memoryOf(this.maxBytes, 'the.bound');
+  memory(): Memory {
+    let left = this.maxBytes;
+    return {
+      take(bytes) {
+        left -= bytes;
+        if (left < 0) throw new FlotillaError('QUERY_FAILED', 'The memory is full.');
+      },
+    };
   }
 
   async query(sql: string, signal = caseOptions.signal) {

@@ -75,8 +75,8 @@ export interface Surroundings {
 export class InnerScope extends FieldScope {
   readonly #outer: readonly FieldScope[];
 
-  constructor({ planner, outer }: Surroundings, fields: readonly Field[]) {
-    super(planner.dialect, fields);
+  constructor({ planner, outer }: Surroundings, fields: readonly Field[], aliases?: readonly string[]) {
+    super(planner.dialect, fields, aliases);
     this.#outer = outer;
   }
 

@@ -52,6 +52,10 @@ export class ItemAliases {
     for (const item of items) if (item.kind === 'expression' && item.alias) this.#expressions.set(item.alias.name, item.expression);
   }
 
+  get names(): string[] {
+    return [...this.#expressions.keys()];
+  }
+
   /** Returns what the node stands for if it is an alias. A column of that name in `rival` comes first. */
   expressionOf(node: Expression, rival: Scope | undefined): Expression | undefined {
     const expression = node.kind === 'column' && node.source === undefined ? this.#expressions.get(node.name) : undefined;

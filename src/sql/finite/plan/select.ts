@@ -1,4 +1,5 @@
 /** Plans a SELECT that ends, clause by clause. */
+import { firstColumnOf, PSEUDO_COLUMNS, WINDOW_BOUNDS } from '../../catalog/source.ts';
 import { SqlError } from '../../errors.ts';
 import { checkCondition } from '../../expressions/check.ts';
 import type { Checked, Scope } from '../../expressions/checked.ts';
@@ -18,13 +19,12 @@ import { planGroups } from './groups.ts';
 import { planOver } from './over.ts';
 import { findAll, InnerScope, type Planner, type Selection, type Surroundings } from './planner.ts';
 import { joinRelation, NO_SOURCE, type Relation, sourceRelation, subqueryRelation, timeOf, withNamedKeys } from './relations.ts';
-import { ItemAliases, positionOf, replacing, withSubqueries } from './scopes.ts';
+import { ItemAliases, positionOf, replacing, type Stage, withSubqueries } from './scopes.ts';
 import { exploded, limited, projected, type Step } from './steps.ts';
 
 /** `keepsTime` is true for a subquery in FROM, whose rows WINDOW or WITHIN may get. @throws SqlError */
 export function planSelect(query: Query, outside: Surroundings, keepsTime = false): Selection {
   const { planner } = outside;
-  const { dialect } = planner;
   planner.count(query);
   if (query.emit !== undefined)
     throw new SqlError('A query that ends cannot hold one with EMIT. Put EMIT at the very end, or leave it out.', query);
@@ -32,33 +32,35 @@ export function planSelect(query: Query, outside: Surroundings, keepsTime = fals
     throw new SqlError('PARTITION BY sets the key of a stream, and a query that ends makes none. Leave it out.', query.partitionBy[0]);
   const around = { ...outside, views: viewsOf(query, outside.views) };
   const sources = planFrom(query, around);
-  const scope = new InnerScope(around, sources.fields);
+  const aliases = new ItemAliases(query, planner);
+  const scope = new InnerScope(around, sources.fields, aliases.names);
   const from = { ...sources, step: planWhere(query, sources.step, scope, planner) };
   const star = from.fields.filter(({ role }) => role !== 'pseudo');
   const selecting: Selecting = { scope, itemScope: withSubqueries(scope, planner), star, isJoin: query.joins.length > 0 };
-  const aliases = new ItemAliases(query, planner);
   const groups = planGroups(query, from, selecting, aliases, planner);
   const stage = planOver(query, groups ?? { step: from.step, scope }, aliases);
-  const explosion = new Explosion(query, withSubqueries(stage.scope, planner), stage.step.width, 'STREAM');
-  const explode = (node: Expression) => (functionOf(node, dialect, 'table') ? explosion.replace(node) : undefined);
-  const last = replacing(stage.scope, (node) => stage.scope.replace?.(node) ?? explode(node));
-  const itemScope = withSubqueries(last, planner);
+  const { step, items, orderBy } = planItems(query, stage, selecting, aliases, planner);
+  const columns = items.map((item) => ({ name: item.name, type: item.checked.type, isKey: !groups && isTableKey(item, sources.step) }));
+  const hasTime = keepsTime && groups === undefined && !query.isDistinct && from.times.length > 0;
+  const values = items.map(({ checked }) => checked);
+  if (hasTime) values.push(timeOf(from, planner.dialect, 'A subquery', query));
+  return { step: finish(query, step, values, orderBy), columns, hasTime };
+}
+
+/** Checks the items of SELECT and ORDER BY, and adds the step of their table functions. */
+function planItems(query: Query, { step, scope: input }: Stage, selecting: Selecting, aliases: ItemAliases, planner: Planner) {
+  const explosion = new Explosion(query, withSubqueries(input, planner), step.width, 'STREAM');
+  const explode = (node: Expression) => (functionOf(node, planner.dialect, 'table') ? explosion.replace(node) : undefined);
+  const scope = replacing(input, (node) => input.replace?.(node) ?? explode(node));
+  const itemScope = withSubqueries(scope, planner);
   const selected = selectionOf(query.items, { ...selecting, itemScope });
   checkDistinctNames(selected);
-  const items = selected.map((item): Item => ({ ...item, checked: checkItem(item.expression, itemScope) }));
+  const items = selected.map(({ name, expression }): Item => ({ name, expression, checked: checkItem(expression, itemScope) }));
   const callCount = explosion.calls.length;
-  const hasTime = keepsTime && groups === undefined && !query.isDistinct && from.times.length > 0;
-  const values = [...items.map(({ checked }) => checked), ...(hasTime ? [timeOf(from, dialect, 'A subquery', query)] : [])];
-  const orderBy = query.orderBy.length === 0 ? [] : checkOrder(query, items, aliases.addTo(last));
+  const orderBy = query.orderBy.length === 0 ? [] : checkOrder(query, items, aliases.addTo(scope));
   if (explosion.calls.length > callCount)
     throw new SqlError('ORDER BY cannot call a table function. Give it an alias in SELECT, and write that.', query.orderBy[0]?.expression);
-  const keys = groups === undefined && query.from?.kind === 'source' ? keyPlacesOf(sources) : undefined;
-  const columns = items.map(({ name, checked }) => ({
-    name,
-    type: checked.type,
-    isKey: checked.kind === 'column' && keys?.get(name) === checked.index,
-  }));
-  return { step: finish(query, exploded(stage.step, explosion.calls), values, orderBy), columns, hasTime };
+  return { step: exploded(step, explosion.calls), items, orderBy };
 }
 
 export function planWhere({ where }: Query, input: Step, scope: Scope, planner: Planner): Step {
@@ -99,11 +101,12 @@ export function planSubqueries(expressions: readonly Expression[], sources: read
   for (const query of queries) if (!selections.has(query)) selections.set(query, planSelect(query, { ...around, outer }));
 }
 
-/** Returns the places of a table's key columns and window bounds, by their names. */
-function keyPlacesOf({ step, fields }: Relation): Map<string, number> | undefined {
-  if (step.kind !== 'scan' || step.source.kind !== 'TABLE') return undefined;
-  const names = step.source.columns.flatMap(({ name, role }) => (role === 'key' ? name : []));
-  return new Map(fields.filter(({ name, role }) => role === 'bound' || names.includes(name)).map(({ name, index }) => [name, index]));
+/** Whether the item is a key column or a window's bound of the table that `from` reads, under its own name. */
+function isTableKey({ name, checked }: Item, from: Step): boolean {
+  if (checked.kind !== 'column' || from.kind !== 'scan' || from.source.kind !== 'TABLE') return false;
+  const at = checked.index - firstColumnOf(from.source);
+  if (at < 0) return WINDOW_BOUNDS[checked.index - PSEUDO_COLUMNS.length]?.name === name;
+  return from.source.columns[at]?.role === 'key' && from.source.columns[at].name === name;
 }
 
 /** A whole number and a bare name mean a column of the result first. */
@@ -114,13 +117,8 @@ function checkOrder({ orderBy, isDistinct }: Query, items: readonly Item[], scop
     const node = ordering.expression;
     const named = node.kind === 'column' && node.source === undefined ? byName.get(node.name) : undefined;
     const item = named ?? items[positionOf(node, items.length) ?? -1];
-    if (item !== undefined)
-      return checkOrdering(
-        ordering,
-        replacing(scope, () => item.checked),
-      );
-    const checked = checkOrdering(ordering, scope);
-    if (!isDistinct || selected.has(idOf(checked.expression))) return checked;
+    const checked = checkOrdering(ordering, item === undefined ? scope : replacing(scope, () => item.checked));
+    if (item !== undefined || !isDistinct || selected.has(idOf(checked.expression))) return checked;
     throw new SqlError('With DISTINCT, ORDER BY can use only what is selected. Add this to SELECT.', node);
   });
 }
