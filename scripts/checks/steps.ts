@@ -71,6 +71,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'interop', tests: e2e('test/interop/'), needs: CLIENTS },
     { name: 'worker', tests: e2e('test/worker/') },
     { name: 'connectors', tests: e2e('test/connectors/'), needs: [postgresql] },
+    { name: 'sql', tests: e2e('test/sql/'), needs: [postgresql] },
     { name: 'languages', tests: e2e('test/languages/'), needs: [python, go] },
     { name: 'console', tests: e2e('test/console/'), needs: [chromium], reads: ['docs'] },
     { name: 'proxies', tests: e2e('test/proxies/'), needs: [nginx, haproxy, caddy, chromium] },
