@@ -100,7 +100,10 @@ export interface QueryHeader {
   readonly columnNames: readonly string[];
   /** Such as `DECIMAL(4, 2)` and ``STRUCT<`A` INTEGER>``. */
   readonly columnTypes: readonly string[];
-  /** Flotilla's, with details: the names of the columns that identify a table's row. Empty if the query does not select them all. */
+  /**
+   * Flotilla's, with details: the names of the columns that identify a table's row, with a window's bounds. Absent if the query does not
+   * select them all. Empty for a table that has one row and no key.
+   */
   readonly keyColumns?: readonly string[] | undefined;
   /** Flotilla's, with details: whether a row replaces the earlier one with the same key. */
   readonly isTable?: boolean | undefined;
@@ -355,6 +358,10 @@ export interface SqlCatalog {
     readonly statement: string;
     readonly state: QueryState;
     readonly error: string | null;
+    /** Up to 5 seconds old. `failed` counts rows, since each task last started. */
+    readonly lag: number;
+    readonly recordsPerSecond: number;
+    readonly failed: number;
     /** The stream or table that it writes or keeps, and the declared ones that it reads. */
     readonly target: string;
     readonly sources: readonly string[];

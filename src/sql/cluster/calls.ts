@@ -37,7 +37,7 @@ export interface OpenQuery {
   readonly kind: 'finite' | 'push' | 'print';
   /** A finite query marks the key columns of its one source. */
   readonly columns: readonly (Column & { readonly isKey?: boolean })[];
-  /** For each column of a push query's key, the indexes of the columns that show it. */
+  /** For each column of a push query's key, and for its window, the indexes of the columns that show it. */
   readonly keyPlaces?: readonly (readonly number[])[] | undefined;
   /** True if a push query gives the changes of a table. */
   readonly isTable?: boolean | undefined;

@@ -28,7 +28,8 @@ const [ROW_BYTES, VALUE_BYTES] = [64, 32];
 export async function preparePush(query: Query, context: Context, topics: ClusterTopics, slot: Slot): Promise<Prepared> {
   const { functions, host, settings, signal } = context;
   const pushed = planPushed(query, dialectOf(context), await resolverOf(query, context));
-  const { root, columns, keyPlaces } = pushed;
+  const { root, columns } = pushed;
+  const keyPlaces = keyPlacesOf(pushed);
   const results = new Results(pushed, query.limit ?? Number.POSITIVE_INFINITY, slot);
   const building = { application: 'push', functions, host, registry: context.topics.registry, signal, emit: results.add };
   const { definition } = await buildTopology({ version: PLAN_VERSION, root, settings }, building);
@@ -57,6 +58,14 @@ export async function preparePush(query: Query, context: Context, topics: Cluste
     }
   }
   return { columns, keyPlaces, isTable: results.isTable, topics: read, batches: batches(), failures: () => ({ count: run.counts.failed }) };
+}
+
+/** A window is a part of the key. One of its bounds is enough to tell it from the others. */
+function keyPlacesOf({ keyPlaces, isKeyConstant, window, boundPlaces }: Pushed): Pushed['keyPlaces'] {
+  const inner = isKeyConstant ? [] : keyPlaces;
+  if (window === undefined) return inner;
+  const shown = [boundPlaces.start, boundPlaces.end].filter((places) => places.length > 0);
+  return [...inner, ...(shown.length > 0 ? shown : [[]])];
 }
 
 function feedTopicOf({ topology }: Definition, topic: string, isEarliest: boolean): FeedTopic {

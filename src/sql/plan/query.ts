@@ -90,6 +90,8 @@ export interface Pushed {
   readonly columns: readonly Column[];
   /** For each column of the key, the places in the row that show it. A tombstone has only these. */
   readonly keyPlaces: readonly (readonly number[])[];
+  /** True for an aggregate without GROUP BY. */
+  readonly isKeyConstant: boolean;
   readonly window: KeyWindow | undefined;
   /** The places in the row that show the window's bounds, which a tombstone has too. */
   readonly boundPlaces: Readonly<Record<'start' | 'end', readonly number[]>>;
@@ -103,6 +105,7 @@ export function planPushed(query: Query, dialect: Dialect, resolve: Resolve): Pu
     root: { kind: 'project', input: input.step, items: items.map(({ checked }) => checked) },
     columns: items.map(({ name, checked }) => ({ name, type: checked.type })),
     keyPlaces: input.key.map((column) => itemsEqualTo(column, items).flatMap((same) => same.map((item) => items.indexOf(item)))),
+    isKeyConstant: input.key.length === 1 && input.key[0]?.isImplicit === true,
     boundPlaces: { start: placesOf('WINDOWSTART'), end: placesOf('WINDOWEND') },
     window: input.window,
   };

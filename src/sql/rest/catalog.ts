@@ -26,8 +26,9 @@ async function catalogOf(engine: SqlEngine, call: Call): Promise<SqlCatalog> {
       ...{ name: each.name, type: kindOf(each), category: each.category, doc: each.doc },
       signatures: each.overloads.map(({ signature }) => signature),
     })),
-    queries: queries.map(({ id, statement, target, sources, plan, status: { state, errors } }) => ({
+    queries: queries.map(({ id, statement, target, sources, plan, status: { state, errors, lag, recordsPerSecond, failed } }) => ({
       ...{ id, statement, state, error: state === 'ERROR' ? (errors[0]?.message ?? null) : null, target, sources },
+      ...{ lag, recordsPerSecond, failed },
       readTopics: [...new Set(sourcesOf(plan.root).map(({ topic }) => topic))],
       writtenTopics: [plan.sink?.topic ?? [], plan.deadLetterTopic ?? []].flat(),
     })),

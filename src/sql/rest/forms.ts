@@ -49,7 +49,7 @@ function headerOf({ id, kind, columns, keyPlaces, isTable = false }: OpenQuery, 
   const header = { queryId: id, columnNames: columns.map(({ name }) => name), columnTypes: columns.map(({ type }) => typeText(type)) };
   if (!hasDetails) return header;
   const keys = keyPlaces?.map(([at = -1]) => columns[at]?.name) ?? columns.flatMap(({ name, isKey }) => (isKey ? name : []));
-  return { ...header, keyColumns: keys.every((name) => name !== undefined) ? keys : [], isTable, isPush: kind === 'push' };
+  return { ...header, keyColumns: keys.every((name) => name !== undefined) ? keys : undefined, isTable, isPush: kind === 'push' };
 }
 
 /** `/query`: one array, with an item on each line. Its clients read it line by line, so the comma comes before the line break. */

@@ -20,7 +20,10 @@ export const CATALOG: SqlCatalog = {
   types: [],
   functions: [{ name: 'TO_BYTES', type: 'SCALAR', category: '', doc: '', signatures: [] }],
   queries: [
-    { id: 'CTAS_SPENT_1', statement: '', state: 'RUNNING', error: null, target: '', sources: [], readTopics: [], writtenTopics: [] },
+    {
+      ...{ id: 'CTAS_SPENT_1', statement: '', state: 'RUNNING', error: null, lag: 0, recordsPerSecond: 0, failed: 0 },
+      ...{ target: '', sources: [], readTopics: [], writtenTopics: [] },
+    },
   ],
   topics: ['orders', 'web-clicks', 'table', 'Payments'],
   settings: [{ name: 'auto.offset.reset', doc: '' }],
