@@ -13,6 +13,8 @@ export class Display implements Disposable {
   readonly colours: ReturnType<typeof createColors>;
   readonly #session: Session;
   #spool: number | undefined;
+  #resultLines = 0;
+  #needsGap = false;
 
   constructor(session: Session, format: SqlFormat) {
     this.format = format;
@@ -38,9 +40,16 @@ export class Display implements Disposable {
   /** Writes printable results. Await it to limit buffering. */
   async lines(lines: readonly string[]): Promise<void> {
     if (lines.length === 0) return;
-    const text = lines.join('\n');
+    const text = (this.#needsGap && this.format === 'table' ? '\n' : '') + lines.join('\n');
+    [this.#needsGap, this.#resultLines] = [false, this.#resultLines + lines.length];
     this.record(text);
     await this.#session.out.line(text);
+  }
+
+  /** A table and the next result get an empty line between them, unless a prompt parts them. */
+  endResult({ hasPrompt = false } = {}): void {
+    this.#needsGap = !hasPrompt && (this.#needsGap || this.#resultLines > 1);
+    this.#resultLines = 0;
   }
 
   /** Writes a printable text that is not a result. */

@@ -9,9 +9,8 @@ import type {
   QueryInfo,
   SourceDescription,
   SourceInfo,
-  TypeSchema,
+  SqlCatalog,
 } from '../../base/sql-http.ts';
-import { nameText } from '../../sql/syntax/names.ts';
 import { printableJson } from '../io.ts';
 import type { Display } from './display.ts';
 import { printerOf } from './printers.ts';
@@ -19,12 +18,13 @@ import { printerOf } from './printers.ts';
 type Cell = string | number | null;
 /** A text, or a table with the names of its columns. An empty text is left out. */
 type Part = string | { readonly names: readonly string[]; readonly rows: readonly (readonly Cell[])[] };
+type PartsOf<Shown> = (entity: Shown, catalog: () => Promise<SqlCatalog>) => Part[] | Promise<Part[]>;
 
 /** In CSV only the tables are results, and the texts are notes. */
-export async function showEntity(entity: Entity, display: Display): Promise<void> {
-  const partsOf = Object.hasOwn(PARTS, entity['@type']) ? (PARTS[entity['@type']] as (entity: Entity) => Part[]) : undefined;
+export async function showEntity(entity: Entity, display: Display, catalog: () => Promise<SqlCatalog>): Promise<void> {
+  const partsOf = Object.hasOwn(PARTS, entity['@type']) ? (PARTS[entity['@type']] as PartsOf<Entity>) : undefined;
   if (display.format === 'json' || partsOf === undefined) return display.lines([printableJson(JSON.stringify(entity))]);
-  for (const [at, part] of partsOf(entity).filter(Boolean).entries()) {
+  for (const [at, part] of (await partsOf(entity, catalog)).filter(Boolean).entries()) {
     if (at > 0 && display.format === 'table') await display.lines(['']);
     if (typeof part !== 'string') await showTable(part, display);
     else if (display.format === 'table') await display.lines([printableLines(part)]);
@@ -65,15 +65,9 @@ const section = (title: string, text: string) => text && `${title}:\n  ${text.tr
 const oneLine = (statement: string) => statement.replace(/\s+/g, ' ');
 const idsOf = (queries: readonly QueryInfo[]) => queries.map(({ id, state }) => `${id} (${state})`);
 
-function typeText({ type, fields, memberSchema, parameters }: TypeSchema): string {
-  if (fields) return `STRUCT<${fields.map(({ name, schema }) => `${nameText(name)} ${typeText(schema)}`).join(', ')}>`;
-  if (memberSchema) return `${type}<${type === 'MAP' ? 'STRING, ' : ''}${typeText(memberSchema)}>`;
-  return parameters ? `${type}(${parameters.precision}, ${parameters.scale})` : type;
-}
-
 function columns(fields: readonly Field[], key = 'KEY'): Part {
   const roleOf = ({ type, headerKey }: Field) => (type === 'HEADER' ? (headerKey ? `HEADER('${headerKey}')` : 'HEADERS') : type ? key : '');
-  const rows = fields.map((field) => [field.name, field.typeText ?? typeText(field.schema), roleOf(field)]);
+  const rows = fields.map((field) => [field.name, field.typeText ?? field.schema.type, roleOf(field)]);
   return rows.length === 0 ? '' : { names: ['COLUMN', 'TYPE', 'ROLE'], rows };
 }
 
@@ -129,7 +123,7 @@ function connector({ connectorClass, status, topics }: Entities['connector_descr
 const orNone = (parts: Part[]) => (parts.length === 0 ? ['There are none.'] : parts);
 const exists = (yes: boolean) => (yes ? 'exists' : 'does not exist');
 
-const PARTS: { readonly [Type in keyof Entities]: (entity: Entities[Type]) => Part[] } = {
+const PARTS: { readonly [Type in keyof Entities]: PartsOf<Entities[Type]> } = {
   currentStatus: ({ commandStatus }) => [commandStatus.message],
   warning_entity: ({ message }) => [message],
   streams: ({ streams }) => sources('streams. SHOW TOPICS lists the topics, which SELECT can read too', streams),
@@ -144,7 +138,8 @@ const PARTS: { readonly [Type in keyof Entities]: (entity: Entities[Type]) => Pa
     listing('topics', 'TOPIC,PARTITIONS,REPLICAS,CONSUMERS,GROUPS', topics, (each) => [
       ...[each.name, each.replicaInfo.length, each.replicaInfo[0] ?? 0, each.consumerCount ?? 0, each.consumerGroupCount ?? 0],
     ]),
-  type_list: ({ types }) => listing('types', 'NAME,TYPE', Object.entries(types), ([name, schema]) => [name, typeText(schema)]),
+  // The entity lacks the types of maps' keys.
+  type_list: async (_, catalog) => listing('types', 'NAME,TYPE', (await catalog()).types, ({ name, type }) => [name, type]),
   function_names: ({ functions }) => listing('functions', 'NAME,KIND,CATEGORY', functions, (each) => [each.name, each.type, each.category]),
   variables: ({ variables }) => listing('variables', 'NAME,VALUE', variables, ({ name, value }) => [name, value]),
   properties: ({ properties, overwrittenProperties }) =>

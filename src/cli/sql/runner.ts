@@ -45,6 +45,7 @@ export class Runner {
   async run(script: Script, signal: AbortSignal, depth = 0): Promise<void> {
     for (const step of stepsOf(script.text)) {
       if (this.hasExited) return;
+      this.#display.endResult();
       const text = script.text.slice(step.start, step.end);
       try {
         if (signal.aborted) throw new FlotillaError('ABORTED', 'Stopped before this statement.');
@@ -80,7 +81,7 @@ export class Runner {
     for (const entity of entities) {
       if (entity['@type'] === 'currentStatus' && entity.commandSequenceNumber >= 0)
         this.#commandSequenceNumber = entity.commandSequenceNumber;
-      await showEntity(entity, this.#display);
+      await showEntity(entity, this.#display, () => this.#api.catalog(signal));
     }
   }
 

@@ -38,6 +38,7 @@ export async function runShell(session: Session, api: SqlApi, runner: Runner, di
       display.note(error instanceof FlotillaError && error.code === 'ABORTED' ? error.message : `Error: ${explain(error)}`);
       if (keyboard.skipPaste()) display.note('The rest of the pasted text did not run.');
     }
+    display.endResult({ hasPrompt: true });
     completer.expire();
   }
 }

@@ -172,3 +172,40 @@ describe('rows', () => {
     await closed;
   });
 });
+
+describe('other answers', () => {
+  const field = { name: 'ID', schema: { type: 'DECIMAL' }, typeText: 'DECIMAL(4, 2)', type: 'KEY' };
+  const source = { name: 'T', type: 'TABLE', topic: 't', keyFormat: 'KAFKA', valueFormat: 'JSON', statement: 'CREATE', fields: [field] };
+  const query = {
+    ...{ id: 'Q', state: 'ERROR', sources: ['S', 'T'], sinks: [], fields: [], statementText: 'SELECT\n1', topology: '' },
+    ...{ executionPlan: 'A\n  B\n', ksqlHostQueryStatus: {}, overriddenProperties: {}, queryErrors: [{ errorMessage: 'Bad\x1b.' }] },
+  };
+  const job = { state: 'FAILED', worker_id: 'w:1' };
+  const connector = { name: 'c', type: 'sink', connector: { state: 'RUNNING' }, tasks: [{ id: 0, ...job, trace: 'Error\n\tat x' }] };
+
+  it.each([
+    ['tables', { tables: [] }, 'There are no tables.'],
+    ['kafka_topics', { topics: [{ name: 'a', replicaInfo: [3, 3] }] }, 'TOPIC  PARTITIONS  REPLICAS\na               2         3'],
+    ['type_list', {}, 'NAME  TYPE\nM     MAP<INTEGER, STRING>'],
+    [
+      'sourceDescription',
+      { sourceDescription: source },
+      'TABLE T\nTopic:        t\nKey format:   KAFKA\nValue format: JSON\n\nCOLUMN  TYPE           ROLE\nID      DECIMAL(4, 2)  PRIMARY KEY',
+    ],
+    [
+      'queryDescription',
+      { queryDescription: query },
+      'Query:     Q\nState:     ERROR\nReads:     S, T\nStatement: SELECT\n           1\n\nErrors:\n  Bad\\u{1b}.\n\nPlan:\n  A\n    B',
+    ],
+    [
+      'connector_description',
+      { status: connector },
+      'Connector: c\nType:      sink\nState:     RUNNING\n\nTASK  STATE   WORKER\n   0  FAILED  w:1\n\nTask 0 has failed:\n  Error\n    at x',
+    ],
+    ['of_a_newer_server', {}, '{"@type":"of_a_newer_server","warnings":[]}'],
+  ])('such as %s are shown, and an empty line parts those of several lines', async (type, fields, text) => {
+    const { argv } = await mockSql(() => JSON.stringify([{ '@type': type, ...fields, warnings: [] }]));
+    const { out } = await flotilla([...argv, '-e', "SHOW A; DEFINE a = ''; SHOW B"]);
+    expect(out).toBe(`${text}\n${text.includes('\n') ? '\n' : ''}${text}\n`);
+  });
+});

@@ -17,7 +17,7 @@ export const CATALOG: SqlCatalog = {
       columns: ['CUSTOMER', 'TOTAL', 'unit price'].map((name) => ({ name, type: 'STRING', role: 'value' })),
     },
   ],
-  types: [],
+  types: [{ name: 'M', type: 'MAP<INTEGER, STRING>' }],
   functions: [{ name: 'TO_BYTES', type: 'SCALAR', category: '', doc: '', signatures: [] }],
   queries: [
     {
