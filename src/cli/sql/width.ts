@@ -16,14 +16,16 @@ export function widthOf(text: string): number {
   return width;
 }
 
-/** Gives at least one line. */
-export function* wrapped(text: string, width: number): Generator<string, undefined> {
+/** Gives at least one line. With `atSpaces`, a line ends after its last space if it has one. */
+export function* wrapped(text: string, width: number, atSpaces = true): Generator<string, undefined> {
   let start = 0;
   let used = 0;
   for (const { 0: glyph, index } of text.matchAll(GLYPH)) {
-    if (used > 0 && used + glyphWidth(glyph) > width) {
-      yield text.slice(start, index);
-      [start, used] = [index, 0];
+    while (used > 0 && used + glyphWidth(glyph) > width) {
+      const line = text.slice(start, index);
+      const length = (atSpaces && line.lastIndexOf(' ') + 1) || line.length;
+      yield line.slice(0, length);
+      [start, used] = [start + length, widthOf(line.slice(length))];
     }
     used += glyphWidth(glyph);
   }
@@ -32,5 +34,5 @@ export function* wrapped(text: string, width: number): Generator<string, undefin
 
 /** Ends the text with … if it is too wide. */
 export function shortened(text: string, width: number): string {
-  return widthOf(text) <= width ? text : `${wrapped(text, width - 1).next().value}…`;
+  return widthOf(text) <= width ? text : `${wrapped(text, width - 1, false).next().value}…`;
 }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { Grid } from '../../../src/cli/sql/grid.ts';
-import { shortened, widthOf } from '../../../src/cli/sql/width.ts';
+import { shortened, widthOf, wrapped } from '../../../src/cli/sql/width.ts';
 
 it.each([
   ['abc', 3],
@@ -15,6 +15,11 @@ it.each([
   ['𠮷', 2],
 ])('%s takes %d columns', (text, width) => {
   expect(widthOf(text)).toBe(width);
+});
+
+it('wraps at spaces, and inside a word that is too long', () => {
+  expect([...wrapped('a bc defghij k', 5)]).toEqual(['a bc ', 'defgh', 'ij k']);
+  expect([...wrapped('ab cdef', 5)]).toEqual(['ab ', 'cdef']);
 });
 
 it('cuts between characters', () => {
