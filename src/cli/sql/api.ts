@@ -138,7 +138,8 @@ export class SqlApi {
   }
 
   #foreign(status: number): Failure {
-    return new Failure(`${this.host} has answered with the status ${status}, but not as Flotilla's SQL does. Check the address.`);
+    const advice = status === 400 ? ' If the port uses TLS, add --tls or --ca FILE.' : '';
+    return new Failure(`${this.host} has answered with the status ${status}, but not as Flotilla's SQL does. Check the address.${advice}`);
   }
 }
 
