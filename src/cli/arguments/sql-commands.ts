@@ -3,10 +3,7 @@ import { type Command, Option } from 'commander';
 import { type Choose, examples } from './choose.ts';
 import { workerUrl } from './connect-commands.ts';
 import * as value from './options.ts';
-
-export const SQL_FORMATS = ['table', 'json', 'csv'] as const;
-export type SqlFormat = (typeof SQL_FORMATS)[number];
-export type SqlInput = { readonly text: string } | { readonly file: string };
+import { SQL_FORMATS, type SqlInput } from './sql-values.ts';
 
 export function defineSql(program: Command, choose: Choose): void {
   // Commander would collect each option by itself, and lose the order between them.

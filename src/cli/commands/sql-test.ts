@@ -76,7 +76,8 @@ async function resultOf(test: Case, options: CaseOptions): Promise<CaseResult> {
   try {
     return await runCase(test, options);
   } catch (thrown) {
-    const error = `This is a bug in Flotilla. Please report it with the case.\n${(thrown instanceof Error && thrown.stack) || messageOf(thrown)}`;
+    const details = (thrown instanceof Error && thrown.stack) || messageOf(thrown);
+    const error = `This is a bug in Flotilla. Please report it with the case.\n${details}`;
     return { passed: false, error, outputs: [], differences: [] };
   }
 }

@@ -4,7 +4,7 @@ import { messageOf } from '../../base/errors.ts';
 import { printable } from '../../base/format-value.ts';
 import { Session as SqlSession } from '../../sql/statements/session.ts';
 import { withSetting } from '../../sql/statements/settings.ts';
-import type { SqlFormat, SqlInput } from '../arguments/sql-commands.ts';
+import type { SqlFormat, SqlInput } from '../arguments/sql-values.ts';
 import { Servers } from '../connectors/servers.ts';
 import { UsageError } from '../failures.ts';
 import { fileName, textOf } from '../io.ts';

@@ -3,7 +3,7 @@ import { printable } from '../../base/format-value.ts';
 import type { SqlCatalog } from '../../base/sql-http.ts';
 import { KEYWORDS, RESERVED_WORDS, type Token, tokensOf } from '../../sql/syntax/lexer.ts';
 import { nameText } from '../../sql/syntax/names.ts';
-import { SQL_FORMATS } from '../arguments/sql-commands.ts';
+import { SQL_FORMATS } from '../arguments/sql-values.ts';
 import type { SqlApi } from './api.ts';
 import { COMMANDS } from './script.ts';
 

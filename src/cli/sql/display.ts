@@ -4,7 +4,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { createColors } from 'picocolors';
 import { sentenceOf } from '../../base/errors.ts';
 import { printable } from '../../base/format-value.ts';
-import type { SqlFormat } from '../arguments/sql-commands.ts';
+import type { SqlFormat } from '../arguments/sql-values.ts';
 import { Exit, Failure } from '../failures.ts';
 import type { Session } from '../session.ts';
 

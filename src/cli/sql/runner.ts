@@ -5,7 +5,7 @@ import { explained, type Place, SqlError } from '../../sql/errors.ts';
 import type { Session as SqlSession } from '../../sql/statements/session.ts';
 import { OFFSET_RESET } from '../../sql/statements/settings.ts';
 import { pathOf } from '../access/profiles.ts';
-import { SQL_FORMATS } from '../arguments/sql-commands.ts';
+import { SQL_FORMATS } from '../arguments/sql-values.ts';
 import { AdvisedError, Failure } from '../failures.ts';
 import { fileText, type Streams } from '../io.ts';
 import { Refusal, type SqlApi } from './api.ts';

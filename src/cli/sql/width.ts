@@ -3,11 +3,13 @@
 const ASCII = /^[ -~]*$/;
 /** A character with the marks and modifiers that are drawn on it. */
 const GLYPH = /.[\p{Mn}\p{Me}\p{Emoji_Modifier}\u1160-\u11ff]*/gsu;
-/** Unicode's East Asian widths W and F, and emoji. Two regional indicators make one flag. */
+/** Unicode's East Asian widths W and F. */
 const WIDE =
-  /^(?:(?!\p{RI})\p{Emoji_Presentation}|.\ufe0f|[\u1100-\u115f\u2e80-\u303e\u3041-\ua4cf\ua960-\ua97f\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff01-\uff60\uffe0-\uffe6\u{1f200}-\u{1f2ff}\u{20000}-\u{3fffd}])/u;
+  /^[\u1100-\u115f\u2e80-\u303e\u3041-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff01-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}]/u;
+/** Two regional indicators make one flag. */
+const EMOJI = /^(?:(?!\p{RI})\p{Emoji_Presentation}|.\ufe0f)/u;
 
-const glyphWidth = (glyph: string) => (WIDE.test(glyph) ? 2 : 1);
+const glyphWidth = (glyph: string) => (WIDE.test(glyph) || EMOJI.test(glyph) ? 2 : 1);
 
 export function widthOf(text: string): number {
   if (ASCII.test(text)) return text.length;

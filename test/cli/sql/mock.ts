@@ -50,7 +50,8 @@ export async function mockSql(reply: (sent: Sent, response: ServerResponse) => u
 /** `columns` is such as `A INTEGER,B STRING`. */
 export function header(columns: string, details: object = {}): string {
   const parts = columns.split(',').map((column) => column.split(' '));
-  return `${JSON.stringify({ queryId: 'q', columnNames: parts.map(([name]) => name), columnTypes: parts.map(([, type]) => type), ...details })}\n`;
+  const [columnNames, columnTypes] = [0, 1].map((at) => parts.map((part) => part[at]));
+  return `${JSON.stringify({ queryId: 'q', columnNames, columnTypes, ...details })}\n`;
 }
 
 export function status(message: string, commandSequenceNumber = 0): string {
