@@ -58,8 +58,8 @@ export function prepareFinite(plan: FinitePlan, data: Data, slot: Slot): Prepare
         yield { rows };
       }
     } catch (error) {
-      if (hasRows || slot.signal.aborted || !(error instanceof FlotillaError && error.code === 'CLOSED')) throw error;
-      // The query that keeps a table has just stopped.
+      if (slot.signal.aborted || !(error instanceof FlotillaError && error.code === 'CLOSED')) throw error;
+      if (hasRows) throw new FlotillaError('QUERY_FAILED', 'The query that keeps the table has just stopped. Ask again.', { cause: error });
       run = plan.run({ ...data, stored: () => undefined }, slot, slot.signal);
       for await (const rows of run) yield { rows };
     }
