@@ -72,11 +72,15 @@ export class ClusterTopics {
   async delete(topic: string, signal: AbortSignal): Promise<void> {
     const { admin } = this.site.client;
     await admin.deleteTopic(topic, { signal }).catch(unless('UNKNOWN_TOPIC_OR_PARTITION', undefined));
-    for (const part of ['key', 'value'] as const) {
-      const deleted = admin.schemas.delete(subjectOf(topic, part), { signal });
-      // A cluster without a registry answers UNSUPPORTED_VERSION.
-      await deleted.catch(unless('SCHEMA_NOT_FOUND', undefined)).catch(unless('UNSUPPORTED_VERSION', undefined));
-    }
+    for (const subject of await this.subjectsOf(topic, signal))
+      await admin.schemas.delete(subject, { signal }).catch(unless('SCHEMA_NOT_FOUND', undefined));
+  }
+
+  /** Those of its key and its value that exist. */
+  async subjectsOf(topic: string, signal: AbortSignal): Promise<string[]> {
+    // A cluster without a registry answers UNSUPPORTED_VERSION.
+    const found = await this.site.client.admin.schemas.subjects({ prefix: topic, signal }).catch(unless('UNSUPPORTED_VERSION', []));
+    return found.filter((subject) => subject === subjectOf(topic, 'key') || subject === subjectOf(topic, 'value'));
   }
 }
 
@@ -104,6 +108,9 @@ export class CallerTopics implements Topics {
   async require(operation: 'describe' | 'read' | 'write' | 'delete', topic: string): Promise<void> {
     refuseHidden(topic);
     await this.rights.require(operation, 'topic', topic, this.#signal);
+    // Its subjects go with it, and a broker asks this right for that.
+    if (operation === 'delete' && (await this.#cluster.subjectsOf(topic, this.#signal)).length > 0)
+      await this.rights.require('alter-configs', 'topic', topic, this.#signal);
   }
 
   async describe(topic: string): Promise<TopicFacts | undefined> {
