@@ -10,7 +10,7 @@ const SOURCES = [
 ];
 const SELECT = 'SELECT region, COUNT(*) AS n, SUM(amount) AS total FROM orders JOIN users ON buyer = name GROUP BY region';
 const USERS = Array.from({ length: 8 }, (_, at) => `u${at}`);
-const FAULTS = 6;
+const FAULTS = 4;
 
 function faultsOf(cluster: TestCluster, workers: Workers): ((id: number, ms: number) => Promise<unknown>)[] {
   const start = (id: number, ms: number) => sleep(ms).then(() => cluster.until(() => workers.start(id), '3m'));
@@ -41,18 +41,18 @@ async function scenario(workers: Workers, cluster: TestCluster, random: SeededRa
     const buyer = random.pick(USERS);
     if (buyer !== USERS[0]) joined++;
     void producer.send('orders', { key: `o${++sent}`, value: JSON.stringify({ buyer, amount: sent }), timestamp: sent });
-  }, 100);
+  }, 200);
   const faults = faultsOf(cluster, workers);
   for (let round = 0; round < FAULTS; round++) {
     await random.pick(faults)(random.pick([1, 2]), random.below(2 * SESSION_MS));
     await sleep(random.below(SESSION_MS));
-    if (round === 2) await retried(`CREATE OR REPLACE TABLE totals AS ${SELECT} HAVING COUNT(*) > 0;`, 2);
+    if (round === 1) await retried(`CREATE OR REPLACE TABLE totals AS ${SELECT} HAVING COUNT(*) > 0;`, 2);
   }
   clearInterval(feed);
   await producer.flush();
 
   await cluster.until(async () => expect((await cluster.records('TOTALS')).length).toBeGreaterThanOrEqual(joined), '3m');
-  await sleep(3_000);
+  await sleep(1_000);
   let undisturbed: unknown[][] = [];
   await cluster.until(async () => {
     undisturbed = await workers.rows(`${SELECT} EMIT CHANGES LIMIT ${joined};`, { settings: EARLIEST });

@@ -16,6 +16,7 @@ const settings = {
 };
 const RIGHTS = [
   'worker read,write,create,delete,describe-configs topic:* topic:__flotilla_*',
+  'worker alter-configs topic:*',
   'worker read,delete group:__flotilla_*',
   'worker write transactional-id:__flotilla_*',
   'worker describe cluster',
@@ -89,6 +90,8 @@ it('lets each owner see and use only what is theirs', () =>
 
     await expect(workers.run('DROP TABLE sums DELETE TOPIC;', alice)).rejects.toThrow('needs the right delete');
     expect((await seenBy(alice))[1]).toEqual(['A', 'SUMS', 'NAMES']);
+    await expect(workers.run('DROP STREAM copy DELETE TOPIC;', bob)).rejects.toThrow('User:bob needs the right alter-configs');
+    await root.admin.acls.create(rulesOf('bob alter-configs topic:b-*'));
     await workers.run('DROP STREAM copy DELETE TOPIC;', bob);
     expect(await root.admin.schemas.subjects({ prefix: 'b-' })).toEqual(['b-in-value']);
     await cluster.until(async () => !(await root.admin.listTopics()).some(({ name }) => /^b-out|query_1_/.test(name)));
