@@ -44,6 +44,8 @@ export function randomRow(random: SeededRandom): string[] {
 export class Queries {
   readonly #random: SeededRandom;
   #names = 0;
+  /** Each join may multiply the rows, so a query and its subqueries share a few. */
+  #joinsLeft = 3;
 
   constructor(random: SeededRandom) {
     this.#random = random;
@@ -88,7 +90,7 @@ export class Queries {
   #from(depth: number, views: Text[]): { from: Text; columns: Term[] } {
     const random = this.#random;
     let { from, columns } = this.#source(depth, views);
-    for (let joins = random.pick([0, 0, 1, 1, 2]); joins > 0; joins--) {
+    for (let joins = random.pick([0, 0, 1, 1, 2]); joins > 0 && this.#joinsLeft-- > 0; joins--) {
       const right = this.#source(depth, views);
       const type = random.pick(['INNER', 'LEFT', 'RIGHT', 'FULL']);
       const both = [...columns, ...right.columns];
