@@ -61,6 +61,10 @@ export class MemoryRun {
     return { records: sum('records'), dropped: sum('dropped'), late: sum('late'), failed: sum('failed') };
   }
 
+  get firstFailure(): string | undefined {
+    return this.#running.find(({ task }) => task.firstFailure !== undefined)?.task.firstFailure;
+  }
+
   /** An estimate of the memory that the state takes, until a query of a range has saved it. */
   get stateBytes(): number {
     let bytes = 0;

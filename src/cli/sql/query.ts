@@ -53,6 +53,6 @@ export async function showQuery(events: AsyncIterable<QueryEvent>, display: Disp
   if (hasFooter) await display.lines([display.colours.dim(`${count(rows, 'row')}.`)]);
 }
 
-function isLive({ isTable, isPush, keyColumns = [] }: QueryHeader, { format, canRedraw }: Display): boolean {
-  return format === 'table' && canRedraw && isTable === true && isPush === true && keyColumns.length > 0;
+function isLive({ isTable, isPush, keyColumns }: QueryHeader, { format, canRedraw }: Display): boolean {
+  return format === 'table' && canRedraw && isTable === true && isPush === true && keyColumns !== undefined;
 }

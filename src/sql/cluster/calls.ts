@@ -48,7 +48,7 @@ export interface OpenQuery {
    * CLOSED if the engine closes, and QUERY_FAILED or the error of a lost right. Iterate once.
    */
   readonly batches: AsyncIterable<Batch>;
-  /** So far: the records that could not be read, and the rows on which an expression failed. A finite query also has the first message. */
+  /** So far: the records that could not be read, and the rows on which an expression failed. `first` says why the first did. */
   failures(): { readonly count: number; readonly first?: string | undefined };
   close(): void;
 }

@@ -62,7 +62,7 @@ export class OpenQueries {
       this.bytes += bytes;
     };
     const take = (bytes: number) => {
-      if (own + bytes > limits.queryMemoryBytes) throw tooLarge(limits.queryMemoryBytes);
+      if (own + bytes > limits.queryMemoryBytes) throw tooLarge(kind, limits.queryMemoryBytes);
       buffer(bytes);
       own += bytes;
     };
@@ -115,11 +115,10 @@ export class OpenQueries {
   }
 }
 
-function tooLarge(maxBytes: number): FlotillaError {
+/** A query that ends adds the advice of the step that holds the rows. */
+function tooLarge(kind: Slot['kind'], maxBytes: number): FlotillaError {
+  const cause = `The query needs more than ${maxBytes} bytes of memory, which is the limit for one query.`;
   const advice =
     'Narrow it with WHERE or a window, or make it a lasting query with CREATE TABLE … AS SELECT, which keeps its state on disk.';
-  return new FlotillaError(
-    'QUERY_FAILED',
-    `The query needs more than ${maxBytes} bytes of memory, which is the limit for one query. ${advice}`,
-  );
+  return new FlotillaError('QUERY_FAILED', kind === 'finite' ? cause : `${cause} ${advice}`);
 }

@@ -57,7 +57,8 @@ export async function preparePush(query: Query, context: Context, topics: Cluste
       if (failure && results.left > 0) throw failure.error;
     }
   }
-  return { columns, keyPlaces, isTable: results.isTable, topics: read, batches: batches(), failures: () => ({ count: run.counts.failed }) };
+  const failures = () => ({ count: run.counts.failed, first: run.firstFailure });
+  return { columns, keyPlaces, isTable: results.isTable, topics: read, batches: batches(), failures };
 }
 
 /** A window is a part of the key. One of its bounds is enough to tell it from the others. */

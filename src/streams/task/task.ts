@@ -4,7 +4,9 @@
  *
  * After a method has thrown, the task must be closed, because its stores may be half changed.
  */
+
 import { must } from '../../base/assert.ts';
+import { messageOf } from '../../base/errors.ts';
 import { Slabs } from '../../base/packed-records.ts';
 import type { ClientLogger } from '../../client/index.ts';
 import { type Cache, type Committed, Store, type StoreChange } from '../state/store.ts';
@@ -49,6 +51,8 @@ const WARN_EVERY_MS = 10_000;
 export class Task implements StepOwner {
   readonly partition: number;
   readonly counts: TaskCounts = { records: 0, dropped: 0, late: 0, failed: 0 };
+  /** The message for the first record that `counts.failed` counts. */
+  firstFailure: string | undefined;
   origin: SourceRecord | undefined;
   /** While this is true, call {@link drain} instead of {@link process}. */
   hasDueWork = true;
@@ -216,6 +220,7 @@ export class Task implements StepOwner {
     const place = { step, topic: this.#input.topic, partition: this.partition, offset: 'offset' in record ? record.offset : undefined };
     if (policy === 'fail') throw new StepFailedError(place, option, error);
     const count = ++this.counts[option === 'onLate' ? 'late' : 'failed'];
+    if (option === 'onError') this.firstFailure ??= messageOf(error);
     if (policy !== 'skip')
       this.send(deadLetterOf(policy.deadLetter, { ...place, application, record, error }, Math.floor(environment.wallMs())));
     if (environment.monotonicMs() < this.#warnedAtMs[option] + WARN_EVERY_MS) return;

@@ -110,6 +110,15 @@ describe('the shell', () => {
     await code;
     expect(shown()).toBe(`${table}\n1 row failed. The first failure: Bad.\nsql>`);
   });
+
+  it('draws a table without a key as its one row', async () => {
+    const { type, query, shows, code } = await shell({ columns: 60, rows: 6 });
+    type('SELECT 1;\r');
+    (await query).write(`${header('N BIGINT', { isPush: true, isTable: true, keyColumns: [] })}[1]\n[2]\n`);
+    await shows('sql> SELECT 1;\nN\n2\n1 row. Ctrl-C ends the query.');
+    type(CTRL_C + CTRL_D);
+    await code;
+  });
 });
 
 describe('the history', () => {
