@@ -44,6 +44,8 @@ export class Exchange {
   #share: Share | undefined;
   /** True from the time that bytes are held until they are known to be complete. */
   #isIncomplete = false;
+  /** Node marks a request as complete only after the promises that its last bytes have settled. A quick answer comes before that. */
+  #isRead = false;
 
   constructor(request: IncomingMessage, response: HttpResponse, bounds: ExchangeLimits) {
     const { url = '/', method = 'GET' } = request;
@@ -65,6 +67,10 @@ export class Exchange {
   get hasBody(): boolean {
     const { headers } = this.request;
     return Number(headers['content-length']) > 0 || headers['transfer-encoding'] !== undefined;
+  }
+
+  get #isUnread(): boolean {
+    return !this.#isRead && !this.request.complete && this.hasBody;
   }
 
   /** True between {@link hold} and {@link release}. */
@@ -125,6 +131,7 @@ export class Exchange {
     if (length > 0 && length === request.readableLength && request.headers['content-encoding'] === undefined) {
       this.hold(length);
       this.#isIncomplete = false;
+      this.#isRead = true;
       const whole = request.read(length) as Buffer;
       request.resume();
       return whole;
@@ -163,7 +170,7 @@ export class Exchange {
   send(status: number, headers: OutgoingHttpHeaders, body: string | Uint8Array = ''): void {
     const { request, response } = this;
     // The unread rest of the body may be endless.
-    const isUnread = !request.complete && this.hasBody;
+    const isUnread = this.#isUnread;
     if (isUnread) response.shouldKeepAlive = false;
     const length = status === 204 || status === 304 ? {} : { 'content-length': Buffer.byteLength(body) };
     response.writeHead(status, { ...ALWAYS, ...headers, ...length });
@@ -200,7 +207,7 @@ export class Exchange {
         else if (!response.write(chunk)) await this.#drained(this.signal, stallTimeoutMs);
       }
       const { request } = this;
-      if (!request.complete && this.hasBody && request.httpVersionMajor === 1) {
+      if (this.#isUnread && request.httpVersionMajor === 1) {
         // The answer has ended before the body, whose rest may be endless.
         await this.#dropBody();
         if (!request.complete) response.once('finish', () => request.socket.destroySoon());

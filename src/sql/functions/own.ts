@@ -67,7 +67,8 @@ export function defineFunction(definition: FunctionDefinition): OwnFunction {
 }
 
 /**
- * Defines an aggregate for GROUP BY. If one of its methods throws, or its result does not fit, the query stops.
+ * Defines an aggregate for GROUP BY. If `result` throws or does not fit, that update counts as failed. If another method throws, the query
+ * stops.
  * @throws FlotillaError INVALID_CONFIG
  */
 export function defineAggregate<State>(definition: AggregateDefinition<State>): OwnFunction {
