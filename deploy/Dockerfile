@@ -13,6 +13,8 @@ COPY package.json package-lock.json ./
 RUN npm ci --omit=dev --no-audit --no-fund && rm -rf node_modules/node-linux-* node_modules/node-bin-* node_modules/.bin/node \
   && rm -rf node_modules/typescript node_modules/@typescript node_modules/.bin/tsc \
   && find node_modules -type f \( -name '*.d.ts' -o -name '*.d.[cm]ts' -o -name '*.map' \) -delete
+# Browsers get the ES modules of the console's editor, so its CommonJS copies are not needed.
+RUN find node_modules/@codemirror node_modules/@lezer -name '*.cjs' -delete
 # Remove LevelDB's sources, its binaries for other systems, and the test data of bintrees.
 RUN rm -rf node_modules/classic-level/deps node_modules/classic-level/prebuilds/android-* node_modules/classic-level/prebuilds/darwin-* \
   node_modules/classic-level/prebuilds/win32-* node_modules/bintrees/test \

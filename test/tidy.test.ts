@@ -46,7 +46,7 @@ const allowed: Record<string, readonly string[]> = {
     'registry',
   ],
   browser: ['base'],
-  console: ['base', 'browser'],
+  console: ['base', 'browser', 'sql'],
   'rpc/types': [],
   port: ['base', 'security'],
   rpc: ['base', 'gen', 'raft', 'rpc/types', 'port'],
@@ -246,6 +246,12 @@ describe('the house is in order', () => {
       return folderOf(imported) === 'client' && !entries.includes(imported);
     });
     expect(wrong.map(({ path, target }) => `${relative(root, path)} imports ${target}; import it from src/client/index.ts`)).toEqual([]);
+  });
+
+  test('the console imports only the syntax from SQL, because brokers serve nothing else of it', () => {
+    const ofConsole = imports.filter(({ path, target }) => folderOf(path) === 'console' && target.startsWith('.'));
+    const targets = ofConsole.map(({ path, target }) => relative(source, resolve(dirname(path), target)).replaceAll('\\', '/'));
+    expect(targets.filter((target) => /^sql\/(?!syntax\/|errors\.ts)/.test(target))).toEqual([]);
   });
 
   test('production code has no fault injection hooks and imports nothing from test/ or src/testing', () => {

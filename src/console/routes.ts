@@ -33,6 +33,7 @@ export const routes: readonly Route[] = [
   route('connectors/new/:plugin', async () => (await import('./connectors/new.ts')).NewConnectorPage),
   route('streams', async () => (await import('./streams/streams.ts')).StreamsPage),
   route('streams/:name', async () => (await import('./streams/streams.ts')).ApplicationPage),
+  route('sql', async () => (await import('./sql/page.ts')).SqlPage),
   route('cluster', async () => (await import('./cluster/cluster.ts')).ClusterPage),
   route('cluster/brokers/:id', async () => (await import('./cluster/broker.ts')).BrokerPage),
   route('raft', async () => (await import('./raft/groups.ts')).RaftGroupsPage),
@@ -57,6 +58,7 @@ export const menu: readonly MenuItem[] = [
   { path: 'schemas', label: 'Schemas', icon: 'M6 2.5C3 2.5 5.5 8 2 8c3.5 0 1 5.5 4 5.5M10 2.5c3 0 .5 5.5 4 5.5-3.5 0-1 5.5-4 5.5' },
   { path: 'connectors', label: 'Connectors', icon: 'M6 1.5v3M10 1.5v3M3.5 4.5h9V7a4.5 4.5 0 0 1-9 0zM8 11.5v3' },
   { path: 'streams', label: 'Streams', icon: 'M1.5 5c2-3 4.5 3 6.5 0s4.5 3 6.5 0M1.5 11c2-3 4.5 3 6.5 0s4.5 3 6.5 0' },
+  { path: 'sql', label: 'SQL', icon: 'M2 2.5h12v11H2zM2 6.5h12M6.5 6.5v7' },
   {
     path: 'cluster',
     label: 'Cluster',

@@ -2,7 +2,7 @@
  * The console's files. There is no build step: browsers load the sources as ES modules.
  *
  *   /console/                      src/console/index.html
- *   /console/src/FOLDER/PATH       a module, style sheet or image of src/console, src/browser or src/base
+ *   /console/src/FOLDER/PATH       a module, style sheet or image of src/console, src/browser or src/base, or of SQL's syntax
  *   /console/lib/NAME.js           a library; imports of it are rewritten to this path
  *   /api/client.js                 the browser SDK
  */
@@ -13,8 +13,13 @@ import { readLibrary, readWebFile } from '../platform/web-files.ts';
 import { HttpError } from './errors.ts';
 import type { Exchange } from './exchange.ts';
 
-const LIBRARIES = ['preact', 'preact/hooks'];
-const SOURCE = /^\/console\/src\/((?:console|browser|base)(?:\/[a-z\d-]+)+\.(?:[jt]s|css|svg))$/;
+/** Only the SQL page loads CodeMirror and the packages that it imports. */
+const LIBRARIES = [
+  ...['preact', 'preact/hooks'],
+  ...['autocomplete', 'commands', 'language', 'state', 'streamparser', 'view'].map((name) => `@codemirror/${name}`),
+  ...['@lezer/common', '@lezer/highlight', '@marijn/find-cluster-break', 'crelt', 'style-mod', 'w3c-keyname'],
+];
+const SOURCE = /^\/console\/src\/((?:(?:console|browser|base|sql\/syntax)(?:\/[a-z\d-]+)+|sql\/errors)\.(?:[jt]s|css|svg))$/;
 
 const SCRIPT = 'text/javascript; charset=utf-8';
 const types: Readonly<Record<string, string>> = { css: 'text/css; charset=utf-8', svg: 'image/svg+xml', '/': 'text/html; charset=utf-8' };
@@ -74,7 +79,7 @@ async function textAt(path: string): Promise<string | undefined> {
 /** An import map would be an inline script, which the policy forbids. */
 function withLibraries(text: string, path: string): string {
   const up = '../'.repeat(Math.max(0, path.split('/').length - 3));
-  return text.replaceAll(/(\bfrom\s*)['"]([\w/]+)['"]/g, (all, from: string, name: string) =>
+  return text.replaceAll(/(\bfrom\s*)['"]([\w/@-]+)['"]/g, (all, from: string, name: string) =>
     LIBRARIES.includes(name) ? `${from}'./${up}lib/${name}.js'` : all,
   );
 }

@@ -18,7 +18,7 @@ export async function startProxy(brokerUrl: string) {
   const server = createServer((from, to) => {
     if (isCut) return void to.writeHead(502).end('<h1>Bad Gateway</h1>');
     const onward = request({ host, port, path: pathOf(from), method: from.method, headers: from.headers }, (answer) => {
-      answer.pipe(to.writeHead(answer.statusCode ?? 502, answer.headers));
+      answer.on('error', () => to.destroy()).pipe(to.writeHead(answer.statusCode ?? 502, answer.headers));
     });
     from.pipe(onward.on('error', () => to.destroy()));
   });

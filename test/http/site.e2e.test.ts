@@ -132,6 +132,7 @@ describe('the console’s files', () => {
     '/console/src/cli/main.ts',
     '/console/src/console/../cli/main.ts',
     '/console/src/console/%2e%2e/cli/main.ts',
+    '/console/src/sql/types.ts',
     '/console/lib/pino.js',
   ])('do not include %s', async (path) => {
     expect(await status(`GET ${path}`)).toBe('404');

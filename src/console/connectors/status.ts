@@ -6,7 +6,7 @@ import { Badge, type Tone } from '../parts/layout.ts';
 import { Empty } from '../parts/states.ts';
 import type { Column } from '../parts/table.ts';
 
-const TONES: Readonly<Record<ShownState, Tone>> = {
+export const CONNECTOR_TONES: Readonly<Record<ShownState, Tone>> = {
   failed: 'bad',
   waiting: 'warn',
   unassigned: 'info',
@@ -16,7 +16,7 @@ const TONES: Readonly<Record<ShownState, Tone>> = {
   stopped: 'plain',
 };
 
-export const stateBadge = (state: ShownState) => h(Badge, { tone: TONES[state] }, state);
+export const stateBadge = (state: ShownState) => h(Badge, { tone: CONNECTOR_TONES[state] }, state);
 
 /** A sink is behind by records, and a source by time. */
 export function lagText({ lag, lagMs }: Counts): string {

@@ -63,7 +63,9 @@ function Frame() {
 }
 
 function searchOnSlash(event: KeyboardEvent): void {
-  const isTyping = event.target instanceof Element && event.target.closest('input, textarea, select, dialog') !== null;
+  // Unlike `event.target`, this reaches into the SQL editor's shadow root.
+  const [target] = event.composedPath();
+  const isTyping = target instanceof Element && target.closest('input, textarea, select, dialog, [contenteditable]') !== null;
   const search = document.querySelector<HTMLInputElement>('main input[type=search]');
   if (event.key !== '/' || event.ctrlKey || event.metaKey || isTyping || search === null) return;
   event.preventDefault();

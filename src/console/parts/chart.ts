@@ -1,7 +1,7 @@
 /** Line charts over time, as SVG that stretches to fill its container. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import { clock } from './format.ts';
+import { clock, time } from './format.ts';
 
 /** A time in milliseconds since the epoch, and a value. Null breaks the line. */
 export type Point = readonly [number, number | null];
@@ -15,15 +15,21 @@ interface Scale {
   readonly from: number;
   readonly to: number;
   readonly top: number;
+  /** 0 unless a value is negative. */
+  readonly bottom: number;
 }
 
 const COLOURS = 6;
+const DAY_MS = 86_400_000;
 const BOX = { viewBox: '0 0 100 100', preserveAspectRatio: 'none' };
 
 function scaleOf(points: readonly Point[]): Scale {
-  let [from, to, top] = [Infinity, -Infinity, 0];
-  for (const [at, value] of points) [from, to, top] = [Math.min(from, at), Math.max(to, at), Math.max(top, value ?? 0)];
-  return { from, to, top: top * 1.05 || 1 };
+  let [from, to, top, bottom] = [Infinity, -Infinity, 0, 0];
+  for (const [at, value] of points) {
+    [from, to] = [Math.min(from, at), Math.max(to, at)];
+    [top, bottom] = [Math.max(top, value ?? 0), Math.min(bottom, value ?? 0)];
+  }
+  return { from, to, top: top * 1.05 || (bottom < 0 ? 0 : 1), bottom: bottom * 1.05 };
 }
 
 const UNITS = [1, 1e3, 1e6, 1e9, 1e12, 2 ** 10, 2 ** 20, 2 ** 30, 2 ** 40, 60_000, 3_600_000, 86_400_000];
@@ -39,15 +45,17 @@ function roundTop(least: number, format: ChartProps['format']): number {
 }
 
 const xOf = (at: number, { from, to }: Scale) => (100 * (at - from)) / (to - from || 1);
+const yOf = (value: number, { top, bottom }: Scale) => ((100 * (top - value)) / (top - bottom)).toFixed(2);
 
 function lineOf(points: readonly Point[], scale: Scale, colour: number, isFilled: boolean) {
   const runs: [string, string][][] = [[]];
   for (const [at, value] of points) {
     if (value === null) runs.push([]);
-    else runs.at(-1)?.push([xOf(at, scale).toFixed(2), (100 - (100 * value) / scale.top).toFixed(2)]);
+    else runs.at(-1)?.push([xOf(at, scale).toFixed(2), yOf(value, scale)]);
   }
   const drawn = runs.filter((run) => run.length > 0);
-  const area = drawn.map((run) => `M${run[0]?.[0]},100L${run.join('L')}V100z`).join('');
+  const zero = yOf(0, scale);
+  const area = drawn.map((run) => `M${run[0]?.[0]},${zero}L${run.join('L')}V${zero}z`).join('');
   const line = drawn.map((run) => `M${run.join('L')}h0`).join('');
   return h(
     'g',
@@ -73,7 +81,9 @@ interface ChartProps {
 export function Chart({ label, series, format }: ChartProps) {
   const [pointed, setPointed] = useState<number>();
   const exact = scaleOf(series.flatMap(({ points }) => points));
-  const scale = { ...exact, top: roundTop(exact.top, format) };
+  const scale = { ...exact, top: roundTop(exact.top, format), bottom: exact.bottom && -roundTop(-exact.bottom, format) };
+  const { top, bottom } = scale;
+  const moment = Date.now() - scale.from < DAY_MS && scale.to - scale.from < DAY_MS ? clock : time;
   const hasLine = scale.to > scale.from;
   const at = pointed === undefined ? scale.to : scale.from + pointed * (scale.to - scale.from);
   const onPointerMove = (event: PointerEvent) => {
@@ -81,7 +91,7 @@ export function Chart({ label, series, format }: ChartProps) {
     setPointed(Math.min(1, Math.max(0, (event.clientX - left) / width)));
   };
   const legend = series.map(({ label: name, points }, colour) => {
-    const value = h('strong', null, format(points.findLast(([time]) => time <= at)?.[1]));
+    const value = h('strong', null, format(points.findLast(([pointAt]) => pointAt <= at)?.[1]));
     return series.length === 1 ? value : h('span', { class: `key series-${colour % COLOURS}` }, name, ' ', value);
   });
   const plot = h(
@@ -95,10 +105,10 @@ export function Chart({ label, series, format }: ChartProps) {
   return h(
     'figure',
     { class: 'chart' },
-    h('figcaption', null, h('span', null, label, pointed !== undefined && ` at ${clock(at)}`), h('span', { class: 'row' }, legend)),
-    hasLine && h('div', { class: 'y-axis', 'aria-hidden': true }, spans(format(scale.top), format(scale.top / 2), format(0))),
+    h('figcaption', null, h('span', null, label, pointed !== undefined && ` at ${moment(at)}`), h('span', { class: 'row' }, legend)),
+    hasLine && h('div', { class: 'y-axis', 'aria-hidden': true }, spans(format(top), format((top + bottom) / 2), format(bottom))),
     hasLine ? plot : h('p', { class: 'waiting' }, 'The line starts with the next sample.'),
-    hasLine && h('div', { class: 'x-axis', 'aria-hidden': true }, spans(clock(scale.from), clock(scale.to))),
+    hasLine && h('div', { class: 'x-axis', 'aria-hidden': true }, spans(moment(scale.from), moment(scale.to))),
   );
 }
 

@@ -8,6 +8,8 @@ import { Empty } from './states.ts';
 
 export interface Column<Row> {
   readonly title: string;
+  /** Small text below the title. */
+  readonly note?: string;
   /** The value to sort by. Strings are also searched. Undefined values come last. */
   readonly value?: (row: Row) => string | number | undefined;
   /** Default: the value. */
@@ -106,12 +108,12 @@ function cellOf<Row>({ cell, value }: Column<Row>, row: Row): ComponentChildren 
 }
 
 function heading<Row>(column: Column<Row>, sort: string, sortBy: ((sort: string) => void) | undefined) {
-  const { title, value, isNumber, isUntitled } = column;
+  const { title, note, value, isNumber, isUntitled } = column;
   const order = sort === title ? 'ascending' : sort === `-${title}` ? 'descending' : undefined;
   const next = order === 'ascending' || (order === undefined && isNumber) ? `-${title}` : title;
   const text = isUntitled ? h('span', { class: 'unseen' }, title) : title;
   const content = value === undefined || sortBy === undefined ? text : h('button', { type: 'button', onClick: () => sortBy(next) }, text);
-  return h('th', { scope: 'col', class: classOf(column), 'aria-sort': order }, content);
+  return h('th', { scope: 'col', class: classOf(column), 'aria-sort': order }, content, note && h('small', null, note));
 }
 
 function inOrder<Row>(rows: readonly Row[], columns: readonly Column<Row>[], sort: string): readonly Row[] {

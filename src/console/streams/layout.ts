@@ -12,7 +12,7 @@ export interface Box {
 }
 
 /** A repartition topic is one box, although one step writes it and another reads it. */
-export function boxesOf({ steps }: Manifest): Box[] {
+export function boxesOf({ steps }: Pick<Manifest, 'steps'>): Box[] {
   const boxes: (Box | undefined)[] = [];
   const earlier = (indexes: readonly number[] = []) => indexes.flatMap((at) => boxes[at] ?? []);
   for (const step of steps) {

@@ -1,5 +1,6 @@
 /** The list of streams applications, and the page of one. */
 import { h } from 'preact';
+import { isWorkersOwn } from '../../base/internal-topics.ts';
 import type { InstanceReport, StreamsDescription, StreamsSummary } from '../../base/streams-state.ts';
 import { href } from '../frame/address.ts';
 import { api, path } from '../frame/api.ts';
@@ -41,9 +42,14 @@ export function StreamsPage() {
   return h(
     Page,
     { title: 'Streams' },
-    loaded(live, ({ applications: rows }) =>
-      h(Table<StreamsSummary>, { label: 'applications', rows, columns: applicationColumns, keyOf: ({ name }) => name, empty }),
-    ),
+    loaded(live, ({ applications }) => {
+      const rows = applications.filter(({ name }) => !isWorkersOwn(name));
+      const link = h('a', { href: href(['sql'], { tab: 'queries' }) }, 'the SQL page');
+      return [
+        h(Table<StreamsSummary>, { label: 'applications', rows, columns: applicationColumns, keyOf: ({ name }) => name, empty }),
+        rows.length < applications.length && h('p', { class: 'muted' }, 'Lasting SQL queries are listed on ', link, '.'),
+      ];
+    }),
   );
 }
 

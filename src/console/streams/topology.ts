@@ -40,23 +40,35 @@ function textsOf(
   return [title, inputs.length === 0 ? 'not being read' : `${rate(perSecond)}, ${compact(lag)} behind`];
 }
 
-function box(each: Box, application: StreamsDescription) {
-  const { kind, name = '' } = each.step;
-  const [title, detail] = textsOf(each, application);
-  const isTopic = kind === 'source' || kind === 'to';
-  const look = isTopic ? 'topic' : Object.hasOwn(application.topology.stores, name) ? 'stored' : undefined;
-  return h(
+export interface Caption {
+  readonly title: string;
+  readonly detail: string;
+  /** Classes. A `topic` has round ends. */
+  readonly look: string | undefined;
+  /** It replaces the detail in the tooltip. */
+  readonly tip?: string | undefined;
+  readonly link?: string;
+}
+
+function box(each: Box, { title, detail, look, tip = detail, link }: Caption) {
+  const drawn = h(
     'g',
     { class: look, transform: `translate(${leftOf(each)} ${topOf(each)})` },
-    h('title', null, [title, look === 'stored' ? application.topology.stores[name]?.layout : detail].filter(Boolean).join(': ')),
-    h('rect', { width: WIDTH, height: HEIGHT, rx: isTopic ? HEIGHT / 2 : 6 }),
+    h('title', null, [title, tip].filter(Boolean).join(': ')),
+    h('rect', { width: WIDTH, height: HEIGHT, rx: look === 'topic' ? HEIGHT / 2 : 6 }),
     h('text', { x: WIDTH / 2, y: detail === '' ? 27 : 19 }, shortened(title)),
     h('text', { x: WIDTH / 2, y: 35, class: 'detail' }, shortened(detail)),
   );
+  return link === undefined ? drawn : h('a', { href: link }, drawn);
 }
 
-export function Topology({ application }: { readonly application: StreamsDescription }) {
-  const boxes = boxesOf(application.topology);
+interface DrawingProps {
+  readonly label: string;
+  readonly boxes: readonly Box[];
+  readonly captionOf: (box: Box) => Caption;
+}
+
+export function Drawing({ label, boxes, captionOf }: DrawingProps) {
   const width = Math.max(0, ...boxes.map(leftOf)) + WIDTH + MARGIN;
   const height = Math.max(0, ...boxes.map(topOf)) + HEIGHT + MARGIN;
   const lines = boxes.flatMap((to) => [
@@ -67,7 +79,18 @@ export function Topology({ application }: { readonly application: StreamsDescrip
     'svg',
     { width, height },
     lines,
-    boxes.map((each) => box(each, application)),
+    boxes.map((each) => box(each, captionOf(each))),
   );
-  return h('div', { class: 'topology', role: 'group', 'aria-label': 'Topology', tabIndex: 0 }, drawing);
+  return h('div', { class: 'topology', role: 'group', 'aria-label': label, tabIndex: 0 }, drawing);
+}
+
+export function Topology({ application }: { readonly application: StreamsDescription }) {
+  const { stores } = application.topology;
+  const captionOf = (each: Box): Caption => {
+    const { kind, name = '' } = each.step;
+    const [title, detail] = textsOf(each, application);
+    const look = kind === 'source' || kind === 'to' ? 'topic' : Object.hasOwn(stores, name) ? 'stored' : undefined;
+    return { title, detail, look, tip: look === 'stored' ? stores[name]?.layout : undefined };
+  };
+  return h(Drawing, { label: 'Topology', boxes: boxesOf(application.topology), captionOf });
 }

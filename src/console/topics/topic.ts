@@ -27,6 +27,7 @@ export function TopicPage({ topic: name }: { readonly topic: string }) {
   const badges = loading.data && [h(Star, { topic: name }), !isOrdinary && h(Badge, null, 'internal')];
   const actions = loading.data &&
     isOrdinary && [
+      ifAllowed(['fetch', name], h('a', { class: 'beside-buttons', href: href(['sql'], { topic: name }) }, 'Query with SQL')),
       ifAllowed(['produce', name], h(Button, { onClick: () => openDialog(h(UploadFile, { topic: name })) }, 'Upload')),
       ifAllowed(['produce', name], h(Button, { look: 'primary', onClick: () => openDialog(h(SendRecord, { topic: name })) }, 'Produce')),
     ];

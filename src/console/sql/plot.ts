@@ -1,0 +1,76 @@
+/** Turns rows into lines over time or bars by label. A chart needs only a value's size, so it may round. */
+import type { Point, Series } from '../parts/chart.ts';
+import { isNumeric, type ResultColumn, type Row, textOf } from './rows.ts';
+
+export const MAX_LINES = 6;
+export const MAX_BARS = 25;
+/** In place of a column's index. As the value, it counts the rows. */
+export const NONE = -1;
+
+/** The numbers are indexes of columns. */
+export interface Plot {
+  readonly kind: 'lines' | 'bars';
+  readonly time: number;
+  readonly label: number;
+  readonly value: number;
+}
+
+export interface Bar {
+  readonly label: string;
+  readonly value: number;
+  /** The value with all its digits, unless it is a sum. */
+  readonly text: string | undefined;
+}
+
+const isDate = ({ type }: ResultColumn) => type === 'TIMESTAMP' || type === 'DATE';
+/** A BIGINT counts as milliseconds since the epoch. */
+export const mayBeTime = (column: ResultColumn): boolean => isDate(column) || column.type === 'BIGINT';
+const isTime = (column: ResultColumn) =>
+  isDate(column) || (mayBeTime(column) && /(?:^|_|ROW|WINDOW)(?:TIME|TIMESTAMP|TS|AT|START|END)$/i.test(column.name));
+const isId = ({ name, isKey }: ResultColumn) => isKey || /(?:^|_)ID$|^ROW(?:KEY|PARTITION|OFFSET)$/i.test(name);
+
+export function defaultPlot(columns: readonly ResultColumn[]): Plot {
+  const time = columns.findIndex(isTime);
+  const value = columns.findLastIndex((column) => isNumeric(column) && !isTime(column) && !isId(column));
+  const kind = time !== NONE && value !== NONE ? 'lines' : 'bars';
+  const preferences: ((column: ResultColumn, at: number) => boolean)[] = [
+    (column) => column.isKey && !isTime(column),
+    (column) => column.type === 'STRING' && !isId(column),
+    (_, at) => kind === 'bars' && at !== value,
+  ];
+  const label = preferences.map((fits) => columns.findIndex(fits)).find((at) => at !== NONE) ?? NONE;
+  return { kind, time: time === NONE ? columns.findIndex(mayBeTime) : time, label, value };
+}
+
+/** NaN for null. */
+const numberOf = (row: Row, at: number) => (at === NONE ? 1 : Number(row.cell(at)));
+const labelOf = (row: Row, at: number) => (at === NONE ? 'All rows' : textOf(row.cell(at)));
+
+function timeOf(cell: string): number {
+  // A TIMESTAMP is in UTC, but has no zone.
+  return cell.startsWith('"') ? Date.parse(textOf(cell) + (cell.includes('T') ? 'Z' : '')) : Number(cell);
+}
+
+/** One line for each label. Those with the most points are drawn, in the order of their labels, so that they keep their colours. */
+export function linesOf(rows: readonly Row[], { time, label, value }: Plot): { readonly series: Series[]; readonly total: number } {
+  const groups = [...Map.groupBy(rows, (row) => labelOf(row, label))];
+  const series = groups
+    .sort(([a, some], [b, others]) => others.length - some.length || (a < b ? -1 : 1))
+    .slice(0, MAX_LINES)
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([name, members]) => {
+      const points = members.map((row): Point => [timeOf(row.cell(time)), numberOf(row, value)]);
+      return { label: name, points: points.filter((point) => point.every(Number.isFinite)).sort(([a], [b]) => a - b) };
+    });
+  return { series, total: groups.length };
+}
+
+/** One bar for each label, with the sum of its rows, in the order of the rows. */
+export function barsOf(rows: readonly Row[], { label, value }: Plot): Bar[] {
+  const known = rows.filter((row) => Number.isFinite(numberOf(row, value)));
+  return [...Map.groupBy(known, (row) => labelOf(row, label))].map(([name, members]) => ({
+    label: name,
+    value: members.reduce((sum, row) => sum + numberOf(row, value), 0),
+    text: value === NONE ? String(members.length) : members.length === 1 ? members[0]?.cell(value) : undefined,
+  }));
+}

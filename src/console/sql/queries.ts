@@ -1,0 +1,89 @@
+/** The list of lasting queries, and pausing, resuming and terminating one. */
+import { h } from 'preact';
+import type { QueryState, SqlCatalog } from '../../base/sql-http.ts';
+import { nameText } from '../../sql/syntax/names.ts';
+import { href } from '../frame/address.ts';
+import { ActionDialog } from '../parts/action.ts';
+import { openDialog } from '../parts/dialog.ts';
+import { count, rate } from '../parts/format.ts';
+import { Badge, Button } from '../parts/layout.ts';
+import { Empty } from '../parts/states.ts';
+import { type Column, Table } from '../parts/table.ts';
+import { Code, visible } from '../records/code.ts';
+import { execute } from './calls.ts';
+
+type Query = SqlCatalog['queries'][number];
+
+export const QUERY_TONES = { RUNNING: 'good', PAUSED: 'plain', ERROR: 'bad', UNRESPONSIVE: 'warn' } as const;
+export const queryBadge = (state: QueryState) => h(Badge, { tone: QUERY_TONES[state] }, state.toLowerCase());
+export const queryHref = (id: string) => href(['sql'], { tab: 'queries', q: id });
+export const queryLink = (id: string) => h('a', { href: queryHref(id) }, id);
+export const topicLink = (topic: string) => h('a', { href: href(['topics', topic]) }, topic);
+
+const ACTIONS = {
+  Pause: { done: 'Paused', effect: 'It stops reading, and keeps its state and its position.' },
+  Resume: { done: 'Resumed', effect: 'It goes on from its position.' },
+  Terminate: { done: 'Terminated', effect: 'The query ends, and loses its state and its position. The rows that it has written remain.' },
+} as const;
+
+function Control({ id, verb }: { readonly id: string; readonly verb: keyof typeof ACTIONS }) {
+  const { done, effect } = ACTIONS[verb];
+  const ksql = `${verb.toUpperCase()} ${nameText(id)};`;
+  const run = async () => {
+    await execute({ ksql });
+    return `${done} ${id}.`;
+  };
+  const destroys = verb === 'Terminate' ? { name: id, loses: effect } : undefined;
+  const command = { words: 'sql', options: { execute: ksql } };
+  return h(ActionDialog, { title: `${verb} ${id}`, verb, command, destroys, run }, destroys === undefined && h('p', null, effect));
+}
+
+function buttons({ id, state }: Query) {
+  const button = (verb: keyof typeof ACTIONS, look: string) =>
+    h(Button, { look, label: `${verb} ${id}`, onClick: () => openDialog(h(Control, { id, verb })) }, verb);
+  return [button(state === 'PAUSED' ? 'Resume' : 'Pause', 'small'), button('Terminate', 'small danger')];
+}
+
+function details(query: Query) {
+  const { id, statement, error } = query;
+  return [
+    h('details', null, h('summary', null, id), h(Code, { text: statement, label: `The statement of ${id}` })),
+    error !== null && h('p', { class: 'toned bad' }, visible(error)),
+    h('div', { class: 'row phone-buttons' }, buttons(query)),
+  ];
+}
+
+const columns: readonly Column<Query>[] = [
+  { title: 'Query', value: ({ id }) => id, cell: details },
+  { title: 'State', value: ({ state }) => state, cell: ({ state }) => queryBadge(state) },
+  { title: 'Reads', value: ({ sources, readTopics }) => (sources.length > 0 ? sources : readTopics).join(', '), isMinor: true },
+  { title: 'Writes', value: ({ target }) => target, isMinor: true },
+  {
+    title: 'Rate',
+    value: ({ recordsPerSecond }) => recordsPerSecond,
+    cell: (query) => rate(query.recordsPerSecond),
+    isNumber: true,
+    isMinor: true,
+  },
+  { title: 'Behind', value: ({ lag }) => lag, isNumber: true },
+  {
+    title: 'Failed',
+    value: ({ failed }) => failed,
+    cell: ({ failed }) => h('span', { class: failed > 0 ? 'toned warn' : undefined }, count(failed)),
+    isNumber: true,
+  },
+  { title: 'Actions', cell: (query) => h('div', { class: 'row end' }, buttons(query)), isUntitled: true, isMinor: true },
+];
+
+export function Queries({ catalog }: { readonly catalog: SqlCatalog }) {
+  const empty = h(
+    Empty,
+    { title: 'No lasting queries.' },
+    'CREATE STREAM … AS SELECT, CREATE TABLE … AS SELECT and INSERT INTO … SELECT start one.',
+  );
+  return h(
+    'div',
+    { class: 'queries' },
+    h(Table<Query>, { label: 'queries', rows: catalog.queries, columns, keyOf: ({ id }) => id, empty }),
+  );
+}

@@ -1,0 +1,85 @@
+import { expect, test } from 'vitest';
+import { flowsOf } from '../../../src/console/sql/flows.ts';
+import { barsOf, defaultPlot, linesOf, NONE } from '../../../src/console/sql/plot.ts';
+import { MAX_CHARS, MAX_ROWS, Rows } from '../../../src/console/sql/rows.ts';
+
+/** `columns` is like `*ID:STRING N:BIGINT`, where the star marks a key. */
+function rowsOf(columns: string, kind: Rows['kind'], lines: readonly string[] = []): Rows {
+  const parts = columns.split(' ').map((column) => column.split(':'));
+  const columnNames = parts.map(([name = '']) => name.replace('*', ''));
+  const keyColumns = columnNames.filter((_, at) => parts[at]?.[0]?.startsWith('*'));
+  const rows = new Rows({
+    columnNames,
+    columnTypes: parts.map(([, type = '']) => type),
+    keyColumns,
+    isPush: kind !== 'finite',
+    isTable: kind === 'table',
+  });
+  rows.add(lines);
+  return rows;
+}
+
+const linesIn = ({ shown }: Rows) => shown.map(({ line }) => line);
+
+test('a table replaces a row in its place, and tells apart keys that a double would not', () => {
+  const [a, b] = ['9007199254740992', '9007199254740993'];
+  const rows = rowsOf('*K:BIGINT V:DECIMAL', 'table', [`[${a},1.0]`, `[${b},2.0]`, '[3,3.0]', `[${a},1.50]`]);
+  expect(linesIn(rows)).toEqual([`[${a},1.50]`, `[${b},2.0]`, '[3,3.0]']);
+  rows.add([`{"tombstone":[${b},null]}`, '{"tombstone":[4,null]}']);
+  expect(rows.shown.map((row) => row.cell(1))).toEqual(['1.50', '3.0']);
+});
+
+test.each([
+  ['finite', 0, MAX_ROWS - 1],
+  ['stream', MAX_ROWS + 4, 5],
+  ['table', 5, MAX_ROWS + 4],
+] as const)('of too many rows, a %s result shows those from %i to %i', (kind, first, last) => {
+  const rows = rowsOf(
+    '*N:INTEGER',
+    kind,
+    Array.from({ length: MAX_ROWS }, (_, at) => `[${at}]`),
+  );
+  expect(rows.isCut).toBe(false);
+  rows.add([0, 1, 2, 3, 4].map((at) => `[${MAX_ROWS + at}]`));
+  const lines = linesIn(rows);
+  expect([lines.length, lines[0], lines.at(-1), rows.isCut]).toEqual([MAX_ROWS, `[${first}]`, `[${last}]`, true]);
+});
+
+test('large rows are bounded by their characters', () => {
+  const large = `["${'x'.repeat(MAX_CHARS / 4)}"]`;
+  expect(rowsOf('S:STRING', 'stream', Array(10).fill(large)).shown).toHaveLength(3);
+});
+
+test.each([
+  ['*ITEM:STRING TOTAL:INTEGER', { kind: 'bars', label: 0, value: 1 }],
+  ['*USER_ID:INTEGER N:BIGINT', { kind: 'bars', label: 0, value: 1 }],
+  ['ORDER_ID:BIGINT CITY:STRING', { kind: 'bars', label: 1, value: NONE }],
+  ['*CITY:STRING *WINDOWSTART:BIGINT N:BIGINT *WINDOWEND:BIGINT', { kind: 'lines', time: 1, label: 0, value: 2 }],
+  ['PRICE:DOUBLE DAY:DATE', { kind: 'lines', time: 1, label: NONE, value: 0 }],
+])('the chart of %s is %j', (columns, plot) => {
+  expect(defaultPlot(rowsOf(columns, 'finite').columns)).toMatchObject(plot);
+});
+
+test('lines are sorted by time, bars sum their rows, and both skip what is no number', () => {
+  const at = (second: number) => `"1970-01-01T00:00:0${second}.000"`;
+  const lines = [`[${at(2)},"a",-1]`, `[${at(1)},"a",3]`, `[${at(3)},"a",null]`, `[${at(4)},"a","NaN"]`, `[${at(1)},"b",9007199254740993]`];
+  const { shown, columns } = rowsOf('T:TIMESTAMP L:STRING V:DOUBLE', 'finite', lines);
+  const plot = defaultPlot(columns);
+  expect(linesOf(shown, plot).series[0]?.points.join(' ')).toBe('1000,3 2000,-1');
+  expect(barsOf(shown, plot).map(({ label, value, text }) => [label, text ?? value])).toEqual([
+    ['a', 2],
+    ['b', '9007199254740993'],
+  ]);
+});
+
+test.each([
+  ['dcbaxy', 'ac bc cd xy', ['a b c(0,1) d(2)', 'x y(0)']],
+  ['ab', 'ab ba', ['a b(0) a(1)']],
+  ['a', '', ['a']],
+])('the nodes %s with the edges %j are the flows %j', (nodes, edges, expected) => {
+  const pairs = edges.match(/\w\w/g)?.map((edge) => [edge.charAt(0), edge.charAt(1)] as const) ?? [];
+  const texts = flowsOf(nodes, pairs).map((flow) =>
+    flow.map(({ node, parents }) => node + (parents.length > 0 ? `(${parents})` : '')).join(' '),
+  );
+  expect(texts).toEqual(expected);
+});
