@@ -19,17 +19,25 @@ export interface Credentials {
 
 /** A revoked login is accepted for at most this long. */
 export const REMEMBER_MS = 5_000;
+/** An answer that is in use is renewed this long before it expires, so that a stream of calls never waits for the cluster. */
+const RENEW_MS = 1_000;
 const MAX_REMEMBERED = 1_000;
 const MAX_WAITING = 32;
 const MAX_ASKED = 3;
 const ASK_MS = 10_000;
 const CHALLENGES = { 'www-authenticate': ['Basic realm="flotilla", charset="UTF-8"', 'Bearer realm="flotilla"'] };
 
+interface Entry {
+  readonly answer: Promise<unknown>;
+  untilMs: number;
+  isRenewing?: boolean;
+}
+
 export class Callers {
   readonly #connectAs: ListenerOptions['connectAs'];
   readonly #mapper: PrincipalMapper;
   /** The cluster's answers, also its refusals, by question. The oldest comes first. */
-  readonly #answers = new Map<string, { readonly answer: Promise<unknown>; untilMs: number }>();
+  readonly #answers = new Map<string, Entry>();
   #waiting = 0;
 
   /** @throws FlotillaError INVALID_CONFIG if the mapping rules are invalid */
@@ -85,9 +93,24 @@ export class Callers {
   /** Calls that have the same question share one answer, so the question does not end with any one of them. */
   #ask<Answer>(question: string, find: (signal: AbortSignal) => Promise<Answer>): Promise<Answer> {
     const known = this.#answers.get(question);
-    if (known !== undefined && nodeEnvironment.monotonicMs() < known.untilMs) return known.answer as Promise<Answer>;
+    const leftMs = (known?.untilMs ?? 0) - nodeEnvironment.monotonicMs();
+    if (known !== undefined && leftMs > 0) {
+      if (leftMs < RENEW_MS && !known.isRenewing && this.#waiting < MAX_WAITING) {
+        known.isRenewing = true;
+        const next = this.#entryOf(find);
+        const keep = () => next.untilMs > 0 && this.#answers.get(question) === known && this.#keep(question, next);
+        next.answer.then(keep, keep);
+      }
+      return known.answer as Promise<Answer>;
+    }
     if (this.#waiting >= MAX_WAITING)
       throw new FlotillaError('BROKER_NOT_AVAILABLE', 'Too many logins are waiting to be checked. Try again.');
+    const entry = this.#entryOf(find);
+    this.#keep(question, entry);
+    return entry.answer as Promise<Answer>;
+  }
+
+  #entryOf(find: (signal: AbortSignal) => Promise<unknown>): Entry {
     this.#waiting++;
     const signal = AbortSignal.timeout(ASK_MS);
     const answer = abortable(find(signal), signal).catch((error: unknown) => Promise.reject(signal.aborted ? noBroker() : error));
@@ -100,10 +123,13 @@ export class Callers {
       () => settled(true),
       (error: unknown) => settled(error instanceof HttpError),
     );
+    return entry;
+  }
+
+  #keep(question: string, entry: Entry): void {
     this.#answers.delete(question);
     this.#answers.set(question, entry);
     if (this.#answers.size > MAX_REMEMBERED) this.#answers.delete(this.#answers.keys().next().value as string);
-    return answer;
   }
 }
 
