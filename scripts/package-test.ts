@@ -85,6 +85,7 @@ async function servesHttp(url: string): Promise<void> {
     [`/subjects/${topic}-value/versions`, { schemaType: 'PROTOBUF', schema: 'syntax = "proto3"; message M { int32 n = 1; }' }, /"id"/],
     [`/api/topics/${topic}/records`, { valueSchema: { subject: `${topic}-value` }, records: [{ value: { n: 7 } }] }, /"offset"/],
     [`/api/topics/${topic}/records/search`, { filter: 'value.n == 7' }, /"n":7/],
+    ['/query-stream', { sql: `SELECT n + 1 FROM ${topic};` }, /\[8\]/],
   ] as const;
   for (const [path, body, expected] of requests) {
     const answer = await fetch(url + path, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
@@ -109,6 +110,7 @@ async function works(project: string): Promise<void> {
   holds(project, /^$/, [node, ...tsc, '-p', '.']);
   holds(project, /^typed: function, function, 1\n$/, [process.execPath, 'built/typed.js']);
   holds(project, /^streams: A 3.0\n$/, [process.execPath, 'built/streams.js']);
+  holds(project, /^sql: CENTS\n$/, [process.execPath, 'built/sql.js']);
   holds(project, /^plain: hello, lz4\n$/, [process.execPath, 'plain.js']);
   holds(project, /^connect: 1\n$/, [process.execPath, 'connector.js']);
   holds(project, /^file-source +source .* yes /m, [process.execPath, COMMAND, 'connect', 'plugins']);

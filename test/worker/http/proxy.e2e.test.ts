@@ -87,6 +87,24 @@ it("only a worker's answer is passed on, never as a page, and never in part", as
   await expect(ask(web.url, 'GET /connectors/cut')).rejects.toThrow();
 });
 
+it('queries share a connection and are sent again if it breaks, but statements are not', async () => {
+  let isBroken = false;
+  const { url, requests } = await mockWorker((request, response) => {
+    if (isBroken) request.socket.destroy();
+    else response.writeHead(200, { ...MARK, 'content-type': 'text/html' }).end('[]');
+    isBroken = false;
+  });
+  await advertise([url]);
+  const query = () => ask(web.url, 'POST /query-stream', { body: {} });
+  for (const _ of [1, 2]) expect(await query()).toMatchObject({ text: '[]', headers: { 'content-type': 'application/json' } });
+  expect(requests[1]?.socket).toBe(requests[0]?.socket);
+  isBroken = true;
+  expect([(await query()).status, requests.length]).toEqual([200, 4]);
+  isBroken = true;
+  expect(await ask(web.url, 'POST /ksql', { body: {} })).toMatchObject({ status: 502, text: expect.stringContaining('50200') });
+  expect(requests).toHaveLength(5);
+});
+
 it('a password goes only to a worker with a good certificate', async () => {
   const bad = await Promise.all(
     [certificates.foreign, certificates.expired, certificates.wrongHost].map((each) => mockWorker(undefined, each)),
@@ -96,6 +114,7 @@ it('a password goes only to a worker with a good certificate', async () => {
   await advertise([...bad.map(({ url }) => url), local.url.replace('127.0.0.1', '0.0.0.0')]);
   const { status, text } = await ask(secured, 'GET /connectors', ALICE);
   expect([status, text]).toEqual([503, expect.stringMatching(/without TLS.*certificate has expired/)]);
+  expect((await ask(secured, 'POST /query-stream', { ...ALICE, body: {} })).text).toContain('without TLS');
   expect([...bad, local].flatMap(({ requests }) => requests)).toEqual([]);
 });
 
