@@ -23,11 +23,12 @@ import { parseArgs } from 'node:util';
 import { connect } from '../src/client/index.ts';
 import { withoutTypes } from '../src/platform/web-files.ts';
 import { TemporaryDirectory } from '../test/processes.ts';
-import { chosen, Figures, median, sum } from './figures.ts';
+import { chosen, Figures, median } from './figures.ts';
 import { startFlotilla } from './peers/flotilla.ts';
 import { numberFlag, Peer, PeerError, pause, runBenchmark } from './peers/system.ts';
 import type { InstanceOptions, InstanceResult } from './streams/instance.ts';
 import { LOADS, type Load, orderOf, PARTITIONS, USERS } from './streams/loads.ts';
+import { COMMITTED, checkOutput, createTopic, fill, fillShop } from './streams/topics.ts';
 
 const text = { type: 'string' } as const;
 const flag = { type: 'boolean', default: false } as const;
@@ -43,7 +44,6 @@ await using cluster = await startFlotilla();
 await using client = await connect({ bootstrap: cluster.bootstrap });
 using directory = new TemporaryDirectory();
 const producer = client.producer();
-const committed = { from: 'beginning', isolation: 'read_committed' } as const;
 let applications = 0;
 
 // Node's stripping of types would add to the start time and the memory of a built package.
@@ -61,27 +61,9 @@ await runBenchmark(async () => {
   figures.end();
 });
 
-function createTopic(name: string) {
-  return client.admin.createTopic({ name, partitions: PARTITIONS });
-}
-
-async function fill(
-  topic: string,
-  count: number,
-  recordOf: (at: number) => { key: string; value: object; timestamp?: number },
-): Promise<void> {
-  await createTopic(topic);
-  for (let at = 0; at < count; at++) {
-    const { key, value, timestamp } = recordOf(at);
-    const record = { key, value: JSON.stringify(value), timestamp };
-    while (!producer.enqueue(topic, record)) await producer.ready();
-  }
-  await producer.flush();
-}
-
 async function newApplication(load: Load): Promise<{ load: Load; name: string }> {
   const name = `${load}-${++applications}`;
-  await createTopic(`${name}-out`);
+  await createTopic(client, `${name}-out`);
   return { load, name };
 }
 
@@ -114,37 +96,14 @@ async function runToEnd(options: Parameters<typeof startInstance>[0], folder?: s
   return result.finally(stop);
 }
 
-/** The last counts must add up to the number of orders. The other loads must have one record for each order that they keep. */
-async function checkOutput({ load, name }: { load: Load; name: string }): Promise<void> {
-  const decoder = new TextDecoder();
-  const counts = new Map<string, number>();
-  let written = 0;
-  await using consumer = client.consumer({ topics: [`${name}-out`], ...committed, until: 'end' });
-  for await (const { key, value } of consumer) {
-    written++;
-    if (load === 'count' || load === 'window') counts.set(decoder.decode(key!), JSON.parse(decoder.decode(value!)).count);
-  }
-  const wanted = load === 'filter-map' ? Math.floor(records / 1000) * 500 + Math.max(0, (records % 1000) - 500) : records;
-  const got = counts.size > 0 ? sum([...counts.values()]) : written;
-  if (got !== wanted) throw new PeerError(`${load} gave ${got} instead of ${wanted}.`);
-  await client.admin.deleteTopic(`${name}-out`);
-}
-
 async function noteRates(): Promise<void> {
   const loads = [...chosen(values.loads, LOADS)];
-  const start = Math.floor((Date.now() - records / 10) / 60_000) * 60_000;
-  const userOf = (at: number) => ({
-    key: `user-${at}`,
-    value: { name: `Name ${at}`, country: `country-${at % 50}` },
-    timestamp: start - 1,
-  });
-  await fill('users', USERS, userOf);
-  await fill('orders', records, (at) => ({ key: orderOf(at).user, value: orderOf(at), timestamp: start + Math.floor(at / 10) }));
+  await fillShop(client, records);
   const ours = new Map<string, InstanceResult>();
   for (const load of loads) {
     const application = await newApplication(load);
     const result = await runToEnd({ ...application, input: 'orders', records });
-    await checkOutput(application);
+    await checkOutput(client, application, records);
     ours.set(load, result);
     figures.note(`Flotilla, ${load}, records a second`, Math.round(records / result.seconds));
     figures.note(`Flotilla, ${load}, CPU µs for a record`, result.microsPerRecord);
@@ -168,11 +127,11 @@ async function noteRates(): Promise<void> {
 
 /** Each start is an application's first, so it includes creating its topics. */
 async function noteStart(): Promise<void> {
-  await fill('few', 100, (at) => ({ key: orderOf(at).user, value: orderOf(at) }));
+  await fill(client, 'few', 100, (at) => ({ key: orderOf(at).user, value: orderOf(at) }));
   const times: number[] = [];
   for (let round = 0; round < (values.smoke ? 1 : 5); round++) {
     const application = await newApplication('count');
-    await using consumer = client.consumer({ topics: [`${application.name}-out`], ...committed });
+    await using consumer = client.consumer({ topics: [`${application.name}-out`], ...COMMITTED });
     const startMs = performance.now();
     const { stop } = startInstance({ ...application, input: 'few', records: 100 });
     await consumer[Symbol.asyncIterator]().next();
@@ -184,7 +143,7 @@ async function noteStart(): Promise<void> {
 
 async function noteKill(): Promise<void> {
   const state = Math.min(records, USERS);
-  await fill('steady', state, (at) => ({ key: orderOf(at).user, value: orderOf(at) }));
+  await fill(client, 'steady', state, (at) => ({ key: orderOf(at).user, value: orderOf(at) }));
   const application = await newApplication('count');
   const [victim, successor] = [1, 2].map(() => startInstance({ ...application, input: 'steady', records: -1 }));
   let sent = 0;
@@ -212,7 +171,7 @@ async function noteState(): Promise<void> {
     ['repeated', 1_000],
     ['distinct', records],
   ] as const) {
-    await fill(input, records, (at) => ({ key: `order-${(at * 7919) % keys}`, value: { ...orderOf(at), note } }));
+    await fill(client, input, records, (at) => ({ key: `order-${(at * 7919) % keys}`, value: { ...orderOf(at), note } }));
     application = await newApplication('state');
     peaks.push((await runToEnd({ ...application, input, records, memory })).peakOwnMiB);
   }

@@ -130,6 +130,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         'node bench/console.ts --topics 20 --groups 5 --pairs 1 --seconds 1',
         'node bench/connect.ts --smoke',
         'node bench/streams.ts --smoke',
+        'node bench/sql.ts --smoke',
       ],
       needs: [chromium, java, postgresql],
       reads: ['bench'],

@@ -1,0 +1,57 @@
+/** A worker's process, and its HTTP API for SQL. */
+import { join } from 'node:path';
+import { Running } from '../../test/interop/running.ts';
+import { freePorts } from '../../test/processes.ts';
+import { PeerError } from '../peers/system.ts';
+
+export interface WorkerOptions {
+  readonly bootstrap: string;
+  /** For the local state of its queries. */
+  readonly directory: string;
+  readonly nodeFlags: readonly string[];
+}
+
+export class SqlWorker implements AsyncDisposable {
+  readonly url: string;
+  readonly #process: Running;
+
+  private constructor(url: string, { bootstrap, directory, nodeFlags }: WorkerOptions) {
+    const keys = [`listeners=${url}`, `flotilla.sql.state.dir=${directory}`].map((key) => `--set=${key}`);
+    const main = join(import.meta.dirname, '../../bin/flotilla.js');
+    this.url = url;
+    this.#process = new Running(process.execPath, [...nodeFlags, main, 'worker', '--bootstrap', bootstrap, ...keys]);
+  }
+
+  static async start(options: WorkerOptions): Promise<SqlWorker> {
+    const worker = new SqlWorker(`http://127.0.0.1:${await freePorts(1)}`, options);
+    await worker.#process.says(/"worker\.ready"/);
+    return worker;
+  }
+
+  get pid(): number {
+    return this.#process.pid;
+  }
+
+  /** Runs statements. The queries that they start read from the beginning. */
+  async execute(ksql: string): Promise<void> {
+    await this.#post('/ksql', { ksql, streamsProperties: { 'auto.offset.reset': 'earliest' } });
+  }
+
+  /** Returns the rows of a query that ends. */
+  async query(sql: string): Promise<unknown[]> {
+    const [, ...rows] = (await this.#post('/query-stream', { sql })).trim().split('\n');
+    return rows.map((row) => JSON.parse(row));
+  }
+
+  /** Lets the worker leave its groups, and write its profile. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#process.end();
+  }
+
+  async #post(path: string, body: object): Promise<string> {
+    const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
+    const answer = await fetch(this.url + path, request);
+    if (!answer.ok) throw new PeerError(`The worker refused ${request.body} with ${await answer.text()}`);
+    return answer.text();
+  }
+}
