@@ -23,7 +23,7 @@ export interface Step {
 }
 
 const { cc, cxx, java, python, go, kcat, chromium, nginx, haproxy, caddy, systemd, helm, mount, namespaces, docker, kubernetes } = TOOLS;
-const { postgresql, search, ksqldbCases } = TOOLS;
+const { postgresql, opensearch, search, ksqldbCases } = TOOLS;
 const CLIENTS = [java, python, go, kcat];
 const SIM = 'node test/sim/main.ts';
 const JEPSEN = 'node test/jepsen-lite/main.ts';
@@ -72,6 +72,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'worker', tests: e2e('test/worker/') },
     { name: 'connectors', tests: e2e('test/connectors/'), needs: [postgresql] },
     { name: 'sql', tests: e2e('test/sql/'), needs: [postgresql] },
+    { name: 'shop', tests: e2e('test/sql/example/'), needs: [postgresql, java, opensearch] },
     { name: 'languages', tests: e2e('test/languages/'), needs: [python, go] },
     { name: 'console', tests: e2e('test/console/'), needs: [chromium], reads: ['docs'] },
     { name: 'proxies', tests: e2e('test/proxies/'), needs: [nginx, haproxy, caddy, chromium] },

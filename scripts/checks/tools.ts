@@ -4,6 +4,7 @@ import { existsSync, globSync } from 'node:fs';
 import { missingCompiler } from '../../test/faults/preload.ts';
 import { SmallFileSystem } from '../../test/faults/small-file-system.ts';
 import { Namespaces } from '../../test/jepsen-lite/namespaces.ts';
+import { OPENSEARCH_HOME } from '../../test/sql/example/opensearch-server.ts';
 import { root } from '../repository.ts';
 
 export interface Tool {
@@ -42,6 +43,11 @@ export const TOOLS = {
   docker: {
     isPresent: () => works('docker', 'info') && (works('docker', 'compose', 'version') || works('docker-compose', 'version')),
     remedy: 'Start a Docker engine and install compose. On Debian, .ci/install does both.',
+  },
+  opensearch: {
+    isPresent: () => existsSync(`${OPENSEARCH_HOME}/bin/opensearch`),
+    remedy:
+      'Unpack OpenSearch 2 without its security plugin in /opt/opensearch, or name its folder in OPENSEARCH_HOME. .ci/install does that.',
   },
   search: {
     isPresent: () => !!process.env['OPENSEARCH_URL'] && !!process.env['ELASTICSEARCH_URL'],
