@@ -102,17 +102,18 @@ COPY --from=worker-bundles /build/flotilla/src/cli/bundle/worker.bundle /build/f
 COPY deploy/worker ./deploy/worker
 USER root
 # The compose files mount volumes on all but /plugins.
-RUN install -d /plugins && install -d -o node -g node /files /security/worker /run/flotilla-admin
+RUN install -d /plugins && install -d -o node -g node /files /var/cache/flotilla-sql /security/worker /run/flotilla-admin
 USER node
 RUN deploy/worker/warm-up.sh
 ARG VERSION
 ARG REVISION
 LABEL org.opencontainers.image.title="Flotilla worker" \
-  org.opencontainers.image.description="Flotilla Connect: worker, connectors and command line" \
+  org.opencontainers.image.description="Flotilla's worker: connectors, SQL and command line" \
   org.opencontainers.image.licenses="Apache-2.0" \
   org.opencontainers.image.version="${VERSION}" \
   org.opencontainers.image.revision="${REVISION}"
-ENV FLOTILLA_LISTENERS=http://0.0.0.0:8083 FLOTILLA_PLUGIN_PATH=/plugins
+ENV FLOTILLA_LISTENERS=http://0.0.0.0:8083 FLOTILLA_PLUGIN_PATH=/plugins FLOTILLA_SQL_STATE_DIR=/var/cache/flotilla-sql
+VOLUME /var/cache/flotilla-sql
 EXPOSE 8083
 HEALTHCHECK --interval=2s --timeout=5s --start-period=60s --retries=5 CMD ["/flotilla/deploy/worker/health.sh"]
 CMD ["worker"]

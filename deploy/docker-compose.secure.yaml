@@ -132,7 +132,7 @@ services:
       FLOTILLA_PASSWORD_FILE: /run/flotilla-admin/password
     volumes: ["secure-worker-keys:/etc/flotilla:ro", "secure-admin:/run/flotilla-admin:ro"]
 
-  # Runs connectors. Call it at a broker's address. It gets only its own key and password.
+  # Runs connectors and SQL. Call it at a broker's address. It gets only its own key and password.
   secure-worker:
     <<: *worker
     hostname: secure-worker
@@ -155,7 +155,9 @@ services:
       FLOTILLA_LISTENERS: https://0.0.0.0:8083
       FLOTILLA_LISTENERS_HTTPS_SSL_KEYSTORE_LOCATION: /etc/flotilla/keystore.pem
       FLOTILLA_CONNECT_FILE_ROOTS: /files
-    volumes: ["secure-worker-keys:/etc/flotilla:ro", "secure-files:/files"]
+      # Node's heap is about half of mem_limit, and open queries may hold half of that.
+      FLOTILLA_SQL_OPEN_MEMORY_MB: "${FLOTILLA_SQL_OPEN_MEMORY_MB:-256}"
+    volumes: ["secure-worker-keys:/etc/flotilla:ro", "secure-files:/files", "secure-sql-state:/var/cache/flotilla-sql"]
 
   # `run --rm -T client-files | tar -x` creates the folder flotilla-client.
   # It holds the password, the CA certificate and a configuration file for each kind of client.
@@ -184,3 +186,4 @@ volumes:
   secure-admin: {}
   secure-worker-keys: {}
   secure-files: {}
+  secure-sql-state: {}

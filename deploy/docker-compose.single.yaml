@@ -25,7 +25,7 @@ services:
     ports: ["127.0.0.1:${FLOTILLA_PORT_1:-7101}:7101"]
     volumes: ["data:/var/lib/flotilla"]
 
-  # Runs connectors. Call it at a broker's address, as in `curl 127.0.0.1:7101/connectors`.
+  # Runs connectors and SQL. Call it at a broker's address, as in `curl 127.0.0.1:7101/connectors`.
   worker:
     image: ${FLOTILLA_WORKER_IMAGE:-flotilla-worker}
     build:
@@ -48,10 +48,13 @@ services:
       FLOTILLA_BOOTSTRAP: flotilla:9101
       FLOTILLA_CONNECT_HOST_NAMES: worker
       FLOTILLA_CONNECT_FILE_ROOTS: /files
-    volumes: ["files:/files"]
+      # Node's heap is about half of mem_limit, and open queries may hold half of that.
+      FLOTILLA_SQL_OPEN_MEMORY_MB: "${FLOTILLA_SQL_OPEN_MEMORY_MB:-256}"
+    volumes: ["files:/files", "sql-state:/var/cache/flotilla-sql"]
     # Compose then stops the worker first, while it can still store its offsets.
     depends_on: [flotilla]
 
 volumes:
   data: {}
   files: {}
+  sql-state: {}

@@ -66,7 +66,7 @@ services:
     ports: ["${FLOTILLA_HOST:-127.0.0.1}:${FLOTILLA_PORT_3:-7103}:7101"]
     volumes: ["data-3:/var/lib/flotilla"]
 
-  # Runs connectors. Call it at a broker's address, as in `curl 127.0.0.1:7101/connectors`. `up --scale worker=3` starts more.
+  # Runs connectors and SQL. Call it at a broker's address, as in `curl 127.0.0.1:7101/connectors`. `up --scale worker=3` starts more.
   worker:
     image: ${FLOTILLA_WORKER_IMAGE:-flotilla-worker}
     build:
@@ -89,7 +89,9 @@ services:
       FLOTILLA_BOOTSTRAP: flotilla-1:9101,flotilla-2:9101,flotilla-3:9101
       FLOTILLA_CONNECT_HOST_NAMES: worker
       FLOTILLA_CONNECT_FILE_ROOTS: /files
-    volumes: ["files:/files"]
+      # Node's heap is about half of mem_limit, and open queries may hold half of that.
+      FLOTILLA_SQL_OPEN_MEMORY_MB: "${FLOTILLA_SQL_OPEN_MEMORY_MB:-256}"
+    volumes: ["files:/files", "sql-state:/var/cache/flotilla-sql"]
     # Compose then stops the worker first, while it can still store its offsets.
     depends_on: [flotilla-1, flotilla-2, flotilla-3]
 
@@ -161,5 +163,6 @@ volumes:
   data-4: {}
   data-5: {}
   files: {}
+  sql-state: {}
   prometheus: {}
   grafana: {}

@@ -10,12 +10,13 @@ import { connectCluster } from '../../src/cli/connect.ts';
 import { execute } from '../../src/cli/main.ts';
 
 const RULES = [
-  'read,write,create,describe-configs topic:__flotilla_*',
-  'read group:__flotilla_*',
+  'read,write,create,delete,describe-configs topic:__flotilla_*',
+  'read,delete group:__flotilla_*',
   'write transactional-id:__flotilla_*',
   'describe cluster',
   'read,write,create,describe-configs topic:*',
   'read,delete group:*',
+  'delete,alter-configs topic:*',
 ];
 /** On a first installation, the brokers start at the same time. */
 const ATTEMPTS = 20;

@@ -12,6 +12,7 @@ import { root } from '../../scripts/repository.ts';
 import { readWorkerConfig } from '../../src/cli/worker/config.ts';
 import { type Manifest, ofKind, selects } from '../kubernetes/cluster.ts';
 import { TemporaryDirectory } from '../processes.ts';
+import { STATE_DIRECTORY } from './queries.ts';
 
 const CHART = join(root, 'deploy/helm/flotilla');
 const worker = {
@@ -82,6 +83,11 @@ describe.each([false, true])('with security.enabled=%s', (enabled) => {
     expect(listener).toMatchObject({ scheme: enabled ? 'https' : 'http', port: container?.ports?.[0]?.containerPort });
     for (const probe of [container?.readinessProbe, container?.livenessProbe])
       expect(probe?.httpGet?.scheme).toBe(listener.scheme.toUpperCase());
+  });
+
+  test("a worker can write SQL's state", () => {
+    const { name, readOnly } = container?.volumeMounts?.find(({ mountPath }) => mountPath === STATE_DIRECTORY) ?? {};
+    expect([readOnly, pod?.spec?.volumes?.find((volume) => volume.name === name)?.emptyDir]).toEqual([undefined, expect.anything()]);
   });
 
   test("a worker gets nothing from the brokers' Secret but the CA certificate", () => {

@@ -11,6 +11,7 @@ import { readSources } from '../../src/cli/files/config.ts';
 import { readWorkerConfig } from '../../src/cli/worker/config.ts';
 import { flotilla } from '../cli/fake.ts';
 import { TemporaryDirectory } from '../processes.ts';
+import { STATE_DIRECTORY } from './queries.ts';
 
 interface Service {
   readonly command?: readonly string[];
@@ -41,11 +42,11 @@ describe.each(['docker-compose.yaml', 'docker-compose.single.yaml'])('%s', (file
     }
   });
 
-  it('gives the worker valid keys, the addresses of brokers, and a volume for its files', async () => {
+  it('gives the worker valid keys, the addresses of brokers, and volumes for its files and its state', async () => {
     const { environment = {}, volumes } = servicesOf(file)['worker'] ?? {};
     const { keys, warnings } = await readWorkerConfig({}, environment);
     expect(warnings).toEqual([]);
-    expect(volumes).toEqual([`files:${keys['flotilla.connect.file.roots']}`]);
+    expect(volumes).toEqual([`files:${keys['flotilla.connect.file.roots']}`, `sql-state:${STATE_DIRECTORY}`]);
     const addresses = brokersOf(file).map(([name]) => `${name}:9101`);
     expect(environment['FLOTILLA_BOOTSTRAP']).toBe(addresses.slice(0, 3).join());
   });
@@ -87,7 +88,7 @@ describe('docker-compose.secure.yaml', () => {
     const { environment = {} } = services['secure-worker'] ?? {};
     expect(await readWorkerConfig({}, environment)).toMatchObject({ listener: { scheme: 'https' }, warnings: [] });
     expect([environment['FLOTILLA_USER'], environment['FLOTILLA_PASSWORD_FILE']]).toEqual(services['worker-user']?.command);
-    expect(mountsOf('secure-worker').map(([volume]) => volume)).toEqual(['secure-worker-keys', 'secure-files']);
+    expect(mountsOf('secure-worker').map(([volume]) => volume)).toEqual(['secure-worker-keys', 'secure-files', 'secure-sql-state']);
   });
 
   it('shares no service or volume with the unsecured compose files of the same project', () => {
@@ -98,6 +99,17 @@ describe('docker-compose.secure.yaml', () => {
     const open = ['docker-compose.yaml', 'docker-compose.single.yaml'].flatMap(namesIn);
     expect(namesIn('docker-compose.secure.yaml').filter((name) => open.includes(name))).toEqual([]);
   });
+});
+
+it("SQL's example allows its workers the variables and the hosts that its script uses", async () => {
+  const { environment = {} } = servicesOf('../examples/sql/shop/compose.yaml')['worker'] ?? {};
+  const { keys, warnings } = await readWorkerConfig({}, environment);
+  expect(warnings).toEqual([]);
+  const script = readFileSync(join(root, 'examples/sql/shop/pipeline.sql'), 'utf8');
+  const used = Array.from(script.matchAll(/'\$\{env:(\w+)\}'/g), ([, name]) => name);
+  expect(Object.keys(environment).filter((name) => name.startsWith('SHOP_'))).toEqual(used);
+  const { SHOP_DB_HOST: host, SHOP_DB_PORT: port, SHOP_SEARCH_URL: url = '' } = environment;
+  expect(keys['flotilla.connect.allowed.hosts']).toEqual([`${host}:${port}`, new URL(url).host]);
 });
 
 it('the Dockerfile has the version of package.json', () => {

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { readFileSync, statSync } from 'node:fs';
 import { connect } from 'node:tls';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { expectWordsCounted } from '../deploy/queries.ts';
 import { run, TemporaryDirectory, until } from '../processes.ts';
 import { ComposeCluster, SECURE_BROKERS } from './cluster.ts';
 import { buildImages, buildWorkerImage } from './images.ts';
@@ -73,6 +74,20 @@ test("a connector that is created at a broker's address runs in the worker, whic
   const files = await inWorker('find', '/etc/flotilla', '/security', '/run/flotilla-admin', '-type', 'f');
   expect(files.split('\n').sort()).toEqual(['ca.pem', 'keystore.pem', 'password'].map((name) => `/etc/flotilla/${name}`));
   expect(await cluster.compose(['logs'])).not.toContain(await inWorker('cat', '/etc/flotilla/password'));
+});
+
+test("the worker's login may run a query, and delete it with all its topics and subjects", async () => {
+  const flotilla = async (...argv: string[]) => {
+    const { code, out, err } = await asAdmin(argv);
+    return code === 0 ? out : Promise.reject(new Error(err));
+  };
+  const kept = async () =>
+    (await flotilla('topic', 'list', '--internal')) + (await flotilla('group', 'list')) + (await flotilla('schema', 'list'));
+  await expectWordsCounted(flotilla, 1);
+  expect(await kept()).toMatch(/__flotilla_sql_query_.*COUNTS-value/s);
+  await flotilla('sql', '-e', 'DROP TABLE counts DELETE TOPIC');
+  await expect.poll(kept, SLOWLY).not.toMatch(/__flotilla_sql_query_|COUNTS/);
+  expect(await cluster.compose(['logs', 'secure-worker'])).not.toContain('AUTHORIZATION_FAILED');
 });
 
 test('a running broker picks up a renewed certificate', async () => {

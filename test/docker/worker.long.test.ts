@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { root } from '../../scripts/repository.ts';
+import { expectWordsCounted, STATE_DIRECTORY } from '../deploy/queries.ts';
 import { TemporaryDirectory, until } from '../processes.ts';
 import { ComposeCluster } from './cluster.ts';
 import { buildImages, buildWorkerImage, WORKER_IMAGE } from './images.ts';
@@ -88,7 +89,9 @@ test("the derived image's plugin runs", async () => {
   await expect.poll(() => read('greetings'), SLOWLY).toBe('hello\n');
 });
 
-test('a file source goes on after its worker has stopped cleanly and two others have started', async () => {
+test('a file source and a query go on after their worker has stopped cleanly and two others have started', async () => {
+  const flotilla = cluster.flotilla.bind(cluster);
+  await expectWordsCounted(flotilla, 1);
   await inWorker('sh', '-c', 'seq 3 > /files/lines');
   expect(await create('lines', { 'connector.class': 'FileStreamSource', file: '/files/lines', topic: 'lines' })).toMatchObject({
     ok: true,
@@ -101,4 +104,7 @@ test('a file source goes on after its worker has stopped cleanly and two others 
   await inWorker('sh', '-c', 'echo 4 >> /files/lines');
   await expect.poll(() => read('lines'), SLOWLY).toBe('1\n2\n3\n4\n');
   expect((await call('/connectors')).text).toContain('"lines"');
+  const folders = async () => (await inWorker('sh', '-c', `cd ${STATE_DIRECTORY}/* && ls -d */queries/*`)).match(/^worker-\d/gm);
+  await expect.poll(folders, SLOWLY).toEqual(['worker-1', 'worker-2']);
+  await expectWordsCounted(flotilla, 2);
 });

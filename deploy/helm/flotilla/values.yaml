@@ -78,7 +78,7 @@ prometheus:
   # Labels for the ServiceMonitor and the PrometheusRule, so that your Prometheus selects them.
   labels: {}
 
-# Workers run connectors. See deploy/kubernetes/README.md#workers.
+# Workers run connectors and SQL. See deploy/kubernetes/README.md#workers.
 worker:
   enabled: false
   replicas: 2

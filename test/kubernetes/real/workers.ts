@@ -1,5 +1,6 @@
-/** Runs a file source in the chart's workers. The file comes from a ConfigMap, and the name of the topic from a Secret. */
+/** Runs a file source and a query in the chart's workers. The file comes from a ConfigMap, and the name of the topic from a Secret. */
 import { expect } from 'vitest';
+import { expectWordsCounted } from '../../deploy/queries.ts';
 import { loadWorkerImage, WORKER_IMAGE } from './image.ts';
 import type { Release } from './release.ts';
 
@@ -18,7 +19,7 @@ export async function workerSettings(release: Release): Promise<string[]> {
   ];
 }
 
-/** Creates the connector through a broker, and then replaces all workers. */
+/** Creates the connector and the query through a broker, and then replaces all workers. */
 export async function expectConnectorToOutliveWorkers(release: Release): Promise<void> {
   const rolledOut = () => release.kubectl('rollout', 'status', 'deployment/flotilla-worker', '--timeout=5m');
   await rolledOut();
@@ -28,8 +29,11 @@ export async function expectConnectorToOutliveWorkers(release: Release): Promise
   await release.kubectl('exec', 'flotilla-1', '--', ...create);
   const read = () => release.flotilla('consume', 'lines', '--from', 'beginning', '--until-end');
   await expect.poll(read, SLOWLY).toBe('1\n2\n3');
+  const flotilla = release.flotilla.bind(release);
+  await expectWordsCounted(flotilla, 1);
   await release.kubectl('delete', 'pod', '--selector', 'app.kubernetes.io/name=flotilla-worker');
   await rolledOut();
   await release.flotilla('connect', 'restart', 'lines', '--timeout', '120');
   expect(await read()).toBe('1\n2\n3');
+  await expectWordsCounted(flotilla, 2);
 }

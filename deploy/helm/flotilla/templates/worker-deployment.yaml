@@ -110,6 +110,11 @@ spec:
               value: {{ join "," . | quote }}
             {{- end }}
             {{- end }}
+            {{- if and (not $worker.resources) (eq "small" (default "standard" .Values.size)) }}
+            # Node's heap is about half of the memory limit, and open queries may hold half of that.
+            - name: FLOTILLA_SQL_OPEN_MEMORY_MB
+              value: "256"
+            {{- end }}
             {{- if $secure }}
             - name: FLOTILLA_LISTENERS_HTTPS_SSL_KEYSTORE_LOCATION
               value: /etc/flotilla/tls.crt
@@ -144,8 +149,9 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          {{- if or $secure $worker.volumeMounts }}
           volumeMounts:
+            - name: flotilla-sql-state
+              mountPath: /var/cache/flotilla-sql
             {{- if $secure }}
             # Mounted as a folder, so that Kubernetes updates the files when a Secret changes.
             - name: flotilla-keys
@@ -155,9 +161,10 @@ spec:
             {{- with $worker.volumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-          {{- end }}
-      {{- if or $secure $worker.volumes }}
       volumes:
+        # A cache. A new pod fills it from the queries' changelogs.
+        - name: flotilla-sql-state
+          emptyDir: {}
         {{- if $secure }}
         - name: flotilla-keys
           projected:
@@ -177,5 +184,4 @@ spec:
         {{- with $worker.volumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- end }}
 {{- end }}
