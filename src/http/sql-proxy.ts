@@ -103,7 +103,7 @@ async function reach(
       if (call.signal.aborted) throw error;
       shared.kept = undefined;
       const advice = 'The call may have taken effect, so check before you repeat it.';
-      if (!(error instanceof Unreached || call.isRepeatable))
+      if (!(error instanceof Unreached))
         throw new HttpError(502, 'NETWORK_EXCEPTION', `The worker ${worker.origin} closed the connection. ${advice}`);
       failures.push(`${worker.origin}: ${sentenceOf(error)}`);
     }

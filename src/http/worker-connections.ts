@@ -67,7 +67,7 @@ export class WorkerConnections {
   async call(worker: URL, call: WorkerCall): Promise<IncomingMessage> {
     const { method, path, headers, isRepeatable, signal } = call;
     const agent = this.#agentOf(worker, headers.authorization !== undefined, isRepeatable);
-    for (;;) {
+    for (let isFirst = true; ; isFirst = false) {
       signal.throwIfAborted();
       const request = nodeHttp.request({ method, path, headers: { ...headers, host: worker.host }, agent });
       request.once(
@@ -77,7 +77,8 @@ export class WorkerConnections {
       try {
         return await new Promise((resolve, reject) => call.send(request.once('response', resolve).on('error', reject)));
       } catch (error) {
-        if (!request.reusedSocket && !signal.aborted) throw error;
+        // The call may be what has ended the worker, so it must not count as one that no worker has received.
+        if (!request.reusedSocket && !signal.aborted) throw error instanceof Unreached && !isFirst ? error.cause : error;
       }
     }
   }

@@ -39,14 +39,21 @@ export class DevWorker {
   #child: ChildProcess | undefined;
   #exited: Promise<unknown> = Promise.resolve();
   #notBeforeMs = 0;
+  #delayed: NodeJS.Timeout | undefined;
 
   constructor(options: DevWorkerOptions) {
     this.#options = options;
   }
 
-  /** Does nothing if the worker is running, has just ended, or was stopped. */
+  /** Does nothing if the worker is running or was stopped. If it has just ended, it starts a little later. */
   start(): void {
-    if (this.#child !== undefined || performance.now() < this.#notBeforeMs) return;
+    const waitMs = this.#notBeforeMs - performance.now();
+    if (this.#child !== undefined || waitMs === Number.POSITIVE_INFINITY) return;
+    if (waitMs > 0) {
+      clearTimeout(this.#delayed);
+      this.#delayed = setTimeout(() => this.start(), waitMs).unref();
+      return;
+    }
     const { directory, note } = this.#options;
     const file = join(directory, 'worker.log');
     const log = openSync(file, 'a');

@@ -1,5 +1,5 @@
 /** What the calls of the HTTP API are made of. */
-import { abortable, onAbort, throwIfAborted } from '../../base/abort.ts';
+import { abortError, onAbort, throwIfAborted } from '../../base/abort.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { type Entities, KSQL_TYPE, SQL_CALL_MS } from '../../base/sql-http.ts';
@@ -92,13 +92,19 @@ export async function inTime<Value>(
 ): Promise<Value> {
   throwIfAborted(request.signal);
   const ending = new AbortController();
-  onAbort(request.signal, () => ending.abort(request.signal.reason));
+  const { promise, resolve, reject } = Promise.withResolvers<Value>();
+  const end = (reason: FlotillaError) => {
+    reject(reason);
+    ending.abort(reason);
+  };
+  onAbort(request.signal, () => end(abortError(request.signal)));
   const timer = parts.environment.after(ms, () => {
     const advice = 'A change may still take effect. Check that the brokers are running.';
-    ending.abort(new FlotillaError('REQUEST_TIMED_OUT', `The cluster has not answered in ${ms / 1_000} s. ${advice}`));
+    end(new FlotillaError('REQUEST_TIMED_OUT', `The cluster has not answered in ${ms / 1_000} s. ${advice}`));
   });
   try {
-    return await abortable(work(ending.signal), ending.signal);
+    work(ending.signal).then(resolve, reject);
+    return await promise;
   } finally {
     timer.cancel();
   }

@@ -20,7 +20,7 @@ export async function inserts(asked: Asked): Promise<RestAnswer> {
   const reading = new AbortController();
   onAbort(request.signal, () => reading.abort(request.signal.reason));
   const lines = filled(request.lines(reading.signal));
-  const [first, ...rest] = (await callInTime(asked, () => lines.next())).value ?? [];
+  const [first, ...rest] = (await lines.next()).value ?? [];
   if (first === undefined) throw invalid('The body must begin with a line such as {"target": "ORDERS"}.');
   const target = { name: nameOf(textIn(objectIn(first, 'The first line'), 'target')), start: 0, end: 0 };
   const insertion = new Insertion(asked, await callInTime(asked, (call) => parts.engine.openInsert(target, call)), reading);

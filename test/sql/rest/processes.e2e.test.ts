@@ -158,11 +158,13 @@ it("connectors cannot touch SQL's state or its functions, and functions come fro
   expect(existsSync(directory.join('data/sql-state/x'))).toBe(false);
 });
 
-it('`flotilla dev` starts its worker at once if the kept data has a lasting query', async () => {
+it('`flotilla dev` starts its worker at once if the kept data has a lasting query, and again for a call that follows its death', async () => {
   const { ended } = await follow(worker, PUSH);
   expect(await second.end('SIGTERM')).toBe(0);
   expect(await ended).toContain('"error_code":50300');
   expect(await dev.end('SIGINT')).toBe(0);
   dev = new Running(['dev', '--brokers=1', `--port=${new URL(broker).port}`, '--data=data', ...SETTINGS], { cwd: directory.path });
-  await dev.says(/worker started/);
+  process.kill(Number(await dev.says(/worker started \(pid (\d+)/)), 'SIGKILL');
+  await dev.says(/worker failed/);
+  expect((await ask(broker, 'GET /info')).status).toBe(200);
 });
