@@ -273,7 +273,7 @@ export interface Entities {
   readonly queries: { readonly queries: readonly QueryInfo[] };
   readonly kafka_topics: { readonly topics: readonly TopicInfo[] };
   readonly kafka_topics_extended: { readonly topics: readonly TopicInfo[] };
-  readonly type_list: { readonly types: Readonly<Record<string, TypeSchema>> };
+  readonly type_list: { readonly types: Readonly<Record<string, TypeSchema & Pick<Field, 'typeText'>>> };
   readonly function_names: {
     readonly functions: readonly { readonly name: string; readonly type: FunctionKind; readonly category: string }[];
   };

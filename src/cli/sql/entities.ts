@@ -1,16 +1,7 @@
 /** Shows the answer to a statement that is not a query. */
 import { printable } from '../../base/format-value.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
-import type {
-  Entities,
-  Entity,
-  Field,
-  QueryDescription,
-  QueryInfo,
-  SourceDescription,
-  SourceInfo,
-  SqlCatalog,
-} from '../../base/sql-http.ts';
+import type { Entities, Entity, Field, QueryDescription, QueryInfo, SourceDescription, SourceInfo } from '../../base/sql-http.ts';
 import { printableJson } from '../io.ts';
 import type { Display } from './display.ts';
 import { printerOf } from './printers.ts';
@@ -18,13 +9,13 @@ import { printerOf } from './printers.ts';
 type Cell = string | number | null;
 /** A text, or a table with the names of its columns. An empty text is left out. */
 type Part = string | { readonly names: readonly string[]; readonly rows: readonly (readonly Cell[])[] };
-type PartsOf<Shown> = (entity: Shown, catalog: () => Promise<SqlCatalog>) => Part[] | Promise<Part[]>;
+type PartsOf<Shown> = (entity: Shown) => Part[];
 
 /** In CSV only the tables are results, and the texts are notes. */
-export async function showEntity(entity: Entity, display: Display, catalog: () => Promise<SqlCatalog>): Promise<void> {
+export async function showEntity(entity: Entity, display: Display): Promise<void> {
   const partsOf = Object.hasOwn(PARTS, entity['@type']) ? (PARTS[entity['@type']] as PartsOf<Entity>) : undefined;
   if (display.format === 'json' || partsOf === undefined) return display.lines([printableJson(JSON.stringify(entity))]);
-  for (const [at, part] of (await partsOf(entity, catalog)).filter(Boolean).entries()) {
+  for (const [at, part] of partsOf(entity).filter(Boolean).entries()) {
     if (at > 0 && display.format === 'table') await display.lines(['']);
     if (typeof part !== 'string') await showTable(part, display);
     else if (display.format === 'table') await display.lines([printableLines(part)]);
@@ -139,7 +130,7 @@ const PARTS: { readonly [Type in keyof Entities]: PartsOf<Entities[Type]> } = {
       ...[each.name, each.replicaInfo.length, each.replicaInfo[0] ?? 0, each.consumerCount ?? 0, each.consumerGroupCount ?? 0],
     ]),
   // The entity lacks the types of maps' keys.
-  type_list: async (_, catalog) => listing('types', 'NAME,TYPE', (await catalog()).types, ({ name, type }) => [name, type]),
+  type_list: ({ types }) => listing('types', 'NAME,TYPE', Object.entries(types), ([name, { typeText, type }]) => [name, typeText ?? type]),
   function_names: ({ functions }) => listing('functions', 'NAME,KIND,CATEGORY', functions, (each) => [each.name, each.type, each.category]),
   variables: ({ variables }) => listing('variables', 'NAME,VALUE', variables, ({ name, value }) => [name, value]),
   properties: ({ properties, overwrittenProperties }) =>

@@ -81,7 +81,7 @@ export class Runner {
     for (const entity of entities) {
       if (entity['@type'] === 'currentStatus' && entity.commandSequenceNumber >= 0)
         this.#commandSequenceNumber = entity.commandSequenceNumber;
-      await showEntity(entity, this.#display, () => this.#api.catalog(signal));
+      await showEntity(entity, this.#display);
     }
   }
 

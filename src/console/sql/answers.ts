@@ -99,7 +99,8 @@ const ANSWERS: { readonly [Type in keyof Entities]: (entity: Entities[Type]) => 
     }),
   kafka_topics: topicTable,
   kafka_topics_extended: topicTable,
-  type_list: ({ types }) => table('types', Object.entries(types), { Type: ([name]) => name, Definition: ([, schema]) => typeOf(schema) }),
+  type_list: ({ types }) =>
+    table('types', Object.entries(types), { Type: ([name]) => name, Definition: ([, schema]) => schema.typeText ?? typeOf(schema) }),
   function_names: ({ functions }) =>
     table('functions', functions, {
       Function: ({ name }) => name,

@@ -1,10 +1,12 @@
 /** SHOW and LIST. */
+
 import { concurrently } from '../../base/concurrently.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { QueryInfo, TopicInfo } from '../../base/sql-http.ts';
 import type { PushListing } from '../cluster/engine.ts';
 import { SETTINGS } from '../statements/settings.ts';
 import type { StatementOf } from '../syntax/tree.ts';
+import { typeText } from '../types.ts';
 import type { Result, Running } from './call.ts';
 import { listConnectors, listPlugins } from './connectors.ts';
 import { lastingDescription, pushDescription } from './explanations.ts';
@@ -30,7 +32,8 @@ export async function show({ what, isExtended, scope }: StatementOf<'show'>, run
       return listTopics(isExtended, running);
     case 'TYPES': {
       const { types } = (await context()).catalog;
-      return { '@type': 'type_list', types: Object.fromEntries(Array.from(types, ([name, type]) => [name, schemaOf(type)])) };
+      const listed = Array.from(types, ([name, type]) => [name, { ...schemaOf(type), typeText: typeText(type) }]);
+      return { '@type': 'type_list', types: Object.fromEntries(listed) };
     }
     case 'FUNCTIONS': {
       const all = byName((await context()).functions.values());

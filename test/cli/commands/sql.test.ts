@@ -186,7 +186,7 @@ describe('other answers', () => {
   it.each([
     ['tables', { tables: [] }, 'There are no tables.'],
     ['kafka_topics', { topics: [{ name: 'a', replicaInfo: [3, 3] }] }, 'TOPIC  PARTITIONS  REPLICAS\na               2         3'],
-    ['type_list', {}, 'NAME  TYPE\nM     MAP<INTEGER, STRING>'],
+    ['type_list', { types: { M: { type: 'MAP', typeText: 'MAP<INTEGER, STRING>' } } }, 'NAME  TYPE\nM     MAP<INTEGER, STRING>'],
     [
       'sourceDescription',
       { sourceDescription: source },

@@ -43,6 +43,9 @@ it('stops at the first statement that fails, and says where', () =>
       entities: [{ '@type': 'streams', statementText: 'SHOW STREAMS;', streams: [], warnings: [] }],
     });
     expect((await site.ksql('SHOW TYPES;'))[0].types).toEqual({});
+    expect((await site.ksql('CREATE TYPE m AS MAP<INT, STRING>; SHOW TYPES;'))[1].types).toMatchObject({
+      M: { type: 'MAP', typeText: 'MAP<INTEGER, STRING>' },
+    });
     for (const query of ['SELECT 1;', 'PRINT x;'])
       expect(await site.ksql(query)).toMatchObject({ error_code: 40002, statementText: query });
   }));
