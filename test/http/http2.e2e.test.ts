@@ -47,7 +47,8 @@ test('one connection carries a gRPC call, probes, the registry and large bodies 
   const path = await newTopic();
   const value = 'v'.repeat(900_000);
   expect((await answerTo(post(path, 'application/json').end(JSON.stringify({ records: [{ value }] }))))[0]).toBe(200);
-  const pages = await Promise.all(Array.from({ length: 40 }, () => answerTo(request(`${path}?from=beginning`))));
+  // On a busy machine, the default time for a search would end some pages before their record.
+  const pages = await Promise.all(Array.from({ length: 40 }, () => answerTo(request(`${path}?from=beginning&timeoutMs=30000`))));
   expect(pages.filter(([status, text]) => status === 200 && JSON.parse(text).records[0].value === value)).toHaveLength(40);
 });
 
