@@ -84,8 +84,8 @@ async function groups(): Promise<string[]> {
 }
 
 /**
- * Waits until the application whose group is not among `older` has committed all orders. The rates count from its last commit in the first half,
- * when the compiler is warm.
+ * Waits until the application whose group is not among `older` has committed all orders. The rates count from its last commit in the
+ * first half, when the compiler is warm.
  */
 async function ratesOf(pid: number, older: readonly string[]): Promise<Rates> {
   const sample = (done: number) => ({ done, ms: performance.now(), cpu: cpuSecondsOf([pid]) });
