@@ -13,7 +13,9 @@ import { Running, statusOf } from '../../worker/processes.ts';
 import { OpenSearchServer } from './opensearch-server.ts';
 
 const SHOP = join(root, 'examples/sql/shop');
-const SLOWLY = { interval: 200, timeout: 120_000 };
+const SLOWLY = { interval: 400, timeout: 120_000 };
+/** They take less time to create, and to move when a broker dies. */
+const FEW_COORDINATORS = { FLOTILLA_OFFSETS_TOPIC_NUM_PARTITIONS: '3', FLOTILLA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '3' };
 const SALES = `SELECT city, count(*)::int AS orders, sum(amount)::float8 AS revenue
   FROM orders JOIN customers ON customer_id = customers.id WHERE status <> 'cancelled' GROUP BY city`;
 
@@ -47,7 +49,7 @@ test('the index equals what PostgreSQL computes, after a worker and a broker wer
   const port = await freePorts(4);
   const search = opened.use(new OpenSearchServer(port + 2));
   const database = opened.use(await PostgresqlServer.start());
-  const cluster = opened.use(await DevCluster.start({ quiet: true }));
+  const cluster = opened.use(await DevCluster.start({ quiet: true, env: FEW_COORDINATORS }));
   const directory = opened.use(new TemporaryDirectory());
   const env = {
     ...{ SHOP_DB_HOST: database.host, SHOP_DB_PORT: String(database.port), SHOP_DB_PASSWORD: database.password },
