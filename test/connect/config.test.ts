@@ -1,10 +1,11 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: Connect's placeholders look like templates
 import { defineSink, type RawConfig, type Settings } from 'flotilla/connect';
 import { describe, expect, it } from 'vitest';
+import { silentLogger } from '../../src/base/environment.ts';
 import { installed } from '../../src/connect/config/plugins.ts';
 import { ConfigReader } from '../../src/connect/config/reader.ts';
 import { resolveConfig } from '../../src/connect/config/resolve.ts';
-import { masked, redactor, secretsOf } from '../../src/connect/config/secrets.ts';
+import { masked, redacting, redactor, secretsOf } from '../../src/connect/config/secrets.ts';
 import { MockSystem } from './mock-system.ts';
 
 const SETTINGS = {
@@ -175,4 +176,11 @@ describe('secrets', () => {
 it('a password that is also the name of the user is not given away by hiding that name', () => {
   const config = { 'database.user': 'postgres', 'database.password': 'postgres', 'ssl.password': 'other', 'key.password': 'other' };
   expect(secretsOf(config, new Set())).toEqual(['other', 'other']);
+});
+
+it("a log event keeps its name if a secret is a part of it, unless it is a plugin's own text", () => {
+  const lines: unknown[] = [];
+  const log = redacting({ ...silentLogger, info: (...line) => void lines.push(line) }, redactor(['postgres', 'correct.horse']));
+  for (const event of ['postgresql.snapshot-started', 'Calling postgres', 'correct.horse']) log.info(event, { host: 'postgres' });
+  expect(lines).toEqual(['postgresql.snapshot-started', 'Calling [hidden]', '[hidden]'].map((event) => [event, { host: '[hidden]' }]));
 });

@@ -80,6 +80,8 @@ function decoded(text: string): string {
   }
 }
 
+const EVENT_NAME = /^[a-z-]+\.[a-z-]+$/;
+
 /** Errors become their messages, because a library's error may hold its whole connection. */
 export function redacting(log: Logger, redact: Redact): Logger {
   const clean = (value: unknown, depth: number): unknown => {
@@ -92,11 +94,13 @@ export function redacting(log: Logger, redact: Redact): Logger {
     return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, clean(each, depth - 1)]));
   };
   const cleaned = (fields: LogFields = {}) => clean(fields, 4) as LogFields;
+  // With the password `postgres`, `[hidden]ql.snapshot-started` would match no alert, and would give the password away.
+  const named = (event: string) => (EVENT_NAME.test(event) && redact(event) !== HIDDEN ? event : redact(event));
   return {
-    debug: (event, fields) => log.debug(redact(event), cleaned(fields)),
-    info: (event, fields) => log.info(redact(event), cleaned(fields)),
-    warn: (event, fields) => log.warn(redact(event), cleaned(fields)),
-    error: (event, fields) => log.error(redact(event), cleaned(fields)),
+    debug: (event, fields) => log.debug(named(event), cleaned(fields)),
+    info: (event, fields) => log.info(named(event), cleaned(fields)),
+    warn: (event, fields) => log.warn(named(event), cleaned(fields)),
+    error: (event, fields) => log.error(named(event), cleaned(fields)),
     child: (fields) => redacting(log.child(cleaned(fields)), redact),
   };
 }
