@@ -155,8 +155,6 @@ services:
       FLOTILLA_LISTENERS: https://0.0.0.0:8083
       FLOTILLA_LISTENERS_HTTPS_SSL_KEYSTORE_LOCATION: /etc/flotilla/keystore.pem
       FLOTILLA_CONNECT_FILE_ROOTS: /files
-      # Node's heap is about half of mem_limit, and open queries may hold half of that.
-      FLOTILLA_SQL_OPEN_MEMORY_MB: "${FLOTILLA_SQL_OPEN_MEMORY_MB:-256}"
     volumes: ["secure-worker-keys:/etc/flotilla:ro", "secure-files:/files", "secure-sql-state:/var/cache/flotilla-sql"]
 
   # `run --rm -T client-files | tar -x` creates the folder flotilla-client.

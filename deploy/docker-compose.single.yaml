@@ -48,8 +48,6 @@ services:
       FLOTILLA_BOOTSTRAP: flotilla:9101
       FLOTILLA_CONNECT_HOST_NAMES: worker
       FLOTILLA_CONNECT_FILE_ROOTS: /files
-      # Node's heap is about half of mem_limit, and open queries may hold half of that.
-      FLOTILLA_SQL_OPEN_MEMORY_MB: "${FLOTILLA_SQL_OPEN_MEMORY_MB:-256}"
     volumes: ["files:/files", "sql-state:/var/cache/flotilla-sql"]
     # Compose then stops the worker first, while it can still store its offsets.
     depends_on: [flotilla]

@@ -1,5 +1,6 @@
 /** Runs a worker in this process: listens, waits for the cluster, runs connectors and SQL until it is told to stop, and stops them. */
 import { hostname } from 'node:os';
+import { getHeapStatistics } from 'node:v8';
 import { connect, type SaslOptions } from '../client/index.ts';
 import { ConnectRuntime } from '../connect/cluster/runtime.ts';
 import { aborted } from '../connect/task/waits.ts';
@@ -7,6 +8,7 @@ import { nodeEnvironment } from '../platform/environment.ts';
 import type { ProcessLogger } from '../platform/logger.ts';
 import { type ClusterAccess, connectWhenUp, whenUp } from './cluster.ts';
 import type { WorkerConfig } from './config/config.ts';
+import { openMemoryMib } from './config/keys.ts';
 import { type ListenerOptions, openListener, type StartedWorker } from './http/listener.ts';
 import type { SqlOptions } from './sql/running.ts';
 import { SqlService } from './sql/service.ts';
@@ -82,7 +84,7 @@ async function ownFunctions({ keys }: WorkerConfig, files: FileLimits): Promise<
 function sqlSettings({ keys }: WorkerConfig): Pick<SqlOptions, 'directory' | 'limits'> {
   const limits = {
     openQueries: keys['flotilla.sql.max.open.queries'],
-    memoryBytes: keys['flotilla.sql.open.memory.mb'] * MIB,
+    memoryBytes: (keys['flotilla.sql.open.memory.mb'] ?? openMemoryMib(getHeapStatistics().heap_size_limit)) * MIB,
     queryMemoryBytes: keys['flotilla.sql.query.memory.mb'] * MIB,
     lastingMemoryBytes: keys['flotilla.sql.lasting.memory.mb'] * MIB,
   };

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { isForWorker } from '../../src/cli/dev/worker.ts';
 import { pluginPlaces, readWorkerConfig } from '../../src/cli/worker/config.ts';
 import { workerConfig } from '../../src/worker/config/config.ts';
-import { workerSetting } from '../../src/worker/config/keys.ts';
+import { openMemoryMib, workerSetting } from '../../src/worker/config/keys.ts';
 import { TemporaryDirectory } from '../processes.ts';
 import { writeFiles } from './parts.ts';
 
@@ -95,4 +95,8 @@ describe("a worker's keys", () => {
     const brokers = ['listeners=x', 'num.partitions=1', 'ssl.client.auth=none', 'producer.id.expiration.ms=1', 'typo=1'];
     expect([...workers, ...brokers].filter(isForWorker)).toEqual(workers);
   });
+});
+
+test("SQL's open queries get a third of a small heap by default, and 512 MiB of a large one", () => {
+  expect([560 * 2 ** 20, 4 * 2 ** 30].map(openMemoryMib)).toEqual([186, 512]);
 });

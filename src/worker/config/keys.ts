@@ -122,9 +122,9 @@ export const WORKER_KEYS = {
   },
   'flotilla.sql.open.memory.mb': {
     type: 'int',
-    default: 512,
+    default: null,
     min: 16,
-    doc: 'The MiB that they may hold together, for sorting, grouping, joining and the state of push queries.',
+    doc: "The MiB that they may hold together. Default: 512, or a third of Node's heap limit if that is less.",
   },
   'flotilla.sql.query.memory.mb': { type: 'int', default: 128, min: 8, doc: 'The MiB that one of them may hold.' },
   'flotilla.log.level': {
@@ -182,4 +182,9 @@ export function workerSetting(key: string): Setting | undefined {
   const all = Object.entries<Setting>({ ...WORKER_KEYS, ...KAFKA_WORKER_KEYS });
   const matching = all.filter(([name]) => (name.endsWith('.') ? key.startsWith(name) : key === name));
   return matching.sort(([a], [b]) => b.length - a.length)[0]?.[1];
+}
+
+/** The default of `flotilla.sql.open.memory.mb`. In a container of 1 GiB, Node's whole heap is little more than 512 MiB. */
+export function openMemoryMib(heapLimitBytes: number): number {
+  return Math.min(512, Math.floor(heapLimitBytes / 3 / 2 ** 20));
 }

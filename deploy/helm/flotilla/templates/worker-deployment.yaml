@@ -110,11 +110,6 @@ spec:
               value: {{ join "," . | quote }}
             {{- end }}
             {{- end }}
-            {{- if and (not $worker.resources) (eq "small" (default "standard" .Values.size)) }}
-            # Node's heap is about half of the memory limit, and open queries may hold half of that.
-            - name: FLOTILLA_SQL_OPEN_MEMORY_MB
-              value: "256"
-            {{- end }}
             {{- if $secure }}
             - name: FLOTILLA_LISTENERS_HTTPS_SSL_KEYSTORE_LOCATION
               value: /etc/flotilla/tls.crt
