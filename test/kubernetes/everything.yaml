@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 65b0119f37979d22: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 029d659477e17bb1: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition with three replicas tolerates the loss of one broker.

@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 244a5096a5db1e94: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, ba56050b2931d683: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition with three replicas tolerates the loss of one broker.
