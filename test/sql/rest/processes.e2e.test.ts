@@ -36,7 +36,9 @@ beforeAll(async () => {
   const ksql = `CREATE STREAM orders (id STRING KEY, n BIGINT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=2);
     CREATE TABLE totals AS SELECT id, EUROS(SUM(n)) AS total FROM orders GROUP BY id;`;
   expect(await post(broker, '/ksql', { ksql })).toMatchObject({ status: 200 });
-  const own = ['listeners=http://127.0.0.1:0', 'flotilla.sql.state.dir=data/sql-state'].map((each) => `--set=${each}`);
+  // It has the same file roots as dev's worker, because the broker may pass a call to either.
+  const keys = ['listeners=http://127.0.0.1:0', 'flotilla.sql.state.dir=data/sql-state', 'flotilla.connect.file.roots=.'];
+  const own = keys.map((each) => `--set=${each}`);
   second = new Running(['worker', `--bootstrap=127.0.0.1:${port}`, ...own, ...SETTINGS], { cwd });
   worker = await second.ready();
 }, 120_000);
@@ -143,8 +145,10 @@ it('sends rows and refusals on a WebSocket, and refuses pages of other origins',
 
 it("connectors cannot touch SQL's state or its functions, and functions come from no file that they can write", async () => {
   for (const file of ['own/scale.ts', 'data/sql-state/x']) {
-    const refused = await put(broker, 'out', { 'connector.class': 'FileStreamSink', file, topics: 'orders' });
-    expect(await refused.text()).toContain('belongs to Flotilla itself');
+    for (const url of [broker, worker]) {
+      const refused = await put(url, 'out', { 'connector.class': 'FileStreamSink', file, topics: 'orders' });
+      expect(await refused.text()).toContain('belongs to Flotilla itself');
+    }
   }
   writeFiles(directory.path, { 'euros.ts': FUNCTIONS, 'scale.ts': 'export const CENTS = 2;' });
   const argv = [
