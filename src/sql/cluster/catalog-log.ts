@@ -56,16 +56,14 @@ export class CatalogLog extends LateLog<Entry | Mark> {
   }
 
   /**
-   * Stores the change that `make` returns, exactly once. `make` is called again if the catalog changes meanwhile. Its first call comes
-   * before the lock, so a statement that is refused or slow holds up no other.
-   * @throws what `make` throws, SqlError if the change is too large, and the errors of `LogWriter`
+   * Stores the change that `make` returns, exactly once. `make` must call `checkRoom`. It is called again if the catalog changes
+   * meanwhile. Its first call comes before the lock, so a statement that is refused or slow holds up no other.
+   * @throws what `make` throws, and the errors of `LogWriter`
    */
   async change<Made extends Change>(make: (catalog: Catalog) => Promise<Made>, signal: AbortSignal): Promise<Made> {
     const draft = async () => {
       const { version, catalog } = this;
-      const made = await make(catalog);
-      this.#checkRoom(made.edits);
-      return { version, made };
+      return { version, made: await make(catalog) };
     };
     await this.sync(signal);
     let last = await draft();
@@ -102,7 +100,8 @@ export class CatalogLog extends LateLog<Entry | Mark> {
     await producer.transaction((tx) => Promise.all(records.map((record) => tx.send(CATALOG_TOPIC, record))), { signal });
   }
 
-  #checkRoom(edits: readonly Edit[]): void {
+  /** @throws SqlError if the edits are too large */
+  checkRoom(edits: readonly Edit[]): void {
     let added = 0;
     for (const [key, entry] of edits) {
       const [bytes, old] = [entry === null ? 0 : sizeOf(entry), this.entries.get(key)];

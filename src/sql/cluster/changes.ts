@@ -26,7 +26,7 @@ const MARGIN_MS = 2_000;
 /** Resolves when no instance runs a plan that the statement has stopped or replaced, unless its worker does not react in time. */
 export async function applyChange({ site, catalogLog, topics }: Parts, statement: Changing, context: Context): Promise<Change> {
   const make = async (catalog: Catalog) => {
-    const change = await changeOf(statement, { ...context, catalog });
+    const change = await changeOf(statement, { ...context, catalog }, (edits) => catalogLog.checkRoom(edits));
     await skipToEnd(topics, change, context.signal);
     return { ...change, outdated: await instancesOf(site, outdatedBy(change, catalog), context.signal) };
   };

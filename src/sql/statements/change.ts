@@ -18,10 +18,18 @@ export function isChanging(statement: Statement): statement is Changing {
   return Object.hasOwn(CHANGES, statement.kind);
 }
 
-/** It may be run again after a failure. @throws SqlError, and what `context.topics` throws */
-export function changeOf(statement: Changing, context: Context): Promise<Change> {
+/**
+ * It may be run again after a failure. `check` may refuse the edits before any topic is created.
+ * @throws SqlError, and what `context.topics` throws
+ */
+export function changeOf(statement: Changing, context: Context, check?: (edits: Change['edits']) => void): Promise<Change> {
   const run = CHANGES[statement.kind] as (statement: Changing, context: Context) => Change | Promise<Change>;
-  return placed('target' in statement ? statement.target : statement, () => run(statement, context));
+  return placed('target' in statement ? statement.target : statement, async () => {
+    const change = await run(statement, context);
+    check?.(change.edits);
+    await change.provision?.();
+    return change;
+  });
 }
 
 async function drop({ target, sourceKind, ifExists, deletesTopic }: StatementOf<'drop'>, context: Context): Promise<Change> {

@@ -63,6 +63,8 @@ export interface Change {
   readonly isSkipped?: boolean | undefined;
   /** The topics that a new query reads from their present end. Commit those offsets for its application before the edits are stored. */
   readonly skippedTopics?: readonly string[] | undefined;
+  /** Creates the topics and schemas that the edits need. It runs last, so that a statement that is refused leaves none behind. */
+  readonly provision?: (() => Promise<void>) | undefined;
   /** Delete this topic and its subjects once the edits are stored. */
   readonly deletedTopic?: string | undefined;
 }

@@ -44,9 +44,12 @@ export async function create(statement: StatementOf<'create'>, context: Context)
   const missing = await missingTopic(source, properties, context);
   await topics.require('read', topic);
   if (existing !== undefined) await requireControl(existing, context);
-  if (missing !== undefined) await topics.create(missing);
-  for (const part of ['key', 'value'] as const) await declareSchema(layoutOf(source, part), topics.registry, signal);
-  const change = { commandId: commandIdOf(kind, target.name, 'create'), message: `${kind === 'TABLE' ? 'Table' : 'Stream'} created` };
+  const provision = async () => {
+    if (missing !== undefined) await topics.create(missing);
+    for (const part of ['key', 'value'] as const) await declareSchema(layoutOf(source, part), topics.registry, signal);
+  };
+  const message = `${kind === 'TABLE' ? 'Table' : 'Stream'} created`;
+  const change = { commandId: commandIdOf(kind, target.name, 'create'), message, provision };
   if (!isReadOnly || kind === 'STREAM') return { ...change, edits: [edits.source(source.name, source)] };
   const plan = { version: PLAN_VERSION, root: planKept(source), settings: context.settings };
   const started = newQuery({ prefix: `CST_${source.name}`, statement: statement.text, target: source.name, sources: [], plan }, context);

@@ -63,10 +63,12 @@ export async function startQuery(statement: Lasting, context: Context): Promise<
   checkNoCycle(plan, context);
   const written = deadLetterTopic === undefined ? [sink.topic] : [sink.topic, deadLetterTopic];
   for (const topic of written) await topics.require('write', topic);
-  await openEncoder(sink, topics.registry, signal);
-  if (missing !== undefined) await topics.create(missing);
-  if (deadLetterTopic !== undefined)
-    await topics.create({ name: deadLetterTopic, partitions: undefined, replicas: undefined, configs: {} });
+  const provision = async () => {
+    await openEncoder(sink, topics.registry, signal);
+    if (missing !== undefined) await topics.create(missing);
+    if (deadLetterTopic !== undefined)
+      await topics.create({ name: deadLetterTopic, partitions: undefined, replicas: undefined, configs: {} });
+  };
   const read = sourcesOf(plan.root);
   const draft = {
     statement: statement.text,
@@ -78,7 +80,7 @@ export async function startQuery(statement: Lasting, context: Context): Promise<
   const declared = statement.kind === 'createAs' ? [edits.source(name, sink)] : [];
   if (replaced !== undefined) {
     const edit = edits.query(replaced.id, { ...replaced, ...draft, revision: replaced.revision + 1, owner: context.owner });
-    return { edits: [...declared, edit], commandId, queryId: replaced.id, message: `Replaced query with ID ${replaced.id}` };
+    return { edits: [...declared, edit], commandId, queryId: replaced.id, message: `Replaced query with ID ${replaced.id}`, provision };
   }
   const prefix = statement.kind === 'insertSelect' ? 'INSERTQUERY' : `${sink.kind === 'TABLE' ? 'CTAS' : 'CSAS'}_${name}`;
   const started = newQuery({ ...draft, prefix, id: statement.kind === 'insertSelect' ? queryIdOf(statement) : undefined }, context);
@@ -92,6 +94,7 @@ export async function startQuery(statement: Lasting, context: Context): Promise<
     queryId: started.id,
     message: `Created query with ID ${started.id}`,
     skippedTopics,
+    provision,
   };
 }
 

@@ -106,3 +106,22 @@ it('stores a large statement, and refuses one that is too large', () =>
     },
     { topics },
   ));
+
+it('creates no topic and no schema for a statement that it refuses', () =>
+  withWorkers(
+    1,
+    async (workers, cluster) => {
+      const padding = `/* ${'é'.repeat(MAX_ENTRY_BYTES / 2)} */`;
+      await workers.run(`${stream('s')} CREATE STREAM sink (k STRING KEY, v INT) WITH (KAFKA_TOPIC='sink', FORMAT='JSON', PARTITIONS=1);`);
+      const refused = {
+        [`CREATE STREAM a (v INT) ${padding} WITH (KAFKA_TOPIC='a', VALUE_FORMAT='AVRO', PARTITIONS=1);`]: 'the limit is',
+        [`CREATE STREAM b WITH (VALUE_FORMAT='AVRO') ${padding} AS SELECT * FROM s;`]: 'the limit is',
+        "INSERT INTO sink WITH (QUERY_ID='all', DEAD_LETTER_TOPIC='dead') SELECT * FROM s;": 'QUERY_ID takes',
+      };
+      for (const [statement, message] of Object.entries(refused)) await expect(workers.run(statement)).rejects.toThrow(message);
+      const { admin } = await cluster.client();
+      expect((await admin.listTopics()).map(({ name }) => name).filter((name) => !name.startsWith('_'))).toEqual(['sink', 't']);
+      expect(await admin.schemas.subjects()).toEqual([]);
+    },
+    { topics },
+  ));
