@@ -1,6 +1,6 @@
 /** The answers of the statements that give no rows: SHOW, DESCRIBE, EXPLAIN and those that change something. */
 import { type ComponentChildren, h } from 'preact';
-import type { Entities, Entity, Field, QueryDescription, SourceDescription, SourceInfo, TypeSchema } from '../../base/sql-http.ts';
+import type { Entities, Entity, Field, QueryDescription, SourceDescription, SourceInfo } from '../../base/sql-http.ts';
 import { href } from '../frame/address.ts';
 import { plural, time } from '../parts/format.ts';
 import { Facts } from '../parts/layout.ts';
@@ -20,17 +20,11 @@ function table<Item>(label: string, items: readonly Item[], cells: Readonly<Reco
   return h(Table<[number, Item]>, { label, rows: [...items.entries()], columns, keyOf: ([at]) => at, isFixed: true });
 }
 
-function typeOf({ type, fields, memberSchema, parameters }: TypeSchema): string {
-  if (fields !== null) return `STRUCT<${fields.map(({ name, schema }) => `${name} ${typeOf(schema)}`).join(', ')}>`;
-  if (memberSchema !== null) return `${type}<${type === 'MAP' ? 'STRING, ' : ''}${typeOf(memberSchema)}>`;
-  return parameters === undefined ? type : `${type}(${parameters.precision}, ${parameters.scale})`;
-}
-
 const columnTable = (fields: readonly Field[]) =>
   fields.length > 0 &&
   table('columns', fields, {
     Column: ({ name }) => visible(name),
-    Type: ({ typeText, schema }) => visible(typeText ?? typeOf(schema)),
+    Type: ({ typeText = '' }) => visible(typeText),
     Role: ({ type, headerKey }) => [type?.toLowerCase(), headerKey].filter(Boolean).join(' '),
   });
 
@@ -99,8 +93,7 @@ const ANSWERS: { readonly [Type in keyof Entities]: (entity: Entities[Type]) => 
     }),
   kafka_topics: topicTable,
   kafka_topics_extended: topicTable,
-  type_list: ({ types }) =>
-    table('types', Object.entries(types), { Type: ([name]) => name, Definition: ([, schema]) => schema.typeText ?? typeOf(schema) }),
+  type_list: ({ types }) => table('types', Object.entries(types), { Type: ([name]) => name, Definition: ([, schema]) => schema.typeText }),
   function_names: ({ functions }) =>
     table('functions', functions, {
       Function: ({ name }) => name,

@@ -1,5 +1,5 @@
 /** Which topics the list shows, and how it groups them by prefix. */
-import { isInternal, SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
+import { isInternal, isWorkersOwn, SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
 
 export interface Arrangement {
   /** Only topics that begin with it are listed. */
@@ -25,7 +25,7 @@ export function prefixOf(name: string): string {
 }
 
 export function isSystemTopic(name: string): boolean {
-  return isInternal(name) || name === SCHEMAS_TOPIC;
+  return isInternal(name) || isWorkersOwn(name) || name === SCHEMAS_TOPIC;
 }
 
 /** Parses prefixes separated by commas or spaces, each with an optional trailing `*`. */
