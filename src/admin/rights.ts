@@ -25,6 +25,7 @@ export const RIGHTS_MS = 5_000;
 const MAX_REMEMBERED = 100_000;
 /** Stands for all rights. A listing then needs one question, and not one for each topic. */
 const ALL = '*';
+const keyOf = (operation: AclOperation, resourceType: Resource, name: string | undefined) => `${operation} ${resourceType} ${name}`;
 
 export class Rights {
   readonly #access: Access;
@@ -37,13 +38,19 @@ export class Rights {
     this.#caller = caller;
   }
 
+  /** Whether the brokers have confirmed the right lately. False means only that they must be asked. */
+  isConfirmed(operation: AclOperation, resourceType: Resource, name: string | undefined): boolean {
+    const sinceMs = this.#access.environment.monotonicMs() - RIGHTS_MS;
+    const isFresh = (right: string) => (this.#confirmedMs.get(right) ?? sinceMs) > sinceMs;
+    return isFresh(ALL) || isFresh(keyOf(operation, resourceType, name));
+  }
+
   async allows(operation: AclOperation, resourceType: Resource, name: string | undefined, signal: AbortSignal): Promise<boolean> {
     if (resourceType !== 'connector' && isWorkersOwn(name ?? '')) return false;
     const { client, environment } = this.#access;
-    const key = `${operation} ${resourceType} ${name}`;
+    if (this.isConfirmed(operation, resourceType, name)) return true;
+    const key = keyOf(operation, resourceType, name);
     const nowMs = environment.monotonicMs();
-    const isConfirmed = (right: string) => nowMs - (this.#confirmedMs.get(right) ?? Number.NEGATIVE_INFINITY) < RIGHTS_MS;
-    if (isConfirmed(ALL) || isConfirmed(key)) return true;
     const { allowed, reason } = await client.admin.acls.check({ ...this.#caller, operation, resourceType, resourceName: name }, { signal });
     if (this.#confirmedMs.size >= MAX_REMEMBERED) this.#confirmedMs.clear();
     if (allowed) this.#confirmedMs.set(reason === 'no-authorizer' || reason === 'super-user' ? ALL : key, nowMs);

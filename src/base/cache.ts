@@ -12,7 +12,7 @@ export class BoundedCache<Key, Entry> {
     return this.#entries.get(key)?.entry;
   }
 
-  /** `size` is the length of the schema's text. Returns the entry. */
+  /** `size` is the number of characters that the entry stands for. Returns the entry. */
   set(key: Key, entry: Entry, size: number): Entry {
     this.#size += size - (this.#entries.get(key)?.size ?? 0);
     this.#entries.set(key, { entry, size });

@@ -12,6 +12,8 @@ export interface Call {
   readonly signal: AbortSignal;
   /** A version of the catalog that the call must see, as ksqlDB's `commandSequenceNumber`. It matters only for pull queries. */
   readonly version?: number | undefined;
+  /** The whole text of the request, if the query is its only statement. A lookup of the same shape then needs no new plan. */
+  readonly script?: string | undefined;
 }
 
 /** `version` is the catalog's after the statement: ksqlDB's `commandSequenceNumber`. */
@@ -51,6 +53,18 @@ export interface OpenQuery {
   /** So far: the records that could not be read, and the rows on which an expression failed. `first` says why the first did. */
   failures(): { readonly count: number; readonly first?: string | undefined };
   close(): void;
+}
+
+/** What an answer says about its query, besides the rows. */
+export type QueryFacts = Omit<OpenQuery, 'batches' | 'close'>;
+
+/** The result of a pull query by key. */
+export interface Found {
+  readonly query: QueryFacts;
+  /** Undefined if the key has no row. */
+  readonly row?: Row | undefined;
+  /** Set if the table could not be read. */
+  readonly failure?: { readonly error: unknown };
 }
 
 export interface OpenInsert {

@@ -15,6 +15,7 @@ import type { Name, Query, Statement, StatementOf } from '../syntax/tree.ts';
 import type {
   Call,
   EngineMetrics,
+  Found,
   OpenInsert,
   OpenQuery,
   Outcome,
@@ -28,6 +29,7 @@ import { applyChange } from './changes.ts';
 import { FailureLog } from './failure-log.ts';
 import { dataOf, isPull, prepareFinite } from './finite.ts';
 import { LastingQueries } from './lasting.ts';
+import { Lookups } from './lookups.ts';
 import { OpenQueries, type Prepared, type Slot } from './open-queries.ts';
 import { type EngineOptions, type Site, siteOf, workerIdOf } from './options.ts';
 import { preparePrint } from './print.ts';
@@ -57,6 +59,7 @@ export class SqlEngine {
   readonly workerId: string;
   readonly #parts: Parts;
   readonly #open: OpenQueries;
+  readonly #lookups: Lookups;
   readonly #closing: AbortController;
   readonly #background: Promise<unknown>;
   readonly #totals = { statements: 0, rowsInserted: 0 };
@@ -77,6 +80,7 @@ export class SqlEngine {
     this.workerId = site.workerId;
     this.#parts = { site, catalogLog, failures, lasting, topics: new ClusterTopics(site) };
     this.#open = new OpenQueries(site);
+    this.#lookups = new Lookups(this.#parts, this.#open);
     this.#closing = closing;
     let known = catalogLog.catalog;
     const changed = () => {
@@ -128,6 +132,14 @@ export class SqlEngine {
       await catalogLog.sync(slot.signal);
       return preparePush(statement.query, this.#contextOf(own), topics, slot);
     });
+  }
+
+  /**
+   * Answers a pull query by key if `query` has had a `script` of the same shape. Otherwise it resolves with undefined; call `query` then.
+   * @throws FlotillaError THROTTLING_QUOTA_EXCEEDED, CLOSED
+   */
+  lookUp(script: string, call: Call): Promise<Found | undefined> {
+    return this.#lookups.find(script, call);
   }
 
   /** Resolves with false if this worker has no such open query. @throws CLUSTER_AUTHORIZATION_FAILED unless the caller may close it */
@@ -208,8 +220,8 @@ export class SqlEngine {
   }
 
   get metrics(): EngineMetrics {
-    const { slots, bytes, totals } = this.#open;
-    const open = { finite: 0, push: 0, print: 0 };
+    const { slots, lookups, bytes, totals } = this.#open;
+    const open = { finite: lookups, push: 0, print: 0 };
     for (const { kind } of slots.values()) open[kind]++;
     return { lasting: this.#parts.lasting.metrics, open, memoryBytes: bytes, totals: { ...this.#totals, ...totals } };
   }
@@ -236,8 +248,11 @@ export class SqlEngine {
   /** A statement that changes a running query returns only after every worker has seen it. So a pull query need not read the catalog. */
   async #prepareFinite(query: Query, call: Call, slot: Slot): Promise<Prepared> {
     const { catalogLog, lasting } = this.#parts;
-    const prepare = async (context: Context) =>
-      prepareFinite(await planFinite(query, context), dataOf(this.#parts, context.catalog, slot), slot);
+    const prepare = async (context: Context) => {
+      const plan = await planFinite(query, context);
+      if (call.script !== undefined) this.#lookups.remember(call.script, plan, context.catalog);
+      return prepareFinite(plan, dataOf(this.#parts, context.catalog, slot), slot);
+    };
     if (catalogLog.version >= (call.version ?? 0) && isPull(query, catalogLog.catalog, lasting)) {
       try {
         return await prepare(this.#contextOf(call, true));

@@ -33,6 +33,7 @@ export class OpenQueries {
   readonly slots = new Map<string, Slot>();
   readonly totals = { queries: 0, refused: 0, rowsReturned: 0, rowsFailed: 0 };
   bytes = 0;
+  lookups = 0;
   readonly #site: Site;
   /** Makes ids differ between workers and their restarts. */
   readonly #suffix: number;
@@ -48,11 +49,9 @@ export class OpenQueries {
   /** Close the slot afterwards. @throws FlotillaError THROTTLING_QUOTA_EXCEEDED */
   take(kind: Slot['kind'], statement: string, { caller, signal }: Call): Slot {
     const { limits, environment } = this.#site;
-    throwIfAborted(this.#site.signal);
     throwIfAborted(signal);
-    if (this.slots.size >= limits.openQueries) throw this.#full(`This worker has ${limits.openQueries} open queries, which is its limit.`);
+    const id = this.#admit(kind);
     const ending = new AbortController();
-    const id = `${kind === 'finite' ? 'query' : 'transient'}_${++this.totals.queries}_${this.#suffix}`;
     let [held, own] = [0, 0];
     const buffer = (bytes: number) => {
       if (ending.signal.aborted) return;
@@ -91,6 +90,26 @@ export class OpenQueries {
       slot.close();
       throw error;
     }
+  }
+
+  /** A lookup counts as an open query until `endLookup`. It holds one row, so it needs no slot. Returns its id. @throws as `take` */
+  beginLookup(): string {
+    const id = this.#admit('finite');
+    this.lookups++;
+    return id;
+  }
+
+  endLookup(): void {
+    this.lookups--;
+  }
+
+  /** Returns the new query's id. */
+  #admit(kind: Slot['kind']): string {
+    const { limits, signal } = this.#site;
+    throwIfAborted(signal);
+    if (this.slots.size + this.lookups >= limits.openQueries)
+      throw this.#full(`This worker has ${limits.openQueries} open queries, which is its limit.`);
+    return `${kind === 'finite' ? 'query' : 'transient'}_${++this.totals.queries}_${this.#suffix}`;
   }
 
   async *#pass({ signal, close }: Slot, batches: AsyncIterable<Batch>): AsyncGenerator<Batch> {

@@ -4,9 +4,11 @@ import { SqlError } from '../errors.ts';
 import { type Context, dialectOf, type NewRecord } from '../statements/context.ts';
 import { writableSource } from '../statements/lasting.ts';
 import { resolverOf } from '../statements/resolve.ts';
+import type { Shape } from '../syntax/shape.ts';
 import type { FromItem, Name, Query, StatementOf } from '../syntax/tree.ts';
 import type { Column, Row } from '../types.ts';
 import type { Data, Memory } from './data.ts';
+import { type Lookup, lookupOf } from './lookup.ts';
 import { explainPlan } from './plan/explain.ts';
 import { InnerScope, Planner, type Surroundings } from './plan/planner.ts';
 import { prunedPlan } from './plan/pruning.ts';
@@ -36,6 +38,8 @@ export interface FinitePlan {
   /** One line for each step. */
   explain(): string;
   run(data: Data, memory: Memory, signal: AbortSignal): FiniteRun;
+  /** `shape` is that of the text from which the query was parsed. */
+  lookupOf(shape: Shape): Lookup | undefined;
 }
 
 /** It checks that the caller may read each source. @throws SqlError, and what `context.topics` throws */
@@ -47,6 +51,7 @@ export async function planFinite(query: Query, context: Context): Promise<Finite
     columns,
     explain: () => explainPlan(plan, quietRuntimeOf(context)),
     run: (data, memory, signal) => new Run(plan, new Execution(context, data, memory, signal)),
+    lookupOf: (shape) => lookupOf(query, plan, shape),
   };
 }
 

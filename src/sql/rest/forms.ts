@@ -1,7 +1,8 @@
 /** The forms in which a query's rows are sent. */
 import { toBase64 } from '../../base/base64.ts';
+import { byIdentity } from '../../base/cache.ts';
 import type { QueryHeader, QuerySummary, SqlFailure } from '../../base/sql-http.ts';
-import type { Call, OpenQuery } from '../cluster/engine.ts';
+import type { Call, QueryFacts } from '../cluster/engine.ts';
 import { timestampText } from '../expressions/times.ts';
 import { openWriter } from '../formats/index.ts';
 import { HTTP_STYLE, jsonWriterOf } from '../formats/json-text.ts';
@@ -13,6 +14,10 @@ import { fieldOf } from './shapes.ts';
 
 const YEAR_10000_MS = 253_402_300_800_000;
 
+// The lookups of one shape share their columns.
+const rowWriter = byIdentity(newRowWriter);
+const typeTextsOf = byIdentity((columns: readonly Column[]) => columns.map(({ type }) => typeText(type)));
+
 /** Each method returns the text to send, which may be empty. */
 export interface Form {
   readonly head: string;
@@ -23,7 +28,7 @@ export interface Form {
 }
 
 /** `/query-stream`: the header, and then an array for each row. They are lines, or the items of one array. */
-export function streamForm(query: OpenQuery, { hasDetails, hasTombstones }: Script, isArray: boolean): Form {
+export function streamForm(query: QueryFacts, { hasDetails, hasTombstones }: Script, isArray: boolean): Form {
   const values = rowWriter(query.columns);
   const item = isArray ? (json: string) => `,${json}` : (json: string) => `${json}\n`;
   const header = JSON.stringify(headerOf(query, hasDetails));
@@ -45,21 +50,21 @@ export function streamForm(query: OpenQuery, { hasDetails, hasTombstones }: Scri
   };
 }
 
-function headerOf({ id, kind, columns, keyPlaces, isTable = false }: OpenQuery, hasDetails: boolean): QueryHeader {
-  const header = { queryId: id, columnNames: columns.map(({ name }) => name), columnTypes: columns.map(({ type }) => typeText(type)) };
+function headerOf({ id, kind, columns, keyPlaces, isTable = false }: QueryFacts, hasDetails: boolean): QueryHeader {
+  const header = { queryId: id, columnNames: columns.map(({ name }) => name), columnTypes: typeTextsOf(columns) };
   if (!hasDetails) return header;
   const keys = keyPlaces?.map(([at = -1]) => columns[at]?.name) ?? columns.flatMap(({ name, isKey }) => (isKey ? name : []));
   return { ...header, keyColumns: keys.every((name) => name !== undefined) ? keys : undefined, isTable, isPush: kind === 'push' };
 }
 
 /** `/query`: one array, with an item on each line. Its clients read it line by line, so the comma comes before the line break. */
-export function arrayForm(query: OpenQuery, hasLimit: boolean): Form {
+export function arrayForm(query: QueryFacts, hasLimit: boolean): Form {
   const values = rowWriter(query.columns);
   return itemsForm(query, hasLimit, {}, (row) => `"columns":${values(row)}`);
 }
 
 /** As {@link arrayForm}, but each row is a message of the header's `protoSchema`. @throws SqlError if Protobuf cannot hold the columns */
-export async function protobufForm(query: OpenQuery, hasLimit: boolean, registry: Registry, { signal }: Call): Promise<Form> {
+export async function protobufForm(query: QueryFacts, hasLimit: boolean, registry: Registry, { signal }: Call): Promise<Form> {
   const columns = query.columns.map(({ name, type }) => ({ name, type }));
   const layout: Layout = { topic: '', part: 'value', source: '', format: { name: 'PROTOBUF_NOSR' }, columns, isWrapped: true };
   const write = await openWriter(layout, registry, signal);
@@ -71,7 +76,7 @@ export async function protobufForm(query: OpenQuery, hasLimit: boolean, registry
   );
 }
 
-function itemsForm({ id, kind, columns }: OpenQuery, hasLimit: boolean, more: object, member: (row: Row) => string): Form {
+function itemsForm({ id, kind, columns }: QueryFacts, hasLimit: boolean, more: object, member: (row: Row) => string): Form {
   const isPush = kind === 'push';
   const schema = columns.map((column) => columnText(column) + (column.isKey ? ' KEY' : '')).join(', ');
   // A push query's line must be whole at once. It always has a last item, so each can end with a comma.
@@ -89,7 +94,7 @@ function itemsForm({ id, kind, columns }: OpenQuery, hasLimit: boolean, more: ob
 }
 
 /** `/ws/query`: a line for each message. The first has the fields. */
-export function socketForm(query: OpenQuery): Form {
+export function socketForm(query: QueryFacts): Form {
   const values = rowWriter(query.columns);
   return {
     head: query.kind === 'print' ? '' : `${JSON.stringify(query.columns.map(fieldOf))}\n`,
@@ -102,7 +107,7 @@ export function socketForm(query: OpenQuery): Form {
 }
 
 /** PRINT: a line of text for each record. */
-export function printForm({ formats }: OpenQuery, showsFormats: boolean): Form {
+export function printForm({ formats }: QueryFacts, showsFormats: boolean): Form {
   return {
     head: showsFormats && formats ? `Key format: ${formats.key}\nValue format: ${formats.value}\n` : '',
     row: (row) => `${printed(row)}\n`,
@@ -122,7 +127,7 @@ function printed([time, partition, , key, value]: Row): string {
   return `rowtime: ${when}, key: ${shown(key)}, value: ${shown(value)}, partition: ${partition}`;
 }
 
-function rowWriter(columns: readonly Column[]): (row: Row) => string {
+function newRowWriter(columns: readonly Column[]): (row: Row) => string {
   const writers = columns.map(({ type }) => jsonWriterOf(type, HTTP_STYLE));
   return (row) => {
     let text = '';

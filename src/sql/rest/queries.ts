@@ -2,7 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import { BY_LINE_HEADER, DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, sqlFailure } from '../../base/sql-http.ts';
-import type { Call, OpenQuery } from '../cluster/engine.ts';
+import type { Call, Found, OpenQuery, QueryFacts } from '../cluster/engine.ts';
 import { SqlError } from '../errors.ts';
 import { decoded, objectIn, type Script, scriptIn, textIn } from './bodies.ts';
 import { type Asked, callInTime, inTime, preferredType, type RestAnswer } from './call.ts';
@@ -47,7 +47,17 @@ async function run(asked: Asked, script: Script, path: Path, type: string): Prom
   const { text, session, statements, version } = script;
   let [place] = statements;
   let opened: OpenQuery | undefined;
+  const call = { caller: asked.request.caller, settings: session.settings, signal: asked.request.signal, version };
+  const isPlain = statements.length === 1 && path !== 'socket' && type !== PROTOBUF_TYPE;
+  const isByLine = type === DELIMITED_TYPE && !script.hasDetails;
+  const headers = isByLine ? { 'content-type': type, [BY_LINE_HEADER]: '1' } : { 'content-type': type };
+  const jsonForm = (facts: QueryFacts, hasLimit: boolean) => {
+    if (type === DELIMITED_TYPE) return streamForm(facts, script, false);
+    return path === 'query-stream' && type === 'application/json' ? streamForm(facts, script, true) : arrayForm(facts, hasLimit);
+  };
   try {
+    const found = isPlain ? await engine.lookUp(text, call) : undefined;
+    if (found !== undefined) return { status: 200, headers, body: textOf(found, jsonForm(found.query, false), asked) };
     for (place of statements.slice(0, -1)) {
       const earlier = parseDiscreetly(session, text, place);
       if (!session.apply(earlier)) throw new SqlError('A request has one query, and only SET and DEFINE may come before it.', earlier);
@@ -60,19 +70,21 @@ async function run(asked: Asked, script: Script, path: Path, type: string): Prom
       return refusal(sqlFailure(new FlotillaError('INVALID_REQUEST', `PRINT answers only with ${DELIMITED_TYPE}.`), 406));
     const hasLimit = statement.kind === 'query' && statement.query.limit !== undefined;
     const form = await inTime(asked, async (signal): Promise<Form> => {
-      const call = { caller: asked.request.caller, settings: session.settings, signal, version };
-      opened = await engine.query(statement, call);
+      const own = { ...call, settings: session.settings, signal, script: isPlain ? text : undefined };
+      opened = await engine.query(statement, own);
       if (path === 'socket') return socketForm(opened);
       if (opened.kind === 'print') return printForm(opened, path === 'query' || script.hasDetails);
-      if (type === PROTOBUF_TYPE) return protobufForm(opened, hasLimit, (await engine.context(call)).topics.registry, call);
-      if (type === DELIMITED_TYPE) return streamForm(opened, script, false);
-      return path === 'query-stream' && type === 'application/json' ? streamForm(opened, script, true) : arrayForm(opened, hasLimit);
+      if (type === PROTOBUF_TYPE) return protobufForm(opened, hasLimit, (await engine.context(own)).topics.registry, own);
+      return jsonForm(opened, hasLimit);
     });
     const body = await bodyOf(opened as OpenQuery, form, environment, (thrown) => failureOf(asked, thrown));
-    const isByLine = type === DELIMITED_TYPE && !script.hasDetails;
-    return { status: 200, headers: { 'content-type': type, ...(isByLine && { [BY_LINE_HEADER]: '1' }) }, body };
+    return { status: 200, headers, body };
   } catch (error) {
     opened?.close();
     return refusal(statementFailure(asked, error, text, place));
   }
+}
+
+function textOf({ row, failure }: Found, form: Form, asked: Asked): string {
+  return form.head + (row === undefined ? '' : form.row(row, false)) + form.end(failure && failureOf(asked, failure.error));
 }

@@ -1,0 +1,76 @@
+/** Answers the pull queries by key whose shape this worker has planned before. Whatever is unusual takes the general path. */
+import { BoundedCache, byIdentity } from '../../base/cache.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Catalog } from '../catalog/catalog.ts';
+import type { Lookup } from '../finite/lookup.ts';
+import type { FinitePlan } from '../finite/query.ts';
+import { shapeOf } from '../syntax/shape.ts';
+import { keyOf } from '../topology/keys.ts';
+import type { Call, Found } from './calls.ts';
+import type { CatalogLog } from './catalog-log.ts';
+import type { LastingQueries } from './lasting.ts';
+import type { OpenQueries } from './open-queries.ts';
+import type { ClusterTopics } from './topics.ts';
+
+interface Parts {
+  readonly catalogLog: CatalogLog;
+  readonly lasting: LastingQueries;
+  readonly topics: ClusterTopics;
+}
+
+const MAX_CHARS = 4_096;
+const NO_FAILURES = { count: 0 };
+
+export class Lookups {
+  readonly #parts: Parts;
+  readonly #open: OpenQueries;
+  /** Any change of the catalog begins a new cache. */
+  readonly #cacheOf = byIdentity((_: Catalog) => new BoundedCache<string, { lookup: Lookup; columns: FinitePlan['columns'] }>());
+
+  constructor(parts: Parts, open: OpenQueries) {
+    this.#parts = parts;
+    this.#open = open;
+  }
+
+  /** `script` is the whole text that the plan's query was parsed from. */
+  remember(script: string, plan: FinitePlan, catalog: Catalog): void {
+    if (!isPlain(script)) return;
+    const shape = shapeOf(script);
+    const lookup = plan.lookupOf(shape);
+    if (lookup !== undefined) this.#cacheOf(catalog).set(shape.text, { lookup, columns: plan.columns }, shape.text.length);
+  }
+
+  /** Resolves with undefined if the script needs the general path. */
+  async find(script: string, { caller, signal, version = 0 }: Call): Promise<Found | undefined> {
+    const { catalogLog, lasting, topics } = this.#parts;
+    if (!isPlain(script) || catalogLog.version < version) return undefined;
+    const { catalog } = catalogLog;
+    const shape = shapeOf(script);
+    const known = this.#cacheOf(catalog).get(shape.text);
+    const key = known?.lookup.keyIn(shape);
+    if (known === undefined || key === undefined) return undefined;
+    const { lookup, columns } = known;
+    const { name, topic } = lookup.source;
+    const [table, rights] = [lasting.storedTable(catalog, name), topics.rightsOf(caller)];
+    const mayRead = rights.isConfirmed('read', 'topic', topic) && rights.isConfirmed('describe', 'topic', topic);
+    if (table === undefined || !mayRead || !topics.known.has(topic)) return undefined;
+    const id = this.#open.beginLookup();
+    const query = { id, kind: 'finite', columns, failures: () => NO_FAILURES } as const;
+    try {
+      const [stored] = await table.get(keyOf(key), undefined, signal);
+      const row = stored && lookup.rowOf(stored, key);
+      if (row !== undefined) this.#open.totals.rowsReturned++;
+      return { query, row };
+    } catch (error) {
+      // The query that kept the table has stopped, so the general path reads the topic.
+      return error instanceof FlotillaError && error.code === 'CLOSED' ? undefined : { query, failure: { error } };
+    } finally {
+      this.#open.endLookup();
+    }
+  }
+}
+
+/** A string may refer to a variable. */
+function isPlain(script: string): boolean {
+  return script.length <= MAX_CHARS && !script.includes('${');
+}

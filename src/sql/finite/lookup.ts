@@ -1,0 +1,72 @@
+/**
+ * A lookup selects columns of one row of a table by its whole key. Services send the same one again and again with other keys, so it is
+ * planned once for its shape.
+ */
+import { columnsIn, firstColumnOf, type Source } from '../catalog/source.ts';
+import type { Checked } from '../expressions/checked.ts';
+import { constantOf } from '../expressions/literals.ts';
+import type { Shape } from '../syntax/shape.ts';
+import type { Expression, Query } from '../syntax/tree.ts';
+import type { Row, SqlType, Value } from '../types.ts';
+import type { StoredRow } from './data.ts';
+import type { Plan, ScanStep } from './plan/steps.ts';
+
+/** Numbers of this many digits fit the type, and a double holds them exactly. */
+const SAFE_DIGITS: Partial<Record<SqlType['kind'], number>> = { INTEGER: 9, BIGINT: 15 };
+
+export interface Lookup {
+  readonly source: Source;
+  /** Returns the values of the key's columns, or undefined if a literal needs the planner. */
+  keyIn(shape: Shape): Value[] | undefined;
+  /** Returns the result's row. A format may give two keys the same bytes, so a stored row may have another key, and then gives none. */
+  rowOf(stored: StoredRow, key: readonly Value[]): Row | undefined;
+}
+
+/** Returns undefined unless the plan is a lookup, and the key's values are the only literals of the shape. */
+export function lookupOf(query: Query, { root, subqueries }: Plan, shape: Shape): Lookup | undefined {
+  if (root.kind !== 'project' || root.input.kind !== 'scan' || subqueries.length > 0) return undefined;
+  const scan = root.input;
+  const { source } = scan;
+  if (source.kind !== 'TABLE' || source.window !== undefined || query.from?.kind !== 'source' || query.with.length > 0) return undefined;
+  const first = firstColumnOf(source);
+  const places = root.items.map((item) => (item.kind === 'column' ? item.index : -1));
+  // Of the pseudo columns, a store has only ROWTIME.
+  if (places.some((place) => place !== 0 && place < first)) return undefined;
+  const keys = columnsIn(source, 'key');
+  const literalOfKey = keys.map(({ name }) => shape.starts.indexOf(literalStartOf(name, query.where)));
+  const lookup: Lookup = {
+    source,
+    keyIn({ literals }) {
+      const values = keys.map(({ type }, at) => keyValueOf(literals[literalOfKey[at] as number] ?? '', type));
+      return values.includes(undefined) ? undefined : (values as Value[]);
+    },
+    rowOf: ({ row, timestamp }, key) =>
+      key.every((value, at) => value === row[at]) ? places.map((at) => (at === 0 ? timestamp : (row[at - first] ?? null))) : undefined,
+  };
+  return shape.literals.length === keys.length && asksOnlyFor(scan, lookup.keyIn(shape)) ? lookup : undefined;
+}
+
+/** Finds `name = literal` among the conditions. Returns -1 if there is none. */
+function literalStartOf(name: string, where: Expression | undefined): number {
+  for (const condition of where?.kind === 'and' ? where.operands : [where]) {
+    if (condition?.kind !== 'comparison' || condition.operator !== '=') continue;
+    const [column, literal] = condition.left.kind === 'column' ? [condition.left, condition.right] : [condition.right, condition.left];
+    if (column.kind === 'column' && column.name === name && (literal.kind === 'string' || literal.kind === 'integer')) return literal.start;
+  }
+  return -1;
+}
+
+function keyValueOf(literal: string, { kind }: SqlType): Value | undefined {
+  if (literal.startsWith("'")) return kind === 'STRING' ? literal.slice(1, -1).replaceAll("''", "'") : undefined;
+  return literal !== '' && literal.length <= (SAFE_DIGITS[kind] ?? 0) ? Number(literal) : undefined;
+}
+
+/** Whether the planner has read the statement as this key, with no other condition. */
+function asksOnlyFor({ source, conditions }: ScanStep, key: readonly Value[] | undefined): boolean {
+  const compares = (condition: Checked, place: number, value: Value) =>
+    condition.kind === '=' &&
+    condition.args.some((arg) => arg.kind === 'column' && arg.index === place) &&
+    condition.args.some((arg) => constantOf(arg) === value);
+  const first = firstColumnOf(source);
+  return key?.length === conditions.length && key.every((value, at) => conditions.some((each) => compares(each, first + at, value)));
+}
