@@ -116,18 +116,21 @@ export class Feed {
   /** It waits for an input that has no record while its broker has more, so that the order does not depend on which fetch is faster. */
   #first(nowMs: number): Input | undefined {
     let first: Input | undefined;
-    let mustWait = false;
+    let [lacksOld, lacksNew] = [false, false];
     for (const input of this.#inputs) {
       const { reader, end } = input;
       const record = reader.peek();
       input.behindSinceMs = record !== undefined || reader.lag === 0 ? undefined : (input.behindSinceMs ?? nowMs);
-      if (record === undefined) mustWait ||= reader.offset < end || nowMs < (input.behindSinceMs ?? Number.NEGATIVE_INFINITY) + MAX_WAIT_MS;
-      else {
+      if (record === undefined) {
+        lacksOld ||= reader.offset < end;
+        lacksNew ||= nowMs < (input.behindSinceMs ?? Number.NEGATIVE_INFINITY) + MAX_WAIT_MS;
+      } else {
         input.time ??= this.#timeOf(input, record);
         if (first === undefined || input.time < (first.time as number)) first = input;
       }
     }
-    return mustWait ? undefined : first;
+    // No new record can come before a table's old ones. If those waited too, the waits of its partitions would add up.
+    return lacksOld || (lacksNew && first?.time !== Number.NEGATIVE_INFINITY) ? undefined : first;
   }
 
   #timeOf({ spec, partition, end }: Input, record: SourceRecord): number {

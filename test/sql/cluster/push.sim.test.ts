@@ -130,3 +130,40 @@ it('prints any topic', () =>
     },
     { topics: [{ name: 'raw', partitions: 1 }] },
   ));
+
+it("waits only once for open transactions, however many of a table's partitions have one", () =>
+  withWorkers(1, async (workers, cluster) => {
+    const client = await cluster.client();
+    await workers.run("CREATE TABLE t (k STRING PRIMARY KEY, v INT) WITH (KAFKA_TOPIC='t', VALUE_FORMAT='JSON', PARTITIONS=25);");
+    const recordOf = (partition: number, v: number) => ({ key: `k${partition}`, value: `{"v":${v}}`, partition });
+    const held = Array.from({ length: 24 }, (_, partition) => partition);
+    const producer = client.producer();
+    await Promise.all(held.map((partition) => producer.send('t', recordOf(partition, 0))));
+    const hanging = Promise.withResolvers<void>();
+    const open = client
+      .producer({ transactionalId: 'writer' })
+      .transaction((tx) => Promise.all([...held.map((partition) => tx.send('t', recordOf(partition, 1))), hanging.promise]));
+    await sleep(1_000);
+    const rows = workers.open('SELECT * FROM t EMIT CHANGES LIMIT 1;').then(rowsOf);
+    await sleep(100);
+    const sentMs = Date.now();
+    await producer.send('t', recordOf(24, 2));
+    expect(await rows).toEqual([['k24', 2]]);
+    expect(Date.now() - sentMs).toBeLessThan(1_000);
+    hanging.resolve();
+    await open;
+  }));
+
+it('goes on as soon as its frozen worker does', () =>
+  withWorkers(1, async (workers, cluster) => {
+    await workers.run(`${SOURCES} INSERT INTO t VALUES ('a', 'Ann'), ('b', 'Bo');`);
+    const producer = (await cluster.client()).producer();
+    const batches = (await workers.open('SELECT name FROM t EMIT CHANGES;')).batches[Symbol.asyncIterator]();
+    for (const ms of [10, 400, 1_500, 4_500, 12_000, 40_000]) {
+      const [next, frozenMs] = [batches.next(), Date.now()];
+      workers.freeze(1, ms);
+      await producer.send('t', { key: `k${ms}`, value: `{"name":"${ms}"}` });
+      expect((await next).value.rows).toEqual([[`${ms}`]]);
+      expect(Date.now() - frozenMs).toBeLessThan(ms + 1_000);
+    }
+  }));
