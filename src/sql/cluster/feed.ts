@@ -25,8 +25,8 @@ interface Input {
   readonly spec: FeedTopic;
   readonly partition: number;
   readonly reader: PartitionReader;
-  /** The partition's end when the feed was opened. */
-  readonly end: number;
+  /** The partition's end when the feed was opened, or the place from which it has lost its records since. */
+  end: number;
   /** The time of the next record, once it is known. */
   time: number | undefined;
   /** Since when it has had no record although its broker has more. */
@@ -125,6 +125,8 @@ export class Feed {
         lacksOld ||= reader.offset < end;
         lacksNew ||= nowMs < (input.behindSinceMs ?? Number.NEGATIVE_INFINITY) + MAX_WAIT_MS;
       } else {
+        // The offsets go back if the topic was created again. Its records are new, and it may never reach the old end.
+        if (record.offset < reader.offset) input.end = Math.min(end, record.offset);
         input.time ??= this.#timeOf(input, record);
         if (first === undefined || input.time < (first.time as number)) first = input;
       }

@@ -167,3 +167,21 @@ it('goes on as soon as its frozen worker does', () =>
       expect(Date.now() - frozenMs).toBeLessThan(ms + 1_000);
     }
   }));
+
+it('shows the rows of a table whose topic was deleted and created again', () =>
+  withWorkers(1, async (workers, cluster) => {
+    const client = await cluster.client();
+    await workers.run(SOURCES);
+    const send = (name: string, partition: number) => client.producer().send('t', { key: name, value: `{"name":"${name}"}`, partition });
+    for (const name of 'abc') for (const partition of [0, 1]) await send(name + partition, partition);
+    const query = await workers.open('SELECT name FROM t EMIT CHANGES LIMIT 2;');
+    const rows = rowsOf(query);
+    await sleep(1_000);
+    // A worker that looks in between finds no topic, and ends the query.
+    workers.freeze(1, 2_000);
+    await client.admin.deleteTopic('t');
+    await client.admin.createTopic({ name: 't', partitions: 2 });
+    for (const partition of [0, 1]) await send(`new${partition}`, partition);
+    void sleep(20_000).then(query.close);
+    expect((await rows).flat().sort()).toEqual(['new0', 'new1']);
+  }));
