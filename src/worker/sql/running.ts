@@ -82,6 +82,16 @@ export class RunningSql {
 
   /** `identify` finds the caller again. `head` is set for a WebSocket request. */
   async serve(exchange: Exchange, caller: Owner, identify: () => Promise<Owner>, head: Buffer | undefined): Promise<void> {
+    // A script, or inserts before their first line, may last long before the answer begins.
+    const timer = setInterval(() => identify().catch((error: FlotillaError) => isRefusal(error) && exchange.abort(error)), RECHECK_MS);
+    try {
+      await this.#answer(exchange, caller, head);
+    } finally {
+      clearInterval(timer);
+    }
+  }
+
+  async #answer(exchange: Exchange, caller: Owner, head: Buffer | undefined): Promise<void> {
     const { method, path, search, request, signal } = exchange;
     const sockets = path.startsWith('/ws/') ? await import('../../http/sql-socket.ts') : undefined;
     // A broker holds its client's WebSocket, and asks for the lines.
@@ -96,21 +106,19 @@ export class RunningSql {
     const marked = { ...headers, [WORKER_HEADER]: '1', ...((status === 429 || status === 503) && { 'retry-after': '1' }) };
     if (typeof body === 'string' && !isSocket) return exchange.send(status, marked, body);
     exchange.release();
-    // A cluster that cannot answer now is no reason to end the call.
-    const isRefusal = (error: unknown) => error instanceof FlotillaError && /_(?:AUTHENTICATION|AUTHORIZATION)_FAILED$/.test(error.code);
-    const timer = setInterval(() => identify().catch((error: FlotillaError) => isRefusal(error) && exchange.abort(error)), RECHECK_MS);
-    try {
-      if (isSocket) await sockets.sendLines(exchange, head, typeof body === 'string' ? [body] : body);
-      else await exchange.stream(status, marked, body as AsyncIterable<string>, SQL_STALL_MS);
-    } finally {
-      clearInterval(timer);
-    }
+    if (isSocket) await sockets.sendLines(exchange, head, typeof body === 'string' ? [body] : body);
+    else await exchange.stream(status, marked, body as AsyncIterable<string>, SQL_STALL_MS);
   }
 
   async close(): Promise<void> {
     await this.engine.close();
     await this.#lock.release();
   }
+}
+
+/** A cluster that cannot answer now is no reason to end a call. */
+function isRefusal(error: unknown): boolean {
+  return error instanceof FlotillaError && /_(?:AUTHENTICATION|AUTHORIZATION)_FAILED$/.test(error.code);
 }
 
 async function* linesIn(exchange: Exchange, signal: AbortSignal): AsyncGenerator<string[]> {
