@@ -2,9 +2,10 @@
 import { expect, it, vi } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
+import { WORKERS_GROUP } from '../../../src/base/internal-topics.ts';
 import type { Client } from '../../../src/client/index.ts';
 import { CATALOG_TOPIC } from '../../../src/sql/catalog/names.ts';
-import { MAX_ENTRY_BYTES } from '../../../src/sql/cluster/catalog-log.ts';
+import { MAX_CATALOG_BYTES, MAX_ENTRY_BYTES } from '../../../src/sql/cluster/catalog-log.ts';
 import { hasQueries, untilQueries } from '../../../src/sql/cluster/presence.ts';
 import { callOf, sleep, withWorkers } from './workers.ts';
 
@@ -125,3 +126,40 @@ it('creates no topic and no schema for a statement that it refuses', () =>
     },
     { topics },
   ));
+
+it('refuses to grow past its bound, and still pauses, resumes and drops', () =>
+  withWorkers(
+    1,
+    async (workers) => {
+      await workers.run(`${stream('s')} CREATE STREAM copy AS SELECT * FROM s; PAUSE ALL;`);
+      const create = (name: string, chars: number) => workers.run(stream(name).replace('WITH', `/* ${'x'.repeat(chars)} */ WITH`));
+      const chars = MAX_ENTRY_BYTES - 1_000;
+      const count = Math.floor(MAX_CATALOG_BYTES / chars);
+      for (let at = 0; at < count; at++) await create(`big${at}`, chars);
+      const full = `The catalog holds at most ${MAX_CATALOG_BYTES} bytes`;
+      await expect(create('more', chars)).rejects.toThrow(full);
+      for (let small = 1 << 17; small >= 1; small >>= 1)
+        await create(`small${small}`, small).catch((error) => expect(error.message).toMatch(full));
+      await expect(create('more', 1_000)).rejects.toThrow(full);
+      await workers.run('RESUME ALL; PAUSE ALL; DROP STREAM big0;');
+      await create('more', chars);
+    },
+    { topics },
+  ));
+
+it("lists itself and the members of the workers' group, each once", () =>
+  withWorkers(1, async (workers, cluster) => {
+    const engine = workers.get();
+    const listed = () => engine.workers(callOf().signal);
+    const own = { id: engine.workerId, url: `http://${engine.workerId}` };
+    const other = { id: 'another:8083', url: 'https://another:8083' };
+    expect(await listed()).toEqual([own]);
+    const client = await cluster.client();
+    const join = ({ url }: typeof own) => client.shareTasks({ group: WORKERS_GROUP, clientId: url }, async () => {});
+    const [first, second] = [join(own), join(other)];
+    await cluster.until(async () => expect((await client.admin.groups.describe(WORKERS_GROUP)).members).toHaveLength(2));
+    expect(await listed()).toEqual([own, other]);
+    await second.close();
+    await cluster.until(async () => expect(await listed()).toEqual([own]));
+    await first.close();
+  }));
