@@ -1,7 +1,7 @@
 /** `/ksql/catalog`: what an editor needs for completion and for a graph, in one call. */
 import type { SqlCatalog } from '../../base/sql-http.ts';
 import type { Call, SqlEngine } from '../cluster/engine.ts';
-import { sourcesOf } from '../plan/steps.ts';
+import { reachOf } from '../cluster/rights.ts';
 import { SETTINGS } from '../statements/settings.ts';
 import { typeText } from '../types.ts';
 import { type Asked, callInTime, jsonAnswer, type RestAnswer } from './call.ts';
@@ -29,8 +29,8 @@ async function catalogOf(engine: SqlEngine, call: Call): Promise<SqlCatalog> {
     queries: queries.map(({ id, statement, target, sources, plan, status: { state, errors, lag, recordsPerSecond, failed } }) => ({
       ...{ id, statement, state, error: state === 'ERROR' ? (errors[0]?.message ?? null) : null, target, sources },
       ...{ lag, recordsPerSecond, failed },
-      readTopics: [...new Set(sourcesOf(plan.root).map(({ topic }) => topic))],
-      writtenTopics: [plan.sink?.topic ?? [], plan.deadLetterTopic ?? []].flat(),
+      readTopics: reachOf(plan).read,
+      writtenTopics: reachOf(plan).write,
     })),
     topics: topics.map(({ name }) => name),
     settings: Array.from(SETTINGS, ([name, { doc }]) => ({ name, doc })),

@@ -1,7 +1,7 @@
 /** SHOW and LIST. */
 
+import { unless } from '../../admin/streams.ts';
 import { concurrently } from '../../base/concurrently.ts';
-import { FlotillaError } from '../../base/errors.ts';
 import type { QueryInfo, TopicInfo } from '../../base/sql-http.ts';
 import type { PushListing } from '../cluster/engine.ts';
 import { SETTINGS } from '../statements/settings.ts';
@@ -82,10 +82,7 @@ async function consumersByTopic({ parts: { client }, call: { signal } }: Running
   const sizes = new Map<string, number[]>();
   const active = (await client.admin.groups.list({ signal })).filter(({ members }) => members > 0);
   await concurrently(active, GROUPS_AT_ONCE, async ({ group }) => {
-    const { members } = await client.admin.groups.describe(group, { signal }).catch((error: unknown) => {
-      if (error instanceof FlotillaError && error.code === 'GROUP_ID_NOT_FOUND') return { members: [] };
-      throw error;
-    });
+    const { members } = await client.admin.groups.describe(group, { signal }).catch(unless('GROUP_ID_NOT_FOUND', { members: [] }));
     const topics = members.flatMap(({ assigned }) => [...new Set(assigned.map(({ topic }) => topic))]);
     for (const [topic, readers] of Map.groupBy(topics, String)) sizes.set(topic, [...(sizes.get(topic) ?? []), readers.length]);
   });

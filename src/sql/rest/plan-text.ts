@@ -1,5 +1,6 @@
 /** Writes a streaming plan for people to read: what each step does, what it stores, and where rows move between partitions. */
 import { PSEUDO_COLUMNS, WINDOW_BOUNDS } from '../catalog/source.ts';
+import { reachOf } from '../cluster/rights.ts';
 import type { Checked } from '../expressions/checked.ts';
 import { type AggregateStep, inputsOf, type JoinStep, kindOf, type Plan, type Step, sourcesOf, stepsOf } from '../plan/steps.ts';
 import { nameText } from '../syntax/names.ts';
@@ -41,7 +42,7 @@ export function planText({ root, sink, ttlMs }: Shown, columns: readonly Column[
 
 export function topologyText({ root, sink, deadLetterTopic }: Shown): string {
   const lines = [
-    `Reads: ${[...new Set(sourcesOf(root).map(({ topic }) => topic))].join(', ')}`,
+    `Reads: ${reachOf({ root }).read.join(', ')}`,
     ...stepsOf(root).flatMap((step) => notesOf(step).map(([label, text]) => `${'name' in step && step.name} ${label}: ${text}`)),
     ...(sink === undefined ? [] : [`Writes: ${sink.topic}`]),
     ...(deadLetterTopic === undefined ? [] : [`Dead letters: ${deadLetterTopic}`]),

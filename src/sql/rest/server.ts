@@ -47,8 +47,8 @@ export async function clusterStatus(asked: Asked): Promise<RestAnswer> {
     const hostStoreLags = { stateStoreLags: {}, updateTimeMs: nowMs };
     return { hostAlive: true, lastStatusUpdateMs: nowMs, activeStandbyPerQuery: Object.fromEntries(own), hostStoreLags };
   };
-  const ids = new Set([engine.workerId, ...workers.map(({ id }) => id)]);
-  return jsonAnswer(asked.request, JSON.stringify({ clusterStatus: Object.fromEntries([...ids].sort().map((id) => [id, hostOf(id)])) }));
+  const ids = workers.map(({ id }) => id).sort();
+  return jsonAnswer(asked.request, JSON.stringify({ clusterStatus: Object.fromEntries(ids.map((id) => [id, hostOf(id)])) }));
 }
 
 export async function isValidProperty({ request }: Asked, name: string): Promise<RestAnswer> {
