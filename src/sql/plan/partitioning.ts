@@ -24,7 +24,8 @@ export function planPartitioning(
   if (kindOf(input.step) === 'TABLE') throw new SqlError('PARTITION BY needs a stream. To give a table another key, use GROUP BY.', first);
   const expressions = first.kind === 'null' && second === undefined ? [] : query.partitionBy;
   const keys = checkKeys(expressions, source, 'PARTITION BY');
-  const isSame = hasKey(input, keys);
+  // A pseudo column or a bound gets a field of its own below, and only the step makes its place in the row.
+  const isSame = hasKey(input, keys) && expressions.every((each) => each.kind === 'column' && source.field(each).role === 'column');
   const columns = keys.map((key, at): Checked => (isSame ? key : columnAt(input.width + at, key.type)));
   const aliases = new Aliases(source);
   const keyFields = expressions.map((expression, at): Field => {

@@ -231,6 +231,12 @@ describe('joins', () => {
 });
 
 describe('subqueries', () => {
+  test('* gives the key of PARTITION BY if that is a pseudo column and the key already', async () => {
+    const script = `${SHOP} CREATE STREAM out AS
+      SELECT * FROM (SELECT ROWTIME, amount FROM orders PARTITION BY ROWTIME) PARTITION BY ROWTIME;`;
+    expect(await results(script, [['orders', 1, { amount: 7 }, 5]])).toEqual([[5, { AMOUNT: 7 }]]);
+  });
+
   test('an aggregate can be aggregated again', async () => {
     const select = `WITH totals AS (SELECT customer, COUNT(*) AS n FROM orders GROUP BY customer)
       SELECT n, COUNT(*) AS customers FROM totals GROUP BY n`;
