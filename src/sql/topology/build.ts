@@ -155,6 +155,12 @@ async function buildSink({ graph, plan }: Building, { node }: Flow, { registry, 
   const encode = await openEncoder(sink, registry, signal);
   const timeAt = sink.columns.findIndex(({ name }) => name === time?.column);
   const readTime = time && timeReaderOf(time);
+  const keyCount = sink.window === undefined ? columnsIn(sink, 'key').length : 0;
+  // An outer join gives no key to a row that has a null in one of several key columns. The value lacks the others, so they would be lost.
+  const keyIn = (row: Row | null): Key => {
+    const values = keyCount > 1 ? row?.slice(0, keyCount) : undefined;
+    return values?.some((value) => value !== null) ? values : null;
+  };
   const create = (task: TaskStep) => {
     const partitions = sink.window === undefined ? 0 : task.partitionsOf(topic);
     return {
@@ -163,7 +169,7 @@ async function buildSink({ graph, plan }: Building, { node }: Flow, { registry, 
         const row = item.value as Row | null;
         try {
           const timestamp = readTime === undefined || row === null ? item.timestamp : readTime(row[timeAt] as Value);
-          const { key, value, partition } = encode(item.key as Key, row, partitions);
+          const { key, value, partition } = encode((item.key as Key) ?? keyIn(row), row, partitions);
           task.send({ topic, key, value, timestamp, headers: item.headers, partition });
         } catch (error) {
           throw error instanceof TimestampError ? stopping(plan, error) : queryFailed(`A row cannot be written to ${topic}`, error);

@@ -58,9 +58,11 @@ function placed(building: Building, step: JoinStep, which: 'left' | 'right', { f
   const { sizeMs } = step.window ?? {};
   // The bytes of a time window have only its start, so windows of different sizes meet.
   const resized = (key: Windowed<Value> | null) => (key === null || sizeMs === undefined ? key : { ...key, end: key.start + sizeMs });
+  // A record's key of several columns may hold a null, which equals nothing. `keyOf` gives null for it.
+  const keepsKey = side.isOnKey && (materialized !== undefined || step.window !== undefined || side.keys.length === 1);
   const keyed = onStream(building, materialized ? toStream(flow as TableFlow) : flow, 'join on', (item) => {
     if (item.value === null && materialized === undefined) return undefined;
-    return withKey(item, side.isOnKey ? resized(item.key as Windowed<Value> | null) : keyOf(item.value as Row), item.value);
+    return withKey(item, keepsKey ? resized(item.key as Windowed<Value> | null) : keyOf(item.value as Row), item.value);
   });
   const name = `${step.name}-${which}`;
   const needsKey = materialized !== undefined || (step.type !== which && step.type !== 'outer');

@@ -163,6 +163,19 @@ describe('aggregates', () => {
 });
 
 describe('joins', () => {
+  test.each(['KEY', ''])('a null in one of two %s columns matches nothing, and the other column is kept', async (role) => {
+    const script = `
+      CREATE STREAM s (a INT ${role}, b INT ${role}, v INT) ${json('s')};
+      CREATE TABLE t (a INT PRIMARY KEY, b INT PRIMARY KEY, w INT) ${json('t')};
+      CREATE STREAM out AS SELECT s.a AS a, s.b AS b, v, w FROM s LEFT JOIN t ON s.a = t.a AND s.b = t.b;`;
+    const key = { A: 1, B: null };
+    const inputs: Input[] = [
+      ['t', key, { w: 2 }],
+      ['s', key, { ...key, v: 3 }],
+    ];
+    expect(await results(script, inputs)).toEqual([[key, { V: 3, W: null }]]);
+  });
+
   const paid = (join: string) => `SELECT o.id, p.amount AS paid FROM orders o ${join} ON o.id = p.id`;
 
   test('an unmatched row comes at once, and with GRACE PERIOD only when no partner can come', async () => {
