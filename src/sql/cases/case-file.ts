@@ -102,15 +102,18 @@ function caseOf(test: Node): Case {
       .field('statements')
       .list()
       .map((each) => each.text()),
-    topics: test
-      .field('topics')
-      .list()
-      .map((each) => each.field('name').text() && each.object()) as JsonObject[],
+    topics: test.field('topics').list().map(topicOf),
     properties: new Map(properties.isAbsent ? [] : Array.from(properties.object(), ([name, value]) => [name, textOf(value)])),
     inputs: test.field('inputs').list().map(recordOf),
     outputs: test.field('outputs').list().map(recordOf),
     expectsError: !test.field('expectedException').isAbsent,
   };
+}
+
+function topicOf(topic: Node): JsonObject {
+  // It throws unless the name is a string.
+  topic.field('name').text();
+  return topic.object();
 }
 
 function recordOf(record: Node): CaseRecord {

@@ -268,6 +268,11 @@ describe('subqueries', () => {
 });
 
 describe('statements', () => {
+  test('a topic with an empty name does not crash a case', async () => {
+    const [given] = readCases(JSON.stringify({ tests: [{ name: '', statements: [], topics: [{ name: '' }] }] }));
+    expect(await runCase(given as Case, caseOptions)).toMatchObject({ passed: true });
+  });
+
   test('an input for a misspelled topic is not the error that a case expects', async () => {
     const tests = [{ name: '', statements: [SHOP], inputs: [{ topic: 'ordres', value: {} }], expectedException: {} }];
     const [given] = readCases(JSON.stringify({ tests }));
