@@ -2,6 +2,7 @@
 import { firstColumnOf, isReserved, PSEUDO_COLUMNS, type Source, WINDOW_BOUNDS } from '../catalog/source.ts';
 import { SqlError, suggestion } from '../errors.ts';
 import type { Checked, CheckedColumn, Dialect, Scope } from '../expressions/checked.ts';
+import { mapColumns } from '../expressions/walk.ts';
 import { nameText } from '../syntax/names.ts';
 import type { ColumnReference } from '../syntax/tree.ts';
 import type { Column, SqlType } from '../types.ts';
@@ -55,6 +56,16 @@ export function shifted(fields: readonly Field[], width: number): Field[] {
   return fields.map((field) => ({ ...field, index: field.index + width }));
 }
 
+/** Returns the expression for a row in which each column lies `by` places later. */
+export function moved(checked: Checked, by: number): Checked {
+  return mapColumns(checked, ({ index, type }) => columnAt(index + by, type));
+}
+
+/** Returns the scope with another `replace`. */
+export function replacing(scope: Scope, replace: NonNullable<Scope['replace']>): Scope {
+  return { dialect: scope.dialect, column: (reference) => scope.column(reference), replace };
+}
+
 export class FieldScope implements Scope {
   readonly dialect: Dialect;
   readonly fields: readonly Field[];
@@ -89,11 +100,6 @@ export class FieldScope implements Scope {
     return field.role === 'bound' || (field.role === 'pseudo' && field.name === 'ROWTIME')
       ? { ...columnOf(field), isTime: true }
       : columnOf(field);
-  }
-
-  /** Returns a scope with the same fields, in which `replace` sees each node first. */
-  replacing(replace: NonNullable<Scope['replace']>): Scope {
-    return { dialect: this.dialect, column: (reference) => this.column(reference), replace };
   }
 
   /** Returns the fields of one source. @throws SqlError */

@@ -2,11 +2,11 @@
 import { SqlError } from '../errors.ts';
 import { check } from '../expressions/check.ts';
 import type { Checked } from '../expressions/checked.ts';
-import { columnsOf, mapColumns } from '../expressions/walk.ts';
+import { columnsOf } from '../expressions/walk.ts';
 import type { Expression, Join } from '../syntax/tree.ts';
 import { containsKind, isSameType, typeText } from '../types.ts';
 import { conjunctsOf } from './conditions.ts';
-import { columnAt, type Field, FieldScope, shifted } from './fields.ts';
+import { columnAt, type Field, FieldScope, moved, shifted } from './fields.ts';
 import { hasKey, isEqualTo, type KeyColumn, OWN_PLACEMENT, type Placement, type Planner, type Relation } from './relation.ts';
 import { Aliases } from './selection.ts';
 import { type JoinStep, kindOf } from './steps.ts';
@@ -18,8 +18,6 @@ interface Pair {
 }
 
 const DAY_MS = 86_400_000;
-
-const moved = (checked: Checked, by: number) => mapColumns(checked, ({ index, type }) => columnAt(index + by, type));
 
 export function planJoin(left: Relation, right: Relation, join: Join, planner: Planner): Relation {
   const fields = [...left.fields, ...shifted(right.fields, left.width)];

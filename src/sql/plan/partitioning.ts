@@ -2,7 +2,7 @@
 import { SqlError } from '../errors.ts';
 import type { Checked } from '../expressions/checked.ts';
 import type { Expression, Query } from '../syntax/tree.ts';
-import { columnAt, type Field, FieldScope } from './fields.ts';
+import { columnAt, type Field, FieldScope, replacing } from './fields.ts';
 import { checkKeys, KeyMatcher } from './grouping.ts';
 import { hasKey, type KeyColumn, type Relation, type Stage } from './relation.ts';
 import { Aliases } from './selection.ts';
@@ -48,7 +48,7 @@ export function planPartitioning(
   return {
     relation,
     scope,
-    itemScope: scope.replacing((node) => columns[matcher.placeOf(node) ?? -1]),
+    itemScope: replacing(scope, (node) => columns[matcher.placeOf(node) ?? -1]),
     star: [...new Set([...keyFields, ...others])],
   };
 }

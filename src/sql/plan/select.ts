@@ -7,7 +7,7 @@ import type { Expression, FromItem, Query } from '../syntax/tree.ts';
 import { BIGINT, containsKind } from '../types.ts';
 import { isGrouped, planGroups } from './aggregates.ts';
 import { Explosion } from './explosion.ts';
-import { columnAt, FieldScope, idOf, selectedFields } from './fields.ts';
+import { columnAt, FieldScope, idOf, replacing, selectedFields } from './fields.ts';
 import { planJoin, withNamedKey } from './joins.ts';
 import { planPartitioning } from './partitioning.ts';
 import { planRank, rankingOf, refuseOver } from './ranks.ts';
@@ -41,11 +41,9 @@ export function planSelect(query: Query, planner: Planner, outer: Views = new Ma
       : { ...from, step: { kind: 'filter', input: from.step, condition: checkCondition(query.where, source, 'WHERE') } };
   const stage = isGrouped(query, planner.dialect) ? planGroups(query, filtered, source, planner) : planRows(query, filtered, source);
   const ranking = rankingOf(query);
-  const itemScope: Scope = {
-    dialect: planner.dialect,
-    column: (reference) => stage.itemScope.column(reference),
-    replace: (node) => (node.kind === 'call' && node.over !== undefined ? refuseOver(node) : stage.itemScope.replace?.(node)),
-  };
+  const itemScope = replacing(stage.itemScope, (node) =>
+    node.kind === 'call' && node.over !== undefined ? refuseOver(node) : stage.itemScope.replace?.(node),
+  );
   const selected = selectionOf(query.items, { ...stage, itemScope, isJoin: query.joins.length > 0 });
   checkDistinctNames(selected);
   const items = selected.map((item) => ({

@@ -1,7 +1,7 @@
 /** Puts each condition as near to the sources as it can go without a change to the result. */
 import type { Checked } from '../../expressions/checked.ts';
 import { columnsOf, mapColumns } from '../../expressions/walk.ts';
-import { columnAt } from '../../plan/fields.ts';
+import { moved } from '../../plan/fields.ts';
 import { BOOLEAN } from '../../types.ts';
 import type { JoinStep, Step } from './steps.ts';
 
@@ -26,10 +26,6 @@ export function sideOf(checked: Checked, leftWidth: number): 'left' | 'right' | 
   const places = [...columnsOf(checked)];
   if (places.length === 0 || isRandom(checked)) return undefined;
   return places.every((place) => place < leftWidth) ? 'left' : places.every((place) => place >= leftWidth) ? 'right' : undefined;
-}
-
-export function moved(checked: Checked, by: number): Checked {
-  return mapColumns(checked, ({ index, type }) => columnAt(index + by, type));
 }
 
 /** Returns a step that gives only the rows that meet all conditions. */

@@ -4,7 +4,7 @@ import { checkCall, checkCondition } from '../../expressions/check.ts';
 import type { CheckedCall, Scope } from '../../expressions/checked.ts';
 import type { SqlFunction } from '../../functions/definition.ts';
 import { itemsOf } from '../../plan/explosion.ts';
-import { columnAt, idOf } from '../../plan/fields.ts';
+import { columnAt, idOf, replacing } from '../../plan/fields.ts';
 import { functionOf, GroupScope } from '../../plan/grouping.ts';
 import { type Selecting, selectionOf } from '../../plan/selection.ts';
 import { planWindow } from '../../plan/windows.ts';
@@ -12,7 +12,7 @@ import type { Call, Expression, Query } from '../../syntax/tree.ts';
 import { conjunctsIn, filtered } from './filters.ts';
 import { findAll, type Planner } from './planner.ts';
 import { type Relation, timeOf } from './relations.ts';
-import { type ItemAliases, positionOf, replacing, type Stage } from './scopes.ts';
+import { type ItemAliases, positionOf, type Stage } from './scopes.ts';
 import { exploded, type GroupStep } from './steps.ts';
 
 /** Returns the expressions that are computed after HAVING. */

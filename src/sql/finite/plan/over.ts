@@ -4,7 +4,7 @@ import { check, checkCall, checkCondition } from '../../expressions/check.ts';
 import type { CheckedColumn, Scope } from '../../expressions/checked.ts';
 import { unifiedList } from '../../expressions/coercion.ts';
 import { literalOf } from '../../expressions/literals.ts';
-import { columnAt } from '../../plan/fields.ts';
+import { columnAt, replacing } from '../../plan/fields.ts';
 import { checkKeys } from '../../plan/grouping.ts';
 import { checkOrdering } from '../../plan/ranks.ts';
 import { checkItem } from '../../plan/select.ts';
@@ -13,7 +13,7 @@ import { BIGINT, NULL } from '../../types.ts';
 import { conjunctsIn, filtered } from './filters.ts';
 import { lateExpressionsOf } from './groups.ts';
 import { findAll } from './planner.ts';
-import { type ItemAliases, replacing, type Stage } from './scopes.ts';
+import type { ItemAliases, Stage } from './scopes.ts';
 import type { OverCall, OverFunction, Step } from './steps.ts';
 
 const RANKINGS = ['ROW_NUMBER', 'RANK', 'DENSE_RANK'] as const;

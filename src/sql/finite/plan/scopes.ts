@@ -4,7 +4,7 @@ import { check } from '../../expressions/check.ts';
 import { comparable } from '../../expressions/check-operators.ts';
 import type { Checked, Scope } from '../../expressions/checked.ts';
 import { literalOf } from '../../expressions/literals.ts';
-import { columnAt } from '../../plan/fields.ts';
+import { columnAt, replacing } from '../../plan/fields.ts';
 import type { Expression, Query } from '../../syntax/tree.ts';
 import { BOOLEAN } from '../../types.ts';
 import type { Planner, Selection } from './planner.ts';
@@ -14,11 +14,6 @@ import { limited, type Step } from './steps.ts';
 export interface Stage {
   readonly step: Step;
   readonly scope: Scope;
-}
-
-/** Returns the scope with another `replace`. */
-export function replacing(scope: Scope, replace: NonNullable<Scope['replace']>): Scope {
-  return { dialect: scope.dialect, column: (reference) => scope.column(reference), replace };
 }
 
 /** Add it last, because the value before IN is checked in the scope that it returns. */

@@ -4,7 +4,7 @@ import { SqlError } from '../../errors.ts';
 import { checkCondition } from '../../expressions/check.ts';
 import type { Checked, Scope } from '../../expressions/checked.ts';
 import { Explosion } from '../../plan/explosion.ts';
-import { columnAt, FieldScope, idOf } from '../../plan/fields.ts';
+import { columnAt, FieldScope, idOf, replacing } from '../../plan/fields.ts';
 import { functionOf } from '../../plan/grouping.ts';
 import { checkOrdering } from '../../plan/ranks.ts';
 import { checkItem, type Item } from '../../plan/select.ts';
@@ -19,7 +19,7 @@ import { planGroups } from './groups.ts';
 import { planOver } from './over.ts';
 import { findAll, InnerScope, type Planner, type Selection, type Surroundings } from './planner.ts';
 import { joinRelation, NO_SOURCE, type Relation, sourceRelation, subqueryRelation, timeOf, withNamedKeys } from './relations.ts';
-import { ItemAliases, positionOf, replacing, type Stage, withSubqueries } from './scopes.ts';
+import { ItemAliases, positionOf, type Stage, withSubqueries } from './scopes.ts';
 import { exploded, limited, projected, type Step } from './steps.ts';
 
 /** `keepsTime` is true for a subquery in FROM, whose rows WINDOW or WITHIN may get. @throws SqlError */
