@@ -1,6 +1,7 @@
 /** LIKE: `%` is any text, and `_` is one code point. */
 import { RowError } from '../errors.ts';
 import { MAX_LIKE_RETRIES } from './limits.ts';
+import { indexOf } from './occurrences.ts';
 
 /** The other tokens are UTF-16 code units. */
 const ANY_TEXT = -1;
@@ -29,7 +30,7 @@ function piecesMatcher(pieces: string[]): (text: string) => boolean {
     if (!text.startsWith(first)) return false;
     let at = first.length;
     for (const piece of middle) {
-      const found = text.indexOf(piece, at);
+      const found = indexOf(text, piece, at);
       if (found < 0) return false;
       at = found + piece.length;
     }

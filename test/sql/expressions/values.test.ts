@@ -108,3 +108,11 @@ test('far dates have a sign, and those beyond the calendar fail', () => {
   expect(() => dateText(2 ** 31 - 1)).toThrow('too far from 1970');
   expect(() => timestampText(2 ** 53 - 1)).toThrow('too far from 1970');
 });
+
+test('LIKE finds a long piece in linear time', () => {
+  const piece = `${'a'.repeat(300)}b${'a'.repeat(150_000)}`;
+  const like = likeOf(`x%${piece}%${piece}%`, undefined);
+  const startedMs = performance.now();
+  expect([`x${'a'.repeat(400_000)}`, `xa${piece}${piece}`, `x${piece}${piece.slice(1)}`].map(like)).toEqual([false, true, false]);
+  expect(performance.now() - startedMs).toBeLessThan(2_000);
+});

@@ -1,6 +1,6 @@
 /** Functions on text, bytes and URLs. */
 import { describe, expect, test } from 'vitest';
-import { occurrences, piecesOf } from '../../../src/sql/functions/scalars/occurrences.ts';
+import { occurrences, piecesOf } from '../../../src/sql/expressions/occurrences.ts';
 import { SeededRandom } from '../../../src/testing/world/random.ts';
 import { seeds } from '../../seeds.ts';
 import { compiled, fails, gives, isRefused } from './scalars-cases.ts';

@@ -5,10 +5,10 @@ import { fromLatin1, toLatin1 } from '../../../values/scalars.ts';
 import { RowError } from '../../errors.ts';
 import { trimmed } from '../../expressions/casts.ts';
 import { checkItems, checkLength, MAX_ITEMS } from '../../expressions/limits.ts';
+import { occurrences, piecesOf } from '../../expressions/occurrences.ts';
 import type { Value } from '../../types.ts';
 import { overload, scalarsOf, withNulls } from '../declare.ts';
 import type { ScalarBody, ScalarOverload, SqlFunction } from '../definition.ts';
-import { occurrences, piecesOf } from './occurrences.ts';
 
 const MAX_CODE_POINT = 0x10ffff;
 

@@ -9,6 +9,13 @@ export function* occurrences(text: string, part: string): Generator<number> {
   for (let at = text.indexOf(part); at >= 0; at = at < text.length ? text.indexOf(part, at + 1) : -1) yield at;
 }
 
+/** Like `text.indexOf(part, from)`. */
+export function indexOf(text: string, part: string, from: number): number {
+  if (part.length <= SHORT) return text.indexOf(part, from);
+  const [at] = knuthMorrisPratt(text.slice(from), part);
+  return at === undefined ? -1 : from + at;
+}
+
 /** Like `text.split(delimiter, most)`. */
 export function piecesOf(text: string, delimiter: string, most?: number): string[] {
   if (delimiter.length <= SHORT) return text.split(delimiter, most);
