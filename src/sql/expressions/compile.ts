@@ -113,9 +113,11 @@ function built(checked: Checked, context: Context): Evaluate {
     case 'lambda':
       return lambda(checked, context);
     case 'call':
-      return context.work === undefined ? call(checked, context) : counted(call(checked, context), context.work);
+      return counted(call(checked, context), context);
     case 'cast':
-      return reporting(conversion(checked, built(checked.args[0] as Checked, context)), context.runtime);
+      return reporting(conversion(checked, context), context.runtime);
+    case 'coerce':
+      return conversion(checked, context);
     case 'array':
     case 'map':
     case 'struct':
@@ -166,8 +168,6 @@ function operator(node: CheckedOperation, parts: readonly Evaluate[]): Evaluate 
       return (row) => !present(left(row), 'NOT');
     case 'isNull':
       return (row) => left(row) === null;
-    case 'coerce':
-      return conversion(node, left);
     case '||':
       return (row) => joined((left(row) ?? '') as string, (right(row) ?? '') as string);
     case 'minus': {
@@ -187,9 +187,10 @@ function operator(node: CheckedOperation, parts: readonly Evaluate[]): Evaluate 
   }
 }
 
-function conversion({ type, args }: CheckedOperation, operand: Evaluate): Evaluate {
+function conversion({ type, args }: CheckedOperation, context: Context): Evaluate {
+  const operand = built(args[0] as Checked, context);
   const cast = must(castOf((args[0] as Checked).type, type), 'a plan has a cast that does not exist', type);
-  return cast === UNCHANGED ? operand : (row) => cast(operand(row));
+  return cast === UNCHANGED ? operand : counted((row) => cast(operand(row)), context);
 }
 
 function choice({ kind, args }: CheckedOperation, parts: readonly Evaluate[]): Evaluate {
@@ -258,8 +259,9 @@ function lambda({ parameterCount, args }: CheckedLambda, context: Context): Eval
   };
 }
 
-/** Each call is bounded by itself, but a lambda could make a million of the largest results. */
-function counted(evaluate: Evaluate, work: { steps: number }): Evaluate {
+/** Each call and each cast is bounded by itself, but a lambda could make a million of the largest results. */
+function counted(evaluate: Evaluate, { work }: Context): Evaluate {
+  if (work === undefined) return evaluate;
   return (row) => {
     const value = evaluate(row);
     if (typeof value === 'string' || value instanceof Uint8Array) spend(work, Math.floor(value.length / CHARS_PER_STEP));

@@ -5,7 +5,7 @@ import { RowError } from '../errors.ts';
 export const MAX_LENGTH = 16 * 1024 * 1024;
 /** The most items in an array or a map. */
 export const MAX_ITEMS = 1_000_000;
-/** For one call with a lambda. Each run of it or of a lambda inside it is a step, as is each item that a function in it returns. */
+/** For one call with a lambda. Each run of it or of a lambda inside it is a step, as is each item that a call or a cast in it gives. */
 export const MAX_LAMBDA_STEPS = 20_000_000;
 /** How many characters or bytes count as one such item. */
 export const CHARS_PER_STEP = 16;

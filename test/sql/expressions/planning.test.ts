@@ -134,6 +134,13 @@ test('each row has its own pattern, and its own steps for lambdas', () => {
   expect([heavy(ROW), heavy(ROW)]).toEqual([false, false]);
 });
 
+test('what a cast builds in a lambda counts as steps, unless it changes nothing', () => {
+  const run = (body: string) => () =>
+    compile(checked(`each(ARRAY[ARRAY[spaces(16000000)]], t => each(zeros(25), x => ${body}))`), runtimeOf())(ROW);
+  expect(run('CAST(t AS STRING) IS NULL')).toThrow('steps for this row');
+  expect(run('CAST(t[1] AS STRING) IS NULL')).not.toThrow();
+});
+
 test('a call of any kind is checked and bound, unless its overload is gone', () => {
   const call: CheckedCall = checkCall(parseExpression('twice(i)') as Call, functionNamed(SCOPE.dialect.functions, 'TWICE'), SCOPE);
   expect(shapeOf(call)).toBe('call(coerce(column0))');
