@@ -12,7 +12,10 @@ export function execute(body: KsqlRequest, signal?: AbortSignal): Promise<Entity
 }
 
 /** Gives the whole lines of each chunk of the answer. They stay text, because `JSON.parse` rounds large numbers. */
-export async function* queryLines(body: QueryRequest, signal: AbortSignal): AsyncGenerator<string[]> {
+export async function* queryLines(
+  body: QueryRequest & Pick<KsqlRequest, 'commandSequenceNumber'>,
+  signal: AbortSignal,
+): AsyncGenerator<string[]> {
   const response = await request('POST', 'query-stream', { body, signal });
   const reader = (response.body as ReadableStream<BufferSource>).pipeThrough(new TextDecoderStream()).getReader();
   const read = () =>

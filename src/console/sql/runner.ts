@@ -105,13 +105,13 @@ export class Runner {
     outcome.elapsedMs = performance.now() - startedMs;
   }
 
+  get #carried() {
+    return { sessionVariables: Object.fromEntries(this.variables), commandSequenceNumber: this.#commandSequenceNumber };
+  }
+
   /** The worker also gets SET and DEFINE, because it checks them. */
   async #execute(ksql: string, statement: Statement, signal: AbortSignal): Promise<Entity[]> {
-    const [streamsProperties, sessionVariables] = [Object.fromEntries(this.settings), Object.fromEntries(this.variables)];
-    const entities = await execute(
-      { ksql, streamsProperties, sessionVariables, commandSequenceNumber: this.#commandSequenceNumber },
-      signal,
-    );
+    const entities = await execute({ ksql, streamsProperties: Object.fromEntries(this.settings), ...this.#carried }, signal);
     for (const entity of entities)
       if (entity['@type'] === 'currentStatus' && entity.commandSequenceNumber >= 0)
         this.#commandSequenceNumber = entity.commandSequenceNumber;
@@ -124,7 +124,7 @@ export class Runner {
 
   async #query(sql: string, kind: 'query' | 'print', outcome: Outcome, signal: AbortSignal): Promise<void> {
     const properties = { ...Object.fromEntries(this.settings), [TOMBSTONES_PROPERTY]: true, [DETAILS_PROPERTY]: true };
-    for await (const lines of queryLines({ sql, properties, sessionVariables: Object.fromEntries(this.variables) }, signal)) {
+    for await (const lines of queryLines({ sql, properties, ...this.#carried }, signal)) {
       if (kind === 'print') readPrinted(lines, outcome);
       else readLines(lines, outcome);
       if (outcome.rows?.kind === 'finite' && outcome.rows.isCut) return;
