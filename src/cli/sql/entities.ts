@@ -95,7 +95,7 @@ function query(it: QueryDescription): Part[] {
 
 function describedFunction({ name, type, description, functions }: Entities['describe_function']): Part[] {
   const signatures = functions.map((each) => {
-    const types = each.arguments.map((argument) => argument.type + (argument.isVariadic && !argument.type.endsWith('...') ? '...' : ''));
+    const types = each.arguments.map((argument) => argument.type + (argument.isVariadic ? '...' : ''));
     return `  ${name}(${types.join(', ')}) => ${each.returnType}`;
   });
   return [`${name} (${type.toLowerCase()} function)\n${description}`, signatures.join('\n')];

@@ -1,5 +1,6 @@
-/** Short ways to declare scalar functions. */
-import type { ScalarBody, ScalarOverload, SqlFunction } from './definition.ts';
+/** Short ways to declare functions. Aggregates have more in their folder. */
+import type { SqlType } from '../types.ts';
+import type { CallSite, ScalarBody, ScalarOverload, SqlFunction } from './definition.ts';
 
 /** Returns what declares the scalar functions of one category. */
 export function scalarsOf(category: string): (name: string, doc: string, ...overloads: ScalarOverload[]) => SqlFunction {
@@ -19,4 +20,8 @@ export function perCall(signature: string, create: ScalarOverload['create'], res
 /** The same overload, but its body also gets null arguments. */
 export function withNulls(given: ScalarOverload): ScalarOverload {
   return { ...given, takesNulls: true };
+}
+
+export function firstType({ types }: CallSite): SqlType {
+  return types[0] as SqlType;
 }

@@ -1,8 +1,9 @@
 /** The values that arrived first or last. */
 import { SqlError } from '../../errors.ts';
 import { arrayOf, type Value } from '../../types.ts';
+import { firstType } from '../declare.ts';
 import type { AggregateBody, CallSite, SqlFunction } from '../definition.ts';
-import { type AggregateOverload, firstType, overload, sizeArgument, streamAggregate } from './declare.ts';
+import { type AggregateOverload, overload, sizeArgument, streamAggregate } from './declare.ts';
 
 /** Sorted by `order`, the number that the planner appends to the arguments. It decides when sessions merge. */
 type Arrivals = (readonly [order: number, value: Value])[];

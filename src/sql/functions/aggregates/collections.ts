@@ -3,8 +3,9 @@ import { SqlError } from '../../errors.ts';
 import { equalityOf, type Identity, identityOf } from '../../expressions/compare.ts';
 import { checkItems } from '../../expressions/limits.ts';
 import { arrayOf, type SqlType, STRING, type Value } from '../../types.ts';
+import { firstType } from '../declare.ts';
 import type { AggregateBody, CallSite, SqlFunction } from '../definition.ts';
-import { aggregate, firstType, overload, streamAggregate } from './declare.ts';
+import { aggregate, overload, streamAggregate } from './declare.ts';
 
 const MAX_HISTOGRAM_KEYS = 1_000;
 

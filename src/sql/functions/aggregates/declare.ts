@@ -3,6 +3,7 @@ import { SqlError } from '../../errors.ts';
 import { isOrderable } from '../../expressions/compare.ts';
 import { MAX_ITEMS } from '../../expressions/limits.ts';
 import { type SqlType, typeText } from '../../types.ts';
+import { firstType } from '../declare.ts';
 import type { AggregateBody, BoundSite, CallSite, Overload, SqlFunction } from '../definition.ts';
 
 export type AggregateOverload = Overload<AggregateBody>;
@@ -24,10 +25,6 @@ export function overload<State>(
   resultOf?: AggregateOverload['resultOf'],
 ): AggregateOverload {
   return { signature, create, resultOf };
-}
-
-export function firstType({ types }: CallSite): SqlType {
-  return types[0] as SqlType;
 }
 
 /** Returns the type of the first argument. @throws SqlError if its values cannot be sorted */

@@ -1,8 +1,9 @@
 /** COUNT_DISTINCT: a set of hashes while it is small, and then a HyperLogLog sketch. */
 import { identityOf } from '../../expressions/compare.ts';
 import type { SqlType, Value } from '../../types.ts';
+import { firstType } from '../declare.ts';
 import type { AggregateBody, SqlFunction } from '../definition.ts';
-import { firstType, overload, streamAggregate } from './declare.ts';
+import { overload, streamAggregate } from './declare.ts';
 
 const MAX_EXACT = 500;
 /** The standard error is 1.04 / √4096 = 1.6%. */

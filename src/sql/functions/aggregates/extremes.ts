@@ -1,8 +1,9 @@
 /** The least and the greatest values. */
 import { type Comparator, comparatorOf } from '../../expressions/compare.ts';
 import { arrayOf, type SqlType, type Struct, structOf, type Value } from '../../types.ts';
+import { firstType } from '../declare.ts';
 import type { AggregateBody, CallSite, SqlFunction } from '../definition.ts';
-import { type AggregateOverload, firstType, overload, sizeArgument, sortedType, streamAggregate } from './declare.ts';
+import { type AggregateOverload, overload, sizeArgument, sortedType, streamAggregate } from './declare.ts';
 
 /** The state is the extreme value, or null. */
 function extreme(name: string, direction: 1 | -1): AggregateOverload {

@@ -3,9 +3,8 @@ import { quoted } from '../../../base/format-value.ts';
 import type { Decimal } from '../../../values/decimal.ts';
 import { RowError } from '../../errors.ts';
 import { negated } from '../../expressions/decimals.ts';
-import { overload, perCall, scalarsOf, withNulls } from '../declare.ts';
+import { firstType, overload, perCall, scalarsOf, withNulls } from '../declare.ts';
 import type { Host, SqlFunction } from '../definition.ts';
-import { firstType } from './rounding.ts';
 
 const MIN_BIGINT = -(2n ** 63n);
 const RADIANS_PER_DEGREE = Math.PI / 180;

@@ -2,8 +2,8 @@
 import { truncated, wrapped } from '../../../java/numbers.ts';
 import { Decimal } from '../../../values/decimal.ts';
 import { fitted, fromDouble, fromInteger, type RoundingMode, rounded, toDouble } from '../../expressions/decimals.ts';
-import { type DecimalType, decimalOf, type SqlType } from '../../types.ts';
-import { overload, perCall, scalarsOf } from '../declare.ts';
+import { type DecimalType, decimalOf } from '../../types.ts';
+import { firstType, overload, perCall, scalarsOf } from '../declare.ts';
 import type { CallSite, ScalarOverload, SqlFunction } from '../definition.ts';
 
 type Round = (decimal: Decimal, places: number) => Decimal;
@@ -28,10 +28,6 @@ export const ROUNDING_FUNCTIONS: readonly SqlFunction[] = [
   scalar('CEIL', 'Rounds up to a whole number, and keeps the type.', ...wholes(Math.ceil, 'ceiling')),
   scalar('FLOOR', 'Rounds down to a whole number, and keeps the type.', ...wholes(Math.floor, 'floor')),
 ];
-
-export function firstType({ types }: CallSite): SqlType {
-  return types[0] as SqlType;
-}
 
 function roundings(roundDouble: (x: number) => number, round: Round, carry: number): ScalarOverload[] {
   const wholeType = (site: CallSite) => {
