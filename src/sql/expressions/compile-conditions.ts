@@ -3,7 +3,7 @@ import { RowError } from '../errors.ts';
 import type { SqlType, Value } from '../types.ts';
 import type { Checked, Comparison, Evaluate } from './checked.ts';
 import { comparatorOf, equalityOf, identityOf, isPrimitive } from './compare.ts';
-import { likeOf } from './like.ts';
+import { likeOf, type OnRetries } from './like.ts';
 import { constantOf, stringOf } from './literals.ts';
 
 export type Build = (checked: Checked) => Evaluate;
@@ -109,16 +109,16 @@ export function compileChain(kind: 'and' | 'or', args: readonly Checked[], build
   };
 }
 
-export function compileLike(args: readonly Checked[], build: Build): Evaluate {
+export function compileLike(args: readonly Checked[], build: Build, onRetries?: OnRetries): Evaluate {
   const [operand, pattern] = args.map(build) as [Evaluate, Evaluate];
   const escapeChar = args[2] && stringOf(args[2]);
   let known = '';
-  let matches = likeOf(known, escapeChar);
+  let matches = likeOf(known, escapeChar, onRetries);
   return (row) => {
     const text: string = present(operand(row), 'LIKE');
     const wanted: string = present(pattern(row), 'LIKE');
     if (wanted !== known) {
-      matches = likeOf(wanted, escapeChar);
+      matches = likeOf(wanted, escapeChar, onRetries);
       known = wanted;
     }
     return matches(text);

@@ -19,9 +19,9 @@ import {
   testOf,
 } from './compile-conditions.ts';
 import { compileConstructor, compileField, compileSubscript, pairsOf } from './compile-containers.ts';
-import { CHARS_PER_STEP, MAX_LAMBDA_STEPS } from './limits.ts';
 import { valueOfLiteral } from './literals.ts';
 import { functionNamed, siteOf } from './overloads.ts';
+import { counted, metered, spend, type Work } from './work.ts';
 
 export { literalOf, valueOfLiteral } from './literals.ts';
 
@@ -32,7 +32,9 @@ interface Context {
   /** The values of the lambdas' parameters, in the order in which they are numbered. */
   readonly parameters: readonly { value: Value }[];
   /** Undefined outside lambdas. */
-  readonly work: { steps: number } | undefined;
+  readonly work: Work | undefined;
+  /** Whether the innermost lambda is that of a REDUCE. */
+  readonly isReducing?: boolean;
 }
 
 /** Whatever a function throws becomes a RowError, except an InvariantError. */
@@ -113,7 +115,7 @@ function built(checked: Checked, context: Context): Evaluate {
     case 'lambda':
       return lambda(checked, context);
     case 'call':
-      return counted(call(checked, context), context);
+      return counted(call(checked, context), context.work);
     case 'cast':
       return reporting(conversion(checked, context), context.runtime);
     case 'coerce':
@@ -121,13 +123,13 @@ function built(checked: Checked, context: Context): Evaluate {
     case 'array':
     case 'map':
     case 'struct':
-      return compileConstructor(checked, (part) => item(part, context));
+      return compileConstructor(checked, (part) => metered(item(part, context), part, checked, context));
     default:
-      return operation(checked, (part) => built(part, context));
+      return operation(checked, (part) => metered(built(part, context), part, checked, context), context.work);
   }
 }
 
-function operation(node: CheckedOperation, build: Build): Evaluate {
+function operation(node: CheckedOperation, build: Build, work: Work | undefined): Evaluate {
   const { kind, args } = node;
   switch (kind) {
     case 'and':
@@ -147,7 +149,7 @@ function operation(node: CheckedOperation, build: Build): Evaluate {
     case 'in':
       return compileIn(args, build);
     case 'like':
-      return compileLike(args, build);
+      return compileLike(args, build, work && ((retries) => spend(work, 0, retries)));
     case 'field':
       return compileField(args, build);
     case 'subscript':
@@ -187,10 +189,13 @@ function operator(node: CheckedOperation, parts: readonly Evaluate[]): Evaluate 
   }
 }
 
-function conversion({ type, args }: CheckedOperation, context: Context): Evaluate {
+function conversion(node: CheckedOperation, context: Context): Evaluate {
+  const { type, args } = node;
   const operand = built(args[0] as Checked, context);
   const cast = must(castOf((args[0] as Checked).type, type), 'a plan has a cast that does not exist', type);
-  return cast === UNCHANGED ? operand : counted((row) => cast(operand(row)), context);
+  if (cast === UNCHANGED) return operand;
+  const read = metered(operand, args[0] as Checked, node, context);
+  return counted((row) => cast(read(row)), context.work);
 }
 
 function choice({ kind, args }: CheckedOperation, parts: readonly Evaluate[]): Evaluate {
@@ -208,7 +213,11 @@ function choice({ kind, args }: CheckedOperation, parts: readonly Evaluate[]): E
 function call(node: CheckedCall, context: Context): Evaluate {
   const body = bind<ScalarBody>(node, context.runtime) as (...args: Value[]) => Value;
   const skipsNulls = !(overloadOf(node, context.runtime) as ScalarOverload).takesNulls;
-  const args = node.args.map((arg) => (isCall(arg) ? item(arg, context) : built(arg, context)));
+  const args = node.args.map((arg) =>
+    arg.kind === 'lambda'
+      ? lambda(arg, context, node.name === 'REDUCE')
+      : metered(isCall(arg) ? item(arg, context) : built(arg, context), arg, node, context),
+  );
   const [first, second, third] = args as [Evaluate, Evaluate, Evaluate];
   switch (args.length) {
     case 1:
@@ -242,10 +251,10 @@ function isCall(arg: Checked): boolean {
 }
 
 /** Its value is the function that the call's body gets. */
-function lambda({ parameterCount, args }: CheckedLambda, context: Context): Evaluate {
+function lambda({ parameterCount, args }: CheckedLambda, context: Context, isReducing = false): Evaluate {
   const own = Array.from({ length: parameterCount }, (): { value: Value } => ({ value: null }));
-  const work = context.work ?? { steps: 0 };
-  const body = built(args[0] as Checked, { runtime: context.runtime, parameters: [...own, ...context.parameters], work });
+  const work = context.work ?? { steps: 0, reads: 0 };
+  const body = built(args[0] as Checked, { runtime: context.runtime, parameters: [...own, ...context.parameters], work, isReducing });
   let current: Row = [];
   const run = (...values: Value[]): Value => {
     spend(work, 1);
@@ -254,25 +263,10 @@ function lambda({ parameterCount, args }: CheckedLambda, context: Context): Eval
   };
   return (row) => {
     current = row;
-    if (context.work === undefined) work.steps = 0;
+    if (context.work === undefined) {
+      work.steps = 0;
+      work.reads = 0;
+    }
     return run as never;
   };
-}
-
-/** Each call and each cast is bounded by itself, but a lambda could make a million of the largest results. */
-function counted(evaluate: Evaluate, { work }: Context): Evaluate {
-  if (work === undefined) return evaluate;
-  return (row) => {
-    const value = evaluate(row);
-    if (typeof value === 'string' || value instanceof Uint8Array) spend(work, Math.floor(value.length / CHARS_PER_STEP));
-    else if (Array.isArray(value)) spend(work, value.length);
-    else if (value instanceof Map) spend(work, value.size);
-    return value;
-  };
-}
-
-function spend(work: { steps: number }, steps: number): void {
-  work.steps += steps;
-  if (work.steps > MAX_LAMBDA_STEPS)
-    throw new RowError(`A lambda would take more than the limit of ${MAX_LAMBDA_STEPS} steps for this row.`);
 }

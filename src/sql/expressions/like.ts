@@ -7,8 +7,11 @@ import { indexOf } from './occurrences.ts';
 const ANY_TEXT = -1;
 const ONE = -2;
 
+/** Gets the number of characters that a false start has read in vain. It may throw. */
+export type OnRetries = (count: number) => void;
+
 /** The escape character makes the next one plain. At the pattern's end, it stands for itself. */
-export function likeOf(pattern: string, escapeChar: string | undefined): (text: string) => boolean {
+export function likeOf(pattern: string, escapeChar: string | undefined, onRetries?: OnRetries): (text: string) => boolean {
   const hasEscape = escapeChar !== undefined && pattern.includes(escapeChar);
   if (!hasEscape && !pattern.includes('_')) return piecesMatcher(pattern.split('%'));
   const tokens: number[] = [];
@@ -17,7 +20,7 @@ export function likeOf(pattern: string, escapeChar: string | undefined): (text: 
     if (char === escapeChar && at + 1 < pattern.length) tokens.push(pattern.charCodeAt(++at));
     else tokens.push(char === '%' ? ANY_TEXT : char === '_' ? ONE : pattern.charCodeAt(at));
   }
-  return (text) => matches(tokens, text);
+  return (text) => matches(tokens, text, onRetries);
 }
 
 /** The first place of each piece is as good as any later one. */
@@ -39,7 +42,7 @@ function piecesMatcher(pieces: string[]): (text: string) => boolean {
 }
 
 /** After a false start only the latest `%` takes more, so the work is at most the product of the lengths. */
-function matches(tokens: readonly number[], text: string): boolean {
+function matches(tokens: readonly number[], text: string, onRetries: OnRetries | undefined): boolean {
   let next = 0;
   let at = 0;
   let restartToken = -1;
@@ -55,6 +58,7 @@ function matches(tokens: readonly number[], text: string): boolean {
     else if (restartToken < 0) return false;
     else {
       retries += at - restartAt;
+      onRetries?.(at - restartAt);
       if (retries > MAX_LIKE_RETRIES) throw new RowError(`LIKE would take more than the limit of ${MAX_LIKE_RETRIES} steps for this text.`);
       restartAt += widthAt(text, restartAt);
       at = restartAt;

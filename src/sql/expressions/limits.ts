@@ -7,7 +7,9 @@ export const MAX_LENGTH = 16 * 1024 * 1024;
 export const MAX_ITEMS = 1_000_000;
 /** For one call with a lambda. Each run of it or of a lambda inside it is a step, as is each item that a call or a cast in it gives. */
 export const MAX_LAMBDA_STEPS = 20_000_000;
-/** How many characters or bytes count as one such item. */
+/** For one call with a lambda: how many items, at any depth, the calls and operators in it may read. */
+export const MAX_LAMBDA_READS = 100_000_000;
+/** How many characters or bytes count as one item, whether built or read. */
 export const CHARS_PER_STEP = 16;
 /** How many characters LIKE may read again after false starts, for one text. */
 export const MAX_LIKE_RETRIES = 100_000_000;

@@ -1,0 +1,109 @@
+/** Counts a lambda's work for one row. Each call and operator is bounded by itself, but a lambda could run a million of the largest. */
+import { Decimal } from '../../values/decimal.ts';
+import { RowError } from '../errors.ts';
+import type { Value } from '../types.ts';
+import type { Checked, CheckedCall, CheckedOperation, Evaluate } from './checked.ts';
+import { isPrimitive } from './compare.ts';
+import { CHARS_PER_STEP, MAX_LAMBDA_READS, MAX_LAMBDA_STEPS } from './limits.ts';
+
+export interface Work {
+  steps: number;
+  reads: number;
+}
+
+const SIZED = new Set(['STRING', 'BYTES', 'ARRAY', 'MAP', 'STRUCT']);
+/** These read no more than they give, and what they give counts as steps. */
+const CHEAP = new Set(['ARRAY_LENGTH', 'LEN', 'AS_VALUE', 'COALESCE', 'IFNULL', 'ELT', 'SLICE', 'SUBSTRING']);
+
+/** It checks both limits, so a failure that became a null still stops the lambda's next run. */
+export function spend(work: Work, steps: number, reads = 0): void {
+  work.steps += steps;
+  work.reads += reads;
+  if (work.steps > MAX_LAMBDA_STEPS)
+    throw new RowError(`A lambda would take more than the limit of ${MAX_LAMBDA_STEPS} steps for this row.`);
+  if (work.reads > MAX_LAMBDA_READS)
+    throw new RowError(`A lambda would read more than the limit of ${MAX_LAMBDA_READS} items for this row.`);
+}
+
+/** Counts what `evaluate` gives as built. */
+export function counted(evaluate: Evaluate, work: Work | undefined): Evaluate {
+  if (work === undefined) return evaluate;
+  return (row) => {
+    const value = evaluate(row);
+    if (typeof value === 'string' || value instanceof Uint8Array) spend(work, Math.floor(value.length / CHARS_PER_STEP));
+    else if (Array.isArray(value)) spend(work, value.length);
+    else if (value instanceof Map) spend(work, value.size);
+    return value;
+  };
+}
+
+/** Counts the value of `arg` as read, if `node` may read all of it. `isReducing` says that parameter 0 is the state of a REDUCE. */
+export function metered(
+  evaluate: Evaluate,
+  arg: Checked,
+  node: CheckedCall | CheckedOperation,
+  { work, isReducing = false }: { readonly work: Work | undefined; readonly isReducing?: boolean },
+): Evaluate {
+  if (work === undefined || arg.kind === 'lambda' || !SIZED.has(arg.type.kind) || !reads(node, arg, isReducing)) return evaluate;
+  return (row) => {
+    const value = evaluate(row);
+    spendOn(value, work);
+    return value;
+  };
+}
+
+function reads(node: CheckedCall | CheckedOperation, arg: Checked, isReducing: boolean): boolean {
+  const args = node.args as readonly Checked[];
+  switch (node.kind) {
+    case 'call':
+      // Taking a part of a text that has just grown copies all of it.
+      if (node.name === 'SUBSTRING' && isReducing && isGrowing(arg, true)) return true;
+      return !CHEAP.has(node.name) && !args.some(({ kind }) => kind === 'lambda');
+    case '||':
+    case '+':
+      return !isGrowing(arg, isReducing);
+    case '=':
+    case '<>':
+    case 'distinct':
+      return !args.some(({ kind }) => kind === 'literal');
+    case 'subscript': {
+      const { type } = args[0] as Checked;
+      return type.kind === 'MAP' && (arg === args[1] || !isPrimitive(type.key));
+    }
+    case 'map':
+      return args.indexOf(arg) % 2 === 0;
+    case 'match':
+      return args.indexOf(arg) % 2 === 1 && arg !== args.at(-1);
+    case 'case':
+    case 'field':
+    case 'isNull':
+    case 'array':
+    case 'struct':
+      return false;
+    default:
+      return true;
+  }
+}
+
+/** Whether the text's parts were counted when they were joined. JavaScript appends without copying, so they need not count again. */
+function isGrowing(node: Checked, isReducing: boolean): boolean {
+  if (node.kind === 'parameter') return isReducing && node.index === 0;
+  if (node.kind !== 'case') return node.kind === '||' || node.kind === '+';
+  const results = node.args.filter((_, at) => at % 2 === 1 || at === node.args.length - 1);
+  return results.every((result) => result.kind === 'literal' || isGrowing(result, isReducing));
+}
+
+/** It spends as it goes, because a small value can hold one large value many times. */
+function spendOn(value: Value, work: Work): void {
+  if (typeof value === 'string' || value instanceof Uint8Array) spend(work, 0, Math.floor(value.length / CHARS_PER_STEP));
+  else if (Array.isArray(value)) {
+    spend(work, 0, value.length);
+    for (let at = 0; at < value.length; at++) if (typeof value[at] !== 'number') spendOn(value[at] as Value, work);
+  } else if (value instanceof Map) {
+    spend(work, 0, value.size);
+    for (const [key, item] of value) {
+      spendOn(key, work);
+      spendOn(item, work);
+    }
+  } else if (typeof value === 'object' && value !== null && !(value instanceof Decimal)) spendOn(Object.values(value), work);
+}
