@@ -29,10 +29,13 @@ export function dataOf({ topics, lasting }: Parts, catalog: Catalog, slot: Slot)
   const { site } = topics;
   const { client, environment } = site;
   const watched = new Set<string>();
+  const watch = (topic: string) => {
+    if (!watched.has(topic)) watchReach(site, slot.owner, { read: [topic], write: [] }, slot.signal).catch(slot.close);
+    watched.add(topic);
+  };
   return {
     async *records(topic, extent, signal) {
-      if (!watched.has(topic)) watchReach(site, slot.owner, { read: [topic], write: [] }, slot.signal).catch(slot.close);
-      watched.add(topic);
+      watch(topic);
       const ranges = await rangesOf(client, topic, topics.partitionsOf(topic), extent, signal);
       slot.buffer(SCAN_BYTES);
       try {
@@ -41,7 +44,18 @@ export function dataOf({ topics, lasting }: Parts, catalog: Catalog, slot: Slot)
         slot.buffer(-SCAN_BYTES);
       }
     },
-    stored: ({ name, statement }) => (statement === '' ? undefined : lasting.storedTable(catalog, name)),
+    stored({ name, statement, topic }) {
+      const table = statement === '' ? undefined : lasting.storedTable(catalog, name);
+      if (table === undefined) return undefined;
+      return {
+        // A get ends at once, so it is not worth a timer.
+        get: (key, span, signal) => table.get(key, span, signal),
+        scan(range, signal) {
+          watch(topic);
+          return table.scan(range, signal);
+        },
+      };
+    },
     yield: () => nextTurn(environment),
     nowMs: () => environment.monotonicMs(),
   };
