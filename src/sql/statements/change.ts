@@ -2,6 +2,7 @@
 import { edits, type LastingQuery } from '../catalog/catalog.ts';
 import { SqlError, suggestion } from '../errors.ts';
 import { resolveType } from '../expressions/type-names.ts';
+import { sourcesOf } from '../plan/steps.ts';
 import type { Statement, StatementOf } from '../syntax/tree.ts';
 import { typeText } from '../types.ts';
 import type { Change, Context } from './context.ts';
@@ -47,11 +48,18 @@ async function drop({ target, sourceKind, ifExists, deletesTopic }: StatementOf<
   const sharer = [...catalog.sources.values()].find((other) => other.topic === topic && other.name !== name);
   if (deletesTopic && sharer !== undefined) throw new SqlError(`${sharer.name} also uses the topic ${topic}. Drop it first.`);
   const creator = catalog.creatorOf(name);
+  const others = deletesTopic ? [...catalog.queries.values()].filter((query) => query.id !== creator?.id && usesTopic(query, topic)) : [];
+  if (others.length > 0) throw new SqlError(`Queries use the topic ${topic}. First terminate ${others.map(({ id }) => id).join(', ')}.`);
   if (deletesTopic) await topics.require('delete', topic);
   return {
     edits: [edits.source(name, null), ...(creator === undefined ? [] : [edits.query(creator.id, null)])],
     ...{ commandId, message: `Source \`${name}\` (topic: ${topic}) was dropped.`, deletedTopic: deletesTopic ? topic : undefined },
   };
+}
+
+/** A query needs no declaration to read a topic, or to write dead letters to it. */
+function usesTopic({ plan }: LastingQuery, topic: string): boolean {
+  return plan.deadLetterTopic === topic || sourcesOf(plan.root).some((source) => source.topic === topic);
 }
 
 function createType({ target, type: node, ifNotExists }: StatementOf<'createType'>, { catalog }: Context): Change {
