@@ -58,36 +58,37 @@ function headerOf({ id, kind, columns, keyPlaces, isTable = false }: QueryFacts,
 }
 
 /** `/query`: one array, with an item on each line. Its clients read it line by line, so the comma comes before the line break. */
-export function arrayForm(query: QueryFacts, hasLimit: boolean): Form {
+export function arrayForm(query: QueryFacts, limit: number | undefined): Form {
   const values = rowWriter(query.columns);
-  return itemsForm(query, hasLimit, {}, (row) => `"columns":${values(row)}`);
+  return itemsForm(query, limit, {}, (row) => `"columns":${values(row)}`);
 }
 
 /** As {@link arrayForm}, but each row is a message of the header's `protoSchema`. @throws SqlError if Protobuf cannot hold the columns */
-export async function protobufForm(query: QueryFacts, hasLimit: boolean, registry: Registry, { signal }: Call): Promise<Form> {
+export async function protobufForm(query: QueryFacts, limit: number | undefined, registry: Registry, { signal }: Call): Promise<Form> {
   const columns = query.columns.map(({ name, type }) => ({ name, type }));
   const layout: Layout = { topic: '', part: 'value', source: '', format: { name: 'PROTOBUF_NOSR' }, columns, isWrapped: true };
   const write = await openWriter(layout, registry, signal);
-  return itemsForm(
-    query,
-    hasLimit,
-    { protoSchema: protoFileOf(layout) },
-    (row) => `"protobufBytes":"${toBase64(write(row) as Uint8Array)}"`,
-  );
+  return itemsForm(query, limit, { protoSchema: protoFileOf(layout) }, (row) => `"protobufBytes":"${toBase64(write(row) as Uint8Array)}"`);
 }
 
-function itemsForm({ id, kind, columns }: QueryFacts, hasLimit: boolean, more: object, member: (row: Row) => string): Form {
+function itemsForm({ id, kind, columns }: QueryFacts, limit: number | undefined, more: object, member: (row: Row) => string): Form {
   const isPush = kind === 'push';
   const schema = columns.map((column) => columnText(column) + (column.isKey ? ' KEY' : '')).join(', ');
   // A push query's line must be whole at once. It always has a last item, so each can end with a comma.
   const item = isPush ? (json: string) => `${json},\n` : (json: string) => `,\n${json}`;
   const header = JSON.stringify({ header: { queryId: id, schema, ...more } });
+  let rows = 0;
   return {
     head: `[${isPush ? item(header) : header}`,
-    row: (row, isTombstone) => item(`{"row":{${member(row)}${isTombstone ? ',"tombstone":true' : ''}}}`),
+    row(row, isTombstone) {
+      rows++;
+      return item(`{"row":{${member(row)}${isTombstone ? ',"tombstone":true' : ''}}}`);
+    },
     progress: (isQuiet) => (isQuiet ? '\n' : ''),
     end(failure) {
-      const last = JSON.stringify(failure ? { errorMessage: failure } : { finalMessage: hasLimit ? 'Limit Reached' : 'Query Completed' });
+      const last = JSON.stringify(
+        failure ? { errorMessage: failure } : { finalMessage: rows === limit ? 'Limit Reached' : 'Query Completed' },
+      );
       return `${isPush ? last : failure ? item(last) : ''}]`;
     },
   };

@@ -51,13 +51,13 @@ async function run(asked: Asked, script: Script, path: Path, type: string): Prom
   const isPlain = statements.length === 1 && path !== 'socket' && type !== PROTOBUF_TYPE;
   const isByLine = type === DELIMITED_TYPE && !script.hasDetails;
   const headers = isByLine ? { 'content-type': type, [BY_LINE_HEADER]: '1' } : { 'content-type': type };
-  const jsonForm = (facts: QueryFacts, hasLimit: boolean) => {
+  const jsonForm = (facts: QueryFacts, limit?: number) => {
     if (type === DELIMITED_TYPE) return streamForm(facts, script, false);
-    return path === 'query-stream' && type === 'application/json' ? streamForm(facts, script, true) : arrayForm(facts, hasLimit);
+    return path === 'query-stream' && type === 'application/json' ? streamForm(facts, script, true) : arrayForm(facts, limit);
   };
   try {
     const found = isPlain ? await engine.lookUp(text, call) : undefined;
-    if (found !== undefined) return { status: 200, headers, body: textOf(found, jsonForm(found.query, false), asked) };
+    if (found !== undefined) return { status: 200, headers, body: textOf(found, jsonForm(found.query), asked) };
     for (place of statements.slice(0, -1)) {
       const earlier = parseDiscreetly(session, text, place);
       if (!session.apply(earlier)) throw new SqlError('A request has one query, and only SET and DEFINE may come before it.', earlier);
@@ -68,14 +68,14 @@ async function run(asked: Asked, script: Script, path: Path, type: string): Prom
       throw new SqlError('This path runs SELECT and PRINT. Send other statements to /ksql.', statement);
     if (statement.kind === 'print' && path === 'query-stream' && type !== DELIMITED_TYPE)
       return refusal(sqlFailure(new FlotillaError('INVALID_REQUEST', `PRINT answers only with ${DELIMITED_TYPE}.`), 406));
-    const hasLimit = statement.kind === 'query' && statement.query.limit !== undefined;
+    const limit = statement.kind === 'query' ? statement.query.limit : undefined;
     const form = await inTime(asked, async (signal): Promise<Form> => {
       const own = { ...call, settings: session.settings, signal, script: isPlain ? text : undefined };
       opened = await engine.query(statement, own);
       if (path === 'socket') return socketForm(opened);
       if (opened.kind === 'print') return printForm(opened, path === 'query' || script.hasDetails);
-      if (type === PROTOBUF_TYPE) return protobufForm(opened, hasLimit, (await engine.context(own)).topics.registry, own);
-      return jsonForm(opened, hasLimit);
+      if (type === PROTOBUF_TYPE) return protobufForm(opened, limit, (await engine.context(own)).topics.registry, own);
+      return jsonForm(opened, limit);
     });
     const body = await bodyOf(opened as OpenQuery, form, environment, (thrown) => failureOf(asked, thrown));
     return { status: 200, headers, body };
