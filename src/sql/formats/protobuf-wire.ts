@@ -17,6 +17,8 @@ export interface Item {
   /** What an absent field without presence holds. Null for a message. */
   readonly zero: Value;
   read(input: BinaryReader): Value;
+  /** Only a message has it. Its occurrences in one field are merged, so its value is known only after the last. */
+  readonly merging?: Required<Pick<Member, 'read' | 'finish'>>;
   /** Null is written as the zero, or as an empty message. */
   write(output: BinaryWriter, value: Value): void;
 }
@@ -30,6 +32,8 @@ export interface Member {
   readonly oneof?: string | undefined;
   /** `before` is what earlier bytes gave the field. */
   read(input: BinaryReader, wireType: WireType, before: Value | undefined): Value;
+  /** Turns what the last `read` gave into the field's value. */
+  finish?(gathered: Value): Value;
   absent(): Value;
   write(output: BinaryWriter, value: Value): void;
 }
@@ -37,6 +41,9 @@ export interface Member {
 export interface Message {
   readonly type: StoredType;
   decode(input: BinaryReader, end: number): Struct;
+  /** The two halves of `decode`. `gather` adds to the slots that it gets. */
+  gather(input: BinaryReader, end: number, all?: Slots): Slots;
+  build(all: Slots): Struct;
   encode(output: BinaryWriter, struct: Struct): void;
 }
 
@@ -78,6 +85,16 @@ export function messageItem(
       const struct = message.decode(input, input.pos + length);
       return read === undefined ? struct : read(struct);
     },
+    merging: {
+      read(input, _, before) {
+        const length = input.uint32();
+        return message.gather(input, input.pos + length, before as Slots | undefined) as Value;
+      },
+      finish(gathered) {
+        const struct = message.build(gathered as Slots);
+        return read === undefined ? struct : read(struct);
+      },
+    },
     write(output, value) {
       output.fork();
       if (value !== null) message.encode(output, write === undefined ? (value as Struct) : write(value));
@@ -98,7 +115,7 @@ export function singleMember(name: string, number: number, item: Item, presence:
     name,
     number,
     type: { ...item.type, isRequired: presence === 'required' },
-    read: item.read,
+    ...(item.merging ?? { read: item.read }),
     absent: () => (presence === 'implicit' ? item.zero : null),
     write(output, value) {
       if (value === null ? presence === 'required' : presence !== 'implicit' || !isZero(value))
@@ -151,7 +168,10 @@ type Slots = (Value | undefined)[];
 
 /** As in Confluent's converter, each oneof is a struct, and these come before the other fields. */
 export function messageOf(members: readonly Member[]): Message {
-  const slots = members.map((member, at) => ({ ...member, at, get: (all: Slots) => (all[at] === undefined ? member.absent() : all[at]) }));
+  const slots = members.map((member, at) => {
+    const finish = member.finish ?? ((value: Value) => value);
+    return { ...member, at, get: (all: Slots) => (all[at] === undefined ? member.absent() : finish(all[at])) };
+  });
   const groups = Map.groupBy(slots, ({ oneof }) => oneof);
   const oneofs = [...groups].flatMap(([name, group]) => {
     if (name === undefined) return [];
@@ -169,19 +189,21 @@ export function messageOf(members: readonly Member[]): Message {
   );
   const byNumber = new Map(slots.map((slot) => [slot.number, slot]));
   const inOrder = slots.toSorted((one, other) => one.number - other.number);
+  const gather = (input: BinaryReader, end: number, all: Slots = new Array(slots.length)) => {
+    while (input.pos < end) {
+      const [number, wireType] = input.tag();
+      const slot = byNumber.get(number);
+      if (slot?.oneof !== undefined) for (const { at } of groups.get(slot.oneof) ?? []) if (at !== slot.at) all[at] = undefined;
+      if (slot === undefined) input.skip(wireType, number);
+      else all[slot.at] = slot.read(input, wireType, all[slot.at]);
+    }
+    return all;
+  };
   return {
     type: structOf(fields.map(({ name, type }) => ({ name, type }))),
-    decode(input, end) {
-      const all: Slots = new Array(slots.length);
-      while (input.pos < end) {
-        const [number, wireType] = input.tag();
-        const slot = byNumber.get(number);
-        if (slot?.oneof !== undefined) for (const { at } of groups.get(slot.oneof) ?? []) all[at] = undefined;
-        if (slot === undefined) input.skip(wireType, number);
-        else all[slot.at] = slot.read(input, wireType, all[slot.at]);
-      }
-      return build(all);
-    },
+    decode: (input, end) => build(gather(input, end)),
+    gather,
+    build,
     encode(output, struct) {
       for (const { name, oneof, write } of inOrder) {
         try {
