@@ -42,7 +42,7 @@ export class Rows {
   /**
    *   finite   keeps the first rows, in their order
    *   stream   keeps the newest, and shows them first
-   *   table    keeps one for each key, in the order in which the keys came
+   *   table    keeps one for each key, in the order in which the keys came, and drops those unchanged for longest
    */
   readonly kind: 'finite' | 'stream' | 'table';
   /** All rows and deletions so far. */
@@ -51,6 +51,8 @@ export class Rows {
   isCut = false;
   readonly #keys: readonly number[];
   readonly #rows = new Map<Row['id'], Row>();
+  /** A table's rows in the order of their last changes. */
+  readonly #byChange = new Map<Row['id'], Row>();
   #chars = 0;
   #shown: readonly Row[] | undefined;
 
@@ -83,19 +85,22 @@ export class Rows {
     const cells = cellsOf(line);
     const key = this.#keys.map((at) => cells[at]).join();
     this.#chars -= this.#rows.get(key)?.line.length ?? 0;
+    this.#byChange.delete(key);
     if (isTombstone) this.#rows.delete(key);
     else this.#put(new Row(key, line, cells));
   }
 
   #put(row: Row): void {
     this.#rows.set(row.id, row);
+    if (this.kind === 'table') this.#byChange.set(row.id, row);
     this.#chars += row.line.length;
   }
 
   #dropOldest(): void {
-    for (const { id, line } of this.#rows.values()) {
+    for (const { id, line } of (this.kind === 'table' ? this.#byChange : this.#rows).values()) {
       if (this.#rows.size <= MAX_ROWS && (this.#chars <= MAX_CHARS || this.#rows.size === 1)) return;
       this.#rows.delete(id);
+      this.#byChange.delete(id);
       this.#chars -= line.length;
       this.isCut = true;
     }

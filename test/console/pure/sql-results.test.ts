@@ -83,3 +83,13 @@ test.each([
   );
   expect(texts).toEqual(expected);
 });
+
+test('a full table drops the key that is unchanged for longest', () => {
+  const rows = rowsOf(
+    '*K:INTEGER V:INTEGER',
+    'table',
+    Array.from({ length: MAX_ROWS }, (_, at) => `[${at},0]`),
+  );
+  rows.add(['[0,1]', `[${MAX_ROWS},0]`]);
+  expect(linesIn(rows).slice(0, 2)).toEqual(['[0,1]', '[2,0]']);
+});
