@@ -60,8 +60,9 @@ async function until(
   if (timeoutMs > MAX_TIMEOUT_MS) throw new SqlError('TIMEOUT can be at most 1 HOUR.', statement);
   const { engine, environment } = running.parts;
   const endMs = environment.monotonicMs() + timeoutMs;
+  const look = async (signal: AbortSignal) => problemOf(await engine.context({ ...running.call, signal }));
   for (;;) {
-    const problem = await inTime(running, async (signal) => problemOf(await engine.context({ ...running.call, signal })));
+    const problem = await inTime(running, look, undefined, { opensNothing: true });
     if (problem === undefined) return;
     const leftMs = endMs - environment.monotonicMs();
     if (leftMs <= 0) throw new SqlError(problem, statement);

@@ -83,12 +83,13 @@ export function preferredType<Type extends string>(accept: string, types: readon
 
 /**
  * Gives `work` a deadline, because a call waits for as long as the cluster is down. What the work opens lives on, until the request's
- * signal fires.
+ * signal fires. With `opensNothing`, the call leaves no listener on that signal, which matters if a request makes many.
  */
 export async function inTime<Value>(
   { parts, request }: Asked,
   work: (signal: AbortSignal) => Promise<Value>,
   ms = SQL_CALL_MS,
+  { opensNothing = false } = {},
 ): Promise<Value> {
   throwIfAborted(request.signal);
   const ending = new AbortController();
@@ -97,7 +98,7 @@ export async function inTime<Value>(
     reject(reason);
     ending.abort(reason);
   };
-  onAbort(request.signal, () => end(abortError(request.signal)));
+  const stopListening = onAbort(request.signal, () => end(abortError(request.signal)));
   const timer = parts.environment.after(ms, () => {
     const advice = 'A change may still take effect. Check that the brokers are running.';
     end(new FlotillaError('REQUEST_TIMED_OUT', `The cluster has not answered in ${ms / 1_000} s. ${advice}`));
@@ -107,6 +108,7 @@ export async function inTime<Value>(
     return await promise;
   } finally {
     timer.cancel();
+    if (opensNothing) stopListening();
   }
 }
 
