@@ -1,4 +1,5 @@
 /** Plans a join of two streams or tables. */
+import { DAY_MS } from '../../java/calendar.ts';
 import { SqlError } from '../errors.ts';
 import { check } from '../expressions/check.ts';
 import type { Checked } from '../expressions/checked.ts';
@@ -16,8 +17,6 @@ interface Pair {
   readonly left: Checked;
   readonly right: Checked;
 }
-
-const DAY_MS = 86_400_000;
 
 export function planJoin(left: Relation, right: Relation, join: Join, planner: Planner): Relation {
   const fields = [...left.fields, ...shifted(right.fields, left.width)];

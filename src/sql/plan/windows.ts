@@ -1,9 +1,9 @@
 /** Gives a WINDOW clause its defaults. */
+import { DAY_MS } from '../../java/calendar.ts';
 import { SqlError } from '../errors.ts';
 import type { WindowClause } from '../syntax/tree.ts';
 import type { PlannedWindow } from './steps.ts';
 
-const DAY_MS = 86_400_000;
 /** Each record updates this many hopping windows at most. */
 const MAX_OVERLAP = 10_000;
 
