@@ -5,6 +5,7 @@ import type { Scope } from '../expressions/checked.ts';
 import { isOrderable } from '../expressions/compare.ts';
 import type { Call, Expression, Query } from '../syntax/tree.ts';
 import { BIGINT, typeText } from '../types.ts';
+import { fixesEnd, keepMsOf } from './expiry.ts';
 import { columnAt } from './fields.ts';
 import { checkKeys } from './grouping.ts';
 import type { KeyColumn, Planner, Relation } from './relation.ts';
@@ -50,7 +51,9 @@ export function planRank({ call, limit }: Ranking, scope: Scope, planner: Planne
   const keys = checkKeys(partitionBy, scope, 'PARTITION BY');
   const orderBy = orderings.map((ordering) => checkOrdering(ordering, scope));
   return (input) => {
-    const step: RankStep = { kind: 'rank', input: input.step, name: planner.nameOf('rank'), keys, orderBy, limit };
+    const keepMs = input.window && keepMsOf(input.step);
+    const expiry = keepMs === undefined ? undefined : { keepMs, isPerWindow: keys.some((key) => fixesEnd(input.step, key)) };
+    const step: RankStep = { kind: 'rank', input: input.step, name: planner.nameOf('rank'), keys, orderBy, limit, expiry };
     const key: KeyColumn[] = [
       ...keys.map((each, at) => ({ type: each.type, equals: [each], label: `expression ${at + 1} of PARTITION BY` })),
       { type: BIGINT, equals: [columnAt(input.width, BIGINT)], label: 'ROW_NUMBER()' },

@@ -27,8 +27,11 @@ function inputOf(step: Step, keepsRows: boolean): unknown {
         left: { ...step.left, input: inputOf(step.left.input, true) },
         right: { ...step.right, input: inputOf(step.right.input, true) },
       };
+    case 'rank':
+      // `expiry` follows from the rest, and an older plan lacks it.
+      return { ...step, expiry: undefined, input: inputOf(step.input, true) };
     default:
-      return { ...step, input: inputOf(step.input, keepsRows || step.kind === 'rank') };
+      return { ...step, input: inputOf(step.input, keepsRows) };
   }
 }
 

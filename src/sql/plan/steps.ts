@@ -112,6 +112,8 @@ export interface RankStep {
   readonly keys: readonly Checked[];
   readonly orderBy: readonly PlannedOrdering[];
   readonly limit: number;
+  /** Set if the rows are windows. Each leaves `keepMs` after its end. If a group's rows all leave together, nothing is written. */
+  readonly expiry?: { readonly keepMs: number; readonly isPerWindow: boolean } | undefined;
 }
 
 export type Step = SourceStep | FilterStep | ProjectStep | ExplodeStep | RekeyStep | AggregateStep | JoinStep | RankStep;

@@ -3,13 +3,15 @@
  *
  * The tree `r` of a group holds its rows under their sort text, which ends with the row's key in a table, and with its number in a stream.
  * A stream's rows below the limit are dropped. A table's are kept, because they move up when a row above them leaves.
+ * The queue `windows` has the rows of a windowed table, at the times when they expire.
  */
 import type { TableFlow } from '../../streams/dsl/graph.ts';
 import { repartition } from '../../streams/dsl/topics.ts';
 import { StoredTable } from '../../streams/operators/table.ts';
 import { AFTER_ALL, type Entry } from '../../streams/state/disk.ts';
-import { computedKeys, type KeyFormat, timeText } from '../../streams/state/keys.ts';
+import { computedKeys, type KeyFormat, timeText, type Windowed } from '../../streams/state/keys.ts';
 import type { Counter } from '../../streams/state/store.ts';
+import { type Due, TimeQueue } from '../../streams/state/time-queue.ts';
 import { Trees } from '../../streams/state/trees.ts';
 import { structuredValues as values } from '../../streams/state/values.ts';
 import { type Item, itemOf } from '../../streams/topology/item.ts';
@@ -21,8 +23,8 @@ import { compileRow } from './evaluation.ts';
 import { keyOf, valuesOfKey } from './keys.ts';
 import { sortTextOf } from './sort-text.ts';
 
-/** The sort text of the row that leaves the group, and the sort text and the row that join it. */
-type Move = [removed: string | null, added: string | null, row: Row | null];
+/** The sort text of the row that leaves the group, and the sort text and the row that join it. A window has the time when it expires. */
+type Move = [removed: string | null, added: string | null, row: Row | null, dueAt?: number];
 
 export function buildRank({ graph, runtime, failures }: Building, rank: RankStep, input: Built): Built {
   const { name, orderBy } = rank;
@@ -42,7 +44,10 @@ export function buildRank({ graph, runtime, failures }: Building, rank: RankStep
       failures.clear();
       const to = placeOf(item.value, item.id);
       failures.flush(step, item);
-      const send = (group: Row, move: Move) => step.forward(itemOf(group, undefined, move, item.timestamp, item.headers));
+      const send = (group: Row, move: Move) => {
+        if (rank.expiry !== undefined) move[3] = (item.key as Windowed<Value>).end + rank.expiry.keepMs;
+        step.forward(itemOf(group, undefined, move, item.timestamp, item.headers));
+      };
       const stays = from !== undefined && to !== undefined && computedKeys.idOf(from.group) === computedKeys.idOf(to.group);
       if (from !== undefined && !stays) send(from.group, [from.text, null, null]);
       if (to !== undefined) send(to.group, [stays ? from.text : null, to.text, item.value as Row]);
@@ -52,7 +57,7 @@ export function buildRank({ graph, runtime, failures }: Building, rank: RankStep
   const moved = repartition({ graph, node, keys: undefined }, name, { keys: computedKeys, values });
   const groupIdOf = (id: string) => computedKeys.idOf(valuesOfKey(computedKeys.keyOf(id) as Value, rank.keys.length + 1).slice(0, -1));
   const keys: KeyFormat = { ...computedKeys, isText: false, partitionIdOf: groupIdOf };
-  const create = (step: TaskStep) => new Ranks(step, keys, rank.limit, isTable);
+  const create = (step: TaskStep) => new Ranks(step, keys, rank, isTable);
   const table: TableFlow = {
     graph,
     keys,
@@ -65,17 +70,54 @@ export function buildRank({ graph, runtime, failures }: Building, rank: RankStep
 class Ranks extends StoredTable {
   readonly #limit: number;
   readonly #sorted: Trees;
+  readonly #windows: TimeQueue;
+  readonly #expiry: RankStep['expiry'];
   /** Undefined for a table. */
   readonly #sequence: Counter | undefined;
 
-  constructor(step: TaskStep, keys: KeyFormat, limit: number, isTable: boolean) {
+  constructor(step: TaskStep, keys: KeyFormat, { limit, expiry }: RankStep, isTable: boolean) {
     super(step, { keys, values });
     this.#limit = limit;
+    this.#expiry = expiry;
+    this.#windows = new TimeQueue(step.store, 'windows');
     this.#sorted = new Trees(step.store, 'r');
     this.#sequence = isTable ? undefined : step.store.counter('sequence');
   }
 
   process(item: Item): void {
+    const [removed, added, , dueAt] = item.value as Move;
+    if (dueAt !== undefined) {
+      this.advance(item.timestamp);
+      this.step.drain();
+      // The rows that it would be ranked among are gone.
+      if (dueAt <= this.time.value) return void this.step.late(item);
+      const tagOf = (text: string) => JSON.stringify([item.id, text]);
+      if (removed !== null) this.#windows.delete(dueAt, tagOf(removed));
+      if (added !== null) this.#windows.set(dueAt, tagOf(added));
+    }
+    this.#move(item);
+  }
+
+  override drain(limit: number): boolean {
+    return this.#expiry !== undefined && this.#windows.drain(this.time.value, limit, this.#leave);
+  }
+
+  readonly #leave = ({ time, tag }: Due): void => {
+    const [group, text] = JSON.parse(tag) as [string, string];
+    const item = itemOf(computedKeys.keyOf(group), group, [text, null, null], time);
+    if (this.#expiry?.isPerWindow) this.#forgetRow(item, text);
+    else this.#move(item);
+  };
+
+  /** The whole group is leaving, so no row moves up, and the last rank goes. */
+  #forgetRow({ key: group, id, timestamp }: Item, text: string): void {
+    this.#sorted.delete(id as string, text);
+    const left = this.#sorted.range(id as string, { from: '', to: AFTER_ALL }, this.#limit).length;
+    const key = keyOf([...(group as Row), left + 1]);
+    this.forget(itemOf(key, this.shape.keys.idOf(key), null, timestamp, undefined, null, 'expiry'));
+  }
+
+  #move(item: Item): void {
     const [removed, added, row] = item.value as Move;
     const group = item.id as string;
     const first = (count: number) => this.#sorted.range(group, { from: '', to: AFTER_ALL }, count);
