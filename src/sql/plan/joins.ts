@@ -7,6 +7,7 @@ import { columnsOf } from '../expressions/walk.ts';
 import type { Expression, Join } from '../syntax/tree.ts';
 import { containsKind, isSameType, typeText } from '../types.ts';
 import { conjunctsOf } from './conditions.ts';
+import { keepMsOf } from './expiry.ts';
 import { columnAt, type Field, FieldScope, moved, shifted } from './fields.ts';
 import { hasKey, isEqualTo, type KeyColumn, OWN_PLACEMENT, type Placement, type Planner, type Relation } from './relation.ts';
 import { Aliases } from './selection.ts';
@@ -26,10 +27,12 @@ export function planJoin(left: Relation, right: Relation, join: Join, planner: P
   const isForeign = kindOf(left.step) === 'TABLE' && !isOnKeys[0];
   checkKinds(left, right, join, isForeign, isOnKeys);
   const [movesLeft, movesRight, placement] = isForeign ? [false, false, left.placement] : movesOf(left, right, leftKeys, rightKeys);
+  const spans = [left, right].flatMap((side) => (side.window && keepMsOf(side.step)) ?? []);
   const step: JoinStep = {
     ...{ kind: 'join', name: planner.nameOf('join'), type: join.type, isForeign, window: left.window, within: withinOf(join) },
     left: { input: left.step, width: left.width, keys: leftKeys, isOnKey: isOnKeys[0], moves: movesLeft },
     right: { input: right.step, width: right.width, keys: rightKeys, isOnKey: isOnKeys[1], moves: movesRight },
+    keepMs: spans.length === 0 ? undefined : Math.max(...spans),
   };
   const width = left.width + right.width;
   if (isForeign) return { step, width, fields, key: left.key, window: undefined, placement };

@@ -24,11 +24,12 @@ function inputOf(step: Step, keepsRows: boolean): unknown {
     case 'join':
       return {
         ...step,
+        keepMs: undefined,
         left: { ...step.left, input: inputOf(step.left.input, true) },
         right: { ...step.right, input: inputOf(step.right.input, true) },
       };
     case 'rank':
-      // `expiry` follows from the rest, and an older plan lacks it.
+      // `expiry`, like a join's `keepMs`, follows from the rest, and an older plan lacks it.
       return { ...step, expiry: undefined, input: inputOf(step.input, true) };
     default:
       return { ...step, input: inputOf(step.input, keepsRows) };

@@ -94,6 +94,8 @@ export interface JoinStep {
   readonly isForeign: boolean;
   /** The left side's, if the keys are windowed. */
   readonly window: KeyWindow | undefined;
+  /** A windowed table that moves keeps each row this long after its window's end. Undefined means for ever. */
+  readonly keepMs?: number | undefined;
   /** Set for two streams. An eager join passes a row without a partner on at once. */
   readonly within: { readonly beforeMs: number; readonly afterMs: number; readonly graceMs: number; readonly isEager: boolean } | undefined;
 }

@@ -13,6 +13,7 @@ import type { Building, Built } from './context.ts';
 import { compileKey } from './evaluation.ts';
 import { valuesOfKey } from './keys.ts';
 import { onStream } from './rows.ts';
+import { toWindowCopy } from './window-copy.ts';
 
 export function buildJoin(building: Building, step: JoinStep, leftInput: Built, rightInput: Built): Built {
   const { name, type, within, isForeign, window } = step;
@@ -67,5 +68,6 @@ function placed(building: Building, step: JoinStep, which: 'left' | 'right', { f
   const name = `${step.name}-${which}`;
   const needsKey = materialized !== undefined || (step.type !== which && step.type !== 'outer');
   const moved = repartition(keyed, name, { keys, values, needsKey });
-  return materialized ? toTable(moved, name, undefined) : moved;
+  if (materialized === undefined) return moved;
+  return step.keepMs === undefined ? toTable(moved, name, undefined) : toWindowCopy(moved, name, step.keepMs);
 }

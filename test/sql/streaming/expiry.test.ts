@@ -1,6 +1,6 @@
 /** Steps that copy the rows of a windowed aggregate let them go again. */
 import { expect, test } from 'vitest';
-import { folded, type Input, results, SHOP } from './run.ts';
+import { folded, type Input, json, results, SHOP } from './run.ts';
 
 const LATER = 3 * 86_400_000;
 const order = (customer: string, timestamp: number): Input => ['orders', 1, { customer }, timestamp];
@@ -22,4 +22,16 @@ test.for(['CHANGES', 'FINAL'])('the ranking of one window stays in the topic whe
     '{"SINCE":0,"PLACE":1}': { CUSTOMER: 'a' },
     '{"SINCE":0,"PLACE":2}': { CUSTOMER: 'b' },
   });
+});
+
+test('an expired window leaves the table of a join', async () => {
+  const script = `${SHOP}
+    CREATE STREAM visits (customer STRING KEY, v INT) ${json('visits', ", WINDOW_TYPE = 'TUMBLING', WINDOW_SIZE = '1 SECOND'")};
+    CREATE STREAM out AS WITH counts AS (SELECT customer, COUNT(*) AS n ${WINDOWS})
+    SELECT s.customer, n FROM visits s LEFT JOIN counts c ON s.customer = c.customer;`;
+  const visit: Input = ['visits', 'a', { v: 1 }, 0, { window: { start: 0, end: 1000, type: 'time' } }];
+  expect(await results(script, [order('a', 0), visit, order('b', LATER), visit])).toEqual([
+    ['a', { N: 1 }],
+    ['a', { N: null }],
+  ]);
 });
