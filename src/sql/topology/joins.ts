@@ -25,7 +25,13 @@ export function buildJoin(building: Building, step: JoinStep, leftInput: Built, 
       keyCount === 0 ? [] : valuesOfKey(window === undefined ? (key as Value) : ((key as Windowed<Value> | null)?.key ?? null), keyCount);
     return ((left as Row | null) ?? noLeft).concat((right as Row | null) ?? noRight, own);
   };
-  const joiner: Join['joiner'] = isSwapped ? (right, left, key) => joined(left, right, key) : joined;
+  const paired: Join['joiner'] = isSwapped ? (right, left, key) => joined(left, right, key) : joined;
+  // Tables meet by their keys' bytes, in which nulls are equal. The result has one row for a key, so a FULL join cannot show both unmatched.
+  const unlessNull: Join['joiner'] = (first, second, key) => {
+    if (!hasNull(step, key)) return paired(first, second, key);
+    return type === 'inner' ? null : paired(first, null, key);
+  };
+  const joiner = leftInput.materialized !== undefined && keyCount > 1 && type !== 'outer' ? unlessNull : paired;
   const join = (options?: Join['options']): Join => ({
     type: isSwapped ? 'left' : type,
     kind: `${type} join`,
@@ -51,6 +57,12 @@ export function buildJoin(building: Building, step: JoinStep, leftInput: Built, 
   return { flow: joinStreams(first, second, join({ within: { before, after }, grace: within.graceMs })) };
 }
 
+/** Whether a key of several columns has a null among them. */
+function hasNull({ left, window }: JoinStep, key: unknown): boolean {
+  const inner = window === undefined ? key : (key as Windowed<Value> | null)?.key;
+  return left.keys.length > 1 && Array.isArray(inner) && inner.includes(null);
+}
+
 /** Returns one side with the join's key, in the partitions of that key. */
 function placed(building: Building, step: JoinStep, which: 'left' | 'right', { flow, materialized }: Built, keys: KeyFormat): Flow {
   const side: JoinSide = step[which];
@@ -61,12 +73,15 @@ function placed(building: Building, step: JoinStep, which: 'left' | 'right', { f
   const resized = (key: Windowed<Value> | null) => (key === null || sizeMs === undefined ? key : { ...key, end: key.start + sizeMs });
   // A record's key of several columns may hold a null, which equals nothing. `keyOf` gives null for it.
   const keepsKey = side.isOnKey && (materialized !== undefined || step.window !== undefined || side.keys.length === 1);
+  const keepsUnmatched = step.type === which || step.type === 'outer';
   const keyed = onStream(building, materialized ? toStream(flow as TableFlow) : flow, 'join on', (item) => {
     if (item.value === null && materialized === undefined) return undefined;
+    // The other side needs its key for the window, so it is this side that stays away.
+    if (step.window !== undefined && !keepsUnmatched && hasNull(step, item.key)) return undefined;
     return withKey(item, keepsKey ? resized(item.key as Windowed<Value> | null) : keyOf(item.value as Row), item.value);
   });
   const name = `${step.name}-${which}`;
-  const needsKey = materialized !== undefined || (step.type !== which && step.type !== 'outer');
+  const needsKey = materialized !== undefined || !keepsUnmatched;
   const moved = repartition(keyed, name, { keys, values, needsKey });
   if (materialized === undefined) return moved;
   return step.keepMs === undefined ? toTable(moved, name, undefined) : toWindowCopy(moved, name, step.keepMs);

@@ -176,6 +176,29 @@ describe('joins', () => {
     expect(await results(script, inputs)).toEqual([[key, { V: 3, W: null }]]);
   });
 
+  test.for([
+    ['TABLE', 'JOIN', []],
+    ['TABLE', 'LEFT JOIN', [{ V: 3, W: null }]],
+    ['TABLE', 'RIGHT JOIN', [{ V: null, W: 2 }]],
+    ['STREAM', 'JOIN', []],
+    ['STREAM', 'LEFT JOIN', [{ V: 3, W: null }]],
+  ] as const)('a null in a key of two columns matches nothing in a table or a window: %s, %s', async ([kind, join, rows]) => {
+    const [role, windows, within, more] =
+      kind === 'TABLE'
+        ? ['PRIMARY KEY', '', '', {}]
+        : ['KEY', ", WINDOW_TYPE = 'SESSION'", 'WITHIN 1 HOUR', { window: { start: 0, end: 1, type: 'session' } }];
+    const script = `
+      CREATE ${kind} s (a INT ${role}, b INT ${role}, v INT) ${json('s', windows)};
+      CREATE ${kind} t (a INT ${role}, b INT ${role}, w INT) ${json('t', windows)};
+      CREATE ${kind} out AS SELECT s.a AS a, s.b AS b, v, w FROM s ${join} t ${within} ON s.a = t.a AND s.b = t.b;`;
+    const key = { A: 1, B: null };
+    const inputs: Input[] = [
+      ['t', key, { w: 2 }, 0, more],
+      ['s', key, { v: 3 }, 0, more],
+    ];
+    expect(Object.values(folded(await results(script, inputs)))).toEqual(rows);
+  });
+
   const paid = (join: string) => `SELECT o.id, p.amount AS paid FROM orders o ${join} ON o.id = p.id`;
 
   test('an unmatched row comes at once, and with GRACE PERIOD only when no partner can come', async () => {
