@@ -25,7 +25,9 @@ export function fixesEnd(step: Step, checked: Checked | undefined): boolean {
   const { index } = checked;
   switch (step.kind) {
     case 'aggregate':
-      return step.window !== undefined && (index === step.keys.length + 1 || (index === step.keys.length && step.window.kind !== 'SESSION'));
+      return (
+        step.window !== undefined && (index === step.keys.length + 1 || (index === step.keys.length && step.window.kind !== 'SESSION'))
+      );
     case 'project':
       return fixesEnd(step.input, step.items[index]);
     case 'filter':
