@@ -26,7 +26,7 @@ export function buildJoin(building: Building, step: JoinStep, leftInput: Built, 
     return ((left as Row | null) ?? noLeft).concat((right as Row | null) ?? noRight, own);
   };
   const paired: Join['joiner'] = isSwapped ? (right, left, key) => joined(left, right, key) : joined;
-  // Tables meet by their keys' bytes, in which nulls are equal. The result has one row for a key, so a FULL join cannot show both unmatched.
+  // Tables meet by their keys' bytes, in which nulls are equal. A key has one row, so a FULL join cannot show both unmatched.
   const unlessNull: Join['joiner'] = (first, second, key) => {
     if (!hasNull(step, key)) return paired(first, second, key);
     return type === 'inner' ? null : paired(first, null, key);
