@@ -5,16 +5,22 @@
  * Layout (big-endian):
  *
  *   0  u8   magic 0xF7
- *   1  u8   version, 2 (in version 1, a voteResponse has no body)
- *   2  u16  reserved, 0
+ *   1  u8   version, 3
+ *   2  u8   flags: 1 more frames of this turn follow
+ *   3  u8   reserved, 0
  *   4  u32  number of messages
- *   8  messages, back to back, with nothing after the last
+ *   8  u64  frame, u64 turn, u64 answeredTurn, u64 gapTurn ({@link FrameNumbers})
+ *  40  messages, back to back, with nothing after the last
+ *
+ * Version 2 has no flags, and its messages begin at byte 8. A peer gets it until its heartbeats say that it reads version 3. In version 1,
+ * a voteResponse also has no body.
  *
  * A message is a 48-byte envelope followed by a body:
  *
  *   0  24   Raft group (topic id, partition, group generation)
  *  24  u8   type, {@link MessageType}
- *  25  u8   flags: 1 pre (in a heartbeat: over), 2 granted, 4 rejected, 8 transfer, 16 quiesce, 32 check, 64 verdict, 128 awake
+ *  25  u8   flags: 1 pre, 2 granted, 4 rejected, 8 transfer, 16 quiesce, 32 check, 64 verdict, 128 awake. In a heartbeat, 1 is over
+ *           and 2 is steady. In an appendResponse, 1 is unread.
  *  26  u16  reserved, 0
  *  28  u32  term
  *  32  u64  from (replica id)
@@ -45,7 +51,7 @@ import { GROUP_KEY_BYTES, type GroupKey, type ReplicaId, readGroupKey, writeGrou
 import { transientBytes } from '../base/slab.ts';
 import { ENTRY_HEADER_BYTES, type Entry } from './core/entry.ts';
 import { decodeEntry, entrySize } from './core/entry-codec.ts';
-import type { AppendRequest, LogCheck, Message, PullResponse } from './core/types.ts';
+import type { AppendRequest, AppendResponse, HeartbeatRequest, LogCheck, Message, PullResponse } from './core/types.ts';
 
 /** A turn's messages to one peer are split over several frames if they exceed this size. A single message is never split. */
 export const MAX_FRAME_BYTES = 1024 * 1024;
@@ -55,7 +61,10 @@ export const ENVELOPE_BYTES = 48;
 const PART_BYTES = 2048;
 
 const FRAME_MAGIC = 0xf7;
-const FRAME_VERSION = 2;
+const FRAME_VERSION = 3;
+const UNNUMBERED_VERSION = 2;
+const NUMBERS_BYTES = 32;
+const FLAG_MORE = 1;
 const MAX_TERM = 2 ** 31 - 1;
 
 export const MessageType = {
@@ -72,7 +81,19 @@ export const MessageType = {
 
 const bodyBytes = [24, 32, 16, 16, 16, 8, 0, 16, 32] as const;
 
-const Flag = { pre: 1, over: 1, granted: 2, rejected: 4, transfer: 8, quiesce: 16, check: 32, verdict: 64, awake: 128 } as const;
+const Flag = {
+  pre: 1,
+  over: 1,
+  unread: 1,
+  granted: 2,
+  steady: 2,
+  rejected: 4,
+  transfer: 8,
+  quiesce: 16,
+  check: 32,
+  verdict: 64,
+  awake: 128,
+} as const;
 const CHECK_BYTES = 16;
 const OVER_BYTES = 8;
 
@@ -80,6 +101,18 @@ const OVER_BYTES = 8;
 export interface GroupMessage {
   readonly group: GroupKey;
   readonly message: Message;
+}
+
+/** See lanes.ts. */
+export interface FrameNumbers {
+  /** Counts the sender's numbered frames to this peer from 1. */
+  readonly frame: number;
+  readonly turn: number;
+  /** True for the last frame of its turn. */
+  readonly isLast: boolean;
+  /** These count the receiver's turns. See LaneState. */
+  readonly answeredTurn: number;
+  readonly gapTurn: number;
 }
 
 export function encodedBytes(message: Message): number {
@@ -100,30 +133,40 @@ function entriesOf(message: Message): readonly Entry[] {
 /** The parts of a frame, which are sent back to back. */
 export type EncodedFrame = readonly Uint8Array[];
 
-/** Encodes the messages in order. Each frame has at most `maxBytes`, unless a single message is longer. */
-export function encodeFrames(messages: readonly GroupMessage[], maxBytes: number = MAX_FRAME_BYTES): EncodedFrame[] {
+/**
+ * Encodes the messages in order. Each frame has at most `maxBytes`, unless a single message is longer. With `numbersOf`, the frames are
+ * numbered, and there is one even without messages.
+ */
+export function encodeFrames(
+  messages: readonly GroupMessage[],
+  maxBytes: number = MAX_FRAME_BYTES,
+  numbersOf?: (isLast: boolean) => FrameNumbers,
+): EncodedFrame[] {
   const frames: EncodedFrame[] = [];
+  const headerBytes = FRAME_HEADER_BYTES + (numbersOf === undefined ? 0 : NUMBERS_BYTES);
   let from = 0;
-  let bytes = FRAME_HEADER_BYTES;
+  let bytes = headerBytes;
   messages.forEach(({ message }, at) => {
     const size = encodedBytes(message);
     if (at > from && bytes + size > maxBytes) {
-      frames.push(encodeFrame(messages, from, at, bytes));
+      frames.push(encodeFrame(messages, from, at, bytes, numbersOf?.(false)));
       from = at;
-      bytes = FRAME_HEADER_BYTES;
+      bytes = headerBytes;
     }
     bytes += size;
   });
-  if (messages.length > from) frames.push(encodeFrame(messages, from, messages.length, bytes));
+  if (messages.length > 0 || numbersOf !== undefined) frames.push(encodeFrame(messages, from, messages.length, bytes, numbersOf?.(true)));
   return frames;
 }
 
-function encodeFrame(messages: readonly GroupMessage[], from: number, to: number, bytes: number): EncodedFrame {
+function encodeFrame(messages: readonly GroupMessage[], from: number, to: number, bytes: number, numbers?: FrameNumbers): EncodedFrame {
   const writer = new FrameWriter(bytes - partBytes(messages, from, to));
   writer.u8(FRAME_MAGIC);
-  writer.u8(FRAME_VERSION);
-  writer.u16(0);
+  writer.u8(numbers === undefined ? UNNUMBERED_VERSION : FRAME_VERSION);
+  writer.u8(numbers?.isLast === false ? FLAG_MORE : 0);
+  writer.u8(0);
   writer.u32(to - from);
+  if (numbers !== undefined) for (const number of [numbers.frame, numbers.turn, numbers.answeredTurn, numbers.gapTurn]) writer.u64(number);
   for (let at = from; at < to; at++) {
     const item = messages[at];
     if (item !== undefined) writer.message(item.group, item.message);
@@ -147,15 +190,27 @@ function partBytes(messages: readonly GroupMessage[], from: number, to: number):
  * @throws FlotillaError CORRUPT_MESSAGE, or UNSUPPORTED_VERSION for an entry from a newer release. The whole frame is then discarded.
  */
 export function decodeFrame(frame: Uint8Array): GroupMessage[] {
+  return decodeNumberedFrame(frame).messages;
+}
+
+/** As {@link decodeFrame}. A frame of an older version has no numbers. */
+export function decodeNumberedFrame(frame: Uint8Array): { readonly messages: GroupMessage[]; readonly numbers: FrameNumbers | undefined } {
   const reader = new FrameReader(frame);
   if (reader.u8() !== FRAME_MAGIC) throw corrupt('it is not a raft frame');
   const version = reader.u8();
   if (version < 1 || version > FRAME_VERSION)
     throw corrupt(`its version is ${version}, but this broker supports versions up to ${FRAME_VERSION}`);
-  reader.zero(2);
-  const messages = reader.messages(reader.u32(), version);
+  const flags = reader.u8();
+  if (flags > (version === FRAME_VERSION ? FLAG_MORE : 0)) throw corrupt('reserved bytes in it are set');
+  reader.zero(1);
+  const count = reader.u32();
+  const numbers =
+    version === FRAME_VERSION
+      ? { frame: reader.u64(), turn: reader.u64(), isLast: flags === 0, answeredTurn: reader.u64(), gapTurn: reader.u64() }
+      : undefined;
+  const messages = reader.messages(count, version);
   reader.end();
-  return messages;
+  return { messages, numbers };
 }
 
 /** Writes the fields above into a buffer that has room for all but the large payloads. */
@@ -318,10 +373,11 @@ function flagsOf(message: Message): number {
     case 'voteResponse':
       return (message.pre ? Flag.pre : 0) | (message.granted ? Flag.granted : 0);
     case 'appendResponse':
-      return message.rejected ? Flag.rejected : 0;
+      return (message.rejected ? Flag.rejected : 0) | (message.unread ? Flag.unread : 0);
     case 'heartbeat':
       return (
         (message.quiesce ? Flag.quiesce : 0) |
+        (message.steady ? Flag.steady : 0) |
         (message.verdict ? Flag.verdict : 0) |
         (message.check === undefined ? 0 : Flag.check) |
         (message.over === 0 ? 0 : Flag.over)
@@ -400,15 +456,8 @@ export class FrameReader {
     switch (type) {
       case MessageType.append:
         return this.#append(from, to, term);
-      case MessageType.appendResponse: {
-        const rejected = (flags & Flag.rejected) !== 0;
-        const matchIndex = this.u64();
-        const rejectedIndex = this.u64();
-        const hintIndex = this.u64();
-        const hintTerm = this.term();
-        const probation = this.u32();
-        return { type: 'appendResponse', from, to, term, rejected, matchIndex, rejectedIndex, hintIndex, hintTerm, probation };
-      }
+      case MessageType.appendResponse:
+        return this.#appendResponse(from, to, term, flags);
       case MessageType.vote: {
         return { type: 'vote', from, to, term, pre, ...this.#logEnd(), transfer: (flags & Flag.transfer) !== 0 };
       }
@@ -417,18 +466,7 @@ export class FrameReader {
         return { type: 'voteResponse', from, to, term, pre, granted: (flags & Flag.granted) !== 0, ...end };
       }
       case MessageType.heartbeat:
-        return {
-          type: 'heartbeat',
-          from,
-          to,
-          term,
-          commit: this.u64(),
-          readContext: this.u64(),
-          quiesce: (flags & Flag.quiesce) !== 0,
-          check: this.#check(flags),
-          verdict: (flags & Flag.verdict) !== 0,
-          over: this.#over(flags),
-        };
+        return this.#heartbeat(from, to, term, flags);
       case MessageType.heartbeatResponse:
         return {
           type: 'heartbeatResponse',
@@ -452,6 +490,26 @@ export class FrameReader {
       default:
         throw corrupt(`it has a message of unknown type ${type}`);
     }
+  }
+
+  #appendResponse(from: ReplicaId, to: ReplicaId, term: number, flags: number): AppendResponse {
+    const rejected = (flags & Flag.rejected) !== 0;
+    const matchIndex = this.u64();
+    const rejectedIndex = this.u64();
+    const hintIndex = this.u64();
+    const hintTerm = this.term();
+    const probation = this.u32();
+    const type = 'appendResponse';
+    return (flags & Flag.unread) === 0
+      ? { type, from, to, term, rejected, matchIndex, rejectedIndex, hintIndex, hintTerm, probation }
+      : { type, from, to, term, rejected, matchIndex, rejectedIndex, hintIndex, hintTerm, probation, unread: true };
+  }
+
+  #heartbeat(from: ReplicaId, to: ReplicaId, term: number, flags: number): HeartbeatRequest {
+    const [commit, readContext, check, over] = [this.u64(), this.u64(), this.#check(flags), this.#over(flags)];
+    const [quiesce, verdict] = [(flags & Flag.quiesce) !== 0, (flags & Flag.verdict) !== 0];
+    const heartbeat: HeartbeatRequest = { type: 'heartbeat', from, to, term, commit, readContext, quiesce, check, verdict, over };
+    return (flags & Flag.steady) === 0 ? heartbeat : { ...heartbeat, steady: true };
   }
 
   #check(flags: number): LogCheck | undefined {

@@ -4,6 +4,7 @@ import { FlotillaError } from '../base/errors.ts';
 import { type BrokerId, type DirectoryId, formatGroupKey, METADATA_GROUP } from '../base/ids.ts';
 import type { OpenedLog } from '../storage/types.ts';
 import { membersOf } from './core/configuration.ts';
+import type { LaneState } from './core/lane.ts';
 import { RaftCore } from './core/raft.ts';
 import type { RaftOptions } from './core/types.ts';
 import type { RaftHostSettings } from './settings.ts';
@@ -33,10 +34,12 @@ export class CoreFactory {
   /** Shared by all cores. */
   readonly #uint32 = () => this.#options.environment.uint32();
   readonly #isAway: (broker: BrokerId) => boolean;
+  readonly #laneTo: (broker: BrokerId) => LaneState;
 
-  constructor(options: CoreFactoryOptions, isAway: (broker: BrokerId) => boolean) {
+  constructor(options: CoreFactoryOptions, isAway: (broker: BrokerId) => boolean, laneTo: (broker: BrokerId) => LaneState) {
     this.#options = options;
     this.#isAway = isAway;
+    this.#laneTo = laneTo;
     this.#probation = (options.incarnation * PROBATIONS_PER_INCARNATION) % MAX_PROBATION;
   }
 
@@ -80,6 +83,7 @@ export class CoreFactory {
       probation: whole ? 0 : this.#probation,
       uint32: this.#uint32,
       isAway: this.#isAway,
+      laneTo: this.#laneTo,
       // Metadata commits are never delayed, because all brokers act on them.
       tellsCommitsLate: group !== METADATA_GROUP && settings.lateCommitMs > 0,
       maxAppendBytes: settings.maxAppendBytes,

@@ -24,13 +24,19 @@ export interface HeartbeatOptions {
   readonly quiescedWith: (broker: BrokerId) => Digest;
 }
 
+/** A peer takes over from a late broker only if its own event loop has been on time for this long. */
+const CALM_MS = 5_000;
+
 interface PeerState {
   /** The running time at which the peer's last heartbeat arrived. */
   heardAt: number;
   alive: boolean;
   diskFresh: boolean;
   loopFresh: boolean;
+  /** The running time at which the peer was last down, or said that its event loop was late. */
+  lateAt: number;
   hasRoom: boolean;
+  numbersFrames: boolean;
   /** If true, the next heartbeat asks the peer to wake the quiesced groups that it leads and shares with this broker. */
   wake: boolean;
   /** Undefined until the first heartbeat arrives. */
@@ -75,6 +81,17 @@ export class Heartbeats {
     return peer?.alive === true && peer.diskFresh && peer.loopFresh && peer.hasRoom;
   }
 
+  /** True if the peer has been up, and its event loop on time, for several seconds. */
+  isCalm(broker: BrokerId): boolean {
+    const peer = this.#peers.get(broker);
+    return peer?.alive === true && this.#runningMs - peer.lateAt >= CALM_MS;
+  }
+
+  /** The `seq` of the next heartbeat to the peer. */
+  nextSeqTo(broker: BrokerId): number {
+    return this.#peers.get(broker)?.nextSeq ?? 1;
+  }
+
   /** True when a peer is alive and its disk does not keep up. */
   get someDiskStalls(): boolean {
     for (const { alive, diskFresh } of this.#peers.values()) if (alive && !diskFresh) return true;
@@ -103,7 +120,9 @@ export class Heartbeats {
       peer.responses.clear();
       const { wake } = peer;
       peer.wake = false;
-      const frame = encodeHeartbeat({ incarnation, seq: peer.nextSeq++, ...own, wake, quiesced: quiescedWith(broker), messages });
+      const heard = peer.numbersFrames && { heardSeq: peer.alive ? peer.lastSeq : 0 };
+      const state = { ...own, ...heard, wake, numbersFrames: true, quiesced: quiescedWith(broker) } as const;
+      const frame = encodeHeartbeat({ incarnation, seq: peer.nextSeq++, ...state, messages });
       this.#options.transport.send(broker, 'heartbeat', [frame]);
     }
   }
@@ -131,7 +150,9 @@ export class Heartbeats {
     peer.heardAt = this.#runningMs;
     peer.diskFresh = heartbeat.diskFresh;
     peer.loopFresh = heartbeat.loopFresh;
+    if (!heartbeat.loopFresh) peer.lateAt = this.#runningMs;
     peer.hasRoom = heartbeat.hasRoom;
+    peer.numbersFrames = heartbeat.numbersFrames ?? false;
     if (!peer.alive) {
       peer.alive = true;
       this.#options.peerUp(from);
@@ -151,10 +172,13 @@ export class Heartbeats {
     const peer = this.#peers.get(broker);
     if (peer === undefined) return;
     peer.lanes.delete(lane);
+    // The next process may be of an older release.
+    if (lane === 'heartbeat') peer.numbersFrames = false;
     if (peer.lanes.size === 0) this.#down(broker, peer);
   }
 
   #down(broker: BrokerId, peer: PeerState): void {
+    if (peer.alive) peer.lateAt = this.#runningMs;
     peer.alive = false;
     peer.requests.clear();
     peer.responses.clear();
@@ -168,7 +192,9 @@ function newPeer(): PeerState {
     alive: false,
     diskFresh: false,
     loopFresh: false,
+    lateAt: Number.NEGATIVE_INFINITY,
     hasRoom: false,
+    numbersFrames: false,
     wake: false,
     incarnation: undefined,
     lastSeq: 0,

@@ -1,4 +1,4 @@
-/** Followers learn of a commit from the next entries. If none come for a few milliseconds, the commit gets a message of its own. */
+/** Followers learn of a commit from the next entries. If none come for a while, the commit gets a message of its own. */
 import type { Environment, Timer } from '../base/environment.ts';
 import type { ReadyLoop } from './ready-loop.ts';
 import type { RaftReplica } from './replica.ts';
@@ -40,7 +40,8 @@ export class LateCommits {
     const nowMs = this.#environment.monotonicMs();
     for (const [replica, { dueMs, lastIndex }] of this.#pending) {
       if (dueMs > nowMs) {
-        this.#arm(Math.ceil(dueMs - nowMs));
+        // With a long delay, many commits then share a frame.
+        this.#arm(Math.ceil(Math.max(dueMs - nowMs, this.#delayMs / 5)));
         return;
       }
       this.#pending.delete(replica);

@@ -1,18 +1,22 @@
 /** Collects a turn's messages, so that all messages to one broker are sent in one frame. */
 import type { BrokerId, GroupKey } from '../base/ids.ts';
-import { encodeFrames, type GroupMessage } from './codec.ts';
+import { encodeFrames, type GroupMessage, MAX_FRAME_BYTES } from './codec.ts';
 import type { Message } from './core/types.ts';
 import type { Heartbeats } from './heartbeats.ts';
+import type { Lanes } from './lanes.ts';
 import type { PeerTransport } from './types.ts';
 
 export class Outbox {
   readonly #transport: PeerTransport;
   readonly #heartbeats: Heartbeats;
+  readonly #lanes: Lanes;
+  /** The peers that get a frame in this turn. */
   readonly #byPeer = new Map<BrokerId, GroupMessage[]>();
 
-  constructor(transport: PeerTransport, heartbeats: Heartbeats) {
+  constructor(transport: PeerTransport, heartbeats: Heartbeats, lanes: Lanes) {
     this.#transport = transport;
     this.#heartbeats = heartbeats;
+    this.#lanes = lanes;
   }
 
   /**
@@ -29,12 +33,21 @@ export class Outbox {
     else messages.push({ group, message });
   }
 
+  /** Makes this turn send a frame to the peer, even if there is no message for it. */
+  readonly ping = (to: BrokerId): void => {
+    if (!this.#byPeer.has(to)) this.#byPeer.set(to, []);
+  };
+
   /** Hands all messages to the transport. A frame that it refuses is lost, as on any network, and Raft sends again. */
   flush(): void {
+    if (this.#byPeer.size === 0) return;
     for (const [broker, messages] of this.#byPeer) {
-      if (messages.length === 0) continue;
-      for (const frame of encodeFrames(messages)) this.#transport.send(broker, 'raft', frame);
-      this.#byPeer.set(broker, []);
+      const lane = this.#lanes.to(broker);
+      const numbersOf = lane.isNumbered ? (isLast: boolean) => lane.numbersOfNextFrame(isLast) : undefined;
+      for (const frame of encodeFrames(messages, MAX_FRAME_BYTES, numbersOf)) this.#transport.send(broker, 'raft', frame);
+      lane.nextTurn++;
+      if (messages.length > 0) lane.idleBeats = 0;
     }
+    this.#byPeer.clear();
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Tracks which of this broker's groups are active and which are quiesced (idle, or "at rest"). Ticks and heartbeats concern only active
- * groups. A quiesced group is not even visited, so ten thousand of them cost nothing.
+ * Tracks which of this broker's groups are active and which are quiesced ("at rest"). Ticks and heartbeats concern only active groups.
+ * A quiesced group may be busy with records. It is visited only while it waits for answers, so ten thousand idle ones cost nothing.
  *
  * A group must be quiesced on all its brokers or on none. Its core arranges that (`tick` in core/leader.ts). However, a heartbeat can be
  * lost, a replica can be closed, and a leader can step down without a follower noticing. A follower would then stay quiesced forever under
@@ -8,14 +8,14 @@
  *
  * To detect this, each heartbeat between two brokers carries a {@link Digest} of the quiesced groups that the sender leads and that have a
  * replica on the receiver. The receiver compares it with its own quiesced groups that have a leader on the sender. If the same groups
- * differ for longer than a heartbeat can be in flight, both brokers wake all of those shared groups, and the idle ones quiesce again.
+ * differ for longer than a heartbeat can be in flight, both brokers wake all of those shared groups, and the healthy ones quiesce again.
  * Groups that quiesce or wake between two heartbeats also cause a difference, but a different one each time. Such differences are
  * tolerated, because while thousands of groups are opening, waking all groups for each of them would never end.
  *
  * A digest is updated incrementally as groups quiesce and wake, and is never recomputed. A group's term and members cannot change while it
  * is quiesced, so its contribution stays valid.
  */
-import type { BrokerId, GroupKey } from '../base/ids.ts';
+import type { BrokerId, GroupKey, ReplicaId } from '../base/ids.ts';
 import type { RaftReplica } from './replica.ts';
 
 /** A summary of an unordered set of (group, term) pairs. */
@@ -27,6 +27,8 @@ export interface Digest {
 
 /** How many consecutive heartbeats may show the same difference before the groups are woken. Heartbeats may have crossed in flight. */
 const MAX_SAME = 2;
+/** The same if the peer says what it has heard. Each counted heartbeat is then a whole round trip after the one before. */
+const MAX_SAME_ROUND_TRIPS = 1;
 /** How many consecutive heartbeats may show any difference before the groups are woken. Transient ones may hide a lasting one. */
 const MAX_DIFFERENT = 50;
 const EMPTY: Digest = { count: 0, hash: 0 };
@@ -51,10 +53,14 @@ interface Mismatch extends Digest {
   /** The number of consecutive heartbeats with this difference, and with any difference. */
   readonly same: number;
   readonly any: number;
+  /** The `seq` of this broker's first heartbeat after the last counted difference. */
+  readonly seq: number;
 }
 
 /** The digests in which a quiesced group is counted. */
 interface QuiescedGroup {
+  readonly term: number;
+  readonly leader: ReplicaId | 0;
   readonly hash: number;
   readonly digests: readonly MutableDigest[];
 }
@@ -63,7 +69,9 @@ export class Quiescence {
   readonly #active = new Set<RaftReplica>();
   readonly #quiesced = new Map<RaftReplica, QuiescedGroup>();
   readonly #incomplete = new Set<RaftReplica>();
-  /** Quiesced groups with entries in memory that are not in segments yet. */
+  /** Quiesced leaders that may be waiting for a follower. */
+  readonly #waiting = new Set<RaftReplica>();
+  /** Quiesced groups that may have entries in memory. */
   readonly #unwritten = new Set<RaftReplica>();
   readonly #self: BrokerId;
   readonly #isAlive: (broker: BrokerId) => boolean;
@@ -84,6 +92,10 @@ export class Quiescence {
   get incomplete(): Iterable<RaftReplica> {
     return this.#incomplete;
   }
+  /** Groups that are led here and are quiesced, while a follower may be behind. */
+  get waiting(): Iterable<RaftReplica> {
+    return this.#waiting;
+  }
   get activeCount(): number {
     return this.#active.size;
   }
@@ -100,10 +112,22 @@ export class Quiescence {
 
   /** Must be called after any input to a group, because the group may have woken or quiesced. */
   settle(replica: RaftReplica): void {
-    const rests = replica.core.quiesced || replica.core.damage !== undefined;
-    if (replica.closed || rests !== this.#active.has(replica)) return;
-    if (rests) this.#quiesce(replica);
-    else this.#wake(replica);
+    if (replica.closed) return;
+    const { quiesced, damage, term, leader } = replica.core;
+    const rests = quiesced || damage !== undefined;
+    const known = this.#quiesced.get(replica);
+    if (!rests || known?.term !== term || known.leader !== leader) {
+      this.#wake(replica);
+      if (!rests) return;
+      this.#quiesce(replica);
+    }
+    this.#unwritten.add(replica);
+    if (leader === replica.replicaId) this.#waiting.add(replica);
+  }
+
+  /** Wakes the groups that have lost a message, or whose lanes have stopped. */
+  checkLanes(): void {
+    for (const replica of this.#waiting) if (!replica.checkLanes()) this.#waiting.delete(replica);
   }
 
   /** Returns the digest of the quiesced groups that this broker leads and that have a member on `broker`. */
@@ -111,26 +135,35 @@ export class Quiescence {
     return this.#led.get(broker) ?? EMPTY;
   }
 
-  /** Compares the digest from a heartbeat of `broker` with the local one. Returns true if the groups must be woken on both brokers. */
-  differs(broker: BrokerId, theirs: Digest): boolean {
+  /**
+   * Compares the digest from a heartbeat of `broker` with the local one. Returns true if the groups must be woken on both brokers.
+   * `heardSeq` is from that heartbeat, and `nextSeq` is that of the next one to `broker`.
+   */
+  differs(broker: BrokerId, theirs: Digest, heardSeq?: number, nextSeq = 0): boolean {
     const ours = this.#followed.get(broker) ?? EMPTY;
     const count = ours.count - theirs.count;
     const hash = (ours.hash ^ theirs.hash) >>> 0;
     const before = this.#mismatches.get(broker);
+    const isEqual = count === 0 && hash === 0;
+    // A late broker's heartbeats arrive in a heap, and know nothing yet of the groups that woke here.
+    if (!isEqual && heardSeq !== undefined && heardSeq > 0 && heardSeq < (before?.seq ?? 0)) return false;
     this.#mismatches.delete(broker);
-    if (count === 0 && hash === 0) return false;
+    if (isEqual) return false;
     const same = before?.count === count && before.hash === hash ? before.same + 1 : 1;
     const any = (before?.any ?? 0) + 1;
-    if (same > MAX_SAME || any > MAX_DIFFERENT) return true;
-    this.#mismatches.set(broker, { count, hash, same, any });
+    if (same > (heardSeq === undefined ? MAX_SAME : MAX_SAME_ROUND_TRIPS) || any > MAX_DIFFERENT) return true;
+    this.#mismatches.set(broker, { count, hash, same, any, seq: nextSeq });
     return false;
   }
 
   /** Called when a broker is down. Groups that were quiesced with it stay quiesced without it. */
   lost(broker: BrokerId): void {
     this.#led.delete(broker);
-    for (const replica of this.#quiesced.keys())
-      if (replica.core.role === 'leader' && replica.isMember(broker)) this.#incomplete.add(replica);
+    for (const replica of this.#quiesced.keys()) {
+      if (replica.core.role !== 'leader' || !replica.isMember(broker)) continue;
+      this.#incomplete.add(replica);
+      this.#unwritten.add(replica);
+    }
   }
 
   /**
@@ -157,7 +190,7 @@ export class Quiescence {
 
   #quiesce(replica: RaftReplica): void {
     this.#active.delete(replica);
-    if (!replica.release()) this.#unwritten.add(replica);
+    replica.release();
     const hash = hashOf(replica.group, replica.core.term);
     const followers = replica.core.progress();
     const there = followers.filter(({ silent, brokerId }) => !silent && this.#isAlive(brokerId)).map(({ brokerId }) => brokerId);
@@ -167,7 +200,7 @@ export class Quiescence {
     const leader = replica.leaderBroker;
     if (leader !== undefined && leader !== this.#self) digests.push(digestOf(this.#followed, leader));
     for (const digest of digests) digest.add(hash);
-    this.#quiesced.set(replica, { hash, digests });
+    this.#quiesced.set(replica, { term: replica.core.term, leader: replica.core.leader, hash, digests });
   }
 
   #wake(replica: RaftReplica): void {
@@ -175,6 +208,7 @@ export class Quiescence {
     if (rest === undefined) return;
     this.#quiesced.delete(replica);
     this.#unwritten.delete(replica);
+    this.#waiting.delete(replica);
     this.#incomplete.delete(replica);
     for (const digest of rest.digests) digest.remove(rest.hash);
     this.#active.add(replica);

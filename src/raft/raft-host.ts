@@ -11,12 +11,13 @@ import { type BrokerId, type DirectoryId, formatGroupKey, type GroupKey, METADAT
 import { ByteRateLimiter } from '../base/rate-limiter.ts';
 import type { LogSettings, OpenedLog, Storage, SuccessorGroup } from '../storage/types.ts';
 import { CatchUp } from './catch-up.ts';
-import { decodeFrame, type GroupMessage } from './codec.ts';
-import { type Entry, EntryKind } from './core/entry.ts';
-import type { Message } from './core/types.ts';
+import { decodeNumberedFrame } from './codec.ts';
 import { CoreFactory } from './core-factory.ts';
+import { HandOvers } from './hand-overs.ts';
 import { decodeHeartbeat, type NodeHeartbeat } from './heartbeat-codec.ts';
 import { Heartbeats } from './heartbeats.ts';
+import { Inbox } from './inbox.ts';
+import { Lanes } from './lanes.ts';
 import { LateCommits } from './late-commits.ts';
 import { Outbox } from './outbox.ts';
 import { Quiescence } from './quiescence.ts';
@@ -66,11 +67,10 @@ export interface RaftHostOptions {
 
 /** The limit on missed ticks that are run at once. After a local pause, peers must be heard before local timeouts fire. */
 const MAX_TICKS_AT_ONCE = 2;
-/** The limit on vote requests kept for groups that are not open here yet. A new group's first candidate is often ahead of its peers. */
-const MAX_EARLY_VOTES = 4096;
 /** See {@link Quiescence.seek}. */
 const MS_BETWEEN_SEARCHES = 1_000;
-const MS_BETWEEN_TRANSFERS = 1000;
+/** See {@link Quiescence.release}. */
+const MS_BETWEEN_RELEASES = 250;
 
 /** Creates the host, and starts the transport and the ticks. */
 export function createRaftHost(options: RaftHostOptions): RaftHost {
@@ -80,13 +80,18 @@ export function createRaftHost(options: RaftHostOptions): RaftHost {
 class GroupHost implements RaftHost, ReplicaHost {
   readonly settings: RaftHostSettings;
   readonly deadlines: Environment;
+  runningMs = 0;
   readonly #options: RaftHostOptions;
   readonly #cores: CoreFactory;
   readonly #stallDetector: StallDetector;
   readonly #heartbeats: Heartbeats;
   readonly #quiescence: Quiescence;
   readonly #loop: ReadyLoop;
-  readonly #commits: LateCommits;
+  readonly #lanes: Lanes;
+  readonly #outbox: Outbox;
+  readonly #handOvers: HandOvers;
+  /** For groups with readers on a follower, and for the others. */
+  readonly #commits: { readonly read: LateCommits; readonly unread: LateCommits };
   readonly #catchUp: CatchUp;
   readonly #snapshots: SnapshotTransfer;
   readonly #repairs: Repairs;
@@ -94,14 +99,18 @@ class GroupHost implements RaftHost, ReplicaHost {
   readonly #opening = new Set<GroupKey>();
   readonly #closing = new Map<GroupKey, Promise<void>>();
   readonly #marking = new WeakMap<RaftReplica, Promise<void>>();
-  readonly #earlyVotes = new Map<GroupKey, { readonly from: BrokerId; readonly message: Message }>();
+  readonly #inbox = new Inbox({
+    replica: (group) => this.#replicas.get(group),
+    isFull: () => this.pendingDiskBytes > this.settings.maxPendingAppendBytes,
+    hasNoRoom: () => this.#stallDetector.room === 'none',
+  });
   #timer: Timer;
   #tickedAt: number;
   /** The milliseconds of running time until each periodic task is due. */
   #untilHeartbeat = 0;
   #untilLagSample = 0;
   #untilSearch = 0;
-  #untilTransfer = 0;
+  #untilRelease = 0;
   #stopped = false;
   #stopping: Promise<void> | undefined;
 
@@ -110,7 +119,8 @@ class GroupHost implements RaftHost, ReplicaHost {
     this.#options = options;
     this.settings = settings;
     this.deadlines = environment;
-    this.#cores = new CoreFactory(options, (broker) => !this.isAlive(broker));
+    this.#lanes = new Lanes(settings);
+    this.#cores = new CoreFactory(options, (broker) => !this.isAlive(broker), this.#lanes.to);
     this.#stallDetector = new StallDetector(settings, storage.wal);
     this.#quiescence = new Quiescence(brokerId, (broker) => this.isAlive(broker));
     this.#heartbeats = new Heartbeats({
@@ -123,49 +133,32 @@ class GroupHost implements RaftHost, ReplicaHost {
     });
     const throttle = new ByteRateLimiter(() => settings.throttledBytesPerSecond);
     this.#catchUp = new CatchUp({ scheduler: environment, log, settings, throttle });
-    this.#commits = new LateCommits(environment, settings.lateCommitMs, () => this.#loop);
+    const lateCommits = (delayMs: number) => new LateCommits(environment, delayMs, () => this.#loop);
+    this.#commits = { read: lateCommits(settings.lateCommitMs), unread: lateCommits(settings.unreadCommitMs) };
+    this.#outbox = new Outbox(transport, this.#heartbeats, this.#lanes);
     this.#loop = new ReadyLoop({
       scheduler: environment,
       wal: storage.wal,
-      outbox: new Outbox(transport, this.#heartbeats),
+      outbox: this.#outbox,
+      lanes: this.#lanes,
       catchUp: this.#catchUp,
-      commitOwed: (replica) => this.#commits.add(replica),
-      snapshotWanted: (replica, to) => this.#snapshots.wanted(replica, to),
+      commitOwed: (replica) => this.#commits[replica.isReadElsewhere ? 'read' : 'unread'].add(replica),
+      snapshotWanted: (replica, to) => {
+        // A failed transfer is tried again by ticks.
+        if (replica.quiesced) replica.wake();
+        this.#snapshots.wanted(replica, to);
+      },
       fatal,
     });
-    const installing: SnapshotInstallOptions = {
-      storage,
-      loop: this.#loop,
-      scheduler: environment,
-      schedule: (replica) => this.schedule(replica),
-      newCore: (replicaOptions, opened) => this.#cores.create(replicaOptions, opened),
-      abandon: (replica, error) => this.#abandon(replica, error),
-      replaced: (group) => this.#repairs.forget(group, true),
-    };
-    this.#snapshots = new SnapshotTransfer({
-      environment,
-      storage,
-      transport,
-      settings,
-      throttle,
-      log,
-      replica: (group) => this.#replicas.get(group),
-      install: (replica, snapshot) => installSnapshot(installing, replica, snapshot),
-      onRejected: ({ group }) => {
-        for (const firstIndex of storage.repairOf(group)?.segments() ?? []) this.#repairs.suspect(group, firstIndex);
-      },
-    });
-    this.#repairs = new Repairs({
-      environment,
-      storage,
-      transport,
-      log,
-      replica: (group) => this.#replicas.get(group),
-      isAlive: (broker) => this.isAlive(broker),
-      irreparable: (replica, reason) => {
-        replica.irreparable = reason;
-        this.quarantined(replica, reason);
-      },
+    this.#snapshots = this.#newSnapshotTransfer(throttle);
+    this.#repairs = this.#newRepairs();
+    this.#handOvers = new HandOvers({
+      stallDetector: this.#stallDetector,
+      replicas: () => this.#replicas.values(),
+      hasDamage: () => this.#repairs.statistics.damaged > 0,
+      isDiskFresh: (broker) => this.isDiskFresh(broker),
+      mayLead: (broker) => this.mayLead(broker),
+      isCalm: (broker) => this.#heartbeats.isCalm(broker),
     });
     storage.onDamage = (group, index) => this.#repairs.suspect(group, index);
     this.#tickedAt = environment.monotonicMs();
@@ -179,12 +172,55 @@ class GroupHost implements RaftHost, ReplicaHost {
     });
   }
 
+  #newSnapshotTransfer(throttle: ByteRateLimiter): SnapshotTransfer {
+    const { environment, storage, transport, log, settings } = this.#options;
+    const installing: SnapshotInstallOptions = {
+      storage,
+      loop: this.#loop,
+      scheduler: environment,
+      schedule: (replica) => this.schedule(replica),
+      newCore: (replicaOptions, opened) => this.#cores.create(replicaOptions, opened),
+      abandon: (replica, error) => this.#abandon(replica, error),
+      replaced: (group) => this.#repairs.forget(group, true),
+    };
+    return new SnapshotTransfer({
+      environment,
+      storage,
+      transport,
+      settings,
+      throttle,
+      log,
+      replica: (group) => this.#replicas.get(group),
+      install: (replica, snapshot) => installSnapshot(installing, replica, snapshot),
+      onRejected: ({ group }) => {
+        for (const firstIndex of storage.repairOf(group)?.segments() ?? []) this.#repairs.suspect(group, firstIndex);
+      },
+    });
+  }
+
+  #newRepairs(): Repairs {
+    const { environment, storage, transport, log } = this.#options;
+    return new Repairs({
+      environment,
+      storage,
+      transport,
+      log,
+      replica: (group) => this.#replicas.get(group),
+      isAlive: (broker) => this.isAlive(broker),
+      irreparable: (replica, reason) => {
+        replica.irreparable = reason;
+        this.quarantined(replica, reason);
+      },
+    });
+  }
+
   get replicas(): Iterable<Replica> {
     return this.#replicas.values();
   }
 
   *degraded(ignores: (broker: BrokerId) => boolean): Iterable<Replica> {
-    for (const replicas of [this.#quiescence.active, this.#quiescence.incomplete])
+    const { active, incomplete, waiting } = this.#quiescence;
+    for (const replicas of [active, new Set([...incomplete, ...waiting])])
       for (const replica of replicas) if (replica.isDegraded(ignores)) yield replica;
   }
 
@@ -213,8 +249,7 @@ class GroupHost implements RaftHost, ReplicaHost {
 
   setDiskSpace(room: DiskSpaceLevel): void {
     this.#stallDetector.room = room;
-    // Hand over at the next tick.
-    this.#untilTransfer = 0;
+    this.#handOvers.hurry();
   }
 
   get someDiskStalls(): boolean {
@@ -379,7 +414,7 @@ class GroupHost implements RaftHost, ReplicaHost {
     for (const replica of replicas) this.#detach(replica);
     this.#snapshots.stop();
     this.#catchUp.stop();
-    this.#commits.stop();
+    for (const commits of Object.values(this.#commits)) commits.stop();
     try {
       const closed = replicas.map((replica) => this.#settled(replica).then(() => replica.log.close()));
       await this.#waitToEnd('stop', undefined, Promise.all([...closed, Promise.allSettled(this.#closing.values())]));
@@ -412,9 +447,7 @@ class GroupHost implements RaftHost, ReplicaHost {
     this.#replicas.set(group, replica);
     this.#quiescence.add(replica);
     replica.recovered(opened.tail);
-    const early = this.#earlyVotes.get(group);
-    this.#earlyVotes.delete(group);
-    if (early !== undefined) replica.receive(early.from, early.message);
+    this.#inbox.opened(replica);
     // A sole voter has no peers to wait for or disturb. It campaigns immediately and shares flushes with other opening groups.
     if (options.campaign || isOnlyVoter(replica)) replica.campaign();
     this.#loop.schedule(replica);
@@ -425,7 +458,9 @@ class GroupHost implements RaftHost, ReplicaHost {
     if (this.#stopped) return;
     try {
       if (lane === 'raft') {
-        this.#receive(from, decodeFrame(frame));
+        const { messages, numbers } = decodeNumberedFrame(frame);
+        this.#inbox.receive(from, messages);
+        if (numbers !== undefined) this.#lanes.received(from, numbers, messages.length > 0);
         release(frame);
       } else if (lane === 'bulk' && frame[0] === REPAIR_MAGIC) this.#repairs.frame(from, frame);
       else if (lane === 'bulk') this.#snapshots.frame(from, frame);
@@ -438,39 +473,18 @@ class GroupHost implements RaftHost, ReplicaHost {
 
   #heartbeat(from: BrokerId, heartbeat: NodeHeartbeat): void {
     if (!this.#heartbeats.received(from, heartbeat)) return;
-    this.#receive(from, heartbeat.messages);
+    this.#lanes.setNumbered(from, heartbeat.numbersFrames ?? false);
+    this.#inbox.receive(from, heartbeat.messages);
     if (heartbeat.wake) this.#quiescence.wakeLedWith(from);
-    if (!this.#quiescence.differs(from, heartbeat.quiesced)) return;
+    if (!this.#quiescence.differs(from, heartbeat.quiesced, heartbeat.heardSeq, this.#heartbeats.nextSeqTo(from))) return;
     this.#quiescence.wakeFollowed(from);
     this.#heartbeats.requestWake(from);
-  }
-
-  #receive(from: BrokerId, messages: readonly GroupMessage[]): void {
-    // Each leader respects its window, but thousands of leaders together would fill the memory of a follower whose disk hangs.
-    const full = this.pendingDiskBytes > this.settings.maxPendingAppendBytes;
-    for (const { group, message } of messages) {
-      if (message.type === 'append' && (full ? message.entries.length > 0 : this.#lacksRoomFor(group, message.entries))) continue;
-      const replica = this.#replicas.get(group);
-      if (replica !== undefined) replica.receive(from, message);
-      else if (message.type === 'vote') this.#keepEarlyVote(group, from, message);
-    }
-  }
-
-  /** Only record batches are refused. Other entries are needed for elections and deletion. The metadata group is always accepted. */
-  #lacksRoomFor(group: GroupKey, entries: readonly Entry[]): boolean {
-    return this.#stallDetector.room === 'none' && group !== METADATA_GROUP && entries.some(({ kind }) => kind === EntryKind.batch);
-  }
-
-  #keepEarlyVote(group: GroupKey, from: BrokerId, message: Message): void {
-    this.#earlyVotes.delete(group);
-    const [oldest] = this.#earlyVotes.keys();
-    if (oldest !== undefined && this.#earlyVotes.size >= MAX_EARLY_VOTES) this.#earlyVotes.delete(oldest);
-    this.#earlyVotes.set(group, { from, message });
   }
 
   #peerDown(broker: BrokerId): void {
     if (this.#stopped) return;
     this.#options.log.info('peer.down', { peer: broker });
+    this.#lanes.setNumbered(broker, false);
     this.#quiescence.lost(broker);
     const orphans: RaftReplica[] = [];
     for (const replica of this.#replicas.values()) {
@@ -503,10 +517,13 @@ class GroupHost implements RaftHost, ReplicaHost {
     const ticks = Math.min(MAX_TICKS_AT_ONCE, Math.max(1, Math.floor((now - this.#tickedAt) / tickMs)));
     this.#stallDetector.recordTick(now - this.#tickedAt - tickMs);
     this.#tickedAt = now;
+    this.runningMs += ticks * tickMs;
     this.#timer = this.#options.environment.after(tickMs, () => this.#tick());
     this.#loop.run(() => {
       this.#stallDetector.checkDisk(ticks * tickMs);
       this.#heartbeats.advance(ticks * tickMs);
+      this.#lanes.advance(ticks * tickMs, this.#outbox.ping);
+      if (this.#untilHeartbeat <= ticks * tickMs) this.#quiescence.checkLanes();
       for (const replica of this.#quiescence.active) {
         for (let i = 0; i < ticks; i++) replica.tick();
         this.#quiescence.settle(replica);
@@ -521,7 +538,7 @@ class GroupHost implements RaftHost, ReplicaHost {
     this.#untilHeartbeat -= ms;
     this.#untilLagSample -= ms;
     this.#untilSearch -= ms;
-    this.#untilTransfer -= ms;
+    this.#untilRelease -= ms;
     this.#snapshots.advance(ms);
     if (this.#untilHeartbeat <= 0) {
       this.#untilHeartbeat = settings.heartbeatMs;
@@ -537,15 +554,13 @@ class GroupHost implements RaftHost, ReplicaHost {
     }
     if (this.#untilLagSample <= 0) {
       this.#untilLagSample = settings.inSyncLagMs;
-      for (const replica of this.#quiescence.active) replica.sampleLag();
+      for (const replicas of [this.#quiescence.active, this.#quiescence.waiting]) for (const replica of replicas) replica.sampleLag();
+    }
+    if (this.#untilRelease <= 0) {
+      this.#untilRelease = MS_BETWEEN_RELEASES;
       this.#quiescence.release();
     }
-    const allHandOver = this.#stallDetector.mustTransferLeadership;
-    if ((allHandOver || this.#repairs.statistics.damaged > 0) && this.#untilTransfer <= 0) {
-      this.#untilTransfer = MS_BETWEEN_TRANSFERS;
-      for (const replica of this.#replicas.values())
-        if (allHandOver || this.damageOf(replica.group) !== undefined) replica.shedLeadership();
-    }
+    this.#handOvers.advance(ms);
   }
 
   #detach(replica: RaftReplica): void {

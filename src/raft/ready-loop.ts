@@ -17,6 +17,7 @@ import type { BrokerId, GroupKey, ReplicaId } from '../base/ids.ts';
 import type { WalWrite, WriteAheadLog } from '../storage/types.ts';
 import type { CatchUp } from './catch-up.ts';
 import type { Message, PersistUnit, Ready } from './core/types.ts';
+import type { Lanes, Receipts } from './lanes.ts';
 import type { Outbox } from './outbox.ts';
 import type { RaftReplica } from './replica.ts';
 
@@ -25,12 +26,15 @@ interface Flush {
   readonly units: { readonly replica: RaftReplica; readonly token: number }[];
   readonly writes: WalWrite[];
   readonly held: { readonly to: BrokerId; readonly group: GroupKey; readonly message: Message }[];
+  /** The peers' turns that are answered once those messages have left. */
+  readonly receipts: Receipts[];
 }
 
 export interface ReadyLoopOptions {
   readonly scheduler: Scheduler;
   readonly wal: WriteAheadLog;
   readonly outbox: Outbox;
+  readonly lanes: Lanes;
   readonly catchUp: CatchUp;
   /** Called if the replica's followers have yet to hear of a commit. */
   readonly commitOwed: (replica: RaftReplica) => void;
@@ -47,7 +51,8 @@ export class ReadyLoop {
   #armed = false;
   /** True if a turn has run in this iteration of the event loop. */
   #busy = false;
-  #flushing = 0;
+  /** The newest flush in flight. */
+  #newestFlush: Flush | undefined;
   /** Each replica's newest flush in flight. A Ready with nothing of its own to persist must still wait for it. */
   readonly #lastFlush = new Map<RaftReplica, Flush>();
   /** Resolves when the newest flush ends, and never rejects. Flushes end in order. */
@@ -65,7 +70,7 @@ export class ReadyLoop {
     this.#dirty.push(replica);
     if (this.#armed) return;
     this.#armed = true;
-    if (this.#busy || this.#flushing > 0) this.#options.scheduler.nextTurn(this.#armedTurn);
+    if (this.#busy || this.#newestFlush !== undefined) this.#options.scheduler.nextTurn(this.#armedTurn);
     else this.#options.scheduler.soon(this.#armedTurn);
   }
 
@@ -111,8 +116,9 @@ export class ReadyLoop {
     this.#markBusy();
     const replicas = this.#dirty;
     this.#dirty = [];
-    const flush: Flush = { units: [], writes: [], held: [] };
+    const flush: Flush = { units: [], writes: [], held: [], receipts: [] };
     const readys = replicas.map((replica) => this.#take(replica, flush));
+    this.#answerAfter(flush.writes.length > 0 ? flush : this.#newestFlush);
     this.#options.outbox.flush();
     if (flush.writes.length > 0) this.#write(flush);
     replicas.forEach((replica, at) => {
@@ -120,15 +126,24 @@ export class ReadyLoop {
     });
   }
 
+  /** Every response to the frames received so far is now in the outbox, or waits for `flush` or an earlier one. */
+  #answerAfter(flush: Flush | undefined): void {
+    const receipts = this.#options.lanes.takeReceipts();
+    if (receipts === undefined) return;
+    if (flush === undefined) this.#options.lanes.handled(receipts);
+    else flush.receipts.push(receipts);
+  }
+
   #take(replica: RaftReplica, flush: Flush): Ready | undefined {
     replica.scheduled = false;
     if (replica.closed || !replica.core.hasReady()) return undefined;
     const ready = replica.core.ready();
     if (replica.core.hasUnsentCommit) this.#options.commitOwed(replica);
-    for (const message of ready.messages) this.#send(replica, message);
+    for (const message of ready.messages) this.#send(replica, replica.withReaders(message));
     if (ready.persist !== undefined) this.#queue(replica, ready.persist, flush);
     const waitsFor = this.#lastFlush.get(replica);
-    for (const message of ready.afterPersist) {
+    for (const response of ready.afterPersist) {
+      const message = replica.withReaders(response);
       const to = replica.brokerOf(message.to);
       if (to === undefined) continue;
       if (waitsFor === undefined) this.#options.outbox.add(to, replica.group, message);
@@ -159,7 +174,7 @@ export class ReadyLoop {
   }
 
   #write(flush: Flush): void {
-    this.#flushing++;
+    this.#newestFlush = flush;
     this.#lastWrite = this.#options.wal.append(flush.writes).then(
       () => this.run(() => this.#durable(flush)),
       (error: unknown) => this.#fail(error),
@@ -167,12 +182,13 @@ export class ReadyLoop {
   }
 
   #durable(flush: Flush): void {
-    this.#flushing--;
+    if (this.#newestFlush === flush) this.#newestFlush = undefined;
     for (const { replica, token } of flush.units) {
       if (this.#lastFlush.get(replica) === flush) this.#lastFlush.delete(replica);
       if (!replica.closed) replica.persisted(token);
     }
     for (const { to, group, message } of flush.held) this.#options.outbox.add(to, group, message);
+    for (const receipts of flush.receipts) this.#options.lanes.handled(receipts);
   }
 
   #markBusy(): void {

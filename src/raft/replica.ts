@@ -12,12 +12,13 @@ import type { Clock } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { type BrokerId, formatGroupKey, type GroupKey, type ReplicaId } from '../base/ids.ts';
 import type { PartitionLog } from '../storage/types.ts';
+import { BrokerLookup, memberBroker } from './broker-lookup.ts';
 import { membersOf } from './core/configuration.ts';
 import { type Entry, EntryKind } from './core/entry.ts';
 import type { Members } from './core/membership.ts';
-import { Quorum } from './core/quorum.ts';
+import { isMajority } from './core/quorum.ts';
 import type { RaftCore } from './core/raft.ts';
-import type { Configuration, Member, Message, Proposal, Ready } from './core/types.ts';
+import type { Configuration, Message, Proposal, Ready } from './core/types.ts';
 import { describeReplica } from './describe.ts';
 import { InSyncTracker } from './in-sync.ts';
 import { LeaderRequests, type PendingRead } from './leader-requests.ts';
@@ -29,6 +30,8 @@ import { type Deadlines, waitFor } from './wait.ts';
 export interface ReplicaHost {
   readonly settings: RaftHostSettings;
   readonly deadlines: Deadlines & Pick<Clock, 'monotonicMs'>;
+  /** The time for which the host has run, to the last tick. */
+  readonly runningMs: number;
   /** Gives the replica a turn. */
   schedule(replica: RaftReplica): void;
   /** Runs `inputs` and ends the process if it throws. Use it for work that no caller awaits, whose errors would be lost. */
@@ -36,8 +39,6 @@ export interface ReplicaHost {
   isAlive(broker: BrokerId): boolean;
   /** Reports whether the broker's disk keeps up. Also works for this broker. */
   isDiskFresh(broker: BrokerId): boolean;
-  /** Reports whether the broker's disk and event loop keep up, and it has room for records. */
-  mayLead(broker: BrokerId): boolean;
   /** True if the disk of this or any other broker stalls. */
   readonly someDiskStalls: boolean;
   /** True if a local flush has been waiting for an election timeout. Work that needs the disk, such as voting, must not start. */
@@ -51,9 +52,6 @@ export interface ReplicaHost {
   /** Reports whether the disk is so far behind that proposals must be refused. */
   diskIsBehind(): boolean;
 }
-
-/** The limit on broker ids learned from messages of members that are not in this replica's configuration yet. */
-const MAX_LEARNED_BROKERS = 64;
 
 /** A replica with corrupt segments lets the others campaign first. Its clock runs this many times slower. */
 const DAMAGED_TICK_DIVISOR = 4;
@@ -90,7 +88,7 @@ export class RaftReplica implements Replica {
   /** The owner has been notified of the entries up to this index. */
   #appendedIndex: number;
   #progressed = false;
-  #learnedBrokers: Map<ReplicaId, BrokerId> | undefined;
+  readonly #brokers = new BrokerLookup();
   #configuration: Configuration | undefined;
   #configuredAtMs = 0;
   /** Created by the first call and then kept, so that round numbers are never reused. */
@@ -99,8 +97,9 @@ export class RaftReplica implements Replica {
   #skippedTicks = 0;
   #onProbation: boolean;
   #heldVote: Message | undefined;
-  /** The voter that was last asked to take over because the disk here stalls. */
-  #successor: ReplicaId | 0 = 0;
+  /** The followers whose last response said that somebody reads from them. */
+  #readFollowers = NOBODY;
+  #appendedAtMs = Number.NEGATIVE_INFINITY;
   readonly #inSync = new InSyncTracker();
 
   constructor(options: ReplicaOptions, core: RaftCore, log: PartitionLog, host: ReplicaHost) {
@@ -168,6 +167,11 @@ export class RaftReplica implements Replica {
     return this.core.quiesced;
   }
 
+  /** True if a follower must hear of commits soon. */
+  get isReadElsewhere(): boolean {
+    return this.#readFollowers.size > 0;
+  }
+
   /** The leader's broker, or undefined if the leader or its broker is unknown. */
   get leaderBroker(): BrokerId | undefined {
     return this.core.leader === 0 ? undefined : this.brokerOf(this.core.leader);
@@ -224,13 +228,12 @@ export class RaftReplica implements Replica {
     this.#requireLeader();
     const broker = this.brokerOf(to);
     if (broker !== undefined && !this.#host.isAlive(broker)) throw this.#wentDown(broker);
-    if (!this.core.transferLeadership(to)) {
+    if (!this.beginTransfer(to)) {
       throw new FlotillaError(
         'INVALID_REQUEST',
         `Replica ${to} is not another voter of ${formatGroupKey(this.group)}. Choose a voter other than the leader.`,
       );
     }
-    this.#host.schedule(this);
     await waitFor<number>(this.#host.deadlines, {
       signal,
       timeoutMs: this.#host.settings.transferTimeoutMs,
@@ -258,7 +261,8 @@ export class RaftReplica implements Replica {
 
   describe(): ReplicaDescription {
     this.#configured();
-    return describeReplica(this, this.#host.deadlines.monotonicMs() - this.#configuredAtMs);
+    const description = describeReplica(this, this.#host.deadlines.monotonicMs() - this.#configuredAtMs);
+    return { ...description, quiesced: this.quiesced && this.#host.runningMs - this.#appendedAtMs >= this.#host.settings.quiesceAfterMs };
   }
 
   /** Handles a peer's message. Drops it if it is for another replica, or does not come from the sending member's broker (hazard B14). */
@@ -268,12 +272,30 @@ export class RaftReplica implements Replica {
     if (this.#host.diskStalls && (message.type === 'timeoutNow' || (message.type === 'vote' && message.pre))) return;
     const known = this.#memberBroker(message.from);
     if (known !== undefined && known !== from) return;
-    if (known === undefined) this.#learnBroker(message.from, from);
-    if (message.type === 'appendResponse') this.#progressed = true;
+    if (known === undefined) this.#brokers.learn(message.from, from);
+    if (message.type === 'appendResponse') this.#responded(message.from, message.unread !== true);
     this.#holdVote(message);
     if ('entries' in message) for (const { payload } of message.entries) retain(payload);
     this.core.step(message);
     this.#host.schedule(this);
+  }
+
+  #responded(follower: ReplicaId, isRead: boolean): void {
+    this.#progressed = true;
+    if (this.#readFollowers.has(follower) === isRead) return;
+    this.#readFollowers = new Set(isRead ? [...this.#readFollowers, follower] : [...this.#readFollowers].filter((id) => id !== follower));
+  }
+
+  /** Returns the message as it is sent. An append response tells the leader if nobody reads from this replica. */
+  withReaders(message: Message): Message {
+    return message.type === 'appendResponse' && this.#owner.hasReaders === false ? { ...message, unread: true } : message;
+  }
+
+  /** See RaftCore.checkLanes. */
+  checkLanes(): boolean {
+    const isWaiting = this.core.checkLanes();
+    if (!this.core.quiesced || this.core.hasReady()) this.#host.schedule(this);
+    return isWaiting || this.scheduled;
   }
 
   /** Called when a write of this replica is durable. */
@@ -339,20 +361,11 @@ export class RaftReplica implements Replica {
     this.#notifyAppended(tail);
   }
 
-  /**
-   * Called when the leader's disk is stalled or full, or its event loop is late. Transfers leadership to a voter that keeps up, if possible
-   * a different one than last time (hazard B38). An election needs a majority of working disks. Without that, a transfer only makes things
-   * worse.
-   */
-  shedLeadership(): void {
-    if (this.core.role !== 'leader' || !this.#reaches(({ brokerId }) => this.#host.isDiskFresh(brokerId))) return;
-    const others = this.core.configuration.voters.filter(({ replicaId }) => replicaId !== this.replicaId);
-    const fresh = others.filter(({ brokerId }) => this.#host.mayLead(brokerId)).map(({ replicaId }) => replicaId);
-    const tried = fresh.indexOf(this.#successor as ReplicaId);
-    const successor = fresh[(tried + 1) % fresh.length];
-    if (successor === undefined || !this.core.transferLeadership(successor)) return;
-    this.#successor = successor;
+  /** Begins a transfer that nobody waits for. Returns false if `to` cannot take over. */
+  beginTransfer(to: ReplicaId): boolean {
+    if (!this.core.transferLeadership(to)) return false;
     this.#host.schedule(this);
+    return true;
   }
 
   /** Supplies entries that the core requested for a lagging follower. The array is empty if they could not be read. */
@@ -420,7 +433,7 @@ export class RaftReplica implements Replica {
 
   /** Returns the broker that a replica's messages go to. If it is unknown, returns undefined and the message is dropped. */
   brokerOf(replicaId: ReplicaId): BrokerId | undefined {
-    return this.#memberBroker(replicaId) ?? this.#learnedBrokers?.get(replicaId);
+    return this.#memberBroker(replicaId) ?? this.#brokers.learned(replicaId);
   }
 
   /** The second half of a turn. */
@@ -473,18 +486,11 @@ export class RaftReplica implements Replica {
 
   /** Reports whether a majority of the voters is reachable, but no majority has disks that keep up. */
   #disksStall(): boolean {
-    return this.#isMajorityAlive && !this.#reaches(({ brokerId }) => this.#host.isDiskFresh(brokerId));
+    return this.#isMajorityAlive && !isMajority(this.configuration, ({ brokerId }) => this.#host.isDiskFresh(brokerId));
   }
 
   get #isMajorityAlive(): boolean {
-    return this.#reaches(({ brokerId }) => this.#host.isAlive(brokerId));
-  }
-
-  /** Reports whether a majority of the voters satisfies the predicate. */
-  #reaches(is: (voter: Member) => boolean): boolean {
-    const { configuration } = this.core;
-    const such = new Set([...configuration.voters, ...configuration.outgoing].filter(is).map(({ replicaId }) => replicaId));
-    return new Quorum(configuration).reached((id) => (such.has(id) ? 1 : 0)) === 1;
+    return isMajority(this.configuration, ({ brokerId }) => this.#host.isAlive(brokerId));
   }
 
   #commit(ready: Ready): void {
@@ -501,6 +507,7 @@ export class RaftReplica implements Replica {
     const fresh =
       first !== undefined && first.index > this.#appendedIndex ? entries : entries.filter((entry) => entry.index > this.#appendedIndex);
     this.#appendedIndex = last.index;
+    this.#appendedAtMs = this.#host.runningMs;
     this.#owner.appended(fresh);
   }
 
@@ -518,6 +525,7 @@ export class RaftReplica implements Replica {
     if (deposed) this.#calls?.leadershipLost(this.#notLeader());
     if (leaderId !== 0) this.#calls?.elected(leaderId, () => this.#ledByOther());
     if (role === 'leader' && term !== before.term) this.#inSync.begin(this.core);
+    if (role !== 'leader') this.#readFollowers = NOBODY;
     this.#owner.leadershipChanged(this.#leadership);
   }
 
@@ -570,23 +578,7 @@ export class RaftReplica implements Replica {
     return configuration;
   }
 
-  /** Searches the configuration each time. With thousands of groups, a map per group would take more memory than the group's core. */
   #memberBroker(replicaId: ReplicaId): BrokerId | undefined {
-    const { voters, outgoing, learners } = this.#configured();
-    return brokerAmong(voters, replicaId) ?? brokerAmong(outgoing, replicaId) ?? brokerAmong(learners, replicaId);
+    return memberBroker(this.#configured(), replicaId);
   }
-
-  /** Keeps the most recent senders, because one of them is the leader, which must be answered. */
-  #learnBroker(replicaId: ReplicaId, broker: BrokerId): void {
-    this.#learnedBrokers ??= new Map();
-    this.#learnedBrokers.delete(replicaId);
-    const [oldest] = this.#learnedBrokers.keys();
-    if (oldest !== undefined && this.#learnedBrokers.size >= MAX_LEARNED_BROKERS) this.#learnedBrokers.delete(oldest);
-    this.#learnedBrokers.set(replicaId, broker);
-  }
-}
-
-function brokerAmong(members: readonly Member[], id: ReplicaId): BrokerId | undefined {
-  for (const { replicaId, brokerId } of members) if (replicaId === id) return brokerId;
-  return undefined;
 }

@@ -11,7 +11,9 @@ export interface RaftHostSettings {
   readonly heartbeatMs: number;
   /** Milliseconds without a heartbeat after which a peer counts as down. */
   readonly heartbeatTimeoutMs: number;
-  /** Milliseconds of idleness before a group quiesces, after which it costs no ticks or heartbeats. 0 means never. */
+  /** Milliseconds without an answered frame after which a peer's raft lane counts as stopped, although the peer is alive. */
+  readonly laneTimeoutMs: number;
+  /** Milliseconds without trouble before a group quiesces, after which it costs no ticks or heartbeats. 0 means never. */
   readonly quiesceAfterMs: number;
   /** When a broker fails, this many of the groups that it led begin their elections per {@link CAMPAIGN_PACE_MS}. */
   readonly campaignsPerPace: number;
@@ -27,6 +29,8 @@ export interface RaftHostSettings {
   readonly inSyncLagMs: number;
   /** The longest delay before followers hear of a commit that no other message carries. 0 means no delay, as in the metadata group. */
   readonly lateCommitMs: number;
+  /** That delay if nobody reads from the followers. */
+  readonly unreadCommitMs: number;
   /** Deadline of {@link import('./types.ts').Replica.readIndex}. */
   readonly readTimeoutMs: number;
   /** Deadline of {@link import('./types.ts').Replica.transferLeadership}. */
@@ -71,6 +75,7 @@ export const defaultRaftHostSettings: RaftHostSettings = {
   electionTicks: 10,
   heartbeatMs: 100,
   heartbeatTimeoutMs: 600,
+  laneTimeoutMs: 3_000,
   quiesceAfterMs: 300,
   campaignsPerPace: 1_000,
   diskFreshMs: 200,
@@ -79,6 +84,7 @@ export const defaultRaftHostSettings: RaftHostSettings = {
   fatalStallMs: 20_000,
   inSyncLagMs: 5_000,
   lateCommitMs: 5,
+  unreadCommitMs: 500,
   readTimeoutMs: 5_000,
   transferTimeoutMs: 2_000,
   stopTimeoutMs: 5_000,

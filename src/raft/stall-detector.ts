@@ -38,10 +38,14 @@ export class StallDetector {
     return this.#stalledMs >= this.#settings.electionTicks * this.#settings.tickMs;
   }
 
-  /** True if this broker should hand over its leaderships. */
-  get mustTransferLeadership(): boolean {
-    const keepsUp = Math.max(this.#stalledMs, this.#lateMs) <= this.#settings.handOverStallMs;
-    return !keepsUp || this.room !== 'ample';
+  /** True if the disk has stalled or lacks room, so that this broker should hand over its leaderships at once. */
+  get cannotWrite(): boolean {
+    return this.#stalledMs > this.#settings.handOverStallMs || this.room !== 'ample';
+  }
+
+  /** True if the event loop has been late for so long that this broker should hand over some leaderships. */
+  get isLoopSlow(): boolean {
+    return this.#lateMs > this.#settings.handOverStallMs;
   }
 
   /** Records that a tick came `lateMs` late. */

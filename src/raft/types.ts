@@ -14,6 +14,8 @@ export interface ReplicaOwner {
    * it. Default: false.
    */
   readonly keepsNoPayloads?: boolean;
+  /** False while nobody waits for this replica's commits. As a follower, it then hears of them later. Default: true. */
+  readonly hasReaders?: boolean;
   /** Receives newly committed, consecutive entries. Each is delivered exactly once per run of the process. */
   apply(entries: readonly Entry[]): void;
   /**
@@ -118,7 +120,7 @@ export interface Replica {
   changeMembers(target: Members): number;
   /** Starts a campaign now, beginning with a pre-vote. */
   campaign(): void;
-  /** True if the group is idle and sends no heartbeats until something happens in it. */
+  /** True if the group has no ticks and no heartbeats. It may still be busy with records. */
   readonly quiesced: boolean;
   /** Why this open replica takes no part: a majority of the voters has a different log (hazard B29). Undefined if it takes part. */
   readonly quarantined: string | undefined;
@@ -154,6 +156,7 @@ export interface ReplicaDescription {
   readonly firstReplicableIndex: number;
   /** The offset after the last entry. */
   readonly nextOffset: number;
+  /** True if the group is idle, and has no ticks and no heartbeats. */
   readonly quiesced: boolean;
   readonly configuration: ConfigurationDescription;
   /** Leader only: all other members. */

@@ -58,6 +58,7 @@ import {
   snapshotMessages,
   transactionalProducers,
 } from './examples.ts';
+import { NUMBERED_FRAMES } from './numbered-frames.ts';
 import { offsetsLogFormats } from './offsets-log.ts';
 import { transactionFormats } from './transactions.ts';
 import { workersFormats } from './workers.ts';
@@ -430,6 +431,7 @@ export const formats: readonly Format[] = [
     says: plain(grouped(messages)),
     uncovered: 'all',
   },
+  ...NUMBERED_FRAMES,
   {
     name: 'heartbeat-frame-v1',
     read: decodeHeartbeat,

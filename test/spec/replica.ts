@@ -41,8 +41,8 @@ export class SpecReplica {
   /** Responses to the current campaign. */
   #granted = new Set<number>();
   #refused = new Set<number>();
-  /** Set per event: a leader says that the group rests at the end of this log, or logs were compared. */
-  #quiesced = false;
+  /** Set per event: a leader says that the group rests, or logs were compared. */
+  #quiesced: 'idle' | 'steady' | undefined;
   #judged = false;
   /** A voter refused only because of the log. */
   #isBehind = false;
@@ -69,7 +69,7 @@ export class SpecReplica {
   explain({ what, ticks, log, after }: TraceEvent): void {
     this.#ticks += ticks ?? 0;
     this.#ticked(ticks ?? 0);
-    this.#quiesced = false;
+    this.#quiesced = undefined;
     this.#judged = false;
     this.#change = new LogChange(log);
     this.#happened(what, after);
@@ -348,7 +348,7 @@ export class SpecReplica {
     this.promises.accepts(term, last, this.disk.writeOf(last));
   }
 
-  #heartbeat({ from, commit, term, readContext, quiesce, verdict, over }: MessageOf<'heartbeat'>): void {
+  #heartbeat({ from, commit, term, readContext, quiesce, steady, verdict, over }: MessageOf<'heartbeat'>): void {
     this.#follow(from);
     this.#judged = verdict;
     // Only an append response says whether its sender is on probation.
@@ -362,7 +362,7 @@ export class SpecReplica {
       this.promises.mayAnswerHeartbeat(from, term, 0);
       return;
     }
-    this.#quiesced = quiesce && commit === this.log.last;
+    if (quiesce) this.#quiesced = steady ? 'steady' : commit === this.log.last ? 'idle' : undefined;
     must(commit <= this.log.last, () => `a heartbeat commits ${commit}, and the log ends at ${this.log.last}`);
     this.#followCommit(commit);
     this.promises.mayAnswerHeartbeat(from, term, readContext);
@@ -505,8 +505,8 @@ export class SpecReplica {
   }
 
   /**
-   * An idle group rests. The leader must know that a majority has its whole log (the others are offline, which a trace does not show). A
-   * follower must have the log on disk and know that it is committed.
+   * A steady group rests while records flow, once its leader is ready and its members are settled. Any other rests when it is idle: the
+   * leader knows that a majority has its whole log (the others are offline, which a trace does not show), and a follower has it on disk.
    */
   #restOrWake(): void {
     this.rests = !this.rests;
@@ -514,13 +514,17 @@ export class SpecReplica {
       this.#take('Wake');
       return;
     }
-    must(this.commit === this.log.last && this.disk.index === this.log.last, 'rests before all of its log is durable and committed');
+    const { configuration, configurationIndex, last } = this.log;
+    const isIdle = this.commit === last && this.disk.index === last;
     if (this.role === 'leader') {
-      const whole = membersOf(this.log.configuration).filter((id) => id === this.id || this.followers.match.get(id) === this.log.last);
-      must(holdsMajority(this.log.configuration, new Set(whole)), () => `rests when only ${whole} have all of its log`);
+      const whole = membersOf(configuration).filter((id) => id === this.id || this.followers.match.get(id) === last);
+      const isSettled = configurationIndex <= this.commit && membersOf(configuration).length === configuration.voters.length;
+      const isSteady = isSettled && this.log.termAt(this.commit) === this.term;
+      must(isSteady || (isIdle && holdsMajority(configuration, new Set(whole))), () => `rests when only ${whole} have all of its log`);
       this.#take('Rest');
     } else {
-      must(this.role === 'follower' && this.leader !== 0 && this.#quiesced, 'rests without a leader that says so');
+      must(this.role === 'follower' && this.leader !== 0 && this.#quiesced !== undefined, 'rests without a leader that says so');
+      must(isIdle || this.#quiesced === 'steady', 'rests before all of its log is durable and committed');
       this.#take('FollowToRest');
     }
   }

@@ -25,6 +25,7 @@ export function raftSettings(dynamic: DynamicConfig): RaftHostSettings {
     electionTicks: Math.ceil(raftElectionTimeoutMs / tickMs),
     heartbeatMs: raftHeartbeatIntervalMs,
     heartbeatTimeoutMs: Math.max(3 * raftHeartbeatIntervalMs, Math.floor(raftElectionTimeoutMs * 0.6)),
+    laneTimeoutMs: Math.max(defaultRaftHostSettings.laneTimeoutMs, 30 * raftHeartbeatIntervalMs, 3 * raftElectionTimeoutMs),
     get readTimeoutMs() {
       return Math.min(dynamic.now.requestTimeoutMs, defaultRaftHostSettings.readTimeoutMs);
     },

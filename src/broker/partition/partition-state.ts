@@ -46,6 +46,8 @@ export const MAX_SUBSCRIBERS = 10_000;
 
 export class PartitionState implements ReplicaOwner {
   readonly keepsNoPayloads = true;
+  /** It stays set when the readers leave, because a Kafka consumer leaves after each fetch. A change of leader resets it. */
+  hasReaders = false;
   readonly #replica: Replica;
   readonly #environment: Environment;
   readonly #minInsync: () => number;
@@ -230,6 +232,7 @@ export class PartitionState implements ReplicaOwner {
       this.#applied.rejectAll(error);
     }
     this.#term = leadership.term;
+    this.hasReaders = this.readers > 0;
     this.#leadershipChanged?.();
     this.notify();
   }
@@ -266,6 +269,7 @@ export class PartitionState implements ReplicaOwner {
       );
     }
     this.#subscribers.add(subscriber);
+    this.hasReaders = true;
     return () => this.#subscribers?.delete(subscriber);
   }
 

@@ -1,4 +1,5 @@
 import type { ReplicaId } from '../../base/ids.ts';
+import { isPending, type LaneState } from './lane.ts';
 import type { RaftLog } from './log.ts';
 import type { Quorum, VoteResult } from './quorum.ts';
 import type { RaftOptions, VoteRequest, VoteResponse } from './types.ts';
@@ -48,6 +49,7 @@ export class ElectionTimer {
 }
 
 const NOBODY_AHEAD: readonly LogEnd[] = [];
+const NOTHING_SENT: readonly Sent[] = [];
 const NO_VOTES: ReadonlyMap<ReplicaId, boolean> = new Map();
 
 /** The votes of one election or pre-vote. Only a voter's first answer counts. */
@@ -55,6 +57,26 @@ export class Campaign {
   #votes: Map<ReplicaId, boolean> | undefined;
   /** Voters that refused only because their log is more up to date. */
   #ahead: readonly LogEnd[] = NOBODY_AHEAD;
+  /** The requests of this campaign, and the pre-votes that were granted to others since it began. */
+  #sent: readonly Sent[] = NOTHING_SENT;
+
+  /** True if an answer is only late. A new campaign would wait just as long, and would spoil this one or the other replica's. */
+  get awaitsAnswer(): boolean {
+    return this.#sent.some(({ lane, turn }) => lane.isMoving && isPending(lane, turn));
+  }
+
+  /** Notes that a message leaves now. */
+  sent(to: ReplicaId, lane: LaneState): void {
+    this.#sent = [...this.#sent.filter((each) => each.to !== to), { to, lane, turn: lane.nextTurn }];
+  }
+
+  stopWaiting(): void {
+    this.#sent = NOTHING_SENT;
+  }
+
+  hasVoted(by: ReplicaId): boolean {
+    return this.#votes?.has(by) === true;
+  }
 
   recordVote(by: ReplicaId, granted: boolean): void {
     this.#votes ??= new Map();
@@ -62,7 +84,7 @@ export class Campaign {
   }
 
   isAhead(voter: LogEnd): void {
-    if (this.#votes?.has(voter.by) !== true) this.#ahead = [...this.#ahead, voter];
+    if (!this.hasVoted(voter.by)) this.#ahead = [...this.#ahead, voter];
     this.recordVote(voter.by, false);
   }
 
@@ -78,6 +100,12 @@ export class Campaign {
     if (quorum.tally(granted) !== 'won') return undefined;
     return this.#ahead.reduce((best, other) => (isNewer(other, best) ? other : best)).by;
   }
+}
+
+interface Sent {
+  readonly to: ReplicaId;
+  readonly lane: LaneState;
+  readonly turn: number;
 }
 
 interface LogEnd {

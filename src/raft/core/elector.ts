@@ -52,6 +52,7 @@ export class Elector {
 
   /** Advances the clock by one tick. Called while this replica is not the leader. */
   tick(): void {
+    if (this.leader === 0 && this.#campaign.awaitsAnswer) return;
     if (this.#timer.tick()) this.#timeOut();
   }
 
@@ -66,6 +67,7 @@ export class Elector {
     this.#pull.end();
     this.#campaign.recordVote(this.#id, true);
     this.#requestVotes(true, false);
+    this.#noteSent(this.quorum.voters);
     this.#countVotes();
   }
 
@@ -82,6 +84,7 @@ export class Elector {
   /** See RaftCore. */
   peerReachable(): void {
     if (this.leader !== 0 || this.role === 'candidate') return;
+    this.#campaign.stopWaiting();
     this.#timer.expireInTurn(this.quorum.voters, this.#options.heartbeatTicks);
   }
 
@@ -93,6 +96,8 @@ export class Elector {
   /** Handles a change of the durable state, which may now include this replica's own vote. Returns true if the replica is elected. */
   persisted({ durableTerm, durableVote }: PersistQueue): boolean {
     if (this.role !== 'candidate' || durableTerm !== this.term || durableVote !== this.#id) return false;
+    // The requests have waited for this write, and leave now.
+    if (!this.#campaign.hasVoted(this.#id)) this.#noteSent(this.quorum.voters);
     this.#campaign.recordVote(this.#id, true);
     return this.#countVotes();
   }
@@ -113,6 +118,7 @@ export class Elector {
     assert(this.role === 'candidate', 'only a candidate becomes leader', this.role);
     this.role = 'leader';
     this.leader = this.#id;
+    this.#campaign.stopWaiting();
   }
 
   /** Follows another replica that is the leader of the current term. */
@@ -184,6 +190,13 @@ export class Elector {
     }
   }
 
+  #noteSent(to: readonly ReplicaId[]): void {
+    const { laneTo } = this.#options;
+    if (laneTo === undefined) return;
+    for (const { replicaId, brokerId } of [...this.#configuration.voters, ...this.#configuration.outgoing])
+      if (replicaId !== this.#id && to.includes(replicaId)) this.#campaign.sent(replicaId, laneTo(brokerId));
+  }
+
   handleVote(message: VoteRequest): void {
     const { from, pre } = message;
     const isFree = this.vote === from || (this.vote === 0 && this.leader === 0) || (pre && message.term > this.term);
@@ -192,6 +205,7 @@ export class Elector {
     const { granted } = response;
     if (pre) {
       if (granted) this.#yieldTo(from);
+      if (granted) this.#noteSent([from]);
       this.#next.messages.push(response);
       return;
     }

@@ -37,8 +37,8 @@ export class Follower {
     this.#next = next;
   }
 
-  /** Handles an append from the leader of the current term. */
-  handleAppend(message: AppendRequest): void {
+  /** Handles an append from the leader of the current term. In a steady group, an empty one only tells a commit, and needs no answer. */
+  handleAppend(message: AppendRequest, isSteady: boolean): void {
     const { prevIndex, prevTerm, entries, from, term } = message;
     const log = this.#log;
     if (!isWellFormed(message)) return;
@@ -61,7 +61,7 @@ export class Follower {
     this.contradicted = 0;
     const lastNew = prevIndex + entries.length;
     this.commitTo(Math.min(message.commit, lastNew));
-    this.#accept(from, term, lastNew);
+    if (entries.length > 0 || !isSteady) this.#accept(from, term, lastNew);
   }
 
   /**
@@ -84,10 +84,10 @@ export class Follower {
   }
 
   /**
-   * Handles a heartbeat from the leader of the current term. Returns true if the group is now quiesced here, which requires that the log is
-   * fully durable and ends where the leader's does.
+   * Handles a heartbeat from the leader of the current term. Returns true if the group is now quiesced here. Unless it is steady, that
+   * requires that the log is fully durable and ends where the leader's does.
    */
-  handleHeartbeat({ from, term, commit, readContext, quiesce, check, verdict, over }: HeartbeatRequest): boolean {
+  handleHeartbeat({ from, term, commit, readContext, quiesce, steady, check, verdict, over }: HeartbeatRequest): boolean {
     // A replica on probation may lack entries that it acknowledged earlier. For any other replica, `commit` never exceeds what it
     // acknowledged, so a missing entry was lost.
     if (this.probation === 0) this.commitTo(Math.min(commit, this.#log.lastIndex));
@@ -107,7 +107,9 @@ export class Follower {
     const { lastIndex, durableIndex, commitIndex } = this.#log;
     const isWhole =
       this.probation === 0 && commit === lastIndex && commitIndex === lastIndex && durableIndex === lastIndex && this.#persistence.isEmpty;
-    if (quiesce && isWhole && this.divergedIndex === 0 && !differs) return true;
+    // In a very busy group, the compared entry may have left memory. Each later append has compared the logs too, by its chain.
+    const agrees = !differs || (steady === true && own === undefined && check.index < commitIndex);
+    if (quiesce && (isWhole || (steady && this.probation === 0)) && this.divergedIndex === 0 && agrees) return true;
     this.respondToHeartbeat(from, term, readContext, quiesce, own);
     return false;
   }

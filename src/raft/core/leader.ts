@@ -5,12 +5,14 @@ import { membersOf } from './configuration.ts';
 import { DivergenceDetector } from './divergence.ts';
 import { ENTRY_HEADER_BYTES, type Entry, EntryKind } from './entry.ts';
 import { entrySize } from './entry-codec.ts';
+import { UNNUMBERED } from './lane.ts';
 import type { RaftLog } from './log.ts';
 import type { NextReady } from './next-ready.ts';
 import { Progress } from './progress.ts';
 import { Quorum } from './quorum.ts';
 import { ReadRounds } from './read-index.ts';
-import type { AppendResponse, Configuration, HeartbeatResponse, LogCheck, Proposal, RaftOptions } from './types.ts';
+import { hasLanesToMajority, type Rest, RestTimer } from './rest.ts';
+import type { AppendResponse, Configuration, HeartbeatRequest, HeartbeatResponse, LogCheck, Proposal, RaftOptions } from './types.ts';
 
 /** The size limit for one read from segments for a follower. */
 const MAX_READ_BYTES = 4 * 1024 * 1024;
@@ -29,6 +31,7 @@ export class Leader {
   readonly #reads = new ReadRounds();
   readonly #progress = new Map<ReplicaId, Progress>();
   readonly #divergence: DivergenceDetector;
+  readonly #rest: RestTimer;
   #configuration: Configuration;
   #quorum: Quorum;
   /** True if there may be something new to send. */
@@ -44,8 +47,6 @@ export class Leader {
   #checkElapsed = 0;
   /** The number of ticks for which entries have waited to commit without any progress. */
   #stalledTicks = 0;
-  /** The number of consecutive ticks with nothing to do. */
-  #idleTicks = 0;
   #transferee: ReplicaId | 0 = 0;
   #transferElapsed = 0;
 
@@ -56,6 +57,7 @@ export class Leader {
     this.#log = log;
     this.#next = next;
     this.#divergence = new DivergenceDetector(options.id, log);
+    this.#rest = new RestTimer(options);
     this.#configuration = configuration;
     this.#quorum = new Quorum(configuration);
     this.setConfiguration(configuration);
@@ -76,14 +78,15 @@ export class Leader {
   get isReady(): boolean {
     return this.#log.termAt(this.#log.commitIndex) === this.#term;
   }
-  /** The first index that some follower has not acknowledged. */
-  get firstUnacknowledged(): number {
-    let minIndex = this.#log.lastIndex;
-    for (const { matchIndex } of this.#progress.values()) minIndex = Math.min(minIndex, matchIndex);
-    return minIndex + 1;
-  }
   get followers(): readonly Progress[] {
     return [...this.#progress.values()];
+  }
+
+  /** Returns the first index that some follower has not acknowledged. */
+  firstUnacknowledged(countsSilent: boolean): number {
+    let minIndex = this.#log.lastIndex;
+    for (const { matchIndex, silent } of this.#progress.values()) if (countsSilent || !silent) minIndex = Math.min(minIndex, matchIndex);
+    return minIndex + 1;
   }
 
   /**
@@ -104,8 +107,9 @@ export class Leader {
     for (const id of this.#progress.keys()) if (!members.has(id)) this.#progress.delete(id);
     for (const [id, member] of members) {
       if (this.#progress.has(id)) continue;
-      const { maxInflightMessages, maxInflightBytes } = this.#options;
-      this.#progress.set(id, new Progress(member, this.#log.lastIndex + 1, maxInflightMessages, maxInflightBytes));
+      const { maxInflightMessages, maxInflightBytes, laneTo } = this.#options;
+      const lane = laneTo?.(member.brokerId) ?? UNNUMBERED;
+      this.#progress.set(id, new Progress(member, lane, this.#log.lastIndex + 1, maxInflightMessages, maxInflightBytes));
     }
     this.#configuration = configuration;
     // The replicas that have already confirmed may be a majority now, and no further response may come.
@@ -127,15 +131,15 @@ export class Leader {
   /** Called after this leader has appended an entry to its log. */
   appended(entry: Entry): void {
     this.#uncommittedBytes += entrySize(entry);
-    this.#idleTicks = 0;
+    this.#rest.hasAppended = true;
     this.#dirty = true;
   }
 
   /**
    * Advances by one tick. Unless `disksStall` is set, the leader steps down if no majority answers or replication makes no progress
-   * (CheckQuorum, thesis 6.2). The group quiesces if it has been idle for long enough.
+   * (CheckQuorum, thesis 6.2). It waits for answers that are on their way. The group quiesces if it has been well for long enough.
    */
-  tick(disksStall: boolean): 'lead' | 'rest' | 'stepDown' {
+  tick(disksStall: boolean): 'lead' | 'stepDown' | Rest {
     const { electionTicks, heartbeatTicks, quiesceTicks = 0 } = this.#options;
     this.#committedBefore = this.#committedAtTick;
     this.#committedAtTick = this.#log.commitIndex;
@@ -144,17 +148,18 @@ export class Leader {
       this.#stalledTicks = 0;
       this.#checkElapsed = 0;
     } else if (!this.#quorum.isSingleVoter(this.#options.id)) {
-      if (this.#log.commitIndex === this.#log.lastIndex) this.#stalledTicks = 0;
+      if (this.#log.commitIndex === this.#log.lastIndex || this.#waitsForLanes()) this.#stalledTicks = 0;
       else if (!this.#installs()) this.#stalledTicks++;
       if (this.#stalledTicks > electionTicks) return 'stepDown';
     }
     if (++this.#checkElapsed >= electionTicks && !this.#checkQuorum()) return 'stepDown';
-    if (quiesceTicks > 0 && this.#idleFor(quiesceTicks)) {
-      this.#broadcastHeartbeat(true);
+    const rest = quiesceTicks > 0 ? this.#tickRest() : undefined;
+    if (rest !== undefined) {
+      this.#broadcastHeartbeat(rest);
       // A member added while its broker was down is not yet marked silent. Mark it, because only silent members are sought when a broker
       // returns.
-      for (const progress of this.#progress.values()) if (this.#isAway(progress)) progress.lose();
-      return 'rest';
+      for (const progress of this.#progress.values()) if (this.#rest.isAway(progress)) progress.lose();
+      return rest;
     }
     if (++this.#heartbeatElapsed >= heartbeatTicks) this.#broadcastHeartbeat();
     return 'lead';
@@ -164,11 +169,36 @@ export class Leader {
   wake(): void {
     this.#committedAtTick = this.#log.commitIndex;
     this.#committedBefore = this.#log.commitIndex;
-    this.#idleTicks = 0;
+    this.#rest.reset();
     this.#stalledTicks = 0;
     this.#checkElapsed = 0;
     this.#heartbeatElapsed = this.#options.heartbeatTicks;
     for (const progress of this.#progress.values()) progress.wake();
+  }
+
+  /** Reports whether the response is a plain acknowledgement, which a steady group takes without waking. */
+  expects({ from, rejected, probation }: AppendResponse): boolean {
+    const progress = this.#progress.get(from);
+    return !rejected && probation === 0 && progress?.state === 'replicate' && !progress.silent;
+  }
+
+  /** Takes the place of a steady leader's ticks. See RaftCore.checkLanes. */
+  checkLanes(): 'done' | 'waiting' | 'wake' {
+    const { lastIndex, commitIndex } = this.#log;
+    let [isWaiting, hasLost] = [commitIndex < lastIndex, false];
+    for (const progress of this.#progress.values()) {
+      if (progress.silent) continue;
+      if (progress.checkCommitTold()) this.broadcastCommit();
+      isWaiting ||= progress.matchIndex < lastIndex || progress.commitTurn > 0;
+      if (!progress.hasLost) continue;
+      // The follower may still be quiesced, and would then not answer an empty append.
+      progress.losses++;
+      progress.probe();
+      this.#dirty = true;
+      hasLost = true;
+    }
+    const isCutOff = commitIndex < lastIndex && !hasLanesToMajority({ quorum: this.#quorum, progress: this.#progress }, this.#options.id);
+    return hasLost || isCutOff ? 'wake' : isWaiting ? 'waiting' : 'done';
   }
 
   handleAppendResponse(message: AppendResponse): void {
@@ -222,6 +252,7 @@ export class Leader {
     progress.unanswered = 0;
     if (message.check !== undefined) this.#compare(progress, message.check);
     this.#recoverLoss(progress);
+    if (progress.isInTransit) progress.active = true;
     if (message.readContext > progress.readRound && message.readContext <= this.#reads.openRound) {
       progress.readRound = message.readContext;
       this.#confirmReads();
@@ -253,7 +284,7 @@ export class Leader {
   }
 
   read(context: number): void {
-    this.#idleTicks = 0;
+    this.#rest.reset();
     this.#reads.add(context);
   }
 
@@ -286,7 +317,7 @@ export class Leader {
     if (this.#reads.isWaiting && this.isReady) {
       this.#reads.start(this.#log.commitIndex);
       this.#confirmReads();
-      if (this.#reads.openRound !== 0) this.#broadcastHeartbeat();
+      if (this.#reads.openRound !== 0) this.#askForReads();
     }
     if (!this.#dirty) return;
     this.#dirty = false;
@@ -360,8 +391,8 @@ export class Leader {
     }
     // A follower with nothing in flight would otherwise learn of the commit only at the next heartbeat.
     if (progress.state !== 'replicate' || progress.inflight.count > 0 || progress.commitSent >= log.commitIndex) return;
-    if (this.#broadcastsCommit) this.#sendAppend(progress, []);
-    else this.hasUnsentCommit = true;
+    if (!this.#broadcastsCommit) this.hasUnsentCommit = true;
+    else if (this.#sendAppend(progress, [])) progress.commitTurn = progress.lane.nextTurn;
   }
 
   /** Returns false if the term of the preceding entry is no longer known. */
@@ -407,76 +438,80 @@ export class Leader {
   }
 
   /**
-   * Recovers from lost appends. A follower that is behind and answers heartbeats, but has acknowledged nothing since its last answer, may
-   * have missed an append. In the probe state, the probe is sent again. In the pipelined state, an empty append follows everything sent so
-   * far, and the follower rejects it if anything before it is missing.
+   * Recovers from lost appends. In the probe state, the probe is sent again. In the pipelined state, an empty append follows everything
+   * sent so far, and the follower rejects it if anything before it is missing. On a lane without numbers, a loss is assumed if the
+   * follower answers heartbeats but has acknowledged nothing since its last answer.
    */
   #recoverLoss(progress: Progress): void {
     const quiet = !progress.acknowledged;
     progress.acknowledged = false;
-    if (progress.state === 'probe') {
-      progress.paused = false;
-      this.#dirty = true;
-    } else if (quiet && progress.inflight.count > 0) {
-      this.#sendAppend(progress, []);
-    }
+    if (progress.state === 'probe') this.#dirty = true;
+    if (progress.lane.isNumbered ? !progress.hasLost : !(progress.state === 'probe' || (quiet && progress.inflight.count > 0))) return;
+    progress.losses++;
+    progress.askedTurn = progress.lane.nextTurn;
+    if (progress.state === 'probe') progress.paused = false;
+    else this.#sendAppend(progress, []);
   }
 
-  #broadcastHeartbeat(quiesce = false): void {
+  /** Reports whether the uncommitted entries wait only for answers that are on their way. */
+  #waitsForLanes(): boolean {
+    const willHave = (progress: Progress | undefined) => progress?.isInTransit === true || progress?.matchIndex === this.#log.lastIndex;
+    if (!this.followers.some(({ isInTransit }) => isInTransit)) return false;
+    return this.#quorum.holds((id) => id === this.#options.id || willHave(this.#progress.get(id)));
+  }
+
+  /** These heartbeats use the raft lane, which may be slow. So the periodic ones go on beside them. */
+  #askForReads(): void {
+    const check = this.#divergence.nextCheck(false);
+    for (const progress of this.#progress.values()) this.#sendHeartbeat(progress, this.#reads.openRound, check);
+  }
+
+  /** It repeats an open read round to the followers that may have lost it. */
+  #broadcastHeartbeat(rest?: Rest): void {
     this.#heartbeatElapsed = 0;
-    const readContext = this.#reads.openRound;
-    const check = this.#divergence.nextCheck(quiesce);
-    const head = { type: 'heartbeat', from: this.#options.id, term: this.#term, readContext, quiesce } as const;
+    const check = this.#divergence.nextCheck(rest !== undefined);
     for (const progress of this.#progress.values()) {
-      const isDue = quiesce ? !this.#isAway(progress) : readContext > 0 || progress.isDue;
+      const readContext = progress.isAskedToConfirm ? 0 : this.#reads.openRound;
+      const isDue = rest === undefined ? readContext > 0 || progress.isDue : !this.#rest.isAway(progress);
       progress.unanswered++;
-      if (!isDue) continue;
-      const commit = Math.min(progress.matchIndex, this.#log.commitIndex);
-      const verdict = this.#divergence.verdictOn(progress.replicaId);
-      const sentCheck = check !== undefined && progress.matchIndex >= check.index ? check : undefined;
-      const over = progress.over(this.#log.commitIndex);
-      if (over > 0) progress.probationEndSent = true;
-      this.#next.messages.push({
-        ...head,
-        to: progress.replicaId,
-        commit,
-        check: verdict ?? sentCheck,
-        verdict: verdict !== undefined,
-        over,
-      });
+      if (isDue) this.#sendHeartbeat(progress, readContext, check, rest);
     }
   }
 
-  /** Reports whether the group has been idle for `ticks`, every reachable member has answered in that time, and those are a majority. */
-  #idleFor(ticks: number): boolean {
-    if (!this.#isIdle()) this.#idleTicks = 0;
-    else if (++this.#idleTicks === 1) for (const progress of this.#progress.values()) progress.answered = false;
-    if (this.#idleTicks < ticks) return false;
-    for (const progress of this.#progress.values()) if (!progress.answered && !this.#isAway(progress)) return false;
-    // A member may have gone offline since it answered.
-    const isResponsive = (progress: Progress | undefined) => progress?.answered === true && !this.#isAway(progress);
-    return this.#quorum.reached((id) => (id === this.#options.id || isResponsive(this.#progress.get(id)) ? 1 : 0)) === 1;
+  #sendHeartbeat(progress: Progress, readContext: number, check: LogCheck | undefined, rest?: Rest): void {
+    const commit = Math.min(progress.matchIndex, this.#log.commitIndex);
+    const verdict = this.#divergence.verdictOn(progress.replicaId);
+    const sentCheck = check !== undefined && progress.matchIndex >= check.index ? check : undefined;
+    const over = progress.over(this.#log.commitIndex);
+    if (over > 0) progress.probationEndSent = true;
+    if (readContext > 0) progress.readTurn = progress.lane.nextTurn;
+    const heartbeat: HeartbeatRequest = {
+      type: 'heartbeat',
+      from: this.#options.id,
+      to: progress.replicaId,
+      term: this.#term,
+      commit,
+      readContext,
+      quiesce: rest !== undefined,
+      check: verdict ?? sentCheck,
+      verdict: verdict !== undefined,
+      over,
+    };
+    this.#next.messages.push(rest === 'steady' ? { ...heartbeat, steady: true } : heartbeat);
   }
 
-  /** Reports whether the member is unreachable, so that the group may quiesce without it. */
-  #isAway({ brokerId, silent }: Progress): boolean {
-    return silent || (this.#options.isAway?.(brokerId) ?? false);
-  }
-
-  /**
-   * Reports whether every reachable member has the whole log, committed and durable, and nothing is in flight. A group in a joint
-   * configuration is never idle, because it must leave that configuration soon.
-   */
-  #isIdle(): boolean {
-    const { lastIndex, commitIndex, durableIndex } = this.#log;
-    if (commitIndex !== lastIndex || durableIndex !== lastIndex || !this.isReady || this.#quorum.isJoint) return false;
-    if (this.#transferee !== 0 || this.#reads.isWaiting || this.#reads.openRound !== 0 || this.#divergence.isDisputed) return false;
-    for (const progress of this.#progress.values()) {
-      const { matchIndex, state, inflight } = progress;
-      const isWhole = matchIndex === lastIndex && state === 'replicate' && inflight.count === 0 && progress.probation === 0;
-      if (!isWhole && !this.#isAway(progress)) return false;
-    }
-    return true;
+  /** A group in a joint configuration never rests, because it must leave that configuration soon. */
+  #tickRest(): Rest | undefined {
+    const { lastIndex, commitIndex, durableIndex, configurationIndex } = this.#log;
+    const isChanging = this.#quorum.isJoint || configurationIndex > commitIndex || this.#transferee !== 0;
+    const isAsking = this.#reads.isWaiting || this.#reads.openRound !== 0 || this.#divergence.isDisputed;
+    return this.#rest.tick({
+      progress: this.#progress,
+      quorum: this.#quorum,
+      isSettled: this.isReady && !isChanging && !isAsking,
+      hasLearners: this.#configuration.learners.length > 0,
+      finalIndex: commitIndex === lastIndex && durableIndex === lastIndex ? lastIndex : undefined,
+    });
   }
 
   #compare(progress: Progress, response: LogCheck): void {
@@ -486,7 +521,8 @@ export class Leader {
 
   #checkQuorum(): boolean {
     this.#checkElapsed = 0;
-    const active = this.#quorum.reached((id) => (id === this.#options.id || this.#progress.get(id)?.active === true ? 1 : 0)) === 1;
+    for (const progress of this.#progress.values()) progress.active ||= progress.isInTransit;
+    const active = this.#quorum.holds((id) => id === this.#options.id || this.#progress.get(id)?.active === true);
     for (const progress of this.#progress.values()) {
       progress.active = false;
       if (progress.state === 'snapshot' && progress.snapshotFailed) this.#requestSnapshot(progress);

@@ -1,4 +1,5 @@
 import type { BrokerId, ReplicaId } from '../../base/ids.ts';
+import { isPending, type LaneState } from './lane.ts';
 import type { Member } from './types.ts';
 
 /** A replica is *silent* after this many unanswered heartbeats. It is not open yet, or its broker is unreachable. */
@@ -8,6 +9,9 @@ const SILENT_AFTER = 5;
  * The replica contacts the leader once it is open.
  */
 const SILENT_HEARTBEAT_EVERY = 10;
+
+/** After this many losses without progress, an append that is on its way no longer keeps the leader from stepping down (hazard B39). */
+const MAX_LOSSES = 3;
 
 /** A leader's view of a follower. */
 export interface FollowerProgress {
@@ -43,6 +47,7 @@ export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 export class Progress implements FollowerProgress {
   readonly replicaId: ReplicaId;
   readonly brokerId: BrokerId;
+  readonly lane: LaneState;
   readonly inflight: InflightWindow;
   matchIndex = 0;
   nextIndex: number;
@@ -75,10 +80,18 @@ export class Progress implements FollowerProgress {
   unanswered = 0;
   /** The newest read round that the follower confirmed. */
   readRound = 0;
+  /** The lane's turns of the last probe or check for a loss, and of the last read round. */
+  askedTurn = 0;
+  readTurn = 0;
+  /** The lane's turn of the last append that only told a commit, or 0 once that is known to have arrived. */
+  commitTurn = 0;
+  /** How often an append or its answer was lost since the follower last made progress. */
+  losses = 0;
 
-  constructor(member: Member, nextIndex: number, maxInflightMessages: number, maxInflightBytes: number) {
+  constructor(member: Member, lane: LaneState, nextIndex: number, maxInflightMessages: number, maxInflightBytes: number) {
     this.replicaId = member.replicaId;
     this.brokerId = member.brokerId;
+    this.lane = lane;
     this.nextIndex = nextIndex;
     this.inflight = new InflightWindow(maxInflightMessages, maxInflightBytes);
   }
@@ -108,6 +121,7 @@ export class Progress implements FollowerProgress {
     this.acknowledged = true;
     const moved = index > this.matchIndex;
     if (moved) this.matchIndex = index;
+    if (moved) this.losses = 0;
     if (this.state === 'probe') {
       if (index < this.matchIndex) return moved;
       this.state = 'replicate';
@@ -174,15 +188,47 @@ export class Progress implements FollowerProgress {
   sent(lastIndex: number, bytes: number): void {
     if (this.state === 'probe') {
       this.paused = true;
+      this.askedTurn = this.lane.nextTurn;
       return;
     }
     this.nextIndex = lastIndex + 1;
-    this.inflight.add(lastIndex, bytes);
+    this.inflight.add(lastIndex, bytes, this.lane.nextTurn);
   }
 
   /** True if an append is in flight that the follower has yet to answer. */
   get awaitsAcknowledgement(): boolean {
     return this.state === 'probe' ? this.paused : this.inflight.count > 0;
+  }
+
+  /** True if the follower's broker has handled an append, and no acknowledgement has come. */
+  get hasLost(): boolean {
+    return this.lane.isNumbered && this.awaitsAcknowledgement && !isPending(this.lane, this.#awaitedTurn);
+  }
+
+  /** True if the follower's answer is only late. */
+  get isInTransit(): boolean {
+    return this.lane.isMoving && this.awaitsAcknowledgement && isPending(this.lane, this.#awaitedTurn) && this.losses < MAX_LOSSES;
+  }
+
+  get isAskedToConfirm(): boolean {
+    return isPending(this.lane, this.readTurn);
+  }
+
+  get isBeingToldCommit(): boolean {
+    return isPending(this.lane, this.commitTurn);
+  }
+
+  get #awaitedTurn(): number {
+    return Math.max(this.askedTurn, this.inflight.oldestTurn);
+  }
+
+  /** Returns true if the last commit must be told again. A steady follower does not answer that message, so only a gap shows its loss. */
+  checkCommitTold(): boolean {
+    if (this.commitTurn === 0 || this.isBeingToldCommit) return false;
+    const isLost = this.lane.gapTurn >= this.commitTurn;
+    this.commitTurn = 0;
+    if (isLost) this.commitSent = 0;
+    return isLost;
   }
 
   get blocked(): boolean {
@@ -196,6 +242,7 @@ export class InflightWindow {
   readonly #maxBytes: number;
   #lastIndexes: number[] = new Array(4).fill(0);
   #sizes: number[] = new Array(4).fill(0);
+  #turns: number[] = new Array(4).fill(0);
   #head = 0;
   #count = 0;
   #bytes = 0;
@@ -215,11 +262,17 @@ export class InflightWindow {
     return this.#bytes;
   }
 
-  add(lastIndex: number, bytes: number): void {
+  /** The lane's turn of the oldest append, or 0 if there is none. */
+  get oldestTurn(): number {
+    return this.#count === 0 ? 0 : (this.#turns[this.#head] as number);
+  }
+
+  add(lastIndex: number, bytes: number, turn: number): void {
     if (this.#count === this.#lastIndexes.length) this.#grow();
     const slot = (this.#head + this.#count) & (this.#lastIndexes.length - 1);
     this.#lastIndexes[slot] = lastIndex;
     this.#sizes[slot] = bytes;
+    this.#turns[slot] = turn;
     this.#count++;
     this.#bytes += bytes;
   }
@@ -240,9 +293,10 @@ export class InflightWindow {
 
   #grow(): void {
     const { length } = this.#lastIndexes;
-    const turn = (ring: number[]): number[] => [...ring.slice(this.#head), ...ring.slice(0, this.#head), ...new Array(length).fill(0)];
-    this.#lastIndexes = turn(this.#lastIndexes);
-    this.#sizes = turn(this.#sizes);
+    const grown = (ring: number[]): number[] => [...ring.slice(this.#head), ...ring.slice(0, this.#head), ...new Array(length).fill(0)];
+    this.#lastIndexes = grown(this.#lastIndexes);
+    this.#sizes = grown(this.#sizes);
+    this.#turns = grown(this.#turns);
     this.#head = 0;
   }
 }

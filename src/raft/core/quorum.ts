@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import type { ReplicaId } from '../../base/ids.ts';
-import type { Configuration } from './types.ts';
+import type { Configuration, Member } from './types.ts';
 
 export type VoteResult = 'won' | 'lost' | 'pending';
 
@@ -44,6 +44,11 @@ export class Quorum {
     return Math.min(incoming, this.#nthHighest(this.#outgoing, majority(this.#outgoing.length), value));
   }
 
+  /** Reports whether the voters that satisfy the predicate are a majority. */
+  holds(is: (id: ReplicaId) => boolean): boolean {
+    return this.reached((id) => (is(id) ? 1 : 0)) === 1;
+  }
+
   /** Returns the highest value that at least `count` incoming voters have reached, or 0 if there are fewer voters. */
   reachedBy(count: number, value: (id: ReplicaId) => number): number {
     if (count > this.#incoming.length) return 0;
@@ -69,6 +74,11 @@ export class Quorum {
     }
     return sorted[n - 1] as number;
   }
+}
+
+/** Reports whether the members that satisfy the predicate are a majority of the voters. */
+export function isMajority({ voters, outgoing }: Configuration, is: (voter: Member) => boolean): boolean {
+  return [voters, outgoing].every((members) => members.length === 0 || members.filter(is).length >= majority(members.length));
 }
 
 function majority(voters: number): number {

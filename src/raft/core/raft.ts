@@ -4,7 +4,7 @@ import type { ReplicaId } from '../../base/ids.ts';
 import { proposalOf } from './configuration.ts';
 import { voteRejection } from './election.ts';
 import { Elector } from './elector.ts';
-import type { Entry } from './entry.ts';
+import { type Entry, EntryKind } from './entry.ts';
 import { entryOf } from './entry-codec.ts';
 import { Follower } from './follower.ts';
 import { Leader, NOOP } from './leader.ts';
@@ -14,6 +14,7 @@ import { NextReady } from './next-ready.ts';
 import { PersistQueue } from './persistence.ts';
 import type { FollowerProgress } from './progress.ts';
 import { Pull } from './pull.ts';
+import type { Rest } from './rest.ts';
 import { SoftStateTracker } from './soft-state.ts';
 import type { Configuration, HeartbeatRequest, LogCheck, Message, Proposal, RaftOptions, Ready, Role } from './types.ts';
 
@@ -33,7 +34,8 @@ export class RaftCore {
   readonly #follower: Follower;
   /** The leader state. It is set exactly when this replica is the leader. */
   #leader: Leader | undefined;
-  #quiesced = false;
+  /** Set while the group is quiesced. */
+  #rest: Rest | undefined;
   readonly #pull: Pull;
   readonly #elector: Elector;
   readonly #softState: SoftStateTracker;
@@ -105,11 +107,11 @@ export class RaftCore {
     return this.#leader?.isReady ?? false;
   }
   /**
-   * True if the group is quiesced: it is idle and needs no ticks until an input wakes it. See {@link leaderUnreachable} and {@link wake}
-   * for the host's obligations (hazard B39).
+   * True if the group is quiesced: it needs no ticks until an input wakes it. See {@link leaderUnreachable}, {@link wake} and
+   * {@link checkLanes} for the host's obligations (hazard B39).
    */
   get quiesced(): boolean {
-    return this.#quiesced;
+    return this.#rest !== undefined;
   }
   /**
    * The first index at which a leader sent an entry whose chain does not continue this log, or 0 if there is none. It means that one of the
@@ -136,11 +138,11 @@ export class RaftCore {
    * voters is reachable, but no majority has disks that keep up. No other replica could then do better, so the leader does not step down.
    */
   tick(disksStall = false): void {
-    if (this.#quiesced || this.damage !== undefined || this.probation > 0) return;
+    if (this.quiesced || this.damage !== undefined || this.probation > 0) return;
     if (this.#leader !== undefined) {
       const verdict = this.#leader.tick(disksStall);
       if (verdict === 'stepDown') this.#becomeFollower(this.#elector.term);
-      else this.#quiesced = verdict === 'rest';
+      else if (verdict !== 'lead') this.#rest = verdict;
       return;
     }
     this.#elector.tick();
@@ -150,18 +152,28 @@ export class RaftCore {
    * Wakes a quiesced group. A follower notifies its leader, which would otherwise send it no heartbeats, unless the leader itself woke it.
    */
   wake(by: ReplicaId | 0 = 0): void {
-    if (!this.#quiesced) return;
-    this.#quiesced = false;
+    if (!this.quiesced) return;
+    this.#rest = undefined;
     this.#leader?.wake();
     if (this.#leader === undefined && this.#elector.leader !== by)
       this.#follower.respondToHeartbeat(this.#elector.leader as ReplicaId, this.#elector.term, 0, true);
+  }
+
+  /**
+   * Looks for lost messages and stopped lanes in a quiesced group, and wakes it if there are any. After each input to a quiesced leader, the
+   * host must call this now and then until it returns false, which means that nothing is awaited.
+   */
+  checkLanes(): boolean {
+    const verdict = this.#rest === 'steady' ? this.#leader?.checkLanes() : undefined;
+    if (verdict === 'wake') this.wake();
+    return verdict === 'waiting';
   }
 
   /** Handles a message from a peer. Ignores stale messages and those addressed to another replica. */
   step(message: Message): void {
     if (message.to !== this.#id || message.from === this.#id || this.damage !== undefined) return;
     if (this.probation > 0 && message.type !== 'append' && message.type !== 'heartbeat') return;
-    if (this.#quiesced) {
+    if (this.quiesced && !this.#keepsSteady(message)) {
       // A late heartbeat response does not wake the leader.
       if (message.term === this.#elector.term && message.type === 'heartbeatResponse' && !message.awake) return;
       this.wake(message.from);
@@ -176,7 +188,7 @@ export class RaftCore {
     switch (message.type) {
       case 'append':
         this.#elector.follow(message.from);
-        this.#follower.handleAppend(message);
+        this.#follower.handleAppend(message, this.quiesced);
         this.#followConfiguration();
         break;
       case 'heartbeat':
@@ -328,9 +340,9 @@ export class RaftCore {
   release(index: number, firstIndex: number): readonly Entry[] {
     this.#log.startAt(firstIndex);
     if (this.#next.carriesEntries) return [];
-    const neededFrom = this.#leader?.firstUnacknowledged ?? Number.POSITIVE_INFINITY;
-    // A group quiesces only when every follower has everything, so nothing needs to be kept.
-    return this.#log.release(index, neededFrom, this.#quiesced ? 0 : this.#options.maxWindowBytes);
+    // A quiesced group keeps nothing for members that are away. They catch up from segments.
+    const neededFrom = this.#leader?.firstUnacknowledged(!this.quiesced) ?? Number.POSITIVE_INFINITY;
+    return this.#log.release(index, neededFrom, this.quiesced && neededFrom > this.lastIndex ? 0 : this.#options.maxWindowBytes);
   }
 
   /** On the leader, returns the highest index that is durable on at least `count` voters. */
@@ -376,6 +388,13 @@ export class RaftCore {
     const { messages, afterPersist, reads, snapshots, readStates } = this.#next.take(persist !== undefined);
     const committed = this.#log.takeCommitted();
     return { persist, messages, afterPersist, reads, snapshots, readStates, committed, softState: this.#softState.take(this) };
+  }
+
+  /** Reports whether the message is part of ordinary replication, which does not wake a steady group. */
+  #keepsSteady(message: Message): boolean {
+    if (this.#rest !== 'steady' || message.term !== this.#elector.term) return false;
+    if (message.type === 'append') return message.from === this.#elector.leader;
+    return message.type === 'appendResponse' && this.#leader?.expects(message) === true;
   }
 
   // Terms and roles
@@ -429,7 +448,7 @@ export class RaftCore {
 
   #appendOwn(leader: Leader, proposal: Proposal): void {
     // Wake only after the checks. The host is not told of a refused proposal, so it would not tick a group that woke for one.
-    this.wake();
+    if (this.#rest !== 'steady' || proposal.kind === EntryKind.config) this.wake();
     const entry = entryOf(proposal, this.#elector.term, this.#log.last);
     this.#log.append(entry);
     leader.appended(entry);
@@ -465,12 +484,13 @@ export class RaftCore {
       // The replica may have voted in this term before it lost its state, so it treats its vote as spent.
       if (this.#elector.vote === 0) this.#elector.vote = message.from;
     }
-    this.#quiesced = this.#follower.handleHeartbeat(message);
+    if (this.#follower.handleHeartbeat(message)) this.#rest = message.steady ? 'steady' : 'idle';
   }
 
   #stepDownIfDamaged(damage: LogCheck | undefined): void {
     if (damage === undefined) return;
     this.#follower.damage = damage;
+    this.#rest = undefined;
     this.#becomeFollower(this.#elector.term);
   }
 }

@@ -4,6 +4,7 @@
  */
 import type { BrokerId, DirectoryId, ReplicaId } from '../../base/ids.ts';
 import type { Entry, EntryKind } from './entry.ts';
+import type { LaneState } from './lane.ts';
 
 /**
  * A group's persistent Raft state (paper, figure 2), written as one checksummed record (hazards B01, B02). `commit` is a hint that may lag.
@@ -57,6 +58,8 @@ export interface AppendResponse extends Envelope {
   readonly hintTerm: number;
   /** The number of the follower's probation, or 0 if there is none. A follower on probation may have lost entries that it acknowledged. */
   readonly probation: number;
+  /** Set by the follower's host if nobody reads from that replica, so that it needs to hear of commits only now and then. */
+  readonly unread?: true;
 }
 
 export interface VoteRequest extends Envelope {
@@ -109,6 +112,8 @@ export interface HeartbeatRequest extends Envelope {
    * not answer.
    */
   readonly quiesce: boolean;
+  /** Set with `quiesce` if records may keep flowing. The follower then quiesces wherever its log ends, and appends do not wake it. */
+  readonly steady?: true;
   /** The leader's chain, for the follower to compare with its own (hazard B29). */
   readonly check: LogCheck | undefined;
   /** True if `check` is the chain that a majority of the voters has. A replica with a different chain is damaged. */
@@ -263,6 +268,11 @@ export interface RaftOptions {
    * majority. The host wakes the group when the broker returns. Called only inside tick. Default: no broker is offline.
    */
   readonly isAway?: (broker: BrokerId) => boolean;
+  /**
+   * Returns the host's lane to a broker. The same object stays up to date. With it, the group sends again only what was lost, waits for
+   * answers that are on their way, and may quiesce while it is busy. Default: the group goes by its own timeouts.
+   */
+  readonly laneTo?: (broker: BrokerId) => LaneState;
   /**
    * If true, followers learn of a commit with the next entries, or when the host calls `broadcastCommit`. By default they learn
    * immediately.

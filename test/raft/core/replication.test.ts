@@ -81,7 +81,7 @@ describe("a leader's appends", () => {
             window.clear();
             sizes = [];
           } else if ('size' in step) {
-            window.add(++last, step.size);
+            window.add(++last, step.size, 0);
             sizes.push({ index: last, size: step.size });
           } else {
             const upTo = Math.max(0, last - step.upTo);

@@ -43,6 +43,7 @@ export class RecordingOwner implements ReplicaOwner {
   appendedIndex: number;
   appliedIndex: number;
   progress = 0;
+  hasReaders = true;
   /** The term of each appended entry, kept until the entry is applied. */
   readonly #appended = new Map<number, number>();
 

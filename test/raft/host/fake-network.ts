@@ -1,6 +1,8 @@
 import { concat } from '../../../src/base/bytes.ts';
 import { type Environment, randomBelow } from '../../../src/base/environment.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
+import { decodeFrame } from '../../../src/raft/codec.ts';
+import { decodeHeartbeat, encodeHeartbeat } from '../../../src/raft/heartbeat-codec.ts';
 import type { Lane, Peer, PeerReceiver, PeerTransport } from '../../../src/raft/types.ts';
 
 /** Delivers frames in memory, in order and with a delay. Brokers can be cut off from each other. */
@@ -11,6 +13,13 @@ export class FakeNetwork {
   lostPerMille = 0;
   /** The maximum delay of a frame. Frames of the same peer and lane keep their order. */
   maxDelayMs = 0.1;
+  /** A delay for each frame of that lane. */
+  raftDelayMs = 0;
+  heartbeatDelayMs = 0;
+  /** How many messages each raft lane carries in a second. */
+  raftMessagesPerSecond = Number.POSITIVE_INFINITY;
+  /** Heartbeats from and to these brokers lose what an older release does not know, so their frames get no numbers. */
+  readonly older = new Set<BrokerId>();
   readonly #arrival = new Map<string, number>();
   /** Returns true to drop a frame. */
   lose: (from: BrokerId, to: BrokerId, lane: Lane, frame: Uint8Array) => boolean = () => false;
@@ -33,12 +42,13 @@ export class FakeNetwork {
         for (const { brokerId } of peers) for (const lane of ['raft', 'heartbeat', 'bulk'] as const) mine.connected(brokerId, lane);
       },
       send: (to, lane, parts) => {
-        const frame = concat(parts);
+        const isOlder = lane === 'heartbeat' && (this.older.has(self) || this.older.has(to));
+        const frame = isOlder ? withoutNumbers(concat(parts)) : concat(parts);
         if (this.receivers.get(self) !== mine || this.cut.has(`${self}>${to}`)) return false;
         this.observe(self, to, lane, frame);
         if (this.lose(self, to, lane, frame)) return true;
         if (randomBelow(this.#environment, 1000) < this.lostPerMille) return true;
-        this.#environment.after(this.#delay(`${self}>${to} ${lane}`), () => {
+        this.#environment.after(this.#delay(`${self}>${to} ${lane}`, lane, frame), () => {
           if (!this.cut.has(`${self}>${to}`)) this.receivers.get(to)?.frame(self, lane, frame);
         });
         return true;
@@ -49,10 +59,13 @@ export class FakeNetwork {
     };
   }
 
-  #delay(stream: string): number {
+  #delay(stream: string, lane: Lane, frame: Uint8Array): number {
     const now = this.#environment.monotonicMs();
     const drawn = this.maxDelayMs <= 0.1 ? this.maxDelayMs : 0.1 + randomBelow(this.#environment, this.maxDelayMs * 10) / 10;
-    const at = Math.max(now + drawn, this.#arrival.get(stream) ?? 0);
+    const fixed = { raft: this.raftDelayMs, heartbeat: this.heartbeatDelayMs, bulk: 0 }[lane];
+    const isLimited = lane === 'raft' && Number.isFinite(this.raftMessagesPerSecond);
+    const busyMs = isLimited ? (decodeFrame(frame).length * 1_000) / this.raftMessagesPerSecond : 0;
+    const at = Math.max(now + drawn + fixed, this.#arrival.get(stream) ?? 0) + busyMs;
     this.#arrival.set(stream, at);
     return at - now;
   }
@@ -78,4 +91,9 @@ export class FakeNetwork {
   heal(): void {
     this.cut.clear();
   }
+}
+
+function withoutNumbers(frame: Uint8Array): Uint8Array {
+  const { numbersFrames: _, heardSeq: __, ...heartbeat } = decodeHeartbeat(frame);
+  return encodeHeartbeat(heartbeat);
 }

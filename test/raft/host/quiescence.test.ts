@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
-import { encodeFrames } from '../../../src/raft/codec.ts';
+import { decodeFrame, encodeFrames } from '../../../src/raft/codec.ts';
 import type { Configuration, Message } from '../../../src/raft/core/types.ts';
 import { decodeHeartbeat } from '../../../src/raft/heartbeat-codec.ts';
 import type { Lane } from '../../../src/raft/types.ts';
@@ -39,11 +39,11 @@ async function moves(not: BrokerId, within: number): Promise<BrokerId> {
 }
 
 function groupMessages(frame: Uint8Array, lane: Lane): number {
-  return lane === 'heartbeat' ? decodeHeartbeat(frame).messages.length : 1;
+  return lane === 'heartbeat' ? decodeHeartbeat(frame).messages.length : decodeFrame(frame).length;
 }
 
 describe('quiescence', () => {
-  test('an idle group quiesces on all replicas, costs no ticks or bytes, and wakes for a proposal', async () => {
+  test('an idle group quiesces on all replicas, costs no ticks or bytes, and needs none for a proposal', async () => {
     const groups = [0, 1, 2, 3, 4];
     const leader = await resting(groups);
     let sent = 0;
@@ -51,7 +51,7 @@ describe('quiescence', () => {
     cluster.network.observe = (_from, _to, lane, frame) => {
       frames++;
       sent += groupMessages(frame, lane);
-      expect(frame.length).toBe(32);
+      expect(frame.length).toBe(40);
     };
     let ticks = 0;
     for (const broker of brokers) {
@@ -71,16 +71,18 @@ describe('quiescence', () => {
     cluster.network.observe = () => {};
     cluster.propose(leader, 'a');
     for (const broker of brokers) await cluster.applied(broker, ['a']);
-    expect(brokers.some((broker) => rests(broker))).toBe(false);
-    await untilAllRest(groups);
-    expect(ticks).toBeGreaterThan(10);
+    await cluster.environment.run(1_000);
+    expect([allRest(groups), ticks]).toEqual([true, 0]);
     expect(cluster.leader()).toBe(leader);
     expect(cluster.replica(leader).leadership.term).toBe(term);
   });
 
-  test('a group that is used occasionally, between ticks, does not quiesce', async () => {
+  test('a group on brokers of an older release that is used occasionally, between ticks, does not quiesce', async () => {
     const leader = await resting();
     const replica = cluster.replica(leader);
+    for (const broker of brokers) cluster.network.older.add(broker);
+    replica.wake();
+    await cluster.environment.run(1_000);
     for (const use of [() => cluster.propose(leader, 'x'), () => replica.readIndex(never)]) {
       for (let i = 0; i < 20; i++) {
         void use();
@@ -169,7 +171,7 @@ describe('quiescence', () => {
     const leader = await resting();
     cluster.propose(leader, 'x');
     for (const broker of brokers) await cluster.applied(broker, ['x']);
-    await untilAllRest();
+    await cluster.environment.run(500);
     for (const broker of brokers) expect(cluster.replica(broker).core.entriesBetween(2, 2)).toBeUndefined();
     cluster.propose(leader, 'y');
     for (const broker of brokers) await cluster.applied(broker, ['x', 'y']);

@@ -1,0 +1,74 @@
+import type { ReplicaId } from '../../base/ids.ts';
+import type { Progress } from './progress.ts';
+import type { Quorum } from './quorum.ts';
+import type { RaftOptions } from './types.ts';
+
+/**
+ * How a group may do without ticks and heartbeats.
+ * - steady: records keep flowing, and the host watches the lanes for the leader.
+ * - idle: any input wakes the group. This is for groups with learners, or with a member on a broker of an older release.
+ */
+export type Rest = 'steady' | 'idle';
+
+/** The leader's state, as far as it decides on a rest. */
+export interface Restless {
+  readonly progress: ReadonlyMap<ReplicaId, Progress>;
+  readonly quorum: Quorum;
+  /** True if the leader is ready, and has no transfer, read, dispute or change of members under way. */
+  readonly isSettled: boolean;
+  readonly hasLearners: boolean;
+  /** The end of the log if all of it is committed and durable here. */
+  readonly finalIndex: number | undefined;
+}
+
+/** Decides when a leader quiesces its group. */
+export class RestTimer {
+  readonly #options: RaftOptions;
+  /** The number of consecutive ticks at which the group could have rested. */
+  #ticks = 0;
+  /** True if an entry was appended since the last tick. */
+  hasAppended = false;
+
+  constructor(options: RaftOptions) {
+    this.#options = options;
+  }
+
+  reset(): void {
+    this.#ticks = 0;
+  }
+
+  /** Returns the rest once it has been possible for `quiesceTicks`, and a majority and every reachable member has answered in that time. */
+  tick(leader: Restless): Rest | undefined {
+    const { id, quiesceTicks = 0 } = this.#options;
+    const present = [...leader.progress.values()].filter((progress) => !this.isAway(progress));
+    const rest = this.#possibleRest(leader, present);
+    if (rest === undefined || (rest === 'idle' && this.hasAppended)) this.#ticks = 0;
+    this.hasAppended = false;
+    if (rest === undefined) return undefined;
+    if (++this.#ticks === 1) for (const progress of leader.progress.values()) progress.answered = false;
+    if (this.#ticks < quiesceTicks || !present.every(({ answered }) => answered)) return undefined;
+    return leader.quorum.holds((voter) => voter === id || present.some(({ replicaId }) => replicaId === voter)) ? rest : undefined;
+  }
+
+  /** Reports whether the member is unreachable, so that the group may quiesce without it. */
+  isAway({ brokerId, silent }: Progress): boolean {
+    return silent || (this.#options.isAway?.(brokerId) ?? false);
+  }
+
+  #possibleRest(leader: Restless, present: readonly Progress[]): Rest | undefined {
+    // A heartbeat of a read round would wake its follower again if it arrived late.
+    if (!leader.isSettled || present.some((each) => each.state !== 'replicate' || each.probation > 0 || each.isAskedToConfirm))
+      return undefined;
+    const isWatched = this.#options.laneTo !== undefined && present.every(({ lane, hasLost }) => lane.isNumbered && !hasLost);
+    if (isWatched && !leader.hasLearners && hasLanesToMajority(leader, this.#options.id)) return 'steady';
+    const isWhole = (each: Progress) => each.matchIndex === leader.finalIndex && each.inflight.count === 0 && !each.isBeingToldCommit;
+    return leader.finalIndex !== undefined && present.every(isWhole) ? 'idle' : undefined;
+  }
+}
+
+export function hasLanesToMajority({ quorum, progress }: Pick<Restless, 'quorum' | 'progress'>, id: ReplicaId): boolean {
+  return quorum.holds((voter) => {
+    const follower = progress.get(voter);
+    return voter === id || (follower?.lane.isMoving === true && !follower.silent);
+  });
+}

@@ -1,0 +1,65 @@
+/** Moves leaderships away from this broker while it does not keep up, and from replicas with corrupt segments (hazard B38). */
+import type { BrokerId, ReplicaId } from '../base/ids.ts';
+import { isMajority } from './core/quorum.ts';
+import type { RaftReplica } from './replica.ts';
+import type { StallDetector } from './stall-detector.ts';
+
+export interface HandOverOptions {
+  readonly stallDetector: StallDetector;
+  readonly replicas: () => Iterable<RaftReplica>;
+  readonly hasDamage: () => boolean;
+  readonly isDiskFresh: (broker: BrokerId) => boolean;
+  readonly mayLead: (broker: BrokerId) => boolean;
+  /** Whether the broker's event loop has been on time for several seconds. */
+  readonly isCalm: (broker: BrokerId) => boolean;
+}
+
+const ROUND_MS = 1_000;
+/** A late event loop still serves, so its groups move this many at a time. All at once would make the next broker late too. */
+export const PACED_PER_ROUND = 300;
+
+export class HandOvers {
+  readonly #options: HandOverOptions;
+  /** The voter that each replica last asked to take over. */
+  readonly #successors = new WeakMap<RaftReplica, ReplicaId>();
+  #untilRound = 0;
+
+  constructor(options: HandOverOptions) {
+    this.#options = options;
+  }
+
+  /** Makes the next call of {@link advance} begin a round. */
+  hurry(): void {
+    this.#untilRound = 0;
+  }
+
+  advance(ms: number): void {
+    const { stallDetector, replicas, hasDamage, mayLead, isCalm } = this.#options;
+    const { cannotWrite, isLoopSlow } = stallDetector;
+    this.#untilRound -= ms;
+    if (this.#untilRound > 0 || !(cannotWrite || isLoopSlow || hasDamage())) return;
+    this.#untilRound = ROUND_MS;
+    const mayTakeLoad = (broker: BrokerId) => mayLead(broker) && isCalm(broker);
+    let paced = isLoopSlow ? PACED_PER_ROUND : 0;
+    for (const replica of replicas()) {
+      if (replica.core.role !== 'leader') continue;
+      if (cannotWrite || replica.damage !== undefined) this.#handOver(replica, mayLead);
+      else if (paced > 0 && this.#handOver(replica, mayTakeLoad)) paced--;
+    }
+  }
+
+  /**
+   * Chooses a different voter than last time, if it can. An election needs a majority of working disks. Without that, a transfer only makes
+   * things worse.
+   */
+  #handOver(replica: RaftReplica, isFit: (broker: BrokerId) => boolean): boolean {
+    const { configuration } = replica;
+    const others = configuration.voters.filter(({ replicaId, brokerId }) => replicaId !== replica.replicaId && isFit(brokerId));
+    const tried = others.findIndex(({ replicaId }) => replicaId === this.#successors.get(replica));
+    const successor = others[(tried + 1) % others.length]?.replicaId;
+    if (successor === undefined || !isMajority(configuration, ({ brokerId }) => this.#options.isDiskFresh(brokerId))) return false;
+    if (!replica.beginTransfer(successor)) return false;
+    this.#successors.set(replica, successor);
+    return true;
+  }
+}

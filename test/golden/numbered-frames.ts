@@ -1,0 +1,23 @@
+/** The frames between brokers that number them (src/raft/lanes.ts). */
+import { concat } from '../../src/base/bytes.ts';
+import { decodeNumberedFrame, encodeFrames, MAX_FRAME_BYTES } from '../../src/raft/codec.ts';
+import type { Message } from '../../src/raft/core/types.ts';
+import { decodeHeartbeat, encodeHeartbeat } from '../../src/raft/heartbeat-codec.ts';
+import { beats, group, heartbeatOfV2, messages } from './examples.ts';
+import type { Format } from './formats.ts';
+
+const numbers = { frame: 2 ** 33 + 5, turn: 77, isLast: false, answeredTurn: 41, gapTurn: 12 };
+const unread = [{ group, message: { ...messages[1], unread: true } as Message }];
+const steady = [{ group, message: { ...beats[0], readContext: 0, quiesce: true, steady: true } as Message }];
+const heartbeat = { ...heartbeatOfV2, numbersFrames: true, heardSeq: 98, messages: steady } as const;
+
+export const NUMBERED_FRAMES: readonly Format[] = [
+  {
+    name: 'raft-frame-v3',
+    write: () => concat(encodeFrames(unread, MAX_FRAME_BYTES, () => numbers).flat()),
+    read: decodeNumberedFrame,
+    says: { messages: unread, numbers },
+    uncovered: 'all',
+  },
+  { name: 'heartbeat-frame-v3', write: () => encodeHeartbeat(heartbeat), read: decodeHeartbeat, says: heartbeat, uncovered: 'all' },
+];
