@@ -19,7 +19,7 @@ import { directoryNameOf, GroupDirectories } from './directory/groups.ts';
 import { type DirectoryIdentity, nextIncarnation } from './directory/identity.ts';
 import { Quarantine } from './directory/quarantine.ts';
 import { syncFiles } from './disk/files.ts';
-import { PooledDisk } from './disk/pooled.ts';
+import { PooledDisk, poolSizeFor } from './disk/pooled.ts';
 import { ReadBuffers } from './disk/read-buffers.ts';
 import { ReservedDisk } from './disk/reserved.ts';
 import { SegmentedLog } from './log/partition-log.ts';
@@ -106,11 +106,6 @@ export async function openStorage(given: StorageOptions): Promise<BrokerStorage>
   return storage;
 }
 
-/** A segment has two or three files. Above this many open files, the least recently used are closed. */
-const MAX_OPEN_FILES = 10_000;
-/** The rest of the open file limit is left for connections, the write-ahead log and the state store. */
-const OPEN_FILES_SHARE = 0.5;
-
 interface Opened {
   readonly wal: Wal;
   readonly logs: Map<GroupKey, SegmentedLog>;
@@ -152,8 +147,7 @@ export class BrokerStorage implements Storage {
     this.#recovered = opened.recovered;
     this.#directories = opened.directories;
     this.#quarantine = opened.quarantine;
-    const { openFileLimit = Number.POSITIVE_INFINITY } = options.disk;
-    this.#segmentDisk = new PooledDisk(options.disk, Math.min(MAX_OPEN_FILES, Math.floor(openFileLimit * OPEN_FILES_SHARE)));
+    this.#segmentDisk = new PooledDisk(options.disk, poolSizeFor(options.disk.openFileLimit));
     this.#writer = new SegmentWriter(options.environment, (error) => this.#fail(error));
   }
 

@@ -7,6 +7,16 @@ import { DiskLayer } from './layer.ts';
 
 /** How many files to examine when looking for one to close. */
 const MAX_EVICTION_SCAN = 64;
+/** The rest of the open file limit is left for connections, the write-ahead log and the state store. */
+const OPEN_FILES_SHARE = 0.5;
+/** Enough for 100,000 logs. Each open file takes about 1 KiB of the kernel's memory. */
+const MAX_OPEN_FILES = 200_000;
+const OPEN_FILES_IF_UNKNOWN = 10_000;
+
+/** Returns how many segment files a process with this limit keeps open. A log that is being written has two or three. */
+export function poolSizeFor(openFileLimit: number | undefined): number {
+  return openFileLimit === undefined ? OPEN_FILES_IF_UNKNOWN : Math.min(MAX_OPEN_FILES, Math.floor(openFileLimit * OPEN_FILES_SHARE));
+}
 
 export class PooledDisk extends DiskLayer {
   readonly #limit: number;
@@ -119,6 +129,8 @@ class PooledFile implements DiskFile {
   #file: Promise<DiskFile> | undefined;
   #users = 0;
   #unsynced = false;
+  /** The eviction in {@link #closing}, or an earlier one, syncs every change that has completed. */
+  #syncedByEviction = false;
   /** An error from syncing or evicting the file. It is permanent, like any failed sync (hazard B25). */
   #failure: { readonly error: unknown } | undefined;
   #closing: Promise<void> = Promise.resolve();
@@ -172,6 +184,7 @@ class PooledFile implements DiskFile {
     const wasDirty = this.#unsynced;
     this.#file = undefined;
     this.#unsynced = false;
+    this.#syncedByEviction ||= wasDirty;
     this.#closing = this.#pool.release(this, file, wasDirty).catch((error: unknown) => {
       this.#failure = { error };
     });
@@ -201,6 +214,7 @@ class PooledFile implements DiskFile {
   }
 
   sync(): Promise<void> {
+    if (this.#syncedByEviction) return this.#evicted();
     return this.#use(async (file) => {
       // Clear the flag first, because the sync does not cover writes that happen during it.
       this.#unsynced = false;
@@ -227,10 +241,17 @@ class PooledFile implements DiskFile {
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 
+  /** Opening the file for a second sync would evict another one. */
+  async #evicted(): Promise<void> {
+    await this.#closing;
+    if (this.#failure !== undefined) throw this.#failure.error;
+  }
+
   #change(work: (file: DiskFile) => Promise<void>): Promise<void> {
     return this.#use(async (file) => {
       await work(file);
       this.#unsynced = true;
+      this.#syncedByEviction = false;
     });
   }
 

@@ -47,6 +47,8 @@ export class LogWriter {
   readonly #tail: LogTail;
   readonly #snapshots: LogSnapshots;
   #written: { readonly index: number; readonly nextOffset: number };
+  /** The last entry in segments when the log was opened. */
+  readonly #loadedIndex: number;
   #rolls: Roll[] = [];
   /** The bytes and entries of the segment that the next append goes to, including pending entries. */
   #plannedBytes: number;
@@ -68,6 +70,7 @@ export class LogWriter {
     this.#tail = tail;
     this.#snapshots = snapshots;
     this.#written = { index: last.index, nextOffset: last.nextOffset };
+    this.#loadedIndex = last.index;
     this.#plannedBytes = segments.last?.logBytes ?? 0;
     this.#plannedEntries = segments.last?.rowCount ?? 0;
     this.#plannedFrom = segments.last?.base.offset ?? last.nextOffset;
@@ -194,6 +197,8 @@ export class LogWriter {
 
   async #sync(): Promise<void> {
     const { index } = this.#written;
+    // Otherwise a broker that stops would sync the directory of every idle log.
+    if (index === this.#loadedIndex && index <= this.#context.syncedDurably()) return;
     this.#unsyncedBytes = 0;
     await this.#segments.last?.sync();
     if (index > 0) this.#context.synced(index);

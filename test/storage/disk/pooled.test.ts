@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { PooledDisk } from '../../../src/storage/disk/pooled.ts';
+import { PooledDisk, poolSizeFor } from '../../../src/storage/disk/pooled.ts';
 import { SimDisk } from '../../../src/testing/world/disk.ts';
 import { seeded, TestEnvironment } from '../fixture.ts';
 
@@ -57,6 +57,31 @@ describe('a disk with a limit on open files', () => {
     disk.crash();
     disk.restart();
     expect([...disk.bytes('a'), ...disk.bytes('b')]).toEqual([1, 2]);
+  });
+
+  it('does not reopen a file for a sync that its eviction has done, but waits for that sync, and syncs later writes', async () => {
+    const { disk, pooled } = pool(1);
+    const [a, b] = [await pooled.open('a', { create: true }), await pooled.open('b', { create: true })];
+    await pooled.syncDirectory('');
+    await a.write(0, [Uint8Array.of(1)]);
+    const done: string[] = [];
+    disk.intercept = ({ kind, path }) => void (path === 'a' && done.push(kind));
+    const proceed = disk.stall();
+    const evicting = b.size();
+    await new Promise(setImmediate);
+    const synced = a.sync().then(() => done.push('resolved'));
+    await new Promise(setImmediate);
+    expect(done).toEqual(['sync']);
+    proceed();
+    await Promise.all([evicting, synced]);
+    expect(done.splice(0)).toEqual(['sync', 'close', 'resolved']);
+    await a.write(1, [Uint8Array.of(2)]);
+    await a.sync();
+    expect(done).toEqual(['open', 'write', 'sync']);
+  });
+
+  it('takes half of the files that the process may open, up to what 100,000 logs need', () => {
+    expect([1_024, 65_536, 1_048_576, undefined].map(poolSizeFor)).toEqual([512, 32_768, 200_000, 10_000]);
   });
 
   it('remembers a sync that failed during an eviction (B25)', async () => {

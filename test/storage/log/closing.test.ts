@@ -60,6 +60,17 @@ it('does not reopen files for a late caller, which gets an error instead', async
   expect(openFiles(fixture)).toEqual([]);
 });
 
+it('syncs nothing if it has written nothing since it was opened', async () => {
+  const { fixture, storage } = await flushed(chainOf(3));
+  await storage.close();
+  fixture.restart();
+  const { log } = await (await fixture.open()).openLog(A, settings, REPLICA);
+  const kinds = new Set<string>();
+  fixture.disk.intercept = ({ kind }) => void kinds.add(kind);
+  await log.close();
+  expect([...kinds]).toEqual(['close']);
+});
+
 it('may be deleted while it is closing', async () => {
   for (let turns = 0; turns < 12; turns++) {
     const fixture = new Fixture();
