@@ -27,7 +27,10 @@ export interface WriteAheadLog {
   append(writes: readonly WalWrite[]): Promise<void>;
   /** Bytes queued or in flight. The host stops accepting proposals above its limit. */
   readonly pendingBytes: number;
-  /** How many milliseconds the frame in flight has been waiting for the disk, or 0 if there is none. Used for `diskFresh`. */
+  /**
+   * How many milliseconds the next frame has been waiting for the disk or for room in the log's files, or 0 if none is waiting. A wait for
+   * room counts as at most a second while it makes progress. Used for `diskFresh`.
+   */
   stalledMs(): number;
   /** Voids the records of a group that was deleted or whose replica was replaced. Durable when it resolves. */
   forget(group: GroupKey): Promise<void>;

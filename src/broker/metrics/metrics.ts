@@ -340,7 +340,7 @@ export const metrics: readonly Metric[] = [
   {
     name: 'flotilla_wal_stalled_seconds',
     type: 'gauge',
-    help: 'How long the current write-ahead log frame has been waiting for the disk.',
+    help: 'How long the current write-ahead log frame has been waiting for the disk, or for room in the log files.',
     labels: [],
     read: whenJoined(({ wal }) => wal.stalledMs() / 1000),
   },

@@ -112,23 +112,28 @@ export class WalFiles {
 
   /**
    * Creates another free file with its blocks allocated, so that writing to it changes no metadata. With `inBackground`, it is synced in
-   * pieces, because one sync of the whole file would stall concurrent frames for a tenth of a second.
+   * pieces, because one sync of the whole file would stall concurrent frames for a tenth of a second. `progressed` is called after
+   * each piece.
    */
-  async create({ inBackground = false } = {}): Promise<void> {
+  async create({ inBackground = false, progressed = () => {} } = {}): Promise<void> {
     const size = this.#lastNumber === 0 ? this.#firstFileBytes : this.#fileBytes;
     const name = `${String(++this.#lastNumber).padStart(8, '0')}.wal`;
     const path = `${this.#path}/${name}`;
-    await withFile(this.#disk, path, (file) => this.#allocate(file, size, inBackground), { create: true, synced: inBackground });
+    await withFile(this.#disk, path, (file) => this.#allocate(file, size, inBackground, progressed), {
+      create: true,
+      synced: inBackground,
+    });
     await this.#disk.syncDirectory(this.#path);
     const file = await this.#disk.open(path, { create: false, synced: true });
     this.#free.push({ name, file, size, generation: 0 });
   }
 
-  async #allocate(file: DiskFile, size: number, inPieces: boolean): Promise<void> {
+  async #allocate(file: DiskFile, size: number, inPieces: boolean, progressed: () => void): Promise<void> {
     const zeros = pageAligned(Math.min(ZERO_FILL_BYTES, this.#fileBytes));
     for (let at = 0; at < size; at += zeros.length) {
       const piece = [zeros.subarray(0, Math.min(zeros.length, size - at))];
       await (inPieces ? file.writeSynced(at, piece) : file.write(at, piece));
+      progressed();
     }
     await file.sync();
   }

@@ -57,13 +57,14 @@ export class WalQueue {
     this.#add({ group: undefined, kind: RowKind.truncate, term: 0, index: 0, extra: 0, entries: undefined, bytes: 0, waiter });
   }
 
-  /** Takes the records of the next frame: as many as fit, and at least one. */
-  take(): { records: WalRecord[]; bytes: number } {
+  /** Takes the records of the next frame: as many as fit a frame and `atMostBytes`, and at least one. */
+  take(atMostBytes = Number.POSITIVE_INFINITY): { records: WalRecord[]; bytes: number } {
+    const maxBytes = Math.min(atMostBytes, this.#maxFrameBytes);
     const records: WalRecord[] = [];
     let bytes = 0;
     while (this.#head < this.#records.length) {
       const record = this.#records[this.#head];
-      if (record === undefined || (bytes > 0 && bytes + record.bytes > this.#maxFrameBytes)) break;
+      if (record === undefined || (bytes > 0 && bytes + record.bytes > maxBytes)) break;
       records.push(record);
       bytes += record.bytes;
       this.#head++;

@@ -19,6 +19,8 @@ import type { WalFiles } from './files.ts';
 import { type Crc32, FrameBuffer, frameBytes, type NewRow, PAGE_BYTES, ROW_BYTES, RowKind } from './frame.ts';
 import type { WalGroup } from './groups.ts';
 import { WalQueue, type WalRecord } from './queue.ts';
+import { Recycling } from './recycling.ts';
+import { WalStall } from './stall.ts';
 
 /** The idle time before a mark-only frame is written. Until then, damage to the last frame would look like a torn tail. */
 const IDLE_MARK_MS = 50;
@@ -29,12 +31,6 @@ const IDLE_MARK_MS = 50;
 export const SECOND_FILE_MS = 500;
 /** A sixteenth of each file, but at least this much, is reserved for the entries that recycling appends again. */
 const MIN_RESERVE_BYTES = 4 * PAGE_BYTES;
-/**
- * Recycling runs one concurrent sync for every this many groups in the file. With few groups the syncs are long, and must leave a thread
- * free for this log. With a thousand they are short, and would not finish one at a time before the log is full.
- */
-const GROUPS_PER_SYNC = 64;
-const MAX_SYNCS = 8;
 
 export interface WalSettings {
   /** The size of each file in bytes, a multiple of 4 KiB. Default: 64 MiB. */
@@ -93,12 +89,13 @@ export class WalWriter {
   #nonce = 0;
   /** Where the next frame goes in the current file. */
   #position = 0;
+  /** The size of the frames that begin the current file. */
+  #headBytes = 0;
   #starting = true;
   /** True until startup has rewritten everything that is not known to be durable. */
   #rewriting = true;
   #flushing: Promise<void> | undefined;
-  /** 0 if no frame is in flight. */
-  #flushStartedMs = 0;
+  readonly #stall: WalStall;
   #lastFlushMs = 0;
   #idleTimer: Timer | undefined;
   #secondFileTimer: Timer | undefined;
@@ -111,6 +108,8 @@ export class WalWriter {
   #voidAt: number;
   #preparing: 'no' | 'creating' | 'syncing' | 'moving' = 'no';
   #preparation: Promise<void> = Promise.resolve();
+  /** Set while the oldest file's segments are synced and its entries are moved. */
+  #recycling: Recycling | undefined;
   #failure: FlotillaError | undefined;
   #closed = false;
   #flushes = 0;
@@ -128,6 +127,7 @@ export class WalWriter {
     this.#maxFrameBytes = Math.min(settings.maxFrameBytes, Math.floor(settings.fileBytes / 4 / PAGE_BYTES) * PAGE_BYTES);
     this.queue = new WalQueue(this.#maxFrameBytes);
     this.#buffer = new FrameBuffer(options.crc32);
+    this.#stall = new WalStall(options.environment);
     this.#lsn = position.lsn;
     this.#checksum = position.checksum;
     this.#durableUpTo = position.durableUpTo;
@@ -198,7 +198,7 @@ export class WalWriter {
   }
 
   stalledMs(): number {
-    return this.#flushStartedMs === 0 ? 0 : this.#options.environment.monotonicMs() - this.#flushStartedMs;
+    return this.#stall.ms;
   }
 
   /** Resolves when everything queued is durable. */
@@ -249,7 +249,8 @@ export class WalWriter {
   async #flushFrame(): Promise<void> {
     if (this.#preparing === 'moving' && !(await this.#retireOldest())) await this.#rotate();
     if (this.queue.empty) return;
-    const { records, bytes } = this.queue.take();
+    if (this.#grantedBytes <= 0) await this.#stall.waitFor(() => this.#awaitGrant());
+    const { records, bytes } = this.queue.take(this.#grantedBytes);
     let rowCount = 0;
     for (const record of records) if (record.group !== undefined) rowCount++;
     if (frameBytes(rowCount, bytes - rowCount * ROW_BYTES) > this.#remainingBytes(true)) await this.#rotate();
@@ -260,6 +261,24 @@ export class WalWriter {
       if (kind === RowKind.synced && group !== undefined) group.syncedDurably = Math.max(group.syncedDurably, index);
     this.queue.completed(bytes);
     this.#prepare();
+  }
+
+  get #grantedBytes(): number {
+    return this.#recycling?.grantedBytes(this.#roomBytes) ?? Number.POSITIVE_INFINITY;
+  }
+
+  async #awaitGrant(): Promise<void> {
+    while (this.#grantedBytes <= 0) {
+      await Promise.race([this.#recycling?.nextStep(), this.#preparation]);
+      if (this.#failure !== undefined) throw this.#failure;
+    }
+  }
+
+  /** About how many bytes of frames fit before the log must wait for its oldest file. */
+  get #roomBytes(): number {
+    const { files, fileBytes } = this.#options.settings;
+    const moreFiles = Math.max(this.#files.freeCount, 2 * files - this.#files.usedCount);
+    return Math.max(0, this.#remainingBytes(true)) + moreFiles * Math.max(0, fileBytes - this.#headBytes - this.#reserveIn(fileBytes));
   }
 
   /** Applies a record to the group's state and adds its row to the frame. It becomes durable with that frame. */
@@ -320,9 +339,9 @@ export class WalWriter {
     const { bytes, checksum } = this.#buffer.encode(frame, rows);
     assert(this.#position + bytes.length <= size, 'a frame fits its file; raise walFileBytes', { bytes: bytes.length, size });
     const startedMs = this.#options.environment.monotonicMs();
-    this.#flushStartedMs = startedMs;
+    this.#stall.frameStarted();
     await file.writeSynced(this.#position, [bytes]);
-    this.#flushStartedMs = 0;
+    this.#stall.frameEnded();
     this.#lastFlushMs = this.#options.environment.monotonicMs();
     this.#latencies.record(this.#lastFlushMs - startedMs);
     this.#lsn = frame.lsn;
@@ -336,12 +355,7 @@ export class WalWriter {
 
   /** Switches to a free file, which starts with every group's HardState. */
   async #rotate(): Promise<void> {
-    while (this.#files.freeCount === 0) {
-      if (this.#failure !== undefined) throw this.#failure;
-      const full = this.#files.count >= 2 * this.#options.settings.files;
-      if (this.#preparing === 'creating' || (this.#preparing === 'syncing' && full)) await this.#preparation;
-      else if (this.#preparing !== 'moving' || !(await this.#retireOldest())) await this.#files.create();
-    }
+    if (this.#files.freeCount === 0) await this.#stall.waitFor(() => this.#awaitFreeFile());
     this.#files.rotate(++this.#generation);
     this.#highest.set(this.#generation, new Map());
     this.#nonce = this.#options.environment.uint32();
@@ -351,6 +365,17 @@ export class WalWriter {
     for (const group of this.#groups.values()) headRows(group, rows);
     const limit = Math.max(1, Math.floor(this.#maxFrameBytes / (2 * ROW_BYTES)) - 1);
     for (let from = 0; from === 0 || from < rows.length; from += limit) await this.#writeFrame(rows.slice(from, from + limit), from === 0);
+    this.#headBytes = this.#position;
+  }
+
+  async #awaitFreeFile(): Promise<void> {
+    const progressed = () => this.#stall.progressed();
+    while (this.#files.freeCount === 0) {
+      if (this.#failure !== undefined) throw this.#failure;
+      const full = this.#files.count >= 2 * this.#options.settings.files;
+      if (this.#preparing === 'creating' || (this.#preparing === 'syncing' && full)) await this.#preparation;
+      else if (this.#preparing !== 'moving' || !(await this.#retireOldest())) await this.#files.create({ progressed });
+    }
   }
 
   /** Ensures that a free file is ready when the current one is full, and that no more files are in use than configured. */
@@ -374,23 +399,18 @@ export class WalWriter {
   }
 
   async #create(): Promise<void> {
-    await this.#files.create({ inBackground: true });
+    await this.#files.create({ inBackground: true, progressed: () => this.#stall.progressed() });
     this.#preparing = 'no';
   }
 
   async #syncOldest(): Promise<void> {
     const { generation } = this.#files.oldest;
-    const touched = this.#touched.get(generation) ?? new Set();
-    // All runners share one iterator.
-    const groups = touched.values();
-    const run = async (): Promise<void> => {
-      for (const group of groups) {
-        // A sync for an earlier file has often covered this one too.
-        const isCovered = group.flushed >= (this.#highest.get(generation)?.get(group) ?? Number.POSITIVE_INFINITY);
-        if (!group.forgotten && !group.isSmall && !isCovered) await this.#options.flushSegments(group.key);
-      }
-    };
-    await Promise.all(Array.from({ length: Math.min(MAX_SYNCS, Math.ceil(touched.size / GROUPS_PER_SYNC)) }, run));
+    const groups = this.#touched.get(generation) ?? [];
+    this.#recycling = new Recycling({ groups, highest: this.#highest.get(generation), roomBytes: this.#roomBytes });
+    await this.#recycling.syncSegments(async ({ key }) => {
+      await this.#options.flushSegments(key);
+      this.#stall.progressed();
+    });
     // Let a switch that waited for the segments continue. Moving entries needs the flush loop.
     this.#preparing = 'moving';
     this.#kick();
@@ -429,6 +449,7 @@ export class WalWriter {
     if (moved < this.#files.current.size / 2) this.#voidAt = this.#generation;
     this.#touched.delete(generation);
     this.#highest.delete(generation);
+    this.#recycling = undefined;
     this.#preparing = 'no';
     return true;
   }
@@ -436,7 +457,11 @@ export class WalWriter {
   /** Returns the bytes left in the current file. With `keepReserve`, excludes the space reserved for {@link #retireOldest}. */
   #remainingBytes(keepReserve: boolean): number {
     const { size } = this.#files.current;
-    return size - this.#position - (keepReserve ? Math.min(Math.max(size / 16, MIN_RESERVE_BYTES), size / 4) : 0);
+    return size - this.#position - (keepReserve ? this.#reserveIn(size) : 0);
+  }
+
+  #reserveIn(fileBytes: number): number {
+    return Math.min(Math.max(fileBytes / 16, MIN_RESERVE_BYTES), fileBytes / 4);
   }
 
   /** Schedules an idle flush. It writes queued records even if no flush was requested, and records that the last frame is durable. */
