@@ -43,7 +43,8 @@ export class NodeDisk implements Disk {
    * Creates one level at a time. Node's recursive mkdir loops forever at 100% CPU if an existing directory returns ENOENT, as /proc does.
    */
   async makeDirectory(path: string): Promise<void> {
-    if (await isDirectory(path)) return;
+    // Thousands of replicas may be created at once, and this first attempt nearly always succeeds for them.
+    if ((await madeDirectory(path)) || (await isDirectory(path))) return;
     const parent = dirname(path);
     if (parent !== path && !(await this.exists(parent))) await this.makeDirectory(parent);
     try {
@@ -229,6 +230,15 @@ class NodeFile implements DiskFile {
       if (skip < buffer.length) await this.#writeAll(position + start + skip, buffer.subarray(skip));
       start += buffer.length;
     }
+  }
+}
+
+async function madeDirectory(path: string): Promise<boolean> {
+  try {
+    await fsPromises.mkdir(path);
+    return true;
+  } catch {
+    return false;
   }
 }
 
