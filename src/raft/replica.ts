@@ -385,13 +385,13 @@ export class RaftReplica implements Replica {
     if (this.core.hasReady()) this.#host.schedule(this);
   }
 
-  /** Releases entries that are in segments from memory. Returns false if some of the log is not in segments yet. */
+  /** Releases the entries that the log has written or copied. Returns false if some are left. */
   release(): boolean {
-    const { writtenIndex, firstReplicableIndex } = this.log;
-    const dropped = this.core.release(writtenIndex, firstReplicableIndex);
+    const { releasableIndex, firstReplicableIndex } = this.log;
+    const dropped = this.core.release(releasableIndex, firstReplicableIndex);
     // The log keeps the payloads of some other kinds.
     if (this.#owner.keepsNoPayloads) for (const { kind, payload } of dropped) if (kind === EntryKind.batch) release(payload);
-    return writtenIndex >= this.core.lastIndex;
+    return releasableIndex >= this.core.lastIndex;
   }
 
   /** Reports the outcome of a follower's snapshot. `index` is undefined if the transfer failed. */

@@ -22,6 +22,7 @@ import { syncFiles } from './disk/files.ts';
 import { PooledDisk, poolSizeFor } from './disk/pooled.ts';
 import { ReadBuffers } from './disk/read-buffers.ts';
 import { ReservedDisk } from './disk/reserved.ts';
+import { MANY_LOGS } from './log/held-tails.ts';
 import { SegmentedLog } from './log/partition-log.ts';
 import { closeSegments, loadLog } from './log/recovery.ts';
 import { SegmentWriter } from './log/segment-writer.ts';
@@ -47,6 +48,10 @@ export interface StorageSettings {
   readonly walFiles?: number;
   /** The size limit of one flush frame in bytes. Default: 4 MiB. */
   readonly walMaxFrameBytes?: number;
+  /** With more logs than this, small tails are held in memory instead of written (log/held-tails.ts). Default: 256. */
+  readonly manyLogs?: number;
+  /** The memory for those tails in bytes. Default: 64 MiB. */
+  readonly heldTailsMemory?: number;
   /** Space reserved for when the disk is full (disk/reserved.ts). Default: 0 (none). */
   readonly reserveBytes?: number;
   /** How long deleted data stays in quarantine, in milliseconds. It is read on each use. If not set, this process never purges it. */
@@ -148,7 +153,14 @@ export class BrokerStorage implements Storage {
     this.#directories = opened.directories;
     this.#quarantine = opened.quarantine;
     this.#segmentDisk = new PooledDisk(options.disk, poolSizeFor(options.disk.openFileLimit));
-    this.#writer = new SegmentWriter(options.environment, (error) => this.#fail(error));
+    const { manyLogs = MANY_LOGS, heldTailsMemory } = options.settings ?? {};
+    const holding = {
+      get isOn() {
+        return opened.directories.count > manyLogs;
+      },
+      maxMemory: heldTailsMemory,
+    };
+    this.#writer = new SegmentWriter(options.environment, (error) => this.#fail(error), holding);
   }
 
   /** Writes the reserve for a full disk, unless it exists. Resolves with false if there was not enough space. */
@@ -209,6 +221,8 @@ export class BrokerStorage implements Storage {
       writer: this.#writer,
       readBuffers: this.#readBuffers,
       written: (index: number) => this.#wal.written(group, index),
+      isLogged: (entry: Entry) => this.#wal.has(group, entry),
+      held: (copies: readonly Entry[]) => this.#wal.held(group, copies),
       synced: (index: number) => this.#wal.synced(group, index),
       syncedDurably: () => this.#wal.syncedDurably(group),
       settled: () => this.#wal.append([]),

@@ -82,8 +82,13 @@ export interface PartitionLog {
    * reads see them.
    */
   append(entries: readonly Entry[]): void;
-  /** The last index that is written to segments, but not necessarily synced. The core's window need not keep entries at or below it. */
+  /** The last index that is written to segments, but not necessarily synced. */
   readonly writtenIndex: number;
+  /**
+   * The log has written or copied the entries up to this index, so the core's window need not keep them. The caller must keep the buffers
+   * of later entries.
+   */
+  readonly releasableIndex: number;
   /**
    * Reads complete batches as stored, from memory or disk. It starts at the batch that holds `fromOffset`, and includes only batches whose
    * nextOffset is <= `untilOffset`. It returns about `maxBytes`, and at least one batch. A Fetch serves the concatenated `chunks`. Rejects
@@ -136,7 +141,7 @@ export interface PartitionLog {
    * log does this automatically when its start moves. Call it to retry segments that were in use then.
    */
   reclaimSoon(): void;
-  /** Returns the segments in order. The last one may have entries that are not written yet. */
+  /** Returns the segments in order. The last one includes the entries that are not written yet, and may have no files. */
   segments(): readonly StoredSegment[];
   /** Returns the segments that may be cleaned, in order from the first: those cleaned before, followed by the dirty ones. */
   cleanable(): readonly CleanableSegment[];
@@ -304,7 +309,8 @@ export interface Storage {
   readonly directoryId: DirectoryId;
   readonly wal: WriteAheadLog;
   /**
-   * Bytes of committed entries, over all logs, that are not written to segments yet. The host stops accepting proposals above its limit.
+   * Bytes of committed entries, over all logs, that wait to be written to segments. The host stops accepting proposals above its limit.
+   * Small tails that are held in memory do not count, because they have their own limit.
    */
   readonly unwrittenBytes: number;
   /** The content of the write-ahead log at startup, by group. {@link openLog} removes its group from the map. */

@@ -112,6 +112,7 @@ export function drawWorld(seed: number, overrides: Overrides = {}): World {
     secure,
     settings: {
       ...drawSettings(ofSettings, swarm, isWide),
+      ...(swarm && seed % 2 === 1 && holdingSettings(seed)),
       ...(workload.compaction !== undefined && drawCleaner(ofCompaction)),
       ...(transactions !== undefined && transactionSettings(workload)),
       ...(secure && drawSecurity(ofSecurity, clientListener)),
@@ -174,6 +175,11 @@ function drawSettings(random: SeededRandom, swarm: boolean, isWide: boolean): Re
   };
   // Two partitions are enough for a group, and each additional one costs simulation time.
   return { ...(swarm ? drawn : { 'flotilla.wal.file.bytes': '1MiB' }), 'offsets.topic.num.partitions': 2 };
+}
+
+/** Small tails are held, as on a broker with many replicas. In every other such world their memory fills up. */
+function holdingSettings(seed: number): Record<string, string | number> {
+  return { 'flotilla.log.tails.min.replicas': 0, 'flotilla.log.tails.memory.bytes': seed % 4 === 1 ? '64MiB' : '64KiB' };
 }
 
 function drawCleaner(random: SeededRandom): Record<string, string | number> {

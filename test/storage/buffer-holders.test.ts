@@ -76,3 +76,13 @@ test('entries that are returned to a reopened replica stay valid', async () => {
   expect(state?.entries[0]?.payload).toHaveLength(whole.length);
   await wal.close();
 });
+
+test('an entry that is replaced with its copy while it is being moved counts as being in the newer file', () => {
+  const group = new WalGroup(A);
+  group.append(received(), 7);
+  const [run = []] = group.runsIn(7);
+  const copy = received();
+  group.held([copy]);
+  group.moved(run, 9);
+  expect([group.runsIn(7), group.runsIn(9)[0]?.[0] === copy]).toEqual([[], true]);
+});

@@ -135,6 +135,8 @@ async function openDirectory(
     crc32c,
     settings: {
       ...walSettings(config),
+      manyLogs: config.tailsMinReplicas,
+      heldTailsMemory: config.tailsMemoryBytes,
       reserveBytes: config.diskReserveBytes,
       get deleteDelayMs() {
         return dynamic.now.deleteDelayMs;

@@ -137,6 +137,8 @@ export interface BrokerConfig {
   readonly raftHeartbeatIntervalMs: number;
   readonly walFileBytes: number;
   readonly walFileCount: number;
+  readonly tailsMinReplicas: number;
+  readonly tailsMemoryBytes: number;
   readonly metadataSegmentBytes: number;
   /** Defaults for settings that a topic does not override. */
   readonly topicDefaults: TopicConfig;
@@ -407,6 +409,8 @@ function limitsAndIntervals({ number }: Values) {
     raftHeartbeatIntervalMs: number('flotilla.raft.heartbeat.interval.ms'),
     walFileBytes: number('flotilla.wal.file.bytes'),
     walFileCount: number('flotilla.wal.file.count'),
+    tailsMinReplicas: number('flotilla.log.tails.min.replicas'),
+    tailsMemoryBytes: number('flotilla.log.tails.memory.bytes'),
     metadataSegmentBytes: number('metadata.log.segment.bytes'),
   };
 }

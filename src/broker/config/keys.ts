@@ -10,6 +10,7 @@ import { httpKeys } from './http.ts';
 import { machineKeys } from './machine.ts';
 import { processKeys } from './processes.ts';
 import { securityKeys } from './security-keys.ts';
+import { storageKeys } from './storage-keys.ts';
 import { transactionKeys } from './transactions.ts';
 import type { ConfigKey } from './value.ts';
 
@@ -541,33 +542,7 @@ export const brokerKeys = [
     dynamic: true,
     doc: 'How long one sync of the write-ahead log may take before the broker exits. After 2 seconds, leadership already moves to brokers with responsive disks.',
   },
-  {
-    key: 'flotilla.wal.file.bytes',
-    type: 'bytes',
-    default: '64MiB',
-    min: MIB,
-    max: INT32_MAX,
-    dynamic: false,
-    doc: 'Size in bytes of each write-ahead log file.',
-  },
-  {
-    key: 'metadata.log.segment.bytes',
-    type: 'bytes',
-    default: '64MiB',
-    min: 1024,
-    max: INT32_MAX,
-    dynamic: false,
-    doc: 'Size in bytes at which the metadata log starts a new segment. The last two segments are kept, and a checkpoint holds the earlier state.',
-  },
-  {
-    key: 'flotilla.wal.file.count',
-    type: 'int',
-    default: '4',
-    min: 2,
-    max: 64,
-    dynamic: false,
-    doc: 'Number of write-ahead log files. They are reused in rotation.',
-  },
+  ...storageKeys,
   ...connectionKeys,
   ...httpKeys,
   ...groupKeys,

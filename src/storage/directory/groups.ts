@@ -61,6 +61,10 @@ export class GroupDirectories {
     return [...this.#groups];
   }
 
+  get count(): number {
+    return this.#groups.size;
+  }
+
   has(group: GroupKey): boolean {
     return this.#groups.has(group);
   }

@@ -2,7 +2,7 @@
  * One replica's log of committed entries. New entries wait in memory until a large run is written to the last segment. They are synced
  * every 8 MiB, when their write-ahead log file is about to be recycled, at a roll, and on flush. Until then the write-ahead log holds them.
  * Recovery therefore trusts segments exactly up to the index that the write-ahead log records as synced, and rewrites later entries from
- * the write-ahead log.
+ * the write-ahead log. On a broker with many logs, a small tail may be held in memory for minutes (held-tails.ts).
  */
 import { assert, must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
@@ -14,9 +14,10 @@ import { SegmentList } from '../segment/list.ts';
 import type { Segment } from '../segment/segment.ts';
 import { LogSnapshots, type LogStart } from '../snapshot/log-snapshots.ts';
 import { chainOf, describeConfiguration, type SegmentSnapshot } from '../snapshot/record.ts';
-import type { BatchRun, CleanableSegment, LogSettings, LogSnapshot, PartitionLog } from '../types.ts';
+import type { BatchRun, CleanableSegment, LogSettings, LogSnapshot, PartitionLog, StoredSegment } from '../types.ts';
 import { type CleanBatches, type Cleaned, LogCleaner } from './cleaner.ts';
 import type { LogContext } from './context.ts';
+import type { TailSize } from './held-tails.ts';
 import { LogReader } from './reader.ts';
 import type { LoadedLog } from './recovery.ts';
 import type { WritableLog } from './segment-writer.ts';
@@ -76,7 +77,8 @@ export class SegmentedLog implements PartitionLog, WritableLog {
       loaded.newestSnapshot,
     );
     const [segments, tail, snapshots] = [this.#segments, this.#tail, this.#snapshots];
-    this.#writer = new LogWriter(context, { segments, tail, snapshots }, loaded.last);
+    const drained = (bytes: number) => context.writer.written(this, bytes);
+    this.#writer = new LogWriter(context, { segments, tail, snapshots, drained }, loaded.last);
     this.#reader = new LogReader({ context, segments, tail, writtenOffset: () => this.#writer.written.nextOffset });
     const raise = (index: number) => this.#raise(this.#segments.firstIndex ?? index, index);
     const freed = (bytes: number): void => {
@@ -132,6 +134,10 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     return this.#writer.written.index;
   }
 
+  get releasableIndex(): number {
+    return Math.max(this.writtenIndex, this.#tail.copiedIndex);
+  }
+
   get sizeBytes(): number {
     return this.#sizeBytes;
   }
@@ -146,6 +152,10 @@ export class SegmentedLog implements PartitionLog, WritableLog {
 
   get isDue(): boolean {
     return this.#writer.mustRoll || !this.#tail.isSmall;
+  }
+
+  get mayHold(): boolean {
+    return !this.#closed && !this.#writer.mustRoll && this.#tail.length > 0;
   }
 
   get unsyncedBytes(): number {
@@ -249,7 +259,22 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     this.#context.writer.added(this, 0);
   }
 
-  segments(): readonly Segment[] {
+  segments(): readonly StoredSegment[] {
+    const tail = this.#tail;
+    if (tail.isSmall) return this.segmentsOnDisk();
+    // Retention must see a tail that is held, even if it has no file yet.
+    const { last } = this.#segments;
+    const { index, nextOffset } = this.#writer.written;
+    const [tailBytes, tailTimestamp] = [tail.payloadBytes, tail.maxTimestamp];
+    const withTail: StoredSegment = {
+      base: last?.base ?? { index: index + 1, offset: nextOffset },
+      maxTimestamp: async () => Math.max(tailTimestamp, (await last?.maxTimestamp()) ?? -1),
+      payloadBytes: async () => tailBytes + ((await last?.payloadBytes()) ?? 0),
+    };
+    return [...this.segmentsOnDisk().slice(0, -1), withTail];
+  }
+
+  segmentsOnDisk(): readonly Segment[] {
     return [...this.#segments];
   }
 
@@ -284,6 +309,14 @@ export class SegmentedLog implements PartitionLog, WritableLog {
 
   get cleanedTo(): number {
     return [...this.#segments].find(({ cleaned }) => !cleaned)?.base.offset ?? this.#writer.written.nextOffset;
+  }
+
+  /** An entry can commit before the write-ahead log has taken it. The log would then keep the original, so the copy must wait. */
+  hold(): TailSize | undefined {
+    const tail = this.#tail;
+    if (this.#writer.isBusy || !this.#context.isLogged(must(tail.last, 'entries are pending'))) return undefined;
+    this.#context.held(tail.copy());
+    return { bytes: tail.bytes, entries: tail.length };
   }
 
   /** Writes the pending entries to segments, without a sync. Concurrent calls share the pass in flight. */

@@ -1,14 +1,16 @@
 /**
  * Schedules the segment writes of all logs. It writes committed entries lazily and in large runs, so that a thousand partitions need only
- * one timer. It also drops the segments below each log's start.
+ * one timer. On a broker with many logs, small tails are held instead of written (held-tails.ts). It also drops the segments below each
+ * log's start.
  */
-import type { Scheduler, Timer } from '../../base/environment.ts';
+import type { Clock, Scheduler, Timer } from '../../base/environment.ts';
+import { HeldTails, MAX_HELD_MEMORY, SMALL_TAIL_BYTES, type TailSize } from './held-tails.ts';
 
-/** How long committed entries may wait in memory. */
+/** How long committed entries may wait until they are written or held. */
 const WRITE_AFTER_MS = 200;
 /** A log with this many pending bytes is written immediately. One full batch from the SDK is enough. */
 const WRITE_AT_BYTES = 384 << 10;
-/** With this many pending bytes over all logs, all of them are written immediately. */
+/** With this many pending bytes over all logs, all of them are written or held immediately. */
 const WRITE_ALL_AT_BYTES = 32 << 20;
 /**
  * A log with this many unsynced bytes is synced, long before the write-ahead log requires it. Otherwise the kernel would write them out in
@@ -22,11 +24,25 @@ const CONCURRENT = 2;
 /** Small writes are short, but each waits for a turn of the event loop. So more of them run concurrently, within both of these limits. */
 const MAX_CONCURRENT = 32;
 const MAX_CONCURRENT_BYTES = 1 << 20;
+/** Thousands of tails may become too old together. They are written at this pace. */
+const OVERDUE_PER_ROUND = 32;
+const OVERDUE_ROUND_MS = 1_000;
+
+export interface HoldSettings {
+  /** Whether the broker has so many logs that small tails are held. Read on each use. */
+  readonly isOn: boolean;
+  /** The memory for all held tails in bytes. Default: 64 MiB. */
+  readonly maxMemory?: number | undefined;
+}
 
 export interface WritableLog {
   readonly pendingBytes: number;
   /** If false, the pending entries may wait for more entries, or for the write-ahead log to request a flush. */
   readonly isDue: boolean;
+  /** False if the pending entries must be written, however few they are. */
+  readonly mayHold: boolean;
+  /** Prepares the pending entries for a long wait, and returns their size. Returns undefined if that is not possible yet. */
+  hold(): TailSize | undefined;
   /** Writes the pending entries. Concurrent calls share one pass. */
   write(): Promise<void>;
   /** Bytes that are written but not synced. */
@@ -38,11 +54,15 @@ export interface WritableLog {
 }
 
 export class SegmentWriter {
-  readonly #scheduler: Scheduler;
+  readonly #scheduler: Scheduler & Pick<Clock, 'monotonicMs'>;
+  readonly #holding: HoldSettings;
   /** Called when entries could not be written. The process must exit. */
   readonly failed: (error: unknown) => void;
   readonly #dirty = new Set<WritableLog>();
   readonly #due = new Set<WritableLog>();
+  readonly #held: HeldTails<WritableLog>;
+  /** Logs that could not be held or written in full. The timer tries them again. */
+  readonly #later = new Set<WritableLog>();
   readonly #reclaimable = new Set<WritableLog>();
   readonly #unsynced = new Set<WritableLog>();
   #isSyncing = false;
@@ -50,17 +70,24 @@ export class SegmentWriter {
   #writing = 0;
   #writingBytes = 0;
   #timer: Timer | undefined;
+  #overdueTimer: Timer | undefined;
   #reclaimTimer: Timer | undefined;
   #reclaiming = false;
 
-  constructor(scheduler: Scheduler, failed: (error: unknown) => void) {
+  constructor(
+    scheduler: Scheduler & Pick<Clock, 'monotonicMs'>,
+    failed: (error: unknown) => void,
+    holding: HoldSettings = { isOn: false },
+  ) {
     this.#scheduler = scheduler;
+    this.#holding = holding;
+    this.#held = new HeldTails(holding.maxMemory ?? MAX_HELD_MEMORY);
     this.failed = failed;
   }
 
-  /** The pending bytes of all logs. */
+  /** The pending bytes of all logs, without those that are held. */
   get pendingBytes(): number {
-    return this.#pendingBytes;
+    return this.#pendingBytes - this.#held.bytes;
   }
 
   /** Reports that the log has `bytes` more pending bytes. */
@@ -68,12 +95,14 @@ export class SegmentWriter {
     this.#pendingBytes += bytes;
     if (!log.isDue) return;
     this.#dirty.add(log);
-    if (this.#pendingBytes >= WRITE_ALL_AT_BYTES) this.#writeAll();
+    if (this.pendingBytes >= WRITE_ALL_AT_BYTES) this.#writeOrHoldAll();
     else if (log.pendingBytes >= WRITE_AT_BYTES) this.#write(log);
-    if (this.#dirty.size > 0) this.#timer ??= this.#scheduler.after(WRITE_AFTER_MS, () => this.#expired());
+    this.#startTimer();
   }
 
-  written(bytes: number): void {
+  /** Reports that the log has `bytes` fewer pending bytes. Once it has begun to write, it writes all that it held. */
+  written(log: WritableLog, bytes: number): void {
+    this.#held.delete(log);
     this.#pendingBytes -= bytes;
   }
 
@@ -89,24 +118,59 @@ export class SegmentWriter {
   close(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
+    this.#overdueTimer?.cancel();
     this.#reclaimTimer?.cancel();
     this.#reclaimable.clear();
     this.#unsynced.clear();
     this.#dirty.clear();
+    this.#later.clear();
     this.#due.clear();
+  }
+
+  #startTimer(): void {
+    if (this.#dirty.size + this.#later.size > 0) this.#timer ??= this.#scheduler.after(WRITE_AFTER_MS, () => this.#expired());
   }
 
   #expired(): void {
     this.#timer = undefined;
-    this.#writeAll();
+    for (const log of this.#later) this.#dirty.add(log);
+    this.#later.clear();
+    this.#writeOrHoldAll();
+    this.#startTimer();
   }
 
-  #writeAll(): void {
-    for (const log of this.#dirty) this.#write(log);
+  #writeOrHoldAll(): void {
+    const { isOn } = this.#holding;
+    for (const log of this.#dirty) {
+      if (isOn && log.mayHold && log.pendingBytes < SMALL_TAIL_BYTES && !this.#due.has(log)) this.#hold(log);
+      else this.#write(log);
+    }
+    for (const log of this.#held.excess()) this.#write(log);
+    this.#watchAge();
   }
 
+  #hold(log: WritableLog): void {
+    this.#dirty.delete(log);
+    const size = log.hold();
+    if (size === undefined) this.#later.add(log);
+    else this.#held.set(log, size, this.#scheduler.monotonicMs());
+  }
+
+  #watchAge(): void {
+    const dueMs = this.#held.nextDueMs;
+    if (dueMs === undefined) return;
+    this.#overdueTimer ??= this.#scheduler.after(Math.max(OVERDUE_ROUND_MS, dueMs - this.#scheduler.monotonicMs()), () => {
+      this.#overdueTimer = undefined;
+      for (const log of this.#held.overdue(this.#scheduler.monotonicMs(), OVERDUE_PER_ROUND)) this.#write(log);
+      this.#watchAge();
+    });
+  }
+
+  /** From now on all of the log's tail counts as pending, so a disk that is behind holds back producers. */
   #write(log: WritableLog): void {
-    if (!this.#dirty.delete(log)) return;
+    this.#dirty.delete(log);
+    this.#later.delete(log);
+    this.#held.delete(log);
     this.#due.add(log);
     this.#startWrites();
   }
@@ -159,6 +223,9 @@ export class SegmentWriter {
     try {
       await log.write();
       if (log.unsyncedBytes >= SYNC_AT_BYTES) this.#syncSoon(log);
+      // The write may have shared a pass that began before the newest entries came.
+      if (log.mayHold && log.isDue) this.#later.add(log);
+      this.#startTimer();
     } catch (error) {
       this.failed(error);
     }

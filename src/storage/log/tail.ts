@@ -1,10 +1,10 @@
 /** The committed entries of one log that are not in a segment yet, in order. Reads see them just like written entries. */
 
 import { must } from '../../base/assert.ts';
-import { pin, release, retain } from '../../base/counted-buffers.ts';
+import { assertNotFreed, countReferences, pin, release, retain } from '../../base/counted-buffers.ts';
 import type { FlotillaError } from '../../base/errors.ts';
-import type { Entry } from '../../raft/core/entry.ts';
-import { entrySize } from '../../raft/core/entry-codec.ts';
+import { ENTRY_HEADER_BYTES, type Entry } from '../../raft/core/entry.ts';
+import { decodeEntry, entrySize } from '../../raft/core/entry-codec.ts';
 import { scannedPartOf } from '../../record/marker.ts';
 import { areFewNoops, isRecordBatch, maxTimestampOf } from '../payload.ts';
 import type { HeaderVisitor } from '../segment/segment.ts';
@@ -20,10 +20,29 @@ export interface Run {
 export class LogTail {
   #entries: Entry[] = [];
   #bytes = 0;
+  #copiedIndex = 0;
   #retired: FlotillaError | undefined;
 
   get bytes(): number {
     return this.#bytes;
+  }
+
+  get payloadBytes(): number {
+    return this.#bytes - this.#entries.length * ENTRY_HEADER_BYTES;
+  }
+
+  get length(): number {
+    return this.#entries.length;
+  }
+
+  /** The entries up to this index are the tail's own copies. The later ones are in buffers that the replica keeps. */
+  get copiedIndex(): number {
+    return this.#copiedIndex;
+  }
+
+  /** Milliseconds since the epoch, or -1 if there are no records. */
+  get maxTimestamp(): number {
+    return this.#entries.reduce((newest, entry) => Math.max(newest, maxTimestampOf(entry)), -1);
   }
 
   /** Whether the tail is empty or too small to be worth a file. See {@link areFewNoops}. */
@@ -40,9 +59,37 @@ export class LogTail {
     return this.#entries.at(-1)?.index;
   }
 
+  get last(): Entry | undefined {
+    return this.#entries.at(-1);
+  }
+
   push(entry: Entry): void {
     this.#entries.push(entry);
     this.#bytes += entrySize(entry);
+  }
+
+  /**
+   * Replaces the entries above {@link copiedIndex} with copies, and returns those. An entry is a view of the message that it arrived in, so
+   * one small entry would keep a megabyte of other logs' entries in memory. No {@link run} may be in flight.
+   */
+  copy(): readonly Entry[] {
+    const from = Math.max(0, this.#copiedIndex + 1 - this.firstIndex);
+    const originals = this.#entries.slice(from);
+    const bytes = new Uint8Array(originals.reduce((sum, entry) => sum + entrySize(entry), 0));
+    countReferences(bytes);
+    let at = 0;
+    for (const [place, original] of originals.entries()) {
+      assertNotFreed(original.payload);
+      bytes.set(original.header, at);
+      bytes.set(original.payload, at + original.header.length);
+      const copy = decodeEntry(bytes, at);
+      retain(copy.payload);
+      this.#entries[from + place] = copy;
+      this.#copiedIndex = copy.index;
+      at += entrySize(copy);
+    }
+    release(bytes);
+    return this.#entries.slice(from);
   }
 
   /** Returns about `maxBytes` of the oldest entries, none above `untilIndex`. There must be at least one such entry. */
@@ -62,6 +109,7 @@ export class LogTail {
   drop({ entries, bytes }: Run): void {
     this.#entries = this.#entries.slice(entries.length);
     this.#bytes -= bytes;
+    for (const { index, payload } of entries) if (index <= this.#copiedIndex) release(payload);
   }
 
   /** Discards the tail. Later reads throw the error, because an empty result would wrongly suggest that there were no records. */

@@ -39,6 +39,8 @@ export interface LogFiles {
   readonly segments: SegmentList;
   readonly tail: LogTail;
   readonly snapshots: LogSnapshots;
+  /** Reports that the tail has this many bytes fewer. */
+  readonly drained: (bytes: number) => void;
 }
 
 export class LogWriter {
@@ -46,6 +48,7 @@ export class LogWriter {
   readonly #segments: SegmentList;
   readonly #tail: LogTail;
   readonly #snapshots: LogSnapshots;
+  readonly #drained: LogFiles['drained'];
   #written: { readonly index: number; readonly nextOffset: number };
   /** The last entry in segments when the log was opened. */
   readonly #loadedIndex: number;
@@ -64,11 +67,12 @@ export class LogWriter {
   #ending: Promise<void> | undefined;
   #isReleased = false;
 
-  constructor(context: LogContext, { segments, tail, snapshots }: LogFiles, last: LogPosition) {
+  constructor(context: LogContext, { segments, tail, snapshots, drained }: LogFiles, last: LogPosition) {
     this.#context = context;
     this.#segments = segments;
     this.#tail = tail;
     this.#snapshots = snapshots;
+    this.#drained = drained;
     this.#written = { index: last.index, nextOffset: last.nextOffset };
     this.#loadedIndex = last.index;
     this.#plannedBytes = segments.last?.logBytes ?? 0;
@@ -83,6 +87,11 @@ export class LogWriter {
 
   get unsyncedBytes(): number {
     return this.#unsyncedBytes;
+  }
+
+  /** Whether a pass is in flight, which may be writing the tail. */
+  get isBusy(): boolean {
+    return this.#passing !== undefined;
   }
 
   /** Whether a roll is pending. */
@@ -205,7 +214,7 @@ export class LogWriter {
   }
 
   #release(): void {
-    if (!this.#isReleased) this.#context.writer.written(this.#tail.bytes);
+    if (!this.#isReleased) this.#drained(this.#tail.bytes);
     this.#isReleased = true;
   }
 
@@ -245,7 +254,7 @@ export class LogWriter {
     this.#tail.drop(run);
     this.#unsyncedBytes += run.bytes;
     this.#written = { index: run.last.index, nextOffset: run.last.nextOffset };
-    this.#context.writer.written(run.bytes);
+    this.#drained(run.bytes);
     this.#context.written(run.last.index);
   }
 

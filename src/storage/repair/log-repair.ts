@@ -20,7 +20,7 @@ import { matchesRow, verifyEntries } from './verify-entries.ts';
 
 /** The part of the log that repair needs. */
 export interface RepairedLog {
-  segments(): readonly { readonly base: SegmentName }[];
+  segmentsOnDisk(): readonly { readonly base: SegmentName }[];
   /** Segments hold all entries up to this index. They are durable after a {@link flush}. */
   readonly writtenIndex: number;
   flush(): Promise<void>;
@@ -47,7 +47,7 @@ export class SegmentsRepair implements LogRepair {
   }
 
   segments(): readonly number[] {
-    return this.#options.log.segments().map(({ base }) => base.index);
+    return this.#options.log.segmentsOnDisk().map(({ base }) => base.index);
   }
 
   async check(firstIndex: number, paced: (bytes: number) => Promise<void>): Promise<readonly Damage[]> {
@@ -102,7 +102,7 @@ export class SegmentsRepair implements LogRepair {
   }
 
   #segment(firstIndex: number): Found | undefined {
-    const segments = this.#options.log.segments();
+    const segments = this.#options.log.segmentsOnDisk();
     const at = segments.findIndex(({ base }) => base.index === firstIndex);
     const base = segments[at]?.base;
     return base && { base, next: segments[at + 1]?.base, before: segments[at - 1]?.base };

@@ -4,6 +4,7 @@ import { assert, must } from '../../base/assert.ts';
 import { pin, release, retain } from '../../base/counted-buffers.ts';
 import type { GroupKey } from '../../base/ids.ts';
 import type { Entry } from '../../raft/core/entry.ts';
+import { entrySize } from '../../raft/core/entry-codec.ts';
 import type { HardState } from '../../raft/core/types.ts';
 import { areFewNoops } from '../payload.ts';
 
@@ -24,6 +25,12 @@ export class WalGroup {
   /** The group's records may be incomplete. The head of each file repeats this flag until it is cleared or the group is forgotten. */
   damaged = false;
   forgotten = false;
+  /** The bytes that recycling has moved for a held tail since the segments were last synced. */
+  carriedBytes = 0;
+  /** The log has written the entries up to this index to segments. */
+  #written = 0;
+  /** The log has held the entries up to this index in memory. */
+  #held = 0;
   /** Entries up to this index are written to segments, so they need not stay in memory. */
   #released = 0;
   /** The consecutive entries above #released, and for each the generation of the file that holds it. */
@@ -45,6 +52,42 @@ export class WalGroup {
    */
   get isSmall(): boolean {
     return this.#released <= this.flushed && areFewNoops(this.#entries);
+  }
+
+  /**
+   * Whether the log holds a tail in memory, and everything before that tail is durable in segments. Moving the live entries then loses
+   * nothing.
+   */
+  get isHeld(): boolean {
+    return this.#held > this.flushed && this.#written <= this.flushed;
+  }
+
+  /** Entries with the same index and term are the same (Raft's log matching), even if one is a copy. */
+  has({ index, term }: Entry): boolean {
+    return this.#entries[this.#placeOf(index)]?.term === term;
+  }
+
+  /** Replaces live entries with the log's copies of them, so that the messages that they arrived in can be freed. */
+  held(copies: readonly Entry[]): void {
+    for (const copy of copies) {
+      if (!this.has(copy)) continue;
+      const at = this.#placeOf(copy.index);
+      retain(copy.payload);
+      release(must(this.#entries[at], 'the entry is live').payload);
+      this.#entries[at] = copy;
+      this.#held = copy.index;
+    }
+  }
+
+  /** Records that the entries up to `index` are written to segments, and releases them like {@link release}. */
+  written(index: number, kept?: number): void {
+    this.#written = Math.max(this.#written, index);
+    this.release(index, kept);
+  }
+
+  /** Releases the written entries that were kept for a move. */
+  releaseWritten(): void {
+    this.release(this.#written);
   }
 
   append(entry: Entry, generation: number): void {
@@ -79,6 +122,11 @@ export class WalGroup {
     this.#generations.splice(0, count);
   }
 
+  /** Returns the size of the live entries in a file. */
+  bytesIn(generation: number): number {
+    return this.#entries.reduce((sum, entry, at) => (this.#generations[at] === generation ? sum + entrySize(entry) : sum), 0);
+  }
+
   /** Returns the runs of consecutive live entries in a file. */
   runsIn(generation: number): Entry[][] {
     const runs: Entry[][] = [];
@@ -102,11 +150,11 @@ export class WalGroup {
 
   /** Records that the entries are now in a newer file. */
   moved(entries: readonly Entry[], generation: number): void {
-    const first = this.#entries[0];
-    if (first === undefined) return;
-    for (const entry of entries) {
-      const at = entry.index - first.index;
-      if (this.#entries[at] === entry) this.#generations[at] = generation;
-    }
+    // An entry may have been replaced with its copy while it waited for its frame.
+    for (const entry of entries) if (this.has(entry)) this.#generations[this.#placeOf(entry.index)] = generation;
+  }
+
+  #placeOf(index: number): number {
+    return index - (this.#entries[0]?.index ?? index);
   }
 }

@@ -228,8 +228,11 @@ class Replay {
       if (group.flagged || group.holesSeen < this.#holes || group.faulty.size > 0 || live.length < group.entries.size) state.damaged = true;
       if (state.damaged) this.#log.error('wal.group-incomplete', { group: formatGroupKey(key), advice: INCOMPLETE_ADVICE });
       state.release(state.synced);
+      state.flushed = state.synced;
       state.syncedDurably = state.synced;
       for (const { entry, generation: held } of live) state.append(entry, held);
+      // Recycling may begin while the logs are being opened, and should not write the small tails of thousands.
+      state.held(state.liveEntries);
       if (group.lastLsn > this.#durableUpTo) {
         unproven.set(
           state,

@@ -1,9 +1,11 @@
 /**
- * Syncs the segments that must be durable before one file of the write-ahead log is reused.
+ * Prepares one file of the write-ahead log for reuse. Each group with entries in it either syncs its segments, or is carried: its entries
+ * are moved to the newest file. Carrying is for small tails, because thousands of them share one write.
  *
- * With thousands of groups that takes seconds. A log that went on at full speed would fill its last file and then stop until all are done.
+ * Syncing thousands of groups takes seconds. A log that went on at full speed would fill its last file and then stop until all are done.
  * So it is paced: the room that is left is granted as the syncs complete.
  */
+import { ROW_BYTES } from './frame.ts';
 import type { WalGroup } from './groups.ts';
 
 /**
@@ -18,28 +20,38 @@ const MIN_PACED_GROUPS = 64;
 const PACED_SHARE = 0.75;
 /** Room is granted in this many steps. Smaller ones would fill it with the padding of small frames. */
 const STEPS = 256;
+/**
+ * Carrying this many bytes costs about as much as writing and syncing a segment's files. A tail is carried until it has cost that much, so
+ * idle tails do not take the log's bandwidth for good.
+ */
+export const MAX_CARRIED_BYTES = 128 << 10;
 
 export interface RecycledFile {
+  readonly generation: number;
   /** The groups with entries in the file. */
   readonly groups: Iterable<WalGroup>;
   /** The highest index that the file holds for each group. Undefined if an earlier process wrote the file. */
   readonly highest: ReadonlyMap<WalGroup, number> | undefined;
-  /** How many more bytes the log can write before it needs this file. */
-  readonly roomBytes: number;
+  /** How many bytes may be carried. */
+  readonly carryBytes: number;
 }
 
 export class Recycling {
+  /** The bytes of carried groups that are not moved yet. The log keeps room for them. */
+  bytesToCarry = 0;
   readonly #highest: RecycledFile['highest'];
   readonly #toSync: readonly WalGroup[];
-  readonly #pacedBytes: number;
+  #pacedBytes: number | undefined;
   #left: number;
   #stepped: (() => void) | undefined;
 
-  constructor({ groups, highest, roomBytes }: RecycledFile) {
+  /** From now until the file is void, the groups must keep its entries in memory even if they are written (Wal.written). */
+  constructor({ generation, groups, highest, carryBytes }: RecycledFile) {
     this.#highest = highest;
-    this.#toSync = [...groups].filter((group) => this.#needsSync(group));
+    const live = [...groups].filter((group) => !this.#isDone(group));
+    const carried = this.#chooseCarried(live, generation, carryBytes);
+    this.#toSync = live.filter((group) => !carried.has(group));
     this.#left = this.#toSync.length;
-    this.#pacedBytes = roomBytes * PACED_SHARE;
   }
 
   /** Calls `sync` for each group whose entries in the file are neither durable in segments nor going to be moved. */
@@ -49,16 +61,17 @@ export class Recycling {
     const groups = this.#toSync.values();
     const run = async (): Promise<void> => {
       for (const group of groups) {
-        if (this.#needsSync(group)) await sync(group);
+        if (!this.#isDone(group)) await sync(group);
         if (--this.#left % perStep === 0) this.#stepped?.();
       }
     };
     await Promise.all(Array.from({ length: Math.min(MAX_SYNCS, Math.ceil(this.#toSync.length / GROUPS_PER_SYNC)) }, run));
   }
 
-  /** Returns how many bytes the log may write now, if it has room for `roomBytes`. If none, it waits for {@link nextStep}. */
+  /** Returns how many bytes the log may write now, if `roomBytes` fit before it needs this file. If none, see {@link nextStep}. */
   grantedBytes(roomBytes: number): number {
     if (this.#left === 0 || this.#toSync.length < MIN_PACED_GROUPS) return Number.POSITIVE_INFINITY;
+    this.#pacedBytes ??= roomBytes * PACED_SHARE;
     return roomBytes - (this.#pacedBytes * this.#left) / this.#toSync.length;
   }
 
@@ -69,9 +82,24 @@ export class Recycling {
     });
   }
 
-  #needsSync(group: WalGroup): boolean {
+  /** The smallest go first, because they save the most syncs. No-ops are carried even if they exceed the limit. */
+  #chooseCarried(groups: readonly WalGroup[], generation: number, maxBytes: number): Set<WalGroup> {
+    const carried = new Set<WalGroup>();
+    const sized = groups.filter((group) => group.isSmall || group.isHeld).map((group) => ({ group, bytes: group.bytesIn(generation) }));
+    for (const { group, bytes } of sized.sort((a, b) => a.bytes - b.bytes)) {
+      // A frame has each row twice.
+      const cost = bytes === 0 ? 0 : bytes + 2 * ROW_BYTES;
+      const fits = this.bytesToCarry + cost <= maxBytes && group.carriedBytes + cost <= MAX_CARRIED_BYTES;
+      if (!fits && !group.isSmall) continue;
+      carried.add(group);
+      if (!group.isSmall) group.carriedBytes += cost;
+      this.bytesToCarry = Math.min(maxBytes, this.bytesToCarry + cost);
+    }
+    return carried;
+  }
+
+  #isDone(group: WalGroup): boolean {
     // A sync for an earlier file has often covered this one too.
-    const isCovered = group.flushed >= (this.#highest?.get(group) ?? Number.POSITIVE_INFINITY);
-    return !group.forgotten && !group.isSmall && !isCovered;
+    return group.forgotten || group.flushed >= (this.#highest?.get(group) ?? Number.POSITIVE_INFINITY);
   }
 }

@@ -72,7 +72,17 @@ export class Wal implements WriteAheadLog {
   written(key: GroupKey, index: number): void {
     // Entries written after the flush that precedes recycling are not synced. If they are in the file being recycled, keep them so that
     // they are appended again.
-    this.#groups.get(key)?.release(index, this.#writer.recycledGeneration);
+    this.#groups.get(key)?.written(index, this.#writer.recycledGeneration);
+  }
+
+  /** Whether the entry has left the queue, and is not in a segment yet. */
+  has(key: GroupKey, entry: Entry): boolean {
+    return this.#groups.get(key)?.has(entry) === true;
+  }
+
+  /** Reports that the group's log holds its tail in memory. Recycling may then move those entries instead of having them written. */
+  held(key: GroupKey, copies: readonly Entry[]): void {
+    this.#groups.get(key)?.held(copies);
   }
 
   /** Reports that entries up to `index` are durable in segments. The next frame records this. No flush is forced. */
@@ -80,6 +90,7 @@ export class Wal implements WriteAheadLog {
     const group = this.#groups.get(key);
     if (group === undefined || index <= group.flushed || this.#writer.failure !== undefined) return;
     group.flushed = index;
+    group.carriedBytes = 0;
     group.release(index);
     this.#queue.push({ group, kind: RowKind.synced, term: 0, index, extra: 0, entries: undefined });
     this.#writer.flushWhenIdle();

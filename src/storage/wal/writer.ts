@@ -5,8 +5,9 @@
  * Everything queued meanwhile shares the next frame (group commit). After 50 ms without a flush, a mark-only frame (one without rows)
  * records that the last frame is durable.
  *
- * Files are recycled oldest first. The segments of the groups in the file are synced, its live (uncommitted) entries are appended again,
- * and a frame declares the file void (oldestGeneration). Only then is it overwritten. Each file starts with every group's HardState.
+ * Files are recycled oldest first. The segments of the groups in the file are synced, its live entries (uncommitted ones and small
+ * tails, see recycling.ts) are appended again, and a frame declares the file void (oldestGeneration). Only then is it overwritten. Each
+ * file starts with every group's HardState.
  */
 import { assert } from '../../base/assert.ts';
 import type { Environment, Logger, Timer } from '../../base/environment.ts';
@@ -31,6 +32,8 @@ const IDLE_MARK_MS = 50;
 export const SECOND_FILE_MS = 500;
 /** A sixteenth of each file, but at least this much, is reserved for the entries that recycling appends again. */
 const MIN_RESERVE_BYTES = 4 * PAGE_BYTES;
+/** At most this share of a file is carried to the next. */
+const CARRIED_SHARE = 1 / 4;
 
 export interface WalSettings {
   /** The size of each file in bytes, a multiple of 4 KiB. Default: 64 MiB. */
@@ -247,7 +250,7 @@ export class WalWriter {
   }
 
   async #flushFrame(): Promise<void> {
-    if (this.#preparing === 'moving' && !(await this.#retireOldest())) await this.#rotate();
+    if (this.#preparing === 'moving' && !(await this.#retireOldest({ yields: true }))) await this.#rotate();
     if (this.queue.empty) return;
     if (this.#grantedBytes <= 0) await this.#stall.waitFor(() => this.#awaitGrant());
     const { records, bytes } = this.queue.take(this.#grantedBytes);
@@ -406,7 +409,8 @@ export class WalWriter {
   async #syncOldest(): Promise<void> {
     const { generation } = this.#files.oldest;
     const groups = this.#touched.get(generation) ?? [];
-    this.#recycling = new Recycling({ groups, highest: this.#highest.get(generation), roomBytes: this.#roomBytes });
+    const carryBytes = Math.min(this.#roomBytes, this.#options.settings.fileBytes * CARRIED_SHARE);
+    this.#recycling = new Recycling({ generation, groups, highest: this.#highest.get(generation), carryBytes });
     await this.#recycling.syncSegments(async ({ key }) => {
       await this.#options.flushSegments(key);
       this.#stall.progressed();
@@ -419,10 +423,11 @@ export class WalWriter {
   /**
    * Moves the live entries of the oldest file, declares the file void, and frees it. Returns false if the current file has no room for all
    * entries, in which case the rest must still be moved. It may overtake queued records, because it only repeats the state as of the last
-   * frame.
+   * frame. With `yields`, it returns true after a frame of carried entries if other records are waiting, and must then be called again.
    */
-  async #retireOldest(): Promise<boolean> {
+  async #retireOldest({ yields = false } = {}): Promise<boolean> {
     const { generation } = this.#files.oldest;
+    const recycling = this.#recycling;
     const moves = new WalQueue(this.#maxFrameBytes);
     for (const group of this.#touched.get(generation) ?? []) {
       if (group.forgotten) continue;
@@ -432,7 +437,8 @@ export class WalWriter {
       }
       for (const run of group.runsIn(generation)) moves.pushEntries(group, RowKind.moved, run);
     }
-    let moved = 0;
+    // Carried entries do not make a file dense, because they are written to segments in time.
+    let moved = -(recycling?.bytesToCarry ?? 0);
     do {
       const { records, bytes } = moves.take();
       moved += bytes;
@@ -444,8 +450,12 @@ export class WalWriter {
       // The new oldest generation is not simply the next number, because a crash during a switch uses up a generation that has no file.
       if (moves.empty) this.#oldestGeneration = this.#files.oldestExcept([generation]).generation;
       await this.#writeFrame(rows, false);
+      if (recycling === undefined) continue;
+      recycling.bytesToCarry = Math.max(0, recycling.bytesToCarry - bytes - records.length * ROW_BYTES);
+      if (yields && recycling.bytesToCarry > 0 && !moves.empty && !this.queue.empty) return true;
     } while (!moves.empty);
     await this.#files.retire(generation);
+    for (const group of this.#touched.get(generation) ?? []) group.releaseWritten();
     if (moved < this.#files.current.size / 2) this.#voidAt = this.#generation;
     this.#touched.delete(generation);
     this.#highest.delete(generation);
@@ -461,7 +471,7 @@ export class WalWriter {
   }
 
   #reserveIn(fileBytes: number): number {
-    return Math.min(Math.max(fileBytes / 16, MIN_RESERVE_BYTES), fileBytes / 4);
+    return Math.min(Math.max(fileBytes / 16, MIN_RESERVE_BYTES), fileBytes / 4) + (this.#recycling?.bytesToCarry ?? 0);
   }
 
   /** Schedules an idle flush. It writes queued records even if no flush was requested, and records that the last frame is durable. */

@@ -160,6 +160,10 @@ export class FakePartitionLog implements PartitionLog {
     return this.entries.length;
   }
 
+  get releasableIndex(): number {
+    return this.entries.length;
+  }
+
   append(entries: readonly Entry[]): void {
     for (const entry of entries) {
       if (entry.index !== this.entries.length + 1) throw new Error(`log gap: ${this.entries.length} then ${entry.index}`);

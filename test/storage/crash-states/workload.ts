@@ -1,11 +1,13 @@
 /**
  * A seeded workload for a broker's disk. Replicas append, vote, truncate, commit, roll and clean segments, drop their oldest entries, and
  * are deleted and recreated, across restarts and power cuts. After-crash states of the disk are captured before its operations, as ALICE
- * does (OSDI '14).
+ * does (OSDI '14). A workload that `holds` is that of a broker with many logs: small tails stay in memory and are carried from file to file.
  */
+import { countReferences, release } from '../../../src/base/counted-buffers.ts';
 import { randomBelow } from '../../../src/base/environment.ts';
 import type { ReplicaId } from '../../../src/base/ids.ts';
 import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { MAX_HELD_MS } from '../../../src/storage/log/held-tails.ts';
 import { encodeLogStart } from '../../../src/storage/log/start.ts';
 import type { BrokerStorage, StorageSettings } from '../../../src/storage/storage.ts';
 import type { PartitionLog } from '../../../src/storage/types.ts';
@@ -14,7 +16,10 @@ import { cleanBy, Fixture, fateOf, groupKey, nextEntry, seeded, TestEnvironment 
 import { type Acknowledged, LOG_SETTINGS, startOf } from './model.ts';
 
 const REPLICAS = 3;
+const HOLDING_REPLICAS = 8;
 const WAL: StorageSettings = { walFileBytes: 32 * 1024, walFiles: 2 };
+/** The frames are so small that carrying takes several, and the memory so small that it fills up. */
+const HOLDING: StorageSettings = { walFileBytes: 64 * 1024, walFiles: 2, walMaxFrameBytes: 2_048, manyLogs: 0, heldTailsMemory: 40_000 };
 /** The units in which file systems tear writes: a disk sector and a page. */
 const SECTOR_BYTES = [512, 4096];
 
@@ -42,10 +47,29 @@ class Replica {
   furthestCleaned = 0;
   /** True while a cleaning is in progress. */
   cleaning = false;
+  /** The entries that storage was given, by index, in buffers that are freed as soon as a replica would free them. */
+  lent = new Map<number, Entry>();
 
   constructor(partition: number) {
     this.group = groupKey(partition);
     this.replicaId = (10 * (partition + 1)) as ReplicaId;
+  }
+
+  lend(entries: readonly Entry[]): Entry[] {
+    return entries.map((entry) => {
+      const lent = { ...entry, payload: entry.payload.slice() };
+      if (entry.kind === EntryKind.batch) countReferences(lent.payload);
+      this.lent.set(entry.index, lent);
+      return lent;
+    });
+  }
+
+  releaseLent(): void {
+    for (const [index, { payload }] of this.lent) {
+      if (index > Math.min(this.log?.releasableIndex ?? 0, this.acknowledged.length)) continue;
+      release(payload);
+      this.lent.delete(index);
+    }
   }
 
   promise(): Acknowledged {
@@ -57,16 +81,23 @@ class Replica {
 export class CrashWorkload {
   readonly #fixture: Fixture;
   readonly #random: { uint32(): number };
-  readonly #replicas = Array.from({ length: REPLICAS }, (_, partition) => new Replica(partition));
+  readonly #replicas: readonly Replica[];
+  readonly #holds: boolean;
   readonly #share: number;
   #storage: BrokerStorage | undefined;
   #states: CrashState[] = [];
 
   /** `share` is the fraction of disk operations before which the power is cut. */
-  constructor(seed: number, share: number) {
-    this.#fixture = new Fixture(seed, WAL);
+  constructor(seed: number, share: number, holds = false) {
+    this.#fixture = new Fixture(seed, holds ? HOLDING : WAL);
+    this.#replicas = Array.from({ length: holds ? HOLDING_REPLICAS : REPLICAS }, (_, partition) => new Replica(partition));
+    this.#holds = holds;
     this.#random = seeded(seed);
     this.#share = share;
+  }
+
+  get settings(): StorageSettings {
+    return this.#fixture.settings;
   }
 
   async start(): Promise<void> {
@@ -80,7 +111,7 @@ export class CrashWorkload {
 
   /** Runs one step of the workload, and returns the states captured during it. */
   async step(): Promise<CrashState[]> {
-    const replica = this.#replicas[this.#draw(REPLICAS)] as Replica;
+    const replica = this.#replicas[this.#draw(this.#replicas.length)] as Replica;
     const choice = this.#draw(100);
     if (choice < 60) await this.#append(replica);
     else if (choice < 70) await this.#vote(replica);
@@ -90,7 +121,8 @@ export class CrashWorkload {
     else if (choice < 91) await this.#replace(replica);
     else if (choice < 94) await this.#restart();
     else if (choice < 98) await this.#clean(replica);
-    this.#fixture.environment.advance(this.#draw(120));
+    this.#fixture.environment.advance(this.#holds && this.#draw(50) === 0 ? MAX_HELD_MS : this.#draw(120));
+    for (const each of this.#replicas) each.releaseLent();
     if (this.#fixture.failures[0] !== undefined) throw this.#fixture.failures[0];
     return this.#states.splice(0);
   }
@@ -119,7 +151,10 @@ export class CrashWorkload {
     for (let count = 1 + this.#draw(4); count > 0; count--) {
       const previous = added.at(-1) ?? replica.entries.at(-1);
       const noop = this.#draw(8) === 0 && { kind: EntryKind.noop };
-      added.push(nextEntry(previous, { term: replica.term, bytes: 61 + this.#draw(2_000), records: 1 + this.#draw(3), ...noop }));
+      const isSmall = this.#holds && replica !== this.#replicas[0];
+      added.push(
+        nextEntry(previous, { term: replica.term, bytes: 61 + this.#draw(isSmall ? 400 : 2_000), records: 1 + this.#draw(3), ...noop }),
+      );
     }
     await this.#write(replica, added, truncateTo);
     this.#commit(replica);
@@ -132,15 +167,21 @@ export class CrashWorkload {
     const { group, term, entries } = replica;
     const vote = replica.term > replica.durableTerm ? 0 : replica.vote;
     const hardState = { term, vote: vote as ReplicaId, commit: replica.committed };
-    await this.#storage?.wal.append([{ group, hardState, truncateTo, entries: added }]);
+    const appended = this.#storage?.wal.append([{ group, hardState, truncateTo, entries: replica.lend(added) }]);
+    if (this.#holds && this.#draw(3) === 0) {
+      // The other replicas are faster, so the entries commit before they are durable here.
+      this.#commit(replica, entries.length);
+      this.#fixture.environment.advance(200);
+    }
+    await appended;
     Object.assign(replica, { acknowledged: entries, durableTerm: term, vote, durableVote: vote });
   }
 
-  #commit(replica: Replica): void {
+  #commit(replica: Replica, atMost = replica.acknowledged.length): void {
     const { log } = replica;
     if (log === undefined) return;
-    replica.committed += this.#draw(replica.acknowledged.length - replica.committed + 1);
-    if (replica.committed > log.lastIndex) log.append(replica.entries.slice(log.lastIndex, replica.committed));
+    replica.committed += this.#draw(atMost - replica.committed + 1);
+    log.append(replica.entries.slice(log.lastIndex, replica.committed).map((entry) => replica.lent.get(entry.index) ?? entry));
   }
 
   async #vote(replica: Replica): Promise<void> {
@@ -157,8 +198,8 @@ export class CrashWorkload {
     // A later leader knows every committed log start, so it never proposes a lower one.
     if (start <= startOf(replica.entries)) return;
     const entry = nextEntry(replica.entries.at(-1), { kind: EntryKind.setLogStart, payload: encodeLogStart(start), term: replica.term });
-    await this.#write(replica, [entry], undefined);
     replica.furthestStart = Math.max(replica.furthestStart, start);
+    await this.#write(replica, [entry], undefined);
     this.#commit(replica);
   }
 
@@ -218,6 +259,7 @@ export class CrashWorkload {
     const { term, vote } = hardState;
     Object.assign(replica, {
       cleaning: false,
+      lent: new Map(),
       log,
       entries,
       acknowledged: entries,

@@ -1,7 +1,8 @@
 /** When a broker's logs are written, synced and cleared: lazily, a few at a time, and without missing any. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { SegmentWriter, type WritableLog } from '../../../src/storage/log/segment-writer.ts';
+import { MAX_HELD_MS, SMALL_TAIL_BYTES } from '../../../src/storage/log/held-tails.ts';
+import { type HoldSettings, SegmentWriter, type WritableLog } from '../../../src/storage/log/segment-writer.ts';
 import { TestEnvironment } from '../fixture.ts';
 
 const MIB = 2 ** 20;
@@ -10,6 +11,9 @@ class FakeLog implements WritableLog {
   pendingBytes = 0;
   unsyncedBytes = 0;
   isDue = true;
+  mayHold = false;
+  /** Whether {@link hold} succeeds. */
+  isReady = true;
   readonly name: string;
   readonly #done: string[];
   /** Its next operation waits for this promise. */
@@ -19,6 +23,10 @@ class FakeLog implements WritableLog {
   constructor(name: string, done: string[]) {
     this.name = name;
     this.#done = done;
+  }
+  hold() {
+    this.#done.push(`${this.name} ${this.isReady ? 'holds' : 'cannot hold'}`);
+    return this.isReady ? { bytes: this.pendingBytes, entries: 0 } : undefined;
   }
   write = () => this.#does('writes');
   flush = () => this.#does('flushes');
@@ -33,11 +41,11 @@ class FakeLog implements WritableLog {
   }
 }
 
-function world() {
+function world(holding?: HoldSettings) {
   const environment = new TestEnvironment();
   const failures: unknown[] = [];
   const done: string[] = [];
-  const writer = new SegmentWriter(environment, (error) => void failures.push(error));
+  const writer = new SegmentWriter(environment, (error) => void failures.push(error), holding);
   const log = (name: string, more: Partial<FakeLog> = {}) => Object.assign(new FakeLog(name, done), more);
   const add = (to: FakeLog, bytes: number) => {
     to.pendingBytes += bytes;
@@ -61,7 +69,7 @@ describe('logs with something to write', () => {
     environment.advance(1);
     await turn();
     expect(done.splice(0)).toEqual(['a writes', 'b writes']);
-    writer.written(260);
+    writer.written(a, 260);
     expect(writer.pendingBytes).toBe(0);
     environment.advance(1_000);
     expect(done).toEqual([]);
@@ -164,6 +172,92 @@ describe('logs with something to write', () => {
     environment.advance(200);
     await turn();
     expect(failures).toEqual([error]);
+  });
+});
+
+describe('on a broker with many logs', () => {
+  function holding(maxMemory?: number) {
+    const made = world({ isOn: true, maxMemory });
+    const log = (name: string, more: Partial<FakeLog> = {}) => {
+      const one = made.log(name, { mayHold: true, ...more });
+      const { write } = one;
+      one.write = async () => {
+        await write();
+        made.writer.written(one, one.pendingBytes);
+        Object.assign(one, { pendingBytes: 0, mayHold: false });
+      };
+      return one;
+    };
+    return { ...made, log };
+  }
+
+  it('small tails are held and do not count as pending, until they are large or must roll', async () => {
+    const { environment, done, writer, log, add, turn } = holding();
+    const [a, b] = [log('a'), log('b')];
+    add(a, SMALL_TAIL_BYTES - 1);
+    add(b, 10);
+    environment.advance(200);
+    expect([done.splice(0), writer.pendingBytes]).toEqual([['a holds', 'b holds'], 0]);
+    add(a, 1);
+    b.mayHold = false;
+    add(b, 0);
+    expect(writer.pendingBytes).toBe(1);
+    environment.advance(200);
+    expect([done, writer.pendingBytes]).toEqual([['a writes', 'b writes'], SMALL_TAIL_BYTES + 10]);
+    await turn();
+    expect(writer.pendingBytes).toBe(0);
+  });
+
+  it('a tail that cannot be held yet stays pending, and is tried again', () => {
+    const { environment, done, writer, log, add } = holding();
+    const a = log('a', { isReady: false });
+    add(a, 10);
+    environment.advance(200);
+    expect(writer.pendingBytes).toBe(10);
+    a.isReady = true;
+    environment.advance(200);
+    expect([done, writer.pendingBytes]).toEqual([['a cannot hold', 'a holds'], 0]);
+  });
+
+  it('the largest tails are written when the memory is full, and all of it is free afterwards', async () => {
+    const { environment, done, writer, log, add, turn } = holding(800);
+    for (let round = 0; round < 3; round++) {
+      const logs = [100, 300, 50, 200, 150].map((bytes) => ({ bytes, log: log(`${bytes}`) }));
+      for (const each of logs) add(each.log, each.bytes);
+      environment.advance(200);
+      expect(done.splice(0).filter((what) => what.endsWith('writes'))).toEqual([]);
+      add(log('1'), 1);
+      environment.advance(200);
+      expect([done.splice(0), writer.pendingBytes]).toEqual([['1 holds', '300 writes'], 300]);
+      environment.advance(MAX_HELD_MS);
+      await turn();
+      expect([done.splice(0).length, writer.pendingBytes]).toEqual([5, 0]);
+    }
+  });
+
+  it('tails are written ten minutes after their first entry, 32 a second', async () => {
+    const { environment, done, log, add, turn } = holding();
+    const logs = Array.from({ length: 70 }, (_, at) => log(`${at}`));
+    const writesAfter = async (ms: number) => {
+      environment.advance(ms);
+      await turn();
+      return done.splice(0).filter((what) => what.endsWith('writes')).length;
+    };
+    for (const ms of [200, MAX_HELD_MS - 1]) {
+      for (const each of logs) add(each, 10);
+      expect(await writesAfter(ms)).toBe(0);
+    }
+    expect([await writesAfter(1), await writesAfter(999), await writesAfter(1), await writesAfter(1_000)]).toEqual([32, 0, 32, 6]);
+  });
+
+  it('entries that a write has left behind are not forgotten', async () => {
+    const { environment, done, log, add, turn } = world({ isOn: true });
+    const a = log('a', { mayHold: true });
+    add(a, MIB);
+    a.pendingBytes = 10;
+    await turn();
+    environment.advance(200);
+    expect(done).toEqual(['a writes', 'a holds']);
   });
 });
 

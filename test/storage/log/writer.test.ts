@@ -16,7 +16,8 @@ describe('the active segment', () => {
   beforeEach(() => {
     environment = new TestEnvironment();
     const context = { monotonicMs: environment.monotonicMs } as LogContext;
-    writer = new LogWriter(context, { segments: new SegmentList([], 1), tail: new LogTail(), snapshots: {} as LogSnapshots }, LOG_ORIGIN);
+    const files = { segments: new SegmentList([], 1), tail: new LogTail(), snapshots: {} as LogSnapshots, drained() {} };
+    writer = new LogWriter(context, files, LOG_ORIGIN);
   });
   const limits = { segmentBytes: 1_000, segmentRecords: 50, segmentMs: 100 };
   const roll = (nextOffset: number) => writer.roll({ after: { ...LOG_ORIGIN, nextOffset }, snapshot: undefined });

@@ -1,0 +1,54 @@
+/** Settings for the write-ahead log, and for when entries are written to segments. */
+import { MANY_LOGS, MAX_HELD_MEMORY } from '../../storage/log/held-tails.ts';
+import type { ConfigKey } from './value.ts';
+
+const INT32_MAX = 2_147_483_647;
+const MIB = 1024 * 1024;
+
+export const storageKeys = [
+  {
+    key: 'flotilla.wal.file.bytes',
+    type: 'bytes',
+    default: '64MiB',
+    min: MIB,
+    max: INT32_MAX,
+    dynamic: false,
+    doc: 'Size in bytes of each write-ahead log file.',
+  },
+  {
+    key: 'metadata.log.segment.bytes',
+    type: 'bytes',
+    default: '64MiB',
+    min: 1024,
+    max: INT32_MAX,
+    dynamic: false,
+    doc: 'Size in bytes at which the metadata log starts a new segment. The last two segments are kept, and a checkpoint holds the earlier state.',
+  },
+  {
+    key: 'flotilla.wal.file.count',
+    type: 'int',
+    default: '4',
+    min: 2,
+    max: 64,
+    dynamic: false,
+    doc: 'Number of write-ahead log files. They are reused in rotation.',
+  },
+  {
+    key: 'flotilla.log.tails.min.replicas',
+    type: 'int',
+    default: String(MANY_LOGS),
+    min: 0,
+    max: INT32_MAX,
+    dynamic: false,
+    doc: 'A broker with more replicas than this holds their newest records in memory and in the write-ahead log, until they are worth a write to a segment. With fewer, it writes them within 200 ms.',
+  },
+  {
+    key: 'flotilla.log.tails.memory.bytes',
+    type: 'bytes',
+    default: `${MAX_HELD_MEMORY / MIB}MiB`,
+    min: 0,
+    max: INT32_MAX,
+    dynamic: false,
+    doc: 'Memory in bytes for those records. With thousands of busy replicas, more memory means fewer and larger writes.',
+  },
+] as const satisfies readonly ConfigKey[];

@@ -1,0 +1,90 @@
+/**
+ * The small tails that wait in memory instead of being written to segments. The write-ahead log has their entries, so they are durable.
+ * This class bounds their memory and their age, by saying which must be written.
+ */
+
+/** A broker with more logs than this holds small tails. With fewer, writing them all every 200 ms costs little. */
+export const MANY_LOGS = 256;
+export const MAX_HELD_MEMORY = 64 << 20;
+/** A tail of this size is worth a write. */
+export const SMALL_TAIL_BYTES = 128 << 10;
+/** Damage in the write-ahead log cannot be repaired, as it can in a segment. So no tail stays there for good. */
+export const MAX_HELD_MS = 10 * 60_000;
+/** The objects that describe an entry, beside its bytes. */
+const ENTRY_MEMORY = 640;
+/** Once the memory is full, tails are written until this share is in use, so that they are not sorted for each append. */
+const SHARE_AFTER_WRITES = 7 / 8;
+
+export interface TailSize {
+  readonly bytes: number;
+  readonly entries: number;
+}
+
+interface Held {
+  readonly bytes: number;
+  readonly memory: number;
+  readonly sinceMs: number;
+}
+
+export class HeldTails<Log> {
+  readonly #maxMemory: number;
+  /** Oldest first. */
+  readonly #held = new Map<Log, Held>();
+  #bytes = 0;
+  #memory = 0;
+
+  constructor(maxMemory: number) {
+    this.#maxMemory = maxMemory;
+  }
+
+  /** The bytes of the entries in all tails. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** When the oldest tail must be written, or undefined if there is none. */
+  get nextDueMs(): number | undefined {
+    for (const { sinceMs } of this.#held.values()) return sinceMs + MAX_HELD_MS;
+    return undefined;
+  }
+
+  /** Records the new size of the log's tail. Its age counts from the first call. */
+  set(log: Log, { bytes, entries }: TailSize, nowMs: number): void {
+    const before = this.#held.get(log);
+    const memory = bytes + entries * ENTRY_MEMORY;
+    this.#held.set(log, { bytes, memory, sinceMs: before?.sinceMs ?? nowMs });
+    this.#bytes += bytes - (before?.bytes ?? 0);
+    this.#memory += memory - (before?.memory ?? 0);
+  }
+
+  delete(log: Log): void {
+    const held = this.#held.get(log);
+    if (held === undefined) return;
+    this.#held.delete(log);
+    this.#bytes -= held.bytes;
+    this.#memory -= held.memory;
+  }
+
+  /** Returns the logs that must be written to stay within the memory. The largest free the most for one write. */
+  excess(): Log[] {
+    if (this.#memory <= this.#maxMemory) return [];
+    const logs: Log[] = [];
+    let left = this.#memory;
+    for (const [log, { memory }] of [...this.#held].sort(([, a], [, b]) => b.memory - a.memory)) {
+      if (left <= this.#maxMemory * SHARE_AFTER_WRITES) break;
+      logs.push(log);
+      left -= memory;
+    }
+    return logs;
+  }
+
+  /** Returns at most `count` logs whose tails have waited for too long. */
+  overdue(nowMs: number, count: number): Log[] {
+    const logs: Log[] = [];
+    for (const [log, { sinceMs }] of this.#held) {
+      if (logs.length === count || sinceMs + MAX_HELD_MS > nowMs) break;
+      logs.push(log);
+    }
+    return logs;
+  }
+}
