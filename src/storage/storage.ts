@@ -266,6 +266,8 @@ export class BrokerStorage implements Storage {
   }
 
   async installSnapshot(group: GroupKey, settings: LogSettings, replicaId: ReplicaId): Promise<OpenedLog> {
+    // The old log counts until the snapshot is committed. Once it is discarded, recycling can no longer have its written entries synced.
+    await this.#logs.get(group)?.flush();
     await this.#logs.get(group)?.discard();
     this.#logs.delete(group);
     await this.#directories.commitStaged(group, replicaId);

@@ -101,6 +101,28 @@ describe('a snapshot from a leader', () => {
     await continues(fixture, storage, opened, 'went on');
   });
 
+  it('leaves the old log complete if the write-ahead log is recycled and the power is cut before it counts (B27)', async () => {
+    const { snapshot } = await leader();
+    const fixture = new Fixture(1);
+    const storage = await fixture.open();
+    const { log } = await storage.openLog(A, settings, REPLICA);
+    await storage.wal.append([write(common, { hardState: vote })]);
+    log.append(common.slice(0, 4));
+    fixture.environment.advance(200);
+    const staging = await storage.stageSnapshot(A, snapshot.files);
+    await pull(snapshot, staging);
+    await staging.verify();
+    expect(log.writtenIndex).toBe(4);
+    fixture.disk.latencyMs = ({ path }) => (path.includes('.staged') ? 60_000 : 0);
+    void storage.installSnapshot(A, settings, REPLICA);
+    while (storage.wal.statistics.fileTurns < 5) await storage.wal.append([]);
+    fixture.disk.crash();
+    fixture.restart();
+    fixture.disk.latencyMs = () => 0;
+    const again = await (await fixture.open()).openLog(A, settings, REPLICA);
+    expect([again.whole, bytesOf([...(await entriesFrom(again.log)), ...again.tail])]).toEqual([true, bytesOf(common)]);
+  });
+
   it('makes reads of the replaced log fail with an error instead of returning nothing', async () => {
     const { snapshot } = await leader();
     const storage = await new Fixture(1).open();
