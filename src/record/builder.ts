@@ -5,7 +5,7 @@ import { type Compression, CompressionCodec, type CompressionName, type Crc32c, 
 import { utf8Size, writeUtf8 } from './utf8.ts';
 import { varintSize, varlongSize, writeVarint, writeVarlong } from './varint.ts';
 
-/** The initial size of the buffer. It doubles as needed. */
+/** The default initial size of the buffer. It doubles as needed. */
 const INITIAL_BYTES = 16 * 1024;
 /** Enough for a marker. Every partition with transactions keeps such a builder. */
 const INITIAL_CONTROL_BYTES = 128;
@@ -21,7 +21,9 @@ export interface BatchBuilderOptions {
   readonly isTransactional?: boolean | undefined;
   /** Only brokers write control batches: see marker.ts. */
   readonly isControl?: boolean | undefined;
-  /** If the first batch outgrows the initial 16 KiB, the buffer grows to this size in one step. If not set, the buffer doubles. */
+  /** The initial size of the buffer, at least that of a batch's header. Default: 16 KiB. */
+  readonly initialBytes?: number | undefined;
+  /** If the first batch outgrows 16 KiB, the buffer grows to this size in one step. If not set, the buffer doubles. */
   readonly likelyBytes?: number | undefined;
 }
 
@@ -52,7 +54,7 @@ export class BatchBuilder {
 
   constructor(options: BatchBuilderOptions) {
     this.crc32c = options.crc32c;
-    this.buffer = new Uint8Array(options.isControl ? INITIAL_CONTROL_BYTES : INITIAL_BYTES);
+    this.buffer = new Uint8Array(options.initialBytes ?? (options.isControl ? INITIAL_CONTROL_BYTES : INITIAL_BYTES));
     this.likelyBytes = options.likelyBytes ?? 0;
     this.compression = options.compression;
     this.kind = (options.isTransactional ? BatchAttribute.transactional : 0) | (options.isControl ? BatchAttribute.control : 0);
@@ -155,7 +157,7 @@ export class BatchBuilder {
     const needed = this.position + bytes;
     if (needed <= this.buffer.length) return;
     assert(needed <= MAX_BUILDER_BYTES, "a batch must not exceed the builder's size limit", { needed });
-    const grown = new Uint8Array(Math.max(needed, this.buffer.length * 2, this.likelyBytes));
+    const grown = new Uint8Array(Math.max(needed, this.buffer.length * 2, needed > INITIAL_BYTES ? this.likelyBytes : 0));
     grown.set(this.buffer.subarray(0, this.position));
     this.buffer = grown;
   }

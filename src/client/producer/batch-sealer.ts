@@ -10,7 +10,9 @@ import type { ProducerBatch } from './batch.ts';
 /** The maximum number of buffers kept for reuse, so that a burst does not hold its memory forever. */
 export const MAX_SPARE_BUILDERS = 16;
 /** A buffer up to this size is kept regardless of that limit, because each partition with an open batch needs one. */
-const SMALL_BUFFER_BYTES = 64 * 1024;
+const SMALL_BUFFER_BYTES = 4 * 1024;
+/** Thousands of partitions may have an open batch with a record or two. */
+const INITIAL_BUFFER_BYTES = 512;
 
 export interface SealerOptions {
   /** The codec for every batch. */
@@ -44,7 +46,15 @@ export class BatchSealer {
   /** Returns an empty builder. */
   open(): BatchBuilder {
     const { crc32c, builders, transactionalId } = this.#options;
-    return builders.pop() ?? new BatchBuilder({ crc32c, isTransactional: Boolean(transactionalId), likelyBytes: this.#likelyBytes });
+    return (
+      builders.pop() ??
+      new BatchBuilder({
+        crc32c,
+        isTransactional: Boolean(transactionalId),
+        initialBytes: INITIAL_BUFFER_BYTES,
+        likelyBytes: this.#likelyBytes,
+      })
+    );
   }
 
   /**
@@ -79,7 +89,7 @@ export class BatchSealer {
     if (builder === undefined) return;
     const { compression } = this.#options;
     const plain = builder.view();
-    const fills = isFilled(builder);
+    const fills = builder.capacityBytes > SMALL_BUFFER_BYTES && isFilled(builder);
     this.#likelyBytes = fills ? builder.capacityBytes : undefined;
     if (compression === undefined && fills) {
       batch.bytes = plain;

@@ -18,6 +18,7 @@ import { failureOf, neverConnected } from '../cluster/connection-failure.ts';
 import { type MetadataCache, noSuchPartition, type TopicState } from '../cluster/metadata-cache.ts';
 import { type Reachability, UnreachableBrokerError } from '../cluster/reachability.ts';
 import { deniedAt, isDenied, isFinalRefusal, isOtherCluster, isRefusal } from '../cluster/refusals.ts';
+import { LONG_MS } from '../telemetry/long-waits.ts';
 import { retryDelayMs } from '../wait.ts';
 import { halves, ProducerBatch, type Waiting } from './batch.ts';
 import { BatchSealer, type SealerOptions } from './batch-sealer.ts';
@@ -39,6 +40,8 @@ export interface QueueOwner {
   readonly settings: QueueSettings;
   streamTo(address: string): ProduceStream;
   newProducerId(): Promise<number>;
+  /** Asks for a check of the queue's deadlines and stalls by this time. */
+  checkAt(queue: PartitionQueue, atMs: number): void;
   /** Called when the batch is settled and its buffer space is free again. */
   settled(batch: ProducerBatch, error: FlotillaError | undefined, queue: PartitionQueue): void;
 }
@@ -57,7 +60,7 @@ export class PartitionQueue implements StreamedQueue {
   readonly partition: number;
   readonly transactionalId: string;
   topicId: Uint8Array;
-  listed = false;
+  listedIn: Set<StreamedQueue> | undefined;
   readonly #owner: QueueOwner;
   readonly #environment: Environment;
   readonly #settings: QueueSettings;
@@ -122,6 +125,7 @@ export class PartitionQueue implements StreamedQueue {
     if (open === undefined) {
       open = new ProducerBatch(this.#sealer.open(), sinceMs ?? this.#environment.monotonicMs());
       this.#open = open;
+      this.#owner.checkAt(this, open.createdAtMs + Math.min(LONG_MS, this.#settings.deliveryTimeoutMs));
     }
     open.builder?.append(key, value, headers, timestamp);
     if (waiting) {
@@ -156,6 +160,14 @@ export class PartitionQueue implements StreamedQueue {
     const unsent = this.#firstUnsent();
     if (unsent) return !unsent.compressing && this.#inWindow(unsent.ordinal);
     return this.#open !== undefined && !this.#resetting && this.#inWindow(this.#nextOrdinal);
+  }
+
+  get urgent(): boolean {
+    return this.#firstUnsent() !== undefined || (this.#open?.builder?.sizeBytes ?? 0) >= TARGET_BATCH_BYTES;
+  }
+
+  get waitingSinceMs(): number | undefined {
+    return (this.#firstUnsent() ?? this.#open)?.createdAtMs;
   }
 
   #firstUnsent(): ProducerBatch | undefined {
@@ -205,7 +217,7 @@ export class PartitionQueue implements StreamedQueue {
     } else if (failure && sequenceErrors.has(failure.code)) this.#sequenceFailed(batch, failure);
     else if (failure && isRetriable(error)) {
       batch.maybeAppended = true;
-      batch.refusal = failure.message;
+      this.#noteRefusal(batch, failure.message);
       this.#rewinding = true;
       if (error.leader && this.#owner.metadata.applyHint(this.topic, this.partition, error.leader)) this.#rewindAtOnce = true;
     } else if (failure?.code === 'MESSAGE_TOO_LARGE' && batch.count > 1 && !batch.settled) this.#split(batch);
@@ -223,7 +235,7 @@ export class PartitionQueue implements StreamedQueue {
       if (!batch.inFlight) continue;
       batch.inFlight = false;
       batch.maybeAppended ||= !unsent;
-      batch.refusal = reason ?? batch.refusal;
+      if (reason !== undefined) this.#noteRefusal(batch, reason);
     }
     this.#inFlight = 0;
     this.#attempt = Math.max(1, this.#attempt);
@@ -241,11 +253,15 @@ export class PartitionQueue implements StreamedQueue {
     return leader !== undefined && leader.address !== this.#stream.address;
   }
 
-  /** Fails the batches that are older than the delivery timeout. */
-  expire(nowMs: number): void {
-    const before = nowMs - this.#settings.deliveryTimeoutMs;
-    const late = this.unsettled().filter(({ createdAtMs }) => createdAtMs <= before);
-    if (late.length === 0) return;
+  /** Fails the batches that are older than the delivery timeout. Returns the deadline of the next one. */
+  expire(nowMs: number): number {
+    const { deliveryTimeoutMs } = this.#settings;
+    const late = this.unsettled().filter(({ createdAtMs }) => createdAtMs <= nowMs - deliveryTimeoutMs);
+    if (late.length > 0) this.#timeOut(late);
+    return this.unsettled().reduce((first, { createdAtMs }) => Math.min(first, createdAtMs), Number.POSITIVE_INFINITY) + deliveryTimeoutMs;
+  }
+
+  #timeOut(late: readonly ProducerBatch[]): void {
     const wrong = this.#wrongAddress?.message;
     for (const batch of late) {
       const unknown = batch.inFlight || batch.maybeAppended;
@@ -437,9 +453,7 @@ export class PartitionQueue implements StreamedQueue {
   #wake(): void {
     const stream = this.#stream;
     if (stream === undefined && !this.#rewinding && !this.#retryTimer && (this.#open || this.#batches.length > 0)) void this.#route();
-    if (stream === undefined || !this.sendable) return;
-    const urgent = this.#inFlight < this.#batches.length || (this.#open?.builder?.sizeBytes ?? 0) >= TARGET_BATCH_BYTES;
-    stream.wake(this, urgent);
+    if (stream !== undefined && this.sendable) stream.wake(this, this.urgent);
   }
 
   #retryLater(): void {
@@ -548,7 +562,12 @@ export class PartitionQueue implements StreamedQueue {
   }
 
   #recordRejection(reason: string): void {
-    for (const batch of this.unsettled()) batch.refusal = reason;
+    for (const batch of this.unsettled()) this.#noteRefusal(batch, reason);
+  }
+
+  #noteRefusal(batch: ProducerBatch, reason: string): void {
+    batch.refusal = reason;
+    this.#owner.checkAt(this, this.#environment.monotonicMs());
   }
 }
 

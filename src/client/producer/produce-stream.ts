@@ -13,10 +13,14 @@ export const CROWDED_BATCHES = 128;
 export const CROWDED_BYTES = 4 << 20;
 /** One frame is still sent at this interval, so that unresponsive partitions cannot block the others. */
 export const CROWDED_LINGER_MS = 500;
+/** The stream has a backlog if a full frame leaves this many partitions waiting. */
+export const BACKLOG_QUEUES = 32;
 
 export interface ProduceStreamOptions {
   readonly acks: Acks;
   readonly requestTimeoutMs: number;
+  /** Returns the age that small batches must reach before they are sent. Default: 0. */
+  readonly holdMs?: (nowMs: number) => number;
   /** Called when the broker at this address stops reading for `ms` because of a quota. */
   readonly throttled?: (address: string, ms: number) => void;
 }
@@ -27,10 +31,14 @@ export interface StreamedQueue {
   readonly partition: number;
   /** Empty if the batches are not part of a transaction. */
   readonly transactionalId: string;
-  /** Maintained by the stream that the queue is attached to. True while the queue is in its list, which saves a lookup for each record. */
-  listed: boolean;
+  /** Maintained by the stream that the queue is attached to. The list that holds the queue, which saves a lookup for each record. */
+  listedIn: Set<StreamedQueue> | undefined;
   /** True if `next` may return a batch, now or when the broker is idle. */
   readonly sendable: boolean;
+  /** True if the next batch need not wait for more records. */
+  readonly urgent: boolean;
+  /** When the next batch got its first record. */
+  readonly waitingSinceMs: number | undefined;
   /** True if batches are in flight to a broker other than the cached leader. */
   readonly misrouted: boolean;
   /** Returns the next batch to send. A small open batch is returned only if `idle` is true. */
@@ -43,6 +51,7 @@ export interface StreamedQueue {
 /**
  * A produce stream to one broker. The batches of one event-loop turn go out in one frame. If the stream is idle, a record goes out at the
  * end of the task that sent it. If it is busy, batches accumulate until a response arrives, so their size follows the load.
+ * Partitions take turns, and a frame visits only those that it takes batches from.
  */
 export class ProduceStream {
   readonly address: string;
@@ -52,8 +61,12 @@ export class ProduceStream {
   readonly #inFlight = new Map<number, { readonly queue: StreamedQueue; readonly batch: ProducerBatch; readonly bytes: number }>();
   readonly #queues = new Set<StreamedQueue>();
   readonly #onClosed: (stream: ProduceStream) => void;
-  /** The attached queues that may have something to send. */
-  readonly #listed = new Set<StreamedQueue>();
+  /** The attached queues whose next batch is ready, in the order of their turns. */
+  readonly #urgent = new Set<StreamedQueue>();
+  /** The attached queues with only a small open batch, in the order of their turns. */
+  readonly #growing = new Set<StreamedQueue>();
+  #smallGoFirst = false;
+  #hasBacklog = false;
   #scheduled = false;
   #blocked = false;
   #closed = false;
@@ -66,7 +79,7 @@ export class ProduceStream {
   /** The oldest batch in flight, once the broker has answered a later one, and when that was noticed. */
   #overtaken: { readonly correlation: number; readonly sinceMs: number } | undefined;
   #inFlightBytes = 0;
-  /** When small batches were last allowed to go out. */
+  /** When there was last room for small batches. */
   #lastIdleMs = 0;
 
   constructor(environment: Environment, channel: RpcChannel, options: ProduceStreamOptions, onClosed: (stream: ProduceStream) => void) {
@@ -98,8 +111,10 @@ export class ProduceStream {
     return this.#closed;
   }
 
-  get queues(): ReadonlySet<StreamedQueue> {
-    return this.#queues;
+  /** Returns how long the next partition in turn has waited, if the broker works off a backlog. Otherwise returns 0. */
+  backlogMs(nowMs: number): number {
+    if (!this.#hasBacklog || this.silentMs(nowMs) >= CROWDED_LINGER_MS) return 0;
+    return firstWaitMs(this.#growing, nowMs) ?? firstWaitMs(this.#urgent, nowMs) ?? 0;
   }
 
   /** Returns how many milliseconds the broker has been silent while a response is due, or 0 if none is due. */
@@ -128,18 +143,37 @@ export class ProduceStream {
   /** The stream takes no more batches from the queue. It could not tell the queue if it broke with them. */
   detach(queue: StreamedQueue): void {
     this.#queues.delete(queue);
-    if (this.#listed.delete(queue)) queue.listed = false;
+    this.#list(queue, undefined);
   }
 
   /** Reports that the queue has something to send. `urgent` means that a batch need not wait for more records. */
   wake(queue: StreamedQueue, urgent: boolean): void {
-    if (!queue.listed) {
-      queue.listed = true;
-      this.#listed.add(queue);
-    }
+    const list = urgent ? this.#urgent : this.#growing;
+    if (queue.listedIn !== list) this.#list(queue, list);
     if (this.#scheduled) return;
     if (this.#inFlight.size === 0 || urgent) this.#schedule();
     else this.#lingerOn();
+  }
+
+  /**
+   * Gives up on the batches of partitions that have another leader by now, which are then sent there. The other batches stay: the broker
+   * may only be holding its clients back, and would get them twice.
+   */
+  leaveMisrouted(): void {
+    const moved = [...this.#inFlight].filter(([, { queue }]) => queue.misrouted);
+    if (moved.length === 0) return;
+    if (moved.length === this.#inFlight.size) {
+      this.cancel();
+      return;
+    }
+    for (const [correlation, { bytes }] of moved) {
+      this.#inFlight.delete(correlation);
+      this.#inFlightBytes -= bytes;
+    }
+    for (const queue of new Set(moved.map(([, sent]) => sent.queue))) {
+      this.detach(queue);
+      queue.streamFailed(this, undefined);
+    }
   }
 
   cancel(): void {
@@ -148,8 +182,18 @@ export class ProduceStream {
     this.#break();
   }
 
+  get #listed(): number {
+    return this.#urgent.size + this.#growing.size;
+  }
+
+  /** Puts the queue at the end of this list, or in none. */
+  #list(queue: StreamedQueue, list: Set<StreamedQueue> | undefined): void {
+    queue.listedIn?.delete(queue);
+    queue.listedIn = list?.add(queue);
+  }
+
   #schedule(): void {
-    if (this.#scheduled || this.#closed || this.#listed.size === 0) return;
+    if (this.#scheduled || this.#closed || this.#listed === 0) return;
     this.#scheduled = true;
     if (this.#inFlight.size === 0) this.#environment.soon(() => this.#pump(false));
     else this.#environment.nextTurn(() => this.#pump(false));
@@ -163,29 +207,49 @@ export class ProduceStream {
     const nowMs = this.#environment.monotonicMs();
     const isOverdue = nowMs - this.#lastIdleMs >= CROWDED_LINGER_MS;
     if (this.#inFlightBytes >= CROWDED_BYTES && !isOverdue) {
-      if (this.#listed.size > 0) this.#lingerOn();
+      if (this.#listed > 0) this.#lingerOn();
       return;
     }
-    const idle = this.#inFlight.size === 0 || isOverdue || (lingered && this.#inFlight.size < CROWDED_BATCHES);
-    if (idle) this.#lastIdleMs = nowMs;
+    const hasRoom = this.#inFlight.size === 0 || isOverdue || ((lingered || this.#hasBacklog) && this.#inFlight.size < CROWDED_BATCHES);
+    const idle = hasRoom && !this.#isHeld(nowMs);
+    if (hasRoom) this.#lastIdleMs = nowMs;
     const frame: ProduceRequest = { $typeName: 'flotilla.v1.ProduceRequest', batches: [] };
-    let bytes = 0;
-    for (const queue of [...this.#listed]) {
-      if (bytes >= FRAME_BYTES) break;
-      while (bytes < FRAME_BYTES) {
-        const batch = queue.next(idle);
-        if (batch === undefined) break;
-        bytes += this.#add(frame, queue, batch, nowMs);
-      }
-      if (!this.#listed.delete(queue)) continue;
-      // It goes to the back, so that a partition that fills every frame does not keep the others waiting.
-      queue.listed = queue.sendable;
-      if (queue.listed) this.#listed.add(queue);
-    }
+    const isFull = this.#fill(frame, idle, nowMs);
+    if (hasRoom) this.#hasBacklog = isFull && idle && this.#listed >= BACKLOG_QUEUES;
     if (frame.batches.length > 0) this.#blocked = !this.#stream.send(frame);
-    if (this.#listed.size === 0 || this.#blocked) return;
-    if (bytes >= FRAME_BYTES) this.#schedule();
+    if (this.#listed === 0 || this.#blocked) return;
+    if (isFull) this.#schedule();
     else this.#lingerOn();
+  }
+
+  #isHeld(nowMs: number): boolean {
+    const waitMs = firstWaitMs(this.#growing, nowMs);
+    return waitMs !== undefined && waitMs < (this.#options.holdMs?.(nowMs) ?? 0);
+  }
+
+  /** Takes small batches only if `idle` is true. They then come first in every other frame. Returns whether the frame is full. */
+  #fill(frame: ProduceRequest, idle: boolean, nowMs: number): boolean {
+    const lists = idle ? [this.#urgent, this.#growing] : [this.#urgent];
+    if (idle) this.#smallGoFirst = !this.#smallGoFirst;
+    if (this.#smallGoFirst) lists.reverse();
+    const served: StreamedQueue[] = [];
+    let bytes = 0;
+    for (const list of lists) {
+      for (const queue of list) {
+        if (bytes >= FRAME_BYTES) break;
+        this.#list(queue, undefined);
+        served.push(queue);
+        while (bytes < FRAME_BYTES) {
+          const batch = queue.next(idle);
+          if (batch === undefined) break;
+          bytes += this.#add(frame, queue, batch, nowMs);
+        }
+      }
+    }
+    // They go to the back, so that a partition that fills every frame does not keep the others waiting.
+    for (const queue of served)
+      if (queue.sendable && this.#queues.has(queue)) this.#list(queue, queue.urgent ? this.#urgent : this.#growing);
+    return bytes >= FRAME_BYTES;
   }
 
   #lingerOn(): void {
@@ -239,9 +303,14 @@ export class ProduceStream {
     this.#linger?.cancel();
     this.#onClosed(this);
     this.#inFlight.clear();
-    for (const queue of this.#listed) queue.listed = false;
-    this.#listed.clear();
+    for (const queue of [...this.#urgent, ...this.#growing]) this.#list(queue, undefined);
     for (const queue of [...this.#queues]) queue.streamFailed(this, error);
     this.#queues.clear();
   }
+}
+
+/** Returns how long the list's first queue has waited. It is undefined if there is none, or if its batches have failed meanwhile. */
+function firstWaitMs(list: ReadonlySet<StreamedQueue>, nowMs: number): number | undefined {
+  const sinceMs = list.values().next().value?.waitingSinceMs;
+  return sinceMs === undefined ? undefined : nowMs - sinceMs;
 }

@@ -35,7 +35,7 @@ export class Producer extends Sender implements AsyncDisposable {
   /** @internal use {@link Client.producer} */
   constructor(cluster: Cluster, options: ProducerOptions, onClosed: (producer: Producer) => void) {
     const settings = checkOptions(cluster.observer, options, cluster.codecs);
-    const streams = new ProduceStreams(cluster, settings.streams);
+    const streams = new ProduceStreams(cluster, settings.streams, settings.queues.deliveryTimeoutMs);
     const parts = {
       cluster,
       settings,

@@ -13,6 +13,7 @@ import { encodeRecord, type SendableTopic, type TypedRecord, wrongTopic } from '
 import { abortable, abortError, sleep, throwIfAborted } from '../wait.ts';
 import type { ProducerBatch, RecordMetadata, Waiting } from './batch.ts';
 import { BatchResults } from './batch-results.ts';
+import { DueQueues } from './due-queues.ts';
 import { intercepted, type Send, traced } from './interceptors.ts';
 import type { ProducerSettings } from './options.ts';
 import { PartitionQueue, type QueueOwner, type QueueSettings } from './partition-queue.ts';
@@ -26,6 +27,8 @@ import { StallWarnings } from './stalls.ts';
 import { Undelivered } from './undelivered.ts';
 
 const SWEEP_MS = 250;
+/** In a larger topic, a partition gets its queue with its first record. */
+const MAX_EAGER_QUEUES = 1_024;
 
 /** @internal The parts that a producer shares with its transactions. */
 export interface SenderParts {
@@ -38,7 +41,7 @@ export interface SenderParts {
 interface TopicQueues {
   state: TopicState;
   readonly identity: ProducerIdentity;
-  /** By partition number. A transaction has queues only for the partitions that it writes to. */
+  /** By partition number. A transaction and a large topic have queues only for the partitions that got records. */
   readonly queues: (PartitionQueue | undefined)[];
 }
 
@@ -81,6 +84,8 @@ export abstract class Sender implements QueueOwner {
   readonly #buffer: SendBuffer;
   readonly #topics = new Map<string, TopicQueues>();
   readonly #queues: PartitionQueue[] = [];
+  /** Includes every queue with unsettled batches. */
+  readonly #due = new DueQueues<PartitionQueue>(SWEEP_MS);
   readonly #unresolved = new Map<string, UnresolvedTopic>();
   readonly #streams: ProduceStreams;
   readonly #unsubscribe: () => void;
@@ -246,6 +251,11 @@ export abstract class Sender implements QueueOwner {
   /** @internal */
   streamTo(address: string): ProduceStream {
     return this.#streams.to(address);
+  }
+
+  /** @internal */
+  checkAt(queue: PartitionQueue, atMs: number): void {
+    this.#due.add(queue, atMs);
   }
 
   /** @internal */
@@ -441,7 +451,7 @@ export abstract class Sender implements QueueOwner {
 
   /** A producer is long-lived, so it looks up all leaders before their first records. */
   #openQueues(topic: TopicQueues): void {
-    if (this.settings.transactionalId !== undefined) return;
+    if (this.settings.transactionalId !== undefined || topic.state.partitions.length > MAX_EAGER_QUEUES) return;
     for (let partition = topic.queues.length; partition < topic.state.partitions.length; partition++) this.#openQueue(topic, partition);
   }
 
@@ -495,10 +505,15 @@ export abstract class Sender implements QueueOwner {
       this.#cluster.metadata.keepFresh();
       const nowMs = this.environment.monotonicMs();
       this.#stalls ??= new StallWarnings(this.#cluster);
-      this.#stalls.check(nowMs, this.#queues, this.#unresolved);
-      if (this.#buffer.bytes === 0) return;
-      this.#expireWaiting(nowMs);
-      for (const queue of this.#queues) queue.expire(nowMs);
+      const stalls = this.#stalls;
+      const isIdle = this.#buffer.bytes === 0;
+      stalls.checkTopics(this.#unresolved);
+      if (!isIdle) this.#expireWaiting(nowMs);
+      this.#due.visit(nowMs, (queue) => {
+        const nextMs = stalls.checkQueue(nowMs, queue);
+        return nextMs === undefined ? undefined : Math.min(nextMs, queue.expire(nowMs));
+      });
+      if (isIdle) return;
       this.#streams.check(nowMs);
       if (!this.#closing.signal.aborted) this.#sweep();
     });
@@ -531,7 +546,7 @@ export abstract class Sender implements QueueOwner {
     for (const [name, { resolved }] of this.#unresolved) {
       waits.push(resolved.then(() => Promise.all(batches(this.#topics.get(name)?.queues ?? []))));
     }
-    return Promise.all([...waits, ...batches(this.#queues), ...this.#followed.keys()]);
+    return Promise.all([...waits, ...batches(this.#due.all), ...this.#followed.keys()]);
   }
 
   /** @internal Fires when {@link stop} is called. */

@@ -13,15 +13,21 @@ export class StallWarnings {
     this.#waits = new LongWaits(environment, observer.log, nameOf);
   }
 
-  /** Call this periodically, and once more when no record is left. */
-  check(nowMs: number, queues: readonly PartitionQueue[], unresolved: ReadonlyMap<string, { readonly failure?: Error }>): void {
-    for (const queue of queues) {
-      const batch = queue.oldest;
-      if (batch?.refusal !== undefined) this.#waits.failed(queue, batch.refusal);
-      else if (batch?.inFlight && nowMs - batch.sentAtMs >= LONG_MS)
-        this.#waits.failed(queue, 'The leader does not respond.', batch.sentAtMs);
-      else this.#waits.over(queue);
+  /** Returns when the queue must be checked again, or undefined if it has no records. A refusal makes it due at once. */
+  checkQueue(nowMs: number, queue: PartitionQueue): number | undefined {
+    const batch = queue.oldest;
+    const stallsAtMs = (batch?.inFlight ? batch.sentAtMs : nowMs) + LONG_MS;
+    if (batch?.refusal !== undefined) this.#waits.failed(queue, batch.refusal);
+    else if (batch !== undefined && stallsAtMs <= nowMs) this.#waits.failed(queue, 'The leader does not respond.', batch.sentAtMs);
+    else {
+      this.#waits.over(queue);
+      return batch && stallsAtMs;
     }
+    return nowMs;
+  }
+
+  /** Call this periodically, and once more when no record is left. */
+  checkTopics(unresolved: ReadonlyMap<string, { readonly failure?: Error }>): void {
     for (const topic of this.#topics) if (!unresolved.has(topic)) this.#waits.over(topic);
     this.#topics = [...unresolved.keys()];
     for (const [topic, { failure }] of unresolved) if (failure !== undefined) this.#waits.failed(topic, failure);

@@ -40,6 +40,12 @@ it('copies a small batch, so that it does not hold a large buffer', async () => 
   expect(bytes!.buffer.byteLength).toBe(bytes!.length);
 });
 
+it('takes little memory for an open batch of a few records', async () => {
+  const queue = await owner.queueOf();
+  append(queue, 3, 150);
+  expect(queue.unsettled()[0]!.builder!.capacityBytes).toBeLessThanOrEqual(1_024);
+});
+
 it('keeps a limited number of buffers after a burst', async () => {
   const builders: BatchBuilder[] = [];
   const queue = await owner.queueOf({ builders, maxInFlight: 1 });

@@ -75,6 +75,7 @@ export class FakeOwner {
       settings: { ...DEFAULTS, builders: [], ...settings },
       streamTo: (address) => this.#streamTo(address),
       newProducerId: () => this.newProducerId(),
+      checkAt: () => {},
       settled: (batch, error) => void this.ended.push({ error: error?.code, bytes: batch.bufferedBytes }),
     };
     const queue = new PartitionQueue(owner, await this.metadata.topic('t'), partition, 70);
