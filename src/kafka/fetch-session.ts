@@ -3,6 +3,7 @@
  * connection has at most one session, which ends with it. A client that reconnects gets an error and starts a new session.
  */
 import { type Environment, randomBelow } from '../base/environment.ts';
+import { WatchedPositions } from '../broker/operations/watched-positions.ts';
 
 const FETCH_SESSION_ID_NOT_FOUND = 70;
 const INVALID_FETCH_SESSION_EPOCH = 71;
@@ -48,13 +49,18 @@ export interface SentState {
 interface CachedPartition<P> {
   position: P;
   sent: SentState | undefined;
+  /** Partitions are read in this order. Those that returned records move to the end, so that the others get their turn. */
+  turn: number;
 }
 
 /** The partitions that one request reads, and the session of its response. */
 export interface FetchContext<P> {
   readonly errorCode: number;
   readonly sessionId: number;
+  /** In a session, this omits the partitions that rest. */
   readonly positions: readonly P[];
+  /** Set in a session. */
+  readonly watched?: WatchedPositions<P>;
   /** Reports whether the response must include this state of the partition. */
   readonly mustInclude: (position: P, state: SentState) => boolean;
 }
@@ -67,8 +73,9 @@ export class FetchSessions<P extends SessionPosition> {
   /** The expected epoch of the next request. */
   #epoch = LAST_EPOCH;
   #byId = false;
-  /** Partitions that returned records move to the end, so that the others get their turn. */
   readonly #members = new Map<string, CachedPartition<P>>();
+  readonly #watched = new WatchedPositions<P>();
+  #turns = 0;
 
   constructor(environment: Environment) {
     this.#environment = environment;
@@ -78,7 +85,7 @@ export class FetchSessions<P extends SessionPosition> {
     const { sessionId, sessionEpoch, positions } = request;
     const isWhole = sessionEpoch === FIRST_EPOCH || sessionEpoch === LAST_EPOCH;
     if (!isWhole) return this.#continue(request);
-    if (sessionEpoch === FIRST_EPOCH || sessionId === this.#id) this.#end();
+    if (sessionEpoch === FIRST_EPOCH || sessionId === this.#id) this.end();
     if (sessionEpoch === FIRST_EPOCH && positions.length > 0 && positions.length <= MAX_SESSION_PARTITIONS) return this.#begin(request);
     return { errorCode: 0, sessionId: NO_SESSION, positions, mustInclude: everything };
   }
@@ -87,7 +94,7 @@ export class FetchSessions<P extends SessionPosition> {
     this.#id = 1 + randomBelow(this.#environment, MAX_EPOCH);
     this.#epoch = 1;
     this.#byId = byId;
-    for (const position of positions) this.#members.set(keyOf(position), { position, sent: undefined });
+    for (const position of positions) this.#set(position);
     return this.#opened((position, state) => {
       this.#mustInclude(position, state);
       return true;
@@ -98,15 +105,11 @@ export class FetchSessions<P extends SessionPosition> {
     if (sessionId !== this.#id || sessionId === NO_SESSION) return refused(FETCH_SESSION_ID_NOT_FOUND);
     if (sessionEpoch !== this.#epoch) return refused(INVALID_FETCH_SESSION_EPOCH);
     if (byId !== this.#byId) return refused(FETCH_SESSION_TOPIC_ID_ERROR);
-    for (const position of positions) {
-      const member = this.#members.get(keyOf(position));
-      if (member === undefined) this.#members.set(keyOf(position), { position, sent: undefined });
-      else member.position = position;
-    }
-    for (const position of forgotten) this.#members.delete(keyOf(position));
+    for (const position of positions) this.#set(position);
+    for (const position of forgotten) this.#forget(keyOf(position));
     if (this.#members.size === 0 || this.#members.size > MAX_SESSION_PARTITIONS) {
-      const left = Array.from(this.#members.values(), ({ position }) => position);
-      this.#end();
+      const left = inTurn([...this.#members.values()]);
+      this.end();
       return { errorCode: 0, sessionId: NO_SESSION, positions: left, mustInclude: everything };
     }
     this.#epoch = this.#epoch === MAX_EPOCH ? 1 : this.#epoch + 1;
@@ -114,20 +117,33 @@ export class FetchSessions<P extends SessionPosition> {
   }
 
   #opened(mustInclude: FetchContext<P>['mustInclude']): FetchContext<P> {
-    const positions = Array.from(this.#members.values(), ({ position }) => position);
-    return { errorCode: 0, sessionId: this.#id, positions, mustInclude };
+    const positions = inTurn([...this.#watched.awake].flatMap((position) => this.#members.get(keyOf(position)) ?? []));
+    return { errorCode: 0, sessionId: this.#id, positions, watched: this.#watched, mustInclude };
+  }
+
+  #set(position: P): void {
+    const key = keyOf(position);
+    const member = this.#members.get(key);
+    if (member === undefined) this.#members.set(key, { position, sent: undefined, turn: this.#turns++ });
+    else {
+      this.#watched.delete(member.position);
+      member.position = position;
+    }
+    this.#watched.add(position);
+  }
+
+  #forget(key: string): void {
+    const member = this.#members.get(key);
+    if (member !== undefined) this.#watched.delete(member.position);
+    this.#members.delete(key);
   }
 
   #mustInclude(position: P, state: SentState): boolean {
-    const key = keyOf(position);
-    const member = this.#members.get(key);
+    const member = this.#members.get(keyOf(position));
     if (member === undefined) return true;
     const before = member.sent;
     member.sent = state;
-    if (state.mustRespond) {
-      this.#members.delete(key);
-      this.#members.set(key, member);
-    }
+    if (state.mustRespond) member.turn = this.#turns++;
     // Include the partition again after an error, so that the client knows that the error is over.
     return (
       state.mustRespond ||
@@ -140,11 +156,17 @@ export class FetchSessions<P extends SessionPosition> {
     );
   }
 
-  #end(): void {
+  /** Call this when the connection closes, because resting partitions refer to the session. */
+  end(): void {
     this.#id = NO_SESSION;
     this.#epoch = LAST_EPOCH;
     this.#members.clear();
+    this.#watched.clear();
   }
+}
+
+function inTurn<P>(members: CachedPartition<P>[]): P[] {
+  return members.sort((a, b) => a.turn - b.turn).map(({ position }) => position);
 }
 
 function refused<P>(errorCode: number): FetchContext<P> {

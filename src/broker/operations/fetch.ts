@@ -17,6 +17,7 @@ import type { InFlightFetches } from './fetch-load.ts';
 import { checkLosses } from './losses.ts';
 import { selectReadReplica } from './nearest-replica.ts';
 import { MAX_PARTITION_BYTES } from './read.ts';
+import type { WatchedPositions } from './watched-positions.ts';
 
 /** The maximum size of a response, unless its first batch is larger. */
 export const MAX_FETCH_BYTES = 16 * 1024 * 1024;
@@ -64,6 +65,14 @@ export interface Fetched<P extends FetchPosition = FetchPosition> {
   /** The broker from which the caller should read this partition from now on. */
   readonly readElsewhere: BrokerId | undefined;
   readonly error: unknown;
+}
+
+export interface FetchOutcome<P extends FetchPosition> {
+  readonly partitions: readonly Fetched<P>[];
+  /** Lets the watched positions with nothing new rest. Call it in the same task that reads the partitions' offsets for the response. */
+  readonly rest: () => void;
+  /** Call it when the chunks are no longer used. */
+  readonly release: () => void;
 }
 
 const NONE_ABORTED: readonly AbortedTransaction[] = [];
@@ -115,15 +124,16 @@ export class Fetches {
 
   /**
    * Reads the partitions in order. Resolves as soon as it has `minBytes`, a partition fails or is redirected, or `maxWaitMs` has passed.
-   * Call `release` when the chunks are no longer used.
+   * With `watched`, `positions` are those that are awake. The others join the fetch when they wake.
    */
   async fetch<P extends FetchPosition>(
     positions: readonly P[],
     params: FetchParams,
-  ): Promise<{ readonly partitions: readonly Fetched<P>[]; readonly release: () => void }> {
+    watched?: WatchedPositions<P>,
+  ): Promise<FetchOutcome<P>> {
     const { environment } = this.#context;
     const deadlineMs = environment.monotonicMs() + params.maxWaitMs;
-    const delayed = new DelayedFetch(this.#context, this.#catchUpReads, positions, params);
+    const delayed = new DelayedFetch(this.#context, this.#catchUpReads, positions, params, watched);
     try {
       for (;;) {
         await delayed.read();
@@ -135,18 +145,23 @@ export class Fetches {
     } catch (error) {
       delayed.release();
       throw error;
+    } finally {
+      if (watched) watched.onWake = undefined;
     }
     this.#throttle.take(params.caller, 'consumer_byte_rate', delayed.pendingBytes);
-    return { partitions: delayed.partitions, release: () => delayed.release() };
+    return { partitions: delayed.partitions, rest: () => delayed.rest(), release: () => delayed.release() };
   }
 }
 
 /** One fetch request. */
 class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
-  readonly partitions: readonly Fetching<P>[];
+  readonly partitions: Fetching<P>[];
   readonly #context: BrokerContext;
   readonly #catchUpReads: CatchUpReads<() => void>;
   readonly #params: FetchParams;
+  readonly #watched: WatchedPositions<P> | undefined;
+  /** Positions that have stopped resting, and are not in {@link partitions} yet. */
+  readonly #woken: P[] = [];
   readonly #maxBytes: number;
   readonly #releases: (() => void)[] = [];
   readonly #unwatch: (() => void) | undefined;
@@ -156,14 +171,27 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
   reads = 0;
   pendingBytes = 0;
 
-  constructor(context: BrokerContext, catchUpReads: CatchUpReads<() => void>, positions: readonly P[], params: FetchParams) {
+  constructor(
+    context: BrokerContext,
+    catchUpReads: CatchUpReads<() => void>,
+    positions: readonly P[],
+    params: FetchParams,
+    watched: WatchedPositions<P> | undefined,
+  ) {
     this.#context = context;
+    this.#watched = watched;
     this.#catchUpReads = catchUpReads;
     this.#params = params;
     this.#maxBytes = Math.max(1, readableBytes(context.quotas, params.caller, Math.min(params.maxBytes, MAX_FETCH_BYTES)));
     this.partitions = positions.map((position) => this.#open(position));
     context.fetchLoad.streams.add(this);
     this.#unwatch = context.authorizer.isEnforced ? context.authorizer.watch(() => this.#authorize()) : undefined;
+    if (watched === undefined) return;
+    watched.onWake = (position) => {
+      this.#woken.push(position);
+      this.#wake();
+    };
+    this.#stateConditions();
   }
 
   /** There is nothing to wait for. */
@@ -173,7 +201,8 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
     if (this.partitions.some(({ error, readElsewhere }) => error !== undefined || readElsewhere !== undefined)) return true;
     // An empty result can still advance the caller's offset, if compaction removed the records.
     if (this.partitions.some(({ bytes, nextOffset, position }) => bytes === 0 && nextOffset > position.offset)) return true;
-    return this.partitions.some(({ isFull }) => isFull) || this.partitions.every(({ left }) => left <= 0);
+    if (this.partitions.some(({ isFull }) => isFull)) return true;
+    return this.#woken.length === 0 && this.#watched?.isAnyResting !== true && this.partitions.every(({ left }) => left <= 0);
   }
 
   /**
@@ -184,13 +213,13 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
     for (const one of this.partitions) {
       const { partition, bytes, error, readElsewhere } = one;
       if (partition === undefined || bytes > 0 || error !== undefined || readElsewhere !== undefined) continue;
-      const { role, leader } = partition.replica.leadership;
-      if (role !== 'leader' && leader === undefined) one.error = partition.state.notLeader('this replica knows of no leader');
+      if (isLeaderless(partition)) one.error = partition.state.notLeader('this replica knows of no leader');
     }
   }
 
   /** Reads all available data, up to the caller's limits. */
   async read(): Promise<void> {
+    for (const position of this.#woken.splice(0)) this.partitions.push(this.#open(position));
     for (const one of this.partitions) {
       if (this.pendingBytes >= this.#maxBytes) return;
       if (this.#hasMore(one)) await this.#readFrom(one);
@@ -202,7 +231,7 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
 
   /** Resolves when there may be more to read, or when the time is up. */
   async untilMore(forMs: number): Promise<void> {
-    if (!this.#isHeldBack && this.partitions.some((one) => this.#hasMore(one))) return;
+    if (this.#woken.length > 0 || (!this.#isHeldBack && this.partitions.some((one) => this.#hasMore(one)))) return;
     const { promise, resolve } = Promise.withResolvers<void>();
     const { signal } = this.#params;
     const wake = () => resolve();
@@ -236,6 +265,17 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
     }
   }
 
+  rest(): void {
+    if (this.#watched === undefined) return;
+    for (const one of this.partitions) {
+      const { position, partition, nextOffset, readElsewhere } = one;
+      if (partition === undefined || nextOffset !== position.offset || readElsewhere !== undefined || isLeaderless(partition)) continue;
+      // The partition may have changed since the last look, and would not say so again.
+      if (one.error === undefined && this.#refusal(one) === undefined && nextOffset >= partition.readableTo(this.#params.isolation))
+        this.#watched.rest(position, partition);
+    }
+  }
+
   release(): void {
     this.#context.fetchLoad.streams.delete(this);
     this.#unwatch?.();
@@ -246,6 +286,11 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
     this.#isHeldBack = false;
     this.#wake();
   };
+
+  #stateConditions(): void {
+    const { caller, isolation, rack, leaderOnly } = this.#params;
+    this.#watched?.assume([caller, isolation, rack, leaderOnly, this.#context.metadata.image.security.acls]);
+  }
 
   #open(position: P): Fetching<P> {
     const one = new Fetching(position);
@@ -267,6 +312,7 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
 
   /** Rechecks authorization. A partition with an error returns no records, not even those that were already read. */
   #authorize(): void {
+    this.#stateConditions();
     for (const one of this.partitions) {
       try {
         if (one.error === undefined) this.#context.authorizer.check(this.#params.caller, 'fetch', topicTarget(one.position.topic));
@@ -282,13 +328,17 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
    * valid.
    */
   #check(one: Fetching<P>): void {
-    const { partition, position, nextOffset, bytes } = one;
-    if (partition === undefined || bytes > 0) return;
+    one.error = this.#refusal(one) ?? one.error;
+  }
+
+  #refusal({ partition, position, nextOffset, bytes }: Fetching<P>): unknown {
+    if (partition === undefined || bytes > 0) return undefined;
     try {
       partition.checkReader(position.leaderEpoch, this.#params.leaderOnly);
       partition.checkReadable(nextOffset);
+      return undefined;
     } catch (error) {
-      one.error = error;
+      return error;
     }
   }
 
@@ -338,4 +388,8 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
       this.reads--;
     }
   }
+}
+
+function isLeaderless({ replica: { leadership } }: Partition): boolean {
+  return leadership.role !== 'leader' && leadership.leader === undefined;
 }

@@ -94,12 +94,12 @@ export const fetch = defineApi({
   }),
   handle: async (requested, call) => {
     const { session, operations, version, longPollSignal } = call;
-    const sessions = session.kept(FetchSessions<Position>, () => new FetchSessions(operations.broker.environment));
-    const { errorCode, sessionId, positions, mustInclude } = sessions.open(sessionRequestOf(requested, version));
+    const sessions = session.kept(FetchSessions<Position>, () => sessionsOf(call));
+    const { errorCode, sessionId, positions, watched, mustInclude } = sessions.open(sessionRequestOf(requested, version));
     if (errorCode !== NO_ERROR) return { errorCode, responses: [] };
     const fetches = session.kept(Fetches, () => new Fetches(operations.broker, session.throttle));
     const isolation = isolationOf(requested.isolationLevel);
-    const { partitions, release } = await fetches.fetch(positions, {
+    const params = {
       ...requested,
       maxBytes: session.isShortOfMemory ? Math.min(requested.maxBytes, SMALL_FETCH_BYTES) : requested.maxBytes,
       isolation,
@@ -107,11 +107,13 @@ export const fetch = defineApi({
       caller: call.caller,
       leaderOnly: version < FOLLOWERS_SINCE,
       signal: longPollSignal(),
-    });
+    };
+    const { partitions, rest, release } = await fetches.fetch(positions, params, watched);
     call.afterResponse(release);
     const leaders = new NamedLeaders(call);
     const views = partitions.map((fetched) => ({ position: fetched.position, view: partitionView(fetched, isolation, leaders, call) }));
     const responses = byTopic(views.filter(({ position, view }) => mustInclude(position, sentStateOf(view))));
+    rest();
     return { sessionId, responses, nodeEndpoints: leaders.endpoints };
   },
   refuse: (error, { topics }) => ({
@@ -122,6 +124,12 @@ export const fetch = defineApi({
     })),
   }),
 });
+
+function sessionsOf({ operations, session }: KafkaCall): FetchSessions<Position> {
+  const sessions = new FetchSessions<Position>(operations.broker.environment);
+  session.signal.addEventListener('abort', () => sessions.end(), { once: true });
+  return sessions;
+}
 
 function sessionRequestOf(requested: Read<typeof request>, version: number): SessionRequest<Position> {
   const { sessionId, sessionEpoch, forgottenTopicsData } = requested;
