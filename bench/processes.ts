@@ -11,7 +11,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { connect } from '../src/client/index.ts';
-import { brokerHeapFlags, brokerMallocSettings } from '../src/platform/process/heap.ts';
+import { brokerMallocSettings, SMALL_YOUNG_GENERATION } from '../src/platform/process/heap.ts';
 import { usageOf } from '../test/dev-cluster.ts';
 import { BrokerUnderTest, freePorts, TemporaryDirectory, until } from '../test/processes.ts';
 import { Figures, median, sum } from './figures.ts';
@@ -73,9 +73,7 @@ async function round(count: number): Promise<Record<string, number>> {
   // The settings that the supervisor gives its brokers. The image and the systemd unit give them to a single broker too.
   const environment = {
     ...brokerMallocSettings,
-    NODE_OPTIONS: brokerHeapFlags(0)
-      .filter((flag) => flag.includes('semi-space'))
-      .join(' '),
+    NODE_OPTIONS: SMALL_YOUNG_GENERATION,
   };
   const machine = new BrokerUnderTest(
     settings.flatMap((setting) => ['--set', setting]),

@@ -18,6 +18,7 @@ import { nativeCrc32c } from '../platform/crc32c.ts';
 import { NodeDisk } from '../platform/disk/disk.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
 import type { ProcessLogger } from '../platform/logger.ts';
+import { fitHeapTo } from '../platform/process/heap.ts';
 import { openFileLimit } from '../platform/process/limits.ts';
 import { WorkerCompute } from '../platform/threads/compute.ts';
 import { threadedCryptography } from '../platform/threads/password-thread.ts';
@@ -51,6 +52,7 @@ export async function composeBroker(
     log,
     auditOutput: file === undefined ? intoLog(log.unfiltered) : await (await import('../platform/audit-file.ts')).openAuditFile(file, log),
     setLogLevel: (level) => log.setLevel(level),
+    replicasAssigned: fitHeapTo,
     fatal,
     environment: nodeEnvironment,
     disk: new NodeDisk(limit),

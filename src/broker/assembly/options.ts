@@ -61,6 +61,8 @@ export interface BrokerOptions {
   readonly auditOutput?: AuditOutput | undefined;
   /** Sets the log level. Called at startup and when flotilla.log.level changes. If not set, the logger keeps its own level. */
   readonly setLogLevel?: ((level: LogLevel) => void) | undefined;
+  /** Called with the number of this broker's replicas when it may have grown, before the new ones are opened. */
+  readonly replicasAssigned?: ((count: number) => void) | undefined;
   /** See RaftHostOptions.makeCore. */
   readonly makeCore?: MakeCore | undefined;
   /** Ends the process when storage is lost, an invariant is broken, or the directory cannot be used. Called at most once. */

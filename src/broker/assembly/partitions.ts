@@ -128,6 +128,7 @@ function assignReplicas(
     log,
     machineOf: (topic, partition) => (topic === TRANSACTIONS_TOPIC ? transactionCoordinators : coordinators).machineOf(topic, partition),
     leadershipChanged: (partition) => moduleListeners.leadershipChanged(partition),
+    assigned: options.replicasAssigned,
     failedChanged: () => moduleListeners.failedChanged(),
   });
 }

@@ -64,6 +64,8 @@ export interface AssignedReplicasOptions extends OpenPartitionOptions {
   readonly leadershipChanged: (partition: Partition) => void;
   /** See {@link AssignedReplicas.failed}. */
   readonly failedChanged?: () => void;
+  /** Called with the number of replicas after each change of the metadata. */
+  readonly assigned?: ((count: number) => void) | undefined;
 }
 
 /** A replica that the metadata assigns to this broker and its data directory. */
@@ -262,6 +264,7 @@ export class AssignedReplicas {
     for (const topic of delta.deletedTopics) for (const partition of topic.partitions) this.#want(topic, partition, false);
     for (const topic of delta.createdTopics) for (const partition of topic.partitions) this.#want(topic, partition, true);
     for (const { topic, partition } of [...delta.addedPartitions, ...delta.changedReplicas]) this.#want(topic, partition, true);
+    this.#options.assigned?.(this.#slots.size);
     for (const topic of delta.changedConfigs) this.#configure(topic);
     for (const [topic, moved] of Map.groupBy(delta.changedReplicas, ({ topic }) => topic)) {
       const opened = moved.flatMap(({ partition }) => this.#options.partitions.get(topic.topicId, partition.partition) ?? []);

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { cachedDataVersionTag } from 'node:v8';
-import { tuneHeap } from '../../platform/process/heap.ts';
+import { tuneHeap, withDefaultGrowth } from '../../platform/process/heap.ts';
 import { Archive, checksum, writeArchive } from './archive.ts';
 import { cacheDirectory, isWritable, prune, USER } from './cache.ts';
 import { areUnchanged, type Input } from './inputs.ts';
@@ -64,8 +64,8 @@ export function loadThread(cache: string | undefined): Thread | undefined {
 }
 
 function load(command: BundleName, archive: Archive, cache: string | undefined): unknown {
-  const path = cache && join(cache, `${command}-${archive.id}-${cachedDataVersionTag()}.compiled`);
-  const program = new BundledProgram(archive, path === undefined ? undefined : readCompiled(path));
+  const path = cache && join(cache, `${command}-${archive.id}-${withDefaultGrowth(cachedDataVersionTag)}.compiled`);
+  const program = withDefaultGrowth(() => new BundledProgram(archive, path === undefined ? undefined : readCompiled(path)));
   if (cache !== undefined && path !== undefined && !program.wasCompiled) saveLater(program, cache, path);
   const format = Error.prepareStackTrace;
   Error.prepareStackTrace = (error, frames) => program.withSources(format(error, frames));
@@ -122,7 +122,7 @@ function saveLater(program: BundledProgram, cache: string, path: string): void {
     process.off('exit', save);
     if (exitCode !== 0 || !isWritable(cache)) return;
     try {
-      const compiled = program.compiled();
+      const compiled = withDefaultGrowth(() => program.compiled());
       // A supervisor uses the same bundle as its brokers but runs less of it, so keep the larger cache.
       if (compiled.length >= (readCompiled(path)?.length ?? 0)) writeArchive(path, new Map([[COMPILED_PART, compiled]]));
       prune(cache);

@@ -2,7 +2,7 @@
  * Garbage collection settings for a broker. Its heap is small, but many buffers pass through it. V8 counts those bytes against the heap's
  * next limit, so by default it marks the whole heap for every 8 MB that the broker has not freed itself (base/counted-buffers.ts).
  */
-import { setFlagsFromString } from 'node:v8';
+import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
 
 /** Lets buffers grow to twice the heap's size before V8 marks the whole heap. */
 const LATE_MARKING = '--heap-growing-percent=200';
@@ -10,7 +10,7 @@ const LATE_MARKING = '--heap-growing-percent=200';
  * The size of the young generation in MiB. A small one is collected often, in 1 ms each time, which frees most buffers within a few MB. The
  * default of 16 costs 30 MB more resident memory.
  */
-const SMALL_YOUNG_GENERATION = '--max-semi-space-size=2';
+export const SMALL_YOUNG_GENERATION = '--max-semi-space-size=2';
 
 /**
  * Opening 10,000 replicas takes 15 to 17 CPU seconds with this size, and 24 with the small one. Objects created at startup survive, so a
@@ -21,11 +21,41 @@ const LARGE_YOUNG_GENERATION = '--max-semi-space-size=32';
 const MANY_REPLICAS = 1_000;
 
 /**
- * Returns the command-line flags for a process that runs only a broker. `replicas` is the number of replicas in its data directory. The
- * young generation cannot be resized later.
+ * V8 fixes the young generation's limits at startup, but reads its growth factor each time. So a broker starts at the small size with the
+ * large limit, and a factor of 1 holds it there.
  */
-export function brokerHeapFlags(replicas: number): readonly string[] {
-  return [replicas < MANY_REPLICAS ? SMALL_YOUNG_GENERATION : LARGE_YOUNG_GENERATION];
+const RESIZABLE_YOUNG_GENERATION = ['--min-semi-space-size=2', LARGE_YOUNG_GENERATION];
+const NO_GROWTH = '--semi-space-growth-factor=1';
+const DEFAULT_GROWTH = '--semi-space-growth-factor=2';
+/** In Node 20, each new thread resets the factor. */
+const RESIZABLE_SINCE_NODE = 24;
+
+/** Returns the command-line flags for a process that runs only a broker. `replicas` is the number of replicas in its data directory. */
+export function brokerHeapFlags(replicas: number, nodeVersion = process.versions.node): readonly string[] {
+  if (replicas >= MANY_REPLICAS) return [LARGE_YOUNG_GENERATION];
+  return Number.parseInt(nodeVersion, 10) >= RESIZABLE_SINCE_NODE ? RESIZABLE_YOUNG_GENERATION : [SMALL_YOUNG_GENERATION];
+}
+
+let isResizable = RESIZABLE_YOUNG_GENERATION.every((flag) => process.execArgv.includes(flag));
+
+/** Lets the young generation grow once the broker has many replicas, if the process was started with {@link brokerHeapFlags}. */
+export function fitHeapTo(replicas: number): void {
+  if (!isResizable || replicas < MANY_REPLICAS) return;
+  isResizable = false;
+  setFlagsFromString(DEFAULT_GROWTH);
+}
+
+/** V8 accepts compiled code only under the flags that it was saved with. Loaded and saved through this, it suits brokers of all sizes. */
+export function withDefaultGrowth<T>(work: () => T): T {
+  if (!isResizable) return work();
+  // A bundle has its own copy of this module, so only V8 knows the current factor.
+  const tag = cachedDataVersionTag();
+  setFlagsFromString(DEFAULT_GROWTH);
+  try {
+    return work();
+  } finally {
+    if (cachedDataVersionTag() !== tag) setFlagsFromString(NO_GROWTH);
+  }
 }
 
 /**
@@ -44,4 +74,5 @@ export const brokerMallocSettings: Readonly<Record<string, string>> = {
  */
 export function tuneHeap(): void {
   setFlagsFromString(LATE_MARKING);
+  if (isResizable) setFlagsFromString(NO_GROWTH);
 }

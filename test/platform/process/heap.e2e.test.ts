@@ -1,0 +1,35 @@
+/** Tests the size of a broker's young generation in a real process, because it rests on how V8 reads its flags. */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { expect, it } from 'vitest';
+import { brokerHeapFlags } from '../../../src/platform/process/heap.ts';
+
+const PROGRAM = `
+  import { once } from 'node:events';
+  import { cachedDataVersionTag, getHeapSpaceStatistics } from 'node:v8';
+  import { Worker } from 'node:worker_threads';
+  import { fitHeapTo, tuneHeap, withDefaultGrowth } from '${new URL('../../../src/platform/process/heap.ts', import.meta.url)}';
+  const kept = [];
+  const after = (replicas) => {
+    fitHeapTo(replicas);
+    const tag = withDefaultGrowth(cachedDataVersionTag);
+    for (let at = 0; at < 1e6; at++) kept[at % 1e5] = { at, list: [at] };
+    return { tag, bytes: getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space').space_size };
+  };
+  tuneHeap();
+  await once(new Worker('', { eval: true, execArgv: [] }), 'exit');
+  console.log(JSON.stringify([after(999), after(1000)]));
+`;
+
+it('keeps the young generation small until the broker has many replicas, and uses the same compiled code for both', async () => {
+  const { stdout } = await promisify(execFile)(process.execPath, [...brokerHeapFlags(0), '--input-type=module', '--eval', PROGRAM]);
+  const [few, many] = JSON.parse(stdout);
+  // The young generation has two halves. Loading the module may have doubled it once.
+  expect(few.bytes).toBeLessThanOrEqual(8 << 20);
+  expect(many.bytes).toBeGreaterThanOrEqual(16 << 20);
+  expect(many.tag).toBe(few.tag);
+});
+
+it('fixes the size at startup on older versions of Node, and if the broker has many replicas already', () => {
+  expect([brokerHeapFlags(0, '22.12.0'), brokerHeapFlags(1_000)]).toEqual([['--max-semi-space-size=2'], ['--max-semi-space-size=32']]);
+});
