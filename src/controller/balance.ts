@@ -5,15 +5,17 @@
 import type { Logger } from '../base/environment.ts';
 import { messageOf } from '../base/errors.ts';
 import type { BrokerId, TopicId } from '../base/ids.ts';
-import { acceptsReplicas, type MetadataImage } from '../metadata/image.ts';
+import { acceptsReplicas, type MetadataImage, type PartitionImage } from '../metadata/image.ts';
 import { isLost } from './reassignment.ts';
 
 /** How long a broker must be live before leaderships return to it. */
 export const SETTLED_MS = 15_000;
 /** The minimum time between two transfer requests for one partition. A failed transfer may fail again. */
 export const RETRY_MS = 60_000;
-/** The maximum number of transfers per pass, so that clients do not all have to find new leaders at once. */
-export const TRANSFERS_PER_PASS = 100;
+/** The maximum number of transfers in flight. More could make their receiver late, and all clients would look for new leaders at once. */
+export const TRANSFERS_PER_PASS = 200;
+/** How long a broker gets no leaderships after it was seen to be late. */
+export const CALM_MS = 5_000;
 /** How long a transfer may take. */
 export const TRANSFER_DEADLINE_MS = 10_000;
 
@@ -38,17 +40,25 @@ interface PendingTransfer {
   readonly to: BrokerId;
 }
 
+/** Returns the partition's preferred leader if it could lead but does not. */
+function awaitedLeader(image: MetadataImage, partition: PartitionImage, settled: ReadonlySet<BrokerId>): BrokerId | undefined {
+  const { replicas, target, leader } = partition;
+  const preferred = replicas[0];
+  if (leader === undefined || preferred === undefined || leader === preferred.brokerId || !settled.has(preferred.brokerId))
+    return undefined;
+  // A reassignment may change the preferred leader.
+  return target !== undefined || isLost(image, partition, preferred) ? undefined : preferred.brokerId;
+}
+
 function notLedByPreferred(image: MetadataImage, settled: ReadonlySet<BrokerId>): ReadonlyMap<string, PendingTransfer> {
   const away = new Map<string, PendingTransfer>();
   for (const { topicId, name: topic, partitions } of image.topics.values()) {
     for (const partitionImage of partitions) {
-      const { partition, replicas, target, leader } = partitionImage;
-      const preferred = replicas[0];
-      if (leader === undefined || preferred === undefined || leader === preferred.brokerId || !settled.has(preferred.brokerId)) continue;
-      // A reassignment may change the preferred leader.
-      if (target !== undefined || isLost(image, partitionImage, preferred)) continue;
+      const to = awaitedLeader(image, partitionImage, settled);
+      if (to === undefined) continue;
+      const { partition } = partitionImage;
       const key = `${topicId}-${partition}`;
-      away.set(key, { key, topicId, topic, partition, to: preferred.brokerId });
+      away.set(key, { key, topicId, topic, partition, to });
     }
   }
   return away;
@@ -57,26 +67,46 @@ function notLedByPreferred(image: MetadataImage, settled: ReadonlySet<BrokerId>)
 export class LeaderBalancer {
   readonly #transfer: TransferLeadership;
   readonly #logger: Logger;
+  readonly #mayLead: (broker: BrokerId) => boolean;
   /** The time of each partition's last transfer request. Entries expire after RETRY_MS unless the partition still needs a transfer. */
   readonly #requestedAtMs = new Map<string, number>();
+  /** When each broker was last seen to be late. Entries expire after CALM_MS. */
+  readonly #lateAtMs = new Map<BrokerId, number>();
+  /** The transfers that the last pass found and that have not started. The next one is last. */
+  #due: PendingTransfer[] = [];
   #inFlight = 0;
 
-  constructor(transfer: TransferLeadership, logger: Logger) {
+  /** `mayLead` is false while a broker's event loop or disk is late, or it has no room for records. */
+  constructor(transfer: TransferLeadership, logger: Logger, mayLead: (broker: BrokerId) => boolean) {
     this.#transfer = transfer;
     this.#logger = logger;
+    this.#mayLead = mayLead;
   }
 
-  /** Starts the transfers that are due, without waiting for them. */
+  /** Looks at all partitions, and starts the first of the transfers that are due. */
   pass(image: MetadataImage, nowMs: number, settled: ReadonlySet<BrokerId>): void {
     const away = notLedByPreferred(image, settled);
     for (const [key, requestedMs] of this.#requestedAtMs)
       if (nowMs - requestedMs >= RETRY_MS && !away.has(key)) this.#requestedAtMs.delete(key);
     const lastRequestMs = ({ key }: PendingTransfer): number => this.#requestedAtMs.get(key) ?? -RETRY_MS;
     // The least recently tried partitions come first. Otherwise transfers that keep failing would starve the others.
-    const due = [...away.values()]
+    this.#due = [...away.values()]
       .filter((one) => nowMs - lastRequestMs(one) >= RETRY_MS)
-      .sort((a, b) => lastRequestMs(a) - lastRequestMs(b));
-    for (const one of due.slice(0, TRANSFERS_PER_PASS - this.#inFlight)) {
+      .sort((a, b) => lastRequestMs(a) - lastRequestMs(b))
+      .reverse();
+    this.proceed(image, nowMs, settled);
+  }
+
+  /** Starts more of the last pass's transfers, without waiting for them. Call it often, because it also notes which brokers are late. */
+  proceed(image: MetadataImage, nowMs: number, settled: ReadonlySet<BrokerId>): void {
+    for (const [broker, lateMs] of this.#lateAtMs) if (nowMs - lateMs >= CALM_MS) this.#lateAtMs.delete(broker);
+    for (const broker of settled) if (!this.#mayLead(broker)) this.#lateAtMs.set(broker, nowMs);
+    for (let room = TRANSFERS_PER_PASS - this.#inFlight; room > 0; ) {
+      const one = this.#due.pop();
+      if (one === undefined) return;
+      const partition = image.topics.get(one.topicId)?.partitions[one.partition];
+      if (partition === undefined || this.#lateAtMs.has(one.to) || awaitedLeader(image, partition, settled) !== one.to) continue;
+      room--;
       this.#requestedAtMs.set(one.key, nowMs);
       void this.#requestTransfer(one);
     }

@@ -81,6 +81,8 @@ export interface QuorumControllerOptions {
   readonly validateTopicConfig: (configs: ReadonlyMap<string, string>, before?: ReadonlyMap<string, string>) => void;
   readonly validateBrokerConfigs: ValidateBrokerConfigs;
   readonly transfer: TransferLeadership;
+  /** See RaftHost.mayLead. */
+  readonly mayLead: (broker: BrokerId) => boolean;
   /** This broker and its advertised addresses. */
   readonly here: BrokerAddresses & { readonly brokerId: BrokerId };
   readonly identify: Identify;
@@ -166,7 +168,7 @@ export class QuorumController implements Controller {
   private constructor(options: QuorumControllerOptions) {
     this.#options = options;
     this.#sessions = new BrokerSessions(() => options.settings.brokerSessionTimeoutMs);
-    this.#balancer = new LeaderBalancer(options.transfer, options.logger);
+    this.#balancer = new LeaderBalancer(options.transfer, options.logger, options.mayLead);
     this.#leaderSpread = new LeaderSpread(() => options.settings.leaderCheckIntervalMs);
   }
 
@@ -439,15 +441,17 @@ export class QuorumController implements Controller {
     if (this.#repairDue) void this.#repair();
     this.#sessions.watch(image.brokers.keys(), now);
     this.#evacuate(image);
-    if (now >= this.#nextBalanceMs) {
-      this.#nextBalanceMs = now + BALANCE_INTERVAL_MS;
-      if (settings.leaderRebalance) this.#balanceLeaders(image, now);
-    }
+    if (settings.leaderRebalance) this.#balanceLeaders(image, now);
     this.#timer = environment.after(Math.min(MAX_TICK_MS, settings.brokerSessionTimeoutMs / 4), () => this.#tick());
   }
 
   #balanceLeaders(image: MetadataImage, now: number): void {
     const settled = settledBrokers(image, (broker) => this.#sessions.liveForMs(broker, now));
+    if (now < this.#nextBalanceMs) {
+      this.#balancer.proceed(image, now, settled);
+      return;
+    }
+    this.#nextBalanceMs = now + BALANCE_INTERVAL_MS;
     this.#balancer.pass(image, now, settled);
     const moves = this.#leaderSpread.check(image, now, settled);
     if (moves.length === 0) return;

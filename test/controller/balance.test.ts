@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
 import type { BrokerId } from '../../src/base/ids.ts';
 import {
+  CALM_MS,
   LeaderBalancer,
   RETRY_MS,
   SETTLED_MS,
@@ -20,22 +21,31 @@ function start(partitions: number) {
   const lead = (partition: number, leader: number, leaderEpoch: number) =>
     quorum.apply([{ type: 'partitionLeader', topicId, partition, leader: leader as BrokerId, leaderEpoch }]);
   for (let partition = 0; partition < partitions; partition++) lead(partition, 2, 1);
+  const late = new Set<number>();
   const asked: number[] = [];
   const open: { end: () => void; fail: () => void }[] = [];
-  const balancer = new LeaderBalancer((topic, partition, to, deadlineMs) => {
-    expect([topic, to, deadlineMs]).toEqual([topicId, 1, TRANSFER_DEADLINE_MS]);
-    asked.push(partition);
-    return new Promise((resolve, reject) => open.push({ end: resolve, fail: () => reject(new Error('no')) }));
-  }, silentLogger);
+  const balancer = new LeaderBalancer(
+    (topic, partition, to, deadlineMs) => {
+      expect([topic, to, deadlineMs]).toEqual([topicId, 1, TRANSFER_DEADLINE_MS]);
+      asked.push(partition);
+      return new Promise((resolve, reject) => open.push({ end: resolve, fail: () => reject(new Error('no')) }));
+    },
+    silentLogger,
+    (broker) => !late.has(broker),
+  );
   const pass = (nowMs: number, settledOnes: ReadonlySet<BrokerId> = all) => {
     balancer.pass(quorum.image, nowMs, settledOnes);
     return asked.splice(0);
   };
-  return { quorum, lead, pass, open };
+  const proceed = (nowMs: number) => {
+    balancer.proceed(quorum.image, nowMs, all);
+    return asked.splice(0);
+  };
+  return { quorum, lead, pass, proceed, open, late };
 }
 
 describe('leadership transfers to the preferred leader', () => {
-  test('run a hundred at a time, and more start as those succeed or fail', async () => {
+  test('run a few hundred at a time, and more start as those succeed or fail', async () => {
     const { pass, open } = start(2 * TRANSFERS_PER_PASS + 5);
     expect(pass(0)).toHaveLength(TRANSFERS_PER_PASS);
     expect(pass(1)).toEqual([]);
@@ -45,6 +55,24 @@ describe('leadership transfers to the preferred leader', () => {
     for (const { fail } of open) fail();
     await settled();
     expect(pass(3)).toHaveLength(5);
+  });
+
+  test('go on between passes, with the partitions that still need it, until their receiver is late', async () => {
+    const { pass, proceed, open, lead, late } = start(3 * TRANSFERS_PER_PASS);
+    const finish = () => {
+      for (const { end } of open.splice(0)) end();
+      return settled();
+    };
+    pass(0);
+    expect(proceed(1)).toEqual([]);
+    await finish();
+    lead(TRANSFERS_PER_PASS, 1, 2);
+    expect(proceed(2)).toEqual(Array.from({ length: TRANSFERS_PER_PASS }, (_, at) => TRANSFERS_PER_PASS + 1 + at));
+    await finish();
+    late.add(1);
+    expect(proceed(3)).toEqual([]);
+    late.clear();
+    expect([pass(2 + CALM_MS).length, pass(3 + CALM_MS).length]).toEqual([0, TRANSFERS_PER_PASS - 1]);
   });
 
   test('are tried for every partition, even if the first transfers keep failing', async () => {
@@ -85,7 +113,11 @@ describe('leadership transfers to the preferred leader', () => {
     expect(start(1).pass(0, new Set([2, 3] as BrokerId[]))).toEqual([]);
     const { image } = new Quorum();
     const asked: number[] = [];
-    new LeaderBalancer(async (_topic, partition) => void asked.push(partition), silentLogger).pass(image, 0, all);
+    new LeaderBalancer(
+      async (_topic, partition) => void asked.push(partition),
+      silentLogger,
+      () => true,
+    ).pass(image, 0, all);
     expect(asked).toEqual([]);
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
 import type { BrokerId, ClusterId, TopicId } from '../../src/base/ids.ts';
-import { SETTLED_MS } from '../../src/controller/balance.ts';
+import { CALM_MS, SETTLED_MS, TRANSFERS_PER_PASS } from '../../src/controller/balance.ts';
 import { MAX_PARTITIONS } from '../../src/controller/policy.ts';
 import { wantedReplicas } from '../../src/controller/reassignment.ts';
 import type { CreateTopic } from '../../src/controller/types.ts';
@@ -299,6 +299,23 @@ describe('QuorumController', () => {
     await node.heartbeat(preferred!, [{ topicId, partition: 0, leader: preferred!, leaderEpoch: 3 }]);
     await node.alive(70_000, 1, 2, 3);
     expect(node.transfers).toHaveLength(2);
+  });
+
+  test('leaderships go back in steps, and not while the preferred leader is late', async () => {
+    const node = await cluster();
+    const { topicId } = await node.create('t', { partitions: 9 * TRANSFERS_PER_PASS, replicas: 3 });
+    const away = node.metadata.image.topics.get(topicId)!.partitions.filter(({ replicas }) => replicas[0]?.brokerId === 2);
+    await node.heartbeat(
+      1,
+      away.map(({ partition }) => ({ topicId, partition, leader: 1 as BrokerId, leaderEpoch: 1 })),
+    );
+    node.late.add(2);
+    await node.alive(SETTLED_MS + 12_000, 1, 2, 3);
+    node.late.clear();
+    await node.alive(CALM_MS - 1_000, 1, 2, 3);
+    expect(node.transfers).toEqual([]);
+    await node.alive(10_000, 1, 2, 3);
+    expect(node.transfers).toHaveLength(away.length);
   });
 
   test('the replicas of a replaced disk are replaced, even after a controller change', async () => {

@@ -24,6 +24,8 @@ export class Node {
   readonly metadata = new MetadataStore();
   readonly store = new MemoryStateStore();
   readonly transfers: Transfer[] = [];
+  /** The brokers whose event loop is late. */
+  readonly late = new Set<number>();
   readonly settings = {
     brokerSessionTimeoutMs: 3000,
     defaultPartitions: 2,
@@ -71,6 +73,7 @@ export class Node {
         return this.answers.get(address);
       },
       transfer: async (topicId, partition, to) => void this.transfers.push({ topicId, partition, to }),
+      mayLead: (broker) => !this.late.has(broker),
       leaderChanged: () => void this.leaderChanges++,
       failed: (error) => {
         throw error;

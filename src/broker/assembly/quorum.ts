@@ -97,6 +97,7 @@ function openController(assemblyContext: AssemblyContext, cluster: ClusterContex
     validateBrokerConfigs: (image, set, after) => validateDynamicConfig(config, image, set, after),
     transfer: (topicId: TopicId, partition: number, to: BrokerId, timeoutMs: number) =>
       transferLeadershipOf(cluster, topicId, { timeoutMs, forwarded: false, signal: undefined }, { partition, to }),
+    mayLead: (brokerId: BrokerId) => assemblyContext.host.mayLead(brokerId),
     here: { brokerId: config.nodeId, peerAddress: localBroker.peerAddress, addresses: [...assemblyContext.advertised.values()] },
     identify: identifyAt,
     leaderChanged,
