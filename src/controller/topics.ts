@@ -54,7 +54,7 @@ export function growTopicRecords(
 
 /** Returns the highest replica count among the topic's partitions, using the target if a partition has one. */
 export function replicationFactorOf({ partitions }: TopicImage): number {
-  return Math.max(...partitions.map(({ target, replicas }) => (target?.replicas ?? replicas).length));
+  return partitions.reduce((most, { target, replicas }) => Math.max(most, (target?.replicas ?? replicas).length), 0);
 }
 
 /** Throws INVALID_REPLICATION_FACTOR. */

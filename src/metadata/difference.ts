@@ -7,7 +7,6 @@ import { sameSecurity } from './security-checkpoint.ts';
 export function difference(before: MetadataImage, after: MetadataImage): MetadataDelta {
   const createdTopics: TopicImage[] = [];
   const changedConfigs: TopicImage[] = [];
-  const changedLeaders: { topic: TopicImage; partition: PartitionImage }[] = [];
   const changedReplicas: { topic: TopicImage; partition: PartitionImage }[] = [];
   const changedLagging = new Set<TopicImage>();
   const addedPartitions: { topic: TopicImage; partition: PartitionImage }[] = [];
@@ -15,13 +14,12 @@ export function difference(before: MetadataImage, after: MetadataImage): Metadat
     const earlier = before.topics.get(topic.topicId);
     if (earlier === undefined) createdTopics.push(topic);
     else if (earlier !== topic && !sameConfigs(earlier.configs, topic.configs)) changedConfigs.push(topic);
-    if (earlier === topic) continue;
+    if (earlier === undefined || earlier === topic) continue;
     for (const partition of topic.partitions) {
-      const was = earlier?.partitions[partition.partition];
-      if (partition.leader !== was?.leader || partition.leaderEpoch !== (was?.leaderEpoch ?? 0)) changedLeaders.push({ topic, partition });
+      const was = earlier.partitions[partition.partition];
       if (was !== undefined && !sameReplicas(was, partition)) changedReplicas.push({ topic, partition });
-      if (earlier !== undefined && !sameLagging(was ?? {}, partition)) changedLagging.add(topic);
-      if (was === undefined && earlier !== undefined) addedPartitions.push({ topic, partition });
+      if (!sameLagging(was ?? {}, partition)) changedLagging.add(topic);
+      if (was === undefined) addedPartitions.push({ topic, partition });
     }
   }
   return {
@@ -29,7 +27,10 @@ export function difference(before: MetadataImage, after: MetadataImage): Metadat
     createdTopics,
     deletedTopics: [...before.topics.values()].filter((topic) => !after.topics.has(topic.topicId)),
     changedConfigs,
-    changedLeaders,
+    // Found on demand. Otherwise each new subscriber, such as a call that waits for one leader, would cost a look at all partitions.
+    get changedLeaders() {
+      return changedLeaders(before, after);
+    },
     changedReplicas,
     changedLagging: [...changedLagging],
     addedPartitions,
@@ -39,6 +40,17 @@ export function difference(before: MetadataImage, after: MetadataImage): Metadat
     changedControllers: before.controllers !== after.controllers,
     changedSecurity: !sameSecurity(before.security, after.security),
   };
+}
+
+function changedLeaders(before: MetadataImage, after: MetadataImage): MetadataDelta['changedLeaders'] {
+  return [...after.topics.values()].flatMap((topic) => {
+    const earlier = before.topics.get(topic.topicId);
+    const isChanged = ({ partition, leader, leaderEpoch }: PartitionImage) => {
+      const was = earlier?.partitions[partition];
+      return leader !== was?.leader || leaderEpoch !== (was?.leaderEpoch ?? 0);
+    };
+    return earlier === topic ? [] : topic.partitions.filter(isChanged).map((partition) => ({ topic, partition }));
+  });
 }
 
 function sameBrokerConfigs(a: MetadataImage['brokerConfigs'], b: MetadataImage['brokerConfigs']): boolean {

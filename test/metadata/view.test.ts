@@ -26,6 +26,17 @@ describe('MetadataStore', () => {
     expect(seen).toEqual(['a1:3,0', 'b1:3,0', 'a2:0,1', 'b2:0,1', 'a3:0,0']);
   });
 
+  test('looks at no partition for a new subscriber that does not ask for them', () => {
+    const store = new MetadataStore();
+    store.applyEntry(1, payload(...formed));
+    store.applyEntry(2, payload(topicRecord(store.image, 1, [[0]])));
+    const [topic] = store.image.topics.values();
+    Object.defineProperty(topic?.partitions, 0, { get: () => expect.unreachable() });
+    const created: number[] = [];
+    store.subscribe(({ createdTopics }) => void created.push(createdTopics.length));
+    expect(created).toEqual([1]);
+  });
+
   test('a subscriber that is added during a delta receives it once', () => {
     const store = new MetadataStore();
     const seen: number[] = [];

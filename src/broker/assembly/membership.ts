@@ -36,7 +36,7 @@ export function assembleMembership(
   const { options, storage, metadata, dynamic, moduleListeners } = assemblyContext;
   const { config, environment, log } = options;
   const { partitions, assignedReplicas } = broker;
-  const registration = register(assemblyContext, broker.partitions, controller);
+  const registration = register(assemblyContext, broker, controller);
   const reassignments = new Reassignments({
     brokerId: config.nodeId,
     incarnation: storage.incarnation,
@@ -100,7 +100,7 @@ export function leaderTransferOptions({ options, host, metadata }: AssemblyConte
 
 function register(
   assemblyContext: AssemblyContext,
-  partitions: HostedPartitions['broker']['partitions'],
+  { partitions, assignedReplicas }: HostedPartitions['broker'],
   controller: Quorum['controller'],
 ): Registration {
   const { options, dataDirectory, advertised, storage, localBroker, metadata, dynamic, refused } = assemblyContext;
@@ -118,6 +118,7 @@ function register(
     },
     controller,
     partitions,
+    backlog: () => assignedReplicas.backlog,
     metadata,
     environment,
     log,

@@ -1,6 +1,6 @@
 /**
  * Registers this broker with the controller and sends heartbeats. Heartbeats report leaderships, and a leadership change triggers one
- * immediately. A report is repeated until it is acknowledged. The controller keeps (term, leader) monotonic.
+ * immediately, unless many replicas are being opened. A report is repeated until it is acknowledged. The controller keeps (term, leader) monotonic.
  */
 
 import type { Environment, Logger } from '../../base/environment.ts';
@@ -22,6 +22,13 @@ export const MAX_REPORTED_LEADERS = 10_000;
 /** How often a heartbeat includes this broker's leadership load. */
 export const LOAD_INTERVAL_MS = 10_000;
 
+/**
+ * While this many replicas wait to be opened, new leaderships are gathered for {@link GATHER_MS}. Each report is an entry of the metadata
+ * log, for which every broker copies the list of the topic's partitions.
+ */
+export const MANY_OPENING = 100;
+export const GATHER_MS = 200;
+
 const FIRST_RETRY_MS = 50;
 const MAX_RETRY_MS = 2000;
 /** A broker that reads the metadata log from its start passes through older feature levels. */
@@ -38,6 +45,8 @@ export interface RegistrationOptions {
   readonly registration: RegisterBroker;
   readonly controller: Controller;
   readonly partitions: Partitions;
+  /** See AssignedReplicas.backlog. */
+  readonly backlog: () => number;
   readonly metadata: MetadataView;
   readonly environment: Environment;
   readonly log: Logger;
@@ -117,6 +126,9 @@ export class Registration {
         await this.#report();
         retryMs = FIRST_RETRY_MS;
         this.#lastLoggedRefusal = undefined;
+        const gatherMs = this.#options.backlog() < MANY_OPENING ? 0 : Math.min(GATHER_MS, pauseMs);
+        if (gatherMs > 0) await pause(environment, gatherMs, this.#stop.signal);
+        pauseMs -= gatherMs;
       } catch (error) {
         if (error instanceof FlotillaError && error.code === 'BROKER_ID_NOT_REGISTERED') this.#registered = false;
         if (error instanceof FlotillaError && this.#isFinal(error)) {

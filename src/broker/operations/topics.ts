@@ -115,9 +115,10 @@ export function partitionCount(broker: Pick<BrokerContext, 'metadata'>, topic: P
 export function hasLeaders(image: MetadataImage, topicId: TopicId, partition?: number): boolean {
   const topic = image.topics.get(topicId);
   // A deleted topic will never have leaders.
-  return (
-    topic === undefined || topic.partitions.every((each) => each.leader !== undefined || (partition ?? each.partition) !== each.partition)
-  );
+  if (topic === undefined) return true;
+  const wanted = partition === undefined ? topic.partitions : topic.partitions.slice(partition, partition + 1);
+  // Partitions are opened in order, so the search from the end is short while many have no leader.
+  return wanted.findLast(({ leader }) => leader === undefined) === undefined;
 }
 
 /** The result of looking up a topic by name. */

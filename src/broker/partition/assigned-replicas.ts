@@ -120,7 +120,11 @@ export class AssignedReplicas {
   readonly #failed = new Map<GroupKey, FailedReplica>();
   /** The groups with data in this directory, one per partition, by {@link partitionKeyOf}. */
   readonly #held: Map<string, GroupKey>;
-  readonly #queue: Slot[] = [];
+  /** The slots that wait for a change, in two stacks, because taking the first of 100,000 from an array moves all others. */
+  #arrived: Slot[] = [];
+  #next: Slot[] = [];
+  /** The settings that were resolved last. The partitions of a topic share them. */
+  #resolved: { readonly inputs: readonly unknown[]; readonly config: TopicConfig } | undefined;
   #electionsWon = 0;
   #changing = 0;
   /**
@@ -155,7 +159,8 @@ export class AssignedReplicas {
     this.#stopped = true;
     this.#retries.close();
     this.#unsubscribe?.();
-    this.#queue.length = 0;
+    this.#arrived = [];
+    this.#next = [];
     if (this.#changing > 0) {
       await new Promise<void>((resolve) => {
         this.#idle = resolve;
@@ -196,6 +201,11 @@ export class AssignedReplicas {
       if (typeof wanted !== 'object') continue;
       yield { group, topicId, partition, opened, failure: failure?.message, gaveUp: this.#failed.has(group) };
     }
+  }
+
+  /** How many replicas wait for their turn to be opened or removed. */
+  get backlog(): number {
+    return this.#arrived.length + this.#next.length;
   }
 
   /** How many assigned replicas are neither open nor known to be broken. */
@@ -354,14 +364,14 @@ export class AssignedReplicas {
   #enqueue(slot: Slot): void {
     if (slot.queued || this.#stopped) return;
     slot.queued = true;
-    this.#queue.push(slot);
     // Deferred, so that a topic that is created and deleted within the replayed metadata is never opened.
-    this.#options.environment.soon(() => this.#run());
+    if (this.#arrived.push(slot) === 1) this.#options.environment.soon(() => this.#run());
   }
 
   #run(): void {
     while (this.#changing < MAX_CONCURRENT_CHANGES) {
-      const slot = this.#queue.shift();
+      if (this.#next.length === 0) [this.#next, this.#arrived] = [this.#arrived.reverse(), []];
+      const slot = this.#next.pop();
       if (slot === undefined) break;
       this.#changing++;
       void this.#change(slot).finally(() => {
@@ -526,11 +536,14 @@ export class AssignedReplicas {
 
   #configOf(topic: TopicImage): TopicConfig {
     const { topicDefaults } = this.#options;
+    const inputs = [topic.topicId, topic.configs, topicDefaults];
+    if (this.#resolved?.inputs.every((input, at) => input === inputs[at])) return this.#resolved.config;
     const { config, ignored } = effectiveTopicConfig(withNeededSettings(topic, topicDefaults), topicDefaults);
     // The controller validated the settings, but a newer controller may know keys that this broker does not, and this broker's file may
     // conflict with them.
     for (const { key, value, reason } of ignored)
       this.#options.log.warn('topic.config-not-obeyed', { topic: topic.name, key, value, reason });
+    this.#resolved = { inputs, config };
     return config;
   }
 }

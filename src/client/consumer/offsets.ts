@@ -22,6 +22,8 @@ export const LATEST = -1;
 export const EARLIEST = -2;
 
 const LIST_OFFSETS_TIMEOUT_MS = 5_000;
+/** A broker refuses a call with more partitions. */
+const MAX_PARTITIONS_PER_CALL = 10_000;
 
 export function isolationLevel(isolation: Isolation | undefined): IsolationLevel {
   return isolation === 'read_committed' ? IsolationLevel.READ_COMMITTED : IsolationLevel.READ_UNCOMMITTED;
@@ -50,7 +52,9 @@ export async function listOffsets(
       wrongAddress();
       const timeoutMs = Math.max(1, Math.ceil(Math.min(LIST_OFFSETS_TIMEOUT_MS, deadline - environment.monotonicMs())));
       const call = { isolation: options.isolation, timeoutMs, signal };
-      const requests = [...byBroker].map(([address, indexes]) => listOffsetsOn(cluster, address, queries, indexes, offsets, call));
+      const requests = [...byBroker].flatMap(([address, all]) =>
+        callsOf(all).map((indexes) => listOffsetsOn(cluster, address, queries, indexes, offsets, call)),
+      );
       for (const failure of await Promise.all(requests)) if (failure !== undefined) failures.push(failure);
       open = open.filter((index) => offsets[index] === undefined);
       if (open.length === 0) return offsets;
@@ -154,6 +158,11 @@ async function groupByBroker(
     else byBroker.set(address, [index]);
   }
   return byBroker;
+}
+
+function callsOf(indexes: readonly number[]): number[][] {
+  const length = Math.ceil(indexes.length / MAX_PARTITIONS_PER_CALL);
+  return Array.from({ length }, (_, at) => indexes.slice(at * MAX_PARTITIONS_PER_CALL, (at + 1) * MAX_PARTITIONS_PER_CALL));
 }
 
 /** Queries one broker and stores its results in `offsets`. Returns a retriable failure, if there was one. */

@@ -2,7 +2,13 @@ import { expect, it } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { BrokerId, DirectoryId } from '../../../src/base/ids.ts';
-import { LOAD_INTERVAL_MS, MAX_REPORTED_LEADERS, Registration } from '../../../src/broker/membership/registration.ts';
+import {
+  GATHER_MS,
+  LOAD_INTERVAL_MS,
+  MANY_OPENING,
+  MAX_REPORTED_LEADERS,
+  Registration,
+} from '../../../src/broker/membership/registration.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import type { Partitions } from '../../../src/broker/partition/partitions.ts';
 import type { BrokerHeartbeat, Controller } from '../../../src/controller/types.ts';
@@ -24,6 +30,7 @@ function broker(count: number, machine?: string) {
   /** Responses wait for `held`. */
   const answers = { held: Promise.resolve() };
   const interval = { ms: 1000 };
+  const opening = { count: 0 };
   const refused: string[] = [];
   const errors: string[] = [];
   const open = Array.from({ length: count }, (_, partition) => {
@@ -64,6 +71,7 @@ function broker(count: number, machine?: string) {
     },
     controller,
     partitions,
+    backlog: () => opening.count,
     metadata,
     environment,
     log: { ...silentLogger, error: (event) => void errors.push(event) },
@@ -80,7 +88,22 @@ function broker(count: number, machine?: string) {
     Object.assign(one, { leaderEpoch: term, replica: { leadership: { ready, term } } });
     registration.leadershipChanged(one as unknown as Partition);
   };
-  return { registration, environment, metadata, heard, sent, answers, interval, refused, errors, open, refusals, lead, looks: () => looks };
+  return {
+    registration,
+    environment,
+    metadata,
+    heard,
+    sent,
+    answers,
+    interval,
+    opening,
+    refused,
+    errors,
+    open,
+    refusals,
+    lead,
+    looks: () => looks,
+  };
 }
 
 it('inspects only partitions whose leadership changed, since thousands change at startup', async () => {
@@ -94,6 +117,24 @@ it('inspects only partitions whose leadership changed, since thousands change at
   }
   expect(looks()).toBe(before);
   expect(heard.flat()).toEqual(Array.from({ length: 50 }, (_, at) => `${at}@${at + 1}`));
+  await registration.stop();
+});
+
+it('gathers new leaderships while many replicas wait to be opened', async () => {
+  const { registration, environment, heard, lead, opening } = broker(30);
+  opening.count = MANY_OPENING;
+  registration.start();
+  await settled();
+  for (let partition = 0; partition < 20; partition++) {
+    lead(partition);
+    await settled();
+  }
+  opening.count = 0;
+  environment.advance(GATHER_MS);
+  await settled();
+  lead(20);
+  await settled();
+  expect(heard.map(({ length }) => length)).toEqual([0, 20, 1]);
   await registration.stop();
 });
 
