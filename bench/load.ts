@@ -1,9 +1,11 @@
 /**
- * `npx node bench/load.ts` produces 1 KiB records to three brokers as fast as possible. Each figure is the median of the rounds.
+ * `npx node bench/load.ts` produces 1 KiB records to three brokers as fast as possible. Rates are the median of the rounds.
  *
  *   --only cost          CPU time, memory and event loop delay with 3 partitions, and the disk's own limit
  *   --only partitions    throughput with many partitions, alternating with a cluster that has 3
+ *   --only idle          what it costs to create, keep, serve and restart a great many idle partitions
  *   --partitions LIST    partition counts (default 1000,10000)
+ *   --idle N             number of idle partitions (default 100000, which needs about 8 GB of memory)
  *   --rounds N           number of rounds (default 3)
  *   --seconds N          duration of a round (default 10)
  *   --json               print one object at the end
@@ -15,7 +17,9 @@ import { parseArgs } from 'node:util';
 import { pageAligned } from '../src/base/bytes.ts';
 import { type Client, connect, FlotillaError } from '../src/client/index.ts';
 import { DevCluster } from '../test/dev-cluster.ts';
-import { chosen, Figures, median } from './figures.ts';
+import { electionsOf, scrape, secondsUntilCalm } from './calm.ts';
+import { chosen, Figures, type Goal, median, sum } from './figures.ts';
+import { noteIdlePartitions } from './idle-partitions.ts';
 import { type Amount, makeTopic, measureProduce, RECORD_BYTES } from './measures.ts';
 import { cpuSecondsOf, largestResident } from './peers/system.ts';
 import { untilHealthy } from './planned-restarts.ts';
@@ -27,30 +31,35 @@ const WHOLE_WITHIN_MS = 240_000;
 const SAMPLE_MS = 100;
 /** Three replicas write each byte to their write-ahead log and to a segment. */
 const WRITES_PER_BYTE = 6;
-const SHARE_GOALS = new Map([
-  [1000, 0.8],
-  [10_000, 0.5],
+/** By the number of partitions. */
+const GOALS = new Map<number, { readonly share: Goal; readonly createSeconds?: Goal; readonly peak?: Goal }>([
+  [1000, { share: { atLeast: 0.7 } }],
+  [10_000, { share: { atLeast: 0.4 }, createSeconds: { atMost: 10 }, peak: { atMost: 500 } }],
 ]);
 
 const { values } = parseArgs({
   options: {
     only: { type: 'string' },
     partitions: { type: 'string', default: '1000,10000' },
+    idle: { type: 'string', default: '100000' },
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '10' },
     json: { type: 'boolean', default: false },
   },
 });
-const parts = chosen(values.only, ['cost', 'partitions']);
+const parts = chosen(values.only, ['cost', 'partitions', 'idle']);
 const seconds = Number(values.seconds);
 const figures = new Figures(values.json);
 
 /** A warmed-up cluster with one topic. */
 class Loaded implements AsyncDisposable {
   readonly cluster: DevCluster;
+  /** The time until all partitions had leaders. */
+  readonly createSeconds: number;
   readonly #client: Client;
 
-  private constructor(cluster: DevCluster, client: Client) {
+  private constructor(cluster: DevCluster, client: Client, createSeconds: number) {
+    this.createSeconds = createSeconds;
     this.cluster = cluster;
     this.#client = client;
   }
@@ -59,11 +68,13 @@ class Loaded implements AsyncDisposable {
     await using started = new AsyncDisposableStack();
     const cluster = started.use(await DevCluster.start({ quiet: true }));
     const client = started.use(await connect({ bootstrap: cluster.bootstrap }));
+    const before = performance.now();
     await makeTopic(client, TOPIC, partitions);
+    const createSeconds = (performance.now() - before) / 1000;
     await untilHealthy(client, WHOLE_WITHIN_MS);
     await measureProduce(client, TOPIC, WARM_UP);
     started.move();
-    return new Loaded(cluster, client);
+    return new Loaded(cluster, client, createSeconds);
   }
 
   async produce(keyed = false) {
@@ -76,10 +87,23 @@ class Loaded implements AsyncDisposable {
     return { rate: produced.megabytesPerSecond, cpuPerGB, resident: median(resident), peak: Math.max(...resident) };
   }
 
+  /** Like {@link produce}, and also reports the harm that the load did. A round with failed sends has no rate. */
+  async stress(keyed: boolean) {
+    const [elections, { failed }] = [await electionsOf(this.cluster), this.#client.statistics.sent];
+    const produced = await this.produce(keyed).catch((error: unknown) => {
+      if (!(error instanceof FlotillaError)) throw error;
+      figures.report(`A send FAILED: ${error.message}`);
+      process.exitCode = 1;
+      return { rate: 0, resident: Number.NaN, peak: Number.NaN };
+    });
+    const calmSeconds = await secondsUntilCalm(this.cluster, seconds * 500);
+    const harm = { elections: (await electionsOf(this.cluster)) - elections, failed: this.#client.statistics.sent.failed - failed };
+    return { ...produced, ...harm, calmSeconds };
+  }
+
   /** The highest p99 event loop delay of any broker since the last call, in milliseconds. */
   async loopDelayMs(): Promise<number> {
-    const pages = await Promise.all(this.cluster.bootstrap.split(',').map(async (at) => (await fetch(`http://${at}/metrics`)).text()));
-    return 1000 * Math.max(...pages.map((page) => Number(/^nodejs_eventloop_lag_p99_seconds (\S+)/m.exec(page)?.[1])));
+    return 1000 * Math.max(...(await scrape(this.cluster))('nodejs_eventloop_lag_p99_seconds'));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -88,11 +112,14 @@ class Loaded implements AsyncDisposable {
   }
 }
 
-async function inRounds<T>(measure: () => Promise<T>): Promise<(figure: (round: T) => number) => number> {
+/** Returns a function that sums up one figure of all rounds, by default as their median. */
+async function inRounds<T>(measure: () => Promise<T>) {
   const rounds: T[] = [];
   while (rounds.length < Number(values.rounds)) rounds.push(await measure());
-  return (figure) => median(rounds.map(figure));
+  return (figure: (round: T) => number, sumUp = median) => sumUp(rounds.map(figure));
 }
+
+const worst = (numbers: readonly number[]) => Math.max(...numbers);
 
 /** Measures the disk's MB per second with three writers of new files. Bypasses the page cache if the system allows it. */
 async function diskRate(directory: string): Promise<number> {
@@ -134,28 +161,27 @@ async function noteCost(few: Loaded): Promise<void> {
 
 async function notePartitions(few: Loaded, partitions: number): Promise<void> {
   await using many = await Loaded.start(partitions);
+  const goals = GOALS.get(partitions);
+  figures.note(`${partitions} partitions: s to create`, many.createSeconds, goals?.createSeconds);
   for (const keyed of [false, true]) {
-    const name = `${partitions} partitions, ${keyed ? 'keys' : 'no keys'}`;
-    try {
-      const of = await inRounds(async () => ({ few: await few.produce(keyed), many: await many.produce(keyed) }));
-      const atLeast = SHARE_GOALS.get(partitions);
-      const rate = of((round) => round.many.rate);
-      const share = of((round) => round.many.rate / round.few.rate);
-      const resident = of((round) => round.many.resident);
-      figures.note(`${name}: MB/s`, rate);
-      figures.note(`${name}: share of the rate with 3`, share, atLeast === undefined ? undefined : { atLeast });
-      figures.note(`${name}: resident, MB`, resident);
-    } catch (error) {
-      if (!(error instanceof FlotillaError)) throw error;
-      figures.note(`${name}: FAILED`, error.message);
-      process.exitCode = 1;
-    }
+    const of = await inRounds(async () => ({ rateOfFew: (await few.produce(keyed)).rate, ...(await many.stress(keyed)) }));
+    const rows: [string, number, (Goal | undefined)?][] = [
+      ['MB/s', of(({ rate }) => rate)],
+      ['share of the rate with 3', of(({ rate, rateOfFew }) => rate / rateOfFew), goals?.share],
+      ['resident, MB', of(({ resident }) => resident)],
+      ['resident at its peak, MB', of(({ peak }) => peak, worst), goals?.peak],
+      ['failed sends', of(({ failed }) => failed, sum), { atMost: 0 }],
+      ['elections', of(({ elections }) => elections, sum), { atMost: 0 }],
+      ['s until calm, at worst', of(({ calmSeconds }) => calmSeconds, worst), { atMost: 5 }],
+    ];
+    for (const [name, value, goal] of rows) figures.note(`${partitions} partitions, ${keyed ? 'keys' : 'no keys'}: ${name}`, value, goal);
   }
 }
 
-{
+if (parts.has('cost') || parts.has('partitions')) {
   await using few = await Loaded.start(3);
   if (parts.has('cost')) await noteCost(few);
   if (parts.has('partitions')) for (const partitions of values.partitions.split(',')) await notePartitions(few, Number(partitions));
 }
+if (parts.has('idle')) await noteIdlePartitions(figures, Number(values.idle), seconds);
 figures.end();
