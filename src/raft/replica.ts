@@ -200,9 +200,9 @@ export class RaftReplica implements Replica {
     return this.core.progress().some((follower) => !this.#inSync.has(follower) && !ignores(follower.brokerId));
   }
 
-  propose(proposal: Proposal): { readonly index: number; readonly term: number; readonly nextOffset: number } {
+  propose(proposal: Proposal, isUrgent = false): { readonly index: number; readonly term: number; readonly nextOffset: number } {
     this.#requireLeader();
-    if (this.#host.diskIsBehind()) {
+    if (!isUrgent && this.#host.diskIsBehind()) {
       throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', 'The disk cannot keep up with the produce rate. Send again later.');
     }
     const { firstIndex, term } = this.core.propose([proposal]);

@@ -100,9 +100,10 @@ export interface Replica {
   inSync(index?: number): readonly BrokerId[];
   /**
    * Appends to the leader's log synchronously, so ordering needs no lock. Either the entry commits or a `truncated` call follows.
-   * Throws NOT_LEADER_OR_FOLLOWER, or THROTTLING_QUOTA_EXCEEDED if too much is uncommitted.
+   * Throws NOT_LEADER_OR_FOLLOWER, or THROTTLING_QUOTA_EXCEEDED if too much is uncommitted or waits for the disk. An urgent proposal
+   * is small and others wait for it, so a disk that is behind with records does not refuse it.
    */
-  propose(proposal: Proposal): { readonly index: number; readonly term: number; readonly nextOffset: number };
+  propose(proposal: Proposal, isUrgent?: boolean): { readonly index: number; readonly term: number; readonly nextOffset: number };
   /** Confirms leadership with a majority (ReadIndex). Resolves with the index that must be applied before reading. */
   readIndex(signal: AbortSignal): Promise<number>;
   /**
@@ -247,6 +248,8 @@ export interface RaftHost {
   readonly transfers: Transfers;
   /** The bytes waiting for this broker's disk, across all groups. */
   readonly pendingDiskBytes: number;
+  /** True if a flush of the write-ahead log has been waiting for an election timeout. */
+  readonly diskStalls: boolean;
   /**
    * Reports how much room the disk has left. Unless it is 'ample', leaderships move to brokers with more room. If it is 'none', record
    * batches from other leaders are refused, except in the metadata group.

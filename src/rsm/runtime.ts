@@ -159,7 +159,7 @@ export class StateMachineRuntime<State, R, Delta> implements ReplicaOwner {
 
   #propose(replica: StateMachineReplica, payload: Uint8Array, payloadChecksum: number): { readonly index: number; readonly term: number } {
     try {
-      return replica.propose({ kind: EntryKind.batch, payload, recordCount: 0, payloadChecksum });
+      return replica.propose({ kind: EntryKind.batch, payload, recordCount: 0, payloadChecksum }, true);
     } catch (error) {
       throw this.#notLeaderIf(error);
     }

@@ -326,14 +326,10 @@ export class Partition implements Participant {
   }
 
   /** Returns the index of the batch's entry. */
-  #propose(batch: Uint8Array, recordCount: number): number {
+  #propose(batch: Uint8Array, recordCount: number, isMarker = false): number {
     stampBatch(batch, this.replica.nextOffset, this.leaderEpoch);
-    const { index, nextOffset } = this.replica.propose({
-      kind: EntryKind.batch,
-      payload: batch,
-      recordCount,
-      payloadChecksum: storedCrc(batch),
-    });
+    const proposal = { kind: EntryKind.batch, payload: batch, recordCount, payloadChecksum: storedCrc(batch) };
+    const { index, nextOffset } = this.replica.propose(proposal, isMarker);
     this.state.proposed(batch, nextOffset, index);
     return index;
   }
@@ -374,7 +370,7 @@ export class Partition implements Participant {
 
   #proposeMarkers(markers: readonly Marker[]): void {
     this.#markerBuilder ??= new MarkerBuilder(this.#crc32c);
-    for (const marker of markers) this.#propose(this.#markerBuilder.build(marker, this.#environment.wallMs()), 1);
+    for (const marker of markers) this.#propose(this.#markerBuilder.build(marker, this.#environment.wallMs()), 1, true);
   }
 
   /**

@@ -225,7 +225,7 @@ describe('durability', () => {
 });
 
 describe('bounds', () => {
-  test('proposals are refused while the disk is behind', async () => {
+  test('proposals are refused while the disk is behind, unless they are urgent', async () => {
     cluster = await Cluster.start([0], { maxPendingDiskBytes: 1000 });
     const leader = await cluster.elected();
     const { storage } = cluster.node(leader);
@@ -235,6 +235,7 @@ describe('bounds', () => {
     storage.wal.pendingBytes = 0;
     storage.unwrittenBytes = 1001;
     expect(() => cluster.propose(leader, 'x')).toThrow(refused);
+    cluster.replica(leader, 0).propose(command('urgent'), true);
     storage.unwrittenBytes = 0;
     cluster.propose(leader, 'x');
   });
