@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { FlotillaError } from '../base/errors.ts';
-import { type RequestMemory, type Share, STALLED_MS } from '../port/request-memory.ts';
+import { type RequestMemory, type Share, STALLED_MS } from '../base/request-memory.ts';
 import { HttpError } from './errors.ts';
 import type { HttpResponse } from './routes.ts';
 

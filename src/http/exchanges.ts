@@ -1,8 +1,8 @@
 /** The open requests to a site. Each ends when its client is gone, or when the process stops. */
 import type { IncomingMessage } from 'node:http';
 import { FlotillaError } from '../base/errors.ts';
+import { RequestMemory } from '../base/request-memory.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
-import { RequestMemory } from '../port/request-memory.ts';
 import { clientDisconnected, Exchange, type ExchangeLimits, MAX_HELD_BYTES, STALL_TIMEOUT_MS } from './exchange.ts';
 import type { HttpResponse } from './routes.ts';
 

@@ -1,10 +1,11 @@
 /** Connects a socket that speaks Kafka's protocol to its session. */
 import type { Socket } from 'node:net';
 import { FlotillaError } from '../base/errors.ts';
+import { type Share, STALLED_MS, UNRESERVED_BYTES } from '../base/request-memory.ts';
 import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
 import { borrowReads } from '../port/borrowed-reads.ts';
-import { type Share, STALLED_MS } from '../port/request-memory.ts';
 import { certificateSubjectOf } from '../port/tls.ts';
+import { isProduce } from './frame.ts';
 import { Frames } from './frames.ts';
 import type { KafkaMemory } from './memory.ts';
 import { KafkaSession } from './session.ts';
@@ -26,11 +27,8 @@ const MAX_PENDING = 100;
 const HALF_REQUEST_MS = 30_000;
 /** How long a client may take to read its remaining responses when its connection is ending. */
 const FAREWELL_MS = 5_000;
-/**
- * A larger request is read only once its memory is reserved, and a connection reads at most this much beyond its reservation. So
- * heartbeats and other small requests never wait for other connections.
- */
-const UNRESERVED_BYTES = 64 * 1024;
+/** A client that sends more than this together with a request is not quiet, and gets no priority. */
+const BACKLOG_BYTES = 4096;
 /** What a pending request counts in addition to its bytes, for the objects that it is decoded into. */
 const REQUEST_OVERHEAD_BYTES = 4096;
 
@@ -50,6 +48,7 @@ export class KafkaConnection {
   #awaitsMemory = false;
   /** This connection's part of {@link KafkaMemory.unsentBytes}. */
   #unsentBytes = 0;
+  #hasBacklog = false;
   #isCorked = false;
   /** Nothing more is read. */
   #isEnding = false;
@@ -74,6 +73,8 @@ export class KafkaConnection {
       isBackedUp: () => socket.writableNeedDrain,
       isShortOfMemory: () => memory.isFullOfResponses,
       unanswered: () => this.#settleSoon(),
+      released: () => this.#released(),
+      hasBacklog: () => this.#hasBacklog,
       failed: (error) => {
         this.#refuse(error);
         socket.destroySoon();
@@ -90,6 +91,7 @@ export class KafkaConnection {
       resume();
     });
     socket.setTimeout(this.#maxIdleMs, () => this.#idleTimedOut());
+    // A large request is read only once its memory is reserved, and little is read beyond it.
     const nextBytes = () => UNRESERVED_BYTES + (this.#reservedBytes > 0 ? this.#frames.missingBytes : 0);
     borrowReads(socket, (chunk) => this.#arrived(chunk), nextBytes);
   }
@@ -110,8 +112,14 @@ export class KafkaConnection {
     this.#flow();
   }
 
+  #released(): void {
+    // The client could not send the rest of its request while it was not read.
+    if (this.#frames.isPartial && !this.#isEnding) this.#socket.setTimeout(this.#idleTimeoutMs);
+    if (this.#unread.length > 0) this.#readUnread();
+    else this.#flow();
+  }
+
   #readUnread(): void {
-    this.#nextRead = undefined;
     const [first] = this.#unread;
     if (first === undefined || this.#isEnding || this.#awaitsMemory || this.#isFull) return;
     const taken = this.#read(first);
@@ -125,9 +133,12 @@ export class KafkaConnection {
     try {
       const taken = this.#frames.add(chunk, (frame) => {
         this.#reservedBytes = 0;
+        this.#hasBacklog = chunk.length - frame.length > BACKLOG_BYTES;
+        // Admission limits only Produce. Other requests are taken one in each turn, so that a flood of them cannot hold the event loop.
+        const mayContinue = isProduce(frame) || this.#isSocketClosed;
         this.#session.receive(frame);
         this.#count();
-        return !this.#isFull;
+        return mayContinue && !this.#isFull;
       });
       if (this.#socket.timeout !== this.#idleTimeoutMs && !this.#isEnding) this.#socket.setTimeout(this.#idleTimeoutMs);
       return taken;
@@ -159,12 +170,16 @@ export class KafkaConnection {
     if (isFull || hasUnread) this.#socket.pause();
     else if (this.#socket.isPaused()) this.#socket.resume();
     // Continue after other connections have had their turn.
-    if (hasUnread && !isFull) this.#nextRead ??= setImmediate(() => this.#readUnread());
+    if (!hasUnread || isFull) return;
+    this.#nextRead ??= setImmediate(() => {
+      this.#nextRead = undefined;
+      this.#readUnread();
+    });
   }
 
   get #isFull(): boolean {
-    const { pending, pendingBytes, login, hasQueuedNoAck } = this.#session;
-    if (hasQueuedNoAck) return true;
+    const { pending, pendingBytes, login, hasQueuedNoAck, isHeld } = this.#session;
+    if (hasQueuedNoAck || isHeld) return true;
     if (pending > 0 && this.#reservedBytes === 0 && this.#options.memory.requests.isFull) return true;
     // Before the login, the meaning of a frame depends on the response to the previous one.
     return pending >= (login.current === undefined ? 1 : MAX_PENDING) || pendingBytes > this.#maxBytes || this.#socket.writableNeedDrain;

@@ -7,6 +7,7 @@
  */
 
 import { apiVersions } from './api/api-versions.ts';
+import { produce } from './api/produce.ts';
 import { saslAuthenticate } from './api/sasl-authenticate.ts';
 import type { Api, ApiCodecs } from './api.ts';
 import { apis } from './apis.ts';
@@ -45,6 +46,10 @@ const tags = struct({}).at({ number: 0, flexible: true });
 /** Checks the start of an incomplete request. @throws UnservedRequestError */
 export function checkSupported(head: Buffer): void {
   supportedApi(head.readInt16BE(0), head.readInt16BE(2));
+}
+
+export function isProduce(frame: Buffer): boolean {
+  return frame.length >= 2 && frame.readInt16BE(0) === produce.key;
 }
 
 /** @throws MalformedMessageError, UnservedRequestError */

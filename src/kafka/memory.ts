@@ -1,6 +1,7 @@
-/** The memory that all of a broker's Kafka connections share. Requests and unsent responses each have `flotilla.kafka.memory.bytes`. */
+/** The memory that all of a broker's Kafka connections share. Unsent responses may use as much as the requests of all protocols. */
+
+import type { RequestMemory } from '../base/request-memory.ts';
 import type { BrokerContext } from '../broker/operations/context.ts';
-import { RequestMemory } from '../port/request-memory.ts';
 
 export class KafkaMemory {
   readonly requests: RequestMemory;
@@ -8,9 +9,9 @@ export class KafkaMemory {
   unsentBytes = 0;
   readonly #maxBytes: () => number;
 
-  constructor(broker: Pick<BrokerContext, 'config' | 'environment'>) {
+  constructor(broker: Pick<BrokerContext, 'config' | 'admission'>) {
     this.#maxBytes = () => broker.config.connections.memoryBytes;
-    this.requests = new RequestMemory(broker.environment, this.#maxBytes);
+    this.requests = broker.admission.memory;
   }
 
   get isFullOfResponses(): boolean {

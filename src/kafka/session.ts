@@ -35,6 +35,10 @@ export interface SessionOptions {
   readonly isShortOfMemory?: () => boolean;
   /** Called when a request that gets no response (acks=0) is done. */
   readonly unanswered?: () => void;
+  /** Called when {@link KafkaSession.isHeld} has become false. Requests that are received at once share the connection's turn. */
+  readonly released?: () => void;
+  /** True if many requests arrived together with the last one. */
+  readonly hasBacklog?: () => boolean;
   /**
    * The connection must end after the responses so far. Either it has no login, a request without a response was refused, or a defect
    * prevented a response.
@@ -111,6 +115,11 @@ export class KafkaSession implements SessionState {
     return !this.#isClosed && (this.#waiting.some(expectsNoResponse) || this.#inFlight.some(({ request }) => expectsNoResponse(request)));
   }
 
+  /** True while a Produce waits for the broker's admission. No request behind it can start. */
+  get isHeld(): boolean {
+    return this.#appends?.isHeld === true;
+  }
+
   /** True if the oldest request is a Produce that has started. */
   get isAppending(): boolean {
     return this.#inFlight[0]?.request.api.key === produce.key;
@@ -127,7 +136,11 @@ export class KafkaSession implements SessionState {
 
   get appends(): Appends {
     const caller = this.#caller ?? this.#callerOf('');
-    this.#appends ??= new Appends(this.#options.operations.broker, caller, () => 0, this.throttle);
+    this.#appends ??= new Appends(this.#options.operations.broker, caller, {
+      throttle: this.throttle,
+      released: () => this.#released(),
+      hasBacklog: () => this.#options.hasBacklog?.() === true,
+    });
     this.#appends.caller = caller;
     return this.#appends;
   }
@@ -177,6 +190,11 @@ export class KafkaSession implements SessionState {
     for (const { longPoll } of this.#inFlight) longPoll?.abort();
   }
 
+  #released(): void {
+    this.#begin();
+    this.#options.released?.();
+  }
+
   #begin(): void {
     if (this.#early.length > 0 && this.#waiting.length + this.#inFlight.length === 0) this.#readEarly();
     for (let next = this.#waiting[0]; next !== undefined && this.#mayBegin(next) && !this.#isThrottled(next); next = this.#waiting[0]) {
@@ -218,7 +236,7 @@ export class KafkaSession implements SessionState {
     // Only Produce responses are certain to be small.
     if (last === undefined) return api.key === produce.key || this.#options.isBackedUp?.() !== true;
     const areProduced = last.request.api.key === produce.key && api.key === produce.key;
-    return areProduced && this.#inFlightBytes + bytes <= this.#options.operations.broker.config.queuedMaxRequestBytes;
+    return areProduced && !this.isHeld && this.#inFlightBytes + bytes <= this.#options.operations.broker.config.queuedMaxRequestBytes;
   }
 
   /** A login is never throttled, because the old login could expire meanwhile. */

@@ -47,6 +47,11 @@ export interface StreamReceiver<O> {
   closed(error: Error | undefined): void;
   /** The stream can take more after `send` returned false. */
   drained(): void;
+  /**
+   * On a server's stream, a message of this size has begun to arrive and is not complete yet. A pause leaves the rest of it unread. Only
+   * single-stream connections call this.
+   */
+  arriving?(bytes: number): void;
 }
 
 export interface RpcStream<I> {

@@ -35,7 +35,7 @@ test('an append that waits for its partition to open holds its buffer until it i
   const caller = { principal: ANONYMOUS, host: '127.0.0.1', clientId: '', listener: 'PLAINTEXT' };
   const records = received(batch(1));
   const request = { topic: topicId, partition: 0, records, acks: 'none', leaderEpoch: 0, timeoutMs: 0, transactionalId: '' } as const;
-  const appended = new Appends(context, caller, () => 0).append(request);
+  const appended = new Appends(context, caller).append(request);
   release(records);
   opened.resolve();
   expect(await outcome(appended)).toMatchObject({ leaderEpoch: 1 });

@@ -6,6 +6,7 @@ import { BrokerAuthorizer } from '../../src/broker/access/authorization/broker-a
 import { Logins } from '../../src/broker/access/logins/logins.ts';
 import { Quotas } from '../../src/broker/access/quotas/quotas.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
+import { Admission } from '../../src/broker/operations/admission.ts';
 import { BatchValidator } from '../../src/broker/operations/batch-validator.ts';
 import { ProduceLoad } from '../../src/broker/operations/catch-up-reads.ts';
 import type { BrokerContext } from '../../src/broker/operations/context.ts';
@@ -59,6 +60,7 @@ export function contextOf(
     quotas: new Quotas(metadata, environment),
     transactions: { enlist: () => Promise.reject(new FlotillaError('COORDINATOR_NOT_AVAILABLE', 'There is no coordinator here.')) },
     validator: new BatchValidator({ environment, ...codecs, compute: inlineCompute(codecs) }),
+    admission: new Admission({ environment, limits: () => config.connections, isDiskBehind: () => false }),
     produceLoad: new ProduceLoad(),
     fetchLoad: new FetchLoad(),
     requests: new RequestCounts(),
@@ -88,6 +90,7 @@ export class TestStream<I, O> implements RpcStream<O> {
   readonly receiver: StreamReceiver<I>;
   writable = true;
   ended = false;
+  isPaused = false;
 
   constructor([, handler]: [string, StreamHandler]) {
     this.receiver = (handler.open as unknown as (responder: RpcStream<O>, context: CallContext) => StreamReceiver<I>)(this, call);
@@ -101,6 +104,14 @@ export class TestStream<I, O> implements RpcStream<O> {
 
   end(): void {
     this.ended = true;
+  }
+
+  pause(): void {
+    this.isPaused = true;
+  }
+
+  resume(): void {
+    this.isPaused = false;
   }
 
   cancel(): void {

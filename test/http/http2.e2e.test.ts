@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type ClientHttp2Stream, connect, constants, type OutgoingHttpHeaders } from 'node:http2';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import { RequestMemory } from '../../src/port/request-memory.ts';
+import { RequestMemory } from '../../src/base/request-memory.ts';
 import { startWebCluster, type WebCluster } from './web-cluster.ts';
 
 let cluster: WebCluster;

@@ -1,11 +1,11 @@
 /** The memory that Kafka connections share is free again when their requests are done, however they ended. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
+import { RequestMemory } from '../../src/base/request-memory.ts';
 import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
 import { KafkaProtocol } from '../../src/kafka/protocol.ts';
 import { openPorts } from '../../src/port/port.ts';
-import { RequestMemory } from '../../src/port/request-memory.ts';
 import { contextOf, loginsOf } from '../broker/handlers.ts';
 import { ManualEnvironment } from '../broker/manual-environment.ts';
 import { Caller } from '../port/echo-protocol.ts';

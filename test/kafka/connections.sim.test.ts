@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { STALLED_MS } from '../../src/base/request-memory.ts';
 import { Account, Quotas } from '../../src/broker/access/quotas/quotas.ts';
 import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import type { Partition } from '../../src/broker/partition/partition.ts';
@@ -11,7 +12,6 @@ import { produce } from '../../src/kafka/api/produce.ts';
 import { KafkaProtocol } from '../../src/kafka/protocol.ts';
 import { KafkaSession } from '../../src/kafka/session.ts';
 import type { Ports, PortsOptions } from '../../src/port/port.ts';
-import { STALLED_MS } from '../../src/port/request-memory.ts';
 import { batch, openPartition } from '../broker/batches.ts';
 import { FakeReplica } from '../broker/fake-replica.ts';
 import { contextOf, loginsOf } from '../broker/handlers.ts';
@@ -195,20 +195,52 @@ it('answers all large requests of many connections that together exceed the shar
   expect(log.lines).toEqual([]);
 });
 
-it('holds at most 100 requests per connection, even if one read brings more, and answers them all', async () => {
-  const { receive } = KafkaSession.prototype;
-  let most = 0;
-  const spy = vi.spyOn(KafkaSession.prototype, 'receive').mockImplementation(function (this: KafkaSession, frame) {
-    receive.call(this, frame);
-    most = Math.max(most, this.pending);
-  });
-  onTestFinished(() => spy.mockRestore());
-  // Uses two connections, since each read overwrites what the other has not copied.
-  const callers = [new Caller(port, asks(1)), new Caller(port, asks(1))];
-  await Promise.all(callers.map((caller) => caller.hears(answerTo(1))));
-  for (const [at, { socket }] of callers.entries()) socket.write(asks(2).repeat(999) + asks(250 + at), 'latin1');
-  await Promise.all(callers.map((caller, at) => caller.hears(answerTo(250 + at))));
-  expect([most, counted('ApiVersions')]).toEqual([100, 2002]);
+const producesNothing = (correlationId: number) =>
+  framed(frameOf(produce, 3, { correlationId, clientId: 'test' }, { acks: 1, timeoutMs: 0, topicData: [] }));
+
+it.each([
+  ['Produce', 100, producesNothing, 2000],
+  ['ApiVersions', 1, asks, 2002],
+])(
+  'takes %s requests of a connection %i at a time, even if one read brings more, and answers them all',
+  async (api, atMost, sends, all) => {
+    const { receive } = KafkaSession.prototype;
+    let most = 0;
+    const spy = vi.spyOn(KafkaSession.prototype, 'receive').mockImplementation(function (this: KafkaSession, frame) {
+      receive.call(this, frame);
+      most = Math.max(most, this.pending);
+    });
+    onTestFinished(() => spy.mockRestore());
+    // Uses two connections, since each read overwrites what the other has not copied.
+    const callers = [new Caller(port, asks(1)), new Caller(port, asks(1))];
+    await Promise.all(callers.map((caller) => caller.hears(answerTo(1))));
+    for (const [at, { socket }] of callers.entries()) socket.write(sends(2).repeat(999) + sends(250 + at), 'latin1');
+    await Promise.all(callers.map((caller, at) => caller.hears(answerTo(250 + at))));
+    expect([most, counted(api)]).toEqual([atMost, all]);
+  },
+);
+
+it('does not read a connection whose batch waits, keeps it open however long that takes, and serves the others', async () => {
+  await ports.close(0);
+  await open('flotilla.produce.max.batches.in.flight=4', 'connections.max.idle.ms=1000');
+  const replica = new FakeReplica();
+  partitions.push(await openPartition(replica, environment));
+  const topicData = [{ name: 'orders', partitionData: [{ index: 0, records: [batch(1)] }] }];
+  const sends = (correlationId: number) =>
+    framed(frameOf(produce, 3, { correlationId, clientId: 'test' }, { acks: -1, timeoutMs: 0, topicData }));
+  using received = vi.spyOn(KafkaSession.prototype, 'receive');
+  const flooding = new Caller(port, sends(1).repeat(99) + sends(222));
+  await vi.waitUntil(() => replica.lastIndex === 4, 20_000);
+  const quiet = new Caller(port, sends(1) + sends(233));
+  await vi.waitUntil(() => replica.lastIndex === 6, 20_000);
+  expect(received).toHaveBeenCalledTimes(4 + 1 + 2);
+  // An idle connection that began later is closed first.
+  expect(await new Caller(port, asks(3)).closed).toContain(answerTo(3));
+  const committing = setInterval(() => replica.commitTo(replica.lastIndex), 1);
+  onTestFinished(() => clearInterval(committing));
+  await Promise.all([flooding.hears(answerTo(222)), quiet.hears(answerTo(233))]);
+  await vi.waitUntil(() => counted('Produce') === 102, 20_000);
+  expect([replica.lastIndex, log.lines]).toEqual([102, []]);
 });
 
 /** A client that sends 60 fetches of 900 kB each, and reads no response. */

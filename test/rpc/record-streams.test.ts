@@ -27,10 +27,14 @@ const requestOf = (correlation: number, bytes = 1) =>
   create(ProduceRequestSchema, { batches: [{ correlation, recordBatch: new Uint8Array(bytes) }] });
 const correlationsOf = ({ messages }: Collector<ProduceRequest>) => messages.map(({ batches }) => batches[0]?.correlation);
 
+/** Stands for the beginning of a large message. */
+const ARRIVING = -2;
+
 /** A server that answers each request, and pauses the stream at every correlation in `pausesAt`. */
 async function serve(protocols: Protocols, pausesAt: readonly number[] = []) {
   const served = new Collector<ProduceRequest>();
   const responders: RpcStream<never>[] = [];
+  const announced: number[] = [];
   const produce = streamHandler(Data.method.produce, (responder) => {
     responders.push(responder);
     return {
@@ -44,6 +48,10 @@ async function serve(protocols: Protocols, pausesAt: readonly number[] = []) {
         responder.end();
       },
       drained() {},
+      arriving(bytes) {
+        announced.push(bytes);
+        if (pausesAt.includes(ARRIVING)) responder.pause?.();
+      },
     };
   });
   const options = { listener: 'client', service: serviceOf([], [produce]), log: silentLogger };
@@ -62,8 +70,18 @@ async function serve(protocols: Protocols, pausesAt: readonly number[] = []) {
     await got.until(({ messages }) => messages.length > before);
     return stream;
   };
-  return { server, channel, served, responders, got, open };
+  return { server, channel, served, responders, announced, got, open };
 }
+
+test('a large message is announced before it is read, and a pause then holds it back', async () => {
+  const { served, responders, announced, open } = await serve(current, [ARRIVING]);
+  const stream = await open();
+  stream.send(requestOf(1, 100_000));
+  await vi.waitUntil(() => announced.length > 0, { interval: 1, timeout: 20_000 });
+  expect([correlationsOf(served), announced]).toEqual([[0], [expect.closeTo(100_000, -2)]]);
+  responders[0]?.resume?.();
+  await served.until(({ messages }) => messages.length === 2);
+});
 
 describe.each([
   ['a broker of this release', current],

@@ -3,6 +3,7 @@ import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { BrokerAuthorizer } from '../access/authorization/broker-authorizer.ts';
 import { GroupCoordinators } from '../groups/coordinators.ts';
 import { addressOf } from '../membership/controllers.ts';
+import { Admission } from '../operations/admission.ts';
 import { BatchValidator } from '../operations/batch-validator.ts';
 import { ProduceLoad } from '../operations/catch-up-reads.ts';
 import type { BrokerContext } from '../operations/context.ts';
@@ -16,6 +17,9 @@ import { TrustedClock } from '../time/trusted-clock.ts';
 import { DiskMonitor } from '../upkeep/disk-monitor.ts';
 import type { AssemblyContext } from './context.ts';
 import { assembleTransactions, type TransactionComponents } from './transactions.ts';
+
+/** Producers pause before Raft refuses their batches. The rest is room for the batches that one turn starts. */
+const DISK_SHARE = 7 / 8;
 
 export interface HostedPartitions extends ClusterContext, TransactionComponents {
   readonly others: BrokerChannels;
@@ -60,6 +64,7 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
     audit,
     quotas: assemblyContext.quotas,
     environment,
+    admission: admissionOf(assemblyContext),
     produceLoad: new ProduceLoad(),
     fetchLoad: new FetchLoad(),
     hotKeys,
@@ -74,6 +79,15 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
   audit.follow(() => dynamic.now);
   moduleListeners.quarantined = (group, replicaId) => assignedReplicas.quarantined(group, replicaId);
   return { broker, others, clock, coordinators, diskMonitor, ...transactions };
+}
+
+function admissionOf({ options, dynamic, host, raft }: AssemblyContext): Admission {
+  return new Admission({
+    environment: options.environment,
+    limits: () => dynamic.now.connections,
+    // Clients of a stalled disk must get their refusals, which send them to the new leaders.
+    isDiskBehind: () => host.pendingDiskBytes > raft.maxPendingDiskBytes * DISK_SHARE && !host.diskStalls,
+  });
 }
 
 function watchDisk({ options, dynamic, storage, host, moduleListeners }: AssemblyContext): DiskMonitor {

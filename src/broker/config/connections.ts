@@ -50,7 +50,16 @@ export const connectionKeys = [
     default: '256MiB',
     min: 1024 * 1024,
     dynamic: true,
-    doc: 'Memory for the pending requests of all Kafka connections together. When it is full, large requests wait for their turn. The same amount is allowed for responses that clients have not read. Beyond that, Fetch responses shrink.',
+    doc: 'Memory for the pending requests of all Kafka connections and all produce streams of gRPC and REST together. When it is full, large requests wait for their turn. The same amount is allowed for responses that Kafka clients have not read. Beyond that, Fetch responses shrink.',
+  },
+  {
+    key: 'flotilla.produce.max.batches.in.flight',
+    type: 'int',
+    default: '512',
+    min: 1,
+    max: INT32_MAX,
+    dynamic: true,
+    doc: 'Number of produced batches, from all clients together, that may wait to be committed. Beyond it, connections take turns and are not read meanwhile. Raise it if the brokers are far apart.',
   },
 ] as const satisfies readonly ConfigKey[];
 
@@ -62,6 +71,7 @@ export interface ConnectionConfig {
   /** By address or host name. */
   readonly maxByHost: ReadonlyMap<string, number>;
   readonly memoryBytes: number;
+  readonly maxBatchesInFlight: number;
 }
 
 type Key = (typeof connectionKeys)[number]['key'];
@@ -78,5 +88,6 @@ export function connectionConfig(number: (key: Key) => number, list: (key: Key) 
     maxPerAddress: number('max.connections.per.ip'),
     maxByHost: new Map(overrides),
     memoryBytes: number('flotilla.kafka.memory.bytes'),
+    maxBatchesInFlight: number('flotilla.produce.max.batches.in.flight'),
   };
 }

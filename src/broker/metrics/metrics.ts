@@ -5,6 +5,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { LatencyHistogram } from '../../base/latency-histogram.ts';
 import { RELEASE } from '../../base/release.ts';
+import { LIMITS } from '../operations/held-time.ts';
 import { MAX_TOPICS, OTHER_TOPICS, type TopicTotals } from '../partition/topic-totals.ts';
 import { MAX_GROUPS } from './groups.ts';
 import type { Observation, ObservedComponents } from './observation.ts';
@@ -147,6 +148,30 @@ export const metrics: readonly Metric[] = [
     help: 'Bytes of produced batches that are waiting for a response.',
     labels: [],
     read: whenJoined(({ context }) => context.produceLoad.pendingBytes),
+  },
+  {
+    name: 'flotilla_admission_waiting_connections',
+    type: 'gauge',
+    help: 'Connections that are not being read, because their batches wait for admission.',
+    labels: [],
+    read: whenJoined(({ context }) => context.admission.waiting),
+  },
+  {
+    name: 'flotilla_admission_limited_seconds_total',
+    type: 'counter',
+    help: 'Time during which the broker held clients back, by what limited it: `loop`, `disk`, `replication` or `memory`.',
+    labels: ['limit'],
+    read: ({ components }) => {
+      const totalMs = components?.context.admission.heldTime.totalMs;
+      return totalMs === undefined ? [] : LIMITS.map((limit) => ({ labels: { limit }, value: totalMs[limit] / 1000 }));
+    },
+  },
+  {
+    name: 'flotilla_request_memory_bytes',
+    type: 'gauge',
+    help: 'Memory that pending requests hold or have reserved. Its limit is flotilla.kafka.memory.bytes.',
+    labels: [],
+    read: whenJoined(({ context }) => context.admission.memory.usedBytes),
   },
   {
     name: 'flotilla_fetch_pending_bytes',
@@ -333,7 +358,7 @@ export const metrics: readonly Metric[] = [
   {
     name: 'flotilla_disk_pending_bytes',
     type: 'gauge',
-    help: 'Bytes waiting for the disk: unsynced write-ahead log bytes, plus committed bytes that are not in a segment yet. Above 64 MiB, the broker rejects records.',
+    help: 'Bytes waiting for the disk: unsynced write-ahead log bytes, plus committed bytes that are not in a segment yet. Above 56 MiB, producers wait. Above 64 MiB, the broker rejects records.',
     labels: [],
     read: whenJoined(({ host }) => host.pendingDiskBytes),
   },

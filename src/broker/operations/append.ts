@@ -10,6 +10,7 @@ import { Throttle } from '../access/quotas/throttle.ts';
 import type { Acks } from '../partition/partition.ts';
 import type { ProduceResult } from '../partition/partition-state.ts';
 import type { Enlist } from '../partition/pending-batches.ts';
+import type { AdmissionQueue, BatchSource } from './admission.ts';
 import { timeoutOf } from './call.ts';
 import type { BrokerContext } from './context.ts';
 import { PlainBatches, type PlainRecord } from './plain-records.ts';
@@ -20,6 +21,9 @@ export const MAX_BATCHES_IN_FLIGHT = 65_536;
 
 /** A client that keeps sending without reading responses is disconnected at this limit, because rejections take memory too. */
 export const MAX_BATCHES_HELD = 2 * MAX_BATCHES_IN_FLIGHT;
+
+/** What a plain record counts in addition to its key and value. */
+const PLAIN_RECORD_BYTES = 64;
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -45,6 +49,12 @@ export interface AppendRequest {
   readonly mayContinue?: boolean;
 }
 
+export interface AppendsOptions extends Partial<BatchSource> {
+  /** Returns the number of responses that the client has not read yet. */
+  readonly unread?: () => number;
+  readonly throttle?: Throttle;
+}
+
 /** The appends of one connection. */
 export class Appends {
   /** A Kafka connection names its client in each request, and may renew its login. */
@@ -54,28 +64,37 @@ export class Appends {
   readonly #context: BrokerContext;
   readonly #unread: () => number;
   readonly #plain: PlainBatches;
+  readonly #queue: AdmissionQueue;
   #bytes = 0;
   #batches = 0;
-  #closed = false;
+  /** Set by {@link close}. The client will resend such a batch, with the same sequence, to the broker that leads by then. */
+  #aborted: FlotillaError | undefined;
 
-  /** `unread` returns the number of responses that the client has not read yet. */
-  constructor(context: BrokerContext, caller: Caller, unread: () => number, throttle = new Throttle(context)) {
+  constructor(context: BrokerContext, caller: Caller, options: AppendsOptions = {}) {
+    const { unread = () => 0, released = () => {}, hasBacklog = () => false, throttle = new Throttle(context) } = options;
     this.throttle = throttle;
     this.caller = caller;
     this.#context = context;
     this.#unread = unread;
     this.#plain = new PlainBatches(context);
+    this.#queue = context.admission.open({ released, hasBacklog });
   }
 
-  /** Call this when the connection closes. Batches that are still waiting for their partition are not appended. */
+  /** True while batches wait for the broker's admission. The connection must not be read meanwhile. */
+  get isHeld(): boolean {
+    return this.#queue.isHeld;
+  }
+
+  /** Call this when the connection closes. Batches that are still waiting for admission or their partition are not appended. */
   close(): void {
-    this.#closed = true;
+    this.#aborted ??= new FlotillaError('ABORTED', 'The client disconnected before its batch could be appended.');
+    this.#queue.close();
     this.throttle.close();
   }
 
   /** @throws THROTTLING_QUOTA_EXCEEDED if the client keeps sending without reading responses. The caller must disconnect it. */
   checkReads(): void {
-    if (this.#batches + this.#unread() < MAX_BATCHES_HELD) return;
+    if (this.#batches + this.#queue.length + this.#unread() < MAX_BATCHES_HELD) return;
     throw new FlotillaError(
       'THROTTLING_QUOTA_EXCEEDED',
       `This client has not read the results of ${MAX_BATCHES_HELD} batches. Read them before sending more.`,
@@ -86,13 +105,26 @@ export class Appends {
    * Appends a batch, and resolves when its acks are satisfied. The batches of a partition are appended in call order, most of them before
    * this method returns. A batch waits if this broker is about to lead the partition, because a retry would cost both sides more. It also
    * waits while it is inspected, and for the coordinator if it begins a transaction. It counts as in flight meanwhile.
+   * Before all that, it may wait for admission, which does not count against its timeout.
    * Errors: TOPIC_AUTHORIZATION_FAILED, TRANSACTIONAL_ID_AUTHORIZATION_FAILED, those of guardProduce and Partition.produce,
    * UNKNOWN_TOPIC_OR_PARTITION,
    * UNKNOWN_TOPIC_ID, INVALID_REQUEST, THROTTLING_QUOTA_EXCEEDED, and ABORTED after {@link close}.
    */
   append(request: AppendRequest): Promise<ProduceResult> {
     const bytes = request.records instanceof Uint8Array ? request.records : NO_BYTES;
+    const size = sizeOf(request);
     retain(bytes);
+    if (this.#queue.tryStart(size)) return this.#start(request, bytes, size);
+    return new Promise((resolve, reject) => {
+      this.#queue.hold(size, (isAdmitted) => {
+        if (isAdmitted) return resolve(this.throttle.timed(this.caller, 0, () => this.#start(request, bytes, size)));
+        release(bytes);
+        reject(this.#aborted);
+      });
+    });
+  }
+
+  #start(request: AppendRequest, bytes: Uint8Array, size: number): Promise<ProduceResult> {
     this.#batches++;
     this.#bytes += bytes.length;
     this.#context.produceLoad.began(bytes.length);
@@ -103,20 +135,18 @@ export class Appends {
       this.#checkQueueLimit();
       const topicId = this.#topicIdOf(request);
       const opening = this.#context.assignedReplicas.opening(topicId, request.partition);
-      if (opening === undefined) return this.#propose(request, topicId, bytes);
-      return opening.then(() => this.#opened(request, topicId, bytes));
+      if (opening === undefined) return this.#propose(request, topicId, bytes, size);
+      return opening.then(() => this.#opened(request, topicId, bytes, size));
     } catch (error) {
-      return this.#refused(bytes, error);
+      return this.#refused(bytes, size, error);
     }
   }
 
-  #opened(request: AppendRequest, topicId: TopicId, bytes: Uint8Array): Promise<ProduceResult> {
-    if (!this.#closed) return this.#propose(request, topicId, bytes);
-    // The client will resend the batch, with the same sequence, to the broker that leads by then.
-    return this.#refused(bytes, new FlotillaError('ABORTED', 'The client disconnected before its batch could be appended.'));
+  #opened(request: AppendRequest, topicId: TopicId, bytes: Uint8Array, size: number): Promise<ProduceResult> {
+    return this.#aborted === undefined ? this.#propose(request, topicId, bytes, size) : this.#refused(bytes, size, this.#aborted);
   }
 
-  #propose(request: AppendRequest, topicId: TopicId, bytes: Uint8Array): Promise<ProduceResult> {
+  #propose(request: AppendRequest, topicId: TopicId, bytes: Uint8Array, size: number): Promise<ProduceResult> {
     const { environment, requests, partitions, validator } = this.#context;
     const { records, acks, leaderEpoch, mayContinue } = request;
     const sinceMs = environment.monotonicMs();
@@ -130,29 +160,30 @@ export class Appends {
       const enlist = request.transactionalId === '' ? undefined : this.#enlistOf(request, topicId);
       produced = validator.produce(partition, batch, { acks, leaderEpoch, deadlineMs, enlist, mayContinue });
     } catch (error) {
-      return this.#refused(bytes, error);
+      return this.#refused(bytes, size, error);
     }
     // Attached next to the response, not before it. One more promise in the chain would make the response miss the writes that leave this
     // broker in the same turn.
     produced.then(
       () => {
-        this.#ended(bytes);
+        this.#ended(bytes, size);
         if (acks === 'quorum') requests.commits.record(environment.monotonicMs() - sinceMs);
       },
-      () => this.#ended(bytes),
+      () => this.#ended(bytes, size),
     );
     return produced;
   }
 
-  #refused(bytes: Uint8Array, error: unknown): Promise<never> {
-    this.#ended(bytes);
+  #refused(bytes: Uint8Array, size: number, error: unknown): Promise<never> {
+    this.#ended(bytes, size);
     return Promise.reject(error);
   }
 
-  #ended(bytes: Uint8Array): void {
+  #ended(bytes: Uint8Array, size: number): void {
     this.#batches--;
     this.#bytes -= bytes.length;
     this.#context.produceLoad.ended(bytes.length);
+    this.#queue.ended(size);
     release(bytes);
   }
 
@@ -185,4 +216,15 @@ export class Appends {
   #topicIdOf({ topic }: AppendRequest): TopicId {
     return typeof topic === 'string' ? topic : this.#context.partitions.topicIdOf(topic.name);
   }
+}
+
+/** The bytes that a batch counts for admission and memory. */
+export function sizeOf({ records }: Pick<AppendRequest, 'records'>): number {
+  if (records instanceof Uint8Array) return records.length;
+  let bytes = 0;
+  for (const { key, value, headers } of records) {
+    bytes += PLAIN_RECORD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
+    for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0);
+  }
+  return bytes;
 }

@@ -13,6 +13,7 @@ import type { HotKeys } from '../partition/hot-keys.ts';
 import type { Partitions } from '../partition/partitions.ts';
 import type { SchemaIds } from '../schemas/ids.ts';
 import type { TransactionRouter } from '../transactions/router.ts';
+import type { Admission } from './admission.ts';
 import type { BatchValidator } from './batch-validator.ts';
 import type { ProduceLoad } from './catch-up-reads.ts';
 import type { FetchLoad } from './fetch-load.ts';
@@ -34,6 +35,7 @@ export interface BrokerContext {
   readonly audit: Audit;
   readonly quotas: Quotas;
   readonly environment: Environment;
+  readonly admission: Admission;
   readonly produceLoad: ProduceLoad;
   readonly fetchLoad: FetchLoad;
   readonly hotKeys: HotKeys;

@@ -104,6 +104,7 @@ function ownHealth(options: HealthOptions): HealthResponse {
       notAfterMs: BigInt(notAfterMs),
       problem,
     })),
+    limitedBy: context.admission.heldTime.limit ?? '',
     quorumRecoveredOn: recoveredAlone(image) ?? 0,
     ...(space !== undefined && {
       disk: create(DiskHealthSchema, {

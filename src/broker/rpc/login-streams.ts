@@ -126,6 +126,10 @@ class LoginStream implements StreamReceiver<never> {
     else this.#end(new FlotillaError('BROKER_NOT_AVAILABLE', 'Too many messages arrived before the login was checked. Try again.'));
   }
 
+  arriving(bytes: number): void {
+    this.#receiver?.arriving?.(bytes);
+  }
+
   drained(): void {
     this.#receiver?.drained();
   }

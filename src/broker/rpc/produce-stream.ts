@@ -4,8 +4,10 @@
 
 import { create } from '@bufbuild/protobuf';
 import { release } from '../../base/counted-buffers.ts';
+import type { Timer } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { topicIdFromBytes } from '../../base/ids.ts';
+import { type Share, STALLED_MS, UNRESERVED_BYTES } from '../../base/request-memory.ts';
 import {
   Data,
   type PlainRecord as PlainRecordOnWire,
@@ -18,13 +20,18 @@ import {
 } from '../../gen/flotilla/v1/data_pb.ts';
 import { type CallContext, type RpcStream, type StreamHandler, type StreamReceiver, streamHandler } from '../../rpc/types.ts';
 import { REQUEST_MS } from '../access/quotas/throttle.ts';
-import { type AppendRequest, Appends } from '../operations/append.ts';
+import { type AppendRequest, Appends, sizeOf } from '../operations/append.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import type { PlainRecord } from '../operations/plain-records.ts';
 import type { MethodCounts } from '../operations/request-counts.ts';
 import type { Acks } from '../partition/partition.ts';
 import type { ProduceResult as Produced } from '../partition/partition-state.ts';
 import { callerOf, errorForClient } from './wire.ts';
+
+/** A stream that waits for admission or memory sends an empty response this often. An SDK gives up after 2 s of silence at the earliest. */
+export const KEEPALIVE_MS = 1_500;
+/** What a pending batch counts in addition to its bytes, for the objects that it is decoded into. */
+const BATCH_OVERHEAD_BYTES = 1024;
 
 export function produceHandler(context: BrokerContext): [string, StreamHandler] {
   return streamHandler(Data.method.produce, (responder, call) => new ProduceStream(context, call, responder));
@@ -35,8 +42,14 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
   readonly #responder: RpcStream<ProduceResponse>;
   readonly #counts: MethodCounts;
   readonly #appends: Appends;
+  readonly #share: Share;
   #results: ProduceResult[] = [];
   #inFlight = 0;
+  /** The memory of the batches without a result, and that which is reserved for the incomplete message. */
+  #pendingBytes = 0;
+  #reservedBytes = 0;
+  #awaitsMemory = false;
+  #keepalive: Timer | undefined;
   #flushQueued = false;
   #writable = true;
   #isPaused = false;
@@ -46,14 +59,27 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
     this.#context = context;
     this.#responder = responder;
     this.#counts = context.requests.of(Data.method.produce);
-    this.#appends = new Appends(context, callerOf(call), () => this.#results.length);
+    this.#appends = new Appends(context, callerOf(call), { unread: () => this.#results.length, released: this.#flow });
+    this.#share = context.admission.memory.open({ isServed: () => this.#inFlight > 0 || this.#isPaused, evicted: () => this.#evicted() });
     this.#appends.throttle.join(this.#appends.caller, 'producer_byte_rate');
-    this.#applyThrottle();
+    this.#flow();
     // A client that receives nothing would consider the broker dead.
     if (this.#isPaused) this.#send();
   }
 
+  arriving(bytes: number): void {
+    if (bytes <= UNRESERVED_BYTES) return;
+    this.#awaitsMemory = !this.#share.reserve(bytes, () => {
+      this.#awaitsMemory = false;
+      this.#reservedBytes = bytes;
+      this.#context.environment.soon(this.#flow);
+    });
+    if (!this.#awaitsMemory) this.#reservedBytes = bytes;
+    this.#flow();
+  }
+
   message(request: ProduceRequest): void {
+    this.#reservedBytes = 0;
     const { throttle, caller } = this.#appends;
     throttle.timed(caller, REQUEST_MS, () => {
       for (const batch of request.batches) {
@@ -65,17 +91,18 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
     // Each append of a record batch has taken its own reference to the message's buffer. Plain records take none.
     const [first] = request.batches;
     if (first !== undefined && request.batches.every(({ records }) => records.length === 0)) release(first.recordBatch);
-    this.#applyThrottle();
+    this.#flow();
   }
 
   /** A client that ended the stream cleanly still gets its results. After an error they are discarded. */
   closed(error: Error | undefined): void {
     this.#state = error === undefined ? 'ending' : 'closed';
     if (error !== undefined) {
-      this.#appends.close();
+      this.#close();
       this.#results = [];
     }
     this.#endIfDone();
+    this.#flow();
   }
 
   drained(): void {
@@ -83,13 +110,32 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
     this.#flush();
   }
 
-  readonly #applyThrottle = (): void => {
-    const isHeld = this.#state === 'open' && this.#appends.throttle.holds(this.#applyThrottle);
-    if (isHeld === this.#isPaused) return;
-    this.#isPaused = isHeld;
-    if (isHeld) this.#responder.pause?.();
+  /** Stops or resumes reading. */
+  readonly #flow = (): void => {
+    // A stream that has ended may never get to send its last results.
+    if (this.#state !== 'open' && this.#inFlight === 0) this.#share.close();
+    else this.#share.set(this.#pendingBytes + this.#reservedBytes);
+    const isHeld = this.#isHeld;
+    if (isHeld) this.#keepalive ??= this.#context.environment.after(KEEPALIVE_MS, () => this.#keepAlive());
+    const mustPause = isHeld || (this.#state === 'open' && this.#appends.throttle.holds(this.#flow));
+    if (mustPause === this.#isPaused) return;
+    this.#isPaused = mustPause;
+    if (mustPause) this.#responder.pause?.();
     else this.#responder.resume?.();
   };
+
+  /** True if the broker, and not a quota, keeps the stream waiting. */
+  get #isHeld(): boolean {
+    if (this.#state !== 'open') return false;
+    const isShortOfMemory = this.#inFlight > 0 && this.#reservedBytes === 0 && this.#context.admission.memory.isFull;
+    return this.#appends.isHeld || this.#awaitsMemory || isShortOfMemory;
+  }
+
+  #keepAlive(): void {
+    this.#keepalive = undefined;
+    if (this.#isHeld && this.#writable) this.#send();
+    this.#flow();
+  }
 
   #append(batch: ProduceBatch): void {
     const { correlation } = batch;
@@ -98,17 +144,20 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
     try {
       request = requestOf(batch);
     } catch (error) {
-      this.#respond(this.#failure(correlation, error));
+      this.#respond(this.#failure(correlation, error), 0);
       return;
     }
+    const bytes = sizeOf(request) + BATCH_OVERHEAD_BYTES;
+    this.#pendingBytes += bytes;
     this.#appends.append(request).then(
-      (appended) => this.#respond(success(correlation, appended)),
-      (error: unknown) => this.#respond(this.#failure(correlation, error)),
+      (appended) => this.#respond(success(correlation, appended), bytes),
+      (error: unknown) => this.#respond(this.#failure(correlation, error), bytes),
     );
   }
 
-  #respond(result: ProduceResult): void {
+  #respond(result: ProduceResult, bytes: number): void {
     this.#inFlight--;
+    this.#pendingBytes -= bytes;
     this.#counts.completed(result.error);
     if (this.#state === 'closed') return;
     this.#results.push(result);
@@ -117,6 +166,7 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
     this.#context.environment.soon(() => {
       this.#flushQueued = false;
       this.#flush();
+      this.#flow();
     });
   }
 
@@ -135,9 +185,21 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
 
   #endIfDone(): void {
     if (this.#state !== 'ending' || this.#inFlight + this.#results.length > 0) return;
+    this.#close();
+    this.#responder.end();
+  }
+
+  #evicted(): void {
+    const why = `The rest of a message did not arrive in ${STALLED_MS} ms, and other connections need its part of flotilla.kafka.memory.bytes.`;
+    this.#close();
+    this.#responder.cancel(new FlotillaError('THROTTLING_QUOTA_EXCEEDED', why));
+  }
+
+  #close(): void {
     this.#state = 'closed';
     this.#appends.close();
-    this.#responder.end();
+    this.#share.close();
+    this.#keepalive?.cancel();
   }
 
   #failure(correlation: number, thrown: unknown): ProduceResult {

@@ -1,4 +1,4 @@
-/** Findings about brokers: availability, disks, clocks, balance, releases, controllers and scrubs. */
+/** Findings about brokers: availability, disks, overload, clocks, balance, releases, controllers and scrubs. */
 
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { byMachine } from '../../base/failure-domains.ts';
@@ -24,6 +24,7 @@ export function brokerFindings(view: HealthView): Finding[] {
     ...wrongAddressFindings(view),
     ...brokerStateFindings(view),
     ...diskFindings(view),
+    ...overloadFindings(view),
     ...clockFindings(view),
     ...balanceFindings(view),
     ...versionFindings(view),
@@ -173,6 +174,40 @@ function diskFindings({ reports }: HealthView): Finding[] {
       'Free disk space before records are rejected.',
     ),
   ];
+}
+
+const limitTexts: Readonly<Record<string, { readonly cause: string; readonly remedy: string }>> = {
+  loop: { cause: 'the event loop is busy', remedy: 'Let producers send larger batches, or add brokers.' },
+  disk: { cause: 'the disk is behind', remedy: 'Use faster disks, compress the records, or add brokers.' },
+  replication: {
+    cause: 'too many batches wait to be committed',
+    remedy: 'Look for a slow follower, disk or network. If the brokers are far apart, raise flotilla.produce.max.batches.in.flight.',
+  },
+  memory: {
+    cause: 'the memory for requests is full',
+    remedy: 'Raise flotilla.kafka.memory.bytes, or let producers send smaller requests.',
+  },
+};
+
+/** A notice, because such a broker loses nothing and serves as much as it can. */
+function overloadFindings({ reports }: HealthView): Finding[] {
+  const tallies = new Map<string, Tally>();
+  for (const [brokerId, { limitedBy }] of reports) {
+    if (limitedBy === undefined) continue;
+    const tally = tallies.get(limitedBy) ?? new Tally();
+    tallies.set(limitedBy, tally);
+    tally.add(() => String(brokerId));
+  }
+  return [...tallies].flatMap(([limit, tally]) => {
+    const { cause, remedy } = limitTexts[limit] ?? { cause: `of the limit "${limit}"`, remedy: 'Reduce the load, or add brokers.' };
+    return finding(
+      `limited-by-${limit}`,
+      'notice',
+      tally,
+      `${subject(tally, 'is', 'are')} holding clients back, because ${cause}.`,
+      remedy,
+    );
+  });
 }
 
 /** A clock is wrong if most of the other clocks, including this client's, disagree with it. */

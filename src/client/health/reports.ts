@@ -63,6 +63,8 @@ export interface BrokerReport {
   readonly unlistedTroubles?: readonly { readonly kind: ReplicaTroubleKind; readonly count: number }[] | undefined;
   /** Problems of internal topics and of ACLs. Several brokers may report the same one. Undefined for a legacy broker. */
   readonly flaws?: readonly { readonly kind: string; readonly detail: string }[] | undefined;
+  /** What limits the broker, if it is holding clients back: `loop`, `disk`, `replication` or `memory`. Older releases do not report it. */
+  readonly limitedBy?: string | undefined;
   /** The names of the listeners that other machines can reach and that lack TLS or a login. Undefined for a legacy broker. */
   readonly exposedListeners?: readonly string[] | undefined;
   /** The certificates that the listeners currently use, and the authorities that they trust. Undefined for a legacy broker. */

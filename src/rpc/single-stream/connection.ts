@@ -35,6 +35,8 @@ export interface ConnectionEvents {
   settings?(payload: Buffer): void;
   /** `isLast` is true if the headers end the other side's half of the stream. */
   headers(headers: Headers, isLast: boolean): void;
+  /** See StreamReceiver.arriving. */
+  arriving?(bytes: number): void;
   message(bytes: Uint8Array): void;
   /** The other side ended its half of the stream without headers. */
   ended(): void;
@@ -66,18 +68,19 @@ export class Connection {
     });
   }
 
-  /** Starts to read. The greeting must have been sent. */
-  start(): void {
+  /** Starts to read. The greeting must have been sent. `aheadBytes` limits how far a read goes beyond the current message. */
+  start(aheadBytes?: number): void {
     const decoder = new FrameDecoder({
       dataBegins: () => {
         // The login is in the headers. An unauthenticated peer must not make a broker buffer a message.
         if (!this.#hasHeaders) throw malformed('data before its headers');
       },
+      arriving: (bytes) => this.#events?.arriving?.(bytes),
       message: (bytes) => this.#message(bytes),
       control: (type, flags, payload) => this.#control(type, flags, payload),
       ended: () => this.#events?.ended(),
     });
-    borrowReads(this.#socket, (bytes) => {
+    const read = (bytes: Buffer): void => {
       if (this.#events === undefined) return;
       this.#silentPings = 0;
       try {
@@ -86,7 +89,8 @@ export class Connection {
         crashOnInvariant(error);
         this.#fail(error instanceof Error ? error : new Error(messageOf(error)));
       }
-    });
+    };
+    borrowReads(this.#socket, read, aheadBytes === undefined ? undefined : () => aheadBytes + decoder.missingBytes);
   }
 
   sendHeaders(headers: Headers, isLast: boolean): void {

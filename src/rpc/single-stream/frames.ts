@@ -71,6 +71,8 @@ function writeHeader(frame: Uint8Array, length: number, type: number, flags: num
 export interface FrameReceiver {
   /** A DATA frame begins. This may throw, before any memory is allocated for the frame. */
   dataBegins?(): void;
+  /** A message of this size has begun, and is not complete yet. */
+  arriving?(bytes: number): void;
   /** A complete gRPC message, which the receiver may keep. */
   message(bytes: Uint8Array): void;
   /** A complete frame of any type except DATA. */
@@ -91,6 +93,11 @@ export class FrameDecoder {
 
   constructor(receiver: FrameReceiver) {
     this.#receiver = receiver;
+  }
+
+  /** How many bytes of the current message have not arrived. */
+  get missingBytes(): number {
+    return this.#message === undefined ? 0 : this.#message.bytes.length - this.#message.filled;
   }
 
   /** @throws FlotillaError CORRUPT_MESSAGE or MESSAGE_TOO_LARGE, after which the connection must be closed */
@@ -140,6 +147,7 @@ export class FrameDecoder {
       if (!this.#prefix.isComplete) break;
       const message = this.#message ?? new Field(messageLength(this.#prefix.bytes));
       at = message.fill(bytes, at, end);
+      if (this.#message === undefined && !message.isComplete) this.#receiver.arriving?.(message.bytes.length);
       this.#message = message.isComplete ? undefined : message;
       if (!message.isComplete) break;
       this.#prefix.filled = 0;

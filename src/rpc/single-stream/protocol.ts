@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import type { Message } from '@bufbuild/protobuf';
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import { UNRESERVED_BYTES } from '../../base/request-memory.ts';
 import { beginsWith, type Protocol } from '../../port/protocol.ts';
 import { certificateSubjectOf } from '../../port/tls.ts';
 import { codecFor, type MessageCodec } from '../grpc-codec.ts';
@@ -75,6 +76,7 @@ class ServedStream implements RpcStream<Message> {
     this.#certificate = certificateSubjectOf(socket);
     this.#connection = new Connection(socket, this.#peer, {
       headers: (headers) => this.#guard(() => this.#open(headers)),
+      arriving: (bytes) => this.#deliver(() => this.#receiver?.arriving?.(bytes)),
       message: (bytes) => this.#deliver(() => this.#receive(bytes)),
       ended: () => this.#deliver(() => this.#notifyClosed(undefined)),
       drained: () => this.#guard(() => this.#receiver?.drained()),
@@ -83,7 +85,8 @@ class ServedStream implements RpcStream<Message> {
         this.#finish(error);
       },
     });
-    this.#connection.start();
+    // A producer's large message must not be read before the broker has memory for it.
+    this.#connection.start(options.greeting === RECORDS_GREETING ? UNRESERVED_BYTES : undefined);
   }
 
   send(message: Message, sent?: () => void): boolean {

@@ -30,7 +30,7 @@ const codeOf = (promise: Promise<unknown>) =>
 
 it('counts an appended batch until it is committed', async () => {
   const context = contextOf([partition], environment);
-  const appends = new Appends(context, caller, () => 0);
+  const appends = new Appends(context, caller);
   const records = batch(2);
   const { length } = records;
   const appended = appends.append({ ...request, records });
@@ -42,7 +42,7 @@ it('counts an appended batch until it is committed', async () => {
 
 it('stops counting a batch that is refused, whether at once or by its partition', async () => {
   const context = contextOf([partition], environment);
-  const appends = new Appends(context, caller, () => 0);
+  const appends = new Appends(context, caller);
   const refused = [
     appends.append({ ...request, partition: 7, records: batch(1) }),
     appends.append({ ...request, topic: { name: 'nowhere' }, records: batch(1) }),
@@ -66,7 +66,7 @@ it('asks the coordinator about a transactional batch, and counts the batch while
     asked.push(enlistment);
     return answer.promise;
   };
-  const appends = new Appends({ ...context, transactions: { ...context.transactions, enlist } }, caller, () => 0);
+  const appends = new Appends({ ...context, transactions: { ...context.transactions, enlist } }, caller);
   const send = (producerId: number, more: Partial<AppendRequest> = {}) => {
     const records = batch(1, { producer: [producerId, 3, 0], isTransactional: true, value: '.'.repeat(400_000) });
     return codeOf(appends.append({ ...request, transactionalId: `payments-${producerId}`, records, ...more }));
@@ -90,7 +90,7 @@ it('does not append a batch that was waiting for its partition when the client d
   const context = contextOf([partition], environment);
   const opening = Promise.withResolvers<void>();
   context.assignedReplicas.opening = () => opening.promise;
-  const appends = new Appends(context, caller, () => 0);
+  const appends = new Appends(context, caller);
   const waiting = codeOf(appends.append({ ...request, records: batch(1) }));
   appends.close();
   opening.resolve();
@@ -102,7 +102,7 @@ it('does not append a batch that was waiting for its partition when the client d
 
 it('counts responses that the client has not read yet', () => {
   let unread = 131_071;
-  const appends = new Appends(contextOf([partition], environment), caller, () => unread);
+  const appends = new Appends(contextOf([partition], environment), caller, { unread: () => unread });
   expect(() => appends.checkReads()).not.toThrow();
   unread++;
   expect(() => appends.checkReads()).toThrow('This client has not read the results');

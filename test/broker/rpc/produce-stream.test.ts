@@ -3,10 +3,11 @@ import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { InvariantError } from '../../../src/base/assert.ts';
 import { ErrorCodes } from '../../../src/base/errors.ts';
 import { topicIdToBytes } from '../../../src/base/ids.ts';
+import { STALLED_MS } from '../../../src/base/request-memory.ts';
 import { MAX_BATCHES_HELD } from '../../../src/broker/operations/append.ts';
 import { MAX_PLAIN_RECORDS } from '../../../src/broker/operations/plain-records.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
-import { produceHandler } from '../../../src/broker/rpc/produce-stream.ts';
+import { KEEPALIVE_MS, produceHandler } from '../../../src/broker/rpc/produce-stream.ts';
 import { Acks, type ProduceRequest, ProduceRequestSchema, type ProduceResponse } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { decodeBatch, readBatchHeader } from '../../../src/record/batch.ts';
 import { batch, openPartition } from '../batches.ts';
@@ -210,6 +211,7 @@ describe('the produce stream', () => {
   ] as const)('refuses %s, and builds the next batch normally', async (_what, refused, code) => {
     const stream = open();
     stream.receiver.message(request({ correlation: 1, ...refused } as Batch, { correlation: 2, records: [{ value: new Uint8Array(1) }] }));
+    await settled();
     fakes[0]!.commitTo(1);
     await settled();
     expect(resultsOf(stream).map(({ correlation, error }) => [correlation, error?.code])).toEqual([
@@ -269,5 +271,60 @@ describe('the produce stream', () => {
     await settled();
     expect(context.fatals).toHaveLength(1);
     expect(resultsOf(stream)).toMatchObject([{ error: { code: ErrorCodes.BROKER_NOT_AVAILABLE.code, retriable: true } }]);
+  });
+});
+
+describe('a produce stream of a busy broker', () => {
+  const streamOf = (context: ReturnType<typeof contextOf>) => new TestStream<ProduceRequest, ProduceResponse>(produceHandler(context));
+
+  it('is not read while its batches wait, and shows the client that the broker is alive', async () => {
+    const stream = open(['flotilla.produce.max.batches.in.flight=1']);
+    stream.receiver.message(request({ correlation: 1 }, { correlation: 2 }, { correlation: 3 }));
+    await settled();
+    expect([fakes[0]!.lastIndex, stream.isPaused]).toEqual([2, true]);
+    for (let round = 0; round < 2; round++) environment.advance(KEEPALIVE_MS);
+    expect(stream.sent).toMatchObject(Array(2).fill({ results: [], throttleTimeMs: 0 }));
+    fakes[0]!.commitTo(2);
+    await settled();
+    await settled();
+    expect([fakes[0]!.lastIndex, stream.isPaused]).toEqual([3, false]);
+  });
+
+  it('drops its waiting batches and frees its memory when the client disconnects', async () => {
+    const context = contextOf(partitions, environment, ['flotilla.produce.max.batches.in.flight=1']);
+    const stream = streamOf(context);
+    stream.receiver.message(request({ correlation: 1 }, { correlation: 2 }, { correlation: 3 }));
+    expect(context.admission.memory.usedBytes).toBeGreaterThan(0);
+    stream.receiver.closed(new Error('reset'));
+    fakes[0]!.commitTo(2);
+    await settled();
+    expect([fakes[0]!.lastIndex, context.admission.waiting, context.admission.memory.usedBytes]).toEqual([2, 0, 0]);
+  });
+
+  it('waits for memory before a large message is read, and gets it when other streams are answered', async () => {
+    const context = contextOf(partitions, environment, ['flotilla.kafka.memory.bytes=1MiB']);
+    const [first, second, small] = [streamOf(context), streamOf(context), streamOf(context)];
+    const large = (correlation: number) => ({ correlation, recordBatch: batch(1, { value: 'x'.repeat(600_000) }) });
+    first.receiver.message(request(large(1), large(2)));
+    second.receiver.arriving?.(600_000);
+    small.receiver.arriving?.(1_000);
+    expect([first, second, small].map(({ isPaused }) => isPaused)).toEqual([true, true, false]);
+    environment.advance(2 * STALLED_MS);
+    fakes[0]!.commitTo(2);
+    await settled();
+    expect([first.isPaused, second.isPaused, first.ended, second.ended]).toEqual([false, false, false, false]);
+    expect(context.admission.memory.usedBytes).toBe(600_000);
+    second.receiver.message(request(large(3)));
+    fakes[0]!.commitTo(3);
+    await settled();
+    expect(context.admission.memory.usedBytes).toBe(0);
+  });
+
+  it('is cancelled if it stalls in the middle of a message while the memory is full', () => {
+    const context = contextOf(partitions, environment, ['flotilla.kafka.memory.bytes=1MiB']);
+    const stream = streamOf(context);
+    stream.receiver.arriving?.(2 << 20);
+    environment.advance(STALLED_MS);
+    expect([stream.ended, context.admission.memory.usedBytes]).toEqual([true, 0]);
   });
 });

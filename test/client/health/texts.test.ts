@@ -121,6 +121,18 @@ const table: readonly [string, (count: number) => Change, string, string][] = [
   ],
   ['disk-filling', (count) => onBrokers(count, () => disk(GIB)), 'Broker 1 is low on disk space.', 'Brokers 1, 2 are low on disk space.'],
   [
+    'limited-by-loop',
+    (count) => onBrokers(count, () => ({ limitedBy: 'loop' })),
+    'Broker 1 is holding clients back, because the event loop is busy.',
+    'Brokers 1, 2 are holding clients back, because the event loop is busy.',
+  ],
+  [
+    'limited-by-network',
+    (count) => onBrokers(count, () => ({ limitedBy: 'network' })),
+    'Broker 1 is holding clients back, because of the limit "network".',
+    'Brokers 1, 2 are holding clients back, because of the limit "network".',
+  ],
+  [
     'clock-wrong',
     (count) => ({ brokers: 5, report: (id) => ({ clockAheadMs: id <= count ? id * 3_600_000 : 0 }) }),
     'Broker 1 has a clock that disagrees with the others. Records may be rejected or get wrong timestamps.',

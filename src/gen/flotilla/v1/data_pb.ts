@@ -169,6 +169,8 @@ export const RecordHeaderSchema: GenMessage<RecordHeader> = /*@__PURE__*/
  */
 export type ProduceResponse = Message<"flotilla.v1.ProduceResponse"> & {
   /**
+   * May be empty. A busy broker that does not read from this stream sends an empty response every 1.5 s.
+   *
    * @generated from field: repeated flotilla.v1.ProduceResult results = 1;
    */
   results: ProduceResult[];

@@ -1,6 +1,6 @@
 /** The memory for requests is all free again after its holders have left, in whichever way they left. */
 import { expect, test } from 'vitest';
-import { RequestMemory, STALLED_MS } from '../../src/port/request-memory.ts';
+import { RequestMemory, STALLED_MS } from '../../src/base/request-memory.ts';
 import { ManualEnvironment } from '../broker/manual-environment.ts';
 
 test('many times the limit pass through holders that finish, close while they wait or are evicted, and nothing stays counted', () => {

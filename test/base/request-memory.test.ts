@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { RequestMemory, STALLED_MS } from '../../src/port/request-memory.ts';
+import { RequestMemory, STALLED_MS } from '../../src/base/request-memory.ts';
 import { ManualEnvironment } from '../broker/manual-environment.ts';
 
 function memoryOf(maxBytes: number) {

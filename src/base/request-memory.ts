@@ -2,11 +2,13 @@
  * A limit on the memory that the requests of many connections hold together. A client can keep its share for as long as it likes, for
  * example by sending half a request. So when the memory is full, stalled clients are evicted, largest first, until they hold at most half.
  */
-import type { Clock, Scheduler, Timer } from '../base/environment.ts';
+import type { Clock, Scheduler, Timer } from './environment.ts';
 
 /** A holder is stalled if it has released nothing for this long, and the broker is not the cause. */
 export const STALLED_MS = 5_000;
 const CHECK_MS = 1_000;
+/** Only a larger request waits for its memory. So heartbeats and other small requests never wait for other connections. */
+export const UNRESERVED_BYTES = 64 * 1024;
 
 export interface Holder {
   /** True while the broker is working on what the holder has sent. Such a holder is never evicted. */
@@ -40,13 +42,16 @@ interface Account {
 export class RequestMemory {
   readonly #environment: Pick<Clock & Scheduler, 'monotonicMs' | 'after'>;
   readonly #maxBytes: () => number;
+  readonly #filled: (() => void) | undefined;
   readonly #accounts = new Set<Account>();
   /** In order of arrival. */
   readonly #waiting = new Map<Account, { readonly bytes: number; readonly granted: () => void }>();
   #usedBytes = 0;
   #check: Timer | undefined;
 
-  constructor(environment: Pick<Clock & Scheduler, 'monotonicMs' | 'after'>, maxBytes: () => number) {
+  /** `filled` is called after each change that leaves the memory full. */
+  constructor(environment: Pick<Clock & Scheduler, 'monotonicMs' | 'after'>, maxBytes: () => number, filled?: () => void) {
+    this.#filled = filled;
     this.#environment = environment;
     this.#maxBytes = maxBytes;
   }
@@ -114,8 +119,9 @@ export class RequestMemory {
   }
 
   #watch(): void {
-    if (this.#check !== undefined || (!this.isFull && this.#waiting.size === 0)) return;
-    this.#check = this.#environment.after(CHECK_MS, () => {
+    if (!this.isFull && this.#waiting.size === 0) return;
+    this.#filled?.();
+    this.#check ??= this.#environment.after(CHECK_MS, () => {
       this.#check = undefined;
       if (this.isFull) this.#evictStalled();
       this.#settle();
