@@ -32,7 +32,7 @@ const IDLE_MARK_MS = 50;
 export const SECOND_FILE_MS = 500;
 /** A sixteenth of each file, but at least this much, is reserved for the entries that recycling appends again. */
 const MIN_RESERVE_BYTES = 4 * PAGE_BYTES;
-/** At most this share of a file is carried to the next. */
+/** At most this share of a file, without its HardStates, is filled with carried entries. */
 const CARRIED_SHARE = 1 / 4;
 
 export interface WalSettings {
@@ -409,7 +409,7 @@ export class WalWriter {
   async #syncOldest(): Promise<void> {
     const { generation } = this.#files.oldest;
     const groups = this.#touched.get(generation) ?? [];
-    const carryBytes = Math.min(this.#roomBytes, this.#options.settings.fileBytes * CARRIED_SHARE);
+    const carryBytes = Math.min(this.#roomBytes, (this.#options.settings.fileBytes - this.#headBytes) * CARRIED_SHARE);
     this.#recycling = new Recycling({ generation, groups, highest: this.#highest.get(generation), carryBytes });
     await this.#recycling.syncSegments(async ({ key }) => {
       await this.#options.flushSegments(key);
