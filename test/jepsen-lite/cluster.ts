@@ -123,6 +123,11 @@ export class Cluster implements AsyncDisposable {
     return this.namespaces?.hostOf(id) ?? LOOPBACK;
   }
 
+  /** The port on which a broker listens for clients, behind the proxy. */
+  clientPortOf(id: number): number {
+    return this.#ports(id).client;
+  }
+
   machine(id: number): Machine {
     const machine = this.#machines[id - 1];
     if (machine === undefined) throw new Error('the cluster was started without machines that can fail');

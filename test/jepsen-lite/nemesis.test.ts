@@ -38,6 +38,8 @@ describe('pairs', () => {
       possiblePairs({ brokers: 3, missing: { ...all, machines: 'no compiler' } }).filter((pair) => pair.includes('power-cut')),
     ).toEqual([]);
     expect(pairs).toContain('power-cut+ring');
+    expect(pairs).toContain('kill+overload');
+    expect(possiblePairs({ brokers: 3, secure: true, missing: all }).filter((pair) => pair.includes('overload'))).toEqual([]);
   });
 });
 

@@ -30,6 +30,8 @@ export function nameOf(names: readonly FaultName[]): string {
 /** The capabilities of a run. */
 export interface Capabilities {
   readonly brokers: number;
+  /** Default: false. */
+  readonly secure?: boolean;
   /** The reason why each capability is unavailable, if it is. */
   readonly missing: { readonly machines: string | undefined; readonly namespaces: string | undefined };
 }
@@ -52,8 +54,9 @@ export function possiblePairs(means: Capabilities): string[] {
 }
 
 /** Returns the reason why a fault cannot be injected, or undefined if it can. */
-export function unavailableReason(name: FaultName, { brokers, missing }: Capabilities): string | undefined {
+export function unavailableReason(name: FaultName, { brokers, secure, missing }: Capabilities): string | undefined {
   const { needs } = faults[name];
   if (needs === 'five') return brokers < 5 ? 'it needs five brokers' : undefined;
+  if (needs === 'plaintext') return secure ? 'its clients cannot log in' : undefined;
   return needs && missing[needs];
 }

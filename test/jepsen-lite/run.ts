@@ -54,7 +54,7 @@ export interface RunOptions {
 export async function run(options: RunOptions): Promise<boolean> {
   const command = `npm run jepsen -- ${argumentsOf(options).join(' ')}`;
   console.log(command);
-  const means = capabilitiesWith(options.brokers);
+  const means = { ...capabilitiesWith(options.brokers), secure: options.secure };
   const nemesis = possible(nemesisOf(options.nemesis), means);
   const names = nemesis.steps.flat();
   const started = performance.now();

@@ -21,8 +21,11 @@ export interface World {
 export interface Fault {
   /** A storm runs one network fault and one broker fault at a time. */
   readonly of: 'brokers' | 'network';
-  /** `machines` means injectable disk, power and clock faults, `namespaces` means network namespaces, and `five` means five brokers. */
-  readonly needs?: 'machines' | 'namespaces' | 'five';
+  /**
+   * `machines` means injectable disk, power and clock faults, `namespaces` means network namespaces, `five` means five brokers, and
+   * `plaintext` means brokers without TLS and logins.
+   */
+  readonly needs?: 'machines' | 'namespaces' | 'five' | 'plaintext';
   /** Broker settings, as `key=value`, that the fault needs to have an effect. */
   readonly set?: readonly string[];
   /** Resolves when the fault is healed. Throws a FlotillaError if the fault could not start. */

@@ -3,11 +3,12 @@ import { clocks } from './clocks.ts';
 import { copies } from './copies.ts';
 import { disks } from './disks.ts';
 import type { Fault } from './fault.ts';
+import { load } from './load.ts';
 import { members } from './members.ts';
 import { network } from './network.ts';
 import { processes } from './processes.ts';
 
-const byName = { ...processes, ...network, ...disks, ...clocks, ...members, ...copies };
+const byName = { ...processes, ...network, ...disks, ...clocks, ...members, ...copies, ...load };
 
 export type FaultName = keyof typeof byName;
 
