@@ -18,6 +18,8 @@ import { Sort } from './sort.ts';
 
 /** Whoever gets a batch may turn it into one text. */
 const MAX_BATCH_BYTES = 1024 * 1024;
+/** A step asks its input for a batch in a nested call, and a plan may have thousands of steps. */
+const STEPS_PER_STACK = 100;
 const DISTINCT_ADVICE = 'DISTINCT holds each different row. Select fewer columns, or add WHERE or LIMIT.';
 const IN_ADVICE = 'IN holds each different value of its subquery. Add WHERE to the subquery.';
 
@@ -40,18 +42,29 @@ export async function* runPlan({ root, subqueries }: Plan, run: Execution): Batc
   throwIfAborted(run.signal);
 }
 
-function rowsOf(step: Step, run: Execution): Batches {
+function rowsOf(step: Step, run: Execution, depth = 0): Batches {
+  if (depth === STEPS_PER_STACK) return unwound(() => rowsOf(step, run));
+  const inputOf = (input: Step) => rowsOf(input, run, depth + 1);
   switch (step.kind) {
     case 'single':
       return run.batchesOf([[]].values(), 1);
     case 'scan':
       return scan(step, run);
     case 'join':
-      return new Join(step, run).rows(rowsOf(step.left.input, run), rowsOf(step.right.input, run));
+      return new Join(step, run).rows(inputOf(step.left.input), inputOf(step.right.input));
     case 'limit':
-      return limit(rowsOf(step.input, run), step);
+      return limit(inputOf(step.input), step);
     default:
-      return drive(rowsOf(step.input, run), operatorOf(step, run), run);
+      return drive(inputOf(step.input), operatorOf(step, run), run);
+  }
+}
+
+/** Asks for each batch from a new task, and so with an empty stack. */
+async function* unwound(open: () => Batches): Batches {
+  await Promise.resolve();
+  for await (const rows of open()) {
+    yield rows;
+    await Promise.resolve();
   }
 }
 
