@@ -41,7 +41,7 @@ const heavy = { connections: Number(values.connections ?? (values.smoke ? 30 : 9
 const sendMs = 1000 * Number(values.seconds ?? (values.smoke ? 0.5 : 20));
 const figures = new Figures(values.json);
 
-/** Sends a record at each interval until `running` settles, without waiting for earlier ones. Returns their times. A failure is Infinity. */
+/** Sends a record at each interval until `running` settles, and waits for none. Returns their times. A failure is Infinity. */
 async function quietLatencies(producer: Producer, running: Promise<unknown>): Promise<number[]> {
   const sends: Promise<number>[] = [];
   const timer = setInterval(() => {

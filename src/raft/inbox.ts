@@ -1,4 +1,4 @@
-/** Passes the peers' messages to their replicas, unless this broker cannot take them. A dropped message is lost, and Raft sends it again. */
+/** Passes the peers' messages to their replicas, unless this broker cannot take them. Raft sends a dropped message again. */
 import { type BrokerId, type GroupKey, METADATA_GROUP } from '../base/ids.ts';
 import type { GroupMessage } from './codec.ts';
 import { type Entry, EntryKind } from './core/entry.ts';
