@@ -39,7 +39,9 @@ export class SimWorld implements AsyncDisposable {
     this.connect = connect;
   }
 
-  static async start(options: Partial<Pick<SimClusterOptions, 'seed' | 'brokers' | 'settings' | 'settingsOf' | 'racks' | 'log'>> = {}) {
+  static async start(
+    options: Partial<Pick<SimClusterOptions, 'seed' | 'brokers' | 'settings' | 'settingsOf' | 'racks' | 'log' | 'makeCore'>> = {},
+  ) {
     const settings = { 'flotilla.wal.file.bytes': '16MiB', ...options.settings };
     const cluster = new SimCluster({ seed: 11, brokers: 3, ...options, settings });
     await cluster.startAll();
