@@ -8,6 +8,8 @@ import { Reader } from '../kafkajs/client.ts';
 import { Running } from '../running.ts';
 import { javaCommand, KAFKA_VERSION } from './jvm.ts';
 
+const STOP_MS = 30_000;
+
 const files = new TemporaryDirectory();
 beforeAll(startCluster);
 afterAll(async () => {
@@ -34,6 +36,16 @@ async function startWorker(name: string, port: number, ...more: string[]): Promi
   await writeFile(files.join('worker.properties'), [...settings, `key.converter=${converter}`, `value.converter=${converter}`].join('\n'));
   const [file = '', ...args] = await javaCommand(KAFKA_VERSION, 'tools', 'org.apache.kafka.connect.cli.ConnectDistributed');
   return new Running(file, [...args, files.join('worker.properties')]);
+}
+
+/** Jetty's shutdown hook can race with Connect's own, and the worker then never exits. */
+async function stop(worker: Running): Promise<void> {
+  const ended = new AbortController();
+  setTimeout(STOP_MS, undefined, { signal: ended.signal }).then(
+    () => worker.end('SIGKILL'),
+    () => {},
+  );
+  await worker.end().finally(() => ended.abort());
 }
 
 interface Status {
@@ -109,7 +121,7 @@ test('a distributed worker copies a file to a topic and the topic to a file, acr
     await allArrived();
     await start(broker);
   }
-  await first.end();
+  await stop(first);
   await write('between');
   await using _ = await startWorker(name, port);
   await worker.runs('sink');
