@@ -1,6 +1,7 @@
 /**
  * `npx node bench/flood.ts` floods three brokers with Kafka Produce requests of one record each, on three partitions. It compares the rate
- * with that of a light load, and measures a quiet client of the SDK beside the flood. It exits with 1 after an election or a failed request.
+ * with that of a light load, and measures a quiet client of the SDK beside the flood. It exits with 1 after an election or a failed
+ * request.
  *
  *   --connections N    connections of the flood (default 900)
  *   --in-flight N      requests in flight on each (default 100)

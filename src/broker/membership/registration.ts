@@ -1,6 +1,7 @@
 /**
  * Registers this broker with the controller and sends heartbeats. Heartbeats report leaderships, and a leadership change triggers one
- * immediately, unless many replicas are being opened. A report is repeated until it is acknowledged. The controller keeps (term, leader) monotonic.
+ * immediately, unless many replicas are being opened. A report is repeated until it is acknowledged. The controller keeps (term, leader)
+ * monotonic.
  */
 
 import type { Environment, Logger } from '../../base/environment.ts';

@@ -160,8 +160,8 @@ export class RaftCore {
   }
 
   /**
-   * Looks for lost messages and stopped lanes in a quiesced group, and wakes it if there are any. After each input to a quiesced leader, the
-   * host must call this now and then until it returns false, which means that nothing is awaited.
+   * Looks for lost messages and stopped lanes in a quiesced group, and wakes it if there are any. After each input to a quiesced leader,
+   * the host must call this now and then until it returns false, which means that nothing is awaited.
    */
   checkLanes(): boolean {
     const verdict = this.#rest === 'steady' ? this.#leader?.checkLanes() : undefined;
