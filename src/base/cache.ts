@@ -27,6 +27,11 @@ export class BoundedCache<Key, Entry> {
 
 const MAX_CHARACTERS = 16 << 20;
 
+/** Removes the oldest entry if there are more than `maxSize`. */
+export function forgetOldest<Key>(all: Map<Key, unknown> | Set<Key>, maxSize: number): void {
+  if (all.size > maxSize) all.delete(all.keys().next().value as Key);
+}
+
 /** Calls `make` once for each object, and keeps the result as long as the object lives. */
 export function byIdentity<Key extends object, Result>(make: (key: Key) => Result): (key: Key) => Result {
   const made = new WeakMap<Key, Result>();

@@ -1,4 +1,5 @@
 /** Finds the broker of a group's replica. */
+import { forgetOldest } from '../base/cache.ts';
 import type { BrokerId, ReplicaId } from '../base/ids.ts';
 import type { Configuration, Member } from './core/types.ts';
 
@@ -26,8 +27,7 @@ export class BrokerLookup {
   learn(replicaId: ReplicaId, broker: BrokerId): void {
     this.#learned ??= new Map();
     this.#learned.delete(replicaId);
-    const [oldest] = this.#learned.keys();
-    if (oldest !== undefined && this.#learned.size >= MAX_LEARNED_BROKERS) this.#learned.delete(oldest);
     this.#learned.set(replicaId, broker);
+    forgetOldest(this.#learned, MAX_LEARNED_BROKERS);
   }
 }

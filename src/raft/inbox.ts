@@ -1,4 +1,5 @@
 /** Passes the peers' messages to their replicas, unless this broker cannot take them. Raft sends a dropped message again. */
+import { forgetOldest } from '../base/cache.ts';
 import { type BrokerId, type GroupKey, METADATA_GROUP } from '../base/ids.ts';
 import type { GroupMessage } from './codec.ts';
 import { type Entry, EntryKind } from './core/entry.ts';
@@ -49,8 +50,7 @@ export class Inbox {
 
   #keepEarlyVote(group: GroupKey, from: BrokerId, message: Message): void {
     this.#earlyVotes.delete(group);
-    const [oldest] = this.#earlyVotes.keys();
-    if (oldest !== undefined && this.#earlyVotes.size >= MAX_EARLY_VOTES) this.#earlyVotes.delete(oldest);
     this.#earlyVotes.set(group, { from, message });
+    forgetOldest(this.#earlyVotes, MAX_EARLY_VOTES);
   }
 }

@@ -6,6 +6,7 @@
 
 import { must } from '../../base/assert.ts';
 import { hex } from '../../base/bytes.ts';
+import { forgetOldest } from '../../base/cache.ts';
 import { release, retain } from '../../base/counted-buffers.ts';
 import { type Environment, randomBelow } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
@@ -183,8 +184,7 @@ export class HotKeys {
     release(batch);
     this.#sketches.delete(name);
     this.#sketches.set(name, sketch);
-    const [oldest] = this.#sketches.keys();
-    if (this.#sketches.size > MAX_SKETCHES && oldest !== undefined) this.#sketches.delete(oldest);
+    forgetOldest(this.#sketches, MAX_SKETCHES);
   }
 }
 

@@ -6,6 +6,7 @@
 
 import { create } from '@bufbuild/protobuf';
 import { hex } from '../../base/bytes.ts';
+import { forgetOldest } from '../../base/cache.ts';
 import type { Environment } from '../../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { NO_TOPIC } from '../../base/internal-topics.ts';
@@ -506,12 +507,6 @@ export class MetadataCache {
     this.#gone.set(name, topic.id);
     forgetOldest(this.#gone, MAX_GONE);
   }
-}
-
-/** Removes the oldest entry if there are more than `maxSize`. */
-function forgetOldest(all: Map<string, unknown> | Set<string>, maxSize: number): void {
-  const [oldest] = all.keys();
-  if (all.size > maxSize && oldest !== undefined) all.delete(oldest);
 }
 
 export function noSuchPartition({ name, partitions }: TopicState, partition: number): FlotillaError {
