@@ -94,3 +94,8 @@ test.each(seeds([1], 1))('an instant is read as it was written, seed %i', (seed)
     expect(read(pattern, text as string), `${pattern}: ${text}`).toBe(ms);
   }
 });
+
+test('a number leaves no digits for a fixed one, if another without a fixed width follows that', () => {
+  expect(parseTemporal(compileTimePattern('Hmm'), '304')).toBeDefined();
+  expect(parseTemporal(compileTimePattern('Hmmu'), '304-5')).toBeUndefined();
+});

@@ -70,7 +70,8 @@ function plain(token: string): string {
 function append(parts: Part[], part: Part): void {
   const isFixed = (each: Part) => each.kind === 'number' && each.minDigits === each.maxDigits;
   const first = parts.findLast((each) => !isFixed(each));
-  if (part.kind === 'number' && isFixed(part) && first?.kind === 'number') first.reserved += part.maxDigits;
+  // As in Java, a second number without a fixed width cancels what the first has reserved.
+  if (part.kind === 'number' && first?.kind === 'number') first.reserved = isFixed(part) ? first.reserved + part.maxDigits : 0;
   parts.push(part);
 }
 

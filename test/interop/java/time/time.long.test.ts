@@ -107,6 +107,8 @@ const DIFFERENCES = [
   /^parse .*GMT[+-][\d:]*:[6-9]\d/,
   // Java takes these names for other regions, such as Acre and Bougainville.
   /^parse \| z+ \| (?:ACST|BST|British)/,
+  // If a weekday's number contradicts its name, Java ignores the name. We refuse the text.
+  /^parse \| (?=[^|]*(?:E|[ec]{3}))[^|]*(?<![ec])[ec]{1,2}(?![ec])[^|]* \|/,
   // Java has a zone GMT0.
   /^parse .*GMT0/,
 ];
