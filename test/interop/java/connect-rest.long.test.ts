@@ -1,7 +1,7 @@
 /** Sends the same calls to Kafka Connect and to a worker, and compares the answers. docs/connect/rest.md explains each difference. */
 import { writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { fileSink, fileSource } from '../../../connectors/file/index.ts';
 import { startWebCluster } from '../../http/web-cluster.ts';
 import { freePorts, TemporaryDirectory, until } from '../../processes.ts';
@@ -96,13 +96,19 @@ async function differs(line: string, body: unknown, statuses: readonly [kafka: n
     .toEqual(statuses);
 }
 
-/** Waits until both answers match, and then compares them. */
-async function settles(line: string, pattern: RegExp, view?: View): Promise<void> {
-  for (const url of [kafka, ours])
-    await expect
-      .poll(async () => (await call(url, line)).text, { timeout: 60_000, interval: 200, message: `${line} at ${url}` })
-      .toMatch(pattern);
-  await same(line, undefined, view);
+/** Compares the first answers that match. A later one may not, because Kafka begins a restart after it has accepted it. */
+async function settles(line: string, pattern: RegExp, view: View = (whole) => whole): Promise<void> {
+  const matching = (url: string) =>
+    vi.waitFor(
+      async () => {
+        const answer = await call(url, line);
+        expect(answer.text, `${line} at ${url}`).toMatch(pattern);
+        return comparable(url, answer, view);
+      },
+      { timeout: 60_000, interval: 200 },
+    );
+  const theirs = await matching(kafka);
+  expect.soft(await matching(ours), line).toEqual(theirs);
 }
 
 const inState = (name: string, state: string) => settles(`GET /connectors/${name}/status`, new RegExp(`"${state}".*"${state}"`));
