@@ -232,8 +232,10 @@ export const KAFKA_PARITY_LEVEL = 9;
  * groups format 5 and image format 7.
  */
 export const WORKERS_LEVEL = 10;
+/** From this level on, a broker with many replicas keeps their owners and their small tails in shared files (docs/adr/0032). */
+export const SHARED_FILES_LEVEL = 11;
 /** The feature level that a new cluster starts at, and the highest that this build supports. */
-export const FEATURE_LEVEL = WORKERS_LEVEL;
+export const FEATURE_LEVEL = SHARED_FILES_LEVEL;
 /** The lowest feature level that this build supports. */
 export const MIN_FEATURE_LEVEL = 1;
 

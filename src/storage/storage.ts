@@ -4,32 +4,45 @@
  *   DIR/lock, DIR/directory.json                              taken and read before anything else (directory/identity.ts)
  *   DIR/wal/00000001.wal …                                    the write-ahead log
  *   DIR/groups/TOPICID-PARTITION.GENERATION/                  a replica's segments, and their owner (directory/replica-file.ts)
+ *   DIR/owners/00000001.owners …                              the owners of many replicas, in lists (directory/owner-lists.ts)
+ *   DIR/tails/0000000001.tails …                              the small tails of many replicas (tails/shared-tails.ts)
  *   DIR/quarantine/TOPICID-PARTITION.GENERATION.INCARNATION/  deleted and replaced replicas, purged after a delay (directory/quarantine.ts)
  */
 import { must } from '../base/assert.ts';
 import type { Disk, Environment, Logger } from '../base/environment.ts';
 import { FlotillaError, once, sentenceOf } from '../base/errors.ts';
-import { type DirectoryId, formatGroupKey, type GroupKey, generationOf, partitionKeyOf, type ReplicaId } from '../base/ids.ts';
+import {
+  type DirectoryId,
+  formatGroupKey,
+  type GroupKey,
+  generationOf,
+  METADATA_GROUP,
+  partitionKeyOf,
+  type ReplicaId,
+} from '../base/ids.ts';
 import { continuesChain } from '../raft/core/append-check.ts';
 import { proposalOf } from '../raft/core/configuration.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import { entryOf } from '../raft/core/entry-codec.ts';
 import type { LogPosition } from '../raft/core/types.ts';
 import { directoryNameOf, GroupDirectories } from './directory/groups.ts';
-import { type DirectoryIdentity, nextIncarnation } from './directory/identity.ts';
+import { type DirectoryContext, type DirectoryIdentity, markSharedTails, nextIncarnation } from './directory/identity.ts';
 import { Quarantine } from './directory/quarantine.ts';
 import { syncFiles } from './disk/files.ts';
 import { PooledDisk, poolSizeFor } from './disk/pooled.ts';
 import { ReadBuffers } from './disk/read-buffers.ts';
 import { ReservedDisk } from './disk/reserved.ts';
-import { MANY_LOGS } from './log/held-tails.ts';
+import { GroupLogContext, type SharedLogContext } from './log/context.ts';
+import { MANY_LOGS, MAX_SHARED_BYTES } from './log/held-tails.ts';
 import { SegmentedLog } from './log/partition-log.ts';
-import { closeSegments, loadLog } from './log/recovery.ts';
-import { SegmentWriter } from './log/segment-writer.ts';
+import { closeSegments, type LoadedLog, loadLog } from './log/recovery.ts';
+import { type HoldSettings, SegmentWriter } from './log/segment-writer.ts';
 import type { Checksums } from './payload.ts';
 import { SegmentsRepair } from './repair/log-repair.ts';
 import { readSnapshot } from './snapshot/record.ts';
 import { StagedSnapshot } from './snapshot/staged.ts';
+import { recoverRuns } from './tails/recovery.ts';
+import { SharedTails } from './tails/shared-tails.ts';
 import type { LogRepair, LogSettings, OpenedLog, RecoveredGroup, SnapshotFile, Storage, SuccessorGroup, WriteAheadLog } from './types.ts';
 import { INITIAL_HARD_STATE } from './wal/groups.ts';
 import { recoverWal } from './wal/recovery.ts';
@@ -48,10 +61,17 @@ export interface StorageSettings {
   readonly walFiles?: number;
   /** The size limit of one flush frame in bytes. Default: 4 MiB. */
   readonly walMaxFrameBytes?: number;
-  /** With more logs than this, small tails are held in memory instead of written (log/held-tails.ts). Default: 256. */
+  /**
+   * With more logs than this, small tails are held in memory instead of written (log/held-tails.ts), and new logs may be bare
+   * (directory/groups.ts). Default: 256.
+   */
   readonly manyLogs?: number;
   /** The memory for those tails in bytes. Default: 64 MiB. */
   readonly heldTailsMemory?: number;
+  /** The space for them in shared files, in bytes (tails/shared-tails.ts). Default: 1 GiB. */
+  readonly sharedTailsBytes?: number;
+  /** Whether the feature level allows bare logs and shared tails. It is read on each use. Default: false. */
+  readonly sharesFiles?: boolean;
   /** Space reserved for when the disk is full (disk/reserved.ts). Default: 0 (none). */
   readonly reserveBytes?: number;
   /** How long deleted data stays in quarantine, in milliseconds. It is read on each use. If not set, this process never purges it. */
@@ -67,6 +87,8 @@ export interface StorageOptions extends Checksums {
   readonly settings?: StorageSettings;
   /** The identity with this process's incarnation. If not set, the storage assigns the next incarnation. */
   readonly identity?: DirectoryIdentity;
+  /** What other parts of the process change the identity through, so that the changes take turns. */
+  readonly access?: DirectoryContext;
   /** Called once, when a write or sync failed. The process must exit rather than keep serving from memory (hazard B25). */
   readonly failed: (error: Error) => void;
   /** Called when the disk was full and the reserve has been released. */
@@ -99,15 +121,19 @@ export async function openStorage(given: StorageOptions): Promise<BrokerStorage>
   const recovery = await recoverWal({ disk, path: walPath, ...sizes, checksums: { crc32, crc32c }, log });
   const logs = new Map<GroupKey, SegmentedLog>();
   const flushSegments = async (group: GroupKey): Promise<void> => logs.get(group)?.flush();
-  const walOptions = { environment, crc32, log, settings: walSettings, flushSegments, failed: options.failed };
+  // Startup may recycle files before any log is open.
+  let storage: BrokerStorage | undefined;
+  const shareTails = async (groups: readonly GroupKey[]) => storage?.shareTails(groups) ?? new Set<GroupKey>();
+  const walOptions = { environment, crc32, log, settings: walSettings, flushSegments, shareTails, failed: options.failed };
   const wal = new Wal(walOptions, recovery.files, recovery.groups, recovery.position);
   await wal.start(recovery.position.unproven, recovery.unprovenFiles);
   const delayMs = () => settings.deleteDelayMs;
   const { incarnation } = identity;
   const quarantine = await Quarantine.open({ disk, path: `${path}/quarantine`, incarnation, environment, delayMs, log });
-  const directories = await GroupDirectories.list({ disk, path, quarantine, crc32 });
-  const storage = new BrokerStorage(options, identity, reservedDisk, { wal, logs, recovered: recovery.recovered, directories, quarantine });
-  await storage.finishInstalls();
+  const hasSegments = (group: GroupKey) => wal.syncedIndex(group) > 0;
+  const directories = await GroupDirectories.list({ disk, path, quarantine, crc32, log, hasSegments });
+  storage = new BrokerStorage(options, identity, reservedDisk, { wal, logs, recovered: recovery.recovered, directories, quarantine });
+  await storage.recover();
   return storage;
 }
 
@@ -129,12 +155,15 @@ export class BrokerStorage implements Storage {
   readonly #recovered: Map<GroupKey, RecoveredGroup>;
   readonly #directories: GroupDirectories;
   readonly #quarantine: Quarantine;
+  readonly #holding: HoldSettings;
+  readonly #tails: SharedTails;
   readonly #writer: SegmentWriter;
   /** The disk that segments use. */
   readonly #segmentDisk: PooledDisk;
-  readonly #readBuffers = new ReadBuffers();
+  readonly #shared: SharedLogContext;
   readonly #reservedDisk: ReservedDisk;
   onDamage: Storage['onDamage'];
+  onLoss: Storage['onLoss'];
   #failed = false;
 
   constructor(
@@ -153,14 +182,39 @@ export class BrokerStorage implements Storage {
     this.#directories = opened.directories;
     this.#quarantine = opened.quarantine;
     this.#segmentDisk = new PooledDisk(options.disk, poolSizeFor(options.disk.openFileLimit));
-    const { manyLogs = MANY_LOGS, heldTailsMemory } = options.settings ?? {};
-    const holding = {
+    const { path, environment, crc32, log, settings = {}, access = { disk: options.disk, path, crc32 } } = options;
+    const { manyLogs = MANY_LOGS, heldTailsMemory, sharedTailsBytes: maxBytes = MAX_SHARED_BYTES } = settings;
+    const tails = new SharedTails({
+      ...{ disk: this.#segmentDisk, path, environment, crc32, log, maxBytes },
+      raiseFormat: () => markSharedTails(access),
+      flush: async (group) => opened.logs.get(group)?.flush(),
+      settled: () => opened.wal.append([]),
+      damaged: (group, reason) => this.onLoss?.(group, reason),
+      failed: (error) => this.#fail(error),
+    });
+    this.#tails = tails;
+    this.#holding = {
       get isOn() {
         return opened.directories.count > manyLogs;
       },
       maxMemory: heldTailsMemory,
+      get shared() {
+        return this.isOn && settings.sharesFiles === true && tails.hasRoom ? tails : undefined;
+      },
     };
-    this.#writer = new SegmentWriter(options.environment, (error) => this.#fail(error), holding);
+    this.#writer = new SegmentWriter(options.environment, (error) => this.#fail(error), this.#holding);
+    this.#shared = {
+      disk: this.#segmentDisk,
+      log: options.log,
+      checksums: { crc32: options.crc32, crc32c: options.crc32c },
+      writer: this.#writer,
+      readBuffers: new ReadBuffers(),
+      tails,
+      clock: options.environment,
+      wal: opened.wal,
+      directories: opened.directories,
+      damaged: (group, index) => this.onDamage?.(group, index),
+    };
   }
 
   /** Writes the reserve for a full disk, unless it exists. Resolves with false if there was not enough space. */
@@ -184,6 +238,16 @@ export class BrokerStorage implements Storage {
     return this.#directories.groups;
   }
 
+  opensBare(group: GroupKey): boolean {
+    if (this.#directories.has(group)) return this.#directories.isBare(group) && this.#tails.runsOf(group).length === 0;
+    return this.#options.settings?.sharesFiles === true && this.#holding.isOn && group !== METADATA_GROUP;
+  }
+
+  /** See WalOptions.shareTails. */
+  shareTails(groups: readonly GroupKey[]): Promise<ReadonlySet<GroupKey>> {
+    return this.#writer.share(groups.flatMap((group) => this.#logs.get(group) ?? []));
+  }
+
   async openLog(group: GroupKey, settings: LogSettings, replicaId: ReplicaId, latest = false): Promise<OpenedLog> {
     const former = this.#logs.get(group);
     if (former?.closed === false) throw new FlotillaError('DATA_DIRECTORY', `The log of ${formatGroupKey(group)} is already open.`);
@@ -193,50 +257,45 @@ export class BrokerStorage implements Storage {
     const recovered = this.#stateOf(group);
     // A directory is created after the group's first HardState is durable, so a group without one has lost it (hazard B03).
     const provable = claimed !== 'doubtful' && recovered?.whole === true;
-    const directory = this.#directories.pathOf(group);
-    const { crc32, crc32c, log: logger } = this.#options;
-    const disk = this.#segmentDisk;
-    const checksums = { crc32, crc32c };
+    const context = new GroupLogContext(this.#shared, group);
     const loaded = await loadLog(
-      { disk, directory, checksums, log: logger },
+      context,
       provable ? this.#wal.syncedIndex(group) : undefined,
-      claimed === 'new',
+      claimed === 'new' || this.#directories.isBare(group),
     );
-    const { whole: gapless } = loaded;
-    const whole = provable && gapless;
-    try {
-      if (!whole) await this.#wal.markDamaged(group);
-      await this.#directories.discardOutdated(group, loaded.last.index);
-    } catch (error) {
+    const { runs, last, gapless, whole } = await this.#complete(group, loaded, provable).catch(async (error: unknown) => {
       await closeSegments(loaded.segments);
       throw error;
-    }
-    const context = {
-      group: directoryNameOf(group),
-      monotonicMs: () => this.#options.environment.monotonicMs(),
-      disk,
-      directory,
-      log: logger,
-      checksums,
-      writer: this.#writer,
-      readBuffers: this.#readBuffers,
-      written: (index: number) => this.#wal.written(group, index),
-      isLogged: (entry: Entry) => this.#wal.has(group, entry),
-      held: (copies: readonly Entry[]) => this.#wal.held(group, copies),
-      synced: (index: number) => this.#wal.synced(group, index),
-      syncedDurably: () => this.#wal.syncedDurably(group),
-      settled: () => this.#wal.append([]),
-      damaged: (index: number) => this.onDamage?.(group, index),
-    };
+    });
     const hardState = recovered?.hardState ?? INITIAL_HARD_STATE;
-    const above = followingEntries(recovered?.entries ?? [], loaded.last, whole);
+    const above = followingEntries(recovered?.entries ?? [], last, whole);
     const log = new SegmentedLog(context, settings, loaded);
     // Entries that are known to be committed go straight to segments, so the core need not hold them.
     const committed = above.filter((entry) => entry.index <= hardState.commit);
-    log.adopt(committed);
+    // After damage, the write-ahead log may not know of the runs. They then go to segments, as do runs that overlap.
+    const keepsRuns = whole && runs.every(({ run, entries }) => entries[0]?.index === run.firstIndex);
+    if (keepsRuns) log.adopt(runs, committed);
+    else log.adopt([], [...runs.flatMap(({ entries }) => entries), ...committed]);
     this.#logs.set(group, log);
     this.#recovered.delete(group);
+    if (!keepsRuns && runs.length > 0) await log.flush();
+    this.#tails.release(group, (run) => !runs.some((recovered) => recovered.run === run));
     return { log, tail: above.slice(committed.length), hardState, whole, gapless };
+  }
+
+  /** Finds the shared runs that follow the segments, and marks the group as damaged unless it is whole. */
+  async #complete(group: GroupKey, loaded: LoadedLog, provable: boolean) {
+    const sharedIndex = this.#wal.sharedIndex(group);
+    const untilIndex = provable ? sharedIndex : Number.POSITIVE_INFINITY;
+    const runs = await recoverRuns(this.#tails.runsOf(group), loaded.last, untilIndex, (run) => this.#tails.tryRead(run));
+    const last = runs.at(-1)?.entries.at(-1) ?? loaded.last;
+    const lacksRuns = sharedIndex > this.#wal.syncedIndex(group) && last.index < sharedIndex;
+    if (lacksRuns) this.#options.log.error('tails.incomplete', { group: formatGroupKey(group), from: last.index + 1, to: sharedIndex });
+    const gapless = loaded.whole && !lacksRuns;
+    const whole = provable && gapless;
+    if (!whole) await this.#wal.markDamaged(group);
+    await this.#directories.discardOutdated(group, last.index);
+    return { runs, last, gapless, whole };
   }
 
   /** Returns the replica that owns the group's data, or undefined if there is no data or its owner cannot be read. */
@@ -285,6 +344,7 @@ export class BrokerStorage implements Storage {
     await this.#directories.setAside(group);
     await this.#directories.create(group, replicaId);
     await this.#wal.restart(group);
+    this.#tails.release(group);
     this.#recovered.delete(group);
     await this.#directories.discardStaged(group);
     return this.openLog(group, settings, replicaId);
@@ -314,7 +374,8 @@ export class BrokerStorage implements Storage {
     // Flush explicitly. Closing would leave a few no-ops in the write-ahead log, which is about to forget the group.
     await log.flush();
     await this.closeLog(former);
-    if (!gapless) throw new FlotillaError('STORAGE_ERROR', `Entries are missing in the segments of ${formatGroupKey(former)}.`);
+    if (!gapless || log.hasSharedRuns)
+      throw new FlotillaError('STORAGE_ERROR', `Entries are missing in the segments of ${formatGroupKey(former)}.`);
     const previous = tail.at(-1) ?? log.last;
     const first = Math.max(term, before.term + 1, previous.term + 1);
     const last = entryOf(proposalOf(configuration), first, previous);
@@ -365,10 +426,11 @@ export class BrokerStorage implements Storage {
   }
 
   /**
-   * Finishes the snapshot installations (hazard B27) and handovers to a successor that a crash interrupted. Call it once, before any log is
-   * opened.
+   * Reads the shared files. Finishes the snapshot installations (hazard B27) and handovers to a successor that a crash interrupted. Call it
+   * once, before any log is opened.
    */
-  async finishInstalls(): Promise<void> {
+  async recover(): Promise<void> {
+    await this.#tails.load(({ group, lastIndex }) => this.#directories.has(group) && lastIndex > this.#wal.syncedIndex(group));
     for (const group of this.#directories.installed) await this.#finishInstall(group);
     const generations = new Map(this.#directories.groups.map((group) => [partitionKeyOf(group), generationOf(group)]));
     // If the directory already has its successor's name, the former group's records are obsolete.
@@ -390,6 +452,7 @@ export class BrokerStorage implements Storage {
     const state = this.#stateOf(group);
     // A group without records in the write-ahead log has forgotten its votes (hazard B03), so it is opened as incomplete.
     if (state !== undefined) await this.#wal.rebase(group, snapshot.lastIndex);
+    this.#tails.release(group);
     this.#recovered.delete(group);
     await this.#directories.nameInstalled(group);
   }
@@ -412,8 +475,10 @@ export class BrokerStorage implements Storage {
 
   async close(): Promise<void> {
     this.#writer.close();
+    this.#tails.stop();
     await this.#quarantine.close();
-    if (!this.#failed) for (const log of this.#logs.values()) await log.close();
+    if (!this.#failed) for (const log of this.#logs.values()) await log.close(true);
+    await this.#tails.close();
     await this.#wal.close();
   }
 
@@ -429,7 +494,7 @@ export class BrokerStorage implements Storage {
       // If the group is not new, its directory was lost, and its records in the write-ahead log could belong to any replica.
       const isNew = state === undefined || (isInitial(state) && this.#wal.syncedIndex(group) === 0);
       if (!isNew) await this.#wal.markDamaged(group);
-      await this.#create(group, replicaId);
+      await this.#create(group, replicaId, isNew);
       return isNew ? 'new' : 'doubtful';
     }
     const owner = await this.#directories.ownerOf(group);
@@ -456,7 +521,7 @@ export class BrokerStorage implements Storage {
     }
     this.#options.log.warn('replica.data-replaced', { group: formatGroupKey(group), former: owner, replicaId });
     await this.#remove(group);
-    await this.#create(group, replicaId);
+    await this.#create(group, replicaId, true);
     return 'new';
   }
 
@@ -464,10 +529,10 @@ export class BrokerStorage implements Storage {
     return this.#recovered.get(group) ?? this.#wal.stateOf(group);
   }
 
-  async #create(group: GroupKey, replicaId: ReplicaId): Promise<void> {
+  async #create(group: GroupKey, replicaId: ReplicaId, isNew: boolean): Promise<void> {
     if (this.#stateOf(group) === undefined)
       await this.#wal.append([{ group, hardState: INITIAL_HARD_STATE, truncateTo: undefined, entries: [] }]);
-    await this.#directories.create(group, replicaId);
+    await this.#directories.create(group, replicaId, isNew && this.opensBare(group));
   }
 
   /**
@@ -476,6 +541,7 @@ export class BrokerStorage implements Storage {
    */
   async #remove(group: GroupKey, where: 'quarantine' | 'aside' = 'quarantine'): Promise<void> {
     await this.#wal.forget(group);
+    this.#tails.release(group);
     this.#recovered.delete(group);
     await this.#directories.discardStaged(group);
     if (where === 'aside') await this.#directories.setAside(group);

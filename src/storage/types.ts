@@ -89,6 +89,8 @@ export interface PartitionLog {
    * of later entries.
    */
   readonly releasableIndex: number;
+  /** Set by the replica. It is called when {@link releasableIndex} has grown. */
+  onReleasable?: (() => void) | undefined;
   /**
    * Reads complete batches as stored, from memory or disk. It starts at the batch that holds `fromOffset`, and includes only batches whose
    * nextOffset is <= `untilOffset`. It returns about `maxBytes`, and at least one batch. A Fetch serves the concatenated `chunks`. Rejects
@@ -176,8 +178,11 @@ export interface PartitionLog {
   readonly sizeBytes: number;
   /** Writes and syncs all that was appended. */
   flush(): Promise<void>;
-  /** Writes and syncs the pending entries, unless they are only a few no-ops, which stay in the write-ahead log. */
-  close(): Promise<void>;
+  /**
+   * Writes and syncs the pending entries, unless they are only a few no-ops, which stay in the write-ahead log. If the whole storage
+   * `isStopping` and has many logs, any small tail stays where it is.
+   */
+  close(isStopping?: boolean): Promise<void>;
 }
 
 /** Finds and repairs damage in the segments of an open log. */
@@ -315,8 +320,10 @@ export interface Storage {
   readonly unwrittenBytes: number;
   /** The content of the write-ahead log at startup, by group. {@link openLog} removes its group from the map. */
   readonly recovered: ReadonlyMap<GroupKey, RecoveredGroup>;
-  /** Groups that have a directory. */
+  /** Groups that have a replica here. */
   groups(): readonly GroupKey[];
+  /** Whether {@link openLog} will need no file of the group's own. */
+  opensBare(group: GroupKey): boolean;
   /**
    * Opens or creates a replica's log. The `recovered` entries above the segments become `tail`. If another replica of the group left data
    * here, it goes to quarantine first, and its records in the write-ahead log are voided (hazard B14).
@@ -358,6 +365,8 @@ export interface Storage {
   repairOf(group: GroupKey): LogRepair | undefined;
   /** Called when a read of an open log finds a damaged entry. `index` is the index of some entry in the same segment. */
   onDamage: ((group: GroupKey, index: number) => void) | undefined;
+  /** Called when an open log has lost entries that cannot be repaired. It writes no more segments, and its replica must be closed. */
+  onLoss?: ((group: GroupKey, reason: string) => void) | undefined;
   /** Deletes a replica's data by moving it to quarantine, where it is purged later. Call it only on a committed tombstone (hazard B24). */
   deleteLog(group: GroupKey): Promise<number>;
   close(): Promise<void>;

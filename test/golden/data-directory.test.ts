@@ -5,7 +5,20 @@ import type { Entry } from '../../src/raft/core/entry.ts';
 import { EntryKind } from '../../src/raft/core/entry.ts';
 import { encodeLogStart } from '../../src/storage/log/start.ts';
 import { SimDisk } from '../../src/testing/world/disk.ts';
-import { A, bytesOf, chainOf, Fixture, groupKey, last, nextEntry, REPLICA, seeded, TestEnvironment } from '../storage/fixture.ts';
+import {
+  A,
+  bytesOf,
+  chainOf,
+  entriesFrom,
+  Fixture,
+  groupKey,
+  last,
+  nextEntry,
+  REPLICA,
+  seeded,
+  TestEnvironment,
+} from '../storage/fixture.ts';
+import { ManyLogs } from '../storage/log/many-logs.ts';
 import { fromFilesText, toFilesText } from './files.ts';
 
 const SMALL_WAL = { walFileBytes: 16 * 1024, walFiles: 2 };
@@ -79,4 +92,23 @@ test('a data directory of format 1 opens with all its data', async () => {
   ]);
   expect(log.snapshot).toMatchObject({ nextOffset: expect.any(Number), state: expect.any(Uint8Array) });
   expect(await storage.openLog(groupKey(1), SEGMENTS, REPLICA)).toMatchObject({ whole: true, hardState: { term: 9, vote: REPLICA } });
+});
+
+test('a data directory of feature level 11 opens with its bare logs and shared tails', async () => {
+  const file = new URL('data-directory-v3.txt', import.meta.url);
+  if (process.env['NEW_GOLDEN'] !== undefined && !existsSync(file)) {
+    const broker = await new ManyLogs(3, { ...SMALL_WAL, manyLogs: 0, sharesFiles: true, heldTailsMemory: 0 }).start();
+    for (let round = 0; round < 3; round++) {
+      await broker.produce(broker.all);
+      await broker.settle();
+      if (round === 0) await broker.log(1).flush();
+    }
+    await broker.turnFiles(3);
+    const { disk } = broker.fixture;
+    writeFileSync(file, toFilesText(disk.files().map((path) => [path, disk.bytes(path)])));
+  }
+  const storage = await new Fixture(3, SMALL_WAL, await diskOf(fromFilesText(readFileSync(file, 'utf8')))).open();
+  const opened = await Promise.all([0, 1, 2].map((at) => storage.openLog(groupKey(at), { segmentBytes: 1e6 }, REPLICA)));
+  expect(opened.map(({ whole, log }) => [whole, log.writtenIndex])).toEqual([0, 1, 0].map((written) => [true, written]));
+  for (const { log } of opened) expect(bytesOf(await entriesFrom(log))).toEqual(bytesOf(chainOf(3)));
 });

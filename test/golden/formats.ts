@@ -60,6 +60,7 @@ import {
 } from './examples.ts';
 import { NUMBERED_FRAMES } from './numbered-frames.ts';
 import { offsetsLogFormats } from './offsets-log.ts';
+import { SHARED_FILES } from './shared-files.ts';
 import { transactionFormats } from './transactions.ts';
 import { workersFormats } from './workers.ts';
 
@@ -432,6 +433,7 @@ export const formats: readonly Format[] = [
     uncovered: 'all',
   },
   ...NUMBERED_FRAMES,
+  ...SHARED_FILES,
   {
     name: 'heartbeat-frame-v1',
     read: decodeHeartbeat,

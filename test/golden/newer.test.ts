@@ -10,15 +10,18 @@ import { decodeEntry } from '../../src/raft/core/entry-codec.ts';
 import { decodeCheckpoint } from '../../src/rsm/checkpoint.ts';
 import { decodeRecords } from '../../src/rsm/codec.ts';
 import { readDirectory } from '../../src/storage/directory/identity.ts';
+import { decodeOwnerList } from '../../src/storage/directory/owner-lists.ts';
 import { decodeReplicaFile } from '../../src/storage/directory/replica-file.ts';
 import { decodeLogStart, encodeLogStart } from '../../src/storage/log/start.ts';
 import { decodeTombstoneFloor, encodeTombstoneFloor } from '../../src/storage/log/tombstone-floor.ts';
 import { readIndexRow } from '../../src/storage/segment/rows.ts';
 import { decodeSnapshot } from '../../src/storage/snapshot/record.ts';
+import { readRunRows } from '../../src/storage/tails/file.ts';
 import { scanFile } from '../../src/storage/wal/scan.ts';
 import { SimDisk } from '../../src/testing/world/disk.ts';
 import { checksums, seeded, TestEnvironment } from '../storage/fixture.ts';
 import { readGolden } from './files.ts';
+import { fileOfBytes } from './shared-files.ts';
 
 const { crc32 } = checksums;
 
@@ -95,10 +98,22 @@ const formats: readonly Newer[] = [
     says: /replica's file was written by a newer release/,
   },
   {
+    name: 'a list of owners',
+    bytes: newer(readGolden('owner-list-v1'), 5, { at: 8, from: 0, to: 8 }),
+    read: (bytes) => decodeOwnerList(bytes, crc32),
+    says: /owners was written by a newer release \(format 99, .*Start that release/,
+  },
+  {
+    name: 'a file of shared tails',
+    bytes: newer(readGolden('tail-file-v1'), 5, { at: 16, from: 0, to: 16 }),
+    read: (bytes) => readRunRows(fileOfBytes(bytes), crc32),
+    says: /shared tails was written by a newer release \(format 99, .*Start that release/,
+  },
+  {
     name: 'a directory identity',
     bytes: newerDirectory(),
     read: async (bytes) => readDirectory({ disk: await fileOf(bytes, 'data/directory.json'), path: 'data', crc32 }),
-    says: /data was written by a newer release \(format 99, this one reads up to 2\)\. Start that release/,
+    says: /data was written by a newer release \(format 99, this one reads up to 3\)\. Start that release/,
   },
   {
     name: 'producer state',

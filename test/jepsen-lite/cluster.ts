@@ -89,7 +89,7 @@ export class Cluster implements AsyncDisposable {
     this.#machines = libraries === undefined ? [] : layout.brokers.map((_, at) => new Machine(this.#home(at + 1), libraries));
     this.#brokers = layout.brokers.map(({ client }, at) => {
       const home = this.#home(at + 1);
-      const files = { config: join(home, CONFIG), pid: `${home}.pid`, log: `${home}.log`, groups: join(home, 'groups') };
+      const files = { config: join(home, CONFIG), pid: `${home}.pid`, log: `${home}.log`, data: home };
       const processOptions = { environment: this.#machines[at]?.environment, within: this.namespaces?.within(at + 1) };
       return new BrokerProcess(at + 1, `${this.hostOf(at + 1)}:${client}`, files, (event) => this.#seen(event), processOptions);
     });

@@ -32,7 +32,7 @@ export class CopiedBroker {
   private constructor({ id, to, config, within, node }: CopyOptions) {
     this.node = node;
     this.#home = to;
-    const files = { config: join(to, config), pid: `${to}.pid`, log: `${to}.log`, groups: join(to, 'groups') };
+    const files = { config: join(to, config), pid: `${to}.pid`, log: `${to}.log`, data: to };
     // Keep its trace apart, because the checked traces must have only one process per broker at a time.
     const processOptions = { environment: { FLOTILLA_TRACE: to }, within };
     this.#process = new BrokerProcess(id, '', files, ({ what, detail }) => this.#seen(what, detail), processOptions);

@@ -7,7 +7,7 @@ function brokerIn(directory: TemporaryDirectory, onEvent: (event: BrokerEvent) =
   const [config, groups] = [directory.join('broker.yaml'), directory.join('groups')];
   writeFileSync(config, '{}');
   mkdirSync(groups);
-  return new BrokerProcess(1, '127.0.0.1:1', { config, pid: directory.join('pid'), log: directory.join('log'), groups }, onEvent);
+  return new BrokerProcess(1, '127.0.0.1:1', { config, pid: directory.join('pid'), log: directory.join('log'), data: groups }, onEvent);
 }
 
 it('a broker that is stopped right after its start is reported as stopped, not failed', async () => {

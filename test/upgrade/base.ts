@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /**
- * The last commit at feature level 9. It is the newest that can be upgraded to this release, and downgraded to until level 10 is raised.
- * When the feature level rises, change this to the last commit before the rise. That commit must work with the current node_modules.
+ * The last commit at feature level 9. Its brokers do not number their Raft frames, so the upgrade also mixes both kinds of lanes. A later
+ * base must be the last commit before a rise of the level, and must work with the current node_modules.
  */
 export const BASE = 'ba718760d102b0c6dbdee37f0be1b46036daa154';
 /** The feature level of {@link BASE}. */

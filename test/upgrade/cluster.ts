@@ -17,6 +17,9 @@ const SETTINGS = {
   'log.segment.bytes': '100KiB',
 };
 
+/** The newer release stores its replicas as a broker with thousands does. */
+const NEWER_OPTIONS = ['--set', 'flotilla.log.tails.min.replicas=0'];
+
 export class MixedCluster implements AsyncDisposable {
   readonly directory: string;
   readonly bootstrap: string;
@@ -62,7 +65,8 @@ export class MixedCluster implements AsyncDisposable {
 
   /** Starts a broker without waiting for it to be ready. */
   launch(id: number, release: Release, options: readonly string[] = []): BrokerUnderTest {
-    const broker = new BrokerUnderTest(['--config', this.#configOf(id), ...options], { main: this.#mains[release] });
+    const own = release === 'newer' ? NEWER_OPTIONS : [];
+    const broker = new BrokerUnderTest(['--config', this.#configOf(id), ...own, ...options], { main: this.#mains[release] });
     this.#brokers.set(id, broker);
     return broker;
   }

@@ -121,7 +121,7 @@ async function upgrade(): Promise<void> {
     await cluster.roll('newer', [first, controller]);
     assert.deepEqual(await features(), { finalized: BASE_LEVEL, available: FEATURE_LEVEL });
     await operate('all-newer');
-    await checkBeforeFinalizing(client);
+    await checkBeforeFinalizing(client, cluster);
   });
   await phase(`feature level ${FEATURE_LEVEL} is finalized, and used`, () => finalize(first));
   await phase(`a broker of the older release refuses to start at level ${FEATURE_LEVEL}`, () => noWayBack(second));
@@ -142,7 +142,7 @@ async function finalize(id: number): Promise<void> {
   assert.equal(code, 0, err);
   assert.deepEqual(await features(), { finalized: FEATURE_LEVEL, available: FEATURE_LEVEL });
   await operate('finalized');
-  await checkFinalized(client);
+  await checkFinalized(client, cluster);
   await transact('gone-back');
   await checkRecords('gone-back');
   await cluster.whole();

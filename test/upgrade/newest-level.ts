@@ -1,7 +1,10 @@
-/** The checks for what feature level 10 adds. Replace them when the base moves on. */
+/** The checks for what feature levels 10 and 11 add. Replace them when the base moves on. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Assignor, Client } from '../../src/client/index.ts';
+import { IDS, type MixedCluster } from './cluster.ts';
 
 const TOPIC = 'left-behind';
 const RULE = { principal: 'alice', operation: 'alter', resourceType: 'connector', resourceName: 'orders' } as const;
@@ -17,13 +20,16 @@ export async function leaveBehind(client: Client): Promise<void> {
 }
 
 /** All brokers run the new release, at the older level. */
-export async function checkBeforeFinalizing(client: Client): Promise<void> {
+export async function checkBeforeFinalizing(client: Client, cluster: MixedCluster): Promise<void> {
+  assert.deepEqual(withOwnerLists(cluster), []);
   await checkGroupsRefuse(client, 'newer');
   await assert.rejects(client.admin.acls.create(RULE), TOO_EARLY);
   assert.equal((await client.admin.acls.check(RULE)).allowed, true);
 }
 
-export async function checkFinalized(client: Client): Promise<void> {
+export async function checkFinalized(client: Client, cluster: MixedCluster): Promise<void> {
+  await cluster.whole();
+  assert.deepEqual(withOwnerLists(cluster), IDS);
   await client.admin.acls.create(RULE);
   const data = Promise.withResolvers<Uint8Array>();
   await using _ = client.subscribe(TOPIC, { group: 'with-data', assignor: withData, onAssignment: (given) => data.resolve(given.data) });
@@ -35,6 +41,10 @@ export async function checkFinalized(client: Client): Promise<void> {
   });
   group.setTasks(['only'], 0);
   assert.equal(await Promise.race([started.promise, group.ended]), 'only');
+}
+
+function withOwnerLists(cluster: MixedCluster): number[] {
+  return IDS.filter((id) => existsSync(join(cluster.dataOf(id), 'owners')));
 }
 
 async function checkGroupsRefuse(client: Client, group: string): Promise<void> {

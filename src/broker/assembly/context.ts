@@ -5,6 +5,7 @@ import { type FlotillaError, messageOf } from '../../base/errors.ts';
 import type { BrokerId, GroupKey, ReplicaId } from '../../base/ids.ts';
 import type { FormedCluster } from '../../controller/formation.ts';
 import type { Identify } from '../../controller/registrations.ts';
+import { SHARED_FILES_LEVEL } from '../../metadata/records.ts';
 import type { MetadataStore } from '../../metadata/view.ts';
 import { createRaftHost } from '../../raft/raft-host.ts';
 import type { RaftHostSettings } from '../../raft/settings.ts';
@@ -115,7 +116,7 @@ export async function openAssemblyContext(assembly: AssemblyOptions): Promise<As
 async function openDirectory(
   assemblyContext: AssemblyOptions & Pick<AssemblyContext, 'moduleListeners' | 'localBroker' | 'identifyAt' | 'dynamic' | 'fatal'>,
 ): Promise<Pick<AssemblyContext, 'storage' | 'outdated'>> {
-  const { options, dataDirectory, moduleListeners, localBroker, identifyAt, dynamic, fatal } = assemblyContext;
+  const { options, dataDirectory, metadata, moduleListeners, localBroker, identifyAt, dynamic, fatal } = assemblyContext;
   const { config, environment, disk, crc32, crc32c, log } = options;
   const claimed = await claimBroker({
     access: dataDirectory.access,
@@ -131,12 +132,17 @@ async function openDirectory(
     environment,
     log,
     identity: claimed,
+    access: dataDirectory.access,
     crc32,
     crc32c,
     settings: {
       ...walSettings(config),
       manyLogs: config.tailsMinReplicas,
       heldTailsMemory: config.tailsMemoryBytes,
+      sharedTailsBytes: config.tailsDiskBytes,
+      get sharesFiles() {
+        return metadata.image.featureLevel >= SHARED_FILES_LEVEL;
+      },
       reserveBytes: config.diskReserveBytes,
       get deleteDelayMs() {
         return dynamic.now.deleteDelayMs;

@@ -128,6 +128,7 @@ function assignReplicas(
     incarnation: storage.incarnation,
     held: new Set(storage.groups()),
     replicaOf: (group) => storage.replicaOf(group),
+    opensBare: (group) => storage.opensBare(group),
     host,
     metadata,
     get topicDefaults() {

@@ -139,6 +139,7 @@ export interface BrokerConfig {
   readonly walFileCount: number;
   readonly tailsMinReplicas: number;
   readonly tailsMemoryBytes: number;
+  readonly tailsDiskBytes: number;
   readonly metadataSegmentBytes: number;
   /** Defaults for settings that a topic does not override. */
   readonly topicDefaults: TopicConfig;
@@ -411,6 +412,7 @@ function limitsAndIntervals({ number }: Values) {
     walFileCount: number('flotilla.wal.file.count'),
     tailsMinReplicas: number('flotilla.log.tails.min.replicas'),
     tailsMemoryBytes: number('flotilla.log.tails.memory.bytes'),
+    tailsDiskBytes: number('flotilla.log.tails.disk.bytes'),
     metadataSegmentBytes: number('metadata.log.segment.bytes'),
   };
 }

@@ -1,5 +1,5 @@
 /** Settings for the write-ahead log, and for when entries are written to segments. */
-import { MANY_LOGS, MAX_HELD_MEMORY } from '../../storage/log/held-tails.ts';
+import { MANY_LOGS, MAX_HELD_MEMORY, MAX_SHARED_BYTES } from '../../storage/log/held-tails.ts';
 import type { ConfigKey } from './value.ts';
 
 const INT32_MAX = 2_147_483_647;
@@ -40,7 +40,7 @@ export const storageKeys = [
     min: 0,
     max: INT32_MAX,
     dynamic: false,
-    doc: 'A broker with more replicas than this holds their newest records in memory and in the write-ahead log, until they are worth a write to a segment. With fewer, it writes them within 200 ms.',
+    doc: 'A broker with more replicas than this holds their newest records in memory and in the write-ahead log, until they are worth a write to a segment. From feature level 11, its new replicas get no directory until then. With fewer, it writes them within 200 ms.',
   },
   {
     key: 'flotilla.log.tails.memory.bytes',
@@ -50,5 +50,13 @@ export const storageKeys = [
     max: INT32_MAX,
     dynamic: false,
     doc: 'Memory in bytes for those records. With thousands of busy replicas, more memory means fewer and larger writes.',
+  },
+  {
+    key: 'flotilla.log.tails.disk.bytes',
+    type: 'bytes',
+    default: `${MAX_SHARED_BYTES / MIB}MiB`,
+    min: 0,
+    dynamic: false,
+    doc: 'Disk space in bytes for those records once that memory is full. They then wait in files that all replicas share. Under load, the files can take twice this space. 0 turns them off. Needs feature level 11.',
   },
 ] as const satisfies readonly ConfigKey[];

@@ -24,6 +24,7 @@ import { type MetadataDelta, type MetadataView, namedReplicas, type PartitionIma
 import type { TopicConfig } from '../config/config.ts';
 import { effectiveTopicConfig } from '../config/dynamic-config.ts';
 import { withNeededSettings } from '../config/protected-topics.ts';
+import { ChangeQueue } from './change-queue.ts';
 import { configOfPartition } from './min-insync.ts';
 import { replicaMovedError, replicaReplacedError } from './not-leader.ts';
 import { isDamaged, type OpenPartitionOptions, openPartition, type PartitionObservers } from './open-partition.ts';
@@ -32,9 +33,6 @@ import type { Partition } from './partition.ts';
 import type { Partitions } from './partitions.ts';
 import { adoptOrDeleteOldData } from './succession.ts';
 import { TotalsByTopic } from './topic-totals.ts';
-
-/** How many replicas are opened or removed concurrently. */
-export const MAX_CONCURRENT_CHANGES = 16;
 
 /** How many orphans the log event lists. */
 const MAX_ORPHANS_LOGGED = 20;
@@ -54,6 +52,8 @@ export interface AssignedReplicasOptions extends OpenPartitionOptions {
   readonly held: ReadonlySet<GroupKey>;
   /** Returns the replica whose data the directory holds, or undefined if that cannot be determined. */
   readonly replicaOf: (group: GroupKey) => Promise<ReplicaId | undefined>;
+  /** See Storage.opensBare. */
+  readonly opensBare: (group: GroupKey) => boolean;
   readonly metadata: MetadataView;
   /** Read on each use. See {@link AssignedReplicas.reconfigure}. */
   readonly topicDefaults: TopicConfig;
@@ -120,26 +120,27 @@ export class AssignedReplicas {
   readonly #failed = new Map<GroupKey, FailedReplica>();
   /** The groups with data in this directory, one per partition, by {@link partitionKeyOf}. */
   readonly #held: Map<string, GroupKey>;
-  /** The slots that wait for a change, in two stacks, because taking the first of 100,000 from an array moves all others. */
-  #arrived: Slot[] = [];
-  #next: Slot[] = [];
+  readonly #changes: ChangeQueue<Slot>;
   /** The settings that were resolved last. The partitions of a topic share them. */
   #resolved: { readonly inputs: readonly unknown[]; readonly config: TopicConfig } | undefined;
   #electionsWon = 0;
-  #changing = 0;
   /**
    * True once the local metadata includes this process's registration. It is then at least as new as anything that an earlier process saw.
    */
   #caughtUp = false;
   #unsubscribe: (() => void) | undefined;
   #stopped = false;
-  #idle: (() => void) | undefined;
   /** Timers for retrying failed changes. */
   readonly #retries: Timers;
 
   constructor(options: AssignedReplicasOptions) {
     this.#options = options;
     this.#retries = new Timers(options.environment);
+    this.#changes = new ChangeQueue({
+      scheduler: options.environment,
+      change: (slot) => this.#change(slot),
+      needsFiles: ({ wanted, group }) => typeof wanted === 'string' || !options.opensBare(group),
+    });
     this.totals = new TotalsByTopic((topic) => options.metadata.image.topicIds.has(topic));
     this.#observers = {
       totals: this.totals,
@@ -159,13 +160,7 @@ export class AssignedReplicas {
     this.#stopped = true;
     this.#retries.close();
     this.#unsubscribe?.();
-    this.#arrived = [];
-    this.#next = [];
-    if (this.#changing > 0) {
-      await new Promise<void>((resolve) => {
-        this.#idle = resolve;
-      });
-    }
+    await this.#changes.clear();
     for (const slot of this.#slots.values()) slot.awaited?.settle();
     for (const partition of this.#options.partitions.all())
       partition.state.close(new FlotillaError('NOT_LEADER_OR_FOLLOWER', 'This broker is stopping. Refresh metadata and try again.'));
@@ -205,7 +200,7 @@ export class AssignedReplicas {
 
   /** How many replicas wait for their turn to be opened or removed. */
   get backlog(): number {
-    return this.#arrived.length + this.#next.length;
+    return this.#changes.length;
   }
 
   /** How many assigned replicas are neither open nor known to be broken. */
@@ -364,22 +359,7 @@ export class AssignedReplicas {
   #enqueue(slot: Slot): void {
     if (slot.queued || this.#stopped) return;
     slot.queued = true;
-    // Deferred, so that a topic that is created and deleted within the replayed metadata is never opened.
-    if (this.#arrived.push(slot) === 1) this.#options.environment.soon(() => this.#run());
-  }
-
-  #run(): void {
-    while (this.#changing < MAX_CONCURRENT_CHANGES) {
-      if (this.#next.length === 0) [this.#next, this.#arrived] = [this.#arrived.reverse(), []];
-      const slot = this.#next.pop();
-      if (slot === undefined) break;
-      this.#changing++;
-      void this.#change(slot).finally(() => {
-        this.#changing--;
-        this.#run();
-      });
-    }
-    if (this.#changing === 0) this.#idle?.();
+    this.#changes.add(slot);
   }
 
   async #change(slot: Slot): Promise<void> {

@@ -1,6 +1,7 @@
 /** Starts, kills and watches one broker process of `flotilla dev` or of a machine's supervisor. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, existsSync, openSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isAlive } from '../../platform/process/alive.ts';
 import { brokerHeapFlags, brokerMallocSettings } from '../../platform/process/heap.ts';
@@ -12,14 +13,17 @@ export const MAIN = fileURLToPath(new URL(`../../${import.meta.url.endsWith('.ts
 
 export type BrokerState = 'starting' | 'serving' | 'stopping' | 'dead';
 
+/** See storage/directory/owner-lists.ts. */
+const OWNER_ROW_BYTES = 36;
+
 export interface BrokerFiles {
   /** If not set, the process waits to receive its settings through {@link BrokerProcess.send}. */
   readonly config?: string;
   readonly pid?: string;
   /** If not set, the broker logs to this process's stderr. */
   readonly log?: string;
-  /** The directory that has a subdirectory for each replica. It does not exist before the first start. */
-  readonly groups: string;
+  /** The data directory. It need not exist before the first start. */
+  readonly data: string;
 }
 
 export interface BrokerProcessOptions {
@@ -69,10 +73,9 @@ export class BrokerProcess {
     if (this.#child?.pid !== undefined && (this.#child.killed || !isAlive(this.#child.pid))) await this.#exited;
     if (this.#child !== undefined) return;
     const { config, pid } = this.#files;
-    const replicas = existsSync(this.#files.groups) ? readdirSync(this.#files.groups).length : 0;
     const { within = [], environment } = this.#options;
     const settings = config === undefined ? ['--supervised', String(this.id)] : ['--config', config];
-    const command = [process.execPath, ...brokerHeapFlags(replicas), MAIN, 'start', ...settings];
+    const command = [process.execPath, ...brokerHeapFlags(replicasIn(this.#files.data)), MAIN, 'start', ...settings];
     const [file = '', ...args] = [...within, ...command];
     const log = this.#files.log === undefined ? 'inherit' : openSync(this.#files.log, 'a');
     // Use a separate process group, so that Ctrl-C reaches only the parent, which then stops the brokers itself.
@@ -152,4 +155,11 @@ export class BrokerProcess {
     const detail = signal ?? (code === 0 ? undefined : (lastWords ?? `exit ${code}, ${this.#seeLog}`));
     this.#onEvent({ id: this.id, what, ...(detail !== undefined && { detail }) });
   }
+}
+
+/** An estimate, because a replica may have both a directory and a row in a list of owners. */
+function replicasIn(data: string): number {
+  const list = (name: string) => (existsSync(join(data, name)) ? readdirSync(join(data, name)) : []);
+  const listedBytes = list('owners').reduce((sum, name) => sum + statSync(join(data, 'owners', name)).size, 0);
+  return list('groups').length + Math.floor(listedBytes / OWNER_ROW_BYTES);
 }

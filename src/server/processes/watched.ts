@@ -1,5 +1,4 @@
 /** The supervisor's view of one broker process: its last status and its restarts. */
-import { join } from 'node:path';
 import type { Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { ConfigSources } from '../../broker/config/sources.ts';
@@ -22,7 +21,7 @@ export type MakeChild = (
 ) => Child;
 
 export const makeProcess: MakeChild = ({ id, address, directory }, onEvent, onMessage) =>
-  new BrokerProcess(id, address, { groups: join(directory, 'groups') }, onEvent, { onMessage });
+  new BrokerProcess(id, address, { data: directory }, onEvent, { onMessage });
 
 export interface WatchOptions {
   readonly planned: PlannedProcess;

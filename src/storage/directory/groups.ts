@@ -1,6 +1,7 @@
 /**
  * The directories of Raft groups: their names, their owners, and moving them to quarantine. Every rename is durable when its method returns
- * (hazard B26).
+ * (hazard B26). A group's owner is in its directory (replica-file.ts), or in a list (owner-lists.ts). A listed group is **bare** until it
+ * has a directory. Before a directory is set aside or handed on, its owner moves into it.
  *
  *   groups/TOPICID-PARTITION.GENERATION             a replica's log
  *   groups/TOPICID-PARTITION.GENERATION.new         a log that is being created
@@ -9,10 +10,12 @@
  *   quarantine/TOPICID-PARTITION.GENERATION[.N].INCARNATION.aside   a possibly incomplete log, kept until the replica's probation ends
  *   quarantine/TOPICID-PARTITION.GENERATION[.N].INCARNATION         a log that this incarnation deleted or replaced (quarantine.ts)
  */
-import type { Disk } from '../../base/environment.ts';
+import type { Disk, Logger } from '../../base/environment.ts';
 import { decodeGroupKey, encodeGroupKey, type GroupKey, isUuid, type ReplicaId, type TopicId } from '../../base/ids.ts';
+import { SharedSync } from '../disk/shared-sync.ts';
 import { parseSegmentName } from '../segment/files.ts';
 import type { Crc32 } from '../wal/frame.ts';
+import { OwnerLists, readOwnerLists } from './owner-lists.ts';
 import type { Quarantine } from './quarantine.ts';
 import { bindDirectory, bindUnnamed, boundTo } from './replica-file.ts';
 
@@ -26,35 +29,48 @@ export interface GroupDirectoriesOptions {
   readonly path: string;
   readonly quarantine: Quarantine;
   readonly crc32: Crc32;
+  readonly log: Logger;
+  /** Whether the write-ahead log says that the group has segments. */
+  readonly hasSegments: (group: GroupKey) => boolean;
 }
 
 export class GroupDirectories {
   readonly #options: GroupDirectoriesOptions;
   readonly #groups: Set<GroupKey>;
+  readonly #owners: OwnerLists;
+  readonly #bare = new Set<GroupKey>();
   /** Groups with a staged snapshot that the previous process left. */
   readonly #staged: Set<GroupKey>;
   /** Groups with a complete snapshot whose installation a crash interrupted. */
   readonly installed: readonly GroupKey[];
 
-  #syncing: Promise<void> = Promise.resolve();
-  #nextSync: Promise<void> | undefined;
+  /** Thousands of directories may be created at once. */
+  readonly #names = new SharedSync(() => this.#options.disk.syncDirectory(`${this.#options.path}/groups`));
 
-  private constructor(options: GroupDirectoriesOptions, names: readonly string[]) {
+  private constructor(options: GroupDirectoriesOptions, names: readonly string[], owners: OwnerLists) {
     this.#options = options;
+    this.#owners = owners;
     this.#groups = new Set(groupsNamed(names, ''));
+    // A group that has segments and no directory has lost it, whether or not it is listed.
+    for (const group of owners.groups) if (!this.#groups.has(group) && !options.hasSegments(group)) this.#addBare(group);
     this.#staged = new Set(groupsNamed(names, STAGED));
     this.installed = groupsNamed(names, INSTALLED);
   }
 
   /** Lists the directories. Removes half-created ones, and staged snapshots of groups that have no directory. */
   static async list(options: GroupDirectoriesOptions): Promise<GroupDirectories> {
-    const { disk, path } = options;
+    const { disk, path, crc32, log } = options;
     const names = await disk.list(`${path}/groups`);
     for (const name of names) {
       const orphaned = name.endsWith(STAGED) && !names.includes(name.slice(0, -STAGED.length));
       if (name.endsWith(UNNAMED) || orphaned) await disk.removeTree(`${path}/groups/${name}`);
     }
-    return new GroupDirectories(options, names);
+    const lists = await readOwnerLists(disk, `${path}/owners`, crc32);
+    // A killed process may have replaced or removed a list without a sync.
+    if (await disk.exists(`${path}/owners`)) await disk.syncDirectory(`${path}/owners`);
+    for (const { name, damagedAt } of lists)
+      if (damagedAt.length > 0) log.error('owners.damaged', { file: `${path}/owners/${name}`, rows: damagedAt.length });
+    return new GroupDirectories(options, names, new OwnerLists(options, lists));
   }
 
   get groups(): readonly GroupKey[] {
@@ -67,6 +83,10 @@ export class GroupDirectories {
 
   has(group: GroupKey): boolean {
     return this.#groups.has(group);
+  }
+
+  isBare(group: GroupKey): boolean {
+    return this.#bare.has(group);
   }
 
   pathOf(group: GroupKey): string {
@@ -83,30 +103,61 @@ export class GroupDirectories {
   }
 
   /** See {@link boundTo}. */
-  ownerOf(group: GroupKey): Promise<ReplicaId | undefined> {
+  async ownerOf(group: GroupKey): Promise<ReplicaId | undefined> {
     const { disk, crc32 } = this.#options;
-    return boundTo(disk, this.pathOf(group), crc32);
+    return this.#owners.ownerOf(group) ?? boundTo(disk, this.pathOf(group), crc32);
   }
 
-  bind(group: GroupKey, replicaId: ReplicaId): Promise<void> {
+  /** Records the owner in the group's directory, and takes the group off its list. The list counts until both are done. */
+  async bind(group: GroupKey, replicaId: ReplicaId): Promise<void> {
     const { disk, crc32 } = this.#options;
-    return bindDirectory(disk, this.pathOf(group), replicaId, crc32);
+    await this.ensureDirectory(group);
+    await bindDirectory(disk, this.pathOf(group), replicaId, crc32);
+    await this.#owners.delete(group);
   }
 
-  /** Creates the directory. It gets its final name only after its owner is recorded in it. */
-  async create(group: GroupKey, replicaId: ReplicaId): Promise<void> {
+  /** Durably creates the directory of a bare group. */
+  async ensureDirectory(group: GroupKey): Promise<void> {
+    if (!this.#bare.has(group)) return;
+    await this.#options.disk.makeDirectory(this.pathOf(group));
+    await this.#names.run();
+    this.#bare.delete(group);
+  }
+
+  /** Creates the directory, or with `isBare` only a row in a list. A directory gets its final name after its owner is recorded in it. */
+  async create(group: GroupKey, replicaId: ReplicaId, isBare = false): Promise<void> {
     const { disk, crc32 } = this.#options;
+    const isNamed = await this.isNamed(group);
+    // An earlier attempt may have left a row, which would overrule a directory.
+    if (!isNamed && (isBare || this.#owners.ownerOf(group) !== undefined)) return this.#createBare(group, replicaId);
     const path = this.pathOf(group);
     const unnamed = `${path}${UNNAMED}`;
     // It already has its name if an earlier attempt failed to make the rename durable.
-    if (await this.isNamed(group)) await this.bind(group, replicaId);
+    if (isNamed) await this.bind(group, replicaId);
     else {
       await disk.makeDirectory(unnamed);
       await bindUnnamed(disk, unnamed, replicaId, crc32);
       await disk.rename(unnamed, path);
     }
-    await this.#syncNames();
+    await this.#names.run();
     this.#groups.add(group);
+  }
+
+  async #createBare(group: GroupKey, replicaId: ReplicaId): Promise<void> {
+    // An earlier attempt may have moved a former replica's directory away without a sync.
+    await this.#names.run();
+    await this.#owners.set(group, replicaId);
+    this.#addBare(group);
+  }
+
+  #addBare(group: GroupKey): void {
+    this.#groups.add(group);
+    this.#bare.add(group);
+  }
+
+  async #unlist(group: GroupKey): Promise<void> {
+    const owner = this.#owners.ownerOf(group);
+    if (owner !== undefined) await this.bind(group, owner);
   }
 
   /** Whether a directory with the group's name exists, durably or not. */
@@ -117,6 +168,7 @@ export class GroupDirectories {
   /** Hands the directory to the group `successor`. It must already be bound to the replica. */
   async rename(group: GroupKey, successor: GroupKey): Promise<void> {
     const { disk, path } = this.#options;
+    await this.#unlist(group);
     if (!(await this.isNamed(successor))) await disk.rename(this.pathOf(group), this.pathOf(successor));
     await disk.syncDirectory(`${path}/groups`);
     this.#groups.delete(group);
@@ -136,10 +188,18 @@ export class GroupDirectories {
   /** Checks the disk itself, because an earlier attempt may have moved the directory and failed to make that durable. */
   async #moveAway(group: GroupKey, how: 'take' | 'setAside'): Promise<void> {
     const { quarantine } = this.#options;
-    if (await this.isNamed(group)) await quarantine[how](this.pathOf(group), directoryNameOf(group));
-    this.#groups.delete(group);
+    if (await this.isNamed(group)) {
+      // A deleted log needs no owner, and a full disk may have no room for one.
+      if (how === 'setAside') await this.#unlist(group);
+      await quarantine[how](this.pathOf(group), directoryNameOf(group));
+    }
+    // While its row may be on the disk, no other replica may start here as if the group were new (hazard B14).
+    if (this.#owners.ownerOf(group) === undefined) this.#groups.delete(group);
     await quarantine.sync();
-    await this.#syncNames();
+    await this.#names.run();
+    await this.#owners.delete(group);
+    this.#groups.delete(group);
+    this.#bare.delete(group);
   }
 
   /** Turns the group's set-aside logs into ordinary quarantined logs. */
@@ -152,7 +212,7 @@ export class GroupDirectories {
     const { disk, crc32 } = this.#options;
     await bindDirectory(disk, this.stagedPathOf(group), replicaId, crc32);
     await disk.rename(this.stagedPathOf(group), this.installedPathOf(group));
-    await this.#syncNames();
+    await this.#names.run();
   }
 
   /** Renames the installed snapshot to the group's name, and moves the old log to quarantine. */
@@ -160,7 +220,7 @@ export class GroupDirectories {
     const { disk } = this.#options;
     await this.quarantine(group);
     await disk.rename(this.installedPathOf(group), this.pathOf(group));
-    await this.#syncNames();
+    await this.#names.run();
     this.#groups.add(group);
   }
 
@@ -179,19 +239,7 @@ export class GroupDirectories {
   async discardInstalled(group: GroupKey): Promise<void> {
     const { disk } = this.#options;
     await disk.removeTree(this.installedPathOf(group));
-    await this.#syncNames();
-  }
-
-  /** Callers that arrive during a sync share the next one, because thousands of directories may be created at once. */
-  #syncNames(): Promise<void> {
-    this.#nextSync ??= this.#syncing.then(() => {
-      const { disk, path } = this.#options;
-      const sync = disk.syncDirectory(`${path}/groups`);
-      this.#syncing = sync.catch(() => {});
-      this.#nextSync = undefined;
-      return sync;
-    });
-    return this.#nextSync;
+    await this.#names.run();
   }
 }
 

@@ -18,6 +18,8 @@ import type { Crc32 } from '../wal/frame.ts';
 const VERSION = 1;
 /** The version of a copy with its own cluster id. Releases that do not know about its former id must not open it. */
 const COPY_VERSION = 2;
+/** The version of a directory that has had shared tails. Releases that do not read them would find its logs incomplete. */
+const SHARED_TAILS_VERSION = 3;
 const FILE = 'directory.json';
 const COPY = 'directory.copy.json';
 export const IDENTITY_FILES: readonly string[] = [FILE, COPY];
@@ -130,8 +132,8 @@ export async function readIdentityFile({ disk, path, crc32 }: DirectoryContext, 
   if (checksum !== checksumOf(identity, crc32)) {
     throw damaged(name, 'its checksum does not match');
   }
-  if (identity.version > COPY_VERSION) {
-    throw newerFormat(path, identity.version, COPY_VERSION);
+  if (identity.version > SHARED_TAILS_VERSION) {
+    throw newerFormat(path, identity.version, SHARED_TAILS_VERSION);
   }
   if (!isUuid(identity.directoryId)) throw damaged(name, 'its directoryId is not a UUID');
   return identity;
@@ -204,10 +206,11 @@ export async function separateCopy(
     );
   }
   const clusterIds = isBack ? formerIds.slice(1) : [existing.clusterId, ...formerIds].slice(0, MAX_FORMER);
+  const versionOf = (needed: number) => (existing.version > COPY_VERSION ? existing.version : needed);
   const separated: DirectoryIdentity =
     clusterIds.length === 0
-      ? { ...former, version: VERSION, clusterId }
-      : { ...former, version: COPY_VERSION, clusterId, copy: { clusterIds, incarnation: existing.incarnation } };
+      ? { ...former, version: versionOf(VERSION), clusterId }
+      : { ...former, version: versionOf(COPY_VERSION), clusterId, copy: { clusterIds, incarnation: existing.incarnation } };
   await publish(access, separated);
   return separated;
 }
@@ -260,6 +263,11 @@ export function markRebuilding(access: DirectoryContext, firstOwnReplica: Replic
 /** Clears the `outdated` mark, once the replicas of the outdated copy have been dealt with. */
 export function markUpToDate(access: DirectoryContext): Promise<void> {
   return update(access, ({ outdated: _outdated, ...identity }) => identity);
+}
+
+/** Call it before the first file of shared tails is written. */
+export function markSharedTails(access: DirectoryContext): Promise<void> {
+  return update(access, (identity) => ({ ...identity, version: SHARED_TAILS_VERSION }));
 }
 
 /** The last update of each directory. It never rejects. */

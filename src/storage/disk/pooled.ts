@@ -8,12 +8,12 @@ import { DiskLayer } from './layer.ts';
 /** How many files to examine when looking for one to close. */
 const MAX_EVICTION_SCAN = 64;
 /** The rest of the open file limit is left for connections, the write-ahead log and the state store. */
-const OPEN_FILES_SHARE = 0.5;
+const OPEN_FILES_SHARE = 5 / 8;
 /** Enough for 100,000 logs. Each open file takes about 1 KiB of the kernel's memory. */
 const MAX_OPEN_FILES = 200_000;
 const OPEN_FILES_IF_UNKNOWN = 10_000;
 
-/** Returns how many segment files a process with this limit keeps open. A log that is being written has two or three. */
+/** Returns how many segment files a process with this limit keeps open. A log that is being written has one to three. */
 export function poolSizeFor(openFileLimit: number | undefined): number {
   return openFileLimit === undefined ? OPEN_FILES_IF_UNKNOWN : Math.min(MAX_OPEN_FILES, Math.floor(openFileLimit * OPEN_FILES_SHARE));
 }

@@ -2,14 +2,17 @@
 import type { Disk } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { formatGroupKey, type GroupKey, type ReplicaId } from '../../base/ids.ts';
-import { groupOfDirectory } from '../directory/groups.ts';
+import type { Entry } from '../../raft/core/entry.ts';
+import { directoryNameOf, groupOfDirectory } from '../directory/groups.ts';
 import { type DirectoryIdentity, IDENTITY_FILES, readIdentityFile } from '../directory/identity.ts';
+import { type Owners, readOwnerLists } from '../directory/owner-lists.ts';
 import { isAside } from '../directory/quarantine.ts';
 import { boundTo } from '../directory/replica-file.ts';
-import { readFile } from '../disk/files.ts';
+import { readFile, withFile } from '../disk/files.ts';
 import type { Checksums } from '../payload.ts';
 import { parseSegmentName } from '../segment/files.ts';
 import { decodeSnapshot, type SegmentSnapshot } from '../snapshot/record.ts';
+import { isTailFile, type RunRow, readRun, readRunRows } from '../tails/file.ts';
 import { readWal, type StoredWal, type StoredWalGroup } from '../wal/recovery.ts';
 import { type Damage, listSegments, type StoredSegment } from './log.ts';
 
@@ -28,10 +31,11 @@ export interface StoredDirectory {
 
 export interface StoredReplica {
   readonly group: GroupKey;
+  /** It does not exist if the replica is bare (directory/groups.ts). */
   readonly directory: string;
-  /** Undefined if the `replica` file is damaged or missing. */
+  /** Undefined if the record of its owner is damaged or missing. */
   readonly replicaId: ReplicaId | undefined;
-  /** The group's state in the write-ahead log. If it is undefined, the replica could not start. */
+  /** The group's state in the write-ahead log, with its entries in shared files. If it is undefined, the replica could not start. */
   readonly wal: StoredWalGroup | undefined;
   readonly segments: readonly StoredSegment[];
   /** The readable snapshots, in order. */
@@ -60,10 +64,13 @@ export async function readStored(access: DirectoryContext): Promise<StoredDirect
   }
   damage.push(...wal.damage);
   const replicas: StoredReplica[] = [];
-  for (const name of names) {
+  const owners = await readOwners(access, damage);
+  const shared = await readSharedEntries(access, wal, damage);
+  for (const name of new Set([...names, ...[...owners.keys()].map(directoryNameOf)].sort())) {
     const group = groupOfDirectory(name);
     if (group === undefined) continue;
-    const replica = await readReplica(access, group, `${path}/groups/${name}`, wal.groups.get(group), damage);
+    const known = { wal: withShared(wal.groups.get(group), shared.get(group)), replicaId: owners.get(group) };
+    const replica = await readReplica(access, group, `${path}/groups/${name}`, known, damage);
     replicas.push(replica);
     if (replica.wal?.whole === false) {
       const what = `the write-ahead log can't prove that ${formatGroupKey(group)} is complete, so this replica will not start and must be replaced`;
@@ -74,7 +81,7 @@ export async function readStored(access: DirectoryContext): Promise<StoredDirect
   const aside: StoredReplica[] = [];
   for (const name of quarantine) {
     const group = isAside(name) ? groupOfDirectory(name.split('.', 2).join('.')) : undefined;
-    if (group !== undefined) aside.push(await readReplica(access, group, `${path}/quarantine/${name}`, undefined, []));
+    if (group !== undefined) aside.push(await readReplica(access, group, `${path}/quarantine/${name}`, {}, []));
   }
   return { identity, wal, replicas, aside, quarantine, damage };
 }
@@ -92,14 +99,48 @@ async function readIdentity({ disk, path, crc32 }: DirectoryContext, damage: Dam
   return identity;
 }
 
+async function readOwners({ disk, path, crc32 }: DirectoryContext, damage: Damage[]): Promise<Owners> {
+  const lists = await readOwnerLists(disk, `${path}/owners`, crc32);
+  for (const { name, damagedAt } of lists)
+    for (const position of damagedAt) damage.push({ file: `${path}/owners/${name}`, position, what: 'does not match its checksum' });
+  return new Map(lists.flatMap(({ owners }) => [...owners]));
+}
+
+/** Returns the entries that are needed from the shared files, by group and index. Those of a newer file replace others. */
+async function readSharedEntries({ disk, path, crc32 }: DirectoryContext, { groups }: StoredWal, damage: Damage[]) {
+  const shared = new Map<GroupKey, Map<number, Entry>>();
+  const isNeeded = ({ group, lastIndex }: RunRow) => lastIndex > (groups.get(group)?.synced ?? lastIndex);
+  for (const name of (await disk.list(`${path}/tails`)).filter(isTailFile)) {
+    await withFile(disk, `${path}/tails/${name}`, async (file) => {
+      const { rows, damagedAt } = await readRunRows(file, crc32);
+      for (const row of rows.filter(isNeeded)) {
+        const entries = await readRun(file, row, crc32);
+        if (entries === undefined) damagedAt.push(row.position);
+        const byIndex = shared.get(row.group) ?? new Map<number, Entry>();
+        for (const entry of entries ?? []) byIndex.set(entry.index, entry);
+        shared.set(row.group, byIndex);
+      }
+      for (const position of damagedAt) damage.push({ file: `${path}/tails/${name}`, position, what: 'does not match its checksum' });
+    });
+  }
+  return shared;
+}
+
+function withShared(group: StoredWalGroup | undefined, byIndex: ReadonlyMap<number, Entry> | undefined): StoredWalGroup | undefined {
+  if (group === undefined) return undefined;
+  const { synced, shared, entries, whole } = group;
+  const found = Array.from({ length: shared - synced }, (_, at) => byIndex?.get(synced + 1 + at) ?? []).flat();
+  return { ...group, entries: [...found, ...entries], whole: whole && found.length === shared - synced };
+}
+
 async function readReplica(
   { disk, crc32 }: DirectoryContext,
   group: GroupKey,
   directory: string,
-  wal: StoredWalGroup | undefined,
+  { wal, replicaId }: Partial<Pick<StoredReplica, 'wal' | 'replicaId'>>,
   damage: Damage[],
 ): Promise<StoredReplica> {
-  const owner = await boundTo(disk, directory, crc32);
+  const owner = replicaId ?? (await boundTo(disk, directory, crc32));
   if (owner === undefined)
     damage.push({ file: `${directory}/replica`, position: 0, what: 'does not say which replica owns the directory' });
   const snapshots: SegmentSnapshot[] = [];

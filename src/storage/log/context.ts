@@ -1,11 +1,16 @@
 /** The dependencies that storage passes to each log. */
-import type { Disk, Logger } from '../../base/environment.ts';
+import type { Clock, Disk, Logger } from '../../base/environment.ts';
+import type { GroupKey } from '../../base/ids.ts';
 import type { Entry } from '../../raft/core/entry.ts';
+import { directoryNameOf, type GroupDirectories } from '../directory/groups.ts';
 import type { ReadBuffers } from '../disk/read-buffers.ts';
 import type { Checksums } from '../payload.ts';
+import type { SharedTails } from '../tails/shared-tails.ts';
+import type { Wal } from '../wal/wal.ts';
 import type { SegmentWriter } from './segment-writer.ts';
 
 export interface LogContext {
+  readonly key: GroupKey;
   /** The directory name of the Raft group. */
   readonly group: string;
   readonly disk: Disk;
@@ -14,19 +19,120 @@ export interface LogContext {
   readonly checksums: Checksums;
   readonly writer: SegmentWriter;
   readonly readBuffers: ReadBuffers;
-  readonly monotonicMs: () => number;
+  readonly tails: SharedTails;
+  monotonicMs(): number;
+  /** Durably creates the directory, unless it exists. */
+  ensureDirectory(): Promise<void>;
   /** Reports that entries up to the index are written, so the write-ahead log may drop them from memory. */
-  readonly written: (index: number) => void;
+  written(index: number): void;
   /** Whether the write-ahead log has taken this entry from its queue, and so all earlier ones. */
-  readonly isLogged: (entry: Entry) => boolean;
+  isLogged(entry: Entry): boolean;
   /** Reports that the tail is held, and gives the write-ahead log the copies of its newest entries. */
-  readonly held: (copies: readonly Entry[]) => void;
+  held(copies: readonly Entry[]): void;
   /** Reports that entries up to the index are durable in segments. */
-  readonly synced: (index: number) => void;
+  synced(index: number): void;
+  /** Reports that the entries from there up to the index are durable in shared files. */
+  shared(index: number): void;
+  /** Returns the highest {@link synced} index. */
+  syncedIndex(): number;
   /** Returns the highest {@link synced} index that the write-ahead log has recorded durably. */
-  readonly syncedDurably: () => number;
+  syncedDurably(): number;
   /** Reports that a read found damage in the segment that begins at the index. */
-  readonly damaged: (index: number) => void;
+  damaged(index: number): void;
   /** Resolves when the write-ahead log has durably recorded all {@link synced} calls so far. */
-  readonly settled: () => Promise<void>;
+  settled(): Promise<void>;
+}
+
+/** What all logs of a broker share. */
+export interface SharedLogContext extends Pick<LogContext, 'disk' | 'log' | 'checksums' | 'writer' | 'readBuffers' | 'tails'> {
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly wal: Wal;
+  readonly directories: GroupDirectories;
+  readonly damaged: (group: GroupKey, index: number) => void;
+}
+
+/** A class, because closures would take half a kilobyte for each of thousands of logs. */
+export class GroupLogContext implements LogContext {
+  readonly key: GroupKey;
+  readonly directory: string;
+  readonly #shared: SharedLogContext;
+
+  constructor(shared: SharedLogContext, key: GroupKey) {
+    this.directory = shared.directories.pathOf(key);
+    this.#shared = shared;
+    this.key = key;
+  }
+
+  get group(): string {
+    return directoryNameOf(this.key);
+  }
+
+  get disk(): Disk {
+    return this.#shared.disk;
+  }
+
+  get log(): Logger {
+    return this.#shared.log;
+  }
+
+  get checksums(): Checksums {
+    return this.#shared.checksums;
+  }
+
+  get writer(): SegmentWriter {
+    return this.#shared.writer;
+  }
+
+  get readBuffers(): ReadBuffers {
+    return this.#shared.readBuffers;
+  }
+
+  get tails(): SharedTails {
+    return this.#shared.tails;
+  }
+
+  monotonicMs(): number {
+    return this.#shared.clock.monotonicMs();
+  }
+
+  ensureDirectory(): Promise<void> {
+    return this.#shared.directories.ensureDirectory(this.key);
+  }
+
+  written(index: number): void {
+    this.#shared.wal.written(this.key, index);
+  }
+
+  isLogged(entry: Entry): boolean {
+    return this.#shared.wal.has(this.key, entry);
+  }
+
+  held(copies: readonly Entry[]): void {
+    this.#shared.wal.held(this.key, copies);
+  }
+
+  synced(index: number): void {
+    this.#shared.wal.synced(this.key, index);
+    this.tails.release(this.key, ({ lastIndex }) => lastIndex <= index);
+  }
+
+  shared(index: number): void {
+    this.#shared.wal.shared(this.key, index);
+  }
+
+  syncedIndex(): number {
+    return this.#shared.wal.syncedIndex(this.key);
+  }
+
+  syncedDurably(): number {
+    return this.#shared.wal.syncedDurably(this.key);
+  }
+
+  damaged(index: number): void {
+    this.#shared.damaged(this.key, index);
+  }
+
+  settled(): Promise<void> {
+    return this.#shared.wal.append([]);
+  }
 }

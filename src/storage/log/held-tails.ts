@@ -6,6 +6,8 @@
 /** A broker with more logs than this holds small tails. With fewer, writing them all every 200 ms costs little. */
 export const MANY_LOGS = 256;
 export const MAX_HELD_MEMORY = 64 << 20;
+/** The space for tails in shared files (tails/shared-tails.ts). */
+export const MAX_SHARED_BYTES = 1 << 30;
 /** A tail of this size is worth a write. */
 export const SMALL_TAIL_BYTES = 128 << 10;
 /** Damage in the write-ahead log cannot be repaired, as it can in a segment. So no tail stays there for good. */
@@ -14,6 +16,9 @@ export const MAX_HELD_MS = 10 * 60_000;
 const ENTRY_MEMORY = 640;
 /** Once the memory is full, tails are written until this share is in use, so that they are not sorted for each append. */
 const SHARE_AFTER_WRITES = 7 / 8;
+
+/** Tails on their way to a shared file count as waiting for the disk. This many do not hold producers back yet. */
+const FREED_BY_SHARING = 32 << 20;
 
 export interface TailSize {
   readonly bytes: number;
@@ -65,13 +70,14 @@ export class HeldTails<Log> {
     this.#memory -= held.memory;
   }
 
-  /** Returns the logs that must be written to stay within the memory. The largest free the most for one write. */
-  excess(): Log[] {
+  /** Returns the logs that must leave to stay within the memory. The largest free the most for one write. A shared file takes more. */
+  excess(isForSharing = false): Log[] {
     if (this.#memory <= this.#maxMemory) return [];
     const logs: Log[] = [];
+    const goal = isForSharing ? Math.max(this.#maxMemory / 2, this.#maxMemory - FREED_BY_SHARING) : this.#maxMemory * SHARE_AFTER_WRITES;
     let left = this.#memory;
     for (const [log, { memory }] of [...this.#held].sort(([, a], [, b]) => b.memory - a.memory)) {
-      if (left <= this.#maxMemory * SHARE_AFTER_WRITES) break;
+      if (left <= goal) break;
       logs.push(log);
       left -= memory;
     }

@@ -2,10 +2,12 @@
  * One replica's log of committed entries. New entries wait in memory until a large run is written to the last segment. They are synced
  * every 8 MiB, when their write-ahead log file is about to be recycled, at a roll, and on flush. Until then the write-ahead log holds them.
  * Recovery therefore trusts segments exactly up to the index that the write-ahead log records as synced, and rewrites later entries from
- * the write-ahead log. On a broker with many logs, a small tail may be held in memory for minutes (held-tails.ts).
+ * the write-ahead log. On a broker with many logs, a small tail may be held in memory for minutes (held-tails.ts),
+ * or wait in a shared file (shared-runs.ts).
  */
 import { assert, must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import { type GroupKey, METADATA_GROUP } from '../../base/ids.ts';
 import { decodeConfiguration } from '../../raft/core/configuration.ts';
 import { type Entry, EntryKind } from '../../raft/core/entry.ts';
 import type { Configuration, LogPosition, TermStart } from '../../raft/core/types.ts';
@@ -14,13 +16,17 @@ import { SegmentList } from '../segment/list.ts';
 import type { Segment } from '../segment/segment.ts';
 import { LogSnapshots, type LogStart } from '../snapshot/log-snapshots.ts';
 import { chainOf, describeConfiguration, type SegmentSnapshot } from '../snapshot/record.ts';
+import type { NewRun } from '../tails/file.ts';
+import type { RecoveredRun } from '../tails/recovery.ts';
+import type { SharedRun } from '../tails/shared-tails.ts';
 import type { BatchRun, CleanableSegment, LogSettings, LogSnapshot, PartitionLog, StoredSegment } from '../types.ts';
 import { type CleanBatches, type Cleaned, LogCleaner } from './cleaner.ts';
 import type { LogContext } from './context.ts';
-import type { TailSize } from './held-tails.ts';
+import { SMALL_TAIL_BYTES, type TailSize } from './held-tails.ts';
 import { LogReader } from './reader.ts';
 import type { LoadedLog } from './recovery.ts';
 import type { WritableLog } from './segment-writer.ts';
+import { MAX_RUN_BYTES, MAX_RUNS_BYTES, SharedRuns } from './shared-runs.ts';
 import { decodeLogStart } from './start.ts';
 import { LogTail } from './tail.ts';
 import { decodeTombstoneFloor } from './tombstone-floor.ts';
@@ -36,8 +42,10 @@ class DropError extends Error {
 export class SegmentedLog implements PartitionLog, WritableLog {
   readonly snapshot: PartitionLog['snapshot'];
   snapshotSource: PartitionLog['snapshotSource'];
+  onReleasable: PartitionLog['onReleasable'];
   readonly #context: LogContext;
   readonly #segments: SegmentList;
+  readonly #shared: SharedRuns;
   readonly #tail = new LogTail();
   readonly #snapshots: LogSnapshots;
   readonly #reader: LogReader;
@@ -69,23 +77,24 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     this.#logStartOffset = loaded.start.logStartOffset;
     this.#tombstoneFloor = loaded.tombstoneFloor;
     this.snapshot = loaded.snapshot;
-    const { disk, directory, group, checksums, monotonicMs, syncedDurably } = context;
     const { firstReplicableIndex } = loaded.start;
     this.#segments = new SegmentList(loaded.segments, firstReplicableIndex);
-    this.#snapshots = new LogSnapshots(
-      { disk, directory, group, crc32: checksums.crc32, monotonicMs, syncedDurably },
-      loaded.newestSnapshot,
-    );
-    const [segments, tail, snapshots] = [this.#segments, this.#tail, this.#snapshots];
-    const drained = (bytes: number) => context.writer.written(this, bytes);
-    this.#writer = new LogWriter(context, { segments, tail, snapshots, drained }, loaded.last);
-    this.#reader = new LogReader({ context, segments, tail, writtenOffset: () => this.#writer.written.nextOffset });
+    this.#snapshots = new LogSnapshots(context, loaded.newestSnapshot);
+    this.#shared = new SharedRuns(context.tails);
+    const [segments, shared, tail, snapshots] = [this.#segments, this.#shared, this.#tail, this.#snapshots];
+    const drained = (bytes: number) => this.#drained(bytes);
+    this.#writer = new LogWriter(context, { segments, shared, tail, snapshots, drained }, loaded.last);
+    this.#reader = new LogReader({ context, segments, shared, tail, writtenOffset: () => this.#writer.written.nextOffset });
     const raise = (index: number) => this.#raise(this.#segments.firstIndex ?? index, index);
     const freed = (bytes: number): void => {
       this.#sizeBytes -= bytes;
     };
     this.#cleaner = new LogCleaner({ context, segments, snapshots, writer: this.#writer, raise, freed });
     this.#initial = { base: this.#last, terms: loaded.terms, firstReplicableIndex };
+  }
+
+  get group(): GroupKey {
+    return this.#context.key;
   }
 
   get logStartOffset(): number {
@@ -135,7 +144,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
   }
 
   get releasableIndex(): number {
-    return Math.max(this.writtenIndex, this.#tail.copiedIndex);
+    return Math.max(this.writtenIndex, this.#shared.lastIndex ?? 0, this.#tail.copiedIndex);
   }
 
   get sizeBytes(): number {
@@ -158,6 +167,21 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     return !this.#closed && !this.#writer.mustRoll && this.#tail.length > 0;
   }
 
+  get mayShare(): boolean {
+    const { bytes } = this.#tail;
+    const isSmall = bytes < MAX_RUN_BYTES && this.#shared.bytes + bytes < MAX_RUNS_BYTES;
+    return isSmall && this.mayHold && this.#isSynced && this.group !== METADATA_GROUP;
+  }
+
+  get hasSharedRuns(): boolean {
+    return !this.#shared.isEmpty;
+  }
+
+  /** The write-ahead log forgets all entries up to the end of a shared run, so those before the run must be durable too. */
+  get #isSynced(): boolean {
+    return !this.#writer.isBusy && this.writtenIndex <= this.#context.syncedIndex();
+  }
+
   get unsyncedBytes(): number {
     return this.#writer.unsyncedBytes;
   }
@@ -176,15 +200,30 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     const fits = this.#writer.hasRoom({ bytes: payloadBytes, entries: entries.length, nextOffset }, this.#settings);
     if (!fits || this.#writer.isOld(this.#settings)) this.#roll();
     const waiting = this.#tail.bytes;
-    for (const entry of entries) this.#take(entry);
+    for (const entry of entries) {
+      this.#take(entry);
+      this.#tail.push(entry);
+    }
     this.#last = positionOf(this.#last);
     this.#writer.planned(payloadBytes, entries.length);
     this.#sizeBytes += payloadBytes;
     this.#context.writer.added(this, this.#tail.bytes - waiting);
   }
 
-  /** Appends entries that recovery knows to be committed, and moves {@link initial} past them. Call it before anything else. */
-  adopt(entries: readonly Entry[]): void {
+  /**
+   * Appends the whole runs that recovery found in shared files, then the entries that it knows to be committed, and moves {@link initial}
+   * past them. Call it before anything else.
+   */
+  adopt(runs: readonly RecoveredRun<SharedRun>[], entries: readonly Entry[]): void {
+    for (const { run, entries: inRun } of runs) {
+      for (const entry of inRun) this.#take(entry);
+      this.#shared.push(run, inRun);
+    }
+    if (runs.length > 0) {
+      this.#last = positionOf(this.#last);
+      this.#writer.planned(this.#shared.payloadBytes, this.#last.index - this.writtenIndex);
+      this.#sizeBytes += this.#shared.payloadBytes;
+    }
     this.append(entries);
     this.#initial = { ...this.#initial, base: this.#last, terms: this.#terms };
   }
@@ -261,11 +300,14 @@ export class SegmentedLog implements PartitionLog, WritableLog {
 
   segments(): readonly StoredSegment[] {
     const tail = this.#tail;
-    if (tail.isSmall) return this.segmentsOnDisk();
+    if (tail.isSmall && this.#shared.isEmpty) return this.segmentsOnDisk();
     // Retention must see a tail that is held, even if it has no file yet.
     const { last } = this.#segments;
     const { index, nextOffset } = this.#writer.written;
-    const [tailBytes, tailTimestamp] = [tail.payloadBytes, tail.maxTimestamp];
+    const [tailBytes, tailTimestamp] = [
+      tail.payloadBytes + this.#shared.payloadBytes,
+      Math.max(tail.maxTimestamp, this.#shared.maxTimestamp),
+    ];
     const withTail: StoredSegment = {
       base: last?.base ?? { index: index + 1, offset: nextOffset },
       maxTimestamp: async () => Math.max(tailTimestamp, (await last?.maxTimestamp()) ?? -1),
@@ -290,9 +332,10 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     await this.runExclusive(() => this.#snapshots.removeIfDamaged(index - 1));
   }
 
-  /** Runs `work` while nothing is written, cleaned or dropped. Skips it if the log is closed. */
+  /** Runs `work` while the files hold all written entries, and nothing is written, cleaned or dropped. Skips it if the log is closed. */
   runExclusive(work: () => Promise<void>): Promise<void> {
     return this.#writer.runExclusive(async () => {
+      if (!this.#closed) await this.#segments.last?.writeDeferred();
       if (!this.#closed) await work();
     });
   }
@@ -316,7 +359,23 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     const tail = this.#tail;
     if (this.#writer.isBusy || !this.#context.isLogged(must(tail.last, 'entries are pending'))) return undefined;
     this.#context.held(tail.copy());
+    this.onReleasable?.();
     return { bytes: tail.bytes, entries: tail.length };
+  }
+
+  runToShare(): NewRun {
+    return { group: this.group, entries: this.#tail.run(this.#last.index, Number.POSITIVE_INFINITY).entries };
+  }
+
+  acceptRun(run: SharedRun): boolean {
+    // A write or another run may have taken the entries while the file was written.
+    if (this.#closed || !this.#isSynced || this.#tail.firstIndex !== run.firstIndex) return false;
+    const taken = this.#tail.run(run.lastIndex, Number.POSITIVE_INFINITY);
+    this.#shared.push(run, taken.entries);
+    this.#tail.drop(taken);
+    this.#drained(taken.bytes);
+    this.#context.shared(run.lastIndex);
+    return true;
   }
 
   /** Writes the pending entries to segments, without a sync. Concurrent calls share the pass in flight. */
@@ -329,19 +388,20 @@ export class SegmentedLog implements PartitionLog, WritableLog {
   }
 
   /** Concurrent calls wait for the same close. After a disk error, another call closes whatever is still open. */
-  close(): Promise<void> {
-    this.#closing ??= this.#close().catch((error: unknown) => {
+  close(isStopping = false): Promise<void> {
+    this.#closing ??= this.#close(isStopping).catch((error: unknown) => {
       this.#closing = undefined;
       throw error;
     });
     return this.#closing;
   }
 
-  async #close(): Promise<void> {
+  async #close(isStopping: boolean): Promise<void> {
     if (!this.#closed) {
       this.#closed = true;
       await this.#cleaner.close();
-      await this.#writer.close(this.isDue ? this.#last.index : this.#writer.written.index);
+      const stays = isStopping && this.#context.writer.hasManyLogs && !this.#writer.mustRoll && this.#tail.bytes < SMALL_TAIL_BYTES;
+      await this.#writer.close(!stays && (this.isDue || this.hasSharedRuns) ? this.#last.index : this.#writer.written.index);
     }
     // Retire the segments. Otherwise a late read would reopen their files, and nothing would close them.
     const error = new FlotillaError('NOT_LEADER_OR_FOLLOWER', 'The log was closed on this broker. Refresh metadata and retry.');
@@ -358,8 +418,14 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     );
     await this.#cleaner.close();
     await this.#writer.stop(error);
+    this.#shared.clear();
     this.#snapshots.releaseAll();
     for (const segment of this.#segments) await segment.retire(error);
+  }
+
+  #drained(bytes: number): void {
+    this.#context.writer.written(this, bytes);
+    if (!this.#closed) this.onReleasable?.();
   }
 
   #take(entry: Entry): void {
@@ -372,7 +438,6 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     if (entry.kind === EntryKind.setLogStart) this.#startAt(decodeLogStart(entry.payload));
     if (entry.kind === EntryKind.tombstoneFloor) this.#tombstoneFloor = Math.max(this.#tombstoneFloor, decodeTombstoneFloor(entry.payload));
     this.#last = entry;
-    this.#tail.push(entry);
   }
 
   /** Moves the start for readers immediately. The next {@link reclaim} drops the segments below it. */

@@ -1,4 +1,4 @@
-/** Reads one log: its segments, followed by the entries that are not written yet. */
+/** Reads one log: its segments, then its runs in shared files, then its tail in memory. */
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { Entry } from '../../raft/core/entry.ts';
@@ -8,11 +8,13 @@ import type { SegmentList } from '../segment/list.ts';
 import type { HeaderVisitor, Segment } from '../segment/segment.ts';
 import type { BatchRun } from '../types.ts';
 import type { LogContext } from './context.ts';
+import type { SharedRuns } from './shared-runs.ts';
 import type { LogTail } from './tail.ts';
 
 export interface LogReaderOptions {
   readonly context: Pick<LogContext, 'directory' | 'checksums' | 'readBuffers' | 'damaged'>;
   readonly segments: SegmentList;
+  readonly shared: SharedRuns;
   readonly tail: LogTail;
   /** The offset after the last record in segments. */
   readonly writtenOffset: () => number;
@@ -27,9 +29,10 @@ export class LogReader {
   }
 
   async read(fromOffset: number, untilOffset: number, maxBytes: number): Promise<BatchRun> {
-    const { segments, tail, writtenOffset } = this.#options;
+    const { segments, shared, tail, writtenOffset } = this.#options;
     for (let offset = fromOffset; offset < untilOffset; ) {
-      if (offset >= writtenOffset()) return tail.read(offset, untilOffset, maxBytes);
+      if (offset >= writtenOffset())
+        return (offset < shared.nextOffset ? await shared.fromOffset(offset, maxBytes) : tail).read(offset, untilOffset, maxBytes);
       const segment = must(segments.ofOffset(offset), 'a segment holds the offset', offset);
       const run = await this.#readSegment(segment, offset, untilOffset, maxBytes);
       if (run === 'replaced') continue;
@@ -42,7 +45,7 @@ export class LogReader {
 
   /** Returns undefined if the segment has no batch at or after the offset. */
   async #readSegment(segment: Segment, offset: number, untilOffset: number, maxBytes: number): Promise<BatchRun | 'replaced' | undefined> {
-    const { readBuffers, checksums, damaged: reportDamage } = this.#options.context;
+    const { readBuffers, checksums } = this.#options.context;
     let buffer: Uint8Array | undefined;
     const take = (length: number) => {
       buffer = readBuffers.acquire(length);
@@ -56,7 +59,7 @@ export class LogReader {
     if (stored === undefined || stored === 'replaced') return stored;
     const { bytes, nextOffset, damaged } = wholeBatches(stored, offset, untilOffset, checksums);
     if (damaged) {
-      reportDamage(segment.base.index);
+      this.#options.context.damaged(segment.base.index);
       // Serve the batches before the damaged one. The next read starts at the damage and fails.
       if (bytes === 0) release(this.#damaged(offset));
     }
@@ -69,8 +72,9 @@ export class LogReader {
   }
 
   async readEntries(fromIndex: number, maxBytes: number): Promise<Entry[]> {
-    const { segments, tail } = this.#options;
+    const { segments, shared, tail } = this.#options;
     if (fromIndex >= tail.firstIndex) return tail.entriesFrom(fromIndex, maxBytes);
+    if (fromIndex >= shared.firstIndex) return shared.fromIndex(fromIndex, maxBytes);
     if (fromIndex >= segments.firstReplicableIndex) {
       const segment = must(segments.ofIndex(fromIndex), 'a segment holds the entry', fromIndex);
       const entries = await this.#from(segment, () => segment.readEntries(fromIndex, maxBytes));
@@ -88,7 +92,7 @@ export class LogReader {
   }
 
   async #offsetForTime(timestampMs: number, fromOffset: number): Promise<number | undefined> {
-    const { tail, writtenOffset } = this.#options;
+    const { shared, tail, writtenOffset } = this.#options;
     const segments = [...this.#options.segments];
     for (const [at, segment] of segments.entries()) {
       const end = segments[at + 1]?.base.offset ?? writtenOffset();
@@ -100,15 +104,23 @@ export class LogReader {
         found === undefined || found.nextOffset > fromOffset ? found?.baseOffset : await this.#scanForTime(timestampMs, fromOffset, end);
       if (offset !== undefined) return offset;
     }
-    return tail.offsetForTime(timestampMs, fromOffset);
+    const sharedEnd = shared.endOfTime(timestampMs, fromOffset);
+    if (sharedEnd === undefined) return tail.offsetForTime(timestampMs, fromOffset);
+    const runs = await shared.fromOffset(fromOffset);
+    return runs.offsetForTime(timestampMs, fromOffset) ?? this.#offsetForTime(timestampMs, sharedEnd);
   }
 
   /** Visits batch headers until `visit` returns false. */
   async scan(fromOffset: number, untilOffset: number, visit: HeaderVisitor): Promise<void> {
-    const { segments, tail, writtenOffset } = this.#options;
+    const { segments, shared, tail, writtenOffset } = this.#options;
     for (let offset = fromOffset; offset < untilOffset; ) {
-      const written = writtenOffset();
-      if (offset >= written) return tail.visitHeaders(offset, untilOffset, visit);
+      const [written, sharedEnd] = [writtenOffset(), shared.nextOffset];
+      if (offset >= written) {
+        if (offset >= sharedEnd) return void tail.visitHeaders(offset, untilOffset, visit);
+        if (!(await shared.fromOffset(offset)).visitHeaders(offset, untilOffset, visit)) return;
+        offset = sharedEnd;
+        continue;
+      }
       const segment = must(segments.ofOffset(offset), 'a segment holds the offset', offset);
       const segmentEnd = segments.after(segment)?.base.offset ?? written;
       const visited: HeaderVisitor = (header, nextOffset) => {

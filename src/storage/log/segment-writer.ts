@@ -1,9 +1,12 @@
 /**
  * Schedules the segment writes of all logs. It writes committed entries lazily and in large runs, so that a thousand partitions need only
- * one timer. On a broker with many logs, small tails are held instead of written (held-tails.ts). It also drops the segments below each
- * log's start.
+ * one timer. On a broker with many logs, small tails are held instead of written (held-tails.ts), and go to shared files when the
+ * memory is full (tails/shared-tails.ts). It also drops the segments below each log's start.
  */
 import type { Clock, Scheduler, Timer } from '../../base/environment.ts';
+import type { GroupKey } from '../../base/ids.ts';
+import type { NewRun } from '../tails/file.ts';
+import type { SharedRun, SharedTails } from '../tails/shared-tails.ts';
 import { HeldTails, MAX_HELD_MEMORY, SMALL_TAIL_BYTES, type TailSize } from './held-tails.ts';
 
 /** How long committed entries may wait until they are written or held. */
@@ -33,6 +36,8 @@ export interface HoldSettings {
   readonly isOn: boolean;
   /** The memory for all held tails in bytes. Default: 64 MiB. */
   readonly maxMemory?: number | undefined;
+  /** Set while tails may go to shared files. Read on each use. */
+  readonly shared?: Pick<SharedTails, 'write'> | undefined;
 }
 
 export interface WritableLog {
@@ -43,6 +48,12 @@ export interface WritableLog {
   readonly mayHold: boolean;
   /** Prepares the pending entries for a long wait, and returns their size. Returns undefined if that is not possible yet. */
   hold(): TailSize | undefined;
+  /** Whether the pending entries may go to a shared file now. */
+  readonly mayShare: boolean;
+  runToShare(): NewRun;
+  /** Takes a durable run in place of its entries. Returns false if the log no longer needs it. */
+  acceptRun(run: SharedRun): boolean;
+  readonly hasSharedRuns: boolean;
   /** Writes the pending entries. Concurrent calls share one pass. */
   write(): Promise<void>;
   /** Bytes that are written but not synced. */
@@ -63,9 +74,13 @@ export class SegmentWriter {
   readonly #held: HeldTails<WritableLog>;
   /** Logs that could not be held or written in full. The timer tries them again. */
   readonly #later = new Set<WritableLog>();
+  /** Logs that wait for a shared file. */
+  readonly #toShare = new Set<WritableLog>();
+  #isSharing = false;
   readonly #reclaimable = new Set<WritableLog>();
   readonly #unsynced = new Set<WritableLog>();
   #isSyncing = false;
+  #isClosed = false;
   #pendingBytes = 0;
   #writing = 0;
   #writingBytes = 0;
@@ -90,6 +105,10 @@ export class SegmentWriter {
     return this.#pendingBytes - this.#held.bytes;
   }
 
+  get hasManyLogs(): boolean {
+    return this.#holding.isOn;
+  }
+
   /** Reports that the log has `bytes` more pending bytes. */
   added(log: WritableLog, bytes: number): void {
     this.#pendingBytes += bytes;
@@ -106,6 +125,32 @@ export class SegmentWriter {
     this.#pendingBytes -= bytes;
   }
 
+  /** Makes the pending entries durable in one shared file, for those of the logs that may share them. Returns the groups of those. */
+  async share(logs: readonly WritableLog[]): Promise<ReadonlySet<GroupKey>> {
+    const offered = new Map<GroupKey, WritableLog>();
+    const accepted = new Set<GroupKey>();
+    // A log is asked only when its entries are copied, because it may write and free them until then.
+    function* runs(): Generator<NewRun> {
+      for (const log of logs) {
+        if (!log.mayShare) continue;
+        const run = log.runToShare();
+        offered.set(run.group, log);
+        yield run;
+      }
+    }
+    const accept = (run: SharedRun): boolean => {
+      const log = offered.get(run.group);
+      if (log?.acceptRun(run) !== true) return false;
+      accepted.add(run.group);
+      this.#due.delete(log);
+      this.#later.add(log);
+      return true;
+    };
+    if (logs.some(({ mayShare }) => mayShare)) await this.#holding.shared?.write(runs(), accept);
+    this.#startTimer();
+    return accepted;
+  }
+
   /** Schedules a reclaim in the background. Logs are reclaimed one at a time. */
   reclaimSoon(log: WritableLog): void {
     this.#reclaimable.add(log);
@@ -116,6 +161,7 @@ export class SegmentWriter {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#overdueTimer?.cancel();
@@ -124,11 +170,13 @@ export class SegmentWriter {
     this.#unsynced.clear();
     this.#dirty.clear();
     this.#later.clear();
+    this.#toShare.clear();
     this.#due.clear();
   }
 
   #startTimer(): void {
-    if (this.#dirty.size + this.#later.size > 0) this.#timer ??= this.#scheduler.after(WRITE_AFTER_MS, () => this.#expired());
+    if (!this.#isClosed && this.#dirty.size + this.#later.size > 0)
+      this.#timer ??= this.#scheduler.after(WRITE_AFTER_MS, () => this.#expired());
   }
 
   #expired(): void {
@@ -142,11 +190,46 @@ export class SegmentWriter {
   #writeOrHoldAll(): void {
     const { isOn } = this.#holding;
     for (const log of this.#dirty) {
-      if (isOn && log.mayHold && log.pendingBytes < SMALL_TAIL_BYTES && !this.#due.has(log)) this.#hold(log);
+      // Its entries have left meanwhile. A write would also empty its shared runs.
+      if (!log.isDue) {
+        this.#dirty.delete(log);
+        continue;
+      }
+      const isSmall = isOn && log.mayHold && log.pendingBytes < SMALL_TAIL_BYTES;
+      if (isSmall && !this.#due.has(log)) {
+        this.#hold(log);
+        continue;
+      }
+      // It may wait seconds for its write, and must not keep the messages that its entries arrived in.
+      if (isSmall) log.hold();
+      this.#write(log);
+    }
+    this.#freeMemory();
+    this.#watchAge();
+  }
+
+  #freeMemory(): void {
+    const excess = this.#held.excess();
+    const shares = this.#holding.shared !== undefined && excess.some(({ mayShare }) => mayShare);
+    for (const log of shares ? this.#held.excess(true) : excess) {
+      this.#held.delete(log);
+      if (shares && log.mayShare) this.#toShare.add(log);
       else this.#write(log);
     }
-    for (const log of this.#held.excess()) this.#write(log);
-    this.#watchAge();
+    if (shares && !this.#isSharing) void this.#shareAll();
+  }
+
+  async #shareAll(): Promise<void> {
+    this.#isSharing = true;
+    while (this.#toShare.size > 0) {
+      const logs = [...this.#toShare];
+      this.#toShare.clear();
+      await this.share(logs);
+      // Those that were not shared are held or written again.
+      for (const log of logs) this.#later.add(log);
+      this.#startTimer();
+    }
+    this.#isSharing = false;
   }
 
   #hold(log: WritableLog): void {
@@ -221,7 +304,8 @@ export class SegmentWriter {
     this.#writing++;
     this.#writingBytes += bytes;
     try {
-      await log.write();
+      // Shared runs are needed until the sync, and so is a sync before the next tail can be shared.
+      await (log.hasSharedRuns ? log.flush() : log.write());
       if (log.unsyncedBytes >= SYNC_AT_BYTES) this.#syncSoon(log);
       // The write may have shared a pass that began before the newest entries came.
       if (log.mayHold && log.isDue) this.#later.add(log);

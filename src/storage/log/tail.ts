@@ -138,14 +138,15 @@ export class LogTail {
     return { chunks, bytes, nextOffset, release: releaseOnce(chunks) };
   }
 
-  /** Visits the batch headers from an offset on, until `visit` returns false. */
-  visitHeaders(fromOffset: number, untilOffset: number, visit: HeaderVisitor): void {
+  /** Visits the batch headers from an offset on, until `visit` returns false. Returns false in that case. */
+  visitHeaders(fromOffset: number, untilOffset: number, visit: HeaderVisitor): boolean {
     this.#check();
     for (let i = this.#firstAbove(fromOffset); i < this.#entries.length; i++) {
       const entry = this.#entries[i];
-      if (entry === undefined || entry.nextOffset > untilOffset) return;
-      if (isRecordBatch(entry) && !visit(scannedPartOf(entry.payload), entry.nextOffset)) return;
+      if (entry === undefined || entry.nextOffset > untilOffset) break;
+      if (isRecordBatch(entry) && !visit(scannedPartOf(entry.payload), entry.nextOffset)) return false;
     }
+    return true;
   }
 
   /** Returns about `maxBytes` of entries starting at `index`, and at least one. The entry at `index` must be in the tail. */

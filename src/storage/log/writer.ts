@@ -3,7 +3,8 @@
  * changes to the log's files also go through this class, so they happen one at a time.
  */
 import { must } from '../../base/assert.ts';
-import type { FlotillaError } from '../../base/errors.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Entry } from '../../raft/core/entry.ts';
 import type { LogPosition } from '../../raft/core/types.ts';
 import type { SegmentList } from '../segment/list.ts';
 import { Segment } from '../segment/segment.ts';
@@ -11,12 +12,15 @@ import type { LogSnapshots } from '../snapshot/log-snapshots.ts';
 import type { SegmentSnapshot } from '../snapshot/record.ts';
 import type { LogSettings } from '../types.ts';
 import type { LogContext } from './context.ts';
+import type { SharedRuns } from './shared-runs.ts';
 import type { LogTail } from './tail.ts';
 
 /** The size of one write to a segment. */
 const RUN_BYTES = 4 << 20;
 /** The maximum number of entries in a segment. Their rows take 72 MiB. */
 export const MAX_SEGMENT_ENTRIES = 1 << 20;
+
+const NO_ENTRIES: readonly Entry[] = [];
 
 /** A request to start a new segment after an entry. */
 export interface Roll {
@@ -37,6 +41,7 @@ interface Appended {
 
 export interface LogFiles {
   readonly segments: SegmentList;
+  readonly shared: SharedRuns;
   readonly tail: LogTail;
   readonly snapshots: LogSnapshots;
   /** Reports that the tail has this many bytes fewer. */
@@ -46,6 +51,7 @@ export interface LogFiles {
 export class LogWriter {
   readonly #context: LogContext;
   readonly #segments: SegmentList;
+  readonly #shared: SharedRuns;
   readonly #tail: LogTail;
   readonly #snapshots: LogSnapshots;
   readonly #drained: LogFiles['drained'];
@@ -67,9 +73,10 @@ export class LogWriter {
   #ending: Promise<void> | undefined;
   #isReleased = false;
 
-  constructor(context: LogContext, { segments, tail, snapshots, drained }: LogFiles, last: LogPosition) {
+  constructor(context: LogContext, { segments, shared, tail, snapshots, drained }: LogFiles, last: LogPosition) {
     this.#context = context;
     this.#segments = segments;
+    this.#shared = shared;
     this.#tail = tail;
     this.#snapshots = snapshots;
     this.#drained = drained;
@@ -174,8 +181,8 @@ export class LogWriter {
    */
   async close(untilIndex: number): Promise<void> {
     await this.flush(untilIndex);
-    // The log was deleted in the meantime.
-    if (this.#stopped) return;
+    // The log was deleted in the meantime, or has lost a shared run.
+    if (this.#stopped) return this.#release();
     this.#stopped = true;
     this.#ending = this.#end();
     await this.flush(untilIndex);
@@ -233,7 +240,7 @@ export class LogWriter {
   }
 
   async #writeTail(): Promise<void> {
-    const target = this.#tail.lastIndex ?? this.#written.index;
+    const target = this.#tail.lastIndex ?? this.#shared.lastIndex ?? this.#written.index;
     while (this.#isBehind(target) && !this.#stopped) {
       const roll = this.#rolls[0];
       if (roll !== undefined && roll.after.index === this.#written.index) {
@@ -244,22 +251,40 @@ export class LogWriter {
   }
 
   async #writeRun(untilIndex: number): Promise<void> {
-    const run = this.#tail.run(untilIndex, RUN_BYTES);
     let segment = this.#segments.last;
     if (segment === undefined) {
+      await this.#context.ensureDirectory();
       segment = this.#newSegment();
       this.#segments.push(segment);
     }
-    await segment.append(run.entries);
-    this.#tail.drop(run);
-    this.#unsyncedBytes += run.bytes;
-    this.#written = { index: run.last.index, nextOffset: run.last.nextOffset };
-    this.#drained(run.bytes);
-    this.#context.written(run.last.index);
+    // No roll comes before the end of the shared runs, because a log with a pending roll shares nothing.
+    const shared = this.#shared.isEmpty ? NO_ENTRIES : await this.#readShared();
+    if (shared === undefined) return;
+    const run = this.#tail.firstIndex <= untilIndex ? this.#tail.run(untilIndex, RUN_BYTES) : undefined;
+    const entries = [...shared, ...(run?.entries ?? NO_ENTRIES)];
+    const { index, nextOffset } = must(entries.at(-1), 'entries are pending');
+    await segment.append(entries, this.#context.writer.hasManyLogs);
+    this.#unsyncedBytes += this.#shared.bytes + (run?.bytes ?? 0);
+    this.#shared.clear();
+    if (run !== undefined) this.#tail.drop(run);
+    this.#written = { index, nextOffset };
+    this.#drained(run?.bytes ?? 0);
+    this.#context.written(index);
+  }
+
+  /** If a run is damaged, nothing can follow it. The log then stops writing, and its later entries stay in the write-ahead log. */
+  async #readShared(): Promise<readonly Entry[] | undefined> {
+    try {
+      return await this.#shared.fromIndex(0);
+    } catch (error) {
+      if (!(error instanceof FlotillaError)) throw error;
+      this.#stopped = true;
+      return undefined;
+    }
   }
 
   async #startSegment({ after, snapshot }: Roll): Promise<void> {
-    await this.#segments.last?.sync();
+    await (this.#segments.last?.sync() ?? this.#context.ensureDirectory());
     const { firstIndex = after.index + 1, firstReplicableIndex } = this.#segments;
     if (snapshot !== undefined) await this.#snapshots.write({ ...snapshot, firstIndex, firstReplicableIndex });
     this.#context.synced(after.index);

@@ -24,6 +24,7 @@ export interface RepairedLog {
   /** Segments hold all entries up to this index. They are durable after a {@link flush}. */
   readonly writtenIndex: number;
   flush(): Promise<void>;
+  readonly hasSharedRuns?: boolean;
   readonly last: LogPosition;
   /** Writes a new snapshot to replace an unreadable one. */
   renewSnapshot(damaged: SegmentBase): Promise<void>;
@@ -57,8 +58,10 @@ export class SegmentsRepair implements LogRepair {
     const damages: Damage[] = [];
     const report = (damage: Damage) => void damages.push(damage);
     // Flush first, because reads also use entries that are written but not yet durable.
+    const { index: flushed } = log.last;
     if (found.next === undefined) await log.flush();
-    const synced = log.writtenIndex;
+    // The rows of entries that were written during the flush may not be in their file yet.
+    const synced = Math.min(flushed, log.writtenIndex);
     try {
       await checkSegment({ ...this.#options, synced, report }, found.base, found.next, paced);
     } catch (error) {
@@ -72,6 +75,8 @@ export class SegmentsRepair implements LogRepair {
 
   async renewSnapshots(paced: (bytes: number) => Promise<void>): Promise<readonly Damage[]> {
     const { disk, directory, log, crc32 } = this.#options;
+    // This verifies the runs in shared files, also for a log that has no segment to check yet.
+    if (log.hasSharedRuns) await log.flush();
     const damages: Damage[] = [];
     for (const name of await disk.list(directory)) {
       const base = parseSegmentName(name, 'snapshot');

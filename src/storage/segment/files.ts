@@ -3,7 +3,8 @@
  * `00000000000000000042-00000000000000000057.log`. The files of a cleaned segment also have a generation, starting at 1:
  * `00000000000000000042-00000000000000000057.1.log`. segment.ts specifies their content.
  */
-import { must } from '../../base/assert.ts';
+import { assert, must } from '../../base/assert.ts';
+import { concat } from '../../base/bytes.ts';
 import type { Disk, DiskFile } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { closeAll } from '../disk/files.ts';
@@ -33,6 +34,15 @@ export function parseSegmentName(name: string, extension: string): SegmentName |
   return { offset: Number(match[1]), index: Number(match[2]), generation: Number(match[3] ?? 0) };
 }
 
+/** Each file keeps at most this many bytes in memory instead of writing them. */
+export const MAX_DEFERRED_BYTES = 4096;
+
+/** The end of a file, while it is only in memory. */
+interface Deferred {
+  readonly position: number;
+  readonly bytes: Uint8Array;
+}
+
 const NOTHING = Promise.resolve();
 const NO_FILES: readonly Extension[] = [];
 
@@ -40,6 +50,8 @@ export class SegmentFiles {
   readonly name: string;
   /** At most three files. A plain object saves memory, since there are thousands of segments. */
   #open: Partial<Record<Extension, Promise<DiskFile>>> = {};
+  /** Bytes stay here until their write has completed, so that a concurrent read or sync does not miss them. */
+  readonly #deferred: Partial<Record<Extension, Deferred | undefined>> = {};
   #dirty: readonly Extension[] = NO_FILES;
   /** The error for late readers. It is set once the files are deleted or belong to another log. */
   #retired: FlotillaError | undefined;
@@ -60,11 +72,46 @@ export class SegmentFiles {
   }
 
   async read(extension: Extension, position: number, length: number, buffer?: Uint8Array): Promise<Uint8Array> {
-    return (await this.#file(extension)).read(position, length, buffer);
+    const deferred = this.#retired === undefined ? this.#deferred[extension] : undefined;
+    const stored = Math.min(length, (deferred?.position ?? Number.POSITIVE_INFINITY) - position);
+    if (deferred === undefined || stored === length) return (await this.#file(extension)).read(position, length, buffer);
+    const rest = deferred.bytes.subarray(Math.max(0, -stored), length - stored);
+    if (stored <= 0) return rest;
+    const first = await (await this.#file(extension)).read(position, stored);
+    return first.length < stored ? first : concat([first, rest]);
   }
 
-  /** Writes without a sync. */
-  async write(extension: Extension, position: number, buffers: readonly Uint8Array[]): Promise<void> {
+  /**
+   * Appends without a sync. With `mayDefer`, a few bytes stay in memory until the next {@link sync} or {@link writeDeferred}. Until then,
+   * only {@link read} sees them.
+   */
+  async write(extension: Extension, position: number, buffers: readonly Uint8Array[], mayDefer = false): Promise<void> {
+    const before = this.#deferred[extension];
+    if (before === undefined && !mayDefer) return this.#write(extension, position, buffers);
+    const start = before?.position ?? position;
+    assert(start + (before?.bytes.length ?? 0) === position, 'a write continues the deferred bytes', { extension, position });
+    // Always a copy, because the caller may free its buffers.
+    const bytes = concat([before?.bytes ?? new Uint8Array(0), ...buffers]);
+    this.#deferred[extension] = { position: start, bytes };
+    if (!mayDefer || bytes.length > MAX_DEFERRED_BYTES) await this.#writeDeferred(extension);
+  }
+
+  async writeDeferred(): Promise<void> {
+    for (const extension of EXTENSIONS.toReversed()) await this.#writeDeferred(extension);
+  }
+
+  async #writeDeferred(extension: Extension): Promise<void> {
+    const written = this.#deferred[extension];
+    if (written === undefined) return;
+    await this.#write(extension, written.position, [written.bytes]);
+    const end = written.position + written.bytes.length;
+    const now = this.#deferred[extension];
+    if (now === undefined || now.position >= end) return;
+    const bytes = now.bytes.subarray(end - now.position);
+    this.#deferred[extension] = bytes.length === 0 ? undefined : { position: end, bytes };
+  }
+
+  async #write(extension: Extension, position: number, buffers: readonly Uint8Array[]): Promise<void> {
     const file = await this.#file(extension);
     await file.write(position, buffers);
     // Mark it only after the write, because a sync that ran in the meantime did not cover it.
@@ -92,11 +139,15 @@ export class SegmentFiles {
   }
 
   async #syncDirty(): Promise<void> {
+    const deferred = EXTENSIONS.filter((extension) => this.#deferred[extension] !== undefined);
+    if (deferred.length > 0) await this.writeDeferred();
     // The order of payloads and rows does not matter for safety, because nothing counts as synced until all files are.
     for (const extension of this.#dirty) {
       this.#dirty = this.#dirty.filter((other) => other !== extension);
       await (await this.#file(extension)).sync();
     }
+    // These files are not written again before the next sync, and would push busier ones out of the pool.
+    for (const extension of deferred) await this.#closeIfSynced(extension);
     if (this.#namesDurable) return;
     this.#namesDurable = true;
     await this.#disk.syncDirectory(this.#directory);
@@ -144,6 +195,13 @@ export class SegmentFiles {
       const path = this.pathOf(extension);
       if (await this.#disk.exists(path)) await this.#disk.remove(path);
     }
+  }
+
+  async #closeIfSynced(extension: Extension): Promise<void> {
+    if (this.#dirty.includes(extension) || this.#deferred[extension] !== undefined) return;
+    const file = this.#open[extension];
+    delete this.#open[extension];
+    await (await file)?.close();
   }
 
   #markDirty(extension: Extension): void {

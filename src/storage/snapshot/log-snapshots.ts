@@ -1,7 +1,7 @@
 /** The snapshots of one log. They are written when a segment rolls, updated when the log's start moves, and opened for followers. */
 import { assert, must } from '../../base/assert.ts';
-import type { Disk } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import type { LogContext } from '../log/context.ts';
 import { parseSegmentName } from '../segment/files.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { LogSnapshot, SnapshotFile } from '../types.ts';
@@ -26,16 +26,8 @@ export interface KeptSnapshot {
   readonly nextOffset: number;
 }
 
-export interface LogSnapshotsOptions {
-  readonly disk: Disk;
-  readonly directory: string;
-  /** The group's directory name. Existing snapshots may name the group that this one took over from. */
-  readonly group: string;
-  readonly crc32: Crc32;
-  readonly monotonicMs: () => number;
-  /** The index up to which the write-ahead log durably records the segments as synced. Recovery uses no snapshot above it. */
-  readonly syncedDurably: () => number;
-}
+/** Existing snapshots may name the group that this one took over from. Recovery uses no snapshot above `syncedDurably`. */
+export type LogSnapshotsOptions = Pick<LogContext, 'disk' | 'directory' | 'group' | 'checksums' | 'monotonicMs' | 'syncedDurably'>;
 
 export class LogSnapshots {
   readonly #options: LogSnapshotsOptions;
@@ -73,11 +65,11 @@ export class LogSnapshots {
   }
 
   async write(snapshot: SegmentSnapshot): Promise<void> {
-    const { disk, directory, crc32, syncedDurably } = this.#options;
+    const { disk, directory, checksums } = this.#options;
     const names = this.#names ?? (await disk.list(directory)).filter((name) => parseSegmentName(name, 'snapshot') !== undefined);
-    await writeSnapshot(disk, directory, snapshot, crc32);
+    await writeSnapshot(disk, directory, snapshot, checksums.crc32);
     const { lastIndex, nextOffset } = snapshot;
-    const synced = syncedDurably();
+    const synced = this.#options.syncedDurably();
     const usable = this.#kept.findLastIndex((kept) => kept.lastIndex <= synced);
     this.#kept = [...this.#kept.slice(Math.max(0, usable)), { lastIndex, nextOffset }];
     const written = snapshotName(snapshot);
@@ -92,10 +84,10 @@ export class LogSnapshots {
    * earlier release lacks.
    */
   async raise(start: LogStart, completed: (snapshot: SegmentSnapshot) => Promise<SegmentSnapshot>): Promise<void> {
-    const { disk, directory, crc32 } = this.#options;
+    const { disk, directory, checksums } = this.#options;
     for (const kept of this.#kept) {
       if (kept.lastIndex + 1 < start.firstReplicableIndex) continue;
-      await writeSnapshot(disk, directory, { ...(await completed(await this.#read(kept))), ...asOf(kept, start) }, crc32);
+      await writeSnapshot(disk, directory, { ...(await completed(await this.#read(kept))), ...asOf(kept, start) }, checksums.crc32);
     }
   }
 
@@ -131,17 +123,17 @@ export class LogSnapshots {
 
   /** Recovery ignores a damaged snapshot, so the removal loses nothing and need not be synced. */
   async removeIfDamaged(lastIndex: number): Promise<void> {
-    const { disk, directory, crc32 } = this.#options;
+    const { disk, directory, checksums } = this.#options;
     const name = (await disk.list(directory)).find((each) => parseSegmentName(each, 'snapshot')?.index === lastIndex + 1);
-    if (name === undefined || (await readSnapshot(disk, directory, lastIndex, crc32, [name])) !== undefined) return;
+    if (name === undefined || (await readSnapshot(disk, directory, lastIndex, checksums.crc32, [name])) !== undefined) return;
     // List the directory again at the next write, even if the removal fails.
     this.#names = undefined;
     await disk.remove(`${directory}/${name}`);
   }
 
   async #read({ lastIndex }: KeptSnapshot): Promise<SegmentSnapshot> {
-    const { disk, directory, crc32 } = this.#options;
-    const snapshot = await readSnapshot(disk, directory, lastIndex, crc32);
+    const { disk, directory, checksums } = this.#options;
+    const snapshot = await readSnapshot(disk, directory, lastIndex, checksums.crc32);
     if (snapshot?.lastIndex === lastIndex) return snapshot;
     this.forget(lastIndex);
     throw new FlotillaError('STORAGE_ERROR', `${directory}: the snapshot at entry ${lastIndex} is damaged. Check this disk.`);
@@ -170,18 +162,18 @@ class OpenedSnapshot implements LogSnapshot {
   constructor(
     record: SegmentSnapshot,
     segments: readonly Segment[],
-    { monotonicMs, crc32 }: Pick<LogSnapshotsOptions, 'monotonicMs' | 'crc32'>,
+    context: Pick<LogSnapshotsOptions, 'monotonicMs' | 'checksums'>,
     onRelease: () => void,
   ) {
     this.lastIndex = record.lastIndex;
     this.lastTerm = record.lastTerm;
     this.firstIndex = segments[0]?.base.index ?? record.lastIndex + 1;
-    this.#record = encodeSnapshot(record, crc32);
-    this.#crc32 = crc32;
+    this.#record = encodeSnapshot(record, context.checksums.crc32);
+    this.#crc32 = context.checksums.crc32;
     this.#recordName = snapshotName(record);
     this.#segments = segments;
-    this.#monotonicMs = monotonicMs;
-    this.usedMs = monotonicMs();
+    this.#monotonicMs = () => context.monotonicMs();
+    this.usedMs = context.monotonicMs();
     this.#onRelease = onRelease;
   }
 

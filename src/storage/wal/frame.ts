@@ -29,7 +29,8 @@
  *   25  u8   flags             1: the group's records may be incomplete (sticky)
  *   28  u32  term              hardState: its term; entries: the term of the last entry
  *   32  u64  index             hardState: vote; truncate, synced: the index; entries, moved: the first index
- *   40  u64  extra             hardState: commit; entries, moved: their number
+ *   40  u64  extra             hardState: commit; entries, moved: their number; synced: how many entries up to the index are only in
+ *                              shared files (0 below feature level 11)
  *   48  u64  sequence          counts the rows of the group, without gaps
  *   56  u32  position          of the row's entries, from the start of the frame
  *   60  u32  bytes             of the row's entries
@@ -57,7 +58,7 @@ export const RowKind = {
   entries: 3,
   /** Entries copied from a file that is about to be overwritten. */
   moved: 4,
-  /** Entries up to the index are durable in segments. */
+  /** Entries up to the index are durable in segments, or in shared files (tails/file.ts). */
   synced: 5,
   /** The group was deleted. */
   forget: 6,

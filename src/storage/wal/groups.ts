@@ -7,6 +7,7 @@ import type { Entry } from '../../raft/core/entry.ts';
 import { entrySize } from '../../raft/core/entry-codec.ts';
 import type { HardState } from '../../raft/core/types.ts';
 import { areFewNoops } from '../payload.ts';
+import { type NewRow, RowKind } from './frame.ts';
 
 export const INITIAL_HARD_STATE: HardState = { term: 0, vote: 0, commit: 0 };
 
@@ -16,11 +17,13 @@ export class WalGroup {
   hardState: HardState = INITIAL_HARD_STATE;
   /** The sequence number of the last row. */
   sequence = 0;
-  /** Entries up to this index are durable in segments, according to the encoded frames. */
+  /** Entries up to this index are durable in segments or in shared files, according to the encoded frames. */
   synced = 0;
-  /** Entries up to this index are durable in segments. The row that records this may still be queued. */
+  /** The same, but the row that records this may still be queued. */
   flushed = 0;
-  /** Like {@link synced}, but only according to durable frames. */
+  /** Like {@link flushed}, for segments alone. */
+  inSegments = 0;
+  /** Like {@link inSegments}, but only according to durable frames. */
   syncedDurably = 0;
   /** The group's records may be incomplete. The head of each file repeats this flag until it is cleared or the group is forgotten. */
   damaged = false;
@@ -39,6 +42,11 @@ export class WalGroup {
 
   constructor(key: GroupKey) {
     this.key = key;
+  }
+
+  /** Returns the record that says that the entries up to `index` are durable elsewhere. */
+  syncedRecord(index = this.synced): Pick<NewRow, 'kind' | 'term' | 'index' | 'extra' | 'entries'> & { readonly group: WalGroup } {
+    return { group: this, kind: RowKind.synced, term: 0, index, extra: Math.max(0, index - this.inSegments), entries: undefined };
   }
 
   /** Entries that only the write-ahead log holds. */

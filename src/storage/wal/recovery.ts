@@ -84,6 +84,8 @@ export interface StoredWalFile {
 export interface StoredWalGroup extends RecoveredGroup {
   /** Segments durably hold all entries up to this index. */
   readonly synced: number;
+  /** Segments and shared files together hold all entries up to this one. */
+  readonly shared: number;
 }
 
 /** Returns what {@link recoverWal} would find, without changing anything. */
@@ -111,9 +113,13 @@ export async function readWal({ disk, path, checksums }: Pick<RecoveryContext, '
       frames: scan?.frames.filter(({ intact }) => intact).length ?? 0,
       counts: scan !== undefined && replay.needs(scan),
     })),
-    groups: new Map([...recovered].map(([key, group]) => [key, { ...group, synced: groups.get(key)?.synced ?? 0 }])),
+    groups: new Map([...recovered].map(([key, group]) => [key, { ...group, ...indexesOf(groups.get(key)) }])),
     damage,
   };
+}
+
+function indexesOf(group: WalGroup | undefined): Pick<StoredWalGroup, 'synced' | 'shared'> {
+  return { synced: group?.inSegments ?? 0, shared: group?.synced ?? 0 };
 }
 
 function describeDamage(event: string, { from, to, index, error }: LogFields): string {
@@ -229,7 +235,7 @@ class Replay {
       if (state.damaged) this.#log.error('wal.group-incomplete', { group: formatGroupKey(key), advice: INCOMPLETE_ADVICE });
       state.release(state.synced);
       state.flushed = state.synced;
-      state.syncedDurably = state.synced;
+      state.syncedDurably = state.inSegments;
       for (const { entry, generation: held } of live) state.append(entry, held);
       // Recycling may begin while the logs are being opened, and should not write the small tails of thousands.
       state.held(state.liveEntries);
@@ -284,6 +290,7 @@ class Replay {
       drop(group, (index) => index > row.index);
     } else if (row.kind === RowKind.synced) {
       state.synced = Math.max(state.synced, row.index);
+      state.inSegments = Math.max(state.inSegments, row.index - row.extra);
       drop(group, (index) => index <= row.index);
     } else {
       this.#applyEntries(group, row, frame);

@@ -39,8 +39,9 @@ export interface RecycledFile {
 export class Recycling {
   /** The bytes of carried groups that are not moved yet. The log keeps room for them. */
   bytesToCarry = 0;
+  /** The groups that are not carried. */
+  readonly toSync: readonly WalGroup[];
   readonly #highest: RecycledFile['highest'];
-  readonly #toSync: readonly WalGroup[];
   #pacedBytes: number | undefined;
   #left: number;
   #stepped: (() => void) | undefined;
@@ -50,29 +51,29 @@ export class Recycling {
     this.#highest = highest;
     const live = [...groups].filter((group) => !this.#isDone(group));
     const carried = this.#chooseCarried(live, generation, carryBytes);
-    this.#toSync = live.filter((group) => !carried.has(group));
-    this.#left = this.#toSync.length;
+    this.toSync = live.filter((group) => !carried.has(group));
+    this.#left = this.toSync.length;
   }
 
   /** Calls `sync` for each group whose entries in the file are neither durable in segments nor going to be moved. */
   async syncSegments(sync: (group: WalGroup) => Promise<void>): Promise<void> {
-    const perStep = Math.ceil(this.#toSync.length / STEPS);
+    const perStep = Math.ceil(this.toSync.length / STEPS);
     // All runners share one iterator.
-    const groups = this.#toSync.values();
+    const groups = this.toSync.values();
     const run = async (): Promise<void> => {
       for (const group of groups) {
         if (!this.#isDone(group)) await sync(group);
         if (--this.#left % perStep === 0) this.#stepped?.();
       }
     };
-    await Promise.all(Array.from({ length: Math.min(MAX_SYNCS, Math.ceil(this.#toSync.length / GROUPS_PER_SYNC)) }, run));
+    await Promise.all(Array.from({ length: Math.min(MAX_SYNCS, Math.ceil(this.toSync.length / GROUPS_PER_SYNC)) }, run));
   }
 
   /** Returns how many bytes the log may write now, if `roomBytes` fit before it needs this file. If none, see {@link nextStep}. */
   grantedBytes(roomBytes: number): number {
-    if (this.#left === 0 || this.#toSync.length < MIN_PACED_GROUPS) return Number.POSITIVE_INFINITY;
+    if (this.#left === 0 || this.toSync.length < MIN_PACED_GROUPS) return Number.POSITIVE_INFINITY;
     this.#pacedBytes ??= roomBytes * PACED_SHARE;
-    return roomBytes - (this.#pacedBytes * this.#left) / this.#toSync.length;
+    return roomBytes - (this.#pacedBytes * this.#left) / this.toSync.length;
   }
 
   /** Resolves when more syncs have completed. Only one caller may wait. */

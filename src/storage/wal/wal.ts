@@ -88,11 +88,22 @@ export class Wal implements WriteAheadLog {
   /** Reports that entries up to `index` are durable in segments. The next frame records this. No flush is forced. */
   synced(key: GroupKey, index: number): void {
     const group = this.#groups.get(key);
-    if (group === undefined || index <= group.flushed || this.#writer.failure !== undefined) return;
+    if (group === undefined || index <= group.inSegments || this.#writer.failure !== undefined) return;
+    group.inSegments = index;
+    this.#flushed(group, Math.max(index, group.flushed));
+  }
+
+  /** Like {@link synced}, for entries that follow the synced segments and are durable in shared files. */
+  shared(key: GroupKey, index: number): void {
+    const group = this.#groups.get(key);
+    if (group !== undefined && index > group.flushed && this.#writer.failure === undefined) this.#flushed(group, index);
+  }
+
+  #flushed(group: WalGroup, index: number): void {
     group.flushed = index;
     group.carriedBytes = 0;
     group.release(index);
-    this.#queue.push({ group, kind: RowKind.synced, term: 0, index, extra: 0, entries: undefined });
+    this.#queue.push(group.syncedRecord(index));
     this.#writer.flushWhenIdle();
   }
 
@@ -113,6 +124,11 @@ export class Wal implements WriteAheadLog {
 
   /** Returns the index up to which the group's segments are known to be durable. */
   syncedIndex(key: GroupKey): number {
+    return this.#groups.get(key)?.inSegments ?? 0;
+  }
+
+  /** Returns the index up to which the group's segments and shared runs together are known to be durable. */
+  sharedIndex(key: GroupKey): number {
     const group = this.#groups.get(key);
     return group === undefined ? 0 : Math.max(group.synced, group.flushed);
   }
@@ -137,7 +153,7 @@ export class Wal implements WriteAheadLog {
     group.damaged = true;
     // From now on, each row of the group has the flag. This row changes nothing else, because an earlier queued row may hold a newer
     // HardState.
-    this.#queue.push({ group, kind: RowKind.synced, term: 0, index: group.synced, extra: 0, entries: undefined });
+    this.#queue.push(group.syncedRecord());
     return this.append([]);
   }
 
@@ -170,7 +186,7 @@ export class Wal implements WriteAheadLog {
   markIntact(key: GroupKey): Promise<void> {
     const group = this.#group(key);
     group.damaged = false;
-    this.#queue.push({ group, kind: RowKind.synced, term: 0, index: group.synced, extra: 0, entries: undefined });
+    this.#queue.push(group.syncedRecord());
     return this.append([]);
   }
 

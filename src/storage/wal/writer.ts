@@ -56,6 +56,8 @@ export interface WalOptions {
   readonly settings: WalSettings;
   /** Writes and syncs the group's committed entries. It is called before a file that holds its entries is recycled. */
   readonly flushSegments: (group: GroupKey) => Promise<void>;
+  /** Called before that. It makes the committed entries of some of the groups durable in one shared file, and returns those groups. */
+  readonly shareTails?: (groups: readonly GroupKey[]) => Promise<ReadonlySet<GroupKey>>;
   /** Called once, when a write or sync failed. The process must exit (hazard B25). */
   readonly failed: (error: Error) => void;
 }
@@ -260,8 +262,8 @@ export class WalWriter {
     const rows: NewRow[] = [];
     for (const record of records) this.#apply(record, rows);
     await this.#writeFrame(rows, false);
-    for (const { group, kind, index } of records)
-      if (kind === RowKind.synced && group !== undefined) group.syncedDurably = Math.max(group.syncedDurably, index);
+    for (const { group, kind, index, extra } of records)
+      if (kind === RowKind.synced && group !== undefined) group.syncedDurably = Math.max(group.syncedDurably, index - extra);
     this.queue.completed(bytes);
     this.#prepare();
   }
@@ -308,6 +310,7 @@ export class WalWriter {
         this.#voidAt = this.#generation;
         group.synced = Math.max(group.synced, record.index);
         group.flushed = Math.max(group.flushed, record.index);
+        group.inSegments = Math.max(group.inSegments, record.index - record.extra);
         group.release(record.index);
         break;
       case RowKind.forget:
@@ -411,8 +414,9 @@ export class WalWriter {
     const groups = this.#touched.get(generation) ?? [];
     const carryBytes = Math.min(this.#roomBytes, (this.#options.settings.fileBytes - this.#headBytes) * CARRIED_SHARE);
     this.#recycling = new Recycling({ generation, groups, highest: this.#highest.get(generation), carryBytes });
+    const shared = await this.#options.shareTails?.(this.#recycling.toSync.map(({ key }) => key));
     await this.#recycling.syncSegments(async ({ key }) => {
-      await this.#options.flushSegments(key);
+      if (!shared?.has(key)) await this.#options.flushSegments(key);
       this.#stall.progressed();
     });
     // Let a switch that waited for the segments continue. Moving entries needs the flush loop.
@@ -432,9 +436,7 @@ export class WalWriter {
     for (const group of this.#touched.get(generation) ?? []) {
       if (group.forgotten) continue;
       // The `synced` row from the segment flush may still be queued behind others. Without it, recovery would consider the entries missing.
-      if (group.flushed > group.synced) {
-        moves.push({ group, kind: RowKind.synced, term: 0, index: group.flushed, extra: 0, entries: undefined });
-      }
+      if (group.flushed > group.synced) moves.push(group.syncedRecord(group.flushed));
       for (const run of group.runsIn(generation)) moves.pushEntries(group, RowKind.moved, run);
     }
     // Carried entries do not make a file dense, because they are written to segments in time.
@@ -513,5 +515,5 @@ function rowOf(group: WalGroup, record: Pick<NewRow, 'kind' | 'term' | 'index' |
 function headRows(group: WalGroup, rows: NewRow[]): void {
   const { term, vote, commit } = group.hardState;
   rows.push(rowOf(group, { kind: RowKind.hardState, term, index: vote, extra: commit, entries: undefined }));
-  if (group.synced > 0) rows.push(rowOf(group, { kind: RowKind.synced, term: 0, index: group.synced, extra: 0, entries: undefined }));
+  if (group.synced > 0) rows.push(rowOf(group, group.syncedRecord()));
 }

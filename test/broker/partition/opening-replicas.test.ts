@@ -2,7 +2,8 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import type { ReplicaId } from '../../../src/base/ids.ts';
-import { MAX_CONCURRENT_CHANGES, MAX_OPENING_MS } from '../../../src/broker/partition/assigned-replicas.ts';
+import { MAX_OPENING_MS } from '../../../src/broker/partition/assigned-replicas.ts';
+import { MAX_CONCURRENT_CHANGES } from '../../../src/broker/partition/change-queue.ts';
 import type { MetadataRecord } from '../../../src/metadata/records.ts';
 import { defaults } from '../batches.ts';
 import { topicId } from '../fake-replica.ts';

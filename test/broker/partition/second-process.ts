@@ -104,6 +104,7 @@ export function secondProcess(
     incarnation: 2,
     held: new Set(held),
     replicaOf: async () => holds,
+    opensBare: () => false,
     host,
     metadata,
     topicDefaults: defaults,

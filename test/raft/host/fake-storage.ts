@@ -229,6 +229,10 @@ export class FakeStorage implements Storage {
     this.#disk = disk;
   }
 
+  opensBare(): boolean {
+    return false;
+  }
+
   groups(): readonly GroupKey[] {
     return [...this.#disk.groups.keys()];
   }

@@ -2,7 +2,7 @@
  * A seeded workload for a broker's disk. Replicas append, vote, truncate, commit, roll and clean segments, drop their oldest entries, and
  * are deleted and recreated, across restarts and power cuts. After-crash states of the disk are captured before its operations, as ALICE
  * does (OSDI '14). A workload that `holds` is that of a broker with many logs: small tails stay in memory and are carried from file to
- * file.
+ * file. With two seeds in three, they also go to shared files, and replicas start without a directory.
  */
 import { countReferences, release } from '../../../src/base/counted-buffers.ts';
 import { randomBelow } from '../../../src/base/environment.ts';
@@ -21,6 +21,8 @@ const HOLDING_REPLICAS = 8;
 const WAL: StorageSettings = { walFileBytes: 32 * 1024, walFiles: 2 };
 /** The frames are so small that carrying takes several, and the memory so small that it fills up. */
 const HOLDING: StorageSettings = { walFileBytes: 64 * 1024, walFiles: 2, walMaxFrameBytes: 2_048, manyLogs: 0, heldTailsMemory: 40_000 };
+/** The shared files fill up too. */
+const SHARING: StorageSettings = { ...HOLDING, sharesFiles: true, heldTailsMemory: 12_000, sharedTailsBytes: 15_000 };
 /** The units in which file systems tear writes: a disk sector and a page. */
 const SECTOR_BYTES = [512, 4096];
 
@@ -90,7 +92,7 @@ export class CrashWorkload {
 
   /** `share` is the fraction of disk operations before which the power is cut. */
   constructor(seed: number, share: number, holds = false) {
-    this.#fixture = new Fixture(seed, holds ? HOLDING : WAL);
+    this.#fixture = new Fixture(seed, holds ? (seed % 3 === 0 ? HOLDING : SHARING) : WAL);
     this.#replicas = Array.from({ length: holds ? HOLDING_REPLICAS : REPLICAS }, (_, partition) => new Replica(partition));
     this.#holds = holds;
     this.#random = seeded(seed);

@@ -23,7 +23,14 @@ beforeEach(async () => {
 
 async function list(delayMs?: number) {
   const options = { disk, path: 'data/quarantine', incarnation: 44, environment, delayMs: () => delayMs, log: silentLogger };
-  return GroupDirectories.list({ disk, path: 'data', quarantine: await Quarantine.open(options), crc32 });
+  return GroupDirectories.list({
+    disk,
+    path: 'data',
+    quarantine: await Quarantine.open(options),
+    crc32,
+    log: silentLogger,
+    hasSegments: () => false,
+  });
 }
 
 const names = () => disk.list('data/groups');

@@ -125,9 +125,9 @@ describe('a directory that does not match its broker', () => {
 
   it('is refused if a newer release wrote its identity file, even with a readable copy, or if the file cannot be read', async () => {
     await init();
-    await put('directory.json', signed({ version: 3, directoryId: 'a'.repeat(32) }));
+    await put('directory.json', signed({ version: 4, directoryId: 'a'.repeat(32) }));
     await expect(readDirectory(access)).rejects.toThrow(
-      'data was written by a newer release (format 3, this one reads up to 2). Start that release.',
+      'data was written by a newer release (format 4, this one reads up to 3). Start that release.',
     );
     disk.intercept = ({ kind }) => (kind === 'open' ? 'EIO' : undefined);
     await expect(readDirectory(access)).rejects.toThrow(/^Cannot read data\/directory.json: EIO.*\. Check its permissions\.$/);

@@ -4,94 +4,18 @@ import { describe, expect, it } from 'vitest';
 import { must } from '../../../src/base/assert.ts';
 import { countReferences, release } from '../../../src/base/counted-buffers.ts';
 import { retainedFrom } from '../../../src/broker/upkeep/retention.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { EntryKind } from '../../../src/raft/core/entry.ts';
 import { MANY_LOGS, MAX_HELD_MS } from '../../../src/storage/log/held-tails.ts';
 import { encodeLogStart } from '../../../src/storage/log/start.ts';
-import type { BrokerStorage, StorageSettings } from '../../../src/storage/storage.ts';
-import type { PartitionLog } from '../../../src/storage/types.ts';
-import { batchesIn, bytesOf, entriesFrom, Fixture, groupKey, hex, nextEntry, REPLICA } from '../fixture.ts';
+import type { StorageSettings } from '../../../src/storage/storage.ts';
+import { batchesIn, bytesOf, entriesFrom, groupKey, hex, nextEntry } from '../fixture.ts';
+import { ManyLogs, SETTINGS } from './many-logs.ts';
 
-const SETTINGS = { segmentBytes: 1 << 30 };
 const FEW: StorageSettings = { walFileBytes: 64 * 1024, walFiles: 2, manyLogs: 0 };
-
-class Broker {
-  readonly fixture: Fixture;
-  /** The acknowledged entries of each log. */
-  readonly entries: Entry[][];
-  /** The operations on segment files, and on their directories. */
-  operations: string[] = [];
-  storage!: BrokerStorage;
-  logs: PartitionLog[] = [];
-
-  constructor(count: number, settings: StorageSettings, seed = 1) {
-    this.fixture = new Fixture(seed, settings);
-    this.entries = Array.from({ length: count }, () => []);
-  }
-
-  /** Also checks that every log has what it acknowledged. */
-  async start(): Promise<this> {
-    this.storage = await this.fixture.open();
-    const opened = await Promise.all(this.entries.map((_, at) => this.storage.openLog(groupKey(at), SETTINGS, REPLICA)));
-    this.logs = opened.map(({ log }) => log);
-    for (const [at, { log, tail, whole }] of opened.entries()) {
-      const wanted = bytesOf(this.entries[at] ?? []);
-      const found = bytesOf([...(await entriesFrom(log)), ...tail]);
-      expect([whole, found.slice(0, wanted.length)], `log ${at}`).toEqual([true, wanted]);
-    }
-    this.operations = [];
-    this.fixture.disk.impose(({ kind, path }) => void (path.includes('/groups/') && this.operations.push(kind)));
-    return this;
-  }
-
-  log(at: number): PartitionLog {
-    return must(this.logs[at], 'the log is open');
-  }
-
-  /** Commits one entry in each of the logs, and lets the segment writer's timer fire. */
-  async produce(logs: readonly number[], options: Parameters<typeof nextEntry>[1] = {}): Promise<void> {
-    const added = logs.map((at) => ({ at, entry: nextEntry(this.entries[at]?.at(-1), options) }));
-    const hardState = ({ index }: Entry) => ({ term: 1, vote: 0, commit: index }) as const;
-    await this.storage.wal.append(
-      added.map(({ at, entry }) => ({ group: groupKey(at), hardState: hardState(entry), truncateTo: undefined, entries: [entry] })),
-    );
-    for (const { at, entry } of added) {
-      this.entries[at]?.push(entry);
-      this.log(at).append([entry]);
-    }
-    this.fixture.environment.advance(200);
-  }
-
-  /** Fills files of the write-ahead log with frames that have no entries. */
-  async turnFiles(count: number): Promise<void> {
-    const { wal } = this.storage;
-    for (const until = wal.statistics.fileTurns + count; wal.statistics.fileTurns < until; ) await wal.append([]);
-  }
-
-  async settle(): Promise<void> {
-    for (let before = -1; before !== this.fixture.disk.operations; await turn()) {
-      before = this.fixture.disk.operations;
-      await turn();
-    }
-  }
-
-  async cutPower(): Promise<void> {
-    this.fixture.disk.crash();
-    this.fixture.restart();
-    await this.start();
-  }
-
-  get all(): number[] {
-    return this.entries.map((_, at) => at);
-  }
-
-  get walFiles(): number {
-    return this.fixture.disk.files().filter((name) => name.endsWith('.wal')).length;
-  }
-}
 
 describe('logs with a few records each', { timeout: 60_000 }, () => {
   it('cost no open, write or sync of their own, across recycling and power cuts', async () => {
-    const broker = await new Broker(MANY_LOGS + 1, { walFileBytes: 1 << 20, walFiles: 2 }).start();
+    const broker = await new ManyLogs(MANY_LOGS + 1, { walFileBytes: 1 << 20, walFiles: 2 }).start();
     for (let life = 0; life < 2; life++) {
       for (let round = 0; round < 2; round++) {
         await broker.produce(broker.all);
@@ -104,14 +28,14 @@ describe('logs with a few records each', { timeout: 60_000 }, () => {
   });
 
   it('are written after 200 ms on a broker with few logs', async () => {
-    const broker = await new Broker(3, { ...FEW, manyLogs: 3 }).start();
+    const broker = await new ManyLogs(3, { ...FEW, manyLogs: 3 }).start();
     await broker.produce(broker.all);
     await broker.settle();
     expect(broker.logs.map(({ writtenIndex }) => writtenIndex)).toEqual([1, 1, 1]);
   });
 
   it('are carried again after a restart, behind what their segments have', async () => {
-    const broker = await new Broker(2, FEW).start();
+    const broker = await new ManyLogs(2, FEW).start();
     await broker.produce([0, 1]);
     await broker.storage.close();
     await broker.cutPower();
@@ -123,7 +47,7 @@ describe('logs with a few records each', { timeout: 60_000 }, () => {
   });
 
   it('are synced instead of carried if entries before their tail are written but not synced', async () => {
-    const broker = await new Broker(1, FEW).start();
+    const broker = await new ManyLogs(1, FEW).start();
     await broker.produce([0]);
     broker.fixture.environment.advance(MAX_HELD_MS);
     await broker.settle();
@@ -135,7 +59,7 @@ describe('logs with a few records each', { timeout: 60_000 }, () => {
   });
 
   it('are carried only until that has cost as much as a write', async () => {
-    const broker = await new Broker(1, FEW).start();
+    const broker = await new ManyLogs(1, FEW).start();
     await broker.produce([0], { bytes: 10_000 });
     await broker.turnFiles(10);
     expect(broker.log(0).writtenIndex).toBe(0);
@@ -144,7 +68,7 @@ describe('logs with a few records each', { timeout: 60_000 }, () => {
   });
 
   it('fill at most a quarter of a file when they are carried, and the smallest are', async () => {
-    const broker = await new Broker(6, FEW).start();
+    const broker = await new ManyLogs(6, FEW).start();
     await broker.produce([0, 1], { bytes: 6_000 });
     await broker.produce([2, 3, 4, 5], { bytes: 3_000 });
     await broker.turnFiles(4);
@@ -153,7 +77,7 @@ describe('logs with a few records each', { timeout: 60_000 }, () => {
   });
 
   it('are not carried once they are deleted', async () => {
-    const broker = await new Broker(2, FEW).start();
+    const broker = await new ManyLogs(2, FEW).start();
     await broker.produce([0, 1], { bytes: 200, timestamp: 77 });
     await broker.produce([1], { bytes: 300 });
     const payload = hex(must(broker.entries[1]?.pop(), 'it was produced').payload);
@@ -166,7 +90,7 @@ describe('logs with a few records each', { timeout: 60_000 }, () => {
 
   it('lose nothing if the power is cut at any operation while they are carried, grow and are written', async () => {
     for (let at = 1, wasCut = true; wasCut; at++) {
-      const broker = await new Broker(6, { ...FEW, walMaxFrameBytes: 1_024, heldTailsMemory: 16_000 }, at).start();
+      const broker = await new ManyLogs(6, { ...FEW, walMaxFrameBytes: 1_024, heldTailsMemory: 16_000 }, at).start();
       wasCut = await broker.fixture.cutPower(at, async () => {
         for (let round = 0; round < 8; round++) {
           await broker.produce(broker.all.slice(round % 4), { bytes: 300 });
@@ -181,7 +105,7 @@ describe('logs with a few records each', { timeout: 60_000 }, () => {
 
 describe('a held tail', () => {
   it('lets go of the messages that its entries arrived in, and frees its copies once they are written and read', async () => {
-    const broker = await new Broker(1, FEW).start();
+    const broker = await new ManyLogs(1, FEW).start();
     const [log, original] = [broker.log(0), nextEntry(undefined)];
     const entry = { ...original, payload: original.payload.slice() };
     countReferences(entry.payload);
@@ -205,7 +129,7 @@ describe('a held tail', () => {
   });
 
   it('is not copied while it is being written', async () => {
-    const broker = await new Broker(1, FEW).start();
+    const broker = await new ManyLogs(1, FEW).start();
     const entry = nextEntry(undefined);
     await broker.storage.wal.append([{ group: groupKey(0), hardState: undefined, truncateTo: undefined, entries: [entry] }]);
     broker.log(0).append([entry]);
@@ -217,7 +141,7 @@ describe('a held tail', () => {
   });
 
   it('is read like a segment', async () => {
-    const broker = await new Broker(1, FEW).start();
+    const broker = await new ManyLogs(1, FEW).start();
     for (const timestamp of [10, 20, 30]) await broker.produce([0], { timestamp });
     const log = broker.log(0);
     const { chunks } = await log.read(1, 3, 1e6);
@@ -226,7 +150,7 @@ describe('a held tail', () => {
   });
 
   it('counts for retention, with or without a segment before it, and is then deleted', async () => {
-    const broker = await new Broker(1, FEW).start();
+    const broker = await new ManyLogs(1, FEW).start();
     const log = broker.log(0);
     log.snapshotSource = () => Uint8Array.of(1);
     const startAt = (nowMs: number) => retainedFrom(log, { retentionMs: 100, retentionBytes: -1 }, nowMs);
@@ -242,7 +166,7 @@ describe('a held tail', () => {
   });
 
   it('is written when its segment is too old, so that it can be compacted', async () => {
-    const broker = await new Broker(1, FEW).start();
+    const broker = await new ManyLogs(1, FEW).start();
     const log = broker.log(0);
     log.snapshotSource = () => Uint8Array.of(1);
     log.configure({ ...SETTINGS, segmentMs: 1_000 });

@@ -12,6 +12,10 @@ class FakeLog implements WritableLog {
   unsyncedBytes = 0;
   isDue = true;
   mayHold = false;
+  mayShare = false;
+  hasSharedRuns = false;
+  runToShare = () => expect.unreachable();
+  acceptRun = () => expect.unreachable();
   /** Whether {@link hold} succeeds. */
   isReady = true;
   readonly name: string;

@@ -2,6 +2,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { LOG_ORIGIN } from '../../../src/raft/core/chain.ts';
 import type { LogContext } from '../../../src/storage/log/context.ts';
+import type { SharedRuns } from '../../../src/storage/log/shared-runs.ts';
 import { LogTail } from '../../../src/storage/log/tail.ts';
 import { LogWriter, MAX_SEGMENT_ENTRIES } from '../../../src/storage/log/writer.ts';
 import { RepairedFiles } from '../../../src/storage/repair/repaired-files.ts';
@@ -16,7 +17,13 @@ describe('the active segment', () => {
   beforeEach(() => {
     environment = new TestEnvironment();
     const context = { monotonicMs: environment.monotonicMs } as LogContext;
-    const files = { segments: new SegmentList([], 1), tail: new LogTail(), snapshots: {} as LogSnapshots, drained() {} };
+    const files = {
+      segments: new SegmentList([], 1),
+      shared: {} as SharedRuns,
+      tail: new LogTail(),
+      snapshots: {} as LogSnapshots,
+      drained() {},
+    };
     writer = new LogWriter(context, files, LOG_ORIGIN);
   });
   const limits = { segmentBytes: 1_000, segmentRecords: 50, segmentMs: 100 };

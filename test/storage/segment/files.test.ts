@@ -1,5 +1,6 @@
+import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { SegmentFiles } from '../../../src/storage/segment/files.ts';
+import { MAX_DEFERRED_BYTES, SegmentFiles } from '../../../src/storage/segment/files.ts';
 import { SimDisk } from '../../../src/testing/world/disk.ts';
 import { seeded, TestEnvironment } from '../fixture.ts';
 
@@ -28,4 +29,47 @@ it.each(['log', 'entries', 'control'] as const)('a write to the %s file during a
   expect(syncs).toBe(2);
   await files.sync();
   expect(syncs).toBe(2);
+});
+
+async function newFiles() {
+  const disk = new SimDisk(new TestEnvironment(), seeded(1));
+  await disk.makeDirectory('log');
+  await disk.syncDirectory('');
+  return { disk, files: new SegmentFiles(disk, 'log', { index: 1, offset: 0, generation: 0 }) };
+}
+
+it('deferred bytes cost no disk operation until there are too many, and are a copy', async () => {
+  const { disk, files } = await newFiles();
+  const before = disk.operations;
+  const bytes = new Uint8Array(MAX_DEFERRED_BYTES).fill(1);
+  await files.write('entries', 0, [bytes], true);
+  bytes.fill(9);
+  expect([await files.read('entries', 5, 2), disk.operations]).toEqual([Uint8Array.of(1, 1), before]);
+  await files.write('entries', MAX_DEFERRED_BYTES, [Uint8Array.of(2)], true);
+  expect([...disk.bytes(files.pathOf('entries'))]).toEqual([...Array(MAX_DEFERRED_BYTES).fill(1), 2]);
+});
+
+it('reads see every write, and a sync covers those before it, however they overlap with deferred ones', async () => {
+  const step = fc.record({ bytes: fc.integer({ min: 1, max: 3_000 }), defers: fc.boolean(), syncs: fc.boolean(), from: fc.nat() });
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 12 }), async (steps) => {
+      const { disk, files } = await newFiles();
+      let model = Buffer.alloc(0);
+      const checks: Promise<void>[] = [];
+      for (const [at, { bytes, defers, syncs, from }] of steps.entries()) {
+        const added = Buffer.alloc(bytes, at + 1);
+        await files.write('entries', model.length, [added], defers);
+        model = Buffer.concat([model, added]);
+        const [written, start] = [model, from % model.length];
+        const isDurable = () => {
+          const stored = disk.afterPowerCut(new TestEnvironment(), seeded(from)).bytes(files.pathOf('entries'));
+          expect(written.equals(stored.subarray(0, written.length))).toBe(true);
+        };
+        if (syncs) checks.push(files.sync().then(isDurable));
+        const read = files.read('entries', start, written.length - start);
+        checks.push(read.then((found) => expect(written.subarray(start).equals(found)).toBe(true)));
+      }
+      await Promise.all(checks);
+    }),
+  );
 });

@@ -1,0 +1,80 @@
+/** Starts the opening and removal of replicas in order, and limits how many run at once. */
+import type { Scheduler } from '../../base/environment.ts';
+
+/** How many changes may work on files at once. With more, the write-ahead log would wait for a thread. */
+export const MAX_CONCURRENT_CHANGES = 16;
+/** How many changes may run at once, and start in one turn of the event loop. Those that need no files then share their writes. */
+export const MAX_BATCHED_CHANGES = 256;
+
+export interface ChangeQueueOptions<Item> {
+  readonly scheduler: Pick<Scheduler, 'soon' | 'nextTurn'>;
+  /** It must not reject. */
+  readonly change: (item: Item) => Promise<void>;
+  readonly needsFiles: (item: Item) => boolean;
+}
+
+export class ChangeQueue<Item> {
+  readonly #options: ChangeQueueOptions<Item>;
+  /** Two stacks, because taking the first of 100,000 from an array moves all others. */
+  #arrived: Item[] = [];
+  #next: Item[] = [];
+  #running = 0;
+  #runningWithFiles = 0;
+  /** The changes that have started since the queue last waited for a turn. */
+  #started = 0;
+  #idle: (() => void) | undefined;
+
+  constructor(options: ChangeQueueOptions<Item>) {
+    this.#options = options;
+  }
+
+  /** The number of items that wait. */
+  get length(): number {
+    return this.#arrived.length + this.#next.length;
+  }
+
+  add(item: Item): void {
+    // Deferred, so that a topic that is created and deleted within the replayed metadata is never opened.
+    if (this.#arrived.push(item) === 1) this.#options.scheduler.soon(() => this.#run());
+  }
+
+  /** Drops the items that wait, and resolves when no change is running. */
+  async clear(): Promise<void> {
+    this.#arrived = [];
+    this.#next = [];
+    if (this.#running === 0) return;
+    await new Promise<void>((resolve) => {
+      this.#idle = resolve;
+    });
+  }
+
+  #run(): void {
+    while (this.#running < MAX_BATCHED_CHANGES && this.#started < MAX_BATCHED_CHANGES) {
+      if (this.#next.length === 0) [this.#next, this.#arrived] = [this.#arrived.reverse(), []];
+      const item = this.#next.at(-1);
+      if (item === undefined) break;
+      const needsFiles = this.#options.needsFiles(item);
+      if (needsFiles && this.#runningWithFiles >= MAX_CONCURRENT_CHANGES) break;
+      this.#next.pop();
+      this.#start(item, Number(needsFiles));
+    }
+    if (this.#running === 0) this.#idle?.();
+  }
+
+  #start(item: Item, files: number): void {
+    this.#running++;
+    this.#runningWithFiles += files;
+    // A change without files may never wait for anything, so thousands would otherwise run in one turn.
+    if (++this.#started === MAX_BATCHED_CHANGES) this.#options.scheduler.nextTurn(() => this.#resume());
+    void this.#options.change(item).finally(() => {
+      this.#running--;
+      this.#runningWithFiles -= files;
+      this.#run();
+    });
+  }
+
+  #resume(): void {
+    this.#started = 0;
+    this.#run();
+  }
+}

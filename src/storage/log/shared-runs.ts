@@ -1,0 +1,94 @@
+/** The part of one log that is only in shared files (tails/shared-tails.ts). It follows the segments, and the tail in memory follows it. */
+import { must } from '../../base/assert.ts';
+import { ENTRY_HEADER_BYTES, type Entry } from '../../raft/core/entry.ts';
+import { maxTimestampOf } from '../payload.ts';
+import type { SharedRun, SharedTails } from '../tails/shared-tails.ts';
+import { LogTail } from './tail.ts';
+
+/** A tail of this size is written to its segment. In a shared file it would cost another write and a read. */
+export const MAX_RUN_BYTES = 32 << 10;
+/** A log with this many bytes in shared files moves them to its segment. */
+export const MAX_RUNS_BYTES = 256 << 10;
+
+interface Known {
+  readonly run: SharedRun;
+  readonly nextOffset: number;
+  readonly maxTimestamp: number;
+}
+
+export class SharedRuns {
+  readonly #files: Pick<SharedTails, 'read'>;
+  #runs: readonly Known[] = [];
+
+  constructor(files: Pick<SharedTails, 'read'>) {
+    this.#files = files;
+  }
+
+  get isEmpty(): boolean {
+    return this.#runs.length === 0;
+  }
+
+  get firstIndex(): number {
+    return this.#runs[0]?.run.firstIndex ?? Number.POSITIVE_INFINITY;
+  }
+
+  get lastIndex(): number | undefined {
+    return this.#runs.at(-1)?.run.lastIndex;
+  }
+
+  /** The offset after the last run, or 0 if there is none. */
+  get nextOffset(): number {
+    return this.#runs.at(-1)?.nextOffset ?? 0;
+  }
+
+  get bytes(): number {
+    return this.#runs.reduce((sum, { run }) => sum + run.bytes, 0);
+  }
+
+  get payloadBytes(): number {
+    return this.lastIndex === undefined ? 0 : this.bytes - (this.lastIndex - this.firstIndex + 1) * ENTRY_HEADER_BYTES;
+  }
+
+  /** Milliseconds since the epoch, or -1 if there are no records. */
+  get maxTimestamp(): number {
+    return this.#runs.reduce((newest, { maxTimestamp }) => Math.max(newest, maxTimestamp), -1);
+  }
+
+  push(run: SharedRun, entries: readonly Entry[]): void {
+    const maxTimestamp = entries.reduce((newest, entry) => Math.max(newest, maxTimestampOf(entry)), -1);
+    this.#runs = [...this.#runs, { run, nextOffset: must(entries.at(-1), 'a run has entries').nextOffset, maxTimestamp }];
+  }
+
+  /** Call it once the entries are in a segment. */
+  clear(): void {
+    this.#runs = [];
+  }
+
+  /** Returns the end of the first run that ends above the offset and has a timestamp at or after the time. */
+  endOfTime(timestampMs: number, offset: number): number | undefined {
+    return this.#runs.find(({ nextOffset, maxTimestamp }) => nextOffset > offset && maxTimestamp >= timestampMs)?.nextOffset;
+  }
+
+  /** The following methods read runs of about `maxBytes`, and at least one. They throw STORAGE_ERROR if one is damaged. */
+  async fromOffset(offset: number, maxBytes = Number.POSITIVE_INFINITY): Promise<LogTail> {
+    const tail = new LogTail();
+    for (const entry of await this.#read(({ nextOffset }) => nextOffset > offset, maxBytes)) tail.push(entry);
+    return tail;
+  }
+
+  async fromIndex(index: number, maxBytes = Number.POSITIVE_INFINITY): Promise<Entry[]> {
+    return (await this.#read(({ run }) => run.lastIndex >= index, maxBytes)).filter((entry) => entry.index >= index);
+  }
+
+  /** All reads begin at once, because a file may be removed as soon as the log has written its runs. */
+  async #read(isWanted: (known: Known) => boolean, maxBytes: number): Promise<Entry[]> {
+    const reads: Promise<Entry[]>[] = [];
+    let bytes = 0;
+    for (const { run } of this.#runs.filter(isWanted)) {
+      bytes += run.bytes;
+      if (reads.length > 0 && bytes > maxBytes) break;
+      reads.push(this.#files.read(run));
+    }
+    return (await Promise.all(reads)).flat();
+  }
+}
