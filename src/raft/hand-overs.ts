@@ -1,10 +1,12 @@
 /** Moves leaderships away from this broker while it does not keep up, and from replicas with corrupt segments (hazard B38). */
+import type { Logger } from '../base/environment.ts';
 import type { BrokerId, ReplicaId } from '../base/ids.ts';
 import { isMajority } from './core/quorum.ts';
 import type { RaftReplica } from './replica.ts';
 import type { StallDetector } from './stall-detector.ts';
 
 export interface HandOverOptions {
+  readonly log: Logger;
   readonly stallDetector: StallDetector;
   readonly replicas: () => Iterable<RaftReplica>;
   readonly hasDamage: () => boolean;
@@ -34,18 +36,22 @@ export class HandOvers {
   }
 
   advance(ms: number): void {
-    const { stallDetector, replicas, hasDamage, mayLead, isCalm } = this.#options;
+    const { log, stallDetector, replicas, hasDamage, mayLead, isCalm } = this.#options;
     const { cannotWrite, isLoopSlow } = stallDetector;
     this.#untilRound -= ms;
     if (this.#untilRound > 0 || !(cannotWrite || isLoopSlow || hasDamage())) return;
     this.#untilRound = ROUND_MS;
     const mayTakeLoad = (broker: BrokerId) => mayLead(broker) && isCalm(broker);
     let paced = isLoopSlow ? PACED_PER_ROUND : 0;
+    let count = 0;
     for (const replica of replicas()) {
       if (replica.core.role !== 'leader') continue;
-      if (cannotWrite || replica.damage !== undefined) this.#handOver(replica, mayLead);
-      else if (paced > 0 && this.#handOver(replica, mayTakeLoad)) paced--;
+      const isUrgent = cannotWrite || replica.damage !== undefined;
+      if (!(isUrgent || paced > 0) || !this.#handOver(replica, isUrgent ? mayLead : mayTakeLoad)) continue;
+      if (!isUrgent) paced--;
+      count++;
     }
+    if (count > 0) log.warn('leaderships.handed-over', { count, why: cannotWrite ? 'disk' : isLoopSlow ? 'loop' : 'damage' });
   }
 
   /**

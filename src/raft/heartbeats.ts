@@ -3,7 +3,8 @@
  * the cluster's only liveness signal (hazard B17), so it is sent as long as the loop runs, whatever else is waiting.
  *
  * This module counts only the time during which this process was running. A local pause (SIGSTOP, a suspended machine) must not make every
- * peer look dead.
+ * peer look dead. A peer whose heartbeats have lately come with long gaps is busy, and gets a longer timeout. Its elections would only
+ * make the others as busy.
  */
 import type { BrokerId, GroupKey } from '../base/ids.ts';
 import type { GroupMessage } from './codec.ts';
@@ -15,6 +16,8 @@ import type { Lane, Peer, PeerTransport } from './types.ts';
 export interface HeartbeatOptions {
   readonly transport: PeerTransport;
   readonly incarnation: number;
+  readonly intervalMs: number;
+  /** For a peer whose heartbeats come on time. */
   readonly timeoutMs: number;
   /** Called when the peer's process has ended, was replaced or is unreachable. The groups that it led now have no leader. */
   readonly peerDown: (broker: BrokerId) => void;
@@ -26,14 +29,23 @@ export interface HeartbeatOptions {
 
 /** A peer takes over from a late broker only if its own event loop has been on time for this long. */
 const CALM_MS = 5_000;
+/** A peer may be silent for this many times its longest recent gap. */
+const GAPS_PER_TIMEOUT = 3;
+/** The longest timeout, as a multiple of the usual one. A gap that is even longer was a failure, and says nothing about load. */
+const MAX_TIMEOUT_FACTOR = 5;
+/** A gap counts for this long. */
+export const GAP_MEMORY_MS = 10_000;
 
 interface PeerState {
   /** The running time at which the peer's last heartbeat arrived. */
   heardAt: number;
+  /** The longest recent time between two heartbeats, and the running time at which it ended. */
+  gapMs: number;
+  gapAt: number;
   alive: boolean;
   diskFresh: boolean;
   loopFresh: boolean;
-  /** The running time at which the peer was last down, or said that its event loop was late. */
+  /** The running time at which the peer was last down, paused, or said that its event loop was late. */
   lateAt: number;
   hasRoom: boolean;
   numbersFrames: boolean;
@@ -87,6 +99,12 @@ export class Heartbeats {
     return peer?.alive === true && this.#runningMs - peer.lateAt >= CALM_MS;
   }
 
+  /** The peers that still count as alive, although they have missed a heartbeat. Their groups' heartbeats are then missing too. */
+  get overdue(): readonly BrokerId[] {
+    const sinceMs = this.#runningMs - 2 * this.#options.intervalMs;
+    return [...this.#peers].flatMap(([broker, { alive, heardAt }]) => (alive && heardAt < sinceMs ? broker : []));
+  }
+
   /** The `seq` of the next heartbeat to the peer. */
   nextSeqTo(broker: BrokerId): number {
     return this.#peers.get(broker)?.nextSeq ?? 1;
@@ -131,8 +149,22 @@ export class Heartbeats {
   advance(ms: number): void {
     this.#runningMs += ms;
     for (const [broker, peer] of this.#peers) {
-      if (peer.alive && this.#runningMs - peer.heardAt > this.#options.timeoutMs) this.#down(broker, peer);
+      if (peer.alive && this.#runningMs - peer.heardAt > this.#timeoutOf(peer)) this.#down(broker, peer);
     }
+  }
+
+  #timeoutOf({ gapMs }: PeerState): number {
+    const { timeoutMs } = this.#options;
+    return Math.min(Math.max(timeoutMs, GAPS_PER_TIMEOUT * gapMs), MAX_TIMEOUT_FACTOR * timeoutMs);
+  }
+
+  /** An older gap is halved instead of forgotten, because shorter ones may have followed it. */
+  #recordGap(peer: PeerState): void {
+    const gapMs = this.#runningMs - peer.heardAt;
+    // A heartbeat reports only the tick before it, so a peer that pauses often may always say that it is on time.
+    if (GAPS_PER_TIMEOUT * gapMs > this.#options.timeoutMs) peer.lateAt = this.#runningMs;
+    if (this.#runningMs - peer.gapAt > GAP_MEMORY_MS) [peer.gapMs, peer.gapAt] = [peer.gapMs / 2, this.#runningMs];
+    if (gapMs >= peer.gapMs && gapMs <= MAX_TIMEOUT_FACTOR * this.#options.timeoutMs) [peer.gapMs, peer.gapAt] = [gapMs, this.#runningMs];
   }
 
   /** Records a peer's heartbeat. Returns false if it is stale or not from a peer. The caller steps its messages. */
@@ -143,9 +175,12 @@ export class Heartbeats {
       const known = peer.incarnation !== undefined;
       peer.incarnation = heartbeat.incarnation;
       peer.lastSeq = 0;
+      peer.gapMs = 0;
       if (known) this.#down(from, peer);
     }
     if (heartbeat.seq <= peer.lastSeq) return false;
+    // A gap in which heartbeats were lost is the network's.
+    if (peer.lastSeq > 0 && heartbeat.seq === peer.lastSeq + 1) this.#recordGap(peer);
     peer.lastSeq = heartbeat.seq;
     peer.heardAt = this.#runningMs;
     peer.diskFresh = heartbeat.diskFresh;
@@ -189,6 +224,8 @@ export class Heartbeats {
 function newPeer(): PeerState {
   return {
     heardAt: 0,
+    gapMs: 0,
+    gapAt: 0,
     alive: false,
     diskFresh: false,
     loopFresh: false,

@@ -31,6 +31,15 @@ const MAX_SAME = 2;
 const MAX_SAME_ROUND_TRIPS = 1;
 /** How many consecutive heartbeats may show any difference before the groups are woken. Transient ones may hide a lasting one. */
 const MAX_DIFFERENT = 50;
+/** How many groups wake at each tick after a difference. Thousands at once would make the broker late with their heartbeats. */
+export const WAKES_PER_TICK = 100;
+/** Waking many groups takes a while, and causes differences all that time. So each this many groups allow one more heartbeat. */
+const GROUPS_PER_DIFFERENT = 20;
+/** Visiting thousands of busy groups many times a second would cost more than their records. Beyond this many, they take turns. */
+export const MAX_VISITS = 256;
+/** Even then, each group is visited once in this many calls. */
+export const CHECKS_PER_ROUND = 10;
+const RELEASES_PER_ROUND = 16;
 const EMPTY: Digest = { count: 0, hash: 0 };
 
 class MutableDigest implements Digest {
@@ -73,6 +82,8 @@ export class Quiescence {
   readonly #waiting = new Set<RaftReplica>();
   /** Quiesced groups that may have entries in memory. */
   readonly #unwritten = new Set<RaftReplica>();
+  /** Quiesced groups that wait for their turn to wake. */
+  readonly #toWake = new Set<RaftReplica>();
   readonly #self: BrokerId;
   readonly #isAlive: (broker: BrokerId) => boolean;
   readonly #led = new Map<BrokerId, MutableDigest>();
@@ -127,7 +138,7 @@ export class Quiescence {
 
   /** Wakes the groups that have lost a message, or whose lanes have stopped. */
   checkLanes(): void {
-    for (const replica of this.#waiting) if (!replica.checkLanes()) this.#waiting.delete(replica);
+    visitSome(this.#waiting, CHECKS_PER_ROUND, (replica) => replica.checkLanes());
   }
 
   /** Returns the digest of the quiesced groups that this broker leads and that have a member on `broker`. */
@@ -151,7 +162,8 @@ export class Quiescence {
     if (isEqual) return false;
     const same = before?.count === count && before.hash === hash ? before.same + 1 : 1;
     const any = (before?.any ?? 0) + 1;
-    if (same > (heardSeq === undefined ? MAX_SAME : MAX_SAME_ROUND_TRIPS) || any > MAX_DIFFERENT) return true;
+    const maxDifferent = Math.max(MAX_DIFFERENT, ours.count / GROUPS_PER_DIFFERENT);
+    if (same > (heardSeq === undefined ? MAX_SAME : MAX_SAME_ROUND_TRIPS) || any > maxDifferent) return true;
     this.#mismatches.set(broker, { count, hash, same, any, seq: nextSeq });
     return false;
   }
@@ -176,16 +188,28 @@ export class Quiescence {
   }
 
   wakeLedWith(broker: BrokerId): void {
-    for (const replica of [...this.#quiesced.keys()]) if (replica.core.role === 'leader' && replica.isMember(broker)) replica.wake();
+    for (const replica of this.#quiesced.keys()) if (replica.core.role === 'leader' && replica.isMember(broker)) this.#toWake.add(replica);
+    this.wakeSome();
   }
 
   wakeFollowed(broker: BrokerId): void {
-    for (const replica of [...this.#quiesced.keys()]) if (replica.leaderBroker === broker) replica.wake();
+    for (const replica of this.#quiesced.keys()) if (replica.leaderBroker === broker) this.#toWake.add(replica);
+    this.wakeSome();
   }
 
-  /** Lets quiesced groups release entries that have since been written to segments. */
+  /** Call it at each tick. It wakes the next groups that {@link wakeLedWith} and {@link wakeFollowed} have chosen. */
+  wakeSome(): void {
+    let left = WAKES_PER_TICK;
+    for (const replica of this.#toWake) {
+      if (left-- === 0) return;
+      this.#toWake.delete(replica);
+      replica.wake();
+    }
+  }
+
+  /** Lets quiesced groups release the entries that they still kept when their logs no longer needed them, as for a slow follower. */
   release(): void {
-    for (const replica of this.#unwritten) if (replica.release()) this.#unwritten.delete(replica);
+    visitSome(this.#unwritten, RELEASES_PER_ROUND, (replica) => !replica.release());
   }
 
   #quiesce(replica: RaftReplica): void {
@@ -207,11 +231,23 @@ export class Quiescence {
     const rest = this.#quiesced.get(replica);
     if (rest === undefined) return;
     this.#quiesced.delete(replica);
+    this.#toWake.delete(replica);
     this.#unwritten.delete(replica);
     this.#waiting.delete(replica);
     this.#incomplete.delete(replica);
     for (const digest of rest.digests) digest.remove(rest.hash);
     this.#active.add(replica);
+  }
+}
+
+/** Visits the groups whose turn it is. Those for which `stays` returns true go to the back, and the others leave the set. */
+function visitSome(replicas: Set<RaftReplica>, callsPerRound: number, stays: (replica: RaftReplica) => boolean): void {
+  let left = Math.min(replicas.size, Math.max(MAX_VISITS, Math.ceil(replicas.size / callsPerRound)));
+  for (const replica of replicas) {
+    if (left-- === 0) return;
+    const isKept = stays(replica);
+    // The visit may have woken the group, which removes it.
+    if (replicas.delete(replica) && isKept) replicas.add(replica);
   }
 }
 

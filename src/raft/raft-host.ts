@@ -126,6 +126,7 @@ class GroupHost implements RaftHost, ReplicaHost {
     this.#heartbeats = new Heartbeats({
       transport,
       incarnation,
+      intervalMs: settings.heartbeatMs,
       timeoutMs: settings.heartbeatTimeoutMs,
       peerDown: (broker) => this.#peerDown(broker),
       peerUp: (broker) => this.#peerUp(broker),
@@ -153,6 +154,7 @@ class GroupHost implements RaftHost, ReplicaHost {
     this.#snapshots = this.#newSnapshotTransfer(throttle);
     this.#repairs = this.#newRepairs();
     this.#handOvers = new HandOvers({
+      log,
       stallDetector: this.#stallDetector,
       replicas: () => this.#replicas.values(),
       hasDamage: () => this.#repairs.statistics.damaged > 0,
@@ -161,6 +163,7 @@ class GroupHost implements RaftHost, ReplicaHost {
       isCalm: (broker) => this.#heartbeats.isCalm(broker),
     });
     storage.onDamage = (group, index) => this.#repairs.suspect(group, index);
+    storage.onLoss = (group, reason) => this.#lost(this.#replicas.get(group), reason);
     this.#tickedAt = environment.monotonicMs();
     // The first tick comes at a random point in its interval, so that brokers started together do not tick together.
     this.#timer = environment.after(randomBelow(environment, settings.tickMs), () => this.#tick());
@@ -267,6 +270,12 @@ class GroupHost implements RaftHost, ReplicaHost {
     // metadata group that can do neither is not marked, because the broker would not start without it.
     if (group !== METADATA_GROUP || options.mayReturn === true) this.#marking.set(replica, this.#markDamaged(replica));
     this.#options.quarantined?.(group, replicaId, reason);
+  }
+
+  #lost(replica: RaftReplica | undefined, reason: string): void {
+    if (replica === undefined) return;
+    this.quarantined(replica, reason);
+    this.close(replica.group).catch(this.#options.fatal);
   }
 
   /** Failures are ignored here, because the other writers of the store and of the log meet them too. */
@@ -416,7 +425,7 @@ class GroupHost implements RaftHost, ReplicaHost {
     this.#catchUp.stop();
     for (const commits of Object.values(this.#commits)) commits.stop();
     try {
-      const closed = replicas.map((replica) => this.#settled(replica).then(() => replica.log.close()));
+      const closed = replicas.map((replica) => this.#settled(replica).then(() => replica.log.close(true)));
       await this.#waitToEnd('stop', undefined, Promise.all([...closed, Promise.allSettled(this.#closing.values())]));
     } finally {
       await this.#waitToEnd('stop', undefined, this.#options.transport.close());
@@ -477,6 +486,7 @@ class GroupHost implements RaftHost, ReplicaHost {
     this.#inbox.receive(from, heartbeat.messages);
     if (heartbeat.wake) this.#quiescence.wakeLedWith(from);
     if (!this.#quiescence.differs(from, heartbeat.quiesced, heartbeat.heardSeq, this.#heartbeats.nextSeqTo(from))) return;
+    this.#options.log.info('peer.groups-woken', { peer: from });
     this.#quiescence.wakeFollowed(from);
     this.#heartbeats.requestWake(from);
   }
@@ -524,7 +534,11 @@ class GroupHost implements RaftHost, ReplicaHost {
       this.#heartbeats.advance(ticks * tickMs);
       this.#lanes.advance(ticks * tickMs, this.#outbox.ping);
       if (this.#untilHeartbeat <= ticks * tickMs) this.#quiescence.checkLanes();
+      this.#quiescence.wakeSome();
+      const { overdue } = this.#heartbeats;
       for (const replica of this.#quiescence.active) {
+        // The heartbeats decide whether a silent broker is down.
+        if (overdue.some((broker) => broker === replica.leaderBroker)) continue;
         for (let i = 0; i < ticks; i++) replica.tick();
         this.#quiescence.settle(replica);
       }

@@ -88,6 +88,7 @@ export class RaftReplica implements Replica {
   /** The owner has been notified of the entries up to this index. */
   #appendedIndex: number;
   #progressed = false;
+  #isCommitting = false;
   readonly #brokers = new BrokerLookup();
   #configuration: Configuration | undefined;
   #configuredAtMs = 0;
@@ -108,6 +109,7 @@ export class RaftReplica implements Replica {
     this.replicaId = options.replicaId;
     this.internal = options.internal ?? false;
     this.log = log;
+    this.#watch(log);
     this.core = core;
     this.#host = host;
     this.#appendedIndex = log.lastIndex;
@@ -421,6 +423,7 @@ export class RaftReplica implements Replica {
   async replace(core: RaftCore, log: PartitionLog): Promise<void> {
     this.core = core;
     this.log = log;
+    this.#watch(log);
     this.#appendedIndex = log.lastIndex;
     this.#calls?.rejectAll(this.#notLeader());
     if (!this.closed) await this.#owner.restored();
@@ -495,9 +498,16 @@ export class RaftReplica implements Replica {
 
   #commit(ready: Ready): void {
     if (ready.committed.length === 0) return;
+    this.#isCommitting = true;
     this.log.append(ready.committed);
     this.#owner.apply(ready.committed);
+    this.#isCommitting = false;
     this.release();
+  }
+
+  /** The log may copy entries as soon as it gets them, when the owner has yet to read them. */
+  #watch(log: PartitionLog): void {
+    log.onReleasable = () => this.#isCommitting || this.release();
   }
 
   #notifyAppended(entries: readonly Entry[]): void {

@@ -232,6 +232,8 @@ export interface RaftHost {
   setPeers(peers: readonly Peer[]): void;
   /** True while the broker's heartbeats arrive. */
   isAlive(broker: BrokerId): boolean;
+  /** Whether the broker's disk keeps up. Also works for this broker. */
+  isDiskFresh(broker: BrokerId): boolean;
   /** True while the broker is alive, its disk and its event loop keep up, and it has room for records. */
   mayLead(broker: BrokerId): boolean;
   /** Starts repairing a corrupt segment, identified by its first index, from the other replicas. */

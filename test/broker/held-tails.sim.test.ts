@@ -30,3 +30,21 @@ test('records without a segment reach a broker that was down, survive a power cu
   await world.send(topic, 'd');
   expect(await world.readAll(topic, 1)).toEqual(['d']);
 });
+
+test('a leader whose run in a shared file has rotted is replaced, and its broker stays up', { timeout: 60_000 }, async () => {
+  await using world = await SimWorld.start({ settings: { ...settings, 'flotilla.log.tails.memory.bytes': 0 } });
+  const { cluster } = world;
+  const topic = await world.createTopic('t');
+  const machine = cluster.machine(await world.leaderOf(topic));
+  const replicaIds = () => Array.from(machine.broker?.replicas ?? [], ({ replicaId }) => replicaId);
+  const before = replicaIds();
+  await world.send(topic, 'a', 'b');
+  await cluster.time.run(1_000);
+  const files = machine.disk.files().filter((name) => name.endsWith('.tails'));
+  expect(files).toHaveLength(1);
+  machine.disk.corrupt(files[0] ?? '', 130, 1);
+  expect(await world.readAll(topic, 2)).toEqual(['a', 'b']);
+  await cluster.time.run(10_000);
+  expect(replicaIds().filter((id) => !before.includes(id))).toHaveLength(1);
+  world.assertAllUp();
+});

@@ -1,28 +1,69 @@
 import type { EntriesReadRequest, Message, ReadState, Ready, SnapshotSendRequest } from './types.ts';
 
-/** Collects the output for the next Ready, apart from the log. */
+const NONE: readonly never[] = [];
+
+type Output = Pick<Ready, 'messages' | 'afterPersist' | 'reads' | 'snapshots' | 'readStates'>;
+
+const NO_OUTPUT: Output = { messages: NONE, afterPersist: NONE, reads: NONE, snapshots: NONE, readStates: NONE };
+
+/**
+ * Collects the output for the next Ready, apart from the log. Its lists exist only from their first use until the Ready. Lists that waited
+ * for the group's next input would outlive the young generation, on a broker with thousands of groups.
+ */
 export class NextReady {
-  messages: Message[] = [];
-  afterPersist: Message[] = [];
-  reads: EntriesReadRequest[] = [];
-  snapshots: SnapshotSendRequest[] = [];
-  readStates: ReadState[] = [];
+  #messages: Message[] | undefined;
+  #afterPersist: Message[] | undefined;
+  #reads: EntriesReadRequest[] | undefined;
+  #snapshots: SnapshotSendRequest[] | undefined;
+  #readStates: ReadState[] | undefined;
+  #isUsed = false;
+
+  get messages(): Message[] {
+    this.#isUsed = true;
+    this.#messages ??= [];
+    return this.#messages;
+  }
+
+  get reads(): EntriesReadRequest[] {
+    this.#isUsed = true;
+    this.#reads ??= [];
+    return this.#reads;
+  }
+
+  get snapshots(): SnapshotSendRequest[] {
+    this.#isUsed = true;
+    this.#snapshots ??= [];
+    return this.#snapshots;
+  }
+
+  get readStates(): ReadState[] {
+    this.#isUsed = true;
+    this.#readStates ??= [];
+    return this.#readStates;
+  }
 
   get isEmpty(): boolean {
-    const { messages, afterPersist, reads, snapshots, readStates } = this;
-    return messages.length + afterPersist.length + reads.length + snapshots.length + readStates.length === 0;
+    if (!this.#isUsed) return true;
+    return !(this.#messages?.length || this.hasAfterPersist || this.#reads?.length || this.#snapshots?.length || this.#readStates?.length);
+  }
+
+  get hasAfterPersist(): boolean {
+    return this.#afterPersist !== undefined;
   }
 
   get carriesEntries(): boolean {
-    return this.messages.some((message) => 'entries' in message && message.entries.length > 0);
+    return this.#messages?.some((message) => 'entries' in message && message.entries.length > 0) ?? false;
   }
 
   /**
    * Queues a message that must wait for persistence. Only the last of consecutive acknowledgements is kept, because it implies the others.
    */
   afterPersisted(message: Message): void {
-    const last = this.afterPersist.at(-1);
-    if (
+    this.#isUsed = true;
+    const waiting = this.#afterPersist;
+    const last = waiting?.at(-1);
+    if (waiting === undefined) this.#afterPersist = [message];
+    else if (
       message.type === 'appendResponse' &&
       last?.type === 'appendResponse' &&
       !message.rejected &&
@@ -31,27 +72,26 @@ export class NextReady {
       last.term === message.term &&
       last.matchIndex <= message.matchIndex
     ) {
-      this.afterPersist[this.afterPersist.length - 1] = message;
+      waiting[waiting.length - 1] = message;
     } else {
-      this.afterPersist.push(message);
+      waiting.push(message);
     }
   }
 
   /** Returns everything collected. If there is nothing to persist, no write is in flight either, so no message needs to be held back. */
-  take(persists: boolean): Pick<Ready, 'messages' | 'afterPersist' | 'reads' | 'snapshots' | 'readStates'> {
-    const { messages, afterPersist, reads, snapshots, readStates } = this;
-    this.messages = [];
-    this.afterPersist = [];
-    this.reads = [];
-    this.snapshots = [];
-    this.readStates = [];
+  take(persists: boolean): Output {
+    if (!this.#isUsed) return NO_OUTPUT;
+    const [messages, afterPersist] = [this.#messages ?? NONE, this.#afterPersist ?? NONE];
     const held = persists || afterPersist.length === 0;
-    return {
-      messages: held ? messages : messages.concat(afterPersist),
-      afterPersist: held ? afterPersist : [],
-      reads,
-      snapshots,
-      readStates,
+    const output = {
+      messages: held ? messages : [...messages, ...afterPersist],
+      afterPersist: held ? afterPersist : NONE,
+      reads: this.#reads ?? NONE,
+      snapshots: this.#snapshots ?? NONE,
+      readStates: this.#readStates ?? NONE,
     };
+    this.#messages = this.#afterPersist = this.#reads = this.#snapshots = this.#readStates = undefined;
+    this.#isUsed = false;
+    return output;
   }
 }

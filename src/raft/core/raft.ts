@@ -384,7 +384,7 @@ export class RaftCore {
   /** Returns the work that has accumulated since the last call. See {@link Ready} for the host's obligations. */
   ready(): Ready {
     this.#leader?.flush();
-    const persist = this.#persistence.take(this.#log, this.#elector.term, this.#elector.vote, this.#next.afterPersist.length > 0);
+    const persist = this.#persistence.take(this.#log, this.#elector.term, this.#elector.vote, this.#next.hasAfterPersist);
     const { messages, afterPersist, reads, snapshots, readStates } = this.#next.take(persist !== undefined);
     const committed = this.#log.takeCommitted();
     return { persist, messages, afterPersist, reads, snapshots, readStates, committed, softState: this.#softState.take(this) };

@@ -23,3 +23,29 @@ test.each([
   expect(proposal.payload.length === 0).toBe(isFreed);
   cluster.assertHealthy();
 });
+
+test('a batch is not freed before its owner has read it, even if the log copies it at once', async () => {
+  const cluster = await Cluster.start();
+  const leader = await cluster.elected();
+  const [owner, replica] = [Object.assign(cluster.owner(leader), { keepsNoPayloads: true }), cluster.replica(leader)];
+  const { log } = replica;
+  const [append, apply] = [log.append.bind(log), owner.apply.bind(owner)];
+  const lengths: number[] = [];
+  await cluster.environment.run(2_000);
+  log.append = (entries) => {
+    append(entries);
+    log.onReleasable?.();
+  };
+  owner.apply = (entries) => {
+    lengths.push(...entries.map(({ payload }) => payload.length));
+    apply(entries);
+  };
+  for (let count = 0; count < 10; count++) {
+    const proposal = command('received');
+    countReferences(proposal.payload);
+    replica.propose(proposal);
+    release(proposal.payload);
+    await cluster.environment.run(100);
+  }
+  expect(lengths).toEqual(Array(10).fill('received'.length));
+});

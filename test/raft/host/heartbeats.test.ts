@@ -3,7 +3,7 @@ import { concat } from '../../../src/base/bytes.ts';
 import type { BrokerId, ReplicaId } from '../../../src/base/ids.ts';
 import type { HeartbeatRequest, HeartbeatResponse } from '../../../src/raft/core/types.ts';
 import { decodeHeartbeat, type NodeHeartbeat } from '../../../src/raft/heartbeat-codec.ts';
-import { Heartbeats } from '../../../src/raft/heartbeats.ts';
+import { GAP_MEMORY_MS, Heartbeats } from '../../../src/raft/heartbeats.ts';
 import type { Lane } from '../../../src/raft/types.ts';
 import { groupKey } from './cluster.ts';
 
@@ -43,6 +43,7 @@ beforeEach(() => {
       close: async () => {},
     },
     incarnation: 7,
+    intervalMs: 100,
     timeoutMs: 600,
     peerDown: (broker) => down.push(broker),
     peerUp: (broker) => up.push(broker),
@@ -201,4 +202,55 @@ test('a removed peer is forgotten and starts afresh if it is added again, withou
     true,
     false,
   ]);
+});
+
+/** Lets heartbeats arrive after these gaps, and returns how long the peer may then be silent. */
+function timeoutAfter(gaps: readonly number[], seqStep = 1): number {
+  heartbeats.received(peer, heard(1));
+  for (const [at, gapMs] of gaps.entries()) {
+    heartbeats.advance(gapMs);
+    heartbeats.received(peer, heard(1 + (at + 1) * seqStep));
+  }
+  let silentMs = 0;
+  for (; heartbeats.isAlive(peer); silentMs += 50) heartbeats.advance(50);
+  return silentMs - 50;
+}
+
+const onTime = (ms: number) => Array<number>(ms / 100).fill(100);
+
+test.each([
+  ['on time', [100, 150, 200], 600],
+  ['with a long gap', [100, 500, 100], 1_500],
+  ['with a gap that was taken for a failure', [900], 2_700],
+  ['with a gap of seconds', [2_500], 3_000],
+  ['after a failure of many seconds', [3_100, 100], 600],
+  ['with a gap some time ago', [900, ...onTime(GAP_MEMORY_MS + 100)], 1_350],
+  ['with a gap long ago', [900, ...onTime(3 * GAP_MEMORY_MS + 300)], 600],
+])('the timeout of a peer whose heartbeats came %s', (_, gaps, timeoutMs) => {
+  expect(timeoutAfter(gaps)).toBe(timeoutMs);
+});
+
+test('heartbeats that the network lost do not lengthen the timeout', () => {
+  expect(timeoutAfter([500], 5)).toBe(600);
+});
+
+test('a peer is overdue from its second missed heartbeat until it is down', () => {
+  heartbeats.received(peer, heard(1));
+  const overdueAfter = (ms: number) => {
+    heartbeats.advance(ms);
+    return heartbeats.overdue;
+  };
+  expect([200, 50, 350, 50].map(overdueAfter)).toEqual([[], [peer], [peer], []]);
+});
+
+test('a peer that has paused lately is not calm, even if it says that it is on time', () => {
+  let seq = 0;
+  const isCalmAfter = (gaps: readonly number[]) => {
+    for (const gapMs of gaps) {
+      heartbeats.advance(gapMs);
+      heartbeats.received(peer, heard(++seq));
+    }
+    return heartbeats.isCalm(peer);
+  };
+  expect([[100, 200], [300], onTime(4_900), [100]].map(isCalmAfter)).toEqual([true, false, false, true]);
 });

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { BrokerId } from '../../../src/base/ids.ts';
-import { Quiescence } from '../../../src/raft/quiescence.ts';
+import { CHECKS_PER_ROUND, MAX_VISITS, Quiescence, WAKES_PER_TICK } from '../../../src/raft/quiescence.ts';
 import type { RaftReplica } from '../../../src/raft/replica.ts';
 import { groupKey } from './cluster.ts';
 
@@ -79,4 +79,62 @@ test('digests with equal counts differ if the groups or their terms differ', () 
     theirs.settle(follower as unknown as RaftReplica);
     expect([1, 2, 3].map(() => theirs.differs(here, ours.ledWith(there)))).toEqual([false, false, true]);
   }
+});
+
+function restingFollowers(count: number) {
+  const quiescence = new Quiescence(there, () => true);
+  const woken: number[] = [];
+  const replicas = Array.from({ length: count }, (_, number) => {
+    const { follower } = groupOf(number);
+    follower.core.quiesced = true;
+    const replica = { ...follower, wake: () => woken.push(number) } as unknown as RaftReplica;
+    quiescence.add(replica);
+    quiescence.settle(replica);
+    return replica;
+  });
+  return { quiescence, woken, replicas };
+}
+
+test('after a difference, the groups wake a few at each tick, unless they are gone by then', () => {
+  const { quiescence, woken, replicas } = restingFollowers(2 * WAKES_PER_TICK + 2);
+  quiescence.wakeFollowed(here);
+  expect(woken.splice(0)).toHaveLength(WAKES_PER_TICK);
+  quiescence.remove(replicas.at(-1)!);
+  const counts = Array.from({ length: 3 }, () => {
+    quiescence.wakeSome();
+    return woken.splice(0).length;
+  });
+  expect(counts).toEqual([WAKES_PER_TICK, 1, 0]);
+});
+
+test.each([
+  [100, 51],
+  [4_000, 201],
+])('with %i groups, differences that keep changing wake them at heartbeat %i', (count, heartbeats) => {
+  const { quiescence } = restingFollowers(count);
+  let seq = 1;
+  while (!quiescence.differs(here, { count, hash: seq })) seq++;
+  expect(seq).toBe(heartbeats);
+});
+
+test.each([
+  [MAX_VISITS, 1],
+  [2 * MAX_VISITS, 2],
+  [20 * MAX_VISITS, CHECKS_PER_ROUND],
+])('%i leaders that wait for answers are each checked once in %i calls, until they no longer wait', (count, calls) => {
+  const quiescence = new Quiescence(here, () => true);
+  const checked: number[] = [];
+  let waits = true;
+  for (let number = 0; number < count; number++) {
+    const { leader } = groupOf(number);
+    const checkLanes = () => checked.push(number) > 0 && waits;
+    const replica = { ...leader, replicaId: 1, core: { ...leader.core, quiesced: true, leader: 1 }, checkLanes } as unknown as RaftReplica;
+    quiescence.add(replica);
+    quiescence.settle(replica);
+  }
+  for (let call = 0; call < 2 * calls; call++) quiescence.checkLanes();
+  expect(checked).toEqual(Array.from({ length: 2 * count }, (_, at) => at % count));
+  waits = false;
+  for (let call = 0; call < 20; call++) quiescence.checkLanes();
+  expect([...quiescence.waiting]).toEqual([]);
 });

@@ -56,3 +56,20 @@ test('no leader hands over if all event loops are late', async () => {
   for (const group of led) expect(cluster.leader(group)).toBe(slow);
   expect(led.map(term)).toEqual(terms);
 });
+
+test.each([0, 300])(
+  'pauses that grow past the election timeout cost a busy broker no group (quiescing after %i ms)',
+  async (quiesceAfterMs) => {
+    cluster = await Cluster.start(groups, { quiesceAfterMs });
+    for (const group of groups) await cluster.elected(group);
+    await cluster.environment.run(1_000);
+    const [slow, terms] = [cluster.leader(0)!, groups.map(term)];
+    for (const pauseMs of [450, 1_200, 2_000, 2_000]) {
+      await crawl([slow], pauseMs, pauseMs);
+      await cluster.environment.run(300);
+    }
+    expect(groups.map(term)).toEqual(terms);
+    await crawl([slow], 4_000, 4_000);
+    expect(term(0)).toBeGreaterThan(terms[0]!);
+  },
+);
