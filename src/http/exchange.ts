@@ -1,8 +1,9 @@
 /** One request to the API, the registry or the console. It limits the request body and applies back-pressure to the response. */
 import { once } from 'node:events';
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
+import { onAbort } from '../base/abort.ts';
 import { FlotillaError } from '../base/errors.ts';
-import { type RequestMemory, type Share, STALLED_MS } from '../base/request-memory.ts';
+import { type RequestMemory, type Share, STALLED_MS, UNRESERVED_BYTES } from '../base/request-memory.ts';
 import { HttpError } from './errors.ts';
 import type { HttpResponse } from './routes.ts';
 
@@ -21,7 +22,10 @@ const DROP_PAUSE_MS = 1_000;
 
 /** State shared by the exchanges of a listener. */
 export interface ExchangeLimits {
+  /** A request that does not fit is refused. */
   readonly memory: RequestMemory;
+  /** The memory for the requests of all protocols, if there is one. A large body waits for it. */
+  readonly sharedMemory?: (() => RequestMemory | undefined) | undefined;
   readonly stallTimeoutMs: number;
 }
 
@@ -42,6 +46,9 @@ export class Exchange {
   readonly #ending = new AbortController();
   readonly #bounds: ExchangeLimits;
   #share: Share | undefined;
+  #shared: Share | undefined;
+  #heldBytes = 0;
+  #reservedBytes = 0;
   /** True from the time that bytes are held until they are known to be complete. */
   #isIncomplete = false;
   /** Node marks a request as complete only after the promises that its last bytes have settled. A quick answer comes before that. */
@@ -87,19 +94,41 @@ export class Exchange {
    * memory, the exchange is aborted with 408. Throws 429.
    */
   hold(bytes: number): void {
-    const why = `The rest did not arrive in ${STALLED_MS} ms, and other requests need the memory. Send it again.`;
-    const evicted = () => this.abort(new HttpError(408, 'REQUEST_TIMED_OUT', why));
-    this.#share ??= this.#bounds.memory.open({ isServed: () => !this.#isIncomplete, evicted });
+    this.#share ??= this.#open(this.#bounds.memory);
     this.#isIncomplete = true;
-    if (this.#share.tryAdd(bytes)) return;
-    this.signal.throwIfAborted();
-    throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', 'This broker holds too many request bodies. Try again.');
+    if (!this.#share.tryAdd(bytes)) {
+      this.signal.throwIfAborted();
+      throw new FlotillaError('THROTTLING_QUOTA_EXCEEDED', 'This broker holds too many request bodies. Try again.');
+    }
+    this.#heldBytes += bytes;
+    if (this.#heldBytes > Math.max(UNRESERVED_BYTES, this.#reservedBytes)) this.#openShared()?.set(this.#heldBytes);
+  }
+
+  #open(memory: RequestMemory): Share {
+    const why = `The rest did not arrive in ${STALLED_MS} ms, and other requests need the memory. Send it again.`;
+    return memory.open({ isServed: () => !this.#isIncomplete, evicted: () => this.abort(new HttpError(408, 'REQUEST_TIMED_OUT', why)) });
+  }
+
+  #openShared(): Share | undefined {
+    const memory = this.#bounds.sharedMemory?.();
+    if (memory !== undefined) this.#shared ??= this.#open(memory);
+    return this.#shared;
+  }
+
+  /** Waits until the shared memory has room for the whole body. Throws the signal's reason. */
+  async #reserve(bytes: number): Promise<void> {
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    this.#reservedBytes = bytes;
+    if (this.#openShared()?.reserve(bytes, resolve) !== false) return;
+    await promise.finally(onAbort(this.signal, () => reject(this.signal.reason)));
   }
 
   /** Stops counting the bytes that have arrived so far. */
   release(): void {
     this.#share?.close();
-    this.#share = undefined;
+    this.#shared?.close();
+    this.#share = this.#shared = undefined;
+    this.#heldBytes = this.#reservedBytes = 0;
   }
 
   /**
@@ -136,6 +165,7 @@ export class Exchange {
       request.resume();
       return whole;
     }
+    if (length > UNRESERVED_BYTES) await this.#reserve(length);
     const { stallTimeoutMs } = this.#bounds;
     const late = () =>
       this.abort(new HttpError(408, 'REQUEST_TIMED_OUT', `No more of the body arrived in ${stallTimeoutMs} ms. Send all of it.`));

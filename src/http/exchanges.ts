@@ -12,6 +12,8 @@ export interface Site {
   readonly role: 'broker' | 'worker';
   readonly allowedOrigins: readonly string[];
   readonly maxConnections: number;
+  /** See {@link ExchangeLimits}. */
+  readonly sharedMemory?: ExchangeLimits['sharedMemory'];
   has(url: string): boolean;
   /** Whether a link on any other site may lead here. */
   isPublic(request: IncomingMessage): boolean;
@@ -25,12 +27,14 @@ export interface Site {
 
 export class Exchanges {
   readonly #site: Site;
-  readonly #bounds: ExchangeLimits = { memory: new RequestMemory(nodeEnvironment, () => MAX_HELD_BYTES), stallTimeoutMs: STALL_TIMEOUT_MS };
+  readonly #bounds: ExchangeLimits;
   readonly #open = new Set<Exchange>();
   #isClosed = false;
 
   constructor(site: Site) {
     this.#site = site;
+    const memory = new RequestMemory(nodeEnvironment, () => MAX_HELD_BYTES);
+    this.#bounds = { memory, sharedMemory: site.sharedMemory, stallTimeoutMs: STALL_TIMEOUT_MS };
   }
 
   /** Never rejects. */

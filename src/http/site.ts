@@ -46,6 +46,7 @@ export class BrokerSite implements Site {
   readonly role = 'broker';
   readonly allowedOrigins: readonly string[];
   readonly maxConnections: number;
+  readonly sharedMemory = () => this.#options.served()?.broker.admission.memory;
   readonly #options: SiteOptions;
   readonly #log: Logger;
 

@@ -48,6 +48,21 @@ it('appends long Produce requests in slices and in order, while slow replication
   world.assertAllUp();
 });
 
+it.each([Acks.NONE, Acks.LEADER])('pauses a producer with acks %i while its batches are not committed', async (acks) => {
+  await using world = await SimWorld.start({ settings: { 'flotilla.produce.max.batches.in.flight': 20 } });
+  const topic = await world.createTopic('unreplicated');
+  const leader = await world.leaderOf(topic);
+  const heals = world.cluster.machines.flatMap(({ disk }, at) => (at + 1 === leader ? [] : disk.slow(() => 400)));
+  const { topicId } = topic;
+  const stream = world.produceStream(leader);
+  for (let correlation = 0; correlation < 600; correlation++) stream.send({ correlation, topicId, acks, recordBatch: batch(1) });
+  await world.cluster.time.run(300);
+  expect(stream.results.length).toBeLessThanOrEqual(40);
+  for (const heal of heals) heal();
+  await world.cluster.time.run(5_000);
+  expect(stream.results.map(({ error }) => error)).toEqual(Array(600).fill(undefined));
+});
+
 it('lets the metadata and transaction markers pass a disk that is behind', async () => {
   await using world = await SimWorld.start();
   const topic = await world.createTopic('marked');

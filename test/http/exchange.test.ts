@@ -42,6 +42,33 @@ it('a body that comes in pieces is read whole, and counts until the exchange is 
   expect(bounds.memory.usedBytes).toBe(0);
 });
 
+it('a large body is not read while other protocols fill the shared memory, and then counts there', async () => {
+  const shared = new RequestMemory(new ManualEnvironment(), () => 1_000);
+  const other = shared.open({ isServed: () => true, evicted: () => {} });
+  other.set(1_000);
+  const memory = new RequestMemory(new ManualEnvironment(), () => 1_000_000);
+  const { exchange } = await requested(post('Content-Length: 300000', 'x'.repeat(300_000)), { memory, sharedMemory: () => shared });
+  const text = exchange.text();
+  await new Promise(setImmediate);
+  expect([memory.usedBytes, shared.usedBytes]).toEqual([0, 1_000]);
+  other.close();
+  expect([(await text).length, shared.usedBytes]).toEqual([300_000, 300_000]);
+  exchange.release();
+  expect(shared.usedBytes).toBe(0);
+});
+
+it('a small body passes a full shared memory, and a large one stops waiting when its request ends', async () => {
+  const shared = new RequestMemory(new ManualEnvironment(), () => 0);
+  const small = await requested(post('Content-Length: 5', 'small'), { sharedMemory: () => shared });
+  expect(await small.exchange.text()).toBe('small');
+  server.closeAllConnections();
+  server.close();
+  const { exchange } = await requested(post('Content-Length: 300000', 'x'), { sharedMemory: () => shared });
+  const text = exchange.text();
+  exchange.abort(new FlotillaError('ABORTED', 'Gone.'));
+  await expect(text).rejects.toMatchObject({ code: 'ABORTED' });
+});
+
 it('half a body is never taken for the whole', async () => {
   const { exchange, caller } = await requested(post('Content-Length: 10', 'half'));
   const text = exchange.text();

@@ -87,6 +87,7 @@ function admissionOf({ options, dynamic, host, raft }: AssemblyContext): Admissi
     limits: () => dynamic.now.connections,
     // Clients of a stalled disk must get their refusals, which send them to the new leaders.
     isDiskBehind: () => host.pendingDiskBytes > raft.maxPendingDiskBytes * DISK_SHARE && !host.diskStalls,
+    isDiskSlow: () => !host.isDiskFresh(options.config.nodeId),
   });
 }
 

@@ -24,11 +24,16 @@ export const STUCK_MS = 500;
 /** If the disk is behind for this long without a break, batches go on and are refused. Their clients can then look for other leaders. */
 export const MAX_DISK_WAIT_MS = 10_000;
 
+/** For this long after a slow flush, batches that wait for commits are said to wait for the disk. */
+const SLOW_DISK_MS = 1_000;
+
 export interface AdmissionOptions {
   readonly environment: Environment;
   /** The current settings. */
   readonly limits: () => Pick<ConnectionConfig, 'memoryBytes' | 'maxBatchesInFlight'>;
   readonly isDiskBehind: () => boolean;
+  /** Whether a flush of this broker has been waiting for long. Default: never. */
+  readonly isDiskSlow?: () => boolean;
 }
 
 /** A connection, as admission sees it. */
@@ -71,6 +76,8 @@ export class Admission {
   readonly heldTime: HeldTime;
   readonly #environment: Environment;
   readonly #isDiskBehind: () => boolean;
+  readonly #isDiskSlow: () => boolean;
+  #slowDiskUntilMs = 0;
   readonly #limits: AdmissionOptions['limits'];
   /** The waiting connections that are quiet. They go first. */
   readonly #quiet = new Set<Sender>();
@@ -93,9 +100,10 @@ export class Admission {
   #msSinceStart = 0;
   #check: Timer | undefined;
 
-  constructor({ environment, limits, isDiskBehind }: AdmissionOptions) {
+  constructor({ environment, limits, isDiskBehind, isDiskSlow = () => false }: AdmissionOptions) {
     this.#environment = environment;
     this.#isDiskBehind = isDiskBehind;
+    this.#isDiskSlow = isDiskSlow;
     this.#limits = limits;
     this.memory = new RequestMemory(
       environment,
@@ -264,7 +272,10 @@ export class Admission {
       this.#check = undefined;
       const isWaiting = this.waiting > 0;
       if (!isWaiting && !this.memory.isFull) return;
-      this.heldTime.add(isWaiting ? this.#limit : 'memory', this.#environment.monotonicMs() - sinceMs);
+      const nowMs = this.#environment.monotonicMs();
+      if (this.#isDiskSlow()) this.#slowDiskUntilMs = nowMs + SLOW_DISK_MS;
+      const limit = this.#limit === 'replication' && nowMs < this.#slowDiskUntilMs ? 'disk' : this.#limit;
+      this.heldTime.add(isWaiting ? limit : 'memory', nowMs - sinceMs);
       this.#watch();
       if (!isWaiting) return;
       if (this.#waitsForDisk) this.#diskWaitMs += CHECK_MS;

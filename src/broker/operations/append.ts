@@ -7,7 +7,7 @@ import { partitionKey } from '../../coordinator/group/state/partition-key.ts';
 import { topicTarget } from '../access/authorization/broker-authorizer.ts';
 import type { Caller } from '../access/caller.ts';
 import { Throttle } from '../access/quotas/throttle.ts';
-import type { Acks } from '../partition/partition.ts';
+import type { Acks, Partition } from '../partition/partition.ts';
 import type { ProduceResult } from '../partition/partition-state.ts';
 import type { Enlist } from '../partition/pending-batches.ts';
 import type { AdmissionQueue, BatchSource } from './admission.ts';
@@ -150,11 +150,12 @@ export class Appends {
     const { environment, requests, partitions, validator } = this.#context;
     const { records, acks, leaderEpoch, mayContinue } = request;
     const sinceMs = environment.monotonicMs();
+    const deadlineMs = sinceMs + timeoutOf(this.#context, request);
+    let partition: Partition;
     let produced: Promise<ProduceResult>;
     try {
-      const partition = partitions.find(topicId, request.partition);
+      partition = partitions.find(topicId, request.partition);
       guardProduce(this.#context, partition);
-      const deadlineMs = sinceMs + timeoutOf(this.#context, request);
       const batch = records instanceof Uint8Array ? records : this.#plain.build(records, partition.maxMessageBytes);
       this.throttle.take(this.caller, 'producer_byte_rate', batch.length);
       const enlist = request.transactionalId === '' ? undefined : this.#enlistOf(request, topicId);
@@ -166,8 +167,9 @@ export class Appends {
     // broker in the same turn.
     produced.then(
       () => {
+        if (acks !== 'quorum') return this.#endedEarly(bytes, size, partition, deadlineMs);
         this.#ended(bytes, size);
-        if (acks === 'quorum') requests.commits.record(environment.monotonicMs() - sinceMs);
+        requests.commits.record(environment.monotonicMs() - sinceMs);
       },
       () => this.#ended(bytes, size),
     );
@@ -180,10 +182,22 @@ export class Appends {
   }
 
   #ended(bytes: Uint8Array, size: number): void {
+    this.#answered(bytes);
+    this.#queue.ended(size);
+  }
+
+  /** The batch counts for admission until it is committed. Otherwise its producer could outrun replication without a limit. */
+  #endedEarly(bytes: Uint8Array, size: number, { state, replica }: Partition, deadlineMs: number): void {
+    this.#answered(bytes);
+    const ended = () => this.#queue.ended(size);
+    if (replica.leadership.role === 'leader') state.untilApplied(replica.lastIndex, deadlineMs).then(ended, ended);
+    else ended();
+  }
+
+  #answered(bytes: Uint8Array): void {
     this.#batches--;
     this.#bytes -= bytes.length;
     this.#context.produceLoad.ended(bytes.length);
-    this.#queue.ended(size);
     release(bytes);
   }
 

@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/environment.ts';
 
 /**
- * `loop`: the event loop is busy. `disk`: too many bytes wait for the disk. `replication`: too much waits to be committed. `memory`:
+ * `loop`: the event loop is busy. `disk`: too much waits for this broker's disk. `replication`: too much waits to be committed. `memory`:
  * requests have used up their memory.
  */
 export const LIMITS = ['loop', 'disk', 'replication', 'memory'] as const;
