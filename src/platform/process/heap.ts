@@ -6,6 +6,9 @@ import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
 
 /** Lets buffers grow to twice the heap's size before V8 marks the whole heap. */
 const LATE_MARKING = '--heap-growing-percent=200';
+/** From this many replicas on, the heap is most of the broker's memory, and must not triple. */
+const EARLY_MARKING = '--heap-growing-percent=50';
+const EARLY_MARKING_REPLICAS = 5_000;
 /**
  * The size of the young generation in MiB. A small one is collected often, in 1 ms each time, which frees most buffers within a few MB. The
  * default of 16 costs 30 MB more resident memory.
@@ -36,25 +39,36 @@ export function brokerHeapFlags(replicas: number, nodeVersion = process.versions
   return Number.parseInt(nodeVersion, 10) >= RESIZABLE_SINCE_NODE ? RESIZABLE_YOUNG_GENERATION : [SMALL_YOUNG_GENERATION];
 }
 
-let isResizable = RESIZABLE_YOUNG_GENERATION.every((flag) => process.execArgv.includes(flag));
+const isResizable = RESIZABLE_YOUNG_GENERATION.every((flag) => process.execArgv.includes(flag));
+let isTuned = false;
+let mostReplicas = 0;
 
-/** Lets the young generation grow once the broker has many replicas, if the process was started with {@link brokerHeapFlags}. */
+/**
+ * Changes the settings once the broker has many replicas. The young generation can grow only if the process was started with
+ * {@link brokerHeapFlags}.
+ */
 export function fitHeapTo(replicas: number): void {
-  if (!isResizable || replicas < MANY_REPLICAS) return;
-  isResizable = false;
-  setFlagsFromString(DEFAULT_GROWTH);
+  const reaches = (count: number) => mostReplicas < count && count <= replicas;
+  if (isResizable && reaches(MANY_REPLICAS)) setFlagsFromString(DEFAULT_GROWTH);
+  if (reaches(EARLY_MARKING_REPLICAS)) setFlagsFromString(EARLY_MARKING);
+  mostReplicas = Math.max(mostReplicas, replicas);
 }
 
 /** V8 accepts compiled code only under the flags that it was saved with. Loaded and saved through this, it suits brokers of all sizes. */
 export function withDefaultGrowth<T>(work: () => T): T {
-  if (!isResizable) return work();
-  // A bundle has its own copy of this module, so only V8 knows the current factor.
+  const marked = () => (isTuned ? withFlag(LATE_MARKING, EARLY_MARKING, work) : work());
+  return isResizable ? withFlag(DEFAULT_GROWTH, NO_GROWTH, marked) : marked();
+}
+
+/** A bundle has its own copy of this module, so only V8 knows whether `flag` or `other` is set. */
+function withFlag<T>(flag: string, other: string, work: () => T): T {
   const tag = cachedDataVersionTag();
-  setFlagsFromString(DEFAULT_GROWTH);
+  setFlagsFromString(flag);
+  const wasOther = cachedDataVersionTag() !== tag;
   try {
     return work();
   } finally {
-    if (cachedDataVersionTag() !== tag) setFlagsFromString(NO_GROWTH);
+    if (wasOther) setFlagsFromString(other);
   }
 }
 
@@ -73,6 +87,7 @@ export const brokerMallocSettings: Readonly<Record<string, string>> = {
  * recompile its own modules.
  */
 export function tuneHeap(): void {
+  isTuned = true;
   setFlagsFromString(LATE_MARKING);
   if (isResizable) setFlagsFromString(NO_GROWTH);
 }

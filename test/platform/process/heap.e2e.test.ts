@@ -18,16 +18,16 @@ const PROGRAM = `
   };
   tuneHeap();
   await once(new Worker('', { eval: true, execArgv: [] }), 'exit');
-  console.log(JSON.stringify([after(999), after(1000)]));
+  console.log(JSON.stringify([after(999), after(1000), after(5000)]));
 `;
 
 it('keeps the young generation small until the broker has many replicas, and uses the same compiled code for both', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, [...brokerHeapFlags(0), '--input-type=module', '--eval', PROGRAM]);
-  const [few, many] = JSON.parse(stdout);
+  const [few, many, most] = JSON.parse(stdout);
   // The young generation has two halves. Loading the module may have doubled it once.
   expect(few.bytes).toBeLessThanOrEqual(8 << 20);
   expect(many.bytes).toBeGreaterThanOrEqual(16 << 20);
-  expect(many.tag).toBe(few.tag);
+  expect([many.tag, most.tag]).toEqual([few.tag, few.tag]);
 });
 
 it('fixes the size at startup on older versions of Node, and if the broker has many replicas already', () => {
