@@ -1,5 +1,5 @@
 /**
- * `npx node bench/load.ts` produces 1 KiB records to three brokers as fast as possible. Rates are the median of the rounds.
+ * `npm run bench:load` produces 1 KiB records to three brokers as fast as possible. Rates are the median of the rounds.
  *
  *   --only cost          CPU time, memory and event loop delay with 3 partitions, and the disk's own limit
  *   --only partitions    throughput with many partitions, alternating with a cluster that has 3
