@@ -8,14 +8,18 @@ import { DiskLayer } from './layer.ts';
 /** How many files to examine when looking for one to close. */
 const MAX_EVICTION_SCAN = 64;
 /** The rest of the open file limit is left for connections, the write-ahead log and the state store. */
-const OPEN_FILES_SHARE = 5 / 8;
+const OPEN_FILES_SHARE = 1 / 2;
+/** Of a limit this large, a smaller rest is enough. */
+const LARGE_LIMIT = 16_384;
+const LARGE_LIMIT_SHARE = 5 / 8;
 /** Enough for 100,000 logs. Each open file takes about 1 KiB of the kernel's memory. */
 const MAX_OPEN_FILES = 200_000;
 const OPEN_FILES_IF_UNKNOWN = 10_000;
 
 /** Returns how many segment files a process with this limit keeps open. A log that is being written has one to three. */
 export function poolSizeFor(openFileLimit: number | undefined): number {
-  return openFileLimit === undefined ? OPEN_FILES_IF_UNKNOWN : Math.min(MAX_OPEN_FILES, Math.floor(openFileLimit * OPEN_FILES_SHARE));
+  if (openFileLimit === undefined) return OPEN_FILES_IF_UNKNOWN;
+  return Math.min(MAX_OPEN_FILES, Math.floor(openFileLimit * (openFileLimit < LARGE_LIMIT ? OPEN_FILES_SHARE : LARGE_LIMIT_SHARE)));
 }
 
 export class PooledDisk extends DiskLayer {

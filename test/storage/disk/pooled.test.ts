@@ -80,8 +80,8 @@ describe('a disk with a limit on open files', () => {
     expect(done).toEqual(['open', 'write', 'sync']);
   });
 
-  it('takes five eighths of the files that the process may open, up to what 100,000 logs need', () => {
-    expect([1_024, 65_536, 1_048_576, undefined].map(poolSizeFor)).toEqual([640, 40_960, 200_000, 10_000]);
+  it('takes half of the files that the process may open, or more of many, up to what 100,000 logs need', () => {
+    expect([1_024, 65_536, 1_048_576, undefined].map(poolSizeFor)).toEqual([512, 40_960, 200_000, 10_000]);
   });
 
   it('remembers a sync that failed during an eviction (B25)', async () => {
