@@ -29,7 +29,7 @@ import { type GroupKey, readGroupKey, writeGroupKey } from '../../base/ids.ts';
 import type { Entry } from '../../raft/core/entry.ts';
 import { decodeEntry, entrySize } from '../../raft/core/entry-codec.ts';
 import { newerFormat } from '../newer-format.ts';
-import { bytesOf, type Crc32, getUint53, putUint53 } from '../wal/frame.ts';
+import { bytesOf, type Crc32, copyEntries, getUint53, putUint53 } from '../wal/frame.ts';
 
 const MAGIC = 0x464c544c;
 const VERSION = 1;
@@ -71,6 +71,7 @@ export async function writeTailFile(file: DiskFile, runs: Iterable<NewRun>, crc3
   for (const { group, entries } of runs) {
     const bytes = bytesOf(entries);
     if (filled + bytes > piece.length) piece = concat([piece, new Uint8Array(bytes)]);
+    for (const { payload } of entries) assertNotFreed(payload);
     copyEntries(entries, piece, filled);
     const { index: firstIndex } = must(entries[0], 'a run has entries');
     const checksum = crc32(piece.subarray(filled, filled + bytes));
@@ -87,16 +88,6 @@ export async function writeTailFile(file: DiskFile, runs: Iterable<NewRun>, crc3
   await file.write(0, [encodeHeader(written + filled, rows.length, crc32)]);
   await file.sync();
   return { rows, bytes: written + filled + rows.length * ROW_BYTES };
-}
-
-function copyEntries(entries: readonly Entry[], into: Uint8Array, start: number): void {
-  let at = start;
-  for (const entry of entries) {
-    assertNotFreed(entry.payload);
-    into.set(entry.header, at);
-    into.set(entry.payload, at + entry.header.length);
-    at += entrySize(entry);
-  }
 }
 
 function encodeHeader(directoryPosition: number, rowCount: number, crc32: Crc32): Uint8Array {

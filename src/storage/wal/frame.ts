@@ -137,7 +137,7 @@ export class FrameBuffer {
     for (let i = 0; i < rows.length; i++) {
       const row = rows[i];
       if (row === undefined) continue;
-      const end = this.#copyEntries(at, row.entries);
+      const end = copyEntries(row.entries, this.#bytes, at);
       this.#putRow(FRAME_HEADER_BYTES + i * ROW_BYTES, row, at, end - at);
       at = end;
     }
@@ -158,17 +158,6 @@ export class FrameBuffer {
     if (this.#bytes.length >= length) return;
     this.#bytes = pageAligned(Math.max(length, 2 * this.#bytes.length));
     this.#view = new DataView(this.#bytes.buffer, 0, this.#bytes.length);
-  }
-
-  #copyEntries(start: number, entries: readonly Entry[] | undefined): number {
-    let at = start;
-    if (entries === undefined) return at;
-    for (const entry of entries) {
-      this.#bytes.set(entry.header, at);
-      this.#bytes.set(entry.payload, at + ENTRY_HEADER_BYTES);
-      at += ENTRY_HEADER_BYTES + entry.payload.length;
-    }
-    return at;
   }
 
   #putRow(at: number, row: NewRow, position: number, bytes: number): void {
@@ -269,6 +258,18 @@ export function bytesOf(entries: readonly Entry[] | undefined): number {
   let bytes = 0;
   if (entries !== undefined) for (const entry of entries) bytes += ENTRY_HEADER_BYTES + entry.payload.length;
   return bytes;
+}
+
+/** Puts the entries byte for byte at `start`, and returns the position after them. */
+export function copyEntries(entries: readonly Entry[] | undefined, into: Uint8Array, start: number): number {
+  let at = start;
+  if (entries === undefined) return at;
+  for (const entry of entries) {
+    into.set(entry.header, at);
+    into.set(entry.payload, at + ENTRY_HEADER_BYTES);
+    at += ENTRY_HEADER_BYTES + entry.payload.length;
+  }
+  return at;
 }
 
 export function putUint53(view: DataView, at: number, value: number): void {
