@@ -3,6 +3,15 @@ import { FlotillaError } from './errors.ts';
 
 const WORD = 0x1_0000_0000;
 
+/**
+ * Joins the halves of a 64-bit number. V8 stores any product with 2^32 as a double, even 0. One such value in a field makes that field a
+ * heap object of its own in all objects of the same shape, and a broker has millions of indexes and offsets.
+ */
+export function fromWords(high: number, low: number): number {
+  if (high === 0) return low;
+  return high === -1 && low >= 0x8000_0000 ? low | 0 : high * WORD + low;
+}
+
 export function readInt16(bytes: Uint8Array, at: number): number {
   return (((bytes[at] as number) << 24) >> 16) | (bytes[at + 1] as number);
 }
@@ -17,12 +26,12 @@ export function readUint32(bytes: Uint8Array, at: number): number {
 
 /** The result is exact below 2^53 and rounded above. */
 export function readInt64(bytes: Uint8Array, at: number): number {
-  return readInt32(bytes, at) * WORD + readUint32(bytes, at + 4);
+  return fromWords(readInt32(bytes, at), readUint32(bytes, at + 4));
 }
 
 /** Reads a u64. Throws CORRUPT_MESSAGE if it is not a safe integer. */
 export function readUint64(bytes: Uint8Array, at: number): number {
-  const value = readUint32(bytes, at) * WORD + readUint32(bytes, at + 4);
+  const value = fromWords(readUint32(bytes, at), readUint32(bytes, at + 4));
   if (!Number.isSafeInteger(value)) throw new FlotillaError('CORRUPT_MESSAGE', `The number at byte ${at} exceeds 2^53.`);
   return value;
 }

@@ -179,10 +179,10 @@ export interface PartitionLog {
   /** Writes and syncs all that was appended. */
   flush(): Promise<void>;
   /**
-   * Writes and syncs the pending entries, unless they are only a few no-ops, which stay in the write-ahead log. If the whole storage
-   * `isStopping` and has many logs, any small tail stays where it is.
+   * Writes and syncs the pending entries, unless they are only a few no-ops, which stay in the write-ahead log. With `leavesTail`, a
+   * storage that has many logs leaves any small tail where it is.
    */
-  close(isStopping?: boolean): Promise<void>;
+  close(leavesTail?: boolean): Promise<void>;
 }
 
 /** Finds and repairs damage in the segments of an open log. */

@@ -3,7 +3,10 @@ import { expect, test } from 'vitest';
 import { readInt16, readInt32, readInt64, readUint32, readUint64, writeInt32, writeInt64 } from '../../src/base/big-endian.ts';
 
 const around = 3;
-const safe = fc.oneof(fc.maxSafeInteger(), fc.constantFrom(0, -1, 2 ** 32, -(2 ** 32), Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER));
+const safe = fc.oneof(
+  fc.maxSafeInteger(),
+  fc.constantFrom(0, -1, 2 ** 31, -(2 ** 31), -(2 ** 31) - 1, 2 ** 32, -(2 ** 32), Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER),
+);
 
 test('writes and reads numbers like a DataView, and leaves the adjacent bytes unchanged', () => {
   fc.assert(

@@ -13,6 +13,7 @@ import type { Checksums } from '../payload.ts';
 import { parseSegmentName } from '../segment/files.ts';
 import { decodeSnapshot, type SegmentSnapshot } from '../snapshot/record.ts';
 import { isTailFile, type RunRow, readRun, readRunRows } from '../tails/file.ts';
+import { recoverRuns } from '../tails/recovery.ts';
 import { readWal, type StoredWal, type StoredWalGroup } from '../wal/recovery.ts';
 import { type Damage, listSegments, type StoredSegment } from './log.ts';
 
@@ -65,11 +66,11 @@ export async function readStored(access: DirectoryContext): Promise<StoredDirect
   damage.push(...wal.damage);
   const replicas: StoredReplica[] = [];
   const owners = await readOwners(access, damage);
-  const shared = await readSharedEntries(access, wal, damage);
+  const shared = await readSharedRuns(access, wal, damage);
   for (const name of new Set([...names, ...[...owners.keys()].map(directoryNameOf)].sort())) {
     const group = groupOfDirectory(name);
     if (group === undefined) continue;
-    const known = { wal: withShared(wal.groups.get(group), shared.get(group)), replicaId: owners.get(group) };
+    const known = { wal: await withShared(wal.groups.get(group), shared.get(group)), replicaId: owners.get(group) };
     const replica = await readReplica(access, group, `${path}/groups/${name}`, known, damage);
     replicas.push(replica);
     if (replica.wal?.whole === false) {
@@ -106,9 +107,12 @@ async function readOwners({ disk, path, crc32 }: DirectoryContext, damage: Damag
   return new Map(lists.flatMap(({ owners }) => [...owners]));
 }
 
-/** Returns the entries that are needed from the shared files, by group and index. Those of a newer file replace others. */
-async function readSharedEntries({ disk, path, crc32 }: DirectoryContext, { groups }: StoredWal, damage: Damage[]) {
-  const shared = new Map<GroupKey, Map<number, Entry>>();
+/** A run of a shared file. Its entries are undefined if they are damaged. */
+type StoredRun = RunRow & { readonly entries: readonly Entry[] | undefined };
+
+/** Returns each group's runs that are not in its segments yet, in the order of their files. */
+async function readSharedRuns({ disk, path, crc32 }: DirectoryContext, { groups }: StoredWal, damage: Damage[]) {
+  const runs: StoredRun[] = [];
   const isNeeded = ({ group, lastIndex }: RunRow) => lastIndex > (groups.get(group)?.synced ?? lastIndex);
   for (const name of (await disk.list(`${path}/tails`)).filter(isTailFile)) {
     await withFile(disk, `${path}/tails/${name}`, async (file) => {
@@ -116,20 +120,18 @@ async function readSharedEntries({ disk, path, crc32 }: DirectoryContext, { grou
       for (const row of rows.filter(isNeeded)) {
         const entries = await readRun(file, row, crc32);
         if (entries === undefined) damagedAt.push(row.position);
-        const byIndex = shared.get(row.group) ?? new Map<number, Entry>();
-        for (const entry of entries ?? []) byIndex.set(entry.index, entry);
-        shared.set(row.group, byIndex);
+        runs.push({ ...row, entries });
       }
       for (const position of damagedAt) damage.push({ file: `${path}/tails/${name}`, position, what: 'does not match its checksum' });
     });
   }
-  return shared;
+  return Map.groupBy(runs, ({ group }) => group);
 }
 
-function withShared(group: StoredWalGroup | undefined, byIndex: ReadonlyMap<number, Entry> | undefined): StoredWalGroup | undefined {
+async function withShared(group: StoredWalGroup | undefined, runs: readonly StoredRun[] = []): Promise<StoredWalGroup | undefined> {
   if (group === undefined) return undefined;
   const { synced, shared, entries, whole } = group;
-  const found = Array.from({ length: shared - synced }, (_, at) => byIndex?.get(synced + 1 + at) ?? []).flat();
+  const found = (await recoverRuns(runs, { index: synced }, shared, async (run) => run.entries)).flatMap((run) => run.entries);
   return { ...group, entries: [...found, ...entries], whole: whole && found.length === shared - synced };
 }
 

@@ -70,18 +70,23 @@ export class HeldTails<Log> {
     this.#memory -= held.memory;
   }
 
-  /** Returns the logs that must leave to stay within the memory. The largest free the most for one write. A shared file takes more. */
-  excess(isForSharing = false): Log[] {
-    if (this.#memory <= this.#maxMemory) return [];
+  /**
+   * Returns the logs that must leave to stay within the memory. The largest free the most for one write. If one of them may go to a shared
+   * file, more leave, because that file takes them at little cost.
+   */
+  excess(mayShare: (log: Log) => boolean = () => false): { readonly logs: readonly Log[]; readonly shares: boolean } {
     const logs: Log[] = [];
-    const goal = isForSharing ? Math.max(this.#maxMemory / 2, this.#maxMemory - FREED_BY_SHARING) : this.#maxMemory * SHARE_AFTER_WRITES;
+    let shares = false;
+    if (this.#memory <= this.#maxMemory) return { logs, shares };
+    const afterSharing = Math.max(this.#maxMemory / 2, this.#maxMemory - FREED_BY_SHARING);
     let left = this.#memory;
-    for (const [log, { memory }] of [...this.#held].sort(([, a], [, b]) => b.memory - a.memory)) {
-      if (left <= goal) break;
+    for (const [log, { memory }] of [...this.#held].sort((a, b) => b[1].memory - a[1].memory)) {
+      if (left <= (shares ? afterSharing : this.#maxMemory * SHARE_AFTER_WRITES)) break;
+      shares ||= mayShare(log);
       logs.push(log);
       left -= memory;
     }
-    return logs;
+    return { logs, shares };
   }
 
   /** Returns at most `count` logs whose tails have waited for too long. */

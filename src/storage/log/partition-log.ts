@@ -50,7 +50,8 @@ export class SegmentedLog implements PartitionLog, WritableLog {
   readonly #snapshots: LogSnapshots;
   readonly #reader: LogReader;
   readonly #writer: LogWriter;
-  readonly #cleaner: LogCleaner;
+  /** Created on first use, because most logs are never compacted. */
+  #usedCleaner: LogCleaner | undefined;
   #settings: LogSettings;
   #initial: PartitionLog['initial'];
   #terms: readonly TermStart[];
@@ -85,11 +86,6 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     const drained = (bytes: number) => this.#drained(bytes);
     this.#writer = new LogWriter(context, { segments, shared, tail, snapshots, drained }, loaded.last);
     this.#reader = new LogReader({ context, segments, shared, tail, writtenOffset: () => this.#writer.written.nextOffset });
-    const raise = (index: number) => this.#raise(this.#segments.firstIndex ?? index, index);
-    const freed = (bytes: number): void => {
-      this.#sizeBytes -= bytes;
-    };
-    this.#cleaner = new LogCleaner({ context, segments, snapshots, writer: this.#writer, raise, freed });
     this.#initial = { base: this.#last, terms: loaded.terms, firstReplicableIndex };
   }
 
@@ -340,6 +336,20 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     });
   }
 
+  get #cleaner(): LogCleaner {
+    this.#usedCleaner ??= new LogCleaner({
+      context: this.#context,
+      segments: this.#segments,
+      snapshots: this.#snapshots,
+      writer: this.#writer,
+      raise: (index) => this.#raise(this.#segments.firstIndex ?? index, index),
+      freed: (bytes) => {
+        this.#sizeBytes -= bytes;
+      },
+    });
+    return this.#usedCleaner;
+  }
+
   cleanable(): readonly CleanableSegment[] {
     return this.#settings.stateAlone === true ? [] : this.#cleaner.describe(this.nextOffset);
   }
@@ -388,19 +398,19 @@ export class SegmentedLog implements PartitionLog, WritableLog {
   }
 
   /** Concurrent calls wait for the same close. After a disk error, another call closes whatever is still open. */
-  close(isStopping = false): Promise<void> {
-    this.#closing ??= this.#close(isStopping).catch((error: unknown) => {
+  close(leavesTail = false): Promise<void> {
+    this.#closing ??= this.#close(leavesTail).catch((error: unknown) => {
       this.#closing = undefined;
       throw error;
     });
     return this.#closing;
   }
 
-  async #close(isStopping: boolean): Promise<void> {
+  async #close(leavesTail: boolean): Promise<void> {
     if (!this.#closed) {
       this.#closed = true;
       await this.#cleaner.close();
-      const stays = isStopping && this.#context.writer.hasManyLogs && !this.#writer.mustRoll && this.#tail.bytes < SMALL_TAIL_BYTES;
+      const stays = leavesTail && this.#context.writer.hasManyLogs && !this.#writer.mustRoll && this.#tail.bytes < SMALL_TAIL_BYTES;
       await this.#writer.close(!stays && (this.isDue || this.hasSharedRuns) ? this.#last.index : this.#writer.written.index);
     }
     // Retire the segments. Otherwise a late read would reopen their files, and nothing would close them.

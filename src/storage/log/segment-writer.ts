@@ -27,6 +27,10 @@ const CONCURRENT = 2;
 /** Small writes are short, but each waits for a turn of the event loop. So more of them run concurrently, within both of these limits. */
 const MAX_CONCURRENT = 32;
 const MAX_CONCURRENT_BYTES = 1 << 20;
+/** How many tails are held in one turn of the event loop. */
+export const HELD_PER_TURN = 256;
+/** The logs of one shared file all take their runs in one turn. */
+const TAILS_PER_FILE = 2_048;
 /** Thousands of tails may become too old together. They are written at this pace. */
 const OVERDUE_PER_ROUND = 32;
 const OVERDUE_ROUND_MS = 1_000;
@@ -77,6 +81,8 @@ export class SegmentWriter {
   /** Logs that wait for a shared file. */
   readonly #toShare = new Set<WritableLog>();
   #isSharing = false;
+  /** True while the rest of the dirty logs wait for the next turn. */
+  #isBetweenSlices = false;
   readonly #reclaimable = new Set<WritableLog>();
   readonly #unsynced = new Set<WritableLog>();
   #isSyncing = false;
@@ -125,10 +131,15 @@ export class SegmentWriter {
     this.#pendingBytes -= bytes;
   }
 
-  /** Makes the pending entries durable in one shared file, for those of the logs that may share them. Returns the groups of those. */
+  /** Makes the pending entries durable in shared files, for those of the logs that may share them. Returns the groups of those. */
   async share(logs: readonly WritableLog[]): Promise<ReadonlySet<GroupKey>> {
-    const offered = new Map<GroupKey, WritableLog>();
     const accepted = new Set<GroupKey>();
+    for (let at = 0; at < logs.length; at += TAILS_PER_FILE) await this.#shareInOneFile(logs.slice(at, at + TAILS_PER_FILE), accepted);
+    return accepted;
+  }
+
+  async #shareInOneFile(logs: readonly WritableLog[], accepted: Set<GroupKey>): Promise<void> {
+    const offered = new Map<GroupKey, WritableLog>();
     // A log is asked only when its entries are copied, because it may write and free them until then.
     function* runs(): Generator<NewRun> {
       for (const log of logs) {
@@ -148,7 +159,6 @@ export class SegmentWriter {
     };
     if (logs.some(({ mayShare }) => mayShare)) await this.#holding.shared?.write(runs(), accept);
     this.#startTimer();
-    return accepted;
   }
 
   /** Schedules a reclaim in the background. Logs are reclaimed one at a time. */
@@ -188,8 +198,14 @@ export class SegmentWriter {
   }
 
   #writeOrHoldAll(): void {
+    if (this.#isBetweenSlices) return;
     const { isOn } = this.#holding;
+    let left = HELD_PER_TURN;
     for (const log of this.#dirty) {
+      if (isOn && left-- === 0) {
+        this.#continueNextTurn();
+        break;
+      }
       // Its entries have left meanwhile. A write would also empty its shared runs.
       if (!log.isDue) {
         this.#dirty.delete(log);
@@ -208,10 +224,18 @@ export class SegmentWriter {
     this.#watchAge();
   }
 
+  #continueNextTurn(): void {
+    this.#isBetweenSlices = true;
+    this.#scheduler.nextTurn(() => {
+      this.#isBetweenSlices = false;
+      if (!this.#isClosed) this.#writeOrHoldAll();
+      this.#startTimer();
+    });
+  }
+
   #freeMemory(): void {
-    const excess = this.#held.excess();
-    const shares = this.#holding.shared !== undefined && excess.some(({ mayShare }) => mayShare);
-    for (const log of shares ? this.#held.excess(true) : excess) {
+    const { logs, shares } = this.#held.excess((log) => this.#holding.shared !== undefined && log.mayShare);
+    for (const log of logs) {
       this.#held.delete(log);
       if (shares && log.mayShare) this.#toShare.add(log);
       else this.#write(log);

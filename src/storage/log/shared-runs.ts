@@ -56,7 +56,7 @@ export class SharedRuns {
 
   push(run: SharedRun, entries: readonly Entry[]): void {
     const maxTimestamp = entries.reduce((newest, entry) => Math.max(newest, maxTimestampOf(entry)), -1);
-    this.#runs = [...this.#runs, { run, nextOffset: must(entries.at(-1), 'a run has entries').nextOffset, maxTimestamp }];
+    this.#runs = this.#runs.concat({ run, nextOffset: must(entries.at(-1), 'a run has entries').nextOffset, maxTimestamp });
   }
 
   /** Call it once the entries are in a segment. */

@@ -64,7 +64,9 @@ export class LogTail {
   }
 
   push(entry: Entry): void {
-    this.#entries.push(entry);
+    // The first push would reserve room for 17, and most of thousands of logs have one.
+    if (this.#entries.length === 0) this.#entries = [entry];
+    else this.#entries.push(entry);
     this.#bytes += entrySize(entry);
   }
 

@@ -12,11 +12,12 @@ export interface RecoveredRun<Run> {
 
 /**
  * Follows the log from `last` up to `untilIndex`, or as far as the runs allow. `runs` are in the order of their files. The newest run that
- * has an entry counts, because an older one may be from a former replica.
+ * has an entry counts, because an older one may be from a former replica. A caller that has not read the segments gives only
+ * the index of `last`, and the first run is then taken on trust.
  */
 export async function recoverRuns<Run extends RunRow>(
   runs: readonly Run[],
-  last: LogPosition,
+  last: LogPosition | Pick<LogPosition, 'index'>,
   untilIndex: number,
   read: (run: Run) => Promise<readonly Entry[] | undefined>,
 ): Promise<RecoveredRun<Run>[]> {
@@ -26,7 +27,8 @@ export async function recoverRuns<Run extends RunRow>(
     const run = runs.findLast(({ firstIndex, lastIndex }) => firstIndex <= next && next <= lastIndex && lastIndex <= untilIndex);
     const entries = run && (await read(run))?.slice(next - run.firstIndex);
     const first = entries?.[0];
-    if (run === undefined || entries === undefined || first === undefined || !continuesChain(previous, first)) break;
+    if (run === undefined || entries === undefined || first === undefined) break;
+    if ('term' in previous && !continuesChain(previous, first)) break;
     recovered.push({ run, entries });
     previous = entries.at(-1) ?? first;
   }

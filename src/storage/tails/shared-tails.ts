@@ -18,6 +18,10 @@ const OVERDRAFT = 2;
 /** How many logs are flushed at once for room, and for age. */
 const FLUSHES_FOR_ROOM = 8;
 const FLUSHES_FOR_AGE = 1;
+/** A file is soon due once only this share of its runs is needed, so that a few logs do not keep a deleted topic's space. */
+const SPARSE_SHARE = 1 / 16;
+/** The rest of that topic is usually gone after this time. */
+export const SPARSE_MS = 10_000;
 
 interface TailFile {
   readonly path: string;
@@ -27,6 +31,7 @@ interface TailFile {
   dueMs: number;
   /** True if its logs were flushed, and some were not open. It is tried again when it is due. */
   isPinned: boolean;
+  readonly runs: number;
   readonly needed: Set<SharedRun>;
 }
 
@@ -139,7 +144,14 @@ export class SharedTails {
     const kept = runs.filter((run) => !isReleased(run));
     if (kept.length === 0) this.#runs.delete(group);
     else this.#runs.set(group, kept);
-    for (const run of runs) if (!kept.includes(run) && run.file.needed.delete(run)) this.#removeIfUnused(run.file);
+    for (const run of runs) if (!kept.includes(run) && run.file.needed.delete(run)) this.#released(run.file);
+  }
+
+  #released(file: TailFile): void {
+    this.#removeIfUnused(file);
+    if (file.needed.size === 0 || file.needed.size !== Math.floor(file.runs * SPARSE_SHARE)) return;
+    file.dueMs = Math.min(file.dueMs, this.#options.environment.monotonicMs() + SPARSE_MS);
+    this.#watch();
   }
 
   /** Begins no more work. The runs stay readable until {@link close}. */
@@ -163,14 +175,14 @@ export class SharedTails {
 
   #add(path: string, opened: DiskFile, bytes: number, rows: readonly RunRow[], isNeeded: (run: SharedRun) => boolean): void {
     const dueMs = this.#options.environment.monotonicMs() + MAX_HELD_MS;
-    const file: TailFile = { path, file: opened, bytes, dueMs, isPinned: false, needed: new Set() };
+    const file: TailFile = { path, file: opened, bytes, dueMs, isPinned: false, runs: rows.length, needed: new Set() };
     this.#files.add(file);
     this.#bytes += bytes;
     for (const row of rows) {
       const run = { ...row, file };
       if (!isNeeded(run)) continue;
       file.needed.add(run);
-      this.#runs.set(run.group, [...this.runsOf(run.group), run]);
+      this.#runs.set(run.group, this.runsOf(run.group).concat(run));
     }
     this.#removeIfUnused(file);
     this.#watch();

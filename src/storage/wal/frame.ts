@@ -35,7 +35,9 @@
  *   56  u32  position          of the row's entries, from the start of the frame
  *   60  u32  bytes             of the row's entries
  */
+
 import { assert } from '../../base/assert.ts';
+import { fromWords } from '../../base/big-endian.ts';
 import { pageAligned } from '../../base/bytes.ts';
 import { type GroupKey, readGroupKey, writeGroupKey } from '../../base/ids.ts';
 import type { Entry } from '../../raft/core/entry.ts';
@@ -278,7 +280,7 @@ export function putUint53(view: DataView, at: number, value: number): void {
 }
 
 export function getUint53(view: DataView, at: number): number {
-  const value = view.getUint32(at) * 2 ** 32 + view.getUint32(at + 4);
+  const value = fromWords(view.getUint32(at), view.getUint32(at + 4));
   assert(value <= Number.MAX_SAFE_INTEGER, 'a stored number is below 2^53', value);
   return value;
 }

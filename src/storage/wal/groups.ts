@@ -106,8 +106,12 @@ export class WalGroup {
       last: last?.index,
     });
     retain(entry.payload);
-    this.#entries.push(entry);
-    this.#generations.push(generation);
+    // The first push would reserve room for 17, and most of thousands of groups have one.
+    if (last === undefined) [this.#entries, this.#generations] = [[entry], [generation]];
+    else {
+      this.#entries.push(entry);
+      this.#generations.push(generation);
+    }
   }
 
   truncate(index: number): void {

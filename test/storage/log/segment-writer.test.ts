@@ -2,7 +2,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { MAX_HELD_MS, SMALL_TAIL_BYTES } from '../../../src/storage/log/held-tails.ts';
-import { type HoldSettings, SegmentWriter, type WritableLog } from '../../../src/storage/log/segment-writer.ts';
+import { HELD_PER_TURN, type HoldSettings, SegmentWriter, type WritableLog } from '../../../src/storage/log/segment-writer.ts';
 import { TestEnvironment } from '../fixture.ts';
 
 const MIB = 2 ** 20;
@@ -309,4 +309,14 @@ it('a closed writer neither writes nor drops anything, and leaves that to each l
   environment.advance(1_000);
   await turn();
   expect(done).toEqual([]);
+});
+
+it('holds the tails of thousands of logs over several turns of the event loop', async () => {
+  const { environment, done, log, add, turn } = world({ isOn: true });
+  for (let at = 0; at <= 2 * HELD_PER_TURN; at++) add(log(String(at), { mayHold: true }), 10);
+  environment.advance(200);
+  expect(done).toHaveLength(HELD_PER_TURN);
+  await turn();
+  await turn();
+  expect(new Set(done).size).toBe(2 * HELD_PER_TURN + 1);
 });

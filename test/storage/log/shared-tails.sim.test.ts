@@ -9,6 +9,7 @@ import { MAX_HELD_MS } from '../../../src/storage/log/held-tails.ts';
 import { MAX_RUNS_BYTES } from '../../../src/storage/log/shared-runs.ts';
 import type { StorageSettings } from '../../../src/storage/storage.ts';
 import { readRunRows } from '../../../src/storage/tails/file.ts';
+import { SPARSE_MS } from '../../../src/storage/tails/shared-tails.ts';
 import { batchesIn, bytesOf, checksums, entriesFrom, groupKey, hex, REPLICA } from '../fixture.ts';
 import { ManyLogs, SETTINGS } from './many-logs.ts';
 
@@ -37,6 +38,15 @@ describe('busy logs with small tails', { timeout: 60_000 }, () => {
     await broker.cutPower();
     await produce(broker, broker.all);
     expect([broker.operations, (await filesOf(broker)).length, await versionOf(broker)]).toEqual([[], 4, 3]);
+  });
+
+  it('do not keep a file for long after the logs of a large topic in it were deleted', async () => {
+    const broker = await started(32, 1);
+    for (const at of broker.all.slice(2)) await broker.storage.deleteLog(groupKey(at));
+    expect(await filesOf(broker)).toHaveLength(1);
+    broker.fixture.environment.advance(SPARSE_MS);
+    await broker.settle();
+    expect([await filesOf(broker), broker.log(0).writtenIndex]).toEqual([[], 1]);
   });
 
   it('share a file instead of syncing their segments when the write-ahead log cannot carry them', async () => {
