@@ -34,8 +34,9 @@ export const laggingBodies: BodyCodecs<LaggingRecord> = {
 export function withLagging(partition: PartitionImage, brokers: readonly BrokerId[]): PartitionImage {
   const lagging = [...new Set(brokers)].filter((id) => partition.replicas.some(({ brokerId }) => brokerId === id)).sort((a, b) => a - b);
   if (sameLagging(partition, { lagging })) return partition;
+  if (lagging.length > 0) return { ...partition, lagging };
   const { lagging: _before, ...rest } = partition;
-  return lagging.length === 0 ? rest : { ...rest, lagging };
+  return rest;
 }
 
 /** The partition after a broker was fenced or has restarted. A sole replica has no leader to lag behind. */

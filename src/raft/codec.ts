@@ -46,6 +46,7 @@
  * The transport delivers complete frames. The decoder checks every field, in case of a fault or a peer with another version.
  */
 import { unreachable } from '../base/assert.ts';
+import { fromWords } from '../base/big-endian.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { GROUP_KEY_BYTES, type GroupKey, type ReplicaId, readGroupKey, writeGroupKey } from '../base/ids.ts';
 import { transientBytes } from '../base/slab.ts';
@@ -416,7 +417,7 @@ export class FrameReader {
     const at = this.#take(8);
     const high = this.#view.getUint32(at);
     if (high >= 2 ** 21) throw corrupt('a number in it is above 2^53 - 1');
-    return high * 2 ** 32 + this.#view.getUint32(at + 4);
+    return fromWords(high, this.#view.getUint32(at + 4));
   }
 
   term(): number {

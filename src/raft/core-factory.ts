@@ -8,7 +8,7 @@ import type { LaneState } from './core/lane.ts';
 import { RaftCore } from './core/raft.ts';
 import type { RaftOptions } from './core/types.ts';
 import type { RaftHostSettings } from './settings.ts';
-import type { MakeCore, ReplicaOptions } from './types.ts';
+import type { CoreOptions, MakeCore } from './types.ts';
 import { UnprovenLogError } from './unproven-log.ts';
 
 /**
@@ -55,7 +55,7 @@ export class CoreFactory {
    * @throws FlotillaError STORAGE_ERROR if the log cannot be proved intact and the replica may not return without it.
    * @throws FlotillaError DATA_DIRECTORY if the replica belongs to another broker or directory (hazard B14).
    */
-  create(options: ReplicaOptions, opened: OpenedLog): RaftCore {
+  create(options: CoreOptions, opened: OpenedLog): RaftCore {
     const { log, tail, hardState, whole } = opened;
     const { group, replicaId, mayReturn = false } = options;
     if (!whole && !mayReturn) throw new UnprovenLogError(group, opened);

@@ -77,3 +77,9 @@ function membershipIn({ voters, outgoing, learners }: Configuration, id: Replica
   if (among(outgoing)) return 'outgoing';
   return among(learners) ? 'learner' : 'none';
 }
+
+/** A replica that is not a voter yet is not counted, because it waits for the leader to add it. */
+export function isLeaderless({ leadership, configuration, replicaId, quarantined, onProbation }: Replica): boolean {
+  if (leadership.leader !== undefined || quarantined !== undefined || onProbation) return false;
+  return configuration.voters.some((voter) => voter.replicaId === replicaId);
+}

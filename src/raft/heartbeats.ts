@@ -5,6 +5,8 @@
  * This module counts only the time during which this process was running. A local pause (SIGSTOP, a suspended machine) must not make every
  * peer look dead. A peer whose heartbeats have lately come with long gaps is busy, and gets a longer timeout. Its elections would only
  * make the others as busy.
+ *
+ * A *keep-alive* is a heartbeat that repeats the last `seq`. It says only that its sender is at work. Older releases ignore it.
  */
 import type { BrokerId, GroupKey } from '../base/ids.ts';
 import type { GroupMessage } from './codec.ts';
@@ -19,8 +21,10 @@ export interface HeartbeatOptions {
   readonly intervalMs: number;
   /** For a peer whose heartbeats come on time. */
   readonly timeoutMs: number;
+  /** Returns the number of groups on this broker. */
+  readonly groups: () => number;
   /** Called when the peer's process has ended, was replaced or is unreachable. The groups that it led now have no leader. */
-  readonly peerDown: (broker: BrokerId) => void;
+  readonly peerDown: (broker: BrokerId, isReplaced: boolean) => void;
   /** Called when a lane to the peer opens, or its heartbeats start or resume. */
   readonly peerUp: (broker: BrokerId) => void;
   /** Returns the digest of the quiesced groups that this broker leads and shares with the peer. */
@@ -33,12 +37,16 @@ const CALM_MS = 5_000;
 const GAPS_PER_TIMEOUT = 3;
 /** The longest timeout, as a multiple of the usual one. A gap that is even longer was a failure, and says nothing about load. */
 const MAX_TIMEOUT_FACTOR = 5;
+/** Beyond this many groups, the timeout grows with their number. So do a broker's pauses, and the time that the elections take anyway. */
+export const GROUPS_PER_TIMEOUT = 12_000;
 /** A gap counts for this long. */
 export const GAP_MEMORY_MS = 10_000;
 
 interface PeerState {
   /** The running time at which the peer's last heartbeat arrived. */
   heardAt: number;
+  /** The same for its last heartbeat or keep-alive. */
+  aliveAt: number;
   /** The longest recent time between two heartbeats, and the running time at which it ended. */
   gapMs: number;
   gapAt: number;
@@ -55,6 +63,8 @@ interface PeerState {
   incarnation: number | undefined;
   lastSeq: number;
   nextSeq: number;
+  /** A keep-alive repeats all of it, because it counts as that heartbeat if the original was lost. */
+  lastBeat: Omit<NodeHeartbeat, 'messages'> | undefined;
   readonly lanes: Set<Lane>;
   /** The messages for the next heartbeat. Only the newest per group is kept, so the number of groups limits the size. */
   readonly requests: Map<GroupKey, GroupMessage>;
@@ -139,23 +149,30 @@ export class Heartbeats {
       const { wake } = peer;
       peer.wake = false;
       const heard = peer.numbersFrames && { heardSeq: peer.alive ? peer.lastSeq : 0 };
-      const state = { ...own, ...heard, wake, numbersFrames: true, quiesced: quiescedWith(broker) } as const;
-      const frame = encodeHeartbeat({ incarnation, seq: peer.nextSeq++, ...state, messages });
-      this.#options.transport.send(broker, 'heartbeat', [frame]);
+      const state = { ...own, ...heard, wake, numbersFrames: true, quiesced: { ...quiescedWith(broker) } } as const;
+      peer.lastBeat = { incarnation, seq: peer.nextSeq++, ...state };
+      this.#options.transport.send(broker, 'heartbeat', [encodeHeartbeat({ ...peer.lastBeat, messages })]);
     }
+  }
+
+  /** Sends a keep-alive to every peer that has been sent a heartbeat. */
+  keepAlive(): void {
+    for (const [broker, { lastBeat }] of this.#peers)
+      if (lastBeat !== undefined) this.#options.transport.send(broker, 'heartbeat', [encodeHeartbeat({ ...lastBeat, messages: [] })]);
   }
 
   /** Advances the running time by `ms`, and marks peers as down if they have been silent for too long. */
   advance(ms: number): void {
     this.#runningMs += ms;
     for (const [broker, peer] of this.#peers) {
-      if (peer.alive && this.#runningMs - peer.heardAt > this.#timeoutOf(peer)) this.#down(broker, peer);
+      if (peer.alive && this.#runningMs - peer.aliveAt > this.#timeoutOf(peer)) this.#down(broker, peer);
     }
   }
 
   #timeoutOf({ gapMs }: PeerState): number {
-    const { timeoutMs } = this.#options;
-    return Math.min(Math.max(timeoutMs, GAPS_PER_TIMEOUT * gapMs), MAX_TIMEOUT_FACTOR * timeoutMs);
+    const { timeoutMs, groups } = this.#options;
+    const leastMs = timeoutMs * Math.max(1, groups() / GROUPS_PER_TIMEOUT);
+    return Math.min(Math.max(leastMs, GAPS_PER_TIMEOUT * gapMs), MAX_TIMEOUT_FACTOR * timeoutMs);
   }
 
   /** An older gap is halved instead of forgotten, because shorter ones may have followed it. */
@@ -176,8 +193,9 @@ export class Heartbeats {
       peer.incarnation = heartbeat.incarnation;
       peer.lastSeq = 0;
       peer.gapMs = 0;
-      if (known) this.#down(from, peer);
+      if (known) this.#down(from, peer, true);
     }
+    if (heartbeat.seq >= peer.lastSeq) peer.aliveAt = this.#runningMs;
     if (heartbeat.seq <= peer.lastSeq) return false;
     // A gap in which heartbeats were lost is the network's.
     if (peer.lastSeq > 0 && heartbeat.seq === peer.lastSeq + 1) this.#recordGap(peer);
@@ -212,18 +230,19 @@ export class Heartbeats {
     if (peer.lanes.size === 0) this.#down(broker, peer);
   }
 
-  #down(broker: BrokerId, peer: PeerState): void {
+  #down(broker: BrokerId, peer: PeerState, isReplaced = false): void {
     if (peer.alive) peer.lateAt = this.#runningMs;
     peer.alive = false;
     peer.requests.clear();
     peer.responses.clear();
-    this.#options.peerDown(broker);
+    this.#options.peerDown(broker, isReplaced);
   }
 }
 
 function newPeer(): PeerState {
   return {
     heardAt: 0,
+    aliveAt: 0,
     gapMs: 0,
     gapAt: 0,
     alive: false,
@@ -236,6 +255,7 @@ function newPeer(): PeerState {
     incarnation: undefined,
     lastSeq: 0,
     nextSeq: 1,
+    lastBeat: undefined,
     lanes: new Set(),
     requests: new Map(),
     responses: new Map(),

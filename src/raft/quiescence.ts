@@ -80,8 +80,8 @@ export class Quiescence {
   readonly #incomplete = new Set<RaftReplica>();
   /** Quiesced leaders that may be waiting for a follower. */
   readonly #waiting = new Set<RaftReplica>();
-  /** Quiesced groups that may have entries in memory. */
-  readonly #unwritten = new Set<RaftReplica>();
+  /** Quiesced groups that keep entries in memory that their logs no longer need. */
+  readonly #unreleased = new Set<RaftReplica>();
   /** Quiesced groups that wait for their turn to wake. */
   readonly #toWake = new Set<RaftReplica>();
   readonly #self: BrokerId;
@@ -132,7 +132,7 @@ export class Quiescence {
       if (!rests) return;
       this.#quiesce(replica);
     }
-    this.#unwritten.add(replica);
+    if (replica.keepsReleasable) this.#unreleased.add(replica);
     if (leader === replica.replicaId) this.#waiting.add(replica);
   }
 
@@ -174,7 +174,7 @@ export class Quiescence {
     for (const replica of this.#quiesced.keys()) {
       if (replica.core.role !== 'leader' || !replica.isMember(broker)) continue;
       this.#incomplete.add(replica);
-      this.#unwritten.add(replica);
+      this.#unreleased.add(replica);
     }
   }
 
@@ -183,8 +183,9 @@ export class Quiescence {
    * leader when they open. A voter that knows only outdated members does not, and neither does a learner whose broker has returned.
    */
   seek(): void {
-    for (const replica of [...this.#incomplete])
-      if (replica.core.progress().some(({ silent, brokerId }) => silent && this.#isAlive(brokerId))) replica.wake();
+    for (const replica of this.#incomplete)
+      if (replica.core.progress().some(({ silent, brokerId }) => silent && this.#isAlive(brokerId))) this.#toWake.add(replica);
+    this.wakeSome();
   }
 
   wakeLedWith(broker: BrokerId): void {
@@ -197,7 +198,7 @@ export class Quiescence {
     this.wakeSome();
   }
 
-  /** Call it at each tick. It wakes the next groups that {@link wakeLedWith} and {@link wakeFollowed} have chosen. */
+  /** Call it at each tick. It wakes the next groups that {@link seek}, {@link wakeLedWith} and {@link wakeFollowed} have chosen. */
   wakeSome(): void {
     let left = WAKES_PER_TICK;
     for (const replica of this.#toWake) {
@@ -209,7 +210,7 @@ export class Quiescence {
 
   /** Lets quiesced groups release the entries that they still kept when their logs no longer needed them, as for a slow follower. */
   release(): void {
-    visitSome(this.#unwritten, RELEASES_PER_ROUND, (replica) => !replica.release());
+    visitSome(this.#unreleased, RELEASES_PER_ROUND, (replica) => !replica.release());
   }
 
   #quiesce(replica: RaftReplica): void {
@@ -219,10 +220,10 @@ export class Quiescence {
     const followers = replica.core.progress();
     const there = followers.filter(({ silent, brokerId }) => !silent && this.#isAlive(brokerId)).map(({ brokerId }) => brokerId);
     if (there.length < followers.length) this.#incomplete.add(replica);
-    const digests = [...new Set(there)].map((broker) => digestOf(this.#led, broker));
+    const led = [...new Set(there)].map((broker) => digestOf(this.#led, broker));
     // A quarantined replica follows no leader and is counted in no digest.
     const leader = replica.leaderBroker;
-    if (leader !== undefined && leader !== this.#self) digests.push(digestOf(this.#followed, leader));
+    const digests = leader === undefined || leader === this.#self ? led : [digestOf(this.#followed, leader)];
     for (const digest of digests) digest.add(hash);
     this.#quiesced.set(replica, { term: replica.core.term, leader: replica.core.leader, hash, digests });
   }
@@ -232,7 +233,7 @@ export class Quiescence {
     if (rest === undefined) return;
     this.#quiesced.delete(replica);
     this.#toWake.delete(replica);
-    this.#unwritten.delete(replica);
+    this.#unreleased.delete(replica);
     this.#waiting.delete(replica);
     this.#incomplete.delete(replica);
     for (const digest of rest.digests) digest.remove(rest.hash);

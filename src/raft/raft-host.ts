@@ -5,7 +5,7 @@
 
 import { assert } from '../base/assert.ts';
 import { release } from '../base/counted-buffers.ts';
-import { type Environment, type Logger, randomBelow, type Timer } from '../base/environment.ts';
+import type { Environment, Logger } from '../base/environment.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { type BrokerId, type DirectoryId, formatGroupKey, type GroupKey, METADATA_GROUP, type ReplicaId } from '../base/ids.ts';
 import { ByteRateLimiter } from '../base/rate-limiter.ts';
@@ -13,22 +13,26 @@ import type { LogSettings, OpenedLog, Storage, SuccessorGroup } from '../storage
 import { CatchUp } from './catch-up.ts';
 import { decodeNumberedFrame } from './codec.ts';
 import { CoreFactory } from './core-factory.ts';
+import { isLeaderless } from './describe.ts';
 import { HandOvers } from './hand-overs.ts';
 import { decodeHeartbeat, type NodeHeartbeat } from './heartbeat-codec.ts';
 import { Heartbeats } from './heartbeats.ts';
 import { Inbox } from './inbox.ts';
 import { Lanes } from './lanes.ts';
 import { LateCommits } from './late-commits.ts';
+import { Outages } from './outages.ts';
 import { Outbox } from './outbox.ts';
 import { Quiescence } from './quiescence.ts';
 import { ReadyLoop } from './ready-loop.ts';
 import { REPAIR_MAGIC } from './repair-codec.ts';
 import { Repairs } from './repairs.ts';
 import { RaftReplica, type ReplicaHost } from './replica.ts';
-import { CAMPAIGN_PACE_MS, type RaftHostSettings } from './settings.ts';
+import type { RaftHostSettings } from './settings.ts';
 import { installSnapshot, type SnapshotInstallOptions } from './snapshot-install.ts';
 import { SnapshotTransfer } from './snapshot-transfer.ts';
 import { StallDetector } from './stall-detector.ts';
+import { Starts } from './starts.ts';
+import { Ticker } from './ticker.ts';
 import type {
   DiskSpaceLevel,
   Lane,
@@ -65,13 +69,6 @@ export interface RaftHostOptions {
   readonly quarantined?: (group: GroupKey, replicaId: ReplicaId, reason: string) => void;
 }
 
-/** The limit on missed ticks that are run at once. After a local pause, peers must be heard before local timeouts fire. */
-const MAX_TICKS_AT_ONCE = 2;
-/** See {@link Quiescence.seek}. */
-const MS_BETWEEN_SEARCHES = 1_000;
-/** See {@link Quiescence.release}. */
-const MS_BETWEEN_RELEASES = 250;
-
 /** Creates the host, and starts the transport and the ticks. */
 export function createRaftHost(options: RaftHostOptions): RaftHost {
   return new GroupHost(options);
@@ -80,7 +77,6 @@ export function createRaftHost(options: RaftHostOptions): RaftHost {
 class GroupHost implements RaftHost, ReplicaHost {
   readonly settings: RaftHostSettings;
   readonly deadlines: Environment;
-  runningMs = 0;
   readonly #options: RaftHostOptions;
   readonly #cores: CoreFactory;
   readonly #stallDetector: StallDetector;
@@ -104,13 +100,9 @@ class GroupHost implements RaftHost, ReplicaHost {
     isFull: () => this.pendingDiskBytes > this.settings.maxPendingAppendBytes,
     hasNoRoom: () => this.#stallDetector.room === 'none',
   });
-  #timer: Timer;
-  #tickedAt: number;
-  /** The milliseconds of running time until each periodic task is due. */
-  #untilHeartbeat = 0;
-  #untilLagSample = 0;
-  #untilSearch = 0;
-  #untilRelease = 0;
+  readonly #starts: Starts;
+  readonly #outages: Outages;
+  readonly #ticker: Ticker;
   #stopped = false;
   #stopping: Promise<void> | undefined;
 
@@ -122,13 +114,15 @@ class GroupHost implements RaftHost, ReplicaHost {
     this.#lanes = new Lanes(settings);
     this.#cores = new CoreFactory(options, (broker) => !this.isAlive(broker), this.#lanes.to);
     this.#stallDetector = new StallDetector(settings, storage.wal);
-    this.#quiescence = new Quiescence(brokerId, (broker) => this.isAlive(broker));
+    const isAlive = (broker: BrokerId) => this.isAlive(broker);
+    this.#quiescence = new Quiescence(brokerId, isAlive);
     this.#heartbeats = new Heartbeats({
       transport,
       incarnation,
       intervalMs: settings.heartbeatMs,
       timeoutMs: settings.heartbeatTimeoutMs,
-      peerDown: (broker) => this.#peerDown(broker),
+      groups: () => this.#replicas.size,
+      peerDown: (broker, isReplaced) => this.#peerDown(broker, isReplaced),
       peerUp: (broker) => this.#peerUp(broker),
       quiescedWith: (broker) => this.#quiescence.ledWith(broker),
     });
@@ -143,6 +137,7 @@ class GroupHost implements RaftHost, ReplicaHost {
       outbox: this.#outbox,
       lanes: this.#lanes,
       catchUp: this.#catchUp,
+      stepped: () => this.#ticker.step(),
       commitOwed: (replica) => this.#commits[replica.isReadElsewhere ? 'read' : 'unread'].add(replica),
       snapshotWanted: (replica, to) => {
         // A failed transfer is tried again by ticks.
@@ -153,20 +148,13 @@ class GroupHost implements RaftHost, ReplicaHost {
     });
     this.#snapshots = this.#newSnapshotTransfer(throttle);
     this.#repairs = this.#newRepairs();
-    this.#handOvers = new HandOvers({
-      log,
-      stallDetector: this.#stallDetector,
-      replicas: () => this.#replicas.values(),
-      hasDamage: () => this.#repairs.statistics.damaged > 0,
-      isDiskFresh: (broker) => this.isDiskFresh(broker),
-      mayLead: (broker) => this.mayLead(broker),
-      isCalm: (broker) => this.#heartbeats.isCalm(broker),
-    });
+    this.#handOvers = this.#newHandOvers();
+    this.#starts = new Starts(settings, isAlive);
+    const replicas = () => this.#replicas.values();
+    this.#outages = new Outages({ settings, replicas, quiescence: this.#quiescence, starts: this.#starts, isAlive });
     storage.onDamage = (group, index) => this.#repairs.suspect(group, index);
     storage.onLoss = (group, reason) => this.#lost(this.#replicas.get(group), reason);
-    this.#tickedAt = environment.monotonicMs();
-    // The first tick comes at a random point in its interval, so that brokers started together do not tick together.
-    this.#timer = environment.after(randomBelow(environment, settings.tickMs), () => this.#tick());
+    this.#ticker = this.#newTicker();
     transport.start({
       frame: (from, lane, frame) => this.#loop.guard(() => this.#frame(from, lane, frame)),
       // The bulk lane is not a liveness signal.
@@ -201,6 +189,34 @@ class GroupHost implements RaftHost, ReplicaHost {
     });
   }
 
+  #newHandOvers(): HandOvers {
+    return new HandOvers({
+      log: this.#options.log,
+      stallDetector: this.#stallDetector,
+      replicas: () => this.#replicas.values(),
+      hasDamage: () => this.#repairs.statistics.damaged > 0,
+      isDiskFresh: (broker) => this.isDiskFresh(broker),
+      mayLead: (broker) => this.mayLead(broker),
+      isCalm: (broker) => this.#heartbeats.isCalm(broker),
+    });
+  }
+
+  #newTicker(): Ticker {
+    return new Ticker({
+      environment: this.#options.environment,
+      settings: this.settings,
+      loop: this.#loop,
+      stallDetector: this.#stallDetector,
+      heartbeats: this.#heartbeats,
+      lanes: this.#lanes,
+      outbox: this.#outbox,
+      quiescence: this.#quiescence,
+      starts: this.#starts,
+      outages: this.#outages,
+      others: [this.#outages, this.#snapshots, this.#handOvers],
+    });
+  }
+
   #newRepairs(): Repairs {
     const { environment, storage, transport, log } = this.#options;
     return new Repairs({
@@ -217,6 +233,10 @@ class GroupHost implements RaftHost, ReplicaHost {
     });
   }
 
+  get runningMs(): number {
+    return this.#ticker.runningMs;
+  }
+
   get replicas(): Iterable<Replica> {
     return this.#replicas.values();
   }
@@ -225,6 +245,14 @@ class GroupHost implements RaftHost, ReplicaHost {
     const { active, incomplete, waiting } = this.#quiescence;
     for (const replicas of [active, new Set([...incomplete, ...waiting])])
       for (const replica of replicas) if (replica.isDegraded(ignores)) yield replica;
+  }
+
+  get leaderless(): number {
+    return [...this.#quiescence.active].filter(isLeaderless).length;
+  }
+
+  keepAlive(): void {
+    this.#ticker.step();
   }
 
   get(group: GroupKey): Replica | undefined {
@@ -329,6 +357,7 @@ class GroupHost implements RaftHost, ReplicaHost {
   }
 
   /**
+   * Waits first while many groups are starting (starts.ts).
    * @throws FlotillaError STORAGE_ERROR if the write-ahead log cannot prove that the group's records are intact. The replica may then have
    *   forgotten a vote or an acknowledgement, so it takes no part until the quorum replaces it (hazards B03, B22).
    * @throws FlotillaError DATA_DIRECTORY if the replica is bound to another broker or directory (hazard B14).
@@ -336,15 +365,18 @@ class GroupHost implements RaftHost, ReplicaHost {
    */
   async open(options: ReplicaOptions): Promise<Replica> {
     const { group } = options;
-    if (this.#stopped) throw new FlotillaError('CLOSED', 'This broker is stopping.');
+    this.#checkRunning();
     assert(!this.#replicas.has(group) && !this.#opening.has(group), 'a group is open once', formatGroupKey(group));
     this.#opening.add(group);
     try {
+      const room = group === METADATA_GROUP || options.internal === true ? undefined : this.#starts.untilRoom();
+      if (room !== undefined) await room;
+      this.#checkRunning();
       // Errors from closing go to the caller of close().
       if (this.#closing.has(group)) await this.#closing.get(group)?.catch(() => {});
       const opened = await this.#openLog(options);
       try {
-        if (this.#stopped) throw new FlotillaError('CLOSED', 'This broker is stopping.');
+        this.#checkRunning();
         return this.#start(options, opened);
       } catch (error) {
         // The owner may have failed on the log's contents.
@@ -356,6 +388,10 @@ class GroupHost implements RaftHost, ReplicaHost {
     } finally {
       this.#opening.delete(group);
     }
+  }
+
+  #checkRunning(): void {
+    if (this.#stopped) throw new FlotillaError('CLOSED', 'This broker is stopping.');
   }
 
   /** Opens the log. If it cannot be read or proved intact, a replica with `mayReturn` starts again with an empty log. */
@@ -384,11 +420,15 @@ class GroupHost implements RaftHost, ReplicaHost {
   }
 
   /** A concurrent second call also waits until the group is closed. */
-  async close(group: GroupKey): Promise<void> {
+  close(group: GroupKey): Promise<void> {
+    return this.#close(group, false);
+  }
+
+  async #close(group: GroupKey, leavesTail: boolean): Promise<void> {
     const replica = this.#replicas.get(group);
     if (replica !== undefined) {
       this.#detach(replica);
-      const settled = this.#settled(replica).then(() => replica.log.close());
+      const settled = this.#settled(replica).then(() => replica.log.close(leavesTail));
       const closed = this.#waitToEnd('close', group, settled).finally(() => this.#closing.delete(group));
       this.#closing.set(group, closed);
     }
@@ -396,7 +436,8 @@ class GroupHost implements RaftHost, ReplicaHost {
   }
 
   async remove(group: GroupKey): Promise<void> {
-    await this.close(group);
+    // The copy in quarantine would be complete with its tail, but somebody who deletes to free space must not need more of it first.
+    await this.#close(group, !this.#stallDetector.hasRoom);
     await this.#options.storage.deleteLog(group);
   }
 
@@ -417,7 +458,8 @@ class GroupHost implements RaftHost, ReplicaHost {
 
   async #stop(): Promise<void> {
     this.#stopped = true;
-    this.#timer.cancel();
+    this.#ticker.stop();
+    this.#starts.release();
     const replicas = [...this.#replicas.values()];
     this.#repairs.stop();
     for (const replica of replicas) this.#detach(replica);
@@ -458,7 +500,9 @@ class GroupHost implements RaftHost, ReplicaHost {
     replica.recovered(opened.tail);
     this.#inbox.opened(replica);
     // A sole voter has no peers to wait for or disturb. It campaigns immediately and shares flushes with other opening groups.
-    if (options.campaign || isOnlyVoter(replica)) replica.campaign();
+    const isAlone = isOnlyVoter(replica);
+    if (options.campaign || isAlone) replica.campaign();
+    if (!isAlone) this.#starts.add(replica);
     this.#loop.schedule(replica);
     return replica;
   }
@@ -491,90 +535,16 @@ class GroupHost implements RaftHost, ReplicaHost {
     this.#heartbeats.requestWake(from);
   }
 
-  #peerDown(broker: BrokerId): void {
+  #peerDown(broker: BrokerId, isReplaced: boolean): void {
     if (this.#stopped) return;
     this.#options.log.info('peer.down', { peer: broker });
     this.#lanes.setNumbered(broker, false);
-    this.#quiescence.lost(broker);
-    const orphans: RaftReplica[] = [];
-    for (const replica of this.#replicas.values()) {
-      if (replica.leaderBroker === broker) orphans.push(replica);
-      else replica.peerDown(broker, 0);
-    }
-    this.#pace(broker, orphans);
-  }
-
-  /** Staggers elections, because thousands at once would delay each other and everything else. Groups that others depend on go first. */
-  #pace(broker: BrokerId, orphans: RaftReplica[]): void {
-    const { tickMs, campaignsPerPace } = this.settings;
-    const rank = ({ group, internal }: RaftReplica) => (group === METADATA_GROUP ? 0 : internal ? 1 : 2);
-    orphans.sort((a, b) => rank(a) - rank(b) || (a.group < b.group ? -1 : 1));
-    orphans.forEach((replica, at) => {
-      const paces = Math.floor(at / campaignsPerPace);
-      replica.peerDown(broker, Math.round((paces * CAMPAIGN_PACE_MS) / tickMs));
-    });
+    this.#outages.begin(broker, isReplaced);
   }
 
   #peerUp(broker: BrokerId): void {
     if (this.#stopped) return;
     for (const replica of this.#quiescence.active) replica.peerUp(broker);
-  }
-
-  #tick(): void {
-    if (this.#stopped) return;
-    const { tickMs } = this.settings;
-    const now = this.#options.environment.monotonicMs();
-    const ticks = Math.min(MAX_TICKS_AT_ONCE, Math.max(1, Math.floor((now - this.#tickedAt) / tickMs)));
-    this.#stallDetector.recordTick(now - this.#tickedAt - tickMs);
-    this.#tickedAt = now;
-    this.runningMs += ticks * tickMs;
-    this.#timer = this.#options.environment.after(tickMs, () => this.#tick());
-    this.#loop.run(() => {
-      this.#stallDetector.checkDisk(ticks * tickMs);
-      this.#heartbeats.advance(ticks * tickMs);
-      this.#lanes.advance(ticks * tickMs, this.#outbox.ping);
-      if (this.#untilHeartbeat <= ticks * tickMs) this.#quiescence.checkLanes();
-      this.#quiescence.wakeSome();
-      const { overdue } = this.#heartbeats;
-      for (const replica of this.#quiescence.active) {
-        // The heartbeats decide whether a silent broker is down.
-        if (overdue.some((broker) => broker === replica.leaderBroker)) continue;
-        for (let i = 0; i < ticks; i++) replica.tick();
-        this.#quiescence.settle(replica);
-      }
-    });
-    // Runs after the turn, so that the tick's messages go out with this heartbeat.
-    this.#loop.guard(() => this.#periodic(ticks * tickMs));
-  }
-
-  #periodic(ms: number): void {
-    const { settings } = this;
-    this.#untilHeartbeat -= ms;
-    this.#untilLagSample -= ms;
-    this.#untilSearch -= ms;
-    this.#untilRelease -= ms;
-    this.#snapshots.advance(ms);
-    if (this.#untilHeartbeat <= 0) {
-      this.#untilHeartbeat = settings.heartbeatMs;
-      this.#heartbeats.beat({
-        diskFresh: this.#stallDetector.isDiskFresh,
-        loopFresh: this.#stallDetector.isLoopFresh,
-        hasRoom: this.#stallDetector.hasRoom,
-      });
-    }
-    if (this.#untilSearch <= 0) {
-      this.#untilSearch = MS_BETWEEN_SEARCHES;
-      this.#quiescence.seek();
-    }
-    if (this.#untilLagSample <= 0) {
-      this.#untilLagSample = settings.inSyncLagMs;
-      for (const replicas of [this.#quiescence.active, this.#quiescence.waiting]) for (const replica of replicas) replica.sampleLag();
-    }
-    if (this.#untilRelease <= 0) {
-      this.#untilRelease = MS_BETWEEN_RELEASES;
-      this.#quiescence.release();
-    }
-    this.#handOvers.advance(ms);
   }
 
   #detach(replica: RaftReplica): void {

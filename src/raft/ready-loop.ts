@@ -36,6 +36,8 @@ export interface ReadyLoopOptions {
   readonly outbox: Outbox;
   readonly lanes: Lanes;
   readonly catchUp: CatchUp;
+  /** Called for each input to a replica, and for each half of its turn. */
+  readonly stepped: () => void;
   /** Called if the replica's followers have yet to hear of a commit. */
   readonly commitOwed: (replica: RaftReplica) => void;
   /** Called if one of the replica's followers needs a snapshot. */
@@ -65,6 +67,7 @@ export class ReadyLoop {
 
   /** Gives a replica a turn. */
   schedule(replica: RaftReplica): void {
+    this.#options.stepped();
     if (replica.scheduled) return;
     replica.scheduled = true;
     this.#dirty.push(replica);
@@ -122,6 +125,7 @@ export class ReadyLoop {
     this.#options.outbox.flush();
     if (flush.writes.length > 0) this.#write(flush);
     replicas.forEach((replica, at) => {
+      this.#options.stepped();
       if (!replica.closed) replica.deliver(readys[at]);
     });
   }
@@ -135,6 +139,7 @@ export class ReadyLoop {
   }
 
   #take(replica: RaftReplica, flush: Flush): Ready | undefined {
+    this.#options.stepped();
     replica.scheduled = false;
     if (replica.closed || !replica.core.hasReady()) return undefined;
     const ready = replica.core.ready();

@@ -22,8 +22,9 @@ import type { Configuration, Message, Proposal, Ready } from './core/types.ts';
 import { describeReplica } from './describe.ts';
 import { InSyncTracker } from './in-sync.ts';
 import { LeaderRequests, type PendingRead } from './leader-requests.ts';
+import { closedHere, ledByOther, notLeader, wentDown } from './replica-errors.ts';
 import type { RaftHostSettings } from './settings.ts';
-import type { Leadership, Replica, ReplicaDescription, ReplicaOptions, ReplicaOwner, TransferOptions } from './types.ts';
+import type { CoreOptions, Leadership, Replica, ReplicaDescription, ReplicaOptions, ReplicaOwner, TransferOptions } from './types.ts';
 import { type Deadlines, waitFor } from './wait.ts';
 
 /** What a replica needs from the host that runs it. */
@@ -55,6 +56,7 @@ export interface ReplicaHost {
 
 /** A replica with corrupt segments lets the others campaign first. Its clock runs this many times slower. */
 const DAMAGED_TICK_DIVISOR = 4;
+const BUSY_MS = 10_000;
 
 /** Shared empty values. There are thousands of groups, so state that most never need is shared or allocated lazily. */
 const NOBODY: ReadonlySet<ReplicaId> = new Set();
@@ -65,7 +67,7 @@ export class RaftReplica implements Replica {
   readonly replicaId: ReplicaId;
   /** See {@link ReplicaOptions.internal}. */
   readonly internal: boolean;
-  readonly options: ReplicaOptions;
+  readonly options: CoreOptions;
   /** The log and the core are replaced when a snapshot is installed. */
   log: PartitionLog;
   core: RaftCore;
@@ -77,6 +79,8 @@ export class RaftReplica implements Replica {
   scheduled = false;
   closed = false;
   irreparable: string | undefined;
+  /** True if the last {@link release} had to keep entries, as for a slow follower. */
+  keepsReleasable = false;
   /** The followers with a catch-up read queued or in flight. Managed by catch-up.ts. */
   reading: ReadonlySet<ReplicaId> = NOBODY;
 
@@ -103,7 +107,7 @@ export class RaftReplica implements Replica {
   #appendedAtMs = Number.NEGATIVE_INFINITY;
   readonly #inSync = new InSyncTracker();
 
-  constructor(options: ReplicaOptions, core: RaftCore, log: PartitionLog, host: ReplicaHost) {
+  constructor({ owner, ...options }: ReplicaOptions, core: RaftCore, log: PartitionLog, host: ReplicaHost) {
     this.options = options;
     this.group = options.group;
     this.replicaId = options.replicaId;
@@ -116,7 +120,7 @@ export class RaftReplica implements Replica {
     this.#onProbation = core.probation > 0;
     this.#leadership = { role: 'follower', term: core.term, leader: undefined, ready: false };
     this.#configured();
-    this.#owner = options.owner(this);
+    this.#owner = owner(this);
   }
 
   get leadership(): Leadership {
@@ -167,6 +171,16 @@ export class RaftReplica implements Replica {
 
   get quiesced(): boolean {
     return this.core.quiesced;
+  }
+
+  /** True if an entry was appended lately. */
+  get isBusy(): boolean {
+    return this.#host.runningMs - this.#appendedAtMs < BUSY_MS;
+  }
+
+  /** See {@link #holdVote}. */
+  get holdsVote(): boolean {
+    return this.#heldVote !== undefined;
   }
 
   /** True if a follower must hear of commits soon. */
@@ -229,7 +243,7 @@ export class RaftReplica implements Replica {
   async transferLeadership(to: ReplicaId, signal: AbortSignal, { anyLeader = false }: TransferOptions = {}): Promise<void> {
     this.#requireLeader();
     const broker = this.brokerOf(to);
-    if (broker !== undefined && !this.#host.isAlive(broker)) throw this.#wentDown(broker);
+    if (broker !== undefined && !this.#host.isAlive(broker)) throw wentDown(this.group, broker);
     if (!this.beginTransfer(to)) {
       throw new FlotillaError(
         'INVALID_REQUEST',
@@ -320,25 +334,25 @@ export class RaftReplica implements Replica {
   }
 
   /**
-   * Called when a broker is down. Leadership transfers to it fail. If it led this group, an election begins after `ticks`. A quiesced
+   * Called when a broker is down. Leadership transfers to it fail. If it led this group, an election begins. A quiesced
    * leader wakes to check its quorum if it may have lost its majority. Otherwise it stays quiesced without that member.
    */
-  peerDown(broker: BrokerId, ticks: number): void {
+  peerDown(broker: BrokerId): void {
     this.#calls?.rejectTransfers(
       (to) => this.brokerOf(to) === broker,
-      () => this.#wentDown(broker),
+      () => wentDown(this.group, broker),
     );
     for (const follower of this.core.progress()) if (follower.brokerId === broker) follower.lose();
-    if (this.core.leader !== this.replicaId && this.leaderBroker === broker) this.#orphaned(ticks);
+    if (this.core.leader !== this.replicaId && this.leaderBroker === broker) this.#orphaned();
     else if (this.core.quiesced && this.core.role === 'leader' && this.isMember(broker) && !this.#isMajorityAlive) this.core.wake();
     else return;
     this.#host.schedule(this);
   }
 
-  #orphaned(ticks: number): void {
+  #orphaned(): void {
     const held = this.#heldVote;
     this.#heldVote = undefined;
-    this.core.leaderUnreachable(ticks);
+    this.core.leaderUnreachable();
     if (held !== undefined) this.core.step(held);
   }
 
@@ -387,13 +401,14 @@ export class RaftReplica implements Replica {
     if (this.core.hasReady()) this.#host.schedule(this);
   }
 
-  /** Releases the entries that the log has written or copied. Returns false if some are left. */
+  /** Releases the entries that the log has written or copied. Returns false if some of those are left. */
   release(): boolean {
     const { releasableIndex, firstReplicableIndex } = this.log;
     const dropped = this.core.release(releasableIndex, firstReplicableIndex);
     // The log keeps the payloads of some other kinds.
     if (this.#owner.keepsNoPayloads) for (const { kind, payload } of dropped) if (kind === EntryKind.batch) release(payload);
-    return releasableIndex >= this.core.lastIndex;
+    this.keepsReleasable = this.core.entriesBetween(releasableIndex, releasableIndex) !== undefined;
+    return !this.keepsReleasable;
   }
 
   /** Reports the outcome of a follower's snapshot. `index` is undefined if the transfer failed. */
@@ -464,12 +479,7 @@ export class RaftReplica implements Replica {
   /** Stops taking part and rejects all pending calls. */
   close(): void {
     this.closed = true;
-    this.#calls?.rejectAll(
-      new FlotillaError(
-        'NOT_LEADER_OR_FOLLOWER',
-        `${formatGroupKey(this.group)} was closed on this broker. Refresh metadata to find its current leader.`,
-      ),
-    );
+    this.#calls?.rejectAll(closedHere(this.group));
   }
 
   #watchProbation(): void {
@@ -533,7 +543,7 @@ export class RaftReplica implements Replica {
     this.#leadership = { role, term, leader, ready };
     const deposed = before.role === 'leader' && (role !== 'leader' || term !== before.term);
     if (deposed) this.#calls?.leadershipLost(this.#notLeader());
-    if (leaderId !== 0) this.#calls?.elected(leaderId, () => this.#ledByOther());
+    if (leaderId !== 0) this.#calls?.elected(leaderId, () => ledByOther(this.group, this.leaderBroker));
     if (role === 'leader' && term !== before.term) this.#inSync.begin(this.core);
     if (role !== 'leader') this.#readFollowers = NOBODY;
     this.#owner.leadershipChanged(this.#leadership);
@@ -543,15 +553,6 @@ export class RaftReplica implements Replica {
     if (this.#leadership.role !== 'leader' || this.#leadership.ready || !this.core.isReady) return;
     this.#leadership = { ...this.#leadership, ready: true };
     this.#owner.leadershipChanged(this.#leadership);
-  }
-
-  #ledByOther(): FlotillaError {
-    const winner = `Broker ${this.leaderBroker} won the election of ${formatGroupKey(this.group)}`;
-    return new FlotillaError('NOT_LEADER_OR_FOLLOWER', `${winner}, instead of the chosen broker. Try again.`);
-  }
-
-  #wentDown(broker: BrokerId): FlotillaError {
-    return new FlotillaError('BROKER_NOT_AVAILABLE', `Broker ${broker} is down and cannot take over ${formatGroupKey(this.group)}.`);
   }
 
   /** Adds a reader to the round that this turn starts. Returns a function that removes it. */
@@ -574,9 +575,7 @@ export class RaftReplica implements Replica {
   }
 
   #notLeader(): FlotillaError {
-    const leader = this.#leadership.leader;
-    const where = leader === undefined ? 'Its leader is not known yet' : `Broker ${leader.brokerId} leads it`;
-    return new FlotillaError('NOT_LEADER_OR_FOLLOWER', `This broker does not lead ${formatGroupKey(this.group)}. ${where}.`);
+    return notLeader(this.group, this.#leadership.leader?.brokerId);
   }
 
   #configured(): Configuration {

@@ -17,6 +17,8 @@ export interface RaftHostSettings {
   readonly quiesceAfterMs: number;
   /** When a broker fails, this many of the groups that it led begin their elections per {@link CAMPAIGN_PACE_MS}. */
   readonly campaignsPerPace: number;
+  /** While this many groups have just opened or lost their leader and do not rest yet, the others wait for their turn. */
+  readonly maxStartingGroups: number;
   /** The disk is fresh while no flush has been waiting for longer than this. */
   readonly diskFreshMs: number;
   /** The event loop is fresh while ticks are at most this late. */
@@ -78,6 +80,7 @@ export const defaultRaftHostSettings: RaftHostSettings = {
   laneTimeoutMs: 3_000,
   quiesceAfterMs: 300,
   campaignsPerPace: 1_000,
+  maxStartingGroups: 2_048,
   diskFreshMs: 200,
   loopFreshMs: 200,
   handOverStallMs: 2_000,

@@ -5,7 +5,7 @@ import type { OpenedLog, Storage } from '../storage/types.ts';
 import type { RaftCore } from './core/raft.ts';
 import type { ReadyLoop } from './ready-loop.ts';
 import type { RaftReplica } from './replica.ts';
-import type { ReplicaOptions } from './types.ts';
+import type { CoreOptions } from './types.ts';
 
 export interface SnapshotInstallOptions {
   readonly storage: Pick<Storage, 'installSnapshot' | 'discardStaged'>;
@@ -13,7 +13,7 @@ export interface SnapshotInstallOptions {
   readonly scheduler: Pick<Scheduler, 'nextTurn'>;
   /** Gives the replica a turn. It may have been quiesced. */
   readonly schedule: (replica: RaftReplica) => void;
-  readonly newCore: (options: ReplicaOptions, opened: OpenedLog) => RaftCore;
+  readonly newCore: (options: CoreOptions, opened: OpenedLog) => RaftCore;
   /** Called after the log is replaced, so that state about the old log is discarded. */
   readonly replaced: (group: GroupKey) => void;
   /** Called if the owner cannot continue from the snapshot. The replica must be closed. */

@@ -55,8 +55,10 @@ export interface ReplicaOptions {
   /** The group's initial configuration. A later one in the log takes precedence. */
   readonly configuration: Configuration;
   readonly settings: LogSettings;
-  /** If true, campaign immediately. The quorum chose this replica as the new partition's first leader. */
+  /** If true, campaign immediately. This replica is the preferred leader. */
   readonly campaign: boolean;
+  /** For a new group, the other broker that was chosen to lead it. This replica lets it go first for a while (starts.ts). */
+  readonly firstLeader?: BrokerId | undefined;
   /** True for an internal topic that others depend on. When a broker fails, such groups elect a leader first. Default: false. */
   readonly internal?: boolean;
   /**
@@ -73,6 +75,9 @@ export interface ReplicaOptions {
   readonly latest?: boolean;
   readonly owner: (replica: Replica) => ReplicaOwner;
 }
+
+/** What a replica keeps of its options. The closure that made its owner would hold a few hundred bytes for each group. */
+export type CoreOptions = Omit<ReplicaOptions, 'owner'>;
 
 export interface TransferOptions {
   /** If true, the transfer succeeds as soon as this replica stops leading, whichever replica takes over. Default: false. */
@@ -228,6 +233,10 @@ export interface RaftHost {
    * are quiesced with all their members.
    */
   degraded(ignores: (broker: BrokerId) => boolean): Iterable<Replica>;
+  /** The number of voters here that take part in their groups and know no leader. It does not visit the groups that are quiesced. */
+  readonly leaderless: number;
+  /** Call it for each step of a long scan of the replicas, so that the peers do not take this broker for dead meanwhile. */
+  keepAlive(): void;
   /** Sets the brokers to talk to. The host keeps a stream to each. */
   setPeers(peers: readonly Peer[]): void;
   /** True while the broker's heartbeats arrive. */

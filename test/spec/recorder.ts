@@ -73,8 +73,8 @@ export class RecordedCore extends RaftCore {
     this.#step({ type: 'call', name: 'campaign' }, () => super.campaign());
   }
 
-  override leaderUnreachable(ticks = 0): void {
-    this.#step({ type: 'call', name: 'leaderUnreachable' }, () => super.leaderUnreachable(ticks));
+  override leaderUnreachable(): void {
+    this.#step({ type: 'call', name: 'leaderUnreachable' }, () => super.leaderUnreachable());
   }
 
   override hasCommitted(index: number, term: number): boolean {

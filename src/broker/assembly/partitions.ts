@@ -47,7 +47,7 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
     ...{ metadata, environment, log, clock, checksum, config: groupConfig, failed: fatal },
     hidesTopics: config.security.hasAuthorizer,
   });
-  const partitions = new Partitions(brokerId, metadata);
+  const partitions = new Partitions(brokerId, metadata, () => assemblyContext.host.keepAlive());
   const others = new BrokerChannels({ brokerId, connect, environment, addressOf: (id) => addressOf(metadata.image, localBroker, id) });
   const transactions = assembleTransactions(assemblyContext, { partitions, groups: coordinators, others, clock });
   const assignedReplicas = assignReplicas(assemblyContext, { partitions, hotKeys, coordinators, diskMonitor, ...transactions });

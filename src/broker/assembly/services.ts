@@ -6,7 +6,6 @@ import { controllerIds } from '../membership/controllers.ts';
 import { machineTooEarly } from '../membership/machine-level.ts';
 import { LEADERS_WITHIN_MS, type Readiness, readinessOf } from '../membership/readiness.ts';
 import { type ObservedComponents, observe } from '../metrics/observation.ts';
-import { replicationOf } from '../metrics/replication.ts';
 import type { BrokerOperations } from '../operations/broker-operations.ts';
 import { ClassicGroupOperations } from '../operations/classic-groups.ts';
 import { GroupOperations } from '../operations/groups.ts';
@@ -143,7 +142,7 @@ export function readinessOfComponents({ assemblyContext, hosted, quorum }: Broke
       brokerId: config.nodeId,
       incarnation: storage.incarnation,
       opening: assignedReplicas.unopened,
-      leaderless: isStarting ? replicationOf(assignedReplicas, host).leaderless : 0,
+      leaderless: isStarting ? host.leaderless : 0,
       metadataReplica: replicaState === 'leaderless' && !isStarting ? 'working' : replicaState,
       stopping: stopping(),
       awaitsUsers: awaitsInitialUsers(config.security, metadata.image),

@@ -16,14 +16,16 @@ import { within } from '../time/deadline.ts';
 import { PeriodicTask } from '../time/periodic-task.ts';
 
 const ROUND_INTERVAL_MS = 1_000;
-/** The rest follow in the next round. */
-const MAX_REPORTED_PARTITIONS = 20_000;
+/** A longer report would hold up the metadata log on every broker. The rest follow in the next ones. */
+const PARTITIONS_PER_REPORT = 2_000;
+/** A round that looked at more partitions than this is followed by a longer pause, in proportion. */
+const PARTITIONS_PER_INTERVAL = 5_000;
 
 export interface LagReportsOptions {
   readonly brokerId: BrokerId;
   readonly incarnation: number;
   readonly controller: Pick<Controller, 'reportReplicas'>;
-  readonly host: Pick<RaftHost, 'degraded'>;
+  readonly host: Pick<RaftHost, 'degraded' | 'keepAlive'>;
   readonly partitions: Pick<Partitions, 'get'>;
   readonly metadata: MetadataView;
   readonly environment: Environment;
@@ -45,13 +47,15 @@ export class LagReports {
   readonly #listed = new Map<TopicId, readonly number[]>();
   #lastRound = new Map<Replica, Seen>();
   #lastRoundMs = 0;
+  /** How many partitions the last round looked at. */
+  #checked = 0;
   #unsubscribe: (() => void) | undefined;
 
   constructor(options: LagReportsOptions) {
     this.#options = options;
     this.#task = new PeriodicTask(
       options.environment,
-      () => ROUND_INTERVAL_MS,
+      () => ROUND_INTERVAL_MS * Math.max(1, this.#checked / PARTITIONS_PER_INTERVAL),
       () => this.#round(),
     );
   }
@@ -78,20 +82,25 @@ export class LagReports {
   }
 
   async #round(): Promise<void> {
-    const { brokerId, incarnation, controller, metadata, environment, log, requestTimeoutMs } = this.#options;
+    const { metadata, environment, log } = this.#options;
     if (metadata.image.featureLevel < KAFKA_PARITY_LEVEL) return;
-    const lagging = this.#differences().slice(0, MAX_REPORTED_PARTITIONS);
+    const lagging = this.#differences();
     if (lagging.length === 0) return;
     try {
-      await within(environment, requestTimeoutMs(), this.#task.signal, 'reporting replicas to the controller', async (signal) => {
-        const { index } = await controller.reportReplicas({ brokerId, incarnation, committed: [], failed: [], lagging }, signal);
-        await metadata.reached(index, signal);
-      });
+      for (let at = 0; at < lagging.length; at += PARTITIONS_PER_REPORT) await this.#report(lagging.slice(at, at + PARTITIONS_PER_REPORT));
     } catch (error) {
       if (!this.#task.signal.aborted) log.debug('replicas.report-failed', { error: messageOf(error) });
     }
     // A slow report leaves the commit indexes too old to show that a replica has caught up.
     if (environment.monotonicMs() - this.#lastRoundMs > ROUND_INTERVAL_MS) this.#lastRound.clear();
+  }
+
+  #report(lagging: readonly LaggingReport[]): Promise<void> {
+    const { brokerId, incarnation, controller, metadata, environment, requestTimeoutMs } = this.#options;
+    return within(environment, requestTimeoutMs(), this.#task.signal, 'reporting replicas to the controller', async (signal) => {
+      const { index } = await controller.reportReplicas({ brokerId, incarnation, committed: [], failed: [], lagging }, signal);
+      await metadata.reached(index, signal);
+    });
   }
 
   #differences(): LaggingReport[] {
@@ -102,6 +111,7 @@ export class LagReports {
     const round = new Map<Replica, Seen>();
     const reports: LaggingReport[] = [];
     const check = (topicId: TopicId, image: PartitionImage | undefined) => {
+      host.keepAlive();
       if (image?.leader !== brokerId) return;
       const { partition, leaderEpoch } = image;
       const replica = partitions.get(topicId, partition)?.replica;
@@ -120,6 +130,7 @@ export class LagReports {
       for (const partition of listed) if (images[partition]?.lagging?.every(isFenced) === false) check(topicId, images[partition]);
     }
     this.#lastRound = round;
+    this.#checked = round.size;
     this.#lastRoundMs = environment.monotonicMs();
     return reports;
   }

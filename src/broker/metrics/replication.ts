@@ -1,5 +1,6 @@
 /** Counts this broker's replicas by state, with the same checks as `flotilla cluster health`. */
 import { METADATA_GROUP } from '../../base/ids.ts';
+import { isLeaderless } from '../../raft/describe.ts';
 import type { RaftHost, Replica } from '../../raft/types.ts';
 import type { AssignedReplicas } from '../partition/assigned-replicas.ts';
 
@@ -28,10 +29,9 @@ export function replicationOf(assigned: Pick<AssignedReplicas, 'all'>, host: Pic
       return;
     }
     sums.replicas++;
-    const { role, ready, leader } = replica.leadership;
+    const { role, ready } = replica.leadership;
     const { voters } = replica.configuration;
-    // A replica that is not a member yet is waiting for the leader to add it.
-    if (leader === undefined && voters.some(({ replicaId }) => replicaId === replica.replicaId)) sums.leaderless++;
+    if (isLeaderless(replica)) sums.leaderless++;
     if (role !== 'leader' || !ready) return;
     sums.led++;
     const inSync = replica.inSync().length;

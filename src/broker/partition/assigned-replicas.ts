@@ -193,6 +193,7 @@ export class AssignedReplicas {
   /** All assigned replicas, open or not. */
   *all(): Iterable<AssignedReplica> {
     for (const { wanted, group, topicId, partition, opened, failure } of this.#slots.values()) {
+      this.#options.host.keepAlive();
       if (typeof wanted !== 'object') continue;
       yield { group, topicId, partition, opened, failure: failure?.message, gaveUp: this.#failed.has(group) };
     }
@@ -206,7 +207,8 @@ export class AssignedReplicas {
   /** How many assigned replicas are neither open nor known to be broken. */
   get unopened(): number {
     let count = 0;
-    for (const { opened, failure, gaveUp } of this.all()) if (opened === undefined && failure === undefined && !gaveUp) count++;
+    for (const { opened, failure, wanted, group } of this.#slots.values())
+      if (opened === undefined && failure === undefined && typeof wanted === 'object' && !this.#failed.has(group)) count++;
     return count;
   }
 
@@ -377,8 +379,10 @@ export class AssignedReplicas {
       const { topicId, partition } = slot;
       const want = typeof wanted === 'object' ? wanted.replicaId : wanted;
       slot.failure = error instanceof Error ? error : new Error(String(error));
-      this.#options.log.error('partition.change-failed', { topicId, partition, wanted: want, error: messageOf(error) });
       failed = !isDamaged(error);
+      // A crash may have interrupted a deletion that the old metadata does not show. With current metadata, the replica is tried again.
+      const level = failed || this.#caughtUp ? 'error' : 'info';
+      this.#options.log[level]('partition.change-failed', { topicId, partition, wanted: want, error: messageOf(error) });
       if (!failed && typeof wanted === 'object') this.#reportFailed(slot, wanted.replicaId);
       slot.awaited?.settle();
     }

@@ -58,6 +58,8 @@ export async function openPartition(
   const name = { topicId: topic.topicId, topic: topic.name, partition: partition.partition };
   const machine = await options.machineOf?.(name.topic, name.partition);
   const shared = { ...name, config, environment, crc32c, compression, checkRoom, hotKeys, leadershipChanged, elected };
+  const [preferred] = partition.replicas;
+  const isPreferred = preferred?.replicaId === replicaId;
   let opened: Partition | undefined;
   await host.open({
     group,
@@ -66,8 +68,9 @@ export async function openPartition(
     settings: { ...logSettingsOf(config), stateAlone: machine !== undefined },
     latest,
     internal: isInternal(topic.name),
-    // The quorum chose the first replica of a new partition as its leader. After that, the replicas hold their own elections.
-    campaign: partition.leader === undefined && partition.replicas[0]?.replicaId === replicaId,
+    // A group that has a leader refuses the pre-vote, and learns from it that this replica is back.
+    campaign: isPreferred,
+    firstLeader: isPreferred || partition.leader !== undefined ? undefined : preferred?.brokerId,
     owner: (replica) => {
       const all = { ...shared, totals: totals.of(name.topic) };
       opened = machine === undefined ? new Partition(replica, all) : new MachinePartition(replica, all, machine.records);

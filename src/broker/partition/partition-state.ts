@@ -71,7 +71,7 @@ export class PartitionState implements ReplicaOwner {
   #timerAt = Number.POSITIVE_INFINITY;
   #closed: FlotillaError | undefined;
   /** Called last when the partition leaves this broker. */
-  onClosed: (error: FlotillaError) => void = () => {};
+  onClosed: ((error: FlotillaError) => void) | undefined;
 
   constructor(
     replica: Replica,
@@ -292,7 +292,7 @@ export class PartitionState implements ReplicaOwner {
     const subscribers = this.#subscribers ?? [];
     this.#subscribers = undefined;
     for (const subscriber of subscribers) subscriber.closed(error);
-    this.onClosed(error);
+    this.onClosed?.(error);
   }
 
   notLeader(why: string): NotLeaderError {

@@ -130,16 +130,18 @@ export class Partition implements Participant {
     this.#config = options.config;
     this.#holdsRecords = options.holdsRecords ?? true;
     this.load = new PartitionLoad(options.environment, options.totals);
+    // The closures must not keep the options, because there are thousands of partitions.
+    const { elected, leadershipChanged } = options;
     let led = false;
     this.state = new PartitionState(replica, options.environment, {
       minInsync: () => this.#config.minInsyncReplicas,
       leadershipChanged: () => {
         if (led !== this.isLeader) this.load.restart();
-        if (!led && this.isLeader) options.elected?.();
+        if (!led && this.isLeader) elected?.();
         if (led && !this.isLeader)
           this.#pendingBatches?.rejectAll(this.state.notLeader('the leader changed before the batch was appended'));
         led = this.isLeader;
-        options.leadershipChanged?.(this);
+        leadershipChanged?.(this);
       },
       holdsRecords: this.#holdsRecords,
     });

@@ -8,15 +8,23 @@ import type { Partition } from './partition.ts';
 export class Partitions {
   readonly #brokerId: BrokerId;
   readonly #metadata: MetadataView;
+  readonly #keepAlive: () => void;
   readonly #opened = new Map<TopicId, Map<number, Partition>>();
 
-  constructor(brokerId: BrokerId, metadata: MetadataView) {
+  /** @param keepAlive Called for each step of a scan. See RaftHost.keepAlive. */
+  constructor(brokerId: BrokerId, metadata: MetadataView, keepAlive: () => void = () => {}) {
+    this.#keepAlive = keepAlive;
     this.#brokerId = brokerId;
     this.#metadata = metadata;
   }
 
   *all(): Iterable<Partition> {
-    for (const byNumber of this.#opened.values()) yield* byNumber.values();
+    for (const byNumber of this.#opened.values()) {
+      for (const partition of byNumber.values()) {
+        this.#keepAlive();
+        yield partition;
+      }
+    }
   }
 
   ofTopic(topicId: TopicId): Iterable<Partition> {
@@ -48,6 +56,7 @@ export class Partitions {
 
   /** The leader that the local replica knows, if it is newer than the image's. The Raft term is the leader epoch. */
   newerLeader(topicId: TopicId, image: PartitionImage): { readonly leader: BrokerId; readonly leaderEpoch: number } | undefined {
+    this.#keepAlive();
     const leadership = this.get(topicId, image.partition)?.replica.leadership;
     if (leadership?.leader === undefined || leadership.term <= image.leaderEpoch) return undefined;
     return { leader: leadership.leader.brokerId, leaderEpoch: leadership.term };

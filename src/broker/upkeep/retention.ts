@@ -3,7 +3,7 @@
  * log start as an entry. Every replica then drops its own segments below that offset (hazard B36).
  */
 import type { Environment, LogFields, Logger } from '../../base/environment.ts';
-import { messageOf } from '../../base/errors.ts';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
 import type { PartitionLog } from '../../storage/types.ts';
 import type { TopicConfig } from '../config/config.ts';
 import type { Partition } from '../partition/partition.ts';
@@ -157,6 +157,8 @@ export class Retention {
     try {
       await work();
     } catch (error) {
+      // The replica has left this broker meanwhile.
+      if (error instanceof FlotillaError && error.code === 'NOT_LEADER_OR_FOLLOWER') return;
       this.#options.log.warn('retention.failed', { ...what, error: messageOf(error) });
     }
   }

@@ -34,12 +34,12 @@ export class ElectionTimer {
     this.#timeout = 0;
   }
 
-  /** Sets the timer to expire after `ticks`, plus `apart` ticks for each replica that precedes this one in `order`. */
-  expireInTurn(order: readonly ReplicaId[], apart: number, ticks = 0): void {
+  /** Sets the timer to expire at the next tick, plus `apart` ticks for each replica that precedes this one in `order`. */
+  expireInTurn(order: readonly ReplicaId[], apart: number): void {
     const { id } = this.#options;
     const before = order.includes(id) ? order.indexOf(id) : order.length;
     this.#elapsed = 0;
-    this.#timeout = 1 + ticks + before * apart;
+    this.#timeout = 1 + before * apart;
   }
 
   #draw(): number {

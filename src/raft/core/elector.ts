@@ -71,14 +71,11 @@ export class Elector {
     this.#countVotes();
   }
 
-  /**
-   * Handles the loss of the leader. This replica starts a pre-vote after `ticks`, and after the voters that precede it in the
-   * configuration.
-   */
-  leaderUnreachable(ticks: number): void {
+  /** Handles the loss of the leader. This replica starts a pre-vote after the voters that precede it in the configuration. */
+  leaderUnreachable(): void {
     const survivors = this.quorum.voters.filter((voter) => voter !== this.leader);
     this.leader = 0;
-    this.#timer.expireInTurn(survivors, Math.ceil(this.#options.electionTicks / 2), ticks);
+    this.#timer.expireInTurn(survivors, Math.ceil(this.#options.electionTicks / 2));
   }
 
   /** See RaftCore. */
@@ -118,7 +115,7 @@ export class Elector {
     assert(this.role === 'candidate', 'only a candidate becomes leader', this.role);
     this.role = 'leader';
     this.leader = this.#id;
-    this.#campaign.stopWaiting();
+    this.#campaign = new Campaign();
   }
 
   /** Follows another replica that is the leader of the current term. */

@@ -4,6 +4,9 @@ import type { Configuration, Member } from './types.ts';
 
 export type VoteResult = 'won' | 'lost' | 'pending';
 
+/** Shared by all groups. No function that is given to a quorum asks a quorum itself. */
+const scratch: number[] = [];
+
 /**
  * Computes majorities of a configuration's voters. In a joint configuration, both the incoming and the outgoing majority must agree (Raft
  * thesis 4.3). Otherwise there are no outgoing voters.
@@ -11,7 +14,6 @@ export type VoteResult = 'won' | 'lost' | 'pending';
 export class Quorum {
   readonly #incoming: readonly ReplicaId[];
   readonly #outgoing: readonly ReplicaId[];
-  readonly #scratch: number[] = [];
 
   constructor(configuration: Configuration) {
     assert(configuration.voters.length > 0, 'a configuration has a voter', configuration);
@@ -61,7 +63,7 @@ export class Quorum {
   }
 
   #nthHighest(voters: readonly ReplicaId[], n: number, value: (id: ReplicaId) => number): number {
-    const sorted = this.#scratch;
+    const sorted = scratch;
     // Insertion sort, descending: a handful of numbers on the hottest path of a commit.
     for (let i = 0; i < voters.length; i++) {
       const reached = value(voters[i] as ReplicaId);

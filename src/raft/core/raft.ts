@@ -284,13 +284,13 @@ export class RaftCore {
   }
 
   /**
-   * Called when the leader's broker is known to be gone. The lease ends, and this replica starts a pre-vote after `ticks`. It also waits
+   * Called when the leader's broker is known to be gone. The lease ends, and this replica starts a pre-vote. It waits
    * for the voters that precede it in the configuration, so that the survivors do not split the vote.
    */
-  leaderUnreachable(ticks = 0): void {
+  leaderUnreachable(): void {
     if (this.#elector.role !== 'follower' || this.#elector.leader === 0) return;
     this.wake(this.#elector.leader);
-    this.#elector.leaderUnreachable(ticks);
+    this.#elector.leaderUnreachable();
   }
 
   /**

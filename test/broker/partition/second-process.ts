@@ -83,6 +83,7 @@ function mockHost({ damaged = false, notWhole = false, rotted = false, refusals 
     },
     // Damaged data cannot be repaired here.
     untilRepaired: async () => false,
+    keepAlive() {},
   } as unknown as RaftHost;
   return { host, opened, replicas, closed, removed, handed, fakes };
 }

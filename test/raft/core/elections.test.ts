@@ -50,15 +50,14 @@ describe('a replica campaigns', () => {
   });
 
   test.each([
-    ['it waits for the voters ahead of it', 4, 0, 1 + 2 * 5],
-    ['the first survivor starts at once', 2, 0, 1],
-    ['it adds the requested pause', 3, 7, 1 + 7 + 5],
-  ])('when its leader is gone: %s', (_what, number, pause, ticks) => {
+    ['it waits for the voters ahead of it', 4, 1 + 2 * 5],
+    ['the first survivor starts at once', 2, 1],
+  ])('when its leader is gone: %s', (_what, number, ticks) => {
     const one = new OneCore({ id: id(number), voters: 5 });
-    one.core.leaderUnreachable(pause);
+    one.core.leaderUnreachable();
     expect(sent(one.tick(9), 'vote')).toEqual([]);
     one.hear({ type: 'heartbeat', from: 1, term: 1 });
-    one.core.leaderUnreachable(pause);
+    one.core.leaderUnreachable();
     expect(one.core.leader).toBe(0);
     expect(ticksToCampaign(one)).toBe(ticks);
   });

@@ -3,7 +3,7 @@ import { concat } from '../../../src/base/bytes.ts';
 import type { BrokerId, ReplicaId } from '../../../src/base/ids.ts';
 import type { HeartbeatRequest, HeartbeatResponse } from '../../../src/raft/core/types.ts';
 import { decodeHeartbeat, type NodeHeartbeat } from '../../../src/raft/heartbeat-codec.ts';
-import { GAP_MEMORY_MS, Heartbeats } from '../../../src/raft/heartbeats.ts';
+import { GAP_MEMORY_MS, GROUPS_PER_TIMEOUT, Heartbeats } from '../../../src/raft/heartbeats.ts';
 import type { Lane } from '../../../src/raft/types.ts';
 import { groupKey } from './cluster.ts';
 
@@ -31,7 +31,10 @@ const request = (commit: number): HeartbeatRequest => ({
   over: 0,
 });
 
+let groups: number;
+
 beforeEach(() => {
+  groups = 3;
   down = [];
   up = [];
   sent = [];
@@ -45,6 +48,7 @@ beforeEach(() => {
     incarnation: 7,
     intervalMs: 100,
     timeoutMs: 600,
+    groups: () => groups,
     peerDown: (broker) => down.push(broker),
     peerUp: (broker) => up.push(broker),
     quiescedWith: (broker) => ({ count: broker, hash: 5 }),
@@ -253,4 +257,36 @@ test('a peer that has paused lately is not calm, even if it says that it is on t
     return heartbeats.isCalm(peer);
   };
   expect([[100, 200], [300], onTime(4_900), [100]].map(isCalmAfter)).toEqual([true, false, false, true]);
+});
+
+test('a keep-alive repeats the last heartbeat without its messages', () => {
+  heartbeats.keepAlive();
+  heartbeats.queue(peer, groupKey(0), request(1));
+  heartbeats.beat({ diskFresh: true, loopFresh: true, hasRoom: true });
+  heartbeats.keepAlive();
+  expect(sent.map(({ heartbeat }) => heartbeat)).toEqual([expect.anything(), { ...sent[0]?.heartbeat, messages: [] }]);
+});
+
+test.each([
+  ['a keep-alive', 2, true],
+  ['an older heartbeat', 1, false],
+])('%s is not stepped, and leaves the peer overdue (seq %i, keeps it alive: %s)', (_, seq, isAlive) => {
+  heartbeats.received(peer, heard(2));
+  heartbeats.advance(500);
+  expect([heartbeats.received(peer, heard(seq)), heartbeats.overdue]).toEqual([false, [peer]]);
+  heartbeats.advance(500);
+  expect(heartbeats.isAlive(peer)).toBe(isAlive);
+});
+
+test.each([
+  [GROUPS_PER_TIMEOUT, 600],
+  [2 * GROUPS_PER_TIMEOUT, 1_200],
+  [100 * GROUPS_PER_TIMEOUT, 3_000],
+])('with %i groups, a peer is down after %i ms', (count, timeoutMs) => {
+  groups = count;
+  heartbeats.received(peer, heard(1));
+  heartbeats.advance(timeoutMs);
+  expect(down).toEqual([]);
+  heartbeats.advance(1);
+  expect(down).toEqual([peer]);
 });

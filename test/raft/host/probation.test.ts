@@ -3,7 +3,7 @@ import type { BrokerId } from '../../../src/base/ids.ts';
 import type { RaftReplica } from '../../../src/raft/replica.ts';
 import type { SimDisk } from '../../../src/testing/world/disk.ts';
 import { seeded } from '../../storage/fixture.ts';
-import { brokers } from './cluster.ts';
+import { brokers, RecordingOwner } from './cluster.ts';
 import { StoredCluster } from './stored-cluster.ts';
 
 /** Flips bits all over the write-ahead log, so that records can no longer be attributed to a group. */
@@ -130,7 +130,7 @@ describe('a replica that is allowed to rejoin and cannot prove its log complete'
     cluster.network.isolate(victim, [leader]);
     const { host } = cluster.nodes.get(victim)!;
     await cluster.settle(host.close(first.group));
-    const again = await cluster.settle(host.open(first.options));
+    const again = await cluster.settle(host.open({ ...first.options, owner: (replica) => new RecordingOwner(replica) }));
     expect((again as RaftReplica).core.probation).toBeGreaterThan(probation);
   });
 

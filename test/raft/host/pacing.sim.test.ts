@@ -1,0 +1,165 @@
+/** A broker with many groups opens them, and replaces a peer's leaderships, only as fast as they come to rest. */
+import { afterEach, describe, expect, test } from 'vitest';
+import { randomBelow } from '../../../src/base/environment.ts';
+import type { BrokerId } from '../../../src/base/ids.ts';
+import type { RaftHostSettings } from '../../../src/raft/settings.ts';
+import { MAX_START_MS } from '../../../src/raft/starts.ts';
+import { seeds } from '../../seeds.ts';
+import { brokers, Cluster, configurationOf, groupKey, METADATA, RecordingOwner, replicaIdOf } from './cluster.ts';
+
+const [first, second, third] = brokers as [BrokerId, BrokerId, BrokerId];
+const groups = Array.from({ length: 24 }, (_, group) => group);
+const NARROW: Partial<RaftHostSettings> = { maxStartingGroups: 4, campaignsPerPace: 2 };
+let cluster: Cluster;
+afterEach(() => cluster.assertHealthy());
+
+function boot(seed = 1): void {
+  cluster = new Cluster(NARROW, seed);
+  for (const broker of brokers) cluster.boot(broker);
+}
+
+/** Opens the groups one after the other, as a broker does. A broker that is killed meanwhile stops. */
+function openAll(broker: BrokerId, { areNew = true } = {}): void {
+  const { host, owners } = cluster.node(broker);
+  const open = async () => {
+    for (const group of groups) {
+      await host.open({
+        ...{ group: groupKey(group), replicaId: replicaIdOf(broker, group), configuration: configurationOf(group) },
+        settings: { segmentBytes: 1 << 20 },
+        campaign: broker === first,
+        firstLeader: areNew && broker !== first ? first : undefined,
+        owner: (replica) => owners.set(replica.group, new RecordingOwner(replica)).get(replica.group) as RecordingOwner,
+      });
+    }
+  };
+  open().catch((error: unknown) => expect(error).toMatchObject({ code: 'CLOSED' }));
+}
+
+const openOn = (broker: BrokerId) => [...cluster.node(broker).host.replicas].length;
+const ledBy = (broker: BrokerId) => groups.filter((group) => cluster.leader(group) === broker);
+const isAtRest = () => groups.every((group) => [...cluster.nodes.keys()].every((broker) => cluster.replica(broker, group)?.quiesced));
+
+async function allLedByFirst(): Promise<void> {
+  boot();
+  for (const broker of brokers) openAll(broker);
+  await cluster.environment.until(isAtRest, 'all groups rest');
+  expect(ledBy(first)).toEqual(groups);
+}
+
+describe('groups that open', () => {
+  test('wait while too many others have not come to rest', async () => {
+    boot();
+    for (const broker of brokers) openAll(broker);
+    let most = 0;
+    await cluster.environment.until(() => {
+      most = Math.max(most, [...cluster.node(first).host.replicas].filter(({ quiesced }) => !quiesced).length);
+      return isAtRest();
+    }, 'all groups rest');
+    expect(most).toBe(4);
+  });
+
+  test('go on after a while without a majority, and never hold up the metadata group', async () => {
+    boot();
+    openAll(first);
+    await cluster.environment.run(MAX_START_MS - 100);
+    expect(openOn(first)).toBe(4);
+    await cluster.open(first, METADATA);
+    await cluster.environment.run(2 * MAX_START_MS + 200);
+    expect(openOn(first)).toBeGreaterThan(8);
+  });
+
+  test('leave the first election to the chosen leader, although its broker opens them much later', async () => {
+    boot();
+    for (const broker of [second, third]) openAll(broker);
+    await cluster.environment.run(MAX_START_MS - 500);
+    openAll(first);
+    await cluster.environment.until(isAtRest, 'all groups rest');
+    expect(ledBy(first)).toEqual(groups);
+  });
+
+  test.each([
+    ['is down', true, 1_500],
+    ['never opens them', false, MAX_START_MS + 1_500],
+  ])('elect another leader if the chosen broker %s', async (_, isDown, withinMs) => {
+    boot();
+    if (isDown) cluster.kill(first);
+    for (const broker of [second, third]) openAll(broker);
+    await cluster.environment.until(() => cluster.leader(0) !== undefined, 'a leader', withinMs);
+    expect(cluster.leader(0)).not.toBe(first);
+  });
+});
+
+describe('the groups of a peer that is down', () => {
+  test('keep their leader if it was only paused, apart from the first few', async () => {
+    await allLedByFirst();
+    cluster.pauses.get(first)?.pause();
+    await cluster.environment.run(900);
+    cluster.pauses.get(first)?.resume();
+    await cluster.environment.run(10_000);
+    expect([ledBy(first).length, isAtRest()]).toEqual([groups.length - 4, true]);
+  });
+
+  test('all get new leaders, the busy ones first', async () => {
+    await allLedByFirst();
+    await cluster.environment.run(11_000);
+    for (const group of [20, 23]) cluster.propose(first, 'x', group);
+    await cluster.environment.run(100);
+    cluster.kill(first);
+    await cluster.environment.until(() => ledBy(second).length > 0, 'the first new leaders');
+    expect(ledBy(second)).toEqual([20, 23]);
+    await cluster.environment.until(() => ledBy(second).length === groups.length, 'all new leaders', 5_000);
+  });
+
+  test('all get new leaders although the peer is back at once, if it is a new process', async () => {
+    await allLedByFirst();
+    // The survivors learn of the end only from the new process.
+    for (const broker of [second, third]) cluster.network.receivers.get(broker)!.disconnected = () => {};
+    cluster.kill(first);
+    cluster.boot(first);
+    // No difference between the brokers' digests is noticed either.
+    await cluster.environment.until(() => ledBy(second).length > 0, 'the first new leaders');
+    cluster.network.lose = (from, _to, lane) => from === first && lane === 'heartbeat' && cluster.environment.monotonicMs() % 500 > 100;
+    await cluster.environment.until(() => ledBy(second).length === groups.length, 'all new leaders', 5_000);
+    expect(groups.map((group) => cluster.replica(second, group).core.term)).toEqual(groups.map(() => 2));
+  });
+});
+
+function disturb(): void {
+  const { environment, network, nodes, pauses } = cluster;
+  const victim = brokers[randomBelow(environment, brokers.length)] as BrokerId;
+  const fault = randomBelow(environment, 7);
+  if (fault === 0 && nodes.has(victim)) {
+    pauses.get(victim)?.resume();
+    cluster.kill(victim);
+  } else if (fault <= 2) restart(victim);
+  else if (fault === 3) network.isolate(victim, brokers);
+  else if (fault === 4) pauses.get(victim)?.pause();
+  else heal();
+}
+
+function restart(broker: BrokerId): void {
+  if (cluster.nodes.has(broker)) return;
+  cluster.boot(broker);
+  openAll(broker, { areNew: false });
+}
+
+function heal(): void {
+  cluster.network.heal();
+  for (const pause of cluster.pauses.values()) pause.resume();
+}
+
+test.each(seeds([1, 2, 3], 3))('after kills, cuts and pauses of any length, every group has a leader and rests (seed %i)', async (seed) => {
+  boot(seed * 7919);
+  for (const broker of brokers) openAll(broker);
+  for (let step = 0; step < 25; step++) {
+    await cluster.environment.run(randomBelow(cluster.environment, 1_500));
+    disturb();
+  }
+  heal();
+  for (const broker of brokers) restart(broker);
+  await cluster.environment.run(30_000);
+  expect(isAtRest()).toBe(true);
+  for (const group of groups) cluster.propose(cluster.leader(group) as BrokerId, 'last', group);
+  await cluster.environment.run(1_000);
+  for (const broker of brokers) expect(groups.map((group) => cluster.owner(broker, group).commands)).toEqual(groups.map(() => ['last']));
+});
