@@ -1,5 +1,6 @@
 /** Connects a socket that speaks Kafka's protocol to its session. */
 import type { Socket } from 'node:net';
+import type { Timer } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { type Share, STALLED_MS, UNRESERVED_BYTES } from '../base/request-memory.ts';
 import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
@@ -7,13 +8,15 @@ import { borrowReads } from '../port/borrowed-reads.ts';
 import { certificateSubjectOf } from '../port/tls.ts';
 import { isProduce } from './frame.ts';
 import { Frames } from './frames.ts';
-import type { KafkaMemory } from './memory.ts';
+import { type KafkaMemory, ResponseMemory } from './memory.ts';
+import type { RequestTurns } from './request-turns.ts';
 import { KafkaSession } from './session.ts';
 import { MalformedMessageError } from './wire/reader.ts';
 
 export interface ConnectionOptions {
   readonly operations: BrokerOperations;
   readonly memory: KafkaMemory;
+  readonly turns: RequestTurns;
   readonly listener: string;
   /** Called with the reason when the connection ends because of a request that cannot be answered. */
   readonly refused: (error: unknown) => void;
@@ -25,6 +28,10 @@ export interface ConnectionOptions {
 const MAX_PENDING = 100;
 /** How long a client may be silent in the middle of a request. */
 const HALF_REQUEST_MS = 30_000;
+/** After this long, the memory that is reserved for the rest of such a request goes to other connections. */
+export const LAPSE_MS = 200;
+/** A request that holds more keeps its reservation, because it would not count while it waits for a new one. */
+const MAX_LAPSED_BYTES = 1 << 20;
 /** How long a client may take to read its remaining responses when its connection is ending. */
 const FAREWELL_MS = 5_000;
 /** A client that sends more than this together with a request is not quiet, and gets no priority. */
@@ -38,6 +45,7 @@ export class KafkaConnection {
   readonly #session: KafkaSession;
   readonly #frames: Frames;
   readonly #share: Share;
+  readonly #responses: ResponseMemory;
   readonly #maxBytes: number;
   readonly #maxIdleMs: number;
   /** Bytes that arrived while there was no room for more requests. The socket is paused until they are consumed. */
@@ -46,8 +54,9 @@ export class KafkaConnection {
   /** The memory that is reserved for the incomplete request. */
   #reservedBytes = 0;
   #awaitsMemory = false;
-  /** This connection's part of {@link KafkaMemory.unsentBytes}. */
-  #unsentBytes = 0;
+  /** True if the client has stopped in the middle of a large request. Only what it has sent counts until it goes on. */
+  #hasLapsed = false;
+  #lapse: Timer | undefined;
   #hasBacklog = false;
   #isCorked = false;
   /** Nothing more is read. */
@@ -58,12 +67,13 @@ export class KafkaConnection {
   constructor(socket: Socket, options: ConnectionOptions) {
     this.#socket = socket;
     this.#options = options;
-    const { operations, memory, listener } = options;
+    const { operations, memory, turns, listener } = options;
     const { config } = operations.broker;
     this.#maxBytes = config.queuedMaxRequestBytes;
     this.#maxIdleMs = config.connections.maxIdleMs;
     this.#frames = new Frames(config.connections.maxRequestBytes, (head, bytes) => this.#session.checkHead(head, bytes));
     this.#share = memory.requests.open({ isServed: () => this.#session.isAppending, evicted: () => this.#evicted() });
+    this.#responses = new ResponseMemory(memory, { isServed: () => !socket.writableNeedDrain, evicted: () => this.#evicted() });
     this.#session = new KafkaSession({
       operations,
       listener,
@@ -71,7 +81,9 @@ export class KafkaConnection {
       certificate: certificateSubjectOf(socket),
       sendResponse: (parts, sent) => this.#send(parts, sent),
       isBackedUp: () => socket.writableNeedDrain,
-      isShortOfMemory: () => memory.isFullOfResponses,
+      responseMemory: this.#responses,
+      sessionSlots: memory.sessions,
+      turns,
       unanswered: () => this.#settleSoon(),
       released: () => this.#released(),
       hasBacklog: () => this.#hasBacklog,
@@ -106,6 +118,11 @@ export class KafkaConnection {
 
   #arrived(chunk: Buffer): void {
     if (this.#isEnding) return;
+    if (this.#hasLapsed) {
+      this.#hasLapsed = false;
+      this.#count();
+      this.#reserve();
+    }
     const mustWait = this.#unread.length > 0 || this.#awaitsMemory || this.#isFull;
     const taken = mustWait ? 0 : this.#read(chunk);
     if (taken < chunk.length) this.#unread.push(Buffer.from(chunk.subarray(taken)));
@@ -167,6 +184,7 @@ export class KafkaConnection {
     if (this.#isSocketClosed && !hasUnread && !this.#session.hasPendingNoAck) this.#close();
     if (this.#isEnding) return;
     const isFull = this.#isFull || !this.#reserve();
+    if (!isFull && !hasUnread) this.#watchLapse();
     if (isFull || hasUnread) this.#socket.pause();
     else if (this.#socket.isPaused()) this.#socket.resume();
     // Continue after other connections have had their turn.
@@ -188,7 +206,7 @@ export class KafkaConnection {
   /** Returns false while the incomplete request waits for its memory. */
   #reserve(): boolean {
     const bytes = this.#frames.checkedBytes;
-    if (this.#awaitsMemory || this.#reservedBytes > 0 || bytes <= UNRESERVED_BYTES) return !this.#awaitsMemory;
+    if (this.#awaitsMemory || this.#reservedBytes > 0 || this.#hasLapsed || bytes <= UNRESERVED_BYTES) return !this.#awaitsMemory;
     this.#awaitsMemory = !this.#share.reserve(bytes, () => {
       this.#awaitsMemory = false;
       this.#reservedBytes = bytes;
@@ -199,16 +217,29 @@ export class KafkaConnection {
     return !this.#awaitsMemory;
   }
 
+  /** A few clients that announce huge requests and then hang would otherwise keep all memory reserved, with almost nothing in it. */
+  #watchLapse(): void {
+    const { missingBytes, allocatedBytes } = this.#frames;
+    if (this.#lapse !== undefined || this.#reservedBytes <= 2 * allocatedBytes || allocatedBytes > MAX_LAPSED_BYTES) return;
+    this.#lapse = this.#options.operations.broker.environment.after(LAPSE_MS, () => {
+      this.#lapse = undefined;
+      if (this.#frames.missingBytes === missingBytes && !this.#socket.isPaused()) {
+        this.#hasLapsed = true;
+        this.#reservedBytes = 0;
+      }
+      this.#flow();
+    });
+  }
+
   #count(): void {
     const { pending, pendingBytes } = this.#session;
-    this.#share.set(this.#reservedBytes + pendingBytes + pending * REQUEST_OVERHEAD_BYTES);
+    const incompleteBytes = this.#hasLapsed ? this.#frames.allocatedBytes : this.#reservedBytes;
+    this.#share.set(incompleteBytes + pendingBytes + pending * REQUEST_OVERHEAD_BYTES);
   }
 
   #countUnsent(): void {
     // A socket that holds less than its high-water mark would not report when that has left.
-    const bytes = this.#socket.writableNeedDrain ? this.#socket.writableLength : 0;
-    this.#options.memory.unsentBytes += bytes - this.#unsentBytes;
-    this.#unsentBytes = bytes;
+    this.#responses.setUnsent(this.#socket.writableNeedDrain ? this.#socket.writableLength : 0);
   }
 
   #send(parts: readonly Uint8Array[], sent: () => void): void {
@@ -260,5 +291,7 @@ export class KafkaConnection {
     this.#unread.length = 0;
     this.#session.close();
     this.#share.close();
+    this.#responses.close();
+    this.#lapse?.cancel();
   }
 }

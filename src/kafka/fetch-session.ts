@@ -20,6 +20,12 @@ const FIRST_EPOCH = 0;
 const LAST_EPOCH = -1;
 const MAX_EPOCH = 2 ** 31 - 1;
 
+/** The partitions in all sessions of a broker. A client that finds no room gets no session, and lists its partitions in every request. */
+export interface SessionSlots {
+  used: number;
+  readonly max: () => number;
+}
+
 /** Identifies a partition within a session. */
 export interface SessionPosition {
   readonly name: string;
@@ -69,6 +75,7 @@ const everything = () => true;
 
 export class FetchSessions<P extends SessionPosition> {
   readonly #environment: Environment;
+  readonly #slots: SessionSlots;
   #id = NO_SESSION;
   /** The expected epoch of the next request. */
   #epoch = LAST_EPOCH;
@@ -77,7 +84,8 @@ export class FetchSessions<P extends SessionPosition> {
   readonly #watched = new WatchedPositions<P>();
   #turns = 0;
 
-  constructor(environment: Environment) {
+  constructor(environment: Environment, slots: SessionSlots = { used: 0, max: () => Number.POSITIVE_INFINITY }) {
+    this.#slots = slots;
     this.#environment = environment;
   }
 
@@ -86,7 +94,8 @@ export class FetchSessions<P extends SessionPosition> {
     const isWhole = sessionEpoch === FIRST_EPOCH || sessionEpoch === LAST_EPOCH;
     if (!isWhole) return this.#continue(request);
     if (sessionEpoch === FIRST_EPOCH || sessionId === this.#id) this.end();
-    if (sessionEpoch === FIRST_EPOCH && positions.length > 0 && positions.length <= MAX_SESSION_PARTITIONS) return this.#begin(request);
+    const room = Math.min(MAX_SESSION_PARTITIONS, this.#slots.max() - this.#slots.used);
+    if (sessionEpoch === FIRST_EPOCH && positions.length > 0 && positions.length <= room) return this.#begin(request);
     return { errorCode: 0, sessionId: NO_SESSION, positions, mustInclude: everything };
   }
 
@@ -105,9 +114,11 @@ export class FetchSessions<P extends SessionPosition> {
     if (sessionId !== this.#id || sessionId === NO_SESSION) return refused(FETCH_SESSION_ID_NOT_FOUND);
     if (sessionEpoch !== this.#epoch) return refused(INVALID_FETCH_SESSION_EPOCH);
     if (byId !== this.#byId) return refused(FETCH_SESSION_TOPIC_ID_ERROR);
+    const sizeBefore = this.#members.size;
     for (const position of positions) this.#set(position);
     for (const position of forgotten) this.#forget(keyOf(position));
-    if (this.#members.size === 0 || this.#members.size > MAX_SESSION_PARTITIONS) {
+    const isOutOfSlots = this.#members.size > sizeBefore && this.#slots.used > this.#slots.max();
+    if (this.#members.size === 0 || this.#members.size > MAX_SESSION_PARTITIONS || isOutOfSlots) {
       const left = inTurn([...this.#members.values()]);
       this.end();
       return { errorCode: 0, sessionId: NO_SESSION, positions: left, mustInclude: everything };
@@ -124,8 +135,10 @@ export class FetchSessions<P extends SessionPosition> {
   #set(position: P): void {
     const key = keyOf(position);
     const member = this.#members.get(key);
-    if (member === undefined) this.#members.set(key, { position, sent: undefined, turn: this.#turns++ });
-    else {
+    if (member === undefined) {
+      this.#members.set(key, { position, sent: undefined, turn: this.#turns++ });
+      this.#slots.used++;
+    } else {
       this.#watched.delete(member.position);
       member.position = position;
     }
@@ -135,7 +148,7 @@ export class FetchSessions<P extends SessionPosition> {
   #forget(key: string): void {
     const member = this.#members.get(key);
     if (member !== undefined) this.#watched.delete(member.position);
-    this.#members.delete(key);
+    if (this.#members.delete(key)) this.#slots.used--;
   }
 
   #mustInclude(position: P, state: SentState): boolean {
@@ -160,6 +173,7 @@ export class FetchSessions<P extends SessionPosition> {
   end(): void {
     this.#id = NO_SESSION;
     this.#epoch = LAST_EPOCH;
+    this.#slots.used -= this.#members.size;
     this.#members.clear();
     this.#watched.clear();
   }

@@ -35,6 +35,11 @@ export class Frames {
     return this.#held < HEAD_BYTES ? 0 : this.#size() - LENGTH_BYTES;
   }
 
+  /** The memory that the incomplete frame takes. */
+  get allocatedBytes(): number {
+    return Math.max(0, this.#frame.length - LENGTH_BYTES);
+  }
+
   /** How many bytes of that frame have not arrived. */
   get missingBytes(): number {
     return this.#held < HEAD_BYTES ? 0 : this.#size() - this.#held;

@@ -1,20 +1,65 @@
-/** The memory that all of a broker's Kafka connections share. Unsent responses may use as much as the requests of all protocols. */
-
-import type { RequestMemory } from '../base/request-memory.ts';
+/** The memory that all of a broker's Kafka connections share. Responses may use as much as the requests of all protocols. */
+import { type Holder, RequestMemory, type Share } from '../base/request-memory.ts';
 import type { BrokerContext } from '../broker/operations/context.ts';
+import type { FetchMemory } from '../broker/operations/fetch.ts';
+import type { SessionSlots } from './fetch-session.ts';
+
+/** Responses shrink at the limit. At this multiple of it no records are read, and the clients that read no responses are evicted. */
+const OVERDRAFT = 1.5;
+/** About what one partition in a fetch session takes. */
+const SESSION_PARTITION_BYTES = 1024;
+/** Fetch sessions may take this share of the limit, in addition to it. */
+const SESSIONS_SHARE = 0.5;
 
 export class KafkaMemory {
   readonly requests: RequestMemory;
-  /** The bytes of responses that wait for their clients to read them. */
-  unsentBytes = 0;
+  readonly responses: RequestMemory;
+  readonly sessions: SessionSlots;
   readonly #maxBytes: () => number;
 
-  constructor(broker: Pick<BrokerContext, 'config' | 'admission'>) {
-    this.#maxBytes = () => broker.config.connections.memoryBytes;
+  constructor(broker: Pick<BrokerContext, 'config' | 'admission' | 'environment'>) {
+    const maxBytes = () => broker.config.connections.memoryBytes;
+    this.#maxBytes = maxBytes;
     this.requests = broker.admission.memory;
+    this.responses = new RequestMemory(broker.environment, () => OVERDRAFT * maxBytes());
+    this.sessions = { used: 0, max: () => (SESSIONS_SHARE * maxBytes()) / SESSION_PARTITION_BYTES };
   }
 
-  get isFullOfResponses(): boolean {
-    return this.unsentBytes >= this.#maxBytes();
+  get roomForResponses(): FetchMemory['room'] {
+    if (this.responses.isFull) return 'none';
+    return this.responses.usedBytes < this.#maxBytes() ? 'ample' : 'short';
+  }
+}
+
+/** One connection's part of {@link KafkaMemory.responses}. */
+export class ResponseMemory implements FetchMemory {
+  readonly #memory: KafkaMemory;
+  readonly #share: Share;
+  /** Records, from the start of their read until the socket has sent them. */
+  #fetchedBytes = 0;
+  /** Responses of any kind that wait in the socket. They include most of the records. */
+  #unsentBytes = 0;
+
+  constructor(memory: KafkaMemory, holder: Holder) {
+    this.#memory = memory;
+    this.#share = memory.responses.open(holder);
+  }
+
+  get room(): FetchMemory['room'] {
+    return this.#memory.roomForResponses;
+  }
+
+  add(bytes: number): void {
+    this.#fetchedBytes += bytes;
+    this.setUnsent(this.#unsentBytes);
+  }
+
+  setUnsent(bytes: number): void {
+    this.#unsentBytes = bytes;
+    this.#share.set(Math.max(this.#fetchedBytes, bytes));
+  }
+
+  close(): void {
+    this.#share.close();
   }
 }

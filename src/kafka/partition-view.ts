@@ -1,7 +1,10 @@
 /** A partition as Kafka clients see it. */
-import type { PartitionImage } from '../metadata/image.ts';
-import type { KafkaCall } from './api.ts';
-import { brokerNode } from './brokers.ts';
+import type { MetadataImage, PartitionImage } from '../metadata/image.ts';
+
+/** The clients of one listener, and the brokers that they may reach. */
+export interface Audience extends Pick<MetadataImage, 'brokers'> {
+  readonly listener: string;
+}
 
 /**
  * A leader that the client cannot reach is reported as -1. A partition that is being created reports its future leader, as in Kafka,
@@ -10,12 +13,13 @@ import { brokerNode } from './brokers.ts';
  */
 export function partitionView(
   { partition: partitionIndex, leader: known, leaderEpoch, replicas, lagging }: PartitionImage,
-  call: KafkaCall,
+  { brokers, listener }: Audience,
 ) {
   const leader = leaderEpoch === 0 ? (known ?? replicas[0]?.brokerId) : known;
-  const { operations, caller } = call;
-  const { image } = operations.broker.metadata;
-  const isReached = (brokerId: (typeof replicaNodes)[number]) => brokerNode(image, caller.listener, brokerId) !== undefined;
+  const isReached = (brokerId: (typeof replicaNodes)[number]) => {
+    const broker = brokers.get(brokerId);
+    return broker?.fenced === false && broker.listeners.has(listener);
+  };
   const replicaNodes = replicas.map(({ brokerId }) => brokerId);
   const leaderId = leader !== undefined && isReached(leader) ? leader : -1;
   const offlineReplicas = replicaNodes.filter((brokerId) => !isReached(brokerId));

@@ -7,6 +7,7 @@ import type { Protocol } from '../port/protocol.ts';
 import { RateLimitedLog } from '../port/rate-limited-log.ts';
 import { KafkaConnection } from './connection.ts';
 import { KafkaMemory } from './memory.ts';
+import { RequestTurns } from './request-turns.ts';
 
 export interface KafkaProtocolOptions {
   readonly listener: string;
@@ -19,11 +20,12 @@ export interface KafkaProtocolOptions {
 const MAX_FIRST_BYTE = 0x06;
 /** How long a client waits for a starting broker. After that, it should try another broker. */
 const STARTUP_WAIT_MS = 10_000;
-/** All listeners of a broker share one. */
-const memories = new WeakMap<BrokerOperations, KafkaMemory>();
+/** All listeners of a broker share these. */
+const sharedByBroker = new WeakMap<BrokerOperations, { readonly memory: KafkaMemory; readonly turns: RequestTurns }>();
 
 export class KafkaProtocol implements Protocol {
   readonly name = 'Kafka';
+  readonly isForClientsOnly = true;
   readonly #options: KafkaProtocolOptions;
   readonly #log: RateLimitedLog;
   readonly #connections = new Map<Socket, KafkaConnection | undefined>();
@@ -67,12 +69,13 @@ export class KafkaProtocol implements Protocol {
 
   #connectionOf(socket: Socket, operations: BrokerOperations): KafkaConnection {
     const { listener } = this.#options;
-    const memory = memories.get(operations) ?? new KafkaMemory(operations.broker);
-    memories.set(operations, memory);
+    const { broker } = operations;
+    const shared = sharedByBroker.get(operations) ?? { memory: new KafkaMemory(broker), turns: new RequestTurns(broker.environment) };
+    sharedByBroker.set(operations, shared);
     const from = `${socket.remoteAddress}:${socket.remotePort}`;
     const connection = new KafkaConnection(socket, {
       operations,
-      memory,
+      ...shared,
       listener,
       refused: (error) => {
         this.#log.warn('kafka-connection.refused', error instanceof Error ? error.name : 'unknown', {

@@ -1,6 +1,8 @@
 /** The state that a connection keeps between requests. */
 import type { Throttle } from '../broker/access/quotas/throttle.ts';
 import type { Appends } from '../broker/operations/append.ts';
+import type { FetchMemory } from '../broker/operations/fetch.ts';
+import type { SessionSlots } from './fetch-session.ts';
 import type { SessionLogin } from './session-login.ts';
 
 export interface SessionState {
@@ -9,8 +11,9 @@ export interface SessionState {
   readonly appends: Appends;
   /** No request starts while the connection is throttled. */
   readonly throttle: Throttle;
-  /** True while the broker holds too many responses that their clients have not read. Responses should then be small. */
-  readonly isShortOfMemory: boolean;
+  /** Undefined if these are not limited. */
+  readonly responseMemory: FetchMemory | undefined;
+  readonly sessionSlots: SessionSlots | undefined;
   /** Aborts when the connection closes. */
   readonly signal: AbortSignal;
   /** Returns an API's own state, keyed by its class. The state is created on first use. */

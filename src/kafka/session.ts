@@ -12,11 +12,12 @@ import { plainAddress } from '../security/address.ts';
 import { ANONYMOUS } from '../security/principal.ts';
 import { apiVersions } from './api/api-versions.ts';
 import { produce } from './api/produce.ts';
-import { type KafkaCall, UnansweredRequestError } from './api.ts';
+import { type Api, type KafkaCall, UnansweredRequestError } from './api.ts';
 import { apis } from './apis.ts';
 import { kafkaError } from './errors.ts';
 import { checkSupported, encodeResponse, type Request, readBareToken, readRequest } from './frame.ts';
 import { byteQuotaOf, changesTopics, isLenient } from './quotas.ts';
+import { type RequestTurns, takesTurns } from './request-turns.ts';
 import { SASL_AUTHENTICATE, SASL_HANDSHAKE, SessionLogin } from './session-login.ts';
 import type { SessionState } from './session-state.ts';
 
@@ -31,8 +32,10 @@ export interface SessionOptions {
   readonly sendResponse: (parts: readonly Uint8Array[], sent: () => void) => void;
   /** True while the client is behind in reading responses. Call {@link KafkaSession.resume} when it has caught up. */
   readonly isBackedUp?: () => boolean;
-  /** See {@link SessionState.isShortOfMemory}. */
-  readonly isShortOfMemory?: () => boolean;
+  /** The limits that the connection shares with others. Default: none. */
+  readonly responseMemory?: SessionState['responseMemory'];
+  readonly sessionSlots?: SessionState['sessionSlots'];
+  readonly turns?: RequestTurns;
   /** Called when a request that gets no response (acks=0) is done. */
   readonly unanswered?: () => void;
   /** Called when {@link KafkaSession.isHeld} has become false. Requests that are received at once share the connection's turn. */
@@ -79,6 +82,9 @@ export class KafkaSession implements SessionState {
   /** The bytes of the running requests. */
   #inFlightBytes = 0;
   #isClosed = false;
+  #turn: 'none' | 'awaited' | 'granted' = 'none';
+  /** The time that the last request which took a turn has cost. */
+  #lastCostMs: number | undefined;
 
   constructor(options: SessionOptions) {
     const { operations, listener, certificate } = options;
@@ -125,8 +131,12 @@ export class KafkaSession implements SessionState {
     return this.#inFlight[0]?.request.api.key === produce.key;
   }
 
-  get isShortOfMemory(): boolean {
-    return this.#options.isShortOfMemory?.() === true;
+  get responseMemory(): SessionState['responseMemory'] {
+    return this.#options.responseMemory;
+  }
+
+  get sessionSlots(): SessionState['sessionSlots'] {
+    return this.#options.sessionSlots;
   }
 
   get signal(): AbortSignal {
@@ -183,6 +193,7 @@ export class KafkaSession implements SessionState {
     this.#isClosed = true;
     this.#early.length = 0;
     this.#waiting.length = 0;
+    this.#options.turns?.leave(this.#granted);
     this.login.close();
     this.throttle.close();
     this.#appends?.close();
@@ -197,7 +208,8 @@ export class KafkaSession implements SessionState {
 
   #begin(): void {
     if (this.#early.length > 0 && this.#waiting.length + this.#inFlight.length === 0) this.#readEarly();
-    for (let next = this.#waiting[0]; next !== undefined && this.#mayBegin(next) && !this.#isThrottled(next); next = this.#waiting[0]) {
+    for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
+      if (!this.#mayBegin(next) || this.#isThrottled(next) || !this.#hasTurn(next)) break;
       this.#waiting.shift();
       const inFlight: InFlightRequest = { request: next, response: undefined, releases: [], longPoll: undefined };
       this.#inFlight.push(inFlight);
@@ -239,6 +251,33 @@ export class KafkaSession implements SessionState {
     return areProduced && !this.isHeld && this.#inFlightBytes + bytes <= this.#options.operations.broker.config.queuedMaxRequestBytes;
   }
 
+  #hasTurn({ api }: Request): boolean {
+    const { turns } = this.#options;
+    if (turns === undefined || !takesTurns(api)) return true;
+    if (this.#turn === 'awaited') return false;
+    const hasTurn = this.#turn === 'granted' || turns.enter(this.#granted, this.#lastCostMs);
+    this.#turn = hasTurn ? 'none' : 'awaited';
+    if (hasTurn) this.#lastCostMs = 0;
+    return hasTurn;
+  }
+
+  readonly #granted = (): void => {
+    this.#turn = 'granted';
+    this.#begin();
+  };
+
+  /** Runs a synchronous part of a request, and charges its time to the client's quota and to this turn of the event loop. */
+  #timed<T>(api: Api, caller: Caller, baseMs: number, work: () => T): T {
+    const { turns, operations } = this.#options;
+    if (turns === undefined || !takesTurns(api)) return this.throttle.timed(caller, baseMs, work);
+    const sinceMs = operations.broker.environment.monotonicMs();
+    const result = this.throttle.timed(caller, baseMs, work);
+    const ms = operations.broker.environment.monotonicMs() - sinceMs;
+    this.#lastCostMs = (this.#lastCostMs ?? 0) + ms;
+    turns.spend(ms);
+    return result;
+  }
+
   /** A login is never throttled, because the old login could expire meanwhile. */
   #isThrottled({ api, clientId }: Request): boolean {
     if (this.login.current === undefined || api.key === SASL_HANDSHAKE || api.key === SASL_AUTHENTICATE) return false;
@@ -273,7 +312,9 @@ export class KafkaSession implements SessionState {
     const { throttle } = this;
     if (changesTopics(request.api)) throttle.take(caller, 'controller_mutation_rate', 0);
     const throttleTimeMs = throttle.waitMs;
-    return throttle.timed(caller, 0, () => encodeResponse(request, throttleTimeMs === 0 ? body : { ...(body as object), throttleTimeMs }));
+    return this.#timed(request.api, caller, 0, () =>
+      encodeResponse(request, throttleTimeMs === 0 ? body : { ...(body as object), throttleTimeMs }),
+    );
   }
 
   async #handle(
@@ -281,7 +322,7 @@ export class KafkaSession implements SessionState {
     call: KafkaCall,
   ): Promise<{ readonly body: unknown; readonly error?: { readonly code: number } }> {
     try {
-      return { body: await this.throttle.timed(call.caller, REQUEST_MS, () => api.handle(message, call)) };
+      return { body: await this.#timed(api, call.caller, REQUEST_MS, () => api.handle(message, call)) };
     } catch (thrown) {
       if (thrown instanceof UnansweredRequestError) throw thrown;
       const error = kafkaError(this.#options.operations.broker, thrown);

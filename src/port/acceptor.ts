@@ -27,7 +27,7 @@ export interface AcceptorOptions {
 interface AcceptedConnection {
   /** `host:port`. */
   readonly from: string;
-  readonly taken: () => void;
+  readonly taken: (protocol: Protocol) => boolean;
 }
 
 export class Acceptor {
@@ -44,8 +44,8 @@ export class Acceptor {
     this.#limitedLog = new RateLimitedLog(options.log);
   }
 
-  /** `taken` is called just before a protocol gets the connection. In every other case it is closed. */
-  receive(socket: Socket, taken: () => void): void {
+  /** `taken` is called just before a protocol gets the connection, and returns false to refuse it. In every other case it is closed. */
+  receive(socket: Socket, taken: (protocol: Protocol) => boolean): void {
     const accepted = { from: `${socket.remoteAddress}:${socket.remotePort}`, taken };
     const { tls } = this.#options;
     if (tls === undefined) this.#serve(socket, accepted);
@@ -55,8 +55,8 @@ export class Acceptor {
   #serve(socket: Socket, { from, taken }: AcceptedConnection): void {
     const callbacks: DetectionCallbacks<Protocol> = {
       detected: (protocol) => {
-        taken();
-        protocol.take(socket);
+        if (taken(protocol)) protocol.take(socket);
+        else socket.destroy();
       },
       unknown: (first) => {
         const expectsTls = this.#options.tls === undefined && TLS.recognizes(first);

@@ -64,6 +64,8 @@ const LINGER_MS = 250;
 const CONNECTIONS_SHARE = 0.25;
 /** The share of a listener's connections that may be delayed, so that they leave room for the others. */
 const HELD_SHARE = 0.1;
+/** The share of a listener's connections that is kept for the protocols of brokers and health probes. */
+const RESERVED_SHARE = 0.05;
 const MAX_HOLD_MS = 30_000;
 
 /** @throws FlotillaError LISTENER if a port cannot be bound. No port is left listening in that case. */
@@ -174,11 +176,7 @@ class Port {
     const listener = this.#listener.name;
     const taken = this.#shared.limits.add(socket, { listener, max: this.#shared.maxConnections, isLimited: this.#isLimited });
     if (typeof taken === 'string') {
-      this.#limitedLog.warn('connection.over-limit', taken, {
-        listener,
-        from: `${socket.remoteAddress}:${socket.remotePort}`,
-        limit: taken,
-      });
+      this.#logRefusal(socket, taken);
       socket.destroy();
       return;
     }
@@ -190,13 +188,26 @@ class Port {
     });
     socket.on('error', (error) => this.#log.debug('connection.failed', { listener, error: error.message }));
     const receive = (): void =>
-      this.#acceptor.receive(socket, () => {
+      this.#acceptor.receive(socket, (protocol) => {
         this.#new.delete(socket);
         taken();
+        const isRefused = protocol.isForClientsOnly === true && this.#isNearlyFull;
+        if (isRefused) this.#logRefusal(socket, 'the limit on open files');
+        return !isRefused;
       });
     const holdMs = this.#admit?.(plainAddress(socket.remoteAddress ?? '')) ?? 0;
     if (holdMs > 0) this.#hold(socket, holdMs, receive);
     else receive();
+  }
+
+  /** Connections that have not spoken yet do not count, because they are replaced when the listener is full. */
+  get #isNearlyFull(): boolean {
+    const { maxConnections } = this.#shared;
+    return this.#sockets.size - this.#new.size > maxConnections - Math.floor(maxConnections * RESERVED_SHARE);
+  }
+
+  #logRefusal({ remoteAddress, remotePort }: Socket, limit: string): void {
+    this.#limitedLog.warn('connection.over-limit', limit, { listener: this.#listener.name, from: `${remoteAddress}:${remotePort}`, limit });
   }
 
   #hold(socket: Socket, holdMs: number, then: () => void): void {

@@ -5,6 +5,8 @@ import type { FlotillaError } from '../base/errors.ts';
 /** To add a protocol, implement this and list it where a broker's ports are assembled (src/server/compose.ts). */
 export interface Protocol {
   readonly name: string;
+  /** True if neither brokers nor health probes speak it. Its clients then cannot take a listener's last connections. Default: false. */
+  readonly isForClientsOnly?: boolean;
   /** Returns whether a connection that begins with these bytes uses this protocol, or undefined if more bytes are needed. */
   recognizes(first: Buffer): boolean | undefined;
   /** Takes a connection from its first byte. The port closes it at shutdown if it is still open. */

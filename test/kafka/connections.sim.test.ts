@@ -175,7 +175,7 @@ function large(correlationId: number): string {
 it('large requests wait while stalled ones fill the shared memory, small ones pass, and stalled ones are evicted', async () => {
   await ports.close(0);
   await open('flotilla.kafka.memory.bytes=1MiB');
-  const stalled = [new Caller(port, asks(1) + large(2).slice(0, 1_000)), new Caller(port, asks(1) + large(2).slice(0, 1_000))];
+  const stalled = [0, 1].map(() => new Caller(port, asks(1) + large(2).slice(0, 500_000)));
   await Promise.all(stalled.map((caller) => caller.hears(answerTo(1))));
   await new Caller(port, asks(3)).hears(answerTo(3));
   const waiting = new Caller(port, asks(4) + large(77));
@@ -280,7 +280,22 @@ it('is short of memory while clients leave too many responses unread, and recove
   onTestFinished(() => received.mockRestore());
   const consumers = [await stalledConsumer(), await stalledConsumer()];
   const session = received.mock.contexts[0] as KafkaSession;
-  await vi.waitUntil(() => session.isShortOfMemory, 20_000);
+  await vi.waitUntil(() => session.responseMemory?.room !== 'ample', 20_000);
   for (const { socket } of consumers) socket.destroy();
-  await vi.waitUntil(() => !session.isShortOfMemory, 20_000);
+  await vi.waitUntil(() => session.responseMemory?.room === 'ample', 20_000);
+});
+
+it('closes clients that leave responses unread while others get no records for lack of memory', async () => {
+  await ports.close(0);
+  await open('flotilla.kafka.memory.bytes=1MiB');
+  const received = vi.spyOn(KafkaSession.prototype, 'receive');
+  onTestFinished(() => received.mockRestore());
+  for (let consumers = 0; consumers < 2; consumers++) await stalledConsumer();
+  const session = received.mock.contexts[0] as KafkaSession;
+  await vi.waitUntil(() => {
+    environment.advance(STALLED_MS);
+    return log.lines.length > 0;
+  }, 20_000);
+  expect(log.lines).toEqual([['kafka-connection.refused', expect.objectContaining({ why: expect.stringContaining('memory.bytes') })]]);
+  expect(session.responseMemory?.room).toBe('ample');
 });

@@ -4,6 +4,7 @@ import { ManualEnvironment } from '../broker/manual-environment.ts';
 
 const at = (partition: number, offset = 0) => ({ name: 'orders', topicId: '', partition, offset });
 type Position = ReturnType<typeof at>;
+type Sessions = FetchSessions<Position>;
 
 const told = { errorCode: 0, lastStableOffset: 0, highWatermark: 1, logStartOffset: 0, mustRespond: false };
 
@@ -58,4 +59,16 @@ it('ends when its last partition is removed or the client closes it, and is not 
   expect(sessions.open(request(second.sessionId, 1, [])).errorCode).toBe(70);
   const many = Array.from({ length: MAX_SESSION_PARTITIONS + 1 }, (_, partition) => at(partition));
   expect(sessions.open(request(0, 0, many))).toMatchObject({ sessionId: 0, positions: many });
+});
+
+it('gives no session, or ends one that grows, once the sessions of all connections have too many partitions', () => {
+  const slots = { used: 0, max: () => 3 };
+  const [one, other] = [0, 1].map(() => new FetchSessions<Position>(new ManualEnvironment(), slots)) as [Sessions, Sessions];
+  const { sessionId } = one.open(request(0, 0, [at(0), at(1)]));
+  expect(other.open(request(0, 0, [at(0), at(1)]))).toMatchObject({ errorCode: 0, sessionId: 0, positions: [at(0), at(1)] });
+  expect(other.open(request(0, 0, [at(0)])).sessionId).toBeGreaterThan(0);
+  expect(one.open(request(sessionId, 1, [at(2)], [at(0)])).sessionId).toBe(sessionId);
+  expect(one.open(request(sessionId, 2, [at(3)]))).toMatchObject({ errorCode: 0, sessionId: 0, positions: [at(1), at(2), at(3)] });
+  other.end();
+  expect(slots.used).toBe(0);
 });

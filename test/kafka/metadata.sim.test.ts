@@ -78,6 +78,20 @@ describe('Metadata', () => {
     const after = name === 'new' ? '3 partitions, errors 0' : '4 partitions, errors 0';
     expect([...shown]).toEqual([before, after]);
   });
+
+  test('shows the changes of a large topic, whose partitions it encodes only once, in each version', async () => {
+    await using own = await SimWorld.start();
+    await own.settle(own.client.admin.createTopic({ name: 'large', partitions: 33, replicas: 3 }));
+    const asker = await KafkaCaller.connect(own, 1);
+    const shown = async (version: number) =>
+      (await asker.ask(metadata, version, { topics: [{ name: 'large' }] })).topics[0]?.partitions ?? [];
+    const leaders = async (version: number) => [...new Set((await shown(version)).map(({ leaderId }) => leaderId))].sort();
+    for (const version of [1, 12, 1, 12]) expect(await leaders(version)).toEqual([1, 2, 3]);
+    own.cluster.kill(3);
+    await own.cluster.time.run(20_000);
+    for (const version of [1, 12]) expect(await leaders(version)).toEqual([1, 2]);
+    expect((await shown(12)).map(({ offlineReplicas }) => offlineReplicas)).toEqual(Array(33).fill([3]));
+  });
 });
 
 describe('ApiVersions', () => {

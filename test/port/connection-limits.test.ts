@@ -80,3 +80,14 @@ test('the same number of connections may be delayed after earlier ones were serv
     expect(callers.map(({ text }) => text).sort()).toEqual(['', 'echo:hi', 'echo:hi']);
   }
 });
+
+test("clients leave a listener's last connections to the protocols of brokers and health probes", async () => {
+  const protocols = () => [Object.assign(new Echo('client', 'c'), { isForClientsOnly: true }), new Echo('broker', 'b')];
+  // The limit allows 20 connections, of which 1 is reserved.
+  const { ports, port } = await portWith({ protocols, log: silentLogger, openFileLimit: 80 });
+  onTestFinished(() => ports.close(0));
+  for (let count = 0; count < 19; count++) await new Caller(port, 'c').hears('client:');
+  expect(await new Caller(port, 'c').closed).toBe('');
+  await vi.waitUntil(() => ports.connections === 19);
+  await new Caller(port, 'b').hears('broker:');
+});

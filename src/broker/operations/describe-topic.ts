@@ -2,6 +2,7 @@
 
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
+import { slicesOf } from '../../base/slices.ts';
 import type { PartitionImage, TopicImage } from '../../metadata/image.ts';
 import { measuredSegments, type SegmentSize } from '../upkeep/topic-retention.ts';
 import { type Call, type CallLimits, type CallOptions, withCallTimeout } from './call.ts';
@@ -13,6 +14,8 @@ import { withVisibleSettings } from './topic-names.ts';
 
 /** How many open transactions of one partition are described. */
 const MAX_OPEN_TRANSACTIONS = 100;
+/** Stands in until the leader answers. An error of its own for each of thousands of partitions would cost more than all else. */
+export const LED_ELSEWHERE = new FlotillaError('NOT_LEADER_OR_FOLLOWER', 'The partition has another leader. Try again.');
 
 export interface TopicDescription {
   readonly topic: TopicImage;
@@ -49,7 +52,11 @@ async function describeAtLeaders(cluster: ClusterContext, callOptions: CallOptio
   const topic = broker.metadata.image.topics.get(broker.partitions.topicIdOf(wanted.name));
   if (topic === undefined) throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `There is no topic ${wanted.name}.`);
   const partitions: PartitionDescription[] = [];
-  for (const image of topic.partitions) partitions.push(await describeLocal(broker, topic, image, wanted));
+  const isElsewhere = ({ leader = nodeId, partition }: PartitionImage) =>
+    leader !== nodeId && broker.partitions.get(topic.topicId, partition)?.isLeader !== true;
+  for await (const slice of slicesOf(topic.partitions, broker.environment))
+    for (const image of slice)
+      partitions.push(isElsewhere(image) ? describeElsewhere(image) : await describeLocal(broker, topic, image, wanted));
   if (callOptions.forwarded) return { topic, partitions };
 
   const elsewhere = new Set<BrokerId>();
@@ -63,7 +70,15 @@ async function describeAtLeaders(cluster: ClusterContext, callOptions: CallOptio
       });
     }),
   );
+  const unanswered = topic.partitions.filter(({ partition }) => partitions[partition]?.error === LED_ELSEWHERE);
+  for await (const slice of slicesOf(unanswered, broker.environment))
+    for (const image of slice) partitions[image.partition] = await describeLocal(broker, topic, image, wanted);
   return { topic, partitions };
+}
+
+function describeElsewhere({ partition, replicas, recoveries, leader, leaderEpoch }: PartitionImage): PartitionDescription {
+  const brokers = replicas.map(({ brokerId }) => brokerId);
+  return { partition, replicas: brokers, recoveries, leader, leaderEpoch, log: undefined, error: LED_ELSEWHERE };
 }
 
 /** The full description if this broker leads the partition. Otherwise, the metadata and an error. */

@@ -21,6 +21,20 @@ import type { WatchedPositions } from './watched-positions.ts';
 
 /** The maximum size of a response, unless its first batch is larger. */
 export const MAX_FETCH_BYTES = 16 * 1024 * 1024;
+/** The size of a response while the broker is short of memory. */
+export const SHORT_FETCH_BYTES = 256 * 1024;
+/** How often a fetch looks for memory while there is none. */
+export const MEMORY_CHECK_MS = 100;
+
+/** The memory that the fetches of many connections share. */
+export interface FetchMemory {
+  /** `short`: responses should be small. `none`: nothing more may be read. */
+  readonly room: 'ample' | 'short' | 'none';
+  /** Counts bytes from the start of their read until their release. A negative number gives them back. */
+  add(bytes: number): void;
+}
+
+const UNLIMITED: FetchMemory = { room: 'ample', add() {} };
 
 export interface FetchPosition {
   /** The topic's id or name. */
@@ -48,6 +62,8 @@ export interface FetchParams {
   readonly leaderOnly: boolean;
   /** Aborts when the caller stops waiting. The fetch then returns the data that it has. */
   readonly signal: AbortSignal;
+  /** Default: unlimited. */
+  readonly memory?: FetchMemory | undefined;
 }
 
 /** The result for one partition. */
@@ -162,12 +178,14 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
   readonly #watched: WatchedPositions<P> | undefined;
   /** Positions that have stopped resting, and are not in {@link partitions} yet. */
   readonly #woken: P[] = [];
-  readonly #maxBytes: number;
+  readonly #wantedBytes: number;
+  readonly #memory: FetchMemory;
   readonly #releases: (() => void)[] = [];
   readonly #unwatch: (() => void) | undefined;
   #wake: () => void = () => {};
   /** The next data to read is old, so the read must yield to producers. */
   #isHeldBack = false;
+  #lacksMemory = false;
   reads = 0;
   pendingBytes = 0;
 
@@ -182,7 +200,8 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
     this.#watched = watched;
     this.#catchUpReads = catchUpReads;
     this.#params = params;
-    this.#maxBytes = Math.max(1, readableBytes(context.quotas, params.caller, Math.min(params.maxBytes, MAX_FETCH_BYTES)));
+    this.#memory = params.memory ?? UNLIMITED;
+    this.#wantedBytes = Math.max(1, readableBytes(context.quotas, params.caller, Math.min(params.maxBytes, MAX_FETCH_BYTES)));
     this.partitions = positions.map((position) => this.#open(position));
     context.fetchLoad.streams.add(this);
     this.#unwatch = context.authorizer.isEnforced ? context.authorizer.watch(() => this.#authorize()) : undefined;
@@ -192,6 +211,12 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
       this.#wake();
     };
     this.#stateConditions();
+  }
+
+  get #maxBytes(): number {
+    const { room } = this.#memory;
+    if (room === 'none') return 1;
+    return room === 'short' ? Math.min(this.#wantedBytes, SHORT_FETCH_BYTES) : this.#wantedBytes;
   }
 
   /** There is nothing to wait for. */
@@ -221,7 +246,8 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
   async read(): Promise<void> {
     for (const position of this.#woken.splice(0)) this.partitions.push(this.#open(position));
     for (const one of this.partitions) {
-      if (this.pendingBytes >= this.#maxBytes) return;
+      this.#lacksMemory = this.#memory.room === 'none';
+      if (this.#lacksMemory || this.pendingBytes >= this.#maxBytes) return;
       if (this.#hasMore(one)) await this.#readFrom(one);
       // Each further partition would read a batch only to drop it. But one huge batch must not keep other partitions out of a response that
       // has room.
@@ -231,11 +257,12 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
 
   /** Resolves when there may be more to read, or when the time is up. */
   async untilMore(forMs: number): Promise<void> {
-    if (this.#woken.length > 0 || (!this.#isHeldBack && this.partitions.some((one) => this.#hasMore(one)))) return;
+    const mayRead = !this.#isHeldBack && !this.#lacksMemory;
+    if (this.#woken.length > 0 || (mayRead && this.partitions.some((one) => this.#hasMore(one)))) return;
     const { promise, resolve } = Promise.withResolvers<void>();
     const { signal } = this.#params;
     const wake = () => resolve();
-    const timer = this.#context.environment.after(forMs, wake);
+    const timer = this.#context.environment.after(this.#lacksMemory ? Math.min(forMs, MEMORY_CHECK_MS) : forMs, wake);
     const unsubscribes: (() => void)[] = [];
     this.#wake = wake;
     signal.addEventListener('abort', wake);
@@ -277,7 +304,7 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
   }
 
   release(): void {
-    this.#context.fetchLoad.streams.delete(this);
+    if (this.#context.fetchLoad.streams.delete(this)) this.#memory.add(-this.pendingBytes);
     this.#unwatch?.();
     for (const release of this.#releases.splice(0)) release();
   }
@@ -359,6 +386,17 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
     if (run.release !== undefined) this.#releases.push(run.release);
     one.take(run);
     this.pendingBytes += run.bytes;
+    this.#memory.add(run.bytes);
+  }
+
+  /** Hundreds of reads may start before the first one ends, so each counts from its start. */
+  async #reserving<T>(bytes: number, read: Promise<T>): Promise<T> {
+    this.#memory.add(bytes);
+    try {
+      return await read;
+    } finally {
+      this.#memory.add(-bytes);
+    }
   }
 
   async #readFrom(one: Fetching<P>): Promise<void> {
@@ -371,7 +409,7 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
     }
     this.reads++;
     try {
-      const run = await partition.read(one.nextOffset, bytes, this.#params.isolation);
+      const run = await this.#reserving(bytes, partition.read(one.nextOffset, bytes, this.#params.isolation));
       const fits = this.#fits(one, run.bytes);
       if (isOld) this.#catchUpReads.refund(bytes - (fits ? run.bytes : 0));
       if (fits) this.#take(one, run);

@@ -4,7 +4,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { collidingTopic } from '../../controller/policy.ts';
 import type { AlterTopicConfigs, CreateTopic } from '../../controller/types.ts';
-import type { MetadataImage, TopicImage } from '../../metadata/image.ts';
+import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts';
 import type { Target } from '../access/authorization/broker-authorizer.ts';
 import type { Caller } from '../access/caller.ts';
 import { validateTopicConfig } from '../config/config.ts';
@@ -140,11 +140,17 @@ export function allTopics({ metadata, partitions }: BrokerContext): readonly Top
   return Array.from(metadata.image.topics.values(), (topic) => withNewerLeaders(topic, partitions));
 }
 
-/** Adds newer leaders that this broker's replicas know. The metadata image learns of them later, through the controller. */
+/**
+ * Adds newer leaders that this broker's replicas know. The metadata image learns of them later, through the controller.
+ * Returns the same topic if there are none, so that callers can keep what they derive from it.
+ */
 function withNewerLeaders(topic: TopicImage, partitions: BrokerContext['partitions']): TopicImage {
-  const known = topic.partitions.map((image) => {
+  let known: PartitionImage[] | undefined;
+  for (const image of topic.partitions) {
     const newer = partitions.newerLeader(topic.topicId, image);
-    return newer === undefined ? image : { ...image, ...newer };
-  });
-  return { ...topic, partitions: known };
+    if (newer === undefined) continue;
+    known ??= [...topic.partitions];
+    known[image.partition] = { ...image, ...newer };
+  }
+  return known === undefined ? topic : { ...topic, partitions: known };
 }

@@ -1,6 +1,8 @@
 /** DescribeTopic of the Admin service, including the messages that brokers exchange for it. */
+
 import { create } from '@bufbuild/protobuf';
 import { type BrokerId, topicIdToBytes } from '../../base/ids.ts';
+import { slicesOf } from '../../base/slices.ts';
 import {
   Admin,
   DescribeTopicResponseSchema,
@@ -11,7 +13,7 @@ import {
 import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
-import { describeTopic } from '../operations/describe-topic.ts';
+import { describeTopic, LED_ELSEWHERE } from '../operations/describe-topic.ts';
 import type { ClusterContext, LedLog, PartitionDescription } from '../operations/other-brokers.ts';
 import { NotLeaderError } from '../partition/not-leader.ts';
 import { callOf } from './call.ts';
@@ -25,11 +27,14 @@ export function describeTopicHandler(cluster: ClusterContext): [string, UnaryHan
     const { name } = request;
     try {
       const { topic, partitions } = await describeTopic(cluster, callOf(call, request), request);
+      const onWire: PartitionOnWire[] = [];
+      for await (const slice of slicesOf(partitions, broker.environment))
+        for (const partition of slice) onWire.push(partitionToWire(partition, broker.metadata.image, call.listener));
       return create(DescribeTopicResponseSchema, {
         name: topic.name,
         topicId: topicIdToBytes(topic.topicId),
         configs: configEntries(topic.configs),
-        partitions: partitions.map((partition) => partitionToWire(partition, broker.metadata.image, call.listener)),
+        partitions: onWire,
       });
     } catch (error) {
       return create(DescribeTopicResponseSchema, { name, error: errorForClient(broker, call.listener, error) });
@@ -127,6 +132,7 @@ function logFromWire(described: PartitionOnWire): LedLog {
 
 /** Keeps the leader hint, so that the caller gets the leader's address on its own listener. */
 function partitionError(error: WireError) {
+  if (error.message === LED_ELSEWHERE.message) return LED_ELSEWHERE;
   const known = fromWireError(error);
   const { leader } = error;
   if (known.code !== 'NOT_LEADER_OR_FOLLOWER' || leader === undefined) return known;

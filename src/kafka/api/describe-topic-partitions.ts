@@ -67,7 +67,12 @@ export const describeTopicPartitions = defineApi({
       const shown = known.partitions.slice(start, start + left);
       topics.push({
         ...{ errorCode: 0, name, topicId: known.topicId, isInternal: isInternal(name) },
-        partitions: shown.map((each) => ({ errorCode: 0, ...partitionView(each, call), eligibleLeaderReplicas: [], lastKnownElr: [] })),
+        partitions: shown.map((each) => ({
+          errorCode: 0,
+          ...partitionView(each, { brokers: call.operations.broker.metadata.image.brokers, listener: call.caller.listener }),
+          eligibleLeaderReplicas: [],
+          lastKnownElr: [],
+        })),
         topicAuthorizedOperations,
       });
       left -= shown.length;

@@ -17,8 +17,6 @@ import { array, from, nullable, struct, tagged, until } from '../wire/schema.ts'
 
 /** From this version on, a consumer may read from followers (KIP-392). */
 const FOLLOWERS_SINCE = 11;
-/** The size of a response while the broker is short of memory. */
-const SMALL_FETCH_BYTES = 256 * 1024;
 const IDS_SINCE = 13;
 
 const REPLICA_NOT_AVAILABLE = 9;
@@ -101,7 +99,7 @@ export const fetch = defineApi({
     const isolation = isolationOf(requested.isolationLevel);
     const params = {
       ...requested,
-      maxBytes: session.isShortOfMemory ? Math.min(requested.maxBytes, SMALL_FETCH_BYTES) : requested.maxBytes,
+      memory: session.responseMemory,
       isolation,
       rack: requested.rackId,
       caller: call.caller,
@@ -126,7 +124,7 @@ export const fetch = defineApi({
 });
 
 function sessionsOf({ operations, session }: KafkaCall): FetchSessions<Position> {
-  const sessions = new FetchSessions<Position>(operations.broker.environment);
+  const sessions = new FetchSessions<Position>(operations.broker.environment, session.sessionSlots);
   session.signal.addEventListener('abort', () => sessions.end(), { once: true });
   return sessions;
 }

@@ -5,19 +5,24 @@ import { isInternal } from '../../base/internal-topics.ts';
 import { autoCreateTopics } from '../../broker/operations/auto-create.ts';
 import { requestedTopic, visibleTopics } from '../../broker/operations/topic-names.ts';
 import { type NamedTopic, topicNamed } from '../../broker/operations/topics.ts';
-import type { PartitionImage, TopicImage } from '../../metadata/image.ts';
+import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { AUTHORIZED_OPERATIONS_OMITTED, authorizedOperations, clusterOperations } from '../authorized-operations.ts';
 import { controllerNode, liveBrokers, registeredNode } from '../brokers.ts';
 import { NO_ERROR, outcomeOf } from '../errors.ts';
-import { partitionView } from '../partition-view.ts';
+import { type Audience, partitionView } from '../partition-view.ts';
 import type { Read, Written } from '../wire/codec.ts';
+import { Repeated, repeatable } from '../wire/encoded-once.ts';
 import { boolean, int16, int32, NO_UUID, string, uuid } from '../wire/primitives.ts';
 import { array, between, from, nullable, struct } from '../wire/schema.ts';
 
 const LEADER_NOT_AVAILABLE = 5;
 const LISTENER_NOT_FOUND = 72;
 const UNKNOWN_TOPIC_ID = 100;
+/** Before this version, clients do not know LISTENER_NOT_FOUND. */
+const LISTENER_ERROR_SINCE = 6;
+/** The partitions of a topic with this many are encoded once for all clients. */
+const MANY_PARTITIONS = 32;
 
 const partition = struct({
   errorCode: int16,
@@ -34,7 +39,7 @@ const topic = struct({
   name: nullable(string, 12),
   topicId: from(10, uuid),
   isInternal: from(1, boolean),
-  partitions: array(partition),
+  partitions: repeatable(array(partition)),
   topicAuthorizedOperations: from(8, int32, AUTHORIZED_OPERATIONS_OMITTED),
 });
 
@@ -76,6 +81,7 @@ export const metadata = defineApi({
 
 type MetadataRequest = Read<typeof request>;
 type TopicView = Written<typeof topic>;
+type PartitionView = Written<typeof partition>;
 
 /** All topics are requested with an empty list in version 0, and with null in later versions. Errors: INVALID_REQUEST. */
 async function topicsOf(
@@ -113,17 +119,36 @@ function topicById(topicId: string, { operations: { broker }, caller }: KafkaCal
 function topicView({ name, topicId, partitions }: TopicImage, call: KafkaCall, includesOperations: boolean): TopicView {
   return {
     ...{ errorCode: NO_ERROR, name, topicId, isInternal: isInternal(name) },
-    partitions: partitions.map((image) => {
-      const shown = partitionView(image, call);
-      return { errorCode: shown.leaderId === -1 ? leaderError(image, call) : NO_ERROR, ...shown };
-    }),
+    partitions: partitionsView(partitions, call),
     topicAuthorizedOperations: includesOperations ? authorizedOperations(call, 'topic', name) : AUTHORIZED_OPERATIONS_OMITTED,
   };
 }
 
-/** The error code for an unreachable leader. Before version 6, clients do not know LISTENER_NOT_FOUND. */
-function leaderError({ leader }: PartitionImage, { operations, caller, version }: KafkaCall): number {
-  const { image } = operations.broker.metadata;
-  const isUp = leader !== undefined && image.brokers.get(leader)?.fenced === false;
-  return isUp && version >= 6 && registeredNode(image, caller.listener, leader) === undefined ? LISTENER_NOT_FOUND : LEADER_NOT_AVAILABLE;
+/** By a topic's partitions and the cluster's brokers, which are replaced when they change, and then by listener. */
+const repeatedViews = new WeakMap<readonly PartitionImage[], WeakMap<MetadataImage['brokers'], Map<string, Repeated<PartitionView>>>>();
+
+function partitionsView(partitions: readonly PartitionImage[], call: KafkaCall): TopicView['partitions'] {
+  const { brokers } = call.operations.broker.metadata.image;
+  const namesListener = call.version >= LISTENER_ERROR_SINCE;
+  const { listener } = call.caller;
+  const make = () => {
+    const audience = { brokers, listener };
+    return partitions.map((image) => {
+      const shown = partitionView(image, audience);
+      return { errorCode: shown.leaderId === -1 ? leaderError(image, audience, namesListener) : NO_ERROR, ...shown };
+    });
+  };
+  if (partitions.length < MANY_PARTITIONS) return make();
+  const byBrokers = repeatedViews.get(partitions) ?? new WeakMap<MetadataImage['brokers'], Map<string, Repeated<PartitionView>>>();
+  const byListener = byBrokers.get(brokers) ?? new Map<string, Repeated<PartitionView>>();
+  const key = `${listener} ${namesListener}`;
+  const view = byListener.get(key) ?? new Repeated(make);
+  repeatedViews.set(partitions, byBrokers.set(brokers, byListener.set(key, view)));
+  return view;
+}
+
+/** The error code for an unreachable leader. */
+function leaderError({ leader }: PartitionImage, { brokers, listener }: Audience, namesListener: boolean): number {
+  const isUp = leader !== undefined && brokers.get(leader)?.fenced === false;
+  return isUp && namesListener && registeredNode({ brokers }, listener, leader) === undefined ? LISTENER_NOT_FOUND : LEADER_NOT_AVAILABLE;
 }

@@ -3,7 +3,15 @@ import { beforeEach, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { OLD_DATA_BYTES, RETRY_INTERVAL_MS } from '../../../src/broker/operations/catch-up-reads.ts';
 import type { BrokerContext } from '../../../src/broker/operations/context.ts';
-import { type Fetched, Fetches, type FetchParams, type FetchPosition } from '../../../src/broker/operations/fetch.ts';
+import {
+  type Fetched,
+  Fetches,
+  type FetchMemory,
+  type FetchParams,
+  type FetchPosition,
+  MEMORY_CHECK_MS,
+  SHORT_FETCH_BYTES,
+} from '../../../src/broker/operations/fetch.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import { batch, openPartition } from '../batches.ts';
 import { FakeReplica, topicId } from '../fake-replica.ts';
@@ -197,4 +205,38 @@ it('returns what it has, regardless of minBytes, if the rest cannot be read righ
   append(0, 1);
   await settled();
   expect([bytesOf(waiting), errorsOf(waiting), reads]).toEqual([[1], [undefined], 1]);
+});
+
+class CountedMemory implements FetchMemory {
+  room: FetchMemory['room'] = 'ample';
+  bytes = 0;
+  most = 0;
+
+  add(bytes: number): void {
+    this.bytes += bytes;
+    this.most = Math.max(this.most, this.bytes);
+  }
+}
+
+it('counts a read at its full size from its start, and the records until they are released', async () => {
+  const memory = new CountedMemory();
+  append(0, 2);
+  const asked = await ask([at(0, { maxBytes: 50_000 })], { memory });
+  expect([memory.most, memory.bytes]).toEqual([50_000, 2 * RECORD_BYTES]);
+  asked.release();
+  asked.release();
+  expect(memory.bytes).toBe(0);
+});
+
+it('reads nothing while there is no memory, and goes on when there is some', async () => {
+  const memory = Object.assign(new CountedMemory(), { room: 'none' as FetchMemory['room'] });
+  append(0, 2);
+  const [served, expired] = [await ask([at(0)], { memory }), await ask([at(0)], { memory, maxWaitMs: 50 })];
+  environment.advance(MEMORY_CHECK_MS);
+  await settled();
+  expect([bytesOf(served), bytesOf(expired), memory.most]).toEqual(['pending', [0], 0]);
+  memory.room = 'short';
+  environment.advance(MEMORY_CHECK_MS);
+  await settled();
+  expect([bytesOf(served), memory.most]).toEqual([[2], SHORT_FETCH_BYTES]);
 });

@@ -42,7 +42,8 @@ export function oneOfThree(leaders: readonly number[], here: readonly LedHere[] 
     if (found === undefined) throw new FlotillaError('NOT_LEADER_OR_FOLLOWER', 'not here');
     return { topic: 'orders', isLeader: true, ...found };
   };
-  const partitions = { ...context.partitions, find, newerLeader: () => undefined };
+  const get = (topic: unknown, number: number) => (here.some(({ partition }) => partition === number) ? find(topic, number) : undefined);
+  const partitions = { ...context.partitions, find, get, newerLeader: () => undefined };
   const cluster: ClusterContext = { broker: { ...context, metadata, partitions } as never, others: answers as OtherBrokers };
   return { ...cluster, environment, metadata, change, lead };
 }
