@@ -9,6 +9,8 @@ import { type TopicInfo, topicInfo } from './topic-info.ts';
 
 /** How often to poll for leaders. The response is large for thousands of partitions. */
 const LEADER_POLL_MS = 1_000;
+/** No cluster elects leaders faster. To ask sooner would only make a broker list a huge topic again. */
+const ELECTIONS_PER_MS = 5;
 
 export interface TopicSpec {
   /** 1 to 249 letters, digits, '.', '_' and '-'. */
@@ -79,7 +81,8 @@ async function waitForLeaders(
       cluster.metadata.changed(found.metadataIndex);
       return topicInfo(found.topic);
     }
-    await sleep(environment, Math.min(LEADER_POLL_MS, timeoutMs), signal);
+    const missing = found?.topic.partitions.filter(({ leader }) => leader <= 0).length ?? 0;
+    await sleep(environment, Math.min(Math.max(LEADER_POLL_MS, missing / ELECTIONS_PER_MS), timeoutMs), signal);
   }
 }
 

@@ -9,6 +9,8 @@ import type { ProducerBatch } from './batch.ts';
 
 /** The maximum number of buffers kept for reuse, so that a burst does not hold its memory forever. */
 export const MAX_SPARE_BUILDERS = 16;
+/** Buffers of acknowledged batches are kept beyond that number within this size. One response may free those of a hundred partitions. */
+export const MAX_SPARE_BYTES = 8 << 20;
 /** A buffer up to this size is kept regardless of that limit, because each partition with an open batch needs one. */
 const SMALL_BUFFER_BYTES = 4 * 1024;
 /** Thousands of partitions may have an open batch with a record or two. */
@@ -127,7 +129,7 @@ export class BatchSealer {
     const { bufferOwner } = batch;
     const { builders } = this.#options;
     batch.bufferOwner = undefined;
-    if (bufferOwner === undefined || builders.length >= MAX_SPARE_BUILDERS) return;
+    if (bufferOwner === undefined || builders.length >= Math.max(MAX_SPARE_BUILDERS, MAX_SPARE_BYTES / bufferOwner.capacityBytes)) return;
     bufferOwner.reset();
     builders.push(bufferOwner);
   }

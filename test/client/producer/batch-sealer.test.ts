@@ -1,6 +1,6 @@
 /** Tests when the buffers of a partition's batches are reused, and when they must not be. */
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { MAX_SPARE_BUILDERS } from '../../../src/client/producer/batch-sealer.ts';
+import { MAX_SPARE_BUILDERS, MAX_SPARE_BYTES } from '../../../src/client/producer/batch-sealer.ts';
 import { validateBatch } from '../../../src/record/batch.ts';
 import type { BatchBuilder } from '../../../src/record/builder.ts';
 import { crc32c } from '../../../src/record/crc32c.ts';
@@ -46,12 +46,13 @@ it('takes little memory for an open batch of a few records', async () => {
   expect(queue.unsettled()[0]!.builder!.capacityBytes).toBeLessThanOrEqual(1_024);
 });
 
-it('keeps a limited number of buffers after a burst', async () => {
+it('keeps a limited size of buffers after a burst', async () => {
   const builders: BatchBuilder[] = [];
   const queue = await owner.queueOf({ builders, maxInFlight: 1 });
-  append(queue, 2 * MAX_SPARE_BUILDERS, LARGE);
+  append(queue, Math.ceil((2 * MAX_SPARE_BYTES) / LARGE), LARGE);
   for (let [batch] = send(queue); batch; [batch] = send(queue)) queue.receive(batch, done(0));
-  expect(builders).toHaveLength(MAX_SPARE_BUILDERS);
+  const { capacityBytes } = builders[0]!;
+  expect(builders).toHaveLength(Math.ceil(MAX_SPARE_BYTES / capacityBytes));
 });
 
 it.each([true, false])("computes each batch's checksum once, idempotent: %s", async (idempotent) => {
