@@ -29,16 +29,22 @@ export async function noteIdlePartitions(figures: Figures, partitions: number, s
   note('resident, MB, the largest broker', largestResident(pids()));
   note('KiB for each replica', (1024 * (largestResident(pids()) - empty)) / partitions);
   note('s to write and read a sample', await timed(() => serve(client, partitions, 1)));
+  note('s for `cluster health`', await timed(() => client.admin.clusterHealth()));
+  note('s to describe the topic', await timed(() => client.admin.describeTopic(TOPIC, { timeoutMs: WITHIN_MS })));
   note('elections while idle and serving', (await electionsOf(cluster)) - elections, { atMost: 0 });
+  await cluster.end(1, 'SIGKILL');
+  note('s from kill -9 of one until the others serve', await timed(() => serve(client, partitions, 2)));
+  cluster.start(1);
+  note('s from its start until it is ready', await timed(() => untilReady(cluster)));
   await Promise.all(BROKERS.map((broker) => cluster.end(broker, 'SIGKILL')));
   for (const broker of BROKERS) cluster.start(broker);
-  note('s from kill -9 of all until they serve', await timed(() => untilReady(cluster).then(() => serve(client, partitions, 2))));
+  note('s from kill -9 of all until they serve', await timed(() => untilReady(cluster).then(() => serve(client, partitions, 3))));
   note('CPU s of a broker for that restart', cpuSecondsOf(pids()) / BROKERS.length);
   note('s until calm after the restart', await secondsUntilCalm(cluster, seconds * 500));
   note('resident after the restart, MB', largestResident(pids()));
 }
 
-async function timed(work: () => Promise<unknown>): Promise<number> {
+export async function timed(work: () => Promise<unknown>): Promise<number> {
   const started = performance.now();
   await work();
   return (performance.now() - started) / 1000;
@@ -60,7 +66,7 @@ async function serve(client: Client, partitions: number, round: number): Promise
   throw new Error(`${missing} records were not read back.`);
 }
 
-async function untilReady({ bootstrap }: DevCluster): Promise<void> {
+export async function untilReady({ bootstrap }: DevCluster): Promise<void> {
   const deadline = performance.now() + WITHIN_MS;
   const isReady = (at: string) =>
     fetch(`http://${at}/readyz`).then(

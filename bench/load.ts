@@ -4,8 +4,10 @@
  *   --only cost          CPU time, memory and event loop delay with 3 partitions, and the disk's own limit
  *   --only partitions    throughput with many partitions, alternating with a cluster that has 3
  *   --only idle          what it costs to create, keep, serve and restart a great many idle partitions
+ *   --only segments      what a great many segments cost in memory and at a start
  *   --partitions LIST    partition counts (default 1000,10000)
- *   --idle N             number of idle partitions (default 100000, which needs about 8 GB of memory)
+ *   --idle N             number of idle partitions (default 100000, which needs about 6 GB of memory)
+ *   --segments N         number of segments (default 30000)
  *   --rounds N           number of rounds (default 3)
  *   --seconds N          duration of a round (default 10)
  *   --json               print one object at the end
@@ -20,6 +22,7 @@ import { DevCluster } from '../test/dev-cluster.ts';
 import { electionsOf, scrape, secondsUntilCalm } from './calm.ts';
 import { chosen, Figures, type Goal, median, sum } from './figures.ts';
 import { noteIdlePartitions } from './idle-partitions.ts';
+import { noteManySegments } from './many-segments.ts';
 import { type Amount, makeTopic, measureProduce, RECORD_BYTES } from './measures.ts';
 import { cpuSecondsOf, largestResident } from './peers/system.ts';
 import { untilHealthy } from './planned-restarts.ts';
@@ -37,17 +40,25 @@ const GOALS = new Map<number, { readonly share: Goal; readonly createSeconds?: G
   [10_000, { share: { atLeast: 0.4 }, createSeconds: { atMost: 10 }, peak: { atMost: 500 } }],
 ]);
 
+/** The goals are for the SDK's default buffer. */
+const LOADS: readonly { readonly load: string; readonly keyed: boolean; readonly buffer?: number }[] = [
+  { load: 'no keys', keyed: false },
+  { load: 'keys', keyed: true },
+  { load: 'keys, a buffer of 512 MiB', keyed: true, buffer: 512 << 20 },
+];
+
 const { values } = parseArgs({
   options: {
     only: { type: 'string' },
     partitions: { type: 'string', default: '1000,10000' },
     idle: { type: 'string', default: '100000' },
+    segments: { type: 'string', default: '30000' },
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '10' },
     json: { type: 'boolean', default: false },
   },
 });
-const parts = chosen(values.only, ['cost', 'partitions', 'idle']);
+const parts = chosen(values.only, ['cost', 'partitions', 'idle', 'segments']);
 const seconds = Number(values.seconds);
 const figures = new Figures(values.json);
 
@@ -77,20 +88,20 @@ class Loaded implements AsyncDisposable {
     return new Loaded(cluster, client, createSeconds);
   }
 
-  async produce(keyed = false) {
+  async produce(keyed = false, maxBufferedBytes?: number) {
     const pids = [1, 2, 3].map((broker) => this.cluster.pid(broker));
     const resident: number[] = [];
     const sampling = setInterval(() => resident.push(largestResident(pids)), SAMPLE_MS);
     const before = cpuSecondsOf(pids);
-    const produced = await measureProduce(this.#client, TOPIC, { seconds, keyed }).finally(() => clearInterval(sampling));
+    const produced = await measureProduce(this.#client, TOPIC, { seconds, keyed, maxBufferedBytes }).finally(() => clearInterval(sampling));
     const cpuPerGB = ((cpuSecondsOf(pids) - before) * 1e9) / (produced.records * RECORD_BYTES);
     return { rate: produced.megabytesPerSecond, cpuPerGB, resident: median(resident), peak: Math.max(...resident) };
   }
 
   /** Like {@link produce}, and also reports the harm that the load did. A round with failed sends has no rate. */
-  async stress(keyed: boolean) {
+  async stress(keyed: boolean, maxBufferedBytes?: number) {
     const [elections, { failed }] = [await electionsOf(this.cluster), this.#client.statistics.sent];
-    const produced = await this.produce(keyed).catch((error: unknown) => {
+    const produced = await this.produce(keyed, maxBufferedBytes).catch((error: unknown) => {
       if (!(error instanceof FlotillaError)) throw error;
       figures.report(`A send FAILED: ${error.message}`);
       process.exitCode = 1;
@@ -161,10 +172,10 @@ async function noteCost(few: Loaded): Promise<void> {
 
 async function notePartitions(few: Loaded, partitions: number): Promise<void> {
   await using many = await Loaded.start(partitions);
-  const goals = GOALS.get(partitions);
-  figures.note(`${partitions} partitions: s to create`, many.createSeconds, goals?.createSeconds);
-  for (const keyed of [false, true]) {
-    const of = await inRounds(async () => ({ rateOfFew: (await few.produce(keyed)).rate, ...(await many.stress(keyed)) }));
+  figures.note(`${partitions} partitions: s to create`, many.createSeconds, GOALS.get(partitions)?.createSeconds);
+  for (const { load, keyed, buffer } of LOADS) {
+    const goals = buffer === undefined ? GOALS.get(partitions) : undefined;
+    const of = await inRounds(async () => ({ rateOfFew: (await few.produce(keyed)).rate, ...(await many.stress(keyed, buffer)) }));
     const rows: [string, number, (Goal | undefined)?][] = [
       ['MB/s', of(({ rate }) => rate)],
       ['share of the rate with 3', of(({ rate, rateOfFew }) => rate / rateOfFew), goals?.share],
@@ -174,7 +185,7 @@ async function notePartitions(few: Loaded, partitions: number): Promise<void> {
       ['elections', of(({ elections }) => elections, sum), { atMost: 0 }],
       ['s until calm, at worst', of(({ calmSeconds }) => calmSeconds, worst), { atMost: 5 }],
     ];
-    for (const [name, value, goal] of rows) figures.note(`${partitions} partitions, ${keyed ? 'keys' : 'no keys'}: ${name}`, value, goal);
+    for (const [name, value, goal] of rows) figures.note(`${partitions} partitions, ${load}: ${name}`, value, goal);
   }
 }
 
@@ -184,4 +195,5 @@ if (parts.has('cost') || parts.has('partitions')) {
   if (parts.has('partitions')) for (const partitions of values.partitions.split(',')) await notePartitions(few, Number(partitions));
 }
 if (parts.has('idle')) await noteIdlePartitions(figures, Number(values.idle), seconds);
+if (parts.has('segments')) await noteManySegments(figures, Number(values.segments));
 figures.end();

@@ -28,6 +28,8 @@ export interface Amount {
   readonly atMostSeconds?: number;
   /** If true, each record has a different key, so all partitions fill evenly at all times. Default: no keys. */
   readonly keyed?: boolean;
+  /** Default: the SDK's. */
+  readonly maxBufferedBytes?: number | undefined;
 }
 
 const SAMPLE_MS = 500;
@@ -39,9 +41,9 @@ const SAMPLE_MS = 500;
 export async function measureProduce(
   client: Client,
   topic: string,
-  { seconds = 0, bytes = 0, atMostSeconds = Number.POSITIVE_INFINITY, keyed = false }: Amount,
+  { seconds = 0, bytes = 0, atMostSeconds = Number.POSITIVE_INFINITY, keyed = false, maxBufferedBytes }: Amount,
 ): Promise<Throughput & { readonly samples: readonly Point[] }> {
-  const producer = client.producer();
+  const producer = client.producer({ maxBufferedBytes });
   const value = new Uint8Array(RECORD_BYTES).map((_, i) => (i * 131) & 0xff);
   const samples: Point[] = [];
   const started = performance.now();

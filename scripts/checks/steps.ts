@@ -123,7 +123,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         'node bench/main.ts --smoke --only timeline,planned,partitions,replace',
         'node bench/cost.ts --beside . --pairs 1 --megabytes 1 --records 20',
         'node bench/transactions.ts --smoke --only share,latency,kill',
-        'node bench/load.ts --rounds 1 --seconds 0.3 --partitions 20 --idle 20',
+        'node bench/load.ts --rounds 1 --seconds 0.3 --partitions 20 --idle 20 --segments 300',
         'node bench/flood.ts --smoke',
         'node bench/compression.ts --rounds 1 --seconds 0.2 --only random',
         'node bench/values.ts --rounds 1 --seconds 0.02',

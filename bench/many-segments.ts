@@ -1,0 +1,44 @@
+/**
+ * Measures what a segment costs a broker in memory and at a start, which is what grows with the stored bytes. A broker with 30 TB has
+ * 30,000 segments of 1 GiB. Here each has one record, and a single broker holds them.
+ */
+import { readdirSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from '../src/client/index.ts';
+import { DevCluster } from '../test/dev-cluster.ts';
+import type { Figures } from './figures.ts';
+import { timed, untilReady } from './idle-partitions.ts';
+import { largestResident } from './peers/system.ts';
+
+const TOPIC = 'segments';
+const PARTITIONS = 100;
+const WITHIN_MS = 600_000;
+
+export async function noteManySegments(figures: Figures, segments: number): Promise<void> {
+  await using cluster = await DevCluster.start({ brokers: 1, quiet: true });
+  await using client = await connect({ bootstrap: cluster.bootstrap });
+  await client.admin.createTopic({ name: TOPIC, partitions: PARTITIONS, replicas: 1, configs: { 'segment.ms': '1' } });
+  await using producer = client.producer({ deliveryTimeoutMs: WITHIN_MS });
+  const sendToAll = () =>
+    Promise.all(Array.from({ length: PARTITIONS }, (_, partition) => producer.send(TOPIC, { partition, value: 'x' })));
+  const restart = async () => {
+    await cluster.end(1, 'SIGTERM');
+    cluster.start(1);
+    const seconds = await timed(() => untilReady(cluster));
+    return { seconds, megabytes: largestResident([cluster.pid(1)]) };
+  };
+  await sendToAll();
+  // The first restart fills the cache of compiled code.
+  await restart();
+  const few = await restart();
+  for (let made = PARTITIONS; made < segments; made += PARTITIONS) {
+    await sendToAll();
+    await sleep(2);
+  }
+  const many = await restart();
+  const count = readdirSync(cluster.directory, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.entries')).length;
+  figures.note('segments', count);
+  figures.note('segments: s from a start until ready, with one in each partition', few.seconds);
+  figures.note('segments: s from a start until ready, with all', many.seconds);
+  figures.note('segments: KiB for each, after that start', (1024 * (many.megabytes - few.megabytes)) / count);
+}
