@@ -83,6 +83,8 @@ export interface QuorumControllerOptions {
   readonly transfer: TransferLeadership;
   /** See RaftHost.mayLead. */
   readonly mayLead: (broker: BrokerId) => boolean;
+  /** See RaftHost.isBusy. */
+  readonly isBusy: (broker: BrokerId) => boolean;
   /** This broker and its advertised addresses. */
   readonly here: BrokerAddresses & { readonly brokerId: BrokerId };
   readonly identify: Identify;
@@ -427,7 +429,7 @@ export class QuorumController implements Controller {
       void this.#decide('replace lost controllers', (newest) => ({ records: lostControllerRecords(newest), response: undefined }));
     }
     for (const { brokerId, fenced } of image.brokers.values()) {
-      if (fenced || this.#sessions.isLive(brokerId, now)) continue;
+      if (fenced || !this.#sessions.isExpired(brokerId, now, this.#options.isBusy(brokerId))) continue;
       logger.warn('broker.fenced', {
         advice: 'The broker sent no heartbeat within broker.session.timeout.ms.',
         broker: brokerId,

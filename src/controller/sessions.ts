@@ -11,6 +11,9 @@ interface Session {
   readonly metadataIndex: number;
 }
 
+/** A broker that is only busy is fenced after this many timeouts. Fencing would send its clients to the others, which are as busy. */
+export const BUSY_TIMEOUTS = 5;
+
 export class BrokerSessions {
   readonly #timeoutMs: () => number;
   readonly #sessions = new Map<BrokerId, Session>();
@@ -43,6 +46,12 @@ export class BrokerSessions {
   isLive(brokerId: BrokerId, nowMs: number): boolean {
     const session = this.#sessions.get(brokerId);
     return session !== undefined && nowMs - session.lastHeartbeatMs < this.#timeoutMs();
+  }
+
+  /** Whether the broker must be fenced. */
+  isExpired(brokerId: BrokerId, nowMs: number, isBusy: boolean): boolean {
+    const session = this.#sessions.get(brokerId);
+    return session === undefined || nowMs - session.lastHeartbeatMs >= this.#timeoutMs() * (isBusy ? BUSY_TIMEOUTS : 1);
   }
 
   /** Returns how long the broker has been continuously live, or 0 if it is not live. */

@@ -32,7 +32,7 @@ export interface HeartbeatOptions {
 }
 
 /** A peer takes over from a late broker only if its own event loop has been on time for this long. */
-const CALM_MS = 5_000;
+export const CALM_MS = 5_000;
 /** A peer may be silent for this many times its longest recent gap. */
 const GAPS_PER_TIMEOUT = 3;
 /** The longest timeout, as a multiple of the usual one. A gap that is even longer was a failure, and says nothing about load. */

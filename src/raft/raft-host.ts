@@ -269,6 +269,11 @@ class GroupHost implements RaftHost, ReplicaHost {
     return broker === this.#options.brokerId || this.#heartbeats.isAlive(broker);
   }
 
+  isBusy(broker: BrokerId): boolean {
+    if (!this.isAlive(broker)) return false;
+    return !this.#ticker.isCalm || (broker !== this.#options.brokerId && !this.#heartbeats.isCalm(broker));
+  }
+
   isDiskFresh(broker: BrokerId): boolean {
     return broker === this.#options.brokerId ? this.#stallDetector.isDiskFresh : this.#heartbeats.isDiskFresh(broker);
   }

@@ -1,6 +1,6 @@
 /** The host's clock. It ticks the active groups, sends the heartbeats to the peers, and runs the other periodic work. */
 import { type Environment, randomBelow, type Timer } from '../base/environment.ts';
-import type { Heartbeats } from './heartbeats.ts';
+import { CALM_MS, type Heartbeats } from './heartbeats.ts';
 import type { Lanes } from './lanes.ts';
 import type { Outages } from './outages.ts';
 import type { Outbox } from './outbox.ts';
@@ -44,6 +44,8 @@ export class Ticker {
   #tickedAt: number;
   /** When the peers last got a heartbeat or a keep-alive. */
   #sentAt: number;
+  /** The running time of the last tick that was late. */
+  #lateAt = Number.NEGATIVE_INFINITY;
   #steps = 0;
   #isStopped = false;
   /** The milliseconds of running time until each periodic task is due. */
@@ -59,6 +61,13 @@ export class Ticker {
     this.#sentAt = this.#tickedAt;
     // The first tick comes at a random point in its interval, so that brokers started together do not tick together.
     this.#timer = environment.after(randomBelow(environment, settings.tickMs), () => this.#tick());
+  }
+
+  /** True if the event loop has been on time for several seconds, and still is. */
+  get isCalm(): boolean {
+    const { environment, settings } = this.#options;
+    const isOverdue = environment.monotonicMs() - this.#tickedAt > settings.tickMs + settings.loopFreshMs;
+    return !isOverdue && this.runningMs - this.#lateAt >= CALM_MS;
   }
 
   /**
@@ -87,6 +96,7 @@ export class Ticker {
     const now = environment.monotonicMs();
     const ticks = Math.min(MAX_TICKS_AT_ONCE, Math.max(1, Math.floor((now - this.#tickedAt) / tickMs)));
     stallDetector.recordTick(now - this.#tickedAt - tickMs);
+    if (!stallDetector.isLoopFresh) this.#lateAt = this.runningMs;
     this.#tickedAt = now;
     this.runningMs += ticks * tickMs;
     this.#timer = environment.after(tickMs, () => this.#tick());

@@ -239,6 +239,8 @@ export interface RaftHost {
   keepAlive(): void;
   /** Sets the brokers to talk to. The host keeps a stream to each. */
   setPeers(peers: readonly Peer[]): void;
+  /** True if the broker is alive, but its event loop or this one has lately been late. Other messages from it may then be late too. */
+  isBusy(broker: BrokerId): boolean;
   /** True while the broker's heartbeats arrive. */
   isAlive(broker: BrokerId): boolean;
   /** Whether the broker's disk keeps up. Also works for this broker. */

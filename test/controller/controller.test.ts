@@ -4,6 +4,7 @@ import type { BrokerId, ClusterId, TopicId } from '../../src/base/ids.ts';
 import { CALM_MS, SETTLED_MS, TRANSFERS_PER_PASS } from '../../src/controller/balance.ts';
 import { MAX_PARTITIONS } from '../../src/controller/policy.ts';
 import { wantedReplicas } from '../../src/controller/reassignment.ts';
+import { BUSY_TIMEOUTS } from '../../src/controller/sessions.ts';
 import type { CreateTopic } from '../../src/controller/types.ts';
 import { encodeImage } from '../../src/metadata/checkpoint.ts';
 import type { BrokerState } from '../../src/metadata/image.ts';
@@ -259,6 +260,16 @@ describe('QuorumController', () => {
     await node.heartbeat(2, [], true);
     expect(node.broker(2)?.fenced).toBe(true);
     await expect(node.heartbeat(3)).rejects.toMatchObject({ code: 'BROKER_ID_NOT_REGISTERED' });
+  });
+
+  test('a silent broker that is known to be busy is fenced much later', async () => {
+    const node = await cluster(2);
+    const isFenced = () => node.metadata.image.brokers.get(2 as BrokerId)?.fenced;
+    node.late.add(2 as BrokerId);
+    await node.alive(BUSY_TIMEOUTS * node.settings.brokerSessionTimeoutMs - 1000, 1);
+    expect(isFenced()).toBe(false);
+    await node.alive(2000, 1);
+    expect(isFenced()).toBe(true);
   });
 
   test('leader reports with an older epoch or for unknown partitions are ignored', async () => {

@@ -74,6 +74,7 @@ export class Node {
       },
       transfer: async (topicId, partition, to) => void this.transfers.push({ topicId, partition, to }),
       mayLead: (broker) => !this.late.has(broker),
+      isBusy: (broker) => this.late.has(broker),
       leaderChanged: () => void this.leaderChanges++,
       failed: (error) => {
         throw error;

@@ -98,6 +98,7 @@ function openController(assemblyContext: AssemblyContext, cluster: ClusterContex
     transfer: (topicId: TopicId, partition: number, to: BrokerId, timeoutMs: number) =>
       transferLeadershipOf(cluster, topicId, { timeoutMs, forwarded: false, signal: undefined }, { partition, to }),
     mayLead: (brokerId: BrokerId) => assemblyContext.host.mayLead(brokerId),
+    isBusy: (brokerId: BrokerId) => assemblyContext.host.isBusy(brokerId),
     here: { brokerId: config.nodeId, peerAddress: localBroker.peerAddress, addresses: [...assemblyContext.advertised.values()] },
     identify: identifyAt,
     leaderChanged,

@@ -1,6 +1,7 @@
 /** A broker whose event loop spends a long time in one iteration tells its peers that it is only busy. */
 import { afterEach, expect, test } from 'vitest';
 import type { BrokerId } from '../../../src/base/ids.ts';
+import { CALM_MS } from '../../../src/raft/heartbeats.ts';
 import { MAX_KEPT_ALIVE_MS } from '../../../src/raft/ticker.ts';
 import { brokers, Cluster } from './cluster.ts';
 
@@ -39,4 +40,19 @@ test('a broker that works for good without a tick loses its leaderships', async 
   await oneIteration(leader, MAX_KEPT_ALIVE_MS + 1_000, () => cluster.node(leader).host.keepAlive());
   expect(brokers).toContain(cluster.leader());
   expect(cluster.leader()).not.toBe(leader);
+});
+
+test('a broker and its peers count each other as busy after its long iteration, until it has been on time for a while', async () => {
+  cluster = await Cluster.start([0]);
+  await cluster.environment.run(CALM_MS + 1_000);
+  const [late, other, third] = brokers as [BrokerId, BrokerId, BrokerId];
+  const busyFor = (broker: BrokerId) => brokers.filter((each) => cluster.node(broker).host.isBusy(each));
+  await oneIteration(late, 1_000, () => cluster.node(late).host.keepAlive());
+  await cluster.environment.run(500);
+  expect([busyFor(late), busyFor(other)]).toEqual([brokers, [late]]);
+  cluster.kill(third);
+  await cluster.environment.run(100);
+  expect(busyFor(late)).toEqual([late, other]);
+  await cluster.environment.run(CALM_MS);
+  expect([busyFor(late), busyFor(other)]).toEqual([[], []]);
 });
