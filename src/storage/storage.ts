@@ -36,7 +36,7 @@ import { GroupLogContext, type SharedLogContext } from './log/context.ts';
 import { MANY_LOGS, MAX_SHARED_BYTES } from './log/held-tails.ts';
 import { SegmentedLog } from './log/partition-log.ts';
 import { closeSegments, type LoadedLog, loadLog } from './log/recovery.ts';
-import { type HoldSettings, SegmentWriter } from './log/segment-writer.ts';
+import { CROWDED_LOGS, type HoldSettings, SegmentWriter } from './log/segment-writer.ts';
 import type { Checksums } from './payload.ts';
 import { SegmentsRepair } from './repair/log-repair.ts';
 import { readSnapshot } from './snapshot/record.ts';
@@ -66,6 +66,8 @@ export interface StorageSettings {
    * (directory/groups.ts). Default: 256.
    */
   readonly manyLogs?: number;
+  /** Default: {@link CROWDED_LOGS}. */
+  readonly crowdedLogs?: number;
   /** The memory for those tails in bytes. Default: 64 MiB. */
   readonly heldTailsMemory?: number;
   /** The space for them in shared files, in bytes (tails/shared-tails.ts). Default: 1 GiB. */
@@ -183,7 +185,7 @@ export class BrokerStorage implements Storage {
     this.#quarantine = opened.quarantine;
     this.#segmentDisk = new PooledDisk(options.disk, poolSizeFor(options.disk.openFileLimit));
     const { path, environment, crc32, log, settings = {}, access = { disk: options.disk, path, crc32 } } = options;
-    const { manyLogs = MANY_LOGS, heldTailsMemory, sharedTailsBytes: maxBytes = MAX_SHARED_BYTES } = settings;
+    const { manyLogs = MANY_LOGS, crowdedLogs = CROWDED_LOGS, heldTailsMemory, sharedTailsBytes: maxBytes = MAX_SHARED_BYTES } = settings;
     const tails = new SharedTails({
       ...{ disk: this.#segmentDisk, path, environment, crc32, log, maxBytes },
       raiseFormat: () => markSharedTails(access),
@@ -196,6 +198,9 @@ export class BrokerStorage implements Storage {
     this.#holding = {
       get isOn() {
         return opened.directories.count > manyLogs;
+      },
+      get isCrowded() {
+        return opened.directories.count > crowdedLogs;
       },
       maxMemory: heldTailsMemory,
       get shared() {

@@ -26,7 +26,7 @@ import { SMALL_TAIL_BYTES, type TailSize } from './held-tails.ts';
 import { LogReader } from './reader.ts';
 import type { LoadedLog } from './recovery.ts';
 import type { WritableLog } from './segment-writer.ts';
-import { MAX_RUN_BYTES, MAX_RUNS_BYTES, SharedRuns } from './shared-runs.ts';
+import { MAX_RUNS_BYTES, SharedRuns } from './shared-runs.ts';
 import { decodeLogStart } from './start.ts';
 import { LogTail } from './tail.ts';
 import { decodeTombstoneFloor } from './tombstone-floor.ts';
@@ -165,7 +165,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
 
   get mayShare(): boolean {
     const { bytes } = this.#tail;
-    const isSmall = bytes < MAX_RUN_BYTES && this.#shared.bytes + bytes < MAX_RUNS_BYTES;
+    const isSmall = bytes < this.#context.writer.maxRunBytes && this.#shared.bytes + bytes < MAX_RUNS_BYTES;
     return isSmall && this.mayHold && this.#isSynced && this.group !== METADATA_GROUP;
   }
 

@@ -31,6 +31,10 @@ const MAX_CONCURRENT_BYTES = 1 << 20;
 export const HELD_PER_TURN = 256;
 /** The logs of one shared file all take their runs in one turn. */
 const TAILS_PER_FILE = 2_048;
+/** A tail of this size is written to its segment. In a shared file it would cost another write and a read. */
+const MAX_RUN_BYTES = 32 << 10;
+/** With more logs than this, the syncs of their segments limit the rate long before the bytes do. Every small tail is then shared. */
+export const CROWDED_LOGS = 4_096;
 /** Thousands of tails may become too old together. They are written at this pace. */
 const OVERDUE_PER_ROUND = 32;
 const OVERDUE_ROUND_MS = 1_000;
@@ -38,6 +42,8 @@ const OVERDUE_ROUND_MS = 1_000;
 export interface HoldSettings {
   /** Whether the broker has so many logs that small tails are held. Read on each use. */
   readonly isOn: boolean;
+  /** Whether the broker has more than {@link CROWDED_LOGS}. Read on each use. Default: false. */
+  readonly isCrowded?: boolean;
   /** The memory for all held tails in bytes. Default: 64 MiB. */
   readonly maxMemory?: number | undefined;
   /** Set while tails may go to shared files. Read on each use. */
@@ -113,6 +119,11 @@ export class SegmentWriter {
 
   get hasManyLogs(): boolean {
     return this.#holding.isOn;
+  }
+
+  /** Only a smaller tail may go to a shared file. */
+  get maxRunBytes(): number {
+    return this.#holding.isCrowded === true ? SMALL_TAIL_BYTES : MAX_RUN_BYTES;
   }
 
   /** Reports that the log has `bytes` more pending bytes. */

@@ -5,8 +5,6 @@ import { maxTimestampOf } from '../payload.ts';
 import type { SharedRun, SharedTails } from '../tails/shared-tails.ts';
 import { LogTail } from './tail.ts';
 
-/** A tail of this size is written to its segment. In a shared file it would cost another write and a read. */
-export const MAX_RUN_BYTES = 32 << 10;
 /** A log with this many bytes in shared files moves them to its segment. */
 export const MAX_RUNS_BYTES = 256 << 10;
 

@@ -40,6 +40,16 @@ describe('busy logs with small tails', { timeout: 60_000 }, () => {
     expect([broker.operations, (await filesOf(broker)).length, await versionOf(broker)]).toEqual([[], 4, 3]);
   });
 
+  it.each([
+    [4, 1],
+    [3, 0],
+  ])('write a tail of 50 kB to its segment unless there are more than %i logs', async (crowdedLogs, writtenIndex) => {
+    const broker = await started(4, 0, { crowdedLogs, walFileBytes: 1 << 20 });
+    await produce(broker, broker.all, { bytes: 50_000 });
+    expect(broker.log(0).writtenIndex).toBe(writtenIndex);
+    await broker.cutPower();
+  });
+
   it('do not keep a file for long after the logs of a large topic in it were deleted', async () => {
     const broker = await started(32, 1);
     for (const at of broker.all.slice(2)) await broker.storage.deleteLog(groupKey(at));
