@@ -39,6 +39,8 @@ export class GroupDirectories {
   readonly #groups: Set<GroupKey>;
   readonly #owners: OwnerLists;
   readonly #bare = new Set<GroupKey>();
+  /** Groups that may have a directory although they are not in {@link #groups}, because an attempt to name one has not succeeded. */
+  readonly #beingNamed = new Set<GroupKey>();
   /** Groups with a staged snapshot that the previous process left. */
   readonly #staged: Set<GroupKey>;
   /** Groups with a complete snapshot whose installation a crash interrupted. */
@@ -127,20 +129,30 @@ export class GroupDirectories {
   /** Creates the directory, or with `isBare` only a row in a list. A directory gets its final name after its owner is recorded in it. */
   async create(group: GroupKey, replicaId: ReplicaId, isBare = false): Promise<void> {
     const { disk, crc32 } = this.#options;
-    const isNamed = await this.isNamed(group);
+    // A look at the disk would be a tenth of the work to create a bare replica.
+    const isNamed = (this.#groups.has(group) || this.#beingNamed.has(group)) && (await this.isNamed(group));
     // An earlier attempt may have left a row, which would overrule a directory.
     if (!isNamed && (isBare || this.#owners.ownerOf(group) !== undefined)) return this.#createBare(group, replicaId);
-    const path = this.pathOf(group);
-    const unnamed = `${path}${UNNAMED}`;
+    const unnamed = `${this.pathOf(group)}${UNNAMED}`;
     // It already has its name if an earlier attempt failed to make the rename durable.
     if (isNamed) await this.bind(group, replicaId);
     else {
       await disk.makeDirectory(unnamed);
       await bindUnnamed(disk, unnamed, replicaId, crc32);
-      await disk.rename(unnamed, path);
+      await this.#name(unnamed, group);
     }
     await this.#names.run();
+    this.#addNamed(group);
+  }
+
+  #name(from: string, group: GroupKey): Promise<void> {
+    this.#beingNamed.add(group);
+    return this.#options.disk.rename(from, this.pathOf(group));
+  }
+
+  #addNamed(group: GroupKey): void {
     this.#groups.add(group);
+    this.#beingNamed.delete(group);
   }
 
   async #createBare(group: GroupKey, replicaId: ReplicaId): Promise<void> {
@@ -169,10 +181,10 @@ export class GroupDirectories {
   async rename(group: GroupKey, successor: GroupKey): Promise<void> {
     const { disk, path } = this.#options;
     await this.#unlist(group);
-    if (!(await this.isNamed(successor))) await disk.rename(this.pathOf(group), this.pathOf(successor));
+    if (!(await this.isNamed(successor))) await this.#name(this.pathOf(group), successor);
     await disk.syncDirectory(`${path}/groups`);
     this.#groups.delete(group);
-    this.#groups.add(successor);
+    this.#addNamed(successor);
   }
 
   /** Moves the group's directory to quarantine (hazard B24). */
@@ -217,11 +229,10 @@ export class GroupDirectories {
 
   /** Renames the installed snapshot to the group's name, and moves the old log to quarantine. */
   async nameInstalled(group: GroupKey): Promise<void> {
-    const { disk } = this.#options;
     await this.quarantine(group);
-    await disk.rename(this.installedPathOf(group), this.pathOf(group));
+    await this.#name(this.installedPathOf(group), group);
     await this.#names.run();
-    this.#groups.add(group);
+    this.#addNamed(group);
   }
 
   /** Discards a snapshot that the previous process staged, unless it reaches beyond the end of the log. */
