@@ -149,7 +149,7 @@ class GroupHost implements RaftHost, ReplicaHost {
     this.#snapshots = this.#newSnapshotTransfer(throttle);
     this.#repairs = this.#newRepairs();
     this.#handOvers = this.#newHandOvers();
-    this.#starts = new Starts(settings, isAlive);
+    this.#starts = new Starts(settings, this);
     const replicas = () => this.#replicas.values();
     this.#outages = new Outages({ settings, replicas, quiescence: this.#quiescence, starts: this.#starts, isAlive });
     storage.onDamage = (group, index) => this.#repairs.suspect(group, index);

@@ -3,24 +3,28 @@
  * has a leader and rests. If a broker opened 100,000 at once, they would delay each other's elections, and the fastest broker would win
  * those that were meant for the others.
  */
-import type { BrokerId } from '../base/ids.ts';
 import type { RaftReplica } from './replica.ts';
 import type { RaftHostSettings } from './settings.ts';
+import type { RaftHost } from './types.ts';
 
 /** A group counts as starting for at most this much running time, so that groups without a majority do not keep the others closed. */
 export const MAX_START_MS = 3_000;
+/** While the broker that should lead a new group is busy, the group waits this much longer for it. */
+export const MAX_BUSY_MS = 12_000;
+
+type Peers = Pick<RaftHost, 'isAlive' | 'isBusy'>;
 
 export class Starts {
   readonly #settings: Pick<RaftHostSettings, 'maxStartingGroups'>;
-  readonly #isAlive: (broker: BrokerId) => boolean;
+  readonly #peers: Peers;
   /** The running time at which each stops counting. */
   readonly #starting = new Map<RaftReplica, number>();
   #room: PromiseWithResolvers<void> | undefined;
   #runningMs = 0;
 
-  constructor(settings: Pick<RaftHostSettings, 'maxStartingGroups'>, isAlive: (broker: BrokerId) => boolean) {
+  constructor(settings: Pick<RaftHostSettings, 'maxStartingGroups'>, peers: Peers) {
     this.#settings = settings;
-    this.#isAlive = isAlive;
+    this.#peers = peers;
   }
 
   get isFull(): boolean {
@@ -42,14 +46,20 @@ export class Starts {
   defers(replica: RaftReplica): boolean {
     if (replica.core.term > 0) return false;
     const { firstLeader } = replica.options;
-    return firstLeader !== undefined && this.#starting.has(replica) && this.#isAlive(firstLeader);
+    return firstLeader !== undefined && this.#starting.has(replica) && this.#peers.isAlive(firstLeader);
   }
 
   advance(ms: number): void {
     this.#runningMs += ms;
     for (const [replica, untilMs] of this.#starting)
-      if (replica.closed || replica.quiesced || untilMs <= this.#runningMs) this.#starting.delete(replica);
+      if (replica.closed || replica.quiesced || this.#isOverdue(replica, this.#runningMs - untilMs)) this.#starting.delete(replica);
     if (!this.isFull) this.release();
+  }
+
+  #isOverdue(replica: RaftReplica, overdueMs: number): boolean {
+    if (overdueMs < 0) return false;
+    const { firstLeader } = replica.options;
+    return overdueMs >= MAX_BUSY_MS || firstLeader === undefined || !this.defers(replica) || !this.#peers.isBusy(firstLeader);
   }
 
   /** Ends all waits. */

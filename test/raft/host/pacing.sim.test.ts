@@ -3,7 +3,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { randomBelow } from '../../../src/base/environment.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
 import type { RaftHostSettings } from '../../../src/raft/settings.ts';
-import { MAX_START_MS } from '../../../src/raft/starts.ts';
+import { MAX_BUSY_MS, MAX_START_MS } from '../../../src/raft/starts.ts';
 import { seeds } from '../../seeds.ts';
 import { brokers, Cluster, configurationOf, groupKey, METADATA, RecordingOwner, replicaIdOf } from './cluster.ts';
 
@@ -75,6 +75,23 @@ describe('groups that open', () => {
     openAll(first);
     await cluster.environment.until(isAtRest, 'all groups rest');
     expect(ledBy(first)).toEqual(groups);
+  });
+
+  test('wait longer for a chosen leader whose broker is busy, but not for good', async () => {
+    boot();
+    await cluster.environment.run(200);
+    for (const broker of [second, third]) openAll(broker);
+    const crawl = async (forMs: number) => {
+      for (let ms = 0; ms < forMs; ms += 400) {
+        cluster.pauses.get(first)?.pause();
+        await cluster.environment.run(400);
+        cluster.pauses.get(first)?.resume();
+      }
+    };
+    await crawl(MAX_START_MS + MAX_BUSY_MS - 1_000);
+    expect(cluster.leader(0)).toBeUndefined();
+    await crawl(3_000);
+    expect([second, third]).toContain(cluster.leader(0));
   });
 
   test.each([
