@@ -7,7 +7,7 @@
  *   --only segments      what a great many segments cost in memory and at a start
  *   --partitions LIST    partition counts (default 1000,10000)
  *   --idle N             number of idle partitions (default 100000, which needs about 6 GB of memory)
- *   --segments N         number of segments (default 30000)
+ *   --segments N         number of segments (default 10000)
  *   --rounds N           number of rounds (default 3)
  *   --seconds N          duration of a round (default 10)
  *   --json               print one object at the end
@@ -52,7 +52,7 @@ const { values } = parseArgs({
     only: { type: 'string' },
     partitions: { type: 'string', default: '1000,10000' },
     idle: { type: 'string', default: '100000' },
-    segments: { type: 'string', default: '30000' },
+    segments: { type: 'string', default: '10000' },
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '10' },
     json: { type: 'boolean', default: false },

@@ -1,6 +1,6 @@
 /**
  * Measures what a segment costs a broker in memory and at a start, which is what grows with the stored bytes. A broker with 30 TB has
- * 30,000 segments of 1 GiB. Here each has one record, and a single broker holds them.
+ * 30,000 segments of 1 GiB. Here each has a few records, and a single broker holds them.
  */
 import { readdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -31,12 +31,13 @@ export async function noteManySegments(figures: Figures, segments: number): Prom
   // The first restart fills the cache of compiled code.
   await restart();
   const few = await restart();
-  for (let made = PARTITIONS; made < segments; made += PARTITIONS) {
-    await sendToAll();
-    await sleep(2);
-  }
+  const counted = () =>
+    readdirSync(cluster.directory, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.entries')).length;
+  // A log starts no segment while it is still writing the last one, so a record does not always make one.
+  for (let missing = segments; missing > 0; missing = segments - counted())
+    for (let round = 0; round < missing / PARTITIONS; round++) await sendToAll().then(() => sleep(2));
   const many = await restart();
-  const count = readdirSync(cluster.directory, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.entries')).length;
+  const count = counted();
   figures.note('segments', count);
   figures.note('segments: s from a start until ready, with one in each partition', few.seconds);
   figures.note('segments: s from a start until ready, with all', many.seconds);
