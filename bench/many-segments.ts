@@ -1,6 +1,6 @@
 /**
  * Measures what a segment costs a broker in memory and at a start, which is what grows with the stored bytes. A broker with 30 TB has
- * 30,000 segments of 1 GiB. Here each has a few records, and a single broker holds them.
+ * 30,000 segments of 1 GiB. Here each has one record, and a single broker holds them.
  */
 import { readdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -33,9 +33,9 @@ export async function noteManySegments(figures: Figures, segments: number): Prom
   const few = await restart();
   const counted = () =>
     readdirSync(cluster.directory, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.entries')).length;
-  // A log starts no segment while it is still writing the last one, so a record does not always make one.
-  for (let missing = segments; missing > 0; missing = segments - counted())
-    for (let round = 0; round < missing / PARTITIONS; round++) await sendToAll().then(() => sleep(2));
+  for (let round = 1; round < segments / PARTITIONS; round++) await sendToAll().then(() => sleep(2));
+  // The segments are written long after their records are acknowledged.
+  for (let before = 0; before < counted(); await sleep(1_000)) before = counted();
   const many = await restart();
   const count = counted();
   figures.note('segments', count);
