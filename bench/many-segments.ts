@@ -41,5 +41,6 @@ export async function noteManySegments(figures: Figures, segments: number): Prom
   figures.note('segments', count);
   figures.note('segments: s from a start until ready, with one in each partition', few.seconds);
   figures.note('segments: s from a start until ready, with all', many.seconds);
-  figures.note('segments: KiB for each, after that start', (1024 * (many.megabytes - few.megabytes)) / count);
+  figures.note('segments: resident after the start, MB, with one in each partition', few.megabytes);
+  figures.note('segments: resident after the start, MB, with all', many.megabytes);
 }
