@@ -250,7 +250,10 @@ test('the properties below cover every aggregate, and those for tables can subtr
 test.each(CALLS)('%s of %j can merge, subtract and restart', (call, type) => {
   const { body, add, subtract, stateOf, resultOf } = aggregateOf(call, [type, type]);
   const stored = (state: unknown) => structuredValues.decode(structuredValues.encode(state));
-  for (const seed of seeds(upTo(12), 6)) {
+  // The root of a double's rounding error is far larger than the error.
+  const isRoot = call.startsWith('STDDEV_SAMPLE') && type === DOUBLE;
+  const nearly = (value: Value) => roughly(isRoot ? (value as number) ** 2 : value);
+  for (const seed of seeds([...upTo(12), 270_472], 6)) {
     const random = new SeededRandom(seed);
     const rows = () => upTo(random.below(7)).map(() => [randomValue(random, type), randomValue(random, type)]);
     const [first, second] = [rows(), rows()];
@@ -265,10 +268,10 @@ test.each(CALLS)('%s of %j can merge, subtract and restart', (call, type) => {
     const grown = second.reduce(add, state);
     expect(before, `an earlier result, seed ${seed}`).toEqual(resultOf(first));
     if (body.subtract === undefined) continue;
-    expect(roughly(body.result(second.reduceRight(subtract, grown))), `subtract, seed ${seed}`).toEqual(roughly(before));
+    expect(nearly(body.result(second.reduceRight(subtract, grown))), `subtract, seed ${seed}`).toEqual(nearly(before));
     if (call.startsWith('COLLECT_LIST')) continue;
     const rest = body.result(first.reduce(subtract, stateOf(all)));
-    expect(roughly(rest), `subtract the oldest, seed ${seed}`).toEqual(roughly(resultOf(second)));
+    expect(nearly(rest), `subtract the oldest, seed ${seed}`).toEqual(nearly(resultOf(second)));
   }
 });
 

@@ -27,7 +27,9 @@ function variance(add: Addition, isInteger: boolean, finish: (variance: number) 
       if (value === null) return state;
       if (state[0] <= 1) return NO_SPREAD;
       const [count, sum] = [state[0] - 1, add(state[1], value as Numeric, -1)];
-      return [count, sum, count === 1 ? 0 : Math.max(0, state[2] - growth([count, sum, 0], [1, value as Numeric, 0], isInteger))];
+      const squares = count === 1 ? 0 : Math.max(0, state[2] - growth([count, sum, 0], [1, value as Numeric, 0], isInteger));
+      // For integers, `count` times `squares` is an integer. Without rounding, equal values would keep a deviation of about 1e-7.
+      return [count, sum, isInteger ? Math.round(count * squares) / count : squares];
     },
     merge,
     result: ([count, , squares]) => (count < 2 ? 0 : finish(squares / (count - 1))),
