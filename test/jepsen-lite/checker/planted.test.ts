@@ -88,7 +88,10 @@ const plants: Readonly<Record<Anomaly, Plant>> = {
   'poll-skip': (history, random) => {
     const polls = history.filter(isPoll).filter(({ consumer }) => consumer === 1);
     const of = (partition: number) => polls.filter((poll) => poll.partition === partition).slice(1, -1);
-    return replaced(history, random.pick([0, 1, 2].flatMap(of)));
+    const inner = [0, 1, 2].flatMap(of);
+    // A skip needs a poll before it and one after it. A history without one is replaced with another.
+    fc.pre(inner.length > 0);
+    return replaced(history, random.pick(inner));
   },
   'int-poll-skip': (history, random) => {
     const poll = random.pick(history.filter(isPoll).filter(({ records }) => records.length > 2));
