@@ -246,11 +246,11 @@ export class LogWriter {
       if (roll !== undefined && roll.after.index === this.#written.index) {
         await this.#startSegment(roll);
         this.#rolls.shift();
-      } else await this.#writeRun(roll?.after.index ?? Number.MAX_SAFE_INTEGER);
+      } else await this.#writeRun();
     }
   }
 
-  async #writeRun(untilIndex: number): Promise<void> {
+  async #writeRun(): Promise<void> {
     let segment = this.#segments.last;
     if (segment === undefined) {
       await this.#context.ensureDirectory();
@@ -260,6 +260,8 @@ export class LogWriter {
     // No roll comes before the end of the shared runs, because a log with a pending roll shares nothing.
     const shared = this.#shared.isEmpty ? NO_ENTRIES : await this.#readShared();
     if (shared === undefined) return;
+    // A roll may have come during the waits above.
+    const untilIndex = this.#rolls[0]?.after.index ?? Number.MAX_SAFE_INTEGER;
     const run = this.#tail.firstIndex <= untilIndex ? this.#tail.run(untilIndex, RUN_BYTES) : undefined;
     const entries = [...shared, ...(run?.entries ?? NO_ENTRIES)];
     const { index, nextOffset } = must(entries.at(-1), 'entries are pending');

@@ -10,7 +10,7 @@ import { MAX_RUNS_BYTES } from '../../../src/storage/log/shared-runs.ts';
 import type { StorageSettings } from '../../../src/storage/storage.ts';
 import { readRunRows } from '../../../src/storage/tails/file.ts';
 import { SPARSE_MS } from '../../../src/storage/tails/shared-tails.ts';
-import { batchesIn, bytesOf, checksums, entriesFrom, groupKey, hex, REPLICA } from '../fixture.ts';
+import { batchesIn, bytesOf, checksums, entriesFrom, groupKey, hex, nextEntry, REPLICA } from '../fixture.ts';
 import { ManyLogs, SETTINGS } from './many-logs.ts';
 
 /** Each tail leaves the memory within 200 ms. */
@@ -48,6 +48,20 @@ describe('busy logs with small tails', { timeout: 60_000 }, () => {
     await produce(broker, broker.all, { bytes: 50_000 });
     expect(broker.log(0).writtenIndex).toBe(writtenIndex);
     await broker.cutPower();
+  });
+
+  it('end a segment at a roll that comes while its shared runs are being read (broker seed 200151)', async () => {
+    const broker = await started(2, 1);
+    const log = broker.log(1);
+    const second = nextEntry(broker.entries[1]?.at(-1));
+    log.configure({ segmentBytes: 1 });
+    const writing = log.write();
+    await Promise.resolve();
+    log.append([second]);
+    await writing;
+    log.append([nextEntry(second)]);
+    await log.flush();
+    expect(broker.fixture.disk.files().filter((name) => name.endsWith('.entries'))).toHaveLength(3);
   });
 
   it('do not keep a file for long after the logs of a large topic in it were deleted', async () => {
