@@ -139,7 +139,8 @@ export class ClassicMember {
       await this.link.pause(sessionTimeoutMs / 3);
       const sentMs = this.link.environment.monotonicMs();
       const answer = await this.link.ask(heartbeat, 4, { groupId, generationId: this.#generation, memberId: this.#id });
-      if (answer === undefined) continue;
+      // A lease that ran out meanwhile took the partitions with it. Only a new join brings them back (seed 253443).
+      if (answer === undefined || this.#lease === undefined) continue;
       if (answer.errorCode === 0) this.#extend(sentMs);
       else if (this.#fails('Heartbeat', answer.errorCode)) {
         if (answer.errorCode === REBALANCE_IN_PROGRESS) return;
