@@ -6,6 +6,7 @@ import { readDirectory } from '../../../src/storage/directory/identity.ts';
 import { withFile } from '../../../src/storage/disk/files.ts';
 import { readStored } from '../../../src/storage/inspection/directory.ts';
 import { MAX_HELD_MS } from '../../../src/storage/log/held-tails.ts';
+import type { SegmentedLog } from '../../../src/storage/log/partition-log.ts';
 import { MAX_RUNS_BYTES } from '../../../src/storage/log/shared-runs.ts';
 import type { StorageSettings } from '../../../src/storage/storage.ts';
 import { readRunRows } from '../../../src/storage/tails/file.ts';
@@ -52,7 +53,7 @@ describe('busy logs with small tails', { timeout: 60_000 }, () => {
 
   it('end a segment at a roll that comes while its shared runs are being read (broker seed 200151)', async () => {
     const broker = await started(2, 1);
-    const log = broker.log(1);
+    const log = broker.log(1) as SegmentedLog;
     const second = nextEntry(broker.entries[1]?.at(-1));
     log.configure({ segmentBytes: 1 });
     const writing = log.write();
