@@ -89,6 +89,8 @@ export interface Replica {
   readonly replicaId: ReplicaId;
   readonly log: PartitionLog;
   readonly leadership: Leadership;
+  /** True once the replica has stopped taking part. Reads of its log may then fail. */
+  readonly closed: boolean;
   /** The last configuration in the log, committed or not. */
   readonly configuration: Configuration;
   /** The index of the configuration's entry, or 0 for the group's initial configuration. */

@@ -3,7 +3,7 @@
  * log start as an entry. Every replica then drops its own segments below that offset (hazard B36).
  */
 import type { Environment, LogFields, Logger } from '../../base/environment.ts';
-import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { messageOf } from '../../base/errors.ts';
 import type { PartitionLog } from '../../storage/types.ts';
 import type { TopicConfig } from '../config/config.ts';
 import type { Partition } from '../partition/partition.ts';
@@ -110,14 +110,14 @@ export class Retention {
       const { role, ready } = replica.leadership;
       if (role !== 'leader' || !ready) continue;
       if (retention.retentionTopicBytes >= 0) boundByTopic.push(partition);
-      await this.#tried({ topic, partition: number }, async () => {
+      await this.#tried({ topic, partition: number }, [partition], async () => {
         const start = await retainedFrom(replica.log, retention, nowMs);
         // The topic's settings may have changed while the log was being read. The next check then decides.
         if (partition.retention === retention) this.#startAt(partition, start);
       });
     }
     for (const [topic, led] of Map.groupBy(boundByTopic, ({ topic }) => topic))
-      await this.#tried({ topic }, () => this.#retainTopic(topic, led));
+      await this.#tried({ topic }, led, () => this.#retainTopic(topic, led));
   }
 
   async #retainTopic(topic: string, led: readonly Partition[]): Promise<void> {
@@ -153,12 +153,12 @@ export class Retention {
     );
   }
 
-  async #tried(what: LogFields, work: () => Promise<void>): Promise<void> {
+  async #tried(what: LogFields, partitions: readonly Partition[], work: () => Promise<void>): Promise<void> {
     try {
       await work();
     } catch (error) {
-      // The replica has left this broker meanwhile.
-      if (error instanceof FlotillaError && error.code === 'NOT_LEADER_OR_FOLLOWER') return;
+      // The replicas have left this broker meanwhile.
+      if (partitions.every(({ replica }) => replica.closed)) return;
       this.#options.log.warn('retention.failed', { ...what, error: messageOf(error) });
     }
   }

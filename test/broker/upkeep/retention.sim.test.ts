@@ -142,6 +142,8 @@ describe('a retention check', () => {
   /** No new log start commits until this resolves. */
   let majority: Promise<void>;
   let errors: LogFields[];
+  let warnings: string[];
+  let closed: boolean;
   let retention: Retention;
 
   beforeEach(() => {
@@ -161,6 +163,8 @@ describe('a retention check', () => {
     openFrom = Number.POSITIVE_INFINITY;
     majority = Promise.resolve();
     errors = [];
+    warnings = [];
+    closed = false;
     const partition = {
       topic: 'orders',
       partition: 0,
@@ -173,7 +177,13 @@ describe('a retention check', () => {
       get retention() {
         return bounds;
       },
-      replica: { leadership, log: Object.assign(log, { reclaimSoon: () => void log.reclaims++ }) },
+      replica: {
+        leadership,
+        log: Object.assign(log, { reclaimSoon: () => void log.reclaims++ }),
+        get closed() {
+          return closed;
+        },
+      },
       startAt: async (offset: number) => {
         starts.push(offset);
         await majority;
@@ -181,7 +191,11 @@ describe('a retention check', () => {
         return log.logStartOffset;
       },
     };
-    const logger: Logger = { ...silentLogger, error: (_message, fields = {}) => void errors.push(fields) };
+    const logger: Logger = {
+      ...silentLogger,
+      error: (_message, fields = {}) => void errors.push(fields),
+      warn: (event) => void warnings.push(event),
+    };
     const partitions = { all: () => [partition as unknown as Partition] };
     const clock = new TrustedClock(environment, logger);
     retention = new Retention({
@@ -200,6 +214,18 @@ describe('a retention check', () => {
     environment.advance(ms);
     await settled();
   }
+
+  it.each([
+    [false, ['retention.failed']],
+    [true, []],
+  ])('warns of a read that fails, unless the replica has left (closed: %s)', async (hasLeft, expected) => {
+    log.offsetForTime = async () => {
+      closed = hasLeft;
+      throw new FlotillaError('NOT_LEADER_OR_FOLLOWER', 'The log was closed on this broker.');
+    };
+    await pass(INTERVAL_MS);
+    expect(warnings).toEqual(expected);
+  });
 
   it('stops at an open transaction, and continues when it has ended', async () => {
     openFrom = 0;
