@@ -4,6 +4,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import { slicesOf } from '../../base/slices.ts';
 import type { PartitionImage, TopicImage } from '../../metadata/image.ts';
+import { SharedNotLeaderErrors } from '../partition/not-leader.ts';
 import { measuredSegments, type SegmentSize } from '../upkeep/topic-retention.ts';
 import { type Call, type CallLimits, type CallOptions, withCallTimeout } from './call.ts';
 import type { BrokerContext } from './context.ts';
@@ -14,8 +15,6 @@ import { withVisibleSettings } from './topic-names.ts';
 
 /** How many open transactions of one partition are described. */
 const MAX_OPEN_TRANSACTIONS = 100;
-/** Stands in until the leader answers. An error of its own for each of thousands of partitions would cost more than all else. */
-export const LED_ELSEWHERE = new FlotillaError('NOT_LEADER_OR_FOLLOWER', 'The partition has another leader. Try again.');
 
 export interface TopicDescription {
   readonly topic: TopicImage;
@@ -52,11 +51,15 @@ async function describeAtLeaders(cluster: ClusterContext, callOptions: CallOptio
   const topic = broker.metadata.image.topics.get(broker.partitions.topicIdOf(wanted.name));
   if (topic === undefined) throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `There is no topic ${wanted.name}.`);
   const partitions: PartitionDescription[] = [];
-  const isElsewhere = ({ leader = nodeId, partition }: PartitionImage) =>
-    leader !== nodeId && broker.partitions.get(topic.topicId, partition)?.isLeader !== true;
+  const ledElsewhere = new SharedNotLeaderErrors();
   for await (const slice of slicesOf(topic.partitions, broker.environment))
-    for (const image of slice)
-      partitions.push(isElsewhere(image) ? describeElsewhere(image) : await describeLocal(broker, topic, image, wanted));
+    for (const image of slice) {
+      const { leader = nodeId, leaderEpoch, partition } = image;
+      const isElsewhere = leader !== nodeId && broker.partitions.get(topic.topicId, partition)?.isLeader !== true;
+      // The error stands in until the leader answers.
+      const error = isElsewhere && ledElsewhere.of('The partition has another leader. Try again.', { brokerId: leader, leaderEpoch });
+      partitions.push(error ? fromMetadata(image, error) : await describeLocal(broker, topic, image, wanted));
+    }
   if (callOptions.forwarded) return { topic, partitions };
 
   const elsewhere = new Set<BrokerId>();
@@ -70,15 +73,17 @@ async function describeAtLeaders(cluster: ClusterContext, callOptions: CallOptio
       });
     }),
   );
-  const unanswered = topic.partitions.filter(({ partition }) => partitions[partition]?.error === LED_ELSEWHERE);
+  const unanswered = topic.partitions.filter(({ partition }) => ledElsewhere.has(partitions[partition]?.error));
   for await (const slice of slicesOf(unanswered, broker.environment))
     for (const image of slice) partitions[image.partition] = await describeLocal(broker, topic, image, wanted);
   return { topic, partitions };
 }
 
-function describeElsewhere({ partition, replicas, recoveries, leader, leaderEpoch }: PartitionImage): PartitionDescription {
-  const brokers = replicas.map(({ brokerId }) => brokerId);
-  return { partition, replicas: brokers, recoveries, leader, leaderEpoch, log: undefined, error: LED_ELSEWHERE };
+function fromMetadata(
+  { partition, replicas, recoveries, leader, leaderEpoch }: PartitionImage,
+  error?: FlotillaError,
+): PartitionDescription {
+  return { partition, replicas: replicas.map(({ brokerId }) => brokerId), recoveries, leader, leaderEpoch, log: undefined, error };
 }
 
 /** The full description if this broker leads the partition. Otherwise, the metadata and an error. */
@@ -88,11 +93,9 @@ async function describeLocal(
   image: PartitionImage,
   { includeSegments }: Wanted,
 ): Promise<PartitionDescription> {
-  const { partition: number, leader, leaderEpoch, recoveries } = image;
-  const known = { partition: number, replicas: image.replicas.map(({ brokerId }) => brokerId), recoveries };
-  let led: Pick<PartitionDescription, 'leader' | 'leaderEpoch' | 'log'> = { leader, leaderEpoch, log: undefined };
+  let known = fromMetadata(image);
   try {
-    const partition = broker.partitions.find(topic.topicId, number);
+    const partition = broker.partitions.find(topic.topicId, image.partition);
     const { leaderEpoch: epoch, ...status } = partition.status();
     const segments: SegmentSize[] = [];
     const log: LedLog = {
@@ -102,14 +105,14 @@ async function describeLocal(
       load: loadOf(partition, partition.load.rates(), broker.hotKeys),
       segments,
     };
-    led = { leader: broker.config.nodeId, leaderEpoch: epoch, log };
+    known = { ...known, leader: broker.config.nodeId, leaderEpoch: epoch, log };
     if (includeSegments) {
       for await (const { nextOffset, sizeBytes, maxTimestamp } of measuredSegments(partition.replica.log))
         segments.push({ nextOffset, sizeBytes, maxTimestampMs: await maxTimestamp() });
     }
-    return { ...known, ...led, error: undefined };
+    return known;
   } catch (error) {
-    return { ...known, ...led, error: failureOf(broker, error) };
+    return { ...known, error: failureOf(broker, error) };
   }
 }
 

@@ -25,6 +25,27 @@ export class NotLeaderError extends FlotillaError {
   }
 }
 
+/** Gives equal errors one object. An error of its own for each of thousands of partitions would cost more than the rest of a response. */
+export class SharedNotLeaderErrors {
+  readonly #errors = new Map<string, NotLeaderError>();
+
+  of(message: string, leader: KnownLeader): NotLeaderError {
+    const key = keyOf(message, leader);
+    const error = this.#errors.get(key) ?? new NotLeaderError(message, leader);
+    this.#errors.set(key, error);
+    return error;
+  }
+
+  /** Whether this very object came from {@link of}. */
+  has(error: unknown): boolean {
+    return error instanceof NotLeaderError && this.#errors.get(keyOf(error.message, error.leader)) === error;
+  }
+}
+
+function keyOf(message: string, leader: KnownLeader | undefined): string {
+  return `${leader?.brokerId} ${leader?.leaderEpoch} ${message}`;
+}
+
 interface PartitionName {
   readonly topic: string;
   readonly partition: number;

@@ -1,6 +1,7 @@
 /** DescribeTopic of the Admin service, including the messages that brokers exchange for it. */
 
 import { create } from '@bufbuild/protobuf';
+import { ErrorCodes } from '../../base/errors.ts';
 import { type BrokerId, topicIdToBytes } from '../../base/ids.ts';
 import { slicesOf } from '../../base/slices.ts';
 import {
@@ -13,9 +14,9 @@ import {
 import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
-import { describeTopic, LED_ELSEWHERE } from '../operations/describe-topic.ts';
+import { describeTopic } from '../operations/describe-topic.ts';
 import type { ClusterContext, LedLog, PartitionDescription } from '../operations/other-brokers.ts';
-import { NotLeaderError } from '../partition/not-leader.ts';
+import { SharedNotLeaderErrors } from '../partition/not-leader.ts';
 import { callOf } from './call.ts';
 import { loadFromWire, loadToWire } from './load.ts';
 import { configEntries, recoveriesToWire } from './topic-view.ts';
@@ -80,7 +81,12 @@ function logToWire({ lastStableOffset, openTransactions, sizeBytes, inSync, load
 }
 
 /** Converts another broker's response. */
-export function partitionFromWire(described: PartitionOnWire): PartitionDescription {
+export function partitionsFromWire(partitions: readonly PartitionOnWire[]): PartitionDescription[] {
+  const errors = new SharedNotLeaderErrors();
+  return partitions.map((described) => partitionFromWire(described, errors));
+}
+
+function partitionFromWire(described: PartitionOnWire, errors: SharedNotLeaderErrors): PartitionDescription {
   const { partition, leader, leaderEpoch, replicas, recoveries, logStartOffset, error } = described;
   return {
     partition,
@@ -94,7 +100,7 @@ export function partitionFromWire(described: PartitionOnWire): PartitionDescript
       atMs: Number(atMs),
     })),
     log: logStartOffset < 0n ? undefined : logFromWire(described),
-    error: error && partitionError(error),
+    error: error && partitionError(error, errors),
   };
 }
 
@@ -131,10 +137,8 @@ function logFromWire(described: PartitionOnWire): LedLog {
 }
 
 /** Keeps the leader hint, so that the caller gets the leader's address on its own listener. */
-function partitionError(error: WireError) {
-  if (error.message === LED_ELSEWHERE.message) return LED_ELSEWHERE;
-  const known = fromWireError(error);
-  const { leader } = error;
-  if (known.code !== 'NOT_LEADER_OR_FOLLOWER' || leader === undefined) return known;
-  return new NotLeaderError(error.message, { brokerId: leader.brokerId as BrokerId, leaderEpoch: leader.leaderEpoch });
+function partitionError(error: WireError, errors: SharedNotLeaderErrors) {
+  const { code, message, leader } = error;
+  if (code !== ErrorCodes.NOT_LEADER_OR_FOLLOWER.code || leader === undefined) return fromWireError(error);
+  return errors.of(message, { brokerId: leader.brokerId as BrokerId, leaderEpoch: leader.leaderEpoch });
 }

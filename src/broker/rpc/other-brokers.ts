@@ -21,7 +21,7 @@ import type { SchemasLeader } from '../schemas/leader.ts';
 import type { TransactionPeer } from '../transactions/peer.ts';
 import { FORWARDED_HEADER } from './call.ts';
 import { settingFromWire } from './describe-configs.ts';
-import { partitionFromWire } from './describe-topic.ts';
+import { partitionsFromWire } from './describe-topic.ts';
 import { remoteLeader } from './schemas.ts';
 import { TransactionLink } from './transaction-link.ts';
 import { fromWireError } from './wire.ts';
@@ -65,7 +65,7 @@ export class BrokerChannels implements OtherBrokers {
     const { partitions } = await this.#forward(broker, limits, (channel, options) =>
       channel.unary(Admin.method.describeTopic, request, options),
     );
-    return partitions.map(partitionFromWire);
+    return partitionsFromWire(partitions);
   };
 
   deleteRecords: OtherBrokers['deleteRecords'] = async (broker, { topic, partition, beforeOffset }, limits) => {

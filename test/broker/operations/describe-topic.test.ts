@@ -79,6 +79,13 @@ describe('describing a topic', () => {
     expect(marks(partitions)).toEqual([9, undefined]);
   });
 
+  it('names the leader in the error of a forwarded request, and shares that error between partitions', async () => {
+    const { partitions } = await describeTopic(oneOfThree([2, 3, 2]), forwarded, orders);
+    const [first, second, third] = partitions.map(({ error }) => error);
+    expect([first, second]).toMatchObject([{ leader: { brokerId: 2, leaderEpoch: 1 } }, { leader: { brokerId: 3, leaderEpoch: 1 } }]);
+    expect(third).toBe(first);
+  });
+
   it('includes segments on request, and returns the readable ones together with any error', async () => {
     const { signal } = new AbortController();
     const segments = [
