@@ -16,9 +16,15 @@ export function liveBrokers({ operations, caller }: Pick<KafkaCall, 'operations'
   return [...image.brokers.keys()].flatMap((brokerId) => brokerNode(image, caller.listener, brokerId) ?? []);
 }
 
-/** Returns undefined if the broker is down or lacks the listener. */
+/** Whether the broker is up and has the listener. */
+export function isReachable({ brokers }: Pick<MetadataImage, 'brokers'>, listener: string, brokerId: BrokerId): boolean {
+  const broker = brokers.get(brokerId);
+  return broker?.fenced === false && broker.listeners.has(listener);
+}
+
+/** Returns undefined if the broker is not reachable. */
 export function brokerNode(image: Pick<MetadataImage, 'brokers'>, listener: string, brokerId: BrokerId): BrokerNode | undefined {
-  return image.brokers.get(brokerId)?.fenced === false ? registeredNode(image, listener, brokerId) : undefined;
+  return isReachable(image, listener, brokerId) ? registeredNode(image, listener, brokerId) : undefined;
 }
 
 /** Also works for a broker that is down. Returns undefined if it lacks the listener. */
@@ -44,6 +50,6 @@ export function listenersOf({ brokers }: Pick<MetadataImage, 'brokers'>, brokerI
 export function controllerNode(call: Pick<KafkaCall, 'operations' | 'caller'>): BrokerId {
   const { broker, hint } = call.operations;
   const controller = hint()?.brokerId as BrokerId | undefined;
-  const isReached = controller !== undefined && brokerNode(broker.metadata.image, call.caller.listener, controller) !== undefined;
+  const isReached = controller !== undefined && isReachable(broker.metadata.image, call.caller.listener, controller);
   return isReached ? controller : broker.config.nodeId;
 }

@@ -1,5 +1,7 @@
 /** A partition as Kafka clients see it. */
+import type { BrokerId } from '../base/ids.ts';
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts';
+import { isReachable } from './brokers.ts';
 
 /** The clients of one listener, and the brokers that they may reach. */
 export interface Audience extends Pick<MetadataImage, 'brokers'> {
@@ -13,13 +15,10 @@ export interface Audience extends Pick<MetadataImage, 'brokers'> {
  */
 export function partitionView(
   { partition: partitionIndex, leader: known, leaderEpoch, replicas, lagging }: PartitionImage,
-  { brokers, listener }: Audience,
+  audience: Audience,
 ) {
   const leader = leaderEpoch === 0 ? (known ?? replicas[0]?.brokerId) : known;
-  const isReached = (brokerId: (typeof replicaNodes)[number]) => {
-    const broker = brokers.get(brokerId);
-    return broker?.fenced === false && broker.listeners.has(listener);
-  };
+  const isReached = (brokerId: BrokerId) => isReachable(audience, audience.listener, brokerId);
   const replicaNodes = replicas.map(({ brokerId }) => brokerId);
   const leaderId = leader !== undefined && isReached(leader) ? leader : -1;
   const offlineReplicas = replicaNodes.filter((brokerId) => !isReached(brokerId));

@@ -1,19 +1,28 @@
 /** Calls that wait on a leader: reads waiting for a majority to confirm it (ReadIndex), and leadership transfers. */
 import type { FlotillaError } from '../base/errors.ts';
-import type { ReplicaId } from '../base/ids.ts';
+import { formatGroupKey, type GroupKey, type ReplicaId } from '../base/ids.ts';
+import type { RaftHostSettings } from './settings.ts';
+import { type Deadlines, waitFor } from './wait.ts';
 
-export interface PendingRead {
+interface PendingRead {
   readonly resolve: (index: number) => void;
   readonly reject: (error: FlotillaError) => void;
 }
 
-export interface PendingTransfer extends PendingRead {
+interface PendingTransfer extends PendingRead {
   readonly to: ReplicaId;
   /** See TransferOptions. */
   readonly anyLeader: boolean;
 }
 
+interface Host {
+  readonly settings: Pick<RaftHostSettings, 'readTimeoutMs' | 'transferTimeoutMs'>;
+  readonly deadlines: Deadlines;
+}
+
 export class LeaderRequests {
+  readonly #group: GroupKey;
+  readonly #host: Host;
   /** Rounds of ReadIndex in flight, by context. */
   readonly #rounds = new Map<number, PendingRead[]>();
   #nextContext = 1;
@@ -22,8 +31,23 @@ export class LeaderRequests {
   /** Allocated lazily, because thousands of groups serve reads but few transfer leadership. */
   #transfers: Set<PendingTransfer> | undefined;
 
-  /** Adds a reader to this turn's round, calling `begin` for the first one. Returns a function that removes the reader. */
-  read(read: PendingRead, begin: (context: number) => void): () => void {
+  constructor(group: GroupKey, host: Host) {
+    this.#group = group;
+    this.#host = host;
+  }
+
+  /** Joins this turn's round, calling `begin` for the first reader. Resolves with the index that a majority confirmed. */
+  read(signal: AbortSignal, begin: (context: number) => void): Promise<number> {
+    return waitFor<number>(this.#host.deadlines, {
+      signal,
+      timeoutMs: this.#host.settings.readTimeoutMs,
+      timeout: `No majority of ${formatGroupKey(this.#group)} confirmed its leader in time. Try again. If this persists, check that its brokers can reach each other.`,
+      start: (resolve, reject) => this.#join({ resolve, reject }, begin),
+    });
+  }
+
+  /** Returns a function that removes the reader. */
+  #join(read: PendingRead, begin: (context: number) => void): () => void {
     if (this.#openRound === undefined) {
       const context = this.#nextContext++;
       begin(context);
@@ -50,11 +74,19 @@ export class LeaderRequests {
     for (const { resolve } of [...round]) resolve(index);
   }
 
-  /** Adds a transfer. Returns a function that removes it. */
-  transfer(transfer: PendingTransfer): () => void {
-    this.#transfers ??= new Set();
-    this.#transfers.add(transfer);
-    return () => this.#transfers?.delete(transfer);
+  /** Waits for the end of a transfer that has begun. */
+  transfer(to: ReplicaId, anyLeader: boolean, signal: AbortSignal): Promise<unknown> {
+    return waitFor<number>(this.#host.deadlines, {
+      signal,
+      timeoutMs: this.#host.settings.transferTimeoutMs,
+      timeout: `Replica ${to} did not take over ${formatGroupKey(this.#group)} in time. It may be lagging, or its broker may be unreachable.`,
+      start: (resolve, reject) => {
+        const transfer = { to, anyLeader, resolve, reject };
+        this.#transfers ??= new Set();
+        this.#transfers.add(transfer);
+        return () => this.#transfers?.delete(transfer);
+      },
+    });
   }
 
   /** Rejects the transfers whose target is gone. */

@@ -213,7 +213,7 @@ class GroupHost implements RaftHost, ReplicaHost {
       quiescence: this.#quiescence,
       starts: this.#starts,
       outages: this.#outages,
-      others: [this.#outages, this.#snapshots, this.#handOvers],
+      others: [this.#snapshots, this.#handOvers],
     });
   }
 

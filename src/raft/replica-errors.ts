@@ -1,6 +1,6 @@
 /** The errors of calls that need a group's leader. */
 import { FlotillaError } from '../base/errors.ts';
-import { type BrokerId, formatGroupKey, type GroupKey } from '../base/ids.ts';
+import { type BrokerId, formatGroupKey, type GroupKey, type ReplicaId } from '../base/ids.ts';
 
 export function notLeader(group: GroupKey, leader: BrokerId | undefined): FlotillaError {
   const where = leader === undefined ? 'Its leader is not known yet' : `Broker ${leader} leads it`;
@@ -19,4 +19,9 @@ export function ledByOther(group: GroupKey, leader: BrokerId | undefined): Floti
 
 export function wentDown(group: GroupKey, broker: BrokerId): FlotillaError {
   return new FlotillaError('BROKER_NOT_AVAILABLE', `Broker ${broker} is down and cannot take over ${formatGroupKey(group)}.`);
+}
+
+export function notAnotherVoter(group: GroupKey, replica: ReplicaId): FlotillaError {
+  const advice = 'Choose a voter other than the leader.';
+  return new FlotillaError('INVALID_REQUEST', `Replica ${replica} is not another voter of ${formatGroupKey(group)}. ${advice}`);
 }

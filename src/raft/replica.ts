@@ -10,7 +10,7 @@ import { must } from '../base/assert.ts';
 import { release, retain } from '../base/counted-buffers.ts';
 import type { Clock } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
-import { type BrokerId, formatGroupKey, type GroupKey, type ReplicaId } from '../base/ids.ts';
+import type { BrokerId, GroupKey, ReplicaId } from '../base/ids.ts';
 import type { PartitionLog } from '../storage/types.ts';
 import { BrokerLookup, memberBroker } from './broker-lookup.ts';
 import { membersOf } from './core/configuration.ts';
@@ -21,11 +21,11 @@ import type { RaftCore } from './core/raft.ts';
 import type { Configuration, Message, Proposal, Ready } from './core/types.ts';
 import { describeReplica } from './describe.ts';
 import { InSyncTracker } from './in-sync.ts';
-import { LeaderRequests, type PendingRead } from './leader-requests.ts';
-import { closedHere, ledByOther, notLeader, wentDown } from './replica-errors.ts';
+import { LeaderRequests } from './leader-requests.ts';
+import { closedHere, ledByOther, notAnotherVoter, notLeader, wentDown } from './replica-errors.ts';
 import type { RaftHostSettings } from './settings.ts';
 import type { CoreOptions, Leadership, Replica, ReplicaDescription, ReplicaOptions, ReplicaOwner, TransferOptions } from './types.ts';
-import { type Deadlines, waitFor } from './wait.ts';
+import type { Deadlines } from './wait.ts';
 
 /** What a replica needs from the host that runs it. */
 export interface ReplicaHost {
@@ -232,11 +232,9 @@ export class RaftReplica implements Replica {
 
   async readIndex(signal: AbortSignal): Promise<number> {
     this.#requireLeader();
-    return await waitFor<number>(this.#host.deadlines, {
-      signal,
-      timeoutMs: this.#host.settings.readTimeoutMs,
-      timeout: `No majority of ${formatGroupKey(this.group)} confirmed its leader in time. Try again. If this persists, check that its brokers can reach each other.`,
-      start: (resolve, reject) => this.#joinRead({ resolve, reject }),
+    return await this.#requests().read(signal, (context) => {
+      this.core.readIndex(context);
+      this.#host.schedule(this);
     });
   }
 
@@ -244,21 +242,8 @@ export class RaftReplica implements Replica {
     this.#requireLeader();
     const broker = this.brokerOf(to);
     if (broker !== undefined && !this.#host.isAlive(broker)) throw wentDown(this.group, broker);
-    if (!this.beginTransfer(to)) {
-      throw new FlotillaError(
-        'INVALID_REQUEST',
-        `Replica ${to} is not another voter of ${formatGroupKey(this.group)}. Choose a voter other than the leader.`,
-      );
-    }
-    await waitFor<number>(this.#host.deadlines, {
-      signal,
-      timeoutMs: this.#host.settings.transferTimeoutMs,
-      timeout: `Replica ${to} did not take over ${formatGroupKey(this.group)} in time. It may be lagging, or its broker may be unreachable.`,
-      start: (resolve, reject) => {
-        this.#calls ??= new LeaderRequests();
-        return this.#calls.transfer({ to, anyLeader, resolve, reject });
-      },
-    });
+    if (!this.beginTransfer(to)) throw notAnotherVoter(this.group, to);
+    await this.#requests().transfer(to, anyLeader, signal);
   }
 
   changeMembers(target: Members): number {
@@ -555,13 +540,9 @@ export class RaftReplica implements Replica {
     this.#owner.leadershipChanged(this.#leadership);
   }
 
-  /** Adds a reader to the round that this turn starts. Returns a function that removes it. */
-  #joinRead(read: PendingRead): () => void {
-    this.#calls ??= new LeaderRequests();
-    return this.#calls.read(read, (context) => {
-      this.core.readIndex(context);
-      this.#host.schedule(this);
-    });
+  #requests(): LeaderRequests {
+    this.#calls ??= new LeaderRequests(this.group, this.#host);
+    return this.#calls;
   }
 
   /**

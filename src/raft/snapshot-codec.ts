@@ -23,7 +23,7 @@
  * The bytes of a decoded chunk are a view into the frame.
  */
 import { must } from '../base/assert.ts';
-import { writeInt64 } from '../base/big-endian.ts';
+import { fromWords, writeInt64 } from '../base/big-endian.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { type GroupKey, type ReplicaId, readGroupKey, writeGroupKey } from '../base/ids.ts';
 import type { SnapshotFile } from '../storage/types.ts';
@@ -170,7 +170,7 @@ function exact<T extends SnapshotMessage>(frame: Uint8Array, bodyBytes: number, 
 }
 
 function uint64(view: DataView, at: number): number {
-  const value = view.getUint32(at) * 2 ** 32 + view.getUint32(at + 4);
+  const value = fromWords(view.getUint32(at), view.getUint32(at + 4));
   if (value > Number.MAX_SAFE_INTEGER) throw malformed('a number is too large');
   return value;
 }

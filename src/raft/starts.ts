@@ -3,7 +3,7 @@
  * has a leader and rests. If a broker opened 100,000 at once, they would delay each other's elections, and the fastest broker would win
  * those that were meant for the others.
  */
-import type { RaftReplica } from './replica.ts';
+import type { RaftReplica, ReplicaHost } from './replica.ts';
 import type { RaftHostSettings } from './settings.ts';
 import type { RaftHost } from './types.ts';
 
@@ -12,19 +12,18 @@ export const MAX_START_MS = 3_000;
 /** While the broker that should lead a new group is busy, the group waits this much longer for it. */
 export const MAX_BUSY_MS = 12_000;
 
-type Peers = Pick<RaftHost, 'isAlive' | 'isBusy'>;
+type Host = Pick<RaftHost, 'isAlive' | 'isBusy'> & Pick<ReplicaHost, 'runningMs'>;
 
 export class Starts {
   readonly #settings: Pick<RaftHostSettings, 'maxStartingGroups'>;
-  readonly #peers: Peers;
+  readonly #host: Host;
   /** The running time at which each stops counting. */
   readonly #starting = new Map<RaftReplica, number>();
   #room: PromiseWithResolvers<void> | undefined;
-  #runningMs = 0;
 
-  constructor(settings: Pick<RaftHostSettings, 'maxStartingGroups'>, peers: Peers) {
+  constructor(settings: Pick<RaftHostSettings, 'maxStartingGroups'>, host: Host) {
     this.#settings = settings;
-    this.#peers = peers;
+    this.#host = host;
   }
 
   get isFull(): boolean {
@@ -39,27 +38,28 @@ export class Starts {
   }
 
   add(replica: RaftReplica): void {
-    this.#starting.set(replica, this.#runningMs + MAX_START_MS);
+    this.#starting.set(replica, this.#host.runningMs + MAX_START_MS);
   }
 
   /** Whether the replica still leaves a new group's first election to the chosen leader, whose broker may not have opened it yet. */
   defers(replica: RaftReplica): boolean {
     if (replica.core.term > 0) return false;
     const { firstLeader } = replica.options;
-    return firstLeader !== undefined && this.#starting.has(replica) && this.#peers.isAlive(firstLeader);
+    return firstLeader !== undefined && this.#starting.has(replica) && this.#host.isAlive(firstLeader);
   }
 
-  advance(ms: number): void {
-    this.#runningMs += ms;
+  /** Called after each tick. */
+  advance(): void {
+    const { runningMs } = this.#host;
     for (const [replica, untilMs] of this.#starting)
-      if (replica.closed || replica.quiesced || this.#isOverdue(replica, this.#runningMs - untilMs)) this.#starting.delete(replica);
+      if (replica.closed || replica.quiesced || this.#isOverdue(replica, runningMs - untilMs)) this.#starting.delete(replica);
     if (!this.isFull) this.release();
   }
 
   #isOverdue(replica: RaftReplica, overdueMs: number): boolean {
     if (overdueMs < 0) return false;
     const { firstLeader } = replica.options;
-    return overdueMs >= MAX_BUSY_MS || firstLeader === undefined || !this.defers(replica) || !this.#peers.isBusy(firstLeader);
+    return overdueMs >= MAX_BUSY_MS || firstLeader === undefined || !this.defers(replica) || !this.#host.isBusy(firstLeader);
   }
 
   /** Ends all waits. */

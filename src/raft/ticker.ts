@@ -123,7 +123,7 @@ export class Ticker {
   }
 
   #periodic(ms: number): void {
-    const { settings, quiescence, starts, others } = this.#options;
+    const { settings, quiescence, starts, outages, others } = this.#options;
     this.#untilHeartbeat -= ms;
     this.#untilLagSample -= ms;
     this.#untilSearch -= ms;
@@ -144,7 +144,8 @@ export class Ticker {
       this.#untilRelease = MS_BETWEEN_RELEASES;
       quiescence.release();
     }
-    starts.advance(ms);
+    starts.advance();
+    outages.advance(ms);
     for (const other of others) other.advance(ms);
   }
 

@@ -74,7 +74,7 @@ export class HeldTails<Log> {
    * Returns the logs that must leave to stay within the memory. The largest free the most for one write. If one of them may go to a shared
    * file, more leave, because that file takes them at little cost.
    */
-  excess(mayShare: (log: Log) => boolean = () => false): { readonly logs: readonly Log[]; readonly shares: boolean } {
+  excess(mayShare: (log: Log) => boolean): { readonly logs: readonly Log[]; readonly shares: boolean } {
     const logs: Log[] = [];
     let shares = false;
     if (this.#memory <= this.#maxMemory) return { logs, shares };
