@@ -22,6 +22,8 @@ export interface KafkaCall extends Call {
    * respond.
    */
   longPollSignal(): AbortSignal;
+  /** A request that has waited calls this before it goes on. See RequestTurns.resume. */
+  untilTurn(estimatedMs: number): Promise<void> | undefined;
   /** The state that the connection keeps between requests. */
   readonly session: SessionState;
   /** Calls `release` once the response has been sent or dropped, so that its bytes are no longer used. */

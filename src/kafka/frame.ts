@@ -12,6 +12,7 @@ import { saslAuthenticate } from './api/sasl-authenticate.ts';
 import type { Api, ApiCodecs } from './api.ts';
 import { apis } from './apis.ts';
 import { NO_ERROR } from './errors.ts';
+import { takesTurns } from './request-turns.ts';
 import type { Read } from './wire/codec.ts';
 import { int16, int32, string } from './wire/primitives.ts';
 import { WireReader } from './wire/reader.ts';
@@ -26,7 +27,10 @@ export interface Request {
   readonly correlationId: number | undefined;
   /** Empty if the client sent none. */
   readonly clientId: string;
+  /** Undefined if there is {@link decode}. */
   readonly message: unknown;
+  /** Set for a large request that takes turns. Call it once, in the request's turn. @throws MalformedMessageError */
+  readonly decode?: (() => unknown) | undefined;
   /** The size of the whole frame. */
   readonly bytes: number;
 }
@@ -35,6 +39,9 @@ export interface Request {
 export class UnservedRequestError extends Error {
   override readonly name = 'UnservedRequestError';
 }
+
+/** A larger request takes time to decode, and ten times its bytes once it is decoded. */
+const DEFERRED_BYTES = 2048;
 
 const header = struct({ apiKey: int16, version: int16, correlationId: int32, clientId: nullable(string) }).at({
   number: 0,
@@ -58,7 +65,9 @@ export function readRequest(frame: Buffer): Request {
   const { apiKey, version, correlationId, clientId } = header.read(reader);
   const { api, codecs } = supportedApi(apiKey, version);
   if (codecs.flexible) tags.read(reader);
-  return { api, version, codecs, correlationId, clientId: clientId ?? '', message: codecs.request.read(reader), bytes: frame.length };
+  const decode = frame.length > DEFERRED_BYTES && takesTurns(api) ? () => codecs.request.read(reader) : undefined;
+  const message = decode === undefined ? codecs.request.read(reader) : undefined;
+  return { api, version, codecs, correlationId, clientId: clientId ?? '', message, decode, bytes: frame.length };
 }
 
 /** Wraps a bare token after SaslHandshake v0 as the SaslAuthenticate request that later versions send. */

@@ -25,7 +25,10 @@ export class RequestTurns {
   readonly #scheduler: Pick<Scheduler, 'nextTurn'>;
   /** A connection has at most one request waiting. */
   readonly #cheap = new Set<() => void>();
+  /** Costly requests that have begun. They go before new ones, so that few hold their memory at the same time. */
+  readonly #resumed = new Set<() => void>();
   readonly #costly = new Set<() => void>();
+  readonly #queues = [this.#cheap, this.#resumed, this.#costly];
   #spentMs = 0;
   #isScheduled = false;
   #turns = 0;
@@ -40,11 +43,26 @@ export class RequestTurns {
    */
   enter(granted: () => void, lastMs: number | undefined): boolean {
     const isCheap = lastMs !== undefined && lastMs <= CHEAP_MS;
-    const isNext = this.#cheap.size === 0 && (isCheap || this.#costly.size === 0);
-    if (isNext && this.#spentMs < TURN_MS) return true;
+    if (this.#isFree(isCheap ? this.#cheap : this.#costly)) return true;
     (isCheap || lastMs === undefined ? this.#cheap : this.#costly).add(granted);
     this.#schedule();
     return false;
+  }
+
+  /**
+   * Returns undefined if a request that has waited for data may go on now, and otherwise a promise for its turn. One commit can wake
+   * thousands before any has spent its time, so `estimatedMs` is spent in advance.
+   */
+  resume(estimatedMs: number): Promise<void> | undefined {
+    const queue = estimatedMs <= CHEAP_MS ? this.#cheap : this.#resumed;
+    if (this.#isFree(queue)) return void this.spend(estimatedMs);
+    this.#schedule();
+    return new Promise((resolve) => queue.add(() => resolve(this.spend(estimatedMs))));
+  }
+
+  #isFree(queue: Set<() => void>): boolean {
+    if (this.#spentMs >= TURN_MS || this.#cheap.size + queue.size > 0) return false;
+    return queue === this.#cheap || this.#resumed.size === 0;
   }
 
   leave(granted: () => void): void {
@@ -64,10 +82,10 @@ export class RequestTurns {
     this.#scheduler.nextTurn(() => {
       this.#isScheduled = false;
       this.#spentMs = 0;
-      const waiting = this.#cheap.size + this.#costly.size;
+      const waiting = this.#cheap.size + this.#resumed.size + this.#costly.size;
       if (waiting === 0) return;
-      // Costly requests go first in every other turn, so that no number of cheap ones can starve them.
-      const first = ++this.#turns % 2 === 0 ? this.#costly : this.#cheap;
+      // Each queue goes first in every third turn, so that none can starve another.
+      const first = this.#queues[this.#turns++ % this.#queues.length] ?? this.#cheap;
       this.#scheduler.nextTurn(() => this.#startOne(first));
       for (let task = 1; task < Math.min(waiting, STARTS_PER_TURN); task++)
         this.#scheduler.nextTurn(() => this.#spentMs < TURN_MS && this.#startOne(this.#cheap));
@@ -76,9 +94,10 @@ export class RequestTurns {
   }
 
   #startOne(preferred: Set<() => void>): void {
-    const [granted] = [preferred, this.#cheap, this.#costly].find(({ size }) => size > 0) ?? [];
+    const queue = [preferred, ...this.#queues].find(({ size }) => size > 0);
+    const [granted] = queue ?? [];
     if (granted === undefined) return;
-    this.leave(granted);
+    queue?.delete(granted);
     granted();
   }
 }

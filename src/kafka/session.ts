@@ -317,10 +317,9 @@ export class KafkaSession implements SessionState {
     );
   }
 
-  async #handle(
-    { api, message }: Request,
-    call: KafkaCall,
-  ): Promise<{ readonly body: unknown; readonly error?: { readonly code: number } }> {
+  async #handle(request: Request, call: KafkaCall): Promise<{ readonly body: unknown; readonly error?: { readonly code: number } }> {
+    const { api, decode } = request;
+    const message = decode === undefined ? request.message : this.#timed(api, call.caller, 0, decode);
     try {
       return { body: await this.#timed(api, call.caller, REQUEST_MS, () => api.handle(message, call)) };
     } catch (thrown) {
@@ -340,6 +339,7 @@ export class KafkaSession implements SessionState {
         inFlight.longPoll ??= new AbortController();
         return inFlight.longPoll.signal;
       },
+      untilTurn: (estimatedMs) => this.#options.turns?.resume(estimatedMs),
       timeoutMs: 0,
       forwarded: false,
       isLenient: isLenient(api, version),

@@ -59,6 +59,20 @@ it('serves a costly request although cheap ones fill every turn', async () => {
   left = 0;
 });
 
+it('spreads the requests that one event wakes over many turns', async () => {
+  const { turns, started, run } = world();
+  for (const name of 'abcdef') void Promise.resolve(turns.resume(TURN_MS / 2)).then(() => started.push(name));
+  expect(await run(8)).toEqual(['a b', 'c d', 'e f']);
+});
+
+it('prefers costly requests that have begun to new ones, but starves neither', async () => {
+  const { turns, started, send, run } = world();
+  turns.spend(TURN_MS);
+  for (const name of 'abc') send(name, TURN_MS);
+  for (const name of '1234') void turns.resume(TURN_MS)?.then(() => started.push(name));
+  expect((await run(12)).join('')).toBe('12a34bc');
+});
+
 it('forgets the request of a connection that has closed', async () => {
   const { turns, send, run } = world();
   turns.spend(TURN_MS);

@@ -5,9 +5,10 @@ import type { BrokerContext } from '../../src/broker/operations/context.ts';
 import { fetch } from '../../src/kafka/api/fetch.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
 import type { Api } from '../../src/kafka/api.ts';
-import { KafkaSession } from '../../src/kafka/session.ts';
+import { RequestTurns, TURN_MS } from '../../src/kafka/request-turns.ts';
+import { KafkaSession, type SessionOptions } from '../../src/kafka/session.ts';
 import type { Read } from '../../src/kafka/wire/codec.ts';
-import { WireReader } from '../../src/kafka/wire/reader.ts';
+import { MalformedMessageError, WireReader } from '../../src/kafka/wire/reader.ts';
 import { readBatchHeader } from '../../src/record/batch.ts';
 import { batch, openPartition } from '../broker/batches.ts';
 import { FakeReplica } from '../broker/fake-replica.ts';
@@ -32,7 +33,7 @@ beforeEach(async () => {
   open(broker);
 });
 
-function open(context: BrokerContext): void {
+function open(context: BrokerContext, options: Partial<SessionOptions> = {}): void {
   answers = [];
   sent = 0;
   session = new KafkaSession({
@@ -42,6 +43,7 @@ function open(context: BrokerContext): void {
       left();
     },
     failed: () => undefined,
+    ...options,
   });
 }
 
@@ -111,4 +113,16 @@ it('a Fetch whose response is full does not read its other partitions', async ()
   await settled();
   // Two batches fit, and the third shows that no more do.
   expect([answers.length, replica.fakeLog.reads]).toEqual([2, 3]);
+});
+
+it('decodes a large request only in its turn, and ends the connection then if it is malformed', async () => {
+  const [turns, failures] = [new RequestTurns(broker.environment), [] as unknown[]];
+  open(broker, { turns, failed: (error) => failures.push(error) });
+  const partitions = Array.from({ length: 1_000 }, (_, partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1 }));
+  const request = { maxWaitMs: 0, minBytes: 1, maxBytes: 1, isolationLevel: 0, topics: [{ topic: 'orders', partitions }] };
+  turns.spend(TURN_MS);
+  session.receive(frameOf(fetch, 11, { correlationId: 1, clientId: 'test' }, request).subarray(0, -100));
+  expect([session.pending, failures]).toEqual([1, []]);
+  await expect.poll(() => failures).toEqual([expect.any(MalformedMessageError)]);
+  expect(answers).toEqual([]);
 });

@@ -25,6 +25,9 @@ export const MAX_FETCH_BYTES = 16 * 1024 * 1024;
 export const SHORT_FETCH_BYTES = 256 * 1024;
 /** How often a fetch looks for memory while there is none. */
 export const MEMORY_CHECK_MS = 100;
+/** About what a fetch costs after a wait: for itself, and for each of its partitions. */
+const RESUME_MS = 0.1;
+const RESUME_PARTITION_MS = 0.003;
 
 /** The memory that the fetches of many connections share. */
 export interface FetchMemory {
@@ -64,6 +67,8 @@ export interface FetchParams {
   readonly signal: AbortSignal;
   /** Default: unlimited. */
   readonly memory?: FetchMemory | undefined;
+  /** Called after each wait, with about the time that the fetch needs to go on. It goes on when a returned promise resolves. */
+  readonly untilTurn?: (estimatedMs: number) => Promise<void> | undefined;
 }
 
 /** The result for one partition. */
@@ -284,6 +289,8 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
         }
       }
       await promise;
+      const turn = this.#params.untilTurn?.(RESUME_MS + RESUME_PARTITION_MS * (this.partitions.length + this.#woken.length));
+      if (turn !== undefined) await turn;
     } finally {
       timer.cancel();
       signal.removeEventListener('abort', wake);

@@ -105,6 +105,7 @@ export const fetch = defineApi({
       caller: call.caller,
       leaderOnly: version < FOLLOWERS_SINCE,
       signal: longPollSignal(),
+      untilTurn: call.untilTurn,
     };
     const { partitions, rest, release } = await fetches.fetch(positions, params, watched);
     call.afterResponse(release);

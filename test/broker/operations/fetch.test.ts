@@ -240,3 +240,17 @@ it('reads nothing while there is no memory, and goes on when there is some', asy
   await settled();
   expect([bytesOf(served), memory.most]).toEqual([[2], SHORT_FETCH_BYTES]);
 });
+
+it.each([
+  ['a commit', () => append(0)],
+  ['its deadline', () => environment.advance(500)],
+])('goes on only in its turn after %s has woken it', async (_, wake) => {
+  const turn = Promise.withResolvers<void>();
+  const asked = await ask([at(0)], { untilTurn: () => turn.promise });
+  wake();
+  await settled();
+  expect(asked.fetched).toBe('pending');
+  turn.resolve();
+  await settled();
+  expect(asked.fetched).toHaveLength(1);
+});
