@@ -1,5 +1,5 @@
 /** Moves leaderships away from this broker while it does not keep up, and from replicas with corrupt segments (hazard B38). */
-import type { Logger } from '../base/environment.ts';
+import type { Clock, Logger } from '../base/environment.ts';
 import type { BrokerId, ReplicaId } from '../base/ids.ts';
 import { isMajority } from './core/quorum.ts';
 import type { RaftReplica } from './replica.ts';
@@ -7,6 +7,7 @@ import type { StallDetector } from './stall-detector.ts';
 
 export interface HandOverOptions {
   readonly log: Logger;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly stallDetector: StallDetector;
   readonly replicas: () => Iterable<RaftReplica>;
   readonly hasDamage: () => boolean;
@@ -24,7 +25,8 @@ export class HandOvers {
   readonly #options: HandOverOptions;
   /** The voter that each replica last asked to take over. */
   readonly #successors = new WeakMap<RaftReplica, ReplicaId>();
-  #untilRound = 0;
+  /** In clock time, because the running time of a very slow broker hardly advances. */
+  #nextRoundAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: HandOverOptions) {
     this.#options = options;
@@ -32,15 +34,15 @@ export class HandOvers {
 
   /** Makes the next call of {@link advance} begin a round. */
   hurry(): void {
-    this.#untilRound = 0;
+    this.#nextRoundAt = Number.NEGATIVE_INFINITY;
   }
 
-  advance(ms: number): void {
-    const { log, stallDetector, replicas, hasDamage, mayLead, isCalm } = this.#options;
+  /** Called after each tick. */
+  advance(): void {
+    const { log, clock, stallDetector, replicas, hasDamage, mayLead, isCalm } = this.#options;
     const { cannotWrite, isLoopSlow } = stallDetector;
-    this.#untilRound -= ms;
-    if (this.#untilRound > 0 || !(cannotWrite || isLoopSlow || hasDamage())) return;
-    this.#untilRound = ROUND_MS;
+    if (clock.monotonicMs() < this.#nextRoundAt || !(cannotWrite || isLoopSlow || hasDamage())) return;
+    this.#nextRoundAt = clock.monotonicMs() + ROUND_MS;
     const mayTakeLoad = (broker: BrokerId) => mayLead(broker) && isCalm(broker);
     let paced = isLoopSlow ? PACED_PER_ROUND : 0;
     let count = 0;

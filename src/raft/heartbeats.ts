@@ -8,6 +8,7 @@
  *
  * A *keep-alive* is a heartbeat that repeats the last `seq`. It says only that its sender is at work. Older releases ignore it.
  */
+import type { Clock } from '../base/environment.ts';
 import type { BrokerId, GroupKey } from '../base/ids.ts';
 import type { GroupMessage } from './codec.ts';
 import type { HeartbeatRequest, HeartbeatResponse } from './core/types.ts';
@@ -17,6 +18,7 @@ import type { Lane, Peer, PeerTransport } from './types.ts';
 
 export interface HeartbeatOptions {
   readonly transport: PeerTransport;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly incarnation: number;
   readonly intervalMs: number;
   /** For a peer whose heartbeats come on time. */
@@ -53,7 +55,10 @@ interface PeerState {
   alive: boolean;
   diskFresh: boolean;
   loopFresh: boolean;
-  /** The running time at which the peer was last down, paused, or said that its event loop was late. */
+  /**
+   * When the peer was last down, paused, or said that its event loop was late. This is clock time, because a very slow broker's running
+   * time hardly advances, and it needs a calm peer most.
+   */
   lateAt: number;
   hasRoom: boolean;
   numbersFrames: boolean;
@@ -106,7 +111,7 @@ export class Heartbeats {
   /** True if the peer has been up, and its event loop on time, for several seconds. */
   isCalm(broker: BrokerId): boolean {
     const peer = this.#peers.get(broker);
-    return peer?.alive === true && this.#runningMs - peer.lateAt >= CALM_MS;
+    return peer?.alive === true && this.#options.clock.monotonicMs() - peer.lateAt >= CALM_MS;
   }
 
   /** The peers that still count as alive, although they have missed a heartbeat. Their groups' heartbeats are then missing too. */
@@ -179,7 +184,7 @@ export class Heartbeats {
   #recordGap(peer: PeerState): void {
     const gapMs = this.#runningMs - peer.heardAt;
     // A heartbeat reports only the tick before it, so a peer that pauses often may always say that it is on time.
-    if (GAPS_PER_TIMEOUT * gapMs > this.#options.timeoutMs) peer.lateAt = this.#runningMs;
+    if (GAPS_PER_TIMEOUT * gapMs > this.#options.timeoutMs) peer.lateAt = this.#options.clock.monotonicMs();
     if (this.#runningMs - peer.gapAt > GAP_MEMORY_MS) [peer.gapMs, peer.gapAt] = [peer.gapMs / 2, this.#runningMs];
     if (gapMs >= peer.gapMs && gapMs <= MAX_TIMEOUT_FACTOR * this.#options.timeoutMs) [peer.gapMs, peer.gapAt] = [gapMs, this.#runningMs];
   }
@@ -203,7 +208,7 @@ export class Heartbeats {
     peer.heardAt = this.#runningMs;
     peer.diskFresh = heartbeat.diskFresh;
     peer.loopFresh = heartbeat.loopFresh;
-    if (!heartbeat.loopFresh) peer.lateAt = this.#runningMs;
+    if (!heartbeat.loopFresh) peer.lateAt = this.#options.clock.monotonicMs();
     peer.hasRoom = heartbeat.hasRoom;
     peer.numbersFrames = heartbeat.numbersFrames ?? false;
     if (!peer.alive) {
@@ -231,7 +236,7 @@ export class Heartbeats {
   }
 
   #down(broker: BrokerId, peer: PeerState, isReplaced = false): void {
-    if (peer.alive) peer.lateAt = this.#runningMs;
+    if (peer.alive) peer.lateAt = this.#options.clock.monotonicMs();
     peer.alive = false;
     peer.requests.clear();
     peer.responses.clear();

@@ -118,6 +118,7 @@ class GroupHost implements RaftHost, ReplicaHost {
     this.#quiescence = new Quiescence(brokerId, isAlive);
     this.#heartbeats = new Heartbeats({
       transport,
+      clock: environment,
       incarnation,
       intervalMs: settings.heartbeatMs,
       timeoutMs: settings.heartbeatTimeoutMs,
@@ -192,6 +193,7 @@ class GroupHost implements RaftHost, ReplicaHost {
   #newHandOvers(): HandOvers {
     return new HandOvers({
       log: this.#options.log,
+      clock: this.#options.environment,
       stallDetector: this.#stallDetector,
       replicas: () => this.#replicas.values(),
       hasDamage: () => this.#repairs.statistics.damaged > 0,

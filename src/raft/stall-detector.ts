@@ -4,8 +4,9 @@ import type { WriteAheadLog } from '../storage/types.ts';
 import type { RaftHostSettings } from './settings.ts';
 import type { DiskSpaceLevel } from './types.ts';
 
-/** Caps the lateness of one tick. A single long pause does not make the loop slow, but several late ticks do. */
+/** Caps the lateness of the first ticks in a row. One or two long pauses do not make the loop slow, but several late ticks do. */
 const MAX_TICK_LAG_MS = 500;
+const CAPPED_TICKS = 2;
 
 export class StallDetector {
   readonly #settings: RaftHostSettings;
@@ -14,6 +15,7 @@ export class StallDetector {
   #stalledMs = 0;
   /** The accumulated lateness of consecutive late ticks, or 0 if the last tick was on time. */
   #lateMs = 0;
+  #lateTicks = 0;
   room: DiskSpaceLevel = 'ample';
 
   constructor(settings: RaftHostSettings, wal: Pick<WriteAheadLog, 'stalledMs'>) {
@@ -50,7 +52,9 @@ export class StallDetector {
 
   /** Records that a tick came `lateMs` late. */
   recordTick(lateMs: number): void {
-    this.#lateMs = lateMs > this.#settings.loopFreshMs ? this.#lateMs + Math.min(lateMs, MAX_TICK_LAG_MS) : 0;
+    this.#lateTicks = lateMs > this.#settings.loopFreshMs ? this.#lateTicks + 1 : 0;
+    const countedMs = this.#lateTicks > CAPPED_TICKS ? lateMs : Math.min(lateMs, MAX_TICK_LAG_MS);
+    this.#lateMs = this.#lateTicks > 0 ? this.#lateMs + countedMs : 0;
   }
 
   /**

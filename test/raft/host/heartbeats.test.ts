@@ -32,9 +32,11 @@ const request = (commit: number): HeartbeatRequest => ({
 });
 
 let groups: number;
+let nowMs: number;
 
 beforeEach(() => {
   groups = 3;
+  nowMs = 0;
   down = [];
   up = [];
   sent = [];
@@ -45,6 +47,7 @@ beforeEach(() => {
       send: (to, lane, frame) => sent.push({ to, lane, heartbeat: decodeHeartbeat(concat(frame)) }) > 0,
       close: async () => {},
     },
+    clock: { monotonicMs: () => nowMs },
     incarnation: 7,
     intervalMs: 100,
     timeoutMs: 600,
@@ -251,6 +254,7 @@ test('a peer that has paused lately is not calm, even if it says that it is on t
   let seq = 0;
   const isCalmAfter = (gaps: readonly number[]) => {
     for (const gapMs of gaps) {
+      nowMs += gapMs;
       heartbeats.advance(gapMs);
       heartbeats.received(peer, heard(++seq));
     }

@@ -40,6 +40,16 @@ test('a leader whose event loop is late for 2 s hands over each group once', asy
   expect(led.map(term)).toEqual(terms.map((before) => before + 1));
 });
 
+test('a leader that ticks only every 2 s hands over within a few ticks, although its peers were late before (broker seed 300041)', async () => {
+  const { slow, led, terms } = await begin();
+  await crawl(brokers, 300, 600);
+  await cluster.environment.run(200);
+  for (const pauseMs of [450, 1_200, 2_000, 2_000, 2_000]) await crawl([slow], pauseMs, pauseMs);
+  await cluster.environment.run(200);
+  expect(led.map((group) => cluster.leader(group))).not.toContain(slow);
+  expect(led.map(term)).toEqual(terms.map((before) => before + 1));
+});
+
 test('a single long pause does not count as a slow event loop', async () => {
   const { slow, led, terms } = await begin();
   for (let i = 0; i < 5; i++) {
