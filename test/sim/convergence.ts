@@ -55,8 +55,14 @@ export function allIntact(
     );
   };
   const topics = [...(controller?.metadata?.topics.values() ?? [])];
+  // Until an empty disk is registered, new replicas are placed on the lost one (seed 300102).
+  const isRegistered = ({ id, directoryId }: SimCluster['machines'][number]) => {
+    const registered = controller?.metadata?.brokers.get(id as BrokerId)?.directoryId;
+    return id === without || registered === undefined || registered === directoryId;
+  };
   return (
     controller !== undefined &&
+    cluster.machines.every(isRegistered) &&
     isWhole(METADATA_GROUP) &&
     topics.every(({ topicId, partitions }) =>
       partitions.every(

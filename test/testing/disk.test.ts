@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { SimDisk } from '../../src/testing/world/disk.ts';
+import { diskOfProcess } from '../../src/testing/world/process-disk.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';
 import { VirtualEnvironment } from '../../src/testing/world/virtual-environment.ts';
 
@@ -22,6 +23,17 @@ function world(seed = 1) {
 const ones = (length: number) => [new Uint8Array(length).fill(1)];
 
 describe('the simulated disk', () => {
+  test('ignores what a killed process still asks of it (broker seed 300009)', async () => {
+    const { disk, settle } = world();
+    const process = { killed: false };
+    const seen = diskOfProcess(disk, process);
+    await settle(seen.open('before', { create: true }));
+    process.killed = true;
+    disk.kill();
+    void seen.open('after', { create: true });
+    expect([await settle(disk.list('')), disk.openFiles.size]).toEqual([['before'], 0]);
+  });
+
   test('does not let either of two concurrent syncs cover a write that started after it', async () => {
     // An unsynced write survives by chance, so it must be lost in some of twenty worlds.
     let lost = 0;

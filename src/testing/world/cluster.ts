@@ -17,6 +17,7 @@ import { seededCryptography } from './cryptography.ts';
 import type { SimDisk } from './disk.ts';
 import { type DiskContent, SimMachine } from './machine.ts';
 import { SimNetwork } from './network.ts';
+import { diskOfProcess } from './process-disk.ts';
 import { SeededRandom } from './random.ts';
 import { VirtualEnvironment, VirtualTime } from './virtual-environment.ts';
 
@@ -146,7 +147,7 @@ export class SimCluster {
     machine.broker = await startBroker({
       config: this.#configOf(machine),
       environment,
-      disk,
+      disk: diskOfProcess(disk, environment),
       openStateStore: async (path) => {
         const store = machine.stores.get(path) ?? new MemoryStateStore();
         machine.stores.set(path, store);
@@ -156,6 +157,7 @@ export class SimCluster {
       createTransport: (options) => {
         if (!machine.apart && !this.mayTakePart(machine, options.identity)) throw new StoppedBeforeJoin();
         machine.incarnation = options.identity.incarnation;
+        machine.directoryId = options.identity.directoryId;
         machine.takesPart = true;
         return this.#watched(machine, new RpcPeerTransport(options));
       },

@@ -1,3 +1,4 @@
+import type { DirectoryId } from '../../base/ids.ts';
 import type { Broker } from '../../broker/broker.ts';
 import type { BrokerOperations } from '../../broker/operations/broker-operations.ts';
 import { MemoryStateStore } from '../../storage/memory-state-store.ts';
@@ -51,6 +52,8 @@ export class SimMachine {
   startedMs = 0;
   /** The incarnation of the last process on this machine that joined the cluster, or 0 if none has. */
   incarnation = 0;
+  /** The data directory of that process. */
+  directoryId: DirectoryId | undefined;
   /** True if the current process has joined the cluster. */
   takesPart = false;
   readonly #random: SeededRandom;
