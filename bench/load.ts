@@ -92,10 +92,12 @@ class Loaded implements AsyncDisposable {
     const pids = [1, 2, 3].map((broker) => this.cluster.pid(broker));
     const resident: number[] = [];
     const sampling = setInterval(() => resident.push(largestResident(pids)), SAMPLE_MS);
-    const before = cpuSecondsOf(pids);
+    const [before, { batches }] = [cpuSecondsOf(pids), this.#client.statistics.sent];
     const produced = await measureProduce(this.#client, TOPIC, { seconds, keyed, maxBufferedBytes }).finally(() => clearInterval(sampling));
-    const cpuPerGB = ((cpuSecondsOf(pids) - before) * 1e9) / (produced.records * RECORD_BYTES);
-    return { rate: produced.megabytesPerSecond, cpuPerGB, resident: median(resident), peak: Math.max(...resident) };
+    const [cpuSeconds, sentBatches] = [cpuSecondsOf(pids) - before, this.#client.statistics.sent.batches - batches];
+    const cpuPerGB = (cpuSeconds * 1e9) / (produced.records * RECORD_BYTES);
+    const perBatch = { cpuMsPerBatch: (cpuSeconds * 1000) / sentBatches, recordsPerBatch: produced.records / sentBatches };
+    return { rate: produced.megabytesPerSecond, cpuPerGB, ...perBatch, resident: median(resident), peak: Math.max(...resident) };
   }
 
   /** Like {@link produce}, and also reports the harm that the load did. A round with failed sends has no rate. */
@@ -105,7 +107,7 @@ class Loaded implements AsyncDisposable {
       if (!(error instanceof FlotillaError)) throw error;
       figures.report(`A send FAILED: ${error.message}`);
       process.exitCode = 1;
-      return { rate: 0, resident: Number.NaN, peak: Number.NaN };
+      return { rate: 0, cpuMsPerBatch: Number.NaN, recordsPerBatch: Number.NaN, resident: Number.NaN, peak: Number.NaN };
     });
     const calmSeconds = await secondsUntilCalm(this.cluster, seconds * 500);
     const harm = { elections: (await electionsOf(this.cluster)) - elections, failed: this.#client.statistics.sent.failed - failed };
@@ -179,6 +181,8 @@ async function notePartitions(few: Loaded, partitions: number): Promise<void> {
     const rows: [string, number, (Goal | undefined)?][] = [
       ['MB/s', of(({ rate }) => rate)],
       ['share of the rate with 3', of(({ rate, rateOfFew }) => rate / rateOfFew), goals?.share],
+      ['records in a batch', of(({ recordsPerBatch }) => recordsPerBatch)],
+      ['CPU ms of the brokers a batch', of(({ cpuMsPerBatch }) => cpuMsPerBatch)],
       ['resident, MB', of(({ resident }) => resident)],
       ['resident at its peak, MB', of(({ peak }) => peak, worst), goals?.peak],
       ['failed sends', of(({ failed }) => failed, sum), { atMost: 0 }],
