@@ -7,6 +7,7 @@ import { decodeFrame } from '../../../src/raft/codec.ts';
 import type { Message } from '../../../src/raft/core/types.ts';
 import { PACED_PER_ROUND } from '../../../src/raft/hand-overs.ts';
 import { decodeHeartbeat } from '../../../src/raft/heartbeat-codec.ts';
+import { CALM_MS } from '../../../src/raft/heartbeats.ts';
 import type { Replica } from '../../../src/raft/types.ts';
 import { seeds } from '../../seeds.ts';
 import { brokers, Cluster, command, groupKey } from './cluster.ts';
@@ -282,9 +283,9 @@ describe('a broker whose event loop is late', () => {
   test('hands over only to a broker that has been on time for several seconds', async () => {
     await start(2);
     for (const broker of [B, C]) await crawl(broker, 300);
-    await crawl(A, 6_000);
+    await crawl(A, CALM_MS - 800);
     expect(led()).toBe(2);
-    await crawl(A, 15_000);
+    await crawl(A, 3_000);
     expect(led()).toBe(0);
   });
 });
