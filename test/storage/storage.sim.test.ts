@@ -289,6 +289,25 @@ describe('power cuts in a row', () => {
       }
     }
   });
+
+  // Smaller frames make the rewrite long. Larger files make it remove the old ones that it recycles.
+  it('lose nothing of the oldest file if a startup is killed while it rewrites the last frame (B25)', { timeout: 60_000 }, async () => {
+    const entries = chainOf(13, { bytes: 1_000 });
+    for (let at = 1, isCut = true; isCut; at++) {
+      const first = new Fixture(at);
+      const storage = await first.open();
+      await storage.openLog(A, settings, REPLICA);
+      await storage.wal.append([write(entries)]);
+      // Only the first entry of the first file stays.
+      for (let time = 0; time < 4; time++) await storage.wal.append([write(entries.slice(1), { truncateTo: 1 })]);
+      first.revive();
+      const second = new Fixture(at, { walFileBytes: 256 * 1024, walFiles: 2, walMaxFrameBytes: 4_096 }, first.disk);
+      isCut = await second.cutPower(at, () => second.open());
+      second.revive();
+      const { tail, whole } = await (await second.open()).openLog(A, settings, REPLICA);
+      expect([whole, tail.length], `operation ${at}`).toEqual([true, entries.length]);
+    }
+  });
 });
 
 /** Recovers, checks and continues. Commits lag by a few files, so some entries of each recycled file are appended again. */
