@@ -82,7 +82,10 @@ describe('checkpoints', () => {
     const node = await leader();
     await node.say('before');
     const written = node.runtime.checkpoint();
-    await node.say('meanwhile');
+    // In the same task, so that the entry is applied during the first wait, however short that is.
+    node.group.append(saying('meanwhile'));
+    node.group.commit();
+    expect(node.runtime.state.words).toEqual(['before', 'meanwhile']);
     await written;
     node.replica.owner = undefined;
     const again = await new Node(node.group, 2, node.store).open();
