@@ -5,6 +5,7 @@
  * unavailable.
  */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -220,6 +221,9 @@ async function back(id: number): Promise<void> {
 /** A broker of the older release exits with a clear error, and leaves its data intact. */
 async function noWayBack(id: number): Promise<void> {
   await cluster.stop(id);
+  // Shared tails raise the directory's version, which a broker reads before the metadata. It depends on the load whether there are any.
+  const { identity } = JSON.parse(readFileSync(join(cluster.dataOf(id), 'directory.json'), 'utf8')) as { identity: { version: number } };
+  const reason = identity.version > 1 ? /written by a newer release/ : /feature level|Upgrade the broker/;
   const broker = cluster.launch(id, 'older');
   const ended = await Promise.race([broker.ended, new Promise<undefined>((resolve) => setTimeout(resolve, PASS_MS, undefined).unref())]);
   if (ended === undefined) await broker.end('SIGKILL');
@@ -227,7 +231,7 @@ async function noWayBack(id: number): Promise<void> {
     ended !== undefined && ended.code !== 0,
     `a broker of the older release keeps running at feature level ${FEATURE_LEVEL}: ${broker.log.slice(-2_000)}`,
   );
-  assert.match(ended.err, /feature level|Upgrade the broker/);
+  assert.match(ended.err, reason);
   await cluster.start(id, 'newer');
 }
 
