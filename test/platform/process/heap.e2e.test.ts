@@ -22,7 +22,9 @@ const PROGRAM = `
 `;
 
 it('keeps the young generation small until the broker has many replicas, and uses the same compiled code for both', async () => {
-  const { stdout } = await promisify(execFile)(process.execPath, [...brokerHeapFlags(0), '--input-type=module', '--eval', PROGRAM]);
+  // While V8 marks the whole heap, it lets the young generation exceed its size for a moment.
+  const flags = [...brokerHeapFlags(0), '--no-incremental-marking'];
+  const { stdout } = await promisify(execFile)(process.execPath, [...flags, '--input-type=module', '--eval', PROGRAM]);
   const [few, many, most] = JSON.parse(stdout);
   // The young generation has two halves. Loading the module may have doubled it once.
   expect(few.bytes).toBeLessThanOrEqual(8 << 20);
