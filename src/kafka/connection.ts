@@ -83,6 +83,7 @@ export class KafkaConnection {
       isBackedUp: () => socket.writableNeedDrain,
       responseMemory: this.#responses,
       sessionSlots: memory.sessions,
+      waitingSlots: memory.waitingFetches,
       turns,
       unanswered: () => this.#settleSoon(),
       released: () => this.#released(),

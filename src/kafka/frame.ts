@@ -40,7 +40,7 @@ export class UnservedRequestError extends Error {
   override readonly name = 'UnservedRequestError';
 }
 
-/** A larger request takes time to decode, and ten times its bytes once it is decoded. */
+/** A larger request takes time to decode, and more memory once it is decoded. */
 const DEFERRED_BYTES = 2048;
 
 const header = struct({ apiKey: int16, version: int16, correlationId: int32, clientId: nullable(string) }).at({

@@ -6,15 +6,16 @@ import type { SessionSlots } from './fetch-session.ts';
 
 /** Responses shrink at the limit. At this multiple of it no records are read, and the clients that read no responses are evicted. */
 const OVERDRAFT = 1.5;
-/** About what one partition in a fetch session takes. */
+/** About what one partition takes in a fetch session, or in a fetch that waits. */
 const SESSION_PARTITION_BYTES = 1024;
-/** Fetch sessions may take this share of the limit, in addition to it. */
+/** Fetch sessions may take this share of the limit, in addition to it. So may the fetches that wait without a session. */
 const SESSIONS_SHARE = 0.5;
 
 export class KafkaMemory {
   readonly requests: RequestMemory;
   readonly responses: RequestMemory;
   readonly sessions: SessionSlots;
+  readonly waitingFetches: SessionSlots;
   readonly #maxBytes: () => number;
 
   constructor(broker: Pick<BrokerContext, 'config' | 'admission' | 'environment'>) {
@@ -22,7 +23,9 @@ export class KafkaMemory {
     this.#maxBytes = maxBytes;
     this.requests = broker.admission.memory;
     this.responses = new RequestMemory(broker.environment, () => OVERDRAFT * maxBytes());
-    this.sessions = { used: 0, max: () => (SESSIONS_SHARE * maxBytes()) / SESSION_PARTITION_BYTES };
+    const max = () => (SESSIONS_SHARE * maxBytes()) / SESSION_PARTITION_BYTES;
+    this.sessions = { used: 0, max };
+    this.waitingFetches = { used: 0, max };
   }
 
   get roomForResponses(): FetchMemory['room'] {

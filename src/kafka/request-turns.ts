@@ -82,7 +82,7 @@ export class RequestTurns {
     this.#scheduler.nextTurn(() => {
       this.#isScheduled = false;
       this.#spentMs = 0;
-      const waiting = this.#cheap.size + this.#resumed.size + this.#costly.size;
+      const waiting = this.#queues.reduce((sum, { size }) => sum + size, 0);
       if (waiting === 0) return;
       // Each queue goes first in every third turn, so that none can starve another.
       const first = this.#queues[this.#turns++ % this.#queues.length] ?? this.#cheap;

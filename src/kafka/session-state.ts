@@ -14,6 +14,8 @@ export interface SessionState {
   /** Undefined if these are not limited. */
   readonly responseMemory: FetchMemory | undefined;
   readonly sessionSlots: SessionSlots | undefined;
+  /** The partitions of the fetches that wait without a session. */
+  readonly waitingSlots: SessionSlots | undefined;
   /** Aborts when the connection closes. */
   readonly signal: AbortSignal;
   /** Returns an API's own state, keyed by its class. The state is created on first use. */

@@ -35,6 +35,7 @@ export interface SessionOptions {
   /** The limits that the connection shares with others. Default: none. */
   readonly responseMemory?: SessionState['responseMemory'];
   readonly sessionSlots?: SessionState['sessionSlots'];
+  readonly waitingSlots?: SessionState['waitingSlots'];
   readonly turns?: RequestTurns;
   /** Called when a request that gets no response (acks=0) is done. */
   readonly unanswered?: () => void;
@@ -137,6 +138,10 @@ export class KafkaSession implements SessionState {
 
   get sessionSlots(): SessionState['sessionSlots'] {
     return this.#options.sessionSlots;
+  }
+
+  get waitingSlots(): SessionState['waitingSlots'] {
+    return this.#options.waitingSlots;
   }
 
   get signal(): AbortSignal {

@@ -3,13 +3,14 @@ import { countReferences } from '../../src/base/counted-buffers.ts';
 import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import type { Api, ApiDefinition } from '../../src/kafka/api.ts';
-import { KafkaSession } from '../../src/kafka/session.ts';
+import { KafkaSession, type SessionOptions } from '../../src/kafka/session.ts';
 import type { Read, Type, Written } from '../../src/kafka/wire/codec.ts';
 import { WireReader } from '../../src/kafka/wire/reader.ts';
 import { WireWriter } from '../../src/kafka/wire/writer.ts';
 import type { SimWorld } from '../broker/sim-world.ts';
 
 type World = Pick<SimWorld, 'cluster' | 'settle'>;
+type SharedLimits = Pick<SessionOptions, 'waitingSlots'>;
 type AnyType = Type<unknown, never>;
 
 export class KafkaCaller {
@@ -21,10 +22,11 @@ export class KafkaCaller {
   readonly #clientId: string;
   #sent = 0;
 
-  private constructor(world: World, operations: BrokerOperations, clientId: string) {
+  private constructor(world: World, operations: BrokerOperations, clientId: string, limits: SharedLimits = {}) {
     this.#world = world;
     this.#clientId = clientId;
     this.session = new KafkaSession({
+      ...limits,
       operations,
       listener: 'CLIENT',
       host: '10.0.0.1',
@@ -49,6 +51,11 @@ export class KafkaCaller {
     const { operations } = world.cluster.machine(brokerId);
     if (operations === undefined) throw new Error(`broker ${brokerId} has never run`);
     return new KafkaCaller(world, { ...(await operations), ...changed }, clientId);
+  }
+
+  /** Like `connect`, for a connection that shares `limits` with others. */
+  static async sharing(world: World, brokerId: number, limits: SharedLimits): Promise<KafkaCaller> {
+    return new KafkaCaller(world, await (world.cluster.machine(brokerId).operations as Promise<BrokerOperations>), 'test', limits);
   }
 
   /** Resolves when the response arrives. Settle the promise, or use {@link ask}. */

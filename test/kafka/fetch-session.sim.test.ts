@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vite
 import { type ErrorCode, ErrorCodes } from '../../src/base/errors.ts';
 import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import { Partitions } from '../../src/broker/partition/partitions.ts';
-import { fetch } from '../../src/kafka/api/fetch.ts';
+import { fetch, UNCOUNTED_PARTITIONS } from '../../src/kafka/api/fetch.ts';
 import type { Written } from '../../src/kafka/wire/codec.ts';
 import { hostOf } from '../../src/testing/world/cluster.ts';
 import { GuardedCluster } from '../broker/access/guarded-cluster.ts';
@@ -64,6 +64,26 @@ test('a request looks only at the partitions that have changed', async () => {
   }
   expect(lookedAt()).toEqual(new Set([7]));
   await world.settle(producer.close());
+});
+
+test('large fetches without a session wait only while there is room for their partitions', async () => {
+  const many = UNCOUNTED_PARTITIONS + 1;
+  await world.settle(world.client.admin.createTopic({ name: 'crowded', partitions: many, replicas: 3 }));
+  await world.cluster.time.run(2_000);
+  const waitingSlots = { used: 0, max: () => 2 * many };
+  const waits = async (length: number) => {
+    const caller = await KafkaCaller.sharing(world, 1, { waitingSlots });
+    const partitions = Array.from({ length }, (_, partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1 << 20 }));
+    const topics = [{ topic: 'crowded', partitions }];
+    const answered = vi.fn();
+    void caller.send(fetch, 12, { maxWaitMs: 5_000, minBytes: 1, maxBytes: 1 << 20, isolationLevel: 0, topics }).then(answered);
+    await world.cluster.time.run(100);
+    return answered.mock.calls.length === 0;
+  };
+  expect([await waits(many), await waits(many), await waits(many), await waits(many - 1)]).toEqual([true, true, false, true]);
+  await world.cluster.time.run(5_000);
+  expect([waitingSlots.used, await waits(many)]).toEqual([0, true]);
+  await world.cluster.time.run(5_000);
 });
 
 describe('a partition that had nothing new', () => {

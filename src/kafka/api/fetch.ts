@@ -1,14 +1,14 @@
 /** Fetch: returns record batches as they are stored. */
 import { type ErrorCode, ErrorCodes } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
-import { type Fetched, Fetches, type FetchPosition } from '../../broker/operations/fetch.ts';
+import { type Fetched, Fetches, type FetchOutcome, type FetchParams, type FetchPosition } from '../../broker/operations/fetch.ts';
 import { RecordsLostError } from '../../broker/operations/losses.ts';
 import type { Isolation } from '../../broker/partition/partition.ts';
 import { emptyBatch } from '../../record/batch.ts';
 import type { Crc32c } from '../../record/types.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { type KafkaError, kafkaError, NO_ERROR } from '../errors.ts';
-import { FetchSessions, type SentState, type SessionPosition, type SessionRequest } from '../fetch-session.ts';
+import { FetchSessions, type SentState, type SessionPosition, type SessionRequest, type SessionSlots } from '../fetch-session.ts';
 import { isolationOf } from '../isolation.ts';
 import { leaderIdAndEpoch, NamedLeaders, nodeEndpoints } from '../leaders.ts';
 import type { Read, Written } from '../wire/codec.ts';
@@ -20,6 +20,8 @@ const FOLLOWERS_SINCE = 11;
 const IDS_SINCE = 13;
 
 const REPLICA_NOT_AVAILABLE = 9;
+/** A fetch of at most this many partitions may always wait. The limit on connections bounds the memory of such fetches. */
+export const UNCOUNTED_PARTITIONS = 32;
 
 const fetchErrors: ReadonlySet<ErrorCode> = new Set([
   'OFFSET_OUT_OF_RANGE',
@@ -107,7 +109,9 @@ export const fetch = defineApi({
       signal: longPollSignal(),
       untilTurn: call.untilTurn,
     };
-    const { partitions, rest, release } = await fetches.fetch(positions, params, watched);
+    const { partitions, rest, release } = await (watched === undefined
+      ? fetchWithoutSession(fetches, positions, params, session.waitingSlots)
+      : fetches.fetch(positions, params, watched));
     call.afterResponse(release);
     const leaders = new NamedLeaders(call);
     const views = partitions.map((fetched) => ({ position: fetched.position, view: partitionView(fetched, isolation, leaders, call) }));
@@ -123,6 +127,21 @@ export const fetch = defineApi({
     })),
   }),
 });
+
+/** A waiting fetch holds memory for each of its partitions. If too many wait already, this one returns what it finds at once. */
+function fetchWithoutSession(
+  fetches: Fetches,
+  positions: readonly Position[],
+  params: FetchParams,
+  slots: SessionSlots | undefined,
+): Promise<FetchOutcome<Position>> {
+  if (slots === undefined || positions.length <= UNCOUNTED_PARTITIONS) return fetches.fetch(positions, params);
+  if (slots.used >= slots.max()) return fetches.fetch(positions, { ...params, maxWaitMs: 0 });
+  slots.used += positions.length;
+  return fetches.fetch(positions, params).finally(() => {
+    slots.used -= positions.length;
+  });
+}
 
 function sessionsOf({ operations, session }: KafkaCall): FetchSessions<Position> {
   const sessions = new FetchSessions<Position>(operations.broker.environment, session.sessionSlots);
