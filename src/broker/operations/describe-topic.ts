@@ -52,12 +52,14 @@ async function describeAtLeaders(cluster: ClusterContext, callOptions: CallOptio
   if (topic === undefined) throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `There is no topic ${wanted.name}.`);
   const partitions: PartitionDescription[] = [];
   const ledElsewhere = new SharedNotLeaderErrors();
+  const unanswered = new Map<number, PartitionImage>();
   for await (const slice of slicesOf(topic.partitions, broker.environment))
     for (const image of slice) {
       const { leader = nodeId, leaderEpoch, partition } = image;
       const isElsewhere = leader !== nodeId && broker.partitions.get(topic.topicId, partition)?.isLeader !== true;
       // The error stands in until the leader answers.
       const error = isElsewhere && ledElsewhere.of('The partition has another leader. Try again.', { brokerId: leader, leaderEpoch });
+      if (error) unanswered.set(partition, image);
       partitions.push(error ? fromMetadata(image, error) : await describeLocal(broker, topic, image, wanted));
     }
   if (callOptions.forwarded) return { topic, partitions };
@@ -69,12 +71,13 @@ async function describeAtLeaders(cluster: ClusterContext, callOptions: CallOptio
       const responses = await describeRemote(cluster, callOptions, leader, wanted);
       partitions.forEach((known, at) => {
         const response = responses[at];
-        if (known.leader === leader && response !== undefined) partitions[at] = response;
+        if (known.leader !== leader || response === undefined) return;
+        partitions[at] = response;
+        unanswered.delete(at);
       });
     }),
   );
-  const unanswered = topic.partitions.filter(({ partition }) => ledElsewhere.has(partitions[partition]?.error));
-  for await (const slice of slicesOf(unanswered, broker.environment))
+  for await (const slice of slicesOf([...unanswered.values()], broker.environment))
     for (const image of slice) partitions[image.partition] = await describeLocal(broker, topic, image, wanted);
   return { topic, partitions };
 }

@@ -30,20 +30,11 @@ export class SharedNotLeaderErrors {
   readonly #errors = new Map<string, NotLeaderError>();
 
   of(message: string, leader: KnownLeader): NotLeaderError {
-    const key = keyOf(message, leader);
+    const key = `${leader.brokerId} ${leader.leaderEpoch} ${message}`;
     const error = this.#errors.get(key) ?? new NotLeaderError(message, leader);
     this.#errors.set(key, error);
     return error;
   }
-
-  /** Whether this very object came from {@link of}. */
-  has(error: unknown): boolean {
-    return error instanceof NotLeaderError && this.#errors.get(keyOf(error.message, error.leader)) === error;
-  }
-}
-
-function keyOf(message: string, leader: KnownLeader | undefined): string {
-  return `${leader?.brokerId} ${leader?.leaderEpoch} ${message}`;
 }
 
 interface PartitionName {
