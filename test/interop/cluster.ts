@@ -1,4 +1,6 @@
 /** The cluster that the Kafka clients connect to: three Flotilla brokers, or the cluster in `KAFKA_BOOTSTRAP` for comparison. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { DevCluster } from '../dev-cluster.ts';
 import { until } from '../processes.ts';
 import { endRunning } from './running.ts';
@@ -49,6 +51,14 @@ export async function allReady(): Promise<void> {
       ),
     );
   }
+}
+
+/** Returns the end of each Flotilla broker's log. */
+export function lastLogLines(): string {
+  if (own === undefined) return '';
+  const { directory } = own;
+  const endOf = (log: string) => `${log}:\n${readFileSync(join(directory, log), 'utf8').split('\n').slice(-15).join('\n')}`;
+  return Array.from({ length: own.brokers }, (_, at) => endOf(`broker-${at + 1}.log`)).join('\n');
 }
 
 /** Returns a unique name for a topic or group, even on a cluster that outlives this run. */

@@ -7,7 +7,8 @@
  */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { brokers, fresh, kill, start } from './cluster.ts';
+import { onTestFailed } from 'vitest';
+import { brokers, fresh, kill, lastLogLines, start } from './cluster.ts';
 
 export interface Program {
   readonly command: readonly string[];
@@ -24,6 +25,11 @@ export async function tour(program: Program, ...more: string[]): Promise<string>
   process.once('exit', end);
   const killed = new Set<number>();
   let text = '';
+  // A test that times out shows nothing else of how far the program got.
+  onTestFailed(() => {
+    console.log(`${file} said:\n${text}\n${lastLogLines()}`);
+    end();
+  });
   child.stderr.on('data', (chunk: Buffer) => {
     text += chunk.toString();
   });

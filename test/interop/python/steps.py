@@ -1,8 +1,12 @@
 """Helpers that both tours share: waiting, checking, and sending commands to the test."""
+import faulthandler
 import time
 
 PARTITIONS = 4
 PER_CODEC = 100
+
+# Some calls of the clients have no timeout. This shows where a tour hangs, before its test gives up.
+faulthandler.dump_traceback_later(240)
 
 
 def until(what, condition, failures=()):
