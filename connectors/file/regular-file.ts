@@ -1,15 +1,13 @@
 /** Opens regular files, and nothing else. */
 import { type BigIntStats, constants } from 'node:fs';
 import { type FileHandle, open, stat } from 'node:fs/promises';
-import { ConnectorError, type Context, OutageError, type Problem, type Setting } from 'flotilla/connect';
+import { ConnectorError, type Context, fileError, type Problem, type Setting } from 'flotilla/connect';
 
 export interface OpenFile {
   readonly path: string;
   readonly handle: FileHandle;
   readonly inode: bigint;
 }
-
-const PASSING = /^E(?:NOSPC|DQUOT|MFILE|NFILE|STALE|IO|AGAIN|BUSY)$/;
 
 export function fileSetting(doc: string) {
   return {
@@ -51,14 +49,6 @@ export async function openFile(path: string, flags: number = constants.O_RDONLY)
 /** Returns fewer bytes at the end of the file. They are a view of `buffer`. */
 export async function readAt({ handle }: OpenFile, position: number, length: number, buffer: Buffer = Buffer.alloc(length)) {
   return buffer.subarray(0, (await handle.read(buffer, 0, length, position)).bytesRead);
-}
-
-/** Turns an error of the operating system into an outage or a failure. It returns other errors as they are. */
-export function fileError(path: string, error: unknown): unknown {
-  const { code = '', syscall, message } = error as NodeJS.ErrnoException;
-  if (syscall === undefined) return error;
-  const what = `The worker cannot use ${path} (${message.split(',')[0]}).`;
-  return PASSING.test(code) ? new OutageError(what) : new ConnectorError(`${what} Check the path, and the rights of the worker's user.`);
 }
 
 function unlessMissing(path: string, error: NodeJS.ErrnoException): undefined {

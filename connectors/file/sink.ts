@@ -2,8 +2,8 @@
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { ConnectorError, type Context, defineSink, javaText } from 'flotilla/connect';
-import { fileError, fileSetting, type OpenFile, openFile, readAt, statFile, validateFile } from './regular-file.ts';
+import { ConnectorError, type Context, defineSink, fileError, javaText } from 'flotilla/connect';
+import { fileSetting, type OpenFile, openFile, readAt, statFile, validateFile } from './regular-file.ts';
 
 /** How long another task may take to finish a write that is under way. */
 const SETTLE_MS = 100;

@@ -1,8 +1,8 @@
 /** Kafka's FileStreamSourceConnector. */
-import { defineSource, OutageError, type Schema } from 'flotilla/connect';
+import { defineSource, fileError, OutageError, type Schema } from 'flotilla/connect';
 import { ENCODINGS } from './lines.ts';
 import type { Place, Reader } from './reader.ts';
-import { fileError, fileSetting, statFile, validateFile } from './regular-file.ts';
+import { fileSetting, statFile, validateFile } from './regular-file.ts';
 import { type FileContext, findNext, findPlace, findReplacement, readerAt } from './rotation.ts';
 
 const STRING: Schema = { type: 'string' };

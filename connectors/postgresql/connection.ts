@@ -1,10 +1,9 @@
 /** A connection to PostgreSQL. Its errors say whether waiting can help. */
 import type { ConnectionOptions } from 'node:tls';
-import { ConnectorError, type Context, isOutage, OutageError } from 'flotilla/connect';
+import { ConnectorError, type Context, Inbox, isOutage, OutageError } from 'flotilla/connect';
 import type { Client, ClientConfig, QueryConfig, Submittable } from 'pg';
 import type { Config } from './config.ts';
 import type { TableName } from './filters.ts';
-import { Inbox } from './inbox.ts';
 import { tlsChoices } from './tls.ts';
 
 export type Row = readonly (string | null)[];

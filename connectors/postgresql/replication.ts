@@ -1,9 +1,8 @@
 /** A connection that holds the slot and receives its changes. */
-import { ConnectorError, type Context, OutageError } from 'flotilla/connect';
+import { ConnectorError, type Context, type Inbox, OutageError } from 'flotilla/connect';
 import type { Server } from './catalog.ts';
 import type { Config } from './config.ts';
 import { Connection, literal, quoted, stateOf } from './connection.ts';
-import type { Inbox } from './inbox.ts';
 import { type Message, parseMessage, statusUpdate } from './pgoutput.ts';
 import { formatLsn, type Int64 } from './position.ts';
 import { inUse, START_OVER } from './slot.ts';

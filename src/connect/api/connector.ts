@@ -16,6 +16,11 @@ export interface Context<Config> extends System {
   readonly clock: Clock;
   /** Waits for this many milliseconds. @throws when {@link signal} fires. Let that error pass. */
   sleep(ms: number): Promise<void>;
+  /**
+   * Waits for a client library that has no timeout of its own. `place` names the other system, such as `Redis at cache:6379`.
+   * @throws OutageError after `ms` milliseconds; as {@link sleep} does. Close the connection then, because `answer` is still pending.
+   */
+  within<Result>(ms: number, place: string, answer: Promise<Result>): Promise<Result>;
 }
 
 export interface RetryOptions {
@@ -71,7 +76,7 @@ interface ConnectorDefinition<Declared extends Settings> extends PluginDefinitio
   readonly guarantee?: Guarantee | ((config: ConfigOf<Declared>) => Guarantee);
   /**
    * Checks what the keys cannot check one by one. It runs if each key is right, and has 10 seconds. An outage is only a warning.
-   * A list stands for `{ problems }`.
+   * A list stands for `{ problems }`, and a `ConnectorError` for one problem.
    */
   validate?(context: Context<ConfigOf<Declared>>): readonly Problem[] | Findings | Promise<readonly Problem[] | Findings>;
   /**

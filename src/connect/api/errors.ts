@@ -14,8 +14,12 @@ export class OutageError extends FlotillaError {
 
 /** Trying again cannot help. The message says what went wrong and what to do. */
 export class ConnectorError extends FlotillaError {
-  constructor(message: string, options?: { readonly cause?: unknown }) {
+  /** The key to correct. If `validate` throws the error, it is shown at that key. */
+  readonly key: string | undefined;
+
+  constructor(message: string, options: { readonly cause?: unknown; readonly key?: string | undefined } = {}) {
     super('CONNECTOR_FAILED', message, options);
+    this.key = options.key;
   }
 }
 
@@ -37,4 +41,16 @@ export function isOutage(error: unknown): boolean {
     if (NETWORK.test(String((at as { readonly code?: unknown }).code))) return true;
   }
   return false;
+}
+
+const PASSING_FOR_FILES = /^E(?:NOSPC|DQUOT|MFILE|NFILE|STALE|IO|AGAIN|BUSY)$/;
+
+/** Turns an error of the operating system into an outage or a failure. It returns other errors as they are. */
+export function fileError(path: string, error: unknown): unknown {
+  const { code = '', syscall, message } = error as Error & { readonly code?: string; readonly syscall?: string };
+  if (syscall === undefined) return error;
+  const what = `The worker cannot use ${path} (${message.split(',')[0]}).`;
+  return PASSING_FOR_FILES.test(code)
+    ? new OutageError(what)
+    : new ConnectorError(`${what} Check the path, and the rights of the worker's user.`);
 }

@@ -2,7 +2,7 @@
 
 import type { Access } from '../../admin/compacted-log.ts';
 import type { Rights } from '../../admin/rights.ts';
-import { abortError } from '../../base/abort.ts';
+import { abortable, abortError } from '../../base/abort.ts';
 import { exponentialMs, withJitter } from '../../base/backoff.ts';
 import { sentenceOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
@@ -49,6 +49,11 @@ export function contextOf(parts: Pick<Attempt, 'resolved' | 'system' | 'environm
     ...{ name: resolved.common.name, config: resolved.config, signal, log },
     clock: { monotonicMs: () => environment.monotonicMs(), wallMs: () => environment.wallMs() },
     sleep: (ms) => pause(environment, ms, signal, abortError),
+    within(ms, place, answer) {
+      const late = Promise.withResolvers<never>();
+      const timer = environment.after(ms, () => late.reject(new OutageError(`${place} did not answer within ${ms} ms.`)));
+      return abortable(Promise.race([answer, late.promise]), signal).finally(() => timer.cancel());
+    },
   };
 }
 

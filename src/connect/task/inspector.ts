@@ -5,7 +5,7 @@ import { sentenceOf } from '../../base/errors.ts';
 import type { Client } from '../../client/index.ts';
 import { parseText } from '../../values/json/format.ts';
 import type { Guarantee } from '../api/connector.ts';
-import { isOutage } from '../api/errors.ts';
+import { ConnectorError, isOutage } from '../api/errors.ts';
 import type { Struct } from '../api/record.ts';
 import type { Findings, Problem, RawConfig, Setting } from '../api/settings.ts';
 import type { System } from '../api/system.ts';
@@ -168,7 +168,8 @@ async function askPlugin(platform: InspectorPlatform, resolved: Resolved, redact
   } catch (error) {
     if (parent.aborted) throw error;
     const isLate = (error as { readonly code?: unknown } | undefined)?.code === 'ABORTED';
-    if (!isLate && !isOutage(error)) return { problems: [shown('connector.class', sentenceOf(error))] };
+    const key = (error instanceof ConnectorError && error.key) || 'connector.class';
+    if (!isLate && !isOutage(error)) return { problems: [shown(key, sentenceOf(error))] };
     const reason = isLate ? `The other system did not answer within ${VALIDATE_MS / 1_000} s.` : sentenceOf(error);
     return { warnings: [shown('connector.class', `${reason} The connector will wait for it.`)] };
   }

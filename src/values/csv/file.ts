@@ -11,6 +11,10 @@ export interface CsvOptions {
   readonly skipLines?: number | undefined;
   /** Default: the mark that the file's numbers show. */
   readonly decimalMark?: DecimalMark | undefined;
+  /** Default: the one that the first row shows. */
+  readonly separator?: string | undefined;
+  /** The columns of a file whose first row is data. */
+  readonly names?: readonly string[] | undefined;
 }
 
 export class CsvFile {
@@ -27,6 +31,8 @@ export class CsvFile {
 
   constructor(options: CsvOptions = {}) {
     this.#options = options;
+    this.names = options.names;
+    this.#width = options.names?.length ?? 0;
   }
 
   get isInRow(): boolean {
@@ -42,7 +48,7 @@ export class CsvFile {
       // Excel takes the separator from such a first line.
       this.#separator = /^"?sep=(.)"?\r*$/i.exec(line)?.[1];
       if (this.#separator !== undefined) return undefined;
-      this.#separator = separatorOf(line);
+      this.#separator = this.#options.separator ?? separatorOf(line);
       const [, ...later] = unquoted(line).split(this.#separator);
       this.#splitter.skipsSpace = later.length > 0 && later.every((name) => name.startsWith(' '));
     }

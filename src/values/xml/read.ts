@@ -14,6 +14,7 @@ interface Node {
   readonly name: string;
   readonly text: string;
   readonly children: readonly Node[];
+  readonly isAttribute?: boolean;
   readonly isNil?: boolean;
   /** Whether the text is JSON. */
   readonly isJson?: boolean;
@@ -25,6 +26,17 @@ const XSI = /^(?:xmlns(?::|$)|xsi:|xml:)/;
 export function readXml(type: Type, bytes: Uint8Array): Value {
   try {
     return fromJson(type, new NodeReader().read(type, nodeOf(rootOf(textOf(bytes)), 0)), PLAIN);
+  } catch (error) {
+    throw publicError(error);
+  }
+}
+
+/** Reads each element with this name that is not within another of that name. Throws a `ValueError`. */
+export function readXmlElements(type: Type, bytes: Uint8Array, name: string): Value[] {
+  const found = (node: Node): Node[] => (node.name === name && !node.isAttribute ? [node] : node.children.flatMap(found));
+  try {
+    const reader = new NodeReader();
+    return found(nodeOf(rootOf(textOf(bytes)), 0)).map((node, at) => stepping(at, () => fromJson(type, reader.read(type, node), PLAIN)));
   } catch (error) {
     throw publicError(error);
   }
@@ -57,7 +69,9 @@ function nodeOf({ name, attributes, children }: XmlElement, depth: number): Node
   if (depth > 3 * MAX_DEPTH) throw tooDeep();
   const local = (whole: string) => whole.slice(whole.indexOf(':') + 1);
   const isJson = attributes['xsi:type'] === 'json';
-  const own = Object.entries(attributes).flatMap(([key, text]) => (XSI.test(key) ? [] : { name: local(key), text, children: [] }));
+  const own = Object.entries(attributes).flatMap(([key, text]) =>
+    XSI.test(key) ? [] : { name: local(key), text, children: [], isAttribute: true },
+  );
   const elements = children.flatMap((child) => (child instanceof XmlElement ? nodeOf(child, depth + 1) : []));
   const text = children.map((child) => (child instanceof XmlText ? child.text : '')).join('');
   return { name: local(name), text, children: [...own, ...elements], isNil: /^(?:true|1)$/.test(attributes['xsi:nil'] ?? ''), isJson };

@@ -1,4 +1,5 @@
 /** The converters for which a record is one row of CSV or one XML document. */
+import type { FileFormats } from '../../api/formats.ts';
 import { type ConverterDefinition, defineConverter } from '../../api/plugin.ts';
 import { CSV_KEYS, XML_KEYS } from './keys.ts';
 
@@ -21,3 +22,8 @@ export const documentConverters: readonly ConverterDefinition[] = [
     create: async (config) => (await import('./xml.ts')).xmlConverter(config),
   }),
 ];
+
+/** Loads the formats of whole files, which most connectors do not need. */
+export async function fileFormats(): Promise<FileFormats> {
+  return (await import('./files.ts')).FILE_FORMATS;
+}

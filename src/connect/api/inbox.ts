@@ -1,19 +1,25 @@
-import type { Readable } from 'node:stream';
+/** For a source whose client library pushes messages. */
+
+interface Pausable {
+  pause(): unknown;
+  resume(): unknown;
+}
 
 /** A small inbox lets its items die young, which spares the garbage collector. */
 const MAX_BYTES = 64 << 10;
 /** What an item costs in memory, besides its bytes. */
 const OVERHEAD = 200;
 
-/** What has arrived on a socket and is not yet handled. It stops reading while it is full, so the server has to wait. */
+/** What has arrived on a socket and is not yet handled. It stops reading while it has 64 KiB, so the server has to wait. */
 export class Inbox<Item> {
-  readonly #socket: Pick<Readable, 'pause' | 'resume'>;
+  readonly #socket: Pausable | undefined;
   #items: Item[] = [];
   #bytes = 0;
   #end: { readonly error: unknown } | undefined;
   #waiting: (() => void) | undefined;
 
-  constructor(socket: Pick<Readable, 'pause' | 'resume'>) {
+  /** Without a socket, the protocol must limit what the server sends. */
+  constructor(socket?: Pausable) {
     this.#socket = socket;
   }
 
@@ -25,7 +31,7 @@ export class Inbox<Item> {
     if (this.#end !== undefined) return;
     this.#items.push(item);
     this.#bytes += bytes + OVERHEAD;
-    if (this.isFull) this.#socket.pause();
+    if (this.isFull) this.#socket?.pause();
     this.wake();
   }
 
@@ -48,7 +54,7 @@ export class Inbox<Item> {
       const items = this.#items;
       this.#items = [];
       this.#bytes = 0;
-      this.#socket.resume();
+      this.#socket?.resume();
       for (let at = 0; at === 0 || at < items.length; at += size) yield items.slice(at, at + size);
     }
     if (this.#end.error !== undefined) throw this.#end.error;

@@ -1,0 +1,74 @@
+/** What connectors have in common that use a client of the AWS SDK. */
+import { messageOf } from '../../base/errors.ts';
+import type { Context } from './connector.ts';
+import { ConnectorError, OutageError } from './errors.ts';
+import type { ConfigOf, Settings } from './settings.ts';
+
+const group = 'AWS';
+
+/** The worker's own role and files are never used, because everybody who may create a connector would get their rights. */
+export const AWS_SETTINGS = {
+  'aws.access.key.id': { type: 'string', group, doc: 'The id of an access key.' },
+  'aws.secret.access.key': { type: 'password', aliases: ['aws.secret.key.id'], group, doc: 'The secret of that key.' },
+  'aws.session.token': { type: 'password', default: null, group, doc: 'The token of a temporary key.' },
+} as const satisfies Settings;
+
+/** The part of the SDK's `HttpRequest` that is sent. Its path is already escaped. */
+interface SdkRequest {
+  readonly method: string;
+  readonly path: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body?: string | Uint8Array;
+}
+
+export interface AwsService {
+  readonly endpoint: string;
+  readonly region: string;
+  /** The time for one request, in milliseconds. */
+  readonly timeoutMs: number;
+}
+
+/** Returns the options of a client that sends through `context.http`, tries each request once, and asks no metadata service. */
+export function awsClientOptions({ config, http }: Context<ConfigOf<typeof AWS_SETTINGS>>, { endpoint, region, timeoutMs }: AwsService) {
+  const { origin } = new URL(endpoint);
+  const sessionToken = config['aws.session.token']?.reveal();
+  const handle = async ({ method, path, headers, body }: SdkRequest) => {
+    const answer = await http({ url: origin + path, method, headers, body, timeoutMs });
+    return { response: { statusCode: answer.status, headers: answer.headers, body: answer.body } };
+  };
+  return {
+    ...{ endpoint, region, maxAttempts: 1, defaultsMode: 'standard' as const, useFipsEndpoint: false, useDualstackEndpoint: false },
+    credentials: {
+      accessKeyId: config['aws.access.key.id'],
+      secretAccessKey: config['aws.secret.access.key'].reveal(),
+      ...(sessionToken && { sessionToken }),
+    },
+    requestHandler: { handle },
+  };
+}
+
+interface SdkError {
+  readonly $metadata?: { readonly httpStatusCode?: number };
+  readonly $response?: { readonly body?: Uint8Array };
+}
+
+const BUSY = /Throttl|SlowDown|RequestTimeout|OverLimit|RequestLimitExceeded/;
+const KEYS: readonly (readonly [RegExp, keyof typeof AWS_SETTINGS])[] = [
+  [/InvalidClientTokenId|InvalidAccessKeyId|UnrecognizedClient/, 'aws.access.key.id'],
+  [/SignatureDoesNotMatch|InvalidSignature/, 'aws.secret.access.key'],
+  [/ExpiredToken|InvalidToken|InvalidSecurity/, 'aws.session.token'],
+];
+
+/** Returns the error to throw for one of the SDK's. `place` names the service, and `key` is to blame if the login is not. */
+export function awsError(place: string, error: unknown, key: string): unknown {
+  const { $metadata, $response } = error as SdkError;
+  const status = $metadata?.httpStatusCode;
+  if (status === undefined) return error;
+  // A proxy may answer in HTML, and an imitation in XML.
+  const body = messageOf(error).includes('Deserialization error') ? new TextDecoder().decode($response?.body) : undefined;
+  const name = body === undefined ? (error as Error).name : (/<Code>([\w.]+)</.exec(body)?.[1] ?? 'no answer of AWS');
+  const text = `${place} answered ${status} (${name})${body === undefined ? `: ${messageOf(error).replace(/\.$/, '')}` : ''}.`;
+  if (status >= 500 || status === 429 || BUSY.test(name)) return new OutageError(text);
+  const blamed = KEYS.find(([pattern]) => pattern.test(name))?.[1] ?? key;
+  return new ConnectorError(`${text} Check ${blamed}${status === 403 ? " and the key's rights" : ''}.`, { key: blamed });
+}

@@ -1,0 +1,33 @@
+/** The formats of whole files, for a source that reads them. */
+import type { Data, Schema } from './record.ts';
+
+/** Takes a file's lines without their ends. Both methods throw a `DataError` that names the line. */
+export interface LineReader {
+  /** Returns the records that the line completes. */
+  take(line: string): readonly Data[];
+  /** Call it after the last line. */
+  end(): void;
+}
+
+export interface CsvOptions {
+  /** A struct. Default: each column is optional text. */
+  readonly schema?: Schema | undefined;
+  /** Default: the one of `,`, `;`, tab and `|` that the first row shows. */
+  readonly separator?: string | undefined;
+  /** The lines above the first row. Default: 0. */
+  readonly skipLines?: number | undefined;
+  /** With false, the columns are the fields of `schema`. Default: true. */
+  readonly hasHeader?: boolean | undefined;
+}
+
+export interface FileFormats {
+  csv(options: CsvOptions): LineReader;
+  /** Reads objects: one on each line, one after the other on any lines, or the items of one list. */
+  json(schema: Schema | undefined): LineReader;
+  /**
+   * Reads the root as one record, or else each element with the name `element` that is not within another of that name. Without a schema,
+   * all is text, and an element is a list only where it is repeated.
+   * @throws DataError
+   */
+  xml(bytes: Uint8Array, schema: Schema | undefined, element: string | undefined): Data[];
+}

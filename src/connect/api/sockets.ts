@@ -1,0 +1,42 @@
+/** What connectors have in common whose client library opens its own sockets. */
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { ConnectorError, OutageError } from './errors.ts';
+import type { HttpRequest, System } from './system.ts';
+
+export interface Host {
+  readonly name: string;
+  readonly port: number;
+}
+
+/** Options for `net.connect` and `tls.connect`. */
+export type Endpoint = HttpRequest['tls'] & { readonly host: string; readonly port: number; readonly servername?: string };
+
+/** Reads `HOST`, `HOST:PORT` or `[IPV6]:PORT`. Returns undefined for any other text. */
+export function parseHost(text: string, defaultPort: number): Host | undefined {
+  const [, bracketed, plain, digits] = /^(?:\[([\da-f:.]+)\]|([\w.-]+))(?::(\d{1,5}))?$/i.exec(text) ?? [];
+  const [name, port] = [bracketed ?? plain, Number(digits ?? defaultPort)];
+  return name === undefined || port < 1 || port > 65_535 ? undefined : { name, port };
+}
+
+/** The socket goes to an address that the operator allows, and TLS checks the host's name. @throws as `context.address` does */
+export async function endpointOf(system: Pick<System, 'address'>, { name, port }: Host, tls?: HttpRequest['tls']): Promise<Endpoint> {
+  const host = await system.address(name, port);
+  return { host, port, ...tls, ...(tls !== undefined && host !== name && { servername: name }) };
+}
+
+const TLS_CODE = /CERT|^ERR_(?:TLS|SSL|OSSL)_|^UNABLE_TO_|^EPROTO$/;
+const MAX_CAUSES = 8;
+
+/**
+ * Returns the error to throw for a connection that has failed: a `ConnectorError` if TLS was refused, and otherwise an `OutageError`.
+ * `place` names the other system. Flotilla's own errors are returned as they are.
+ */
+export function connectionError(place: string, cause: unknown): Error {
+  for (let at = cause, depth = 0; at instanceof Error && depth < MAX_CAUSES; at = at.cause, depth++) {
+    if (at instanceof FlotillaError) return at;
+    const { code, reason = at.message } = at as { readonly code?: unknown; readonly reason?: unknown };
+    if (TLS_CODE.test(String(code)))
+      return new ConnectorError(`TLS with ${place} failed: ${reason}. Check the port, the host's name and the certificates.`);
+  }
+  return new OutageError(`${place} cannot be reached: ${messageOf(cause).replace(/\.$/, '')}.`);
+}

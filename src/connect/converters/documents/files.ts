@@ -1,0 +1,59 @@
+/** Implements `FileFormats`. */
+import { FlotillaError } from '../../../base/errors.ts';
+import { CsvFile } from '../../../values/csv/file.ts';
+import { ValueError } from '../../../values/errors.ts';
+import { JsonFile } from '../../../values/json/file.ts';
+import { PLAIN, parseText } from '../../../values/json/format.ts';
+import { fromJson } from '../../../values/json/read.ts';
+import { JSON_TYPE } from '../../../values/types.ts';
+import { readXml, readXmlElements } from '../../../values/xml/read.ts';
+import { DataError } from '../../api/errors.ts';
+import type { CsvOptions, FileFormats, LineReader } from '../../api/formats.ts';
+import type { Data, Schema, Value } from '../../api/record.ts';
+import { typeOf } from './types.ts';
+
+const TEXT: Schema = { type: 'string', optional: true };
+
+export const FILE_FORMATS: FileFormats = {
+  csv,
+  json(schema) {
+    const file = new JsonFile();
+    const parse = (text: string) => (schema === undefined ? parseText(text) : fromJson(typeOf(schema), parseText(text), PLAIN));
+    return reader(file, (line) => file.take(line).map((text) => ({ schema, value: parse(text) as Value })));
+  },
+  xml(bytes, schema, element) {
+    const type = schema === undefined ? JSON_TYPE : typeOf(schema);
+    const values = attempt(undefined, () => (element === undefined ? [readXml(type, bytes)] : readXmlElements(type, bytes, element)));
+    return values.map((value) => ({ schema, value: value as Value }));
+  },
+};
+
+function csv({ schema, separator, skipLines, hasHeader = true }: CsvOptions): LineReader {
+  const file = new CsvFile({ separator, skipLines, names: hasHeader ? undefined : schema?.fields?.map(({ name }) => name) });
+  let asText: Schema | undefined;
+  return reader(file, (line) => {
+    const cells = file.take(line);
+    if (cells === undefined) return [];
+    if (schema !== undefined) return [{ schema, value: fromJson(typeOf(schema), file.toJson(typeOf(schema), cells), PLAIN) as Value }];
+    const names = file.names ?? [];
+    asText ??= { type: 'struct', fields: names.map((name) => ({ name, schema: TEXT })) };
+    // Some programs quote every cell, so an empty one is null with or without quotes.
+    return [{ schema: asText, value: Object.fromEntries(names.map((name, at) => [name, cells[at] || null])) }];
+  });
+}
+
+function reader(file: { end(): void }, take: (line: string) => readonly Data[]): LineReader {
+  let lines = 0;
+  return { take: (line) => attempt(++lines, () => take(line)), end: () => attempt(undefined, () => file.end()) };
+}
+
+function attempt<Result>(line: number | undefined, read: () => Result): Result {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof FlotillaError)) throw error;
+    if (!(error instanceof ValueError)) throw new DataError(error.message);
+    const reason = error.path.length === 0 ? error.reason : error.message;
+    throw new DataError(`${line === undefined ? 'The file' : `Line ${line}`} cannot be read: ${reason.replace(/\.$/, '')}.`);
+  }
+}
