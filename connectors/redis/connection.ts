@@ -1,0 +1,145 @@
+/** The driver: a connection to one Redis server, or to the primaries of a cluster. */
+import {
+  ConnectorError,
+  type Context,
+  connectionError,
+  type Endpoint,
+  endpointOf,
+  type Host,
+  OutageError,
+  parseHost,
+  tlsOf,
+} from 'flotilla/connect';
+import { type Config, DEFAULT_PORT } from './settings.ts';
+
+/** Its first argument is a key, if it has any. */
+export type Command = [name: string, ...args: (string | Buffer)[]];
+
+/** A range of slots, and the nodes that hold it. */
+type Shard = [first: number, last: number, ...nodes: [host: string | null, port: number][]];
+
+interface Client {
+  readonly isOpen: boolean;
+  connect(): Promise<unknown>;
+  destroy(): void;
+  on(event: 'error', listener: (error: Error) => void): unknown;
+}
+
+/** The server is starting, busy, full, or no primary at the moment. */
+const PASSING = /^(?:LOADING|BUSY|OOM|MISCONF|READONLY|MASTERDOWN|NOREPLICAS|CLUSTERDOWN|TRYAGAIN|ERR max number)/;
+const KEYS: readonly (readonly [RegExp, keyof Config])[] = [
+  [/^(?:WRONGPASS|NOAUTH|ERR .*AUTH|ERR invalid password)/, 'redis.password'],
+  [/^NOPERM/, 'redis.username'],
+  [/^(?:MOVED|CROSSSLOT)|cluster/, 'redis.client.mode'],
+  [/DB index/, 'redis.database'],
+];
+
+export class Connection {
+  readonly #context: Context<Config>;
+  readonly #place: string;
+  readonly #library: typeof import('@redis/client');
+  #client: Client | undefined;
+  #send: (command: Command) => Promise<unknown> = () => Promise.reject(new Error('The connection is not open.'));
+
+  private constructor(context: Context<Config>, { name, port }: Host, library: typeof import('@redis/client')) {
+    this.#context = context;
+    this.#place = `Redis at ${name}:${port}`;
+    this.#library = library;
+  }
+
+  /** Connects to the first server that answers. @throws OutageError; ConnectorError */
+  static async open(context: Context<Config>): Promise<Connection> {
+    const library = await import('@redis/client');
+    const outages: string[] = [];
+    for (const host of context.config['redis.hosts'].flatMap((each) => parseHost(each, DEFAULT_PORT) ?? [])) {
+      const connection = new Connection(context, host, library);
+      try {
+        await connection.#toServer(host);
+        if (connection.isCluster) await connection.#toCluster(host);
+        return connection;
+      } catch (error) {
+        connection.close();
+        if (!(error instanceof OutageError)) throw error;
+        outages.push(error.message);
+      }
+    }
+    throw new OutageError(outages.join(' '));
+  }
+
+  get isCluster(): boolean {
+    return this.#context.config['redis.client.mode'] === 'Cluster';
+  }
+
+  /** Sends the commands together, and returns their replies. @throws OutageError; ConnectorError */
+  run(commands: readonly Command[]): Promise<unknown[]> {
+    return this.#within('redis.operation.timeout.ms', Promise.all(commands.map(this.#send)));
+  }
+
+  close(): void {
+    if (this.#client?.isOpen) this.#client.destroy();
+  }
+
+  async #toServer(host: Host): Promise<void> {
+    const { socket, ...options } = this.#options();
+    const database = this.isCluster ? 0 : this.#context.config['redis.database'];
+    const client = this.#library.createClient({ ...options, RESP: 2, database, socket: { ...socket, ...(await this.#endpointOf(host)) } });
+    this.#send = (command) => client.sendCommand(command);
+    await this.#connect(client);
+  }
+
+  /** The library looks up no address, so it gets only nodes that are checked already. It takes a new connection to reach a new node. */
+  async #toCluster(seed: Host): Promise<void> {
+    const [shards] = (await this.run([['CLUSTER', 'SLOTS']])) as [Shard[]];
+    const nodes = new Map<string, Endpoint>();
+    for (const [name, port] of shards.flatMap(([, , ...each]) => each))
+      if (!nodes.has(`${name}:${port}`)) nodes.set(`${name}:${port}`, await this.#endpointOf({ name: name || seed.name, port }));
+    const nodeAddressMap = (address: string) => {
+      const endpoint = nodes.get(address);
+      if (endpoint === undefined) throw new OutageError(`The cluster of ${this.#place} has a new node at ${address}.`);
+      return endpoint;
+    };
+    const rootNodes = [{ socket: await this.#endpointOf(seed) }];
+    const cluster = this.#library.createCluster({ RESP: 2, rootNodes, defaults: this.#options(), nodeAddressMap });
+    this.close();
+    this.#send = (command) => cluster.sendCommand(command[1], false, command);
+    await this.#connect(cluster);
+  }
+
+  async #connect(client: Client): Promise<void> {
+    this.#client = client;
+    // Each command that fails reports the error again.
+    client.on('error', () => {});
+    await this.#within('redis.socket.connect.timeout.ms', client.connect());
+  }
+
+  #options() {
+    const { config } = this.#context;
+    const [username, password] = [config['redis.username'], config['redis.password']?.reveal()];
+    const socket = { reconnectStrategy: false, connectTimeout: 0, ...(config['redis.ssl.enabled'] && { tls: true }) };
+    return {
+      ...(username && { username }),
+      ...(password && { password }),
+      // A notice of maintenance would move the client to an address that nobody has checked.
+      maintNotifications: 'disabled' as const,
+      commandOptions: { timeout: 0 },
+      socket: socket as { reconnectStrategy: false },
+    };
+  }
+
+  #endpointOf(host: Host): Promise<Endpoint> {
+    const { config } = this.#context;
+    return endpointOf(this.#context, host, config['redis.ssl.enabled'] ? tlsOf('redis.', config) : undefined);
+  }
+
+  async #within<Result>(timeout: keyof Config & `${string}.ms`, answer: Promise<Result>): Promise<Result> {
+    try {
+      return await this.#context.within(this.#context.config[timeout], this.#place, answer);
+    } catch (error) {
+      if (!(error instanceof this.#library.ErrorReply)) throw connectionError(this.#place, error);
+      const text = `${this.#place} answered: ${error.message.replace(/\.$/, '')}.`;
+      if (PASSING.test(error.message) || (this.isCluster && /^(?:MOVED|ASK)/.test(error.message))) throw new OutageError(text);
+      const key = KEYS.find(([pattern]) => pattern.test(error.message))?.[1] ?? 'redis.hosts';
+      throw new ConnectorError(`${text} Check ${key}.`, { key });
+    }
+  }
+}

@@ -1,0 +1,1 @@
+export { redisSink } from './sink.ts';

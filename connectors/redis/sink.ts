@@ -1,0 +1,77 @@
+/** Jeremy Custenborder's RedisSinkConnector. */
+import { ConnectorError, convertEach, DataError, defineSink, messageContent, type SinkRecord } from 'flotilla/connect';
+import { type Command, Connection } from './connection.ts';
+import { SETTINGS } from './settings.ts';
+
+interface Change {
+  /** Equal for equal keys, also if one is text and the other bytes. */
+  readonly identity: string;
+  readonly key: string | Buffer;
+  /** Null deletes the key. */
+  readonly value: string | Buffer | null;
+}
+
+const BATCH_SIZE = 2_000;
+
+export const redisSink = defineSink({
+  name: 'redis-sink',
+  classes: ['com.github.jcustenborder.kafka.connect.redis.RedisSinkConnector'],
+  doc: "Sets each record's key to its value in Redis. A tombstone deletes the key.",
+  config: SETTINGS,
+  guarantee: 'exactly-once',
+  async validate(context) {
+    const connection = await Connection.open(context);
+    try {
+      await connection.run([['PING']]);
+      if (!connection.isCluster) for (const name of ['MSET', 'DEL']) await checkRight(connection, name);
+      return [];
+    } finally {
+      connection.close();
+    }
+  },
+  batchSize: () => BATCH_SIZE,
+  open: (context) => Connection.open(context),
+  async write(records, context, connection) {
+    const last = new Map(convertEach(records, context, changeOf).map((change) => [change.identity, change]));
+    await connection.run(commandsOf([...last.values()], connection.isCluster));
+  },
+  close: (connection) => connection.close(),
+});
+
+/** Redis checks a right when it queues a command, so a discarded transaction shows it. The user's keys are not known yet. */
+async function checkRight(connection: Connection, name: string): Promise<void> {
+  try {
+    await connection.run([['MULTI']]);
+  } catch (error) {
+    if (error instanceof ConnectorError) return;
+    throw error;
+  }
+  await connection.run([[name, 'flotilla', 'flotilla']]).catch((error: Error) => {
+    if (!/permissions to access/.test(error.message)) throw error;
+  });
+  await connection.run([['DISCARD']]).catch(() => {});
+}
+
+function changeOf({ keySchema, key, valueSchema, value }: SinkRecord): Change {
+  if (key === null) throw new DataError('The record has no key. Give it one with the transforms ValueToKey and ExtractField.');
+  const name = argumentOf(messageContent(keySchema, key));
+  // Only a text in ASCII is as long as its bytes.
+  const identity = typeof name === 'string' && Buffer.byteLength(name) === name.length ? name : Buffer.from(name).toString('latin1');
+  return { identity, key: name, value: value === null ? null : argumentOf(messageContent(valueSchema, value)) };
+}
+
+function argumentOf(content: string | Uint8Array): string | Buffer {
+  return typeof content === 'string' ? content : Buffer.from(content.buffer, content.byteOffset, content.length);
+}
+
+/** Each key occurs once, so the order of the commands does not matter. In a cluster, a command cannot have keys of several slots. */
+function commandsOf(changes: readonly Change[], isCluster: boolean): Command[] {
+  if (isCluster) return changes.map(({ key, value }) => (value === null ? ['DEL', key] : ['SET', key, value]));
+  const set: Command = ['MSET'];
+  const deleted: Command = ['DEL'];
+  for (const { key, value } of changes) {
+    if (value === null) deleted.push(key);
+    else set.push(key, value);
+  }
+  return [set, deleted].filter(({ length }) => length > 1);
+}
