@@ -1,0 +1,2 @@
+export { mqttSink } from './sink.ts';
+export { mqttSource } from './source.ts';
