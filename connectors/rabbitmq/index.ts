@@ -1,0 +1,2 @@
+export { rabbitmqSink } from './sink.ts';
+export { rabbitmqSource } from './source.ts';

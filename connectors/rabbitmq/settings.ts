@@ -1,0 +1,33 @@
+/** The keys that the source and the sink share. */
+import { type ConfigOf, LICENCE_SETTINGS, type Settings, tlsSettings } from 'flotilla/connect';
+
+/** The length of a name in AMQP. */
+export const MAX_NAME_BYTES = 255;
+
+export function nameProblem(name: string): string | undefined {
+  return Buffer.byteLength(name) > MAX_NAME_BYTES ? `A name has at most ${MAX_NAME_BYTES} bytes.` : undefined;
+}
+
+const ignored = (doc: string) => ({ type: 'ignored', doc }) as const;
+const RECOVERY = ignored('An outage is waited out for as long as it lasts.');
+
+export const SHARED = {
+  'rabbitmq.host': { type: 'string', default: 'localhost', importance: 'high', doc: "The server's name or address." },
+  'rabbitmq.port': { type: 'int', default: null, min: 1, max: 65_535, importance: 'medium', doc: 'Default: 5672, or 5671 with TLS.' },
+  'rabbitmq.username': { type: 'string', default: 'guest', importance: 'high', doc: 'The user.' },
+  'rabbitmq.password': { type: 'password', default: null, importance: 'high', doc: "The user's password. Default: `guest`." },
+  'rabbitmq.virtual.host': { type: 'string', default: '/', check: nameProblem, importance: 'medium', doc: 'The virtual host.' },
+  'rabbitmq.connection.timeout.ms': { type: 'int', default: 30_000, min: 1, doc: 'The time to connect and log in, in milliseconds.' },
+  'rabbitmq.requested.heartbeat.seconds': { type: 'int', default: 60, min: 0, max: 65_535, doc: 'How soon a dead connection is noticed.' },
+  'rabbitmq.security.protocol': { type: 'enum', values: ['PLAINTEXT', 'SSL'], default: 'PLAINTEXT', group: 'TLS', doc: '`SSL` uses TLS.' },
+  ...tlsSettings('rabbitmq.https.'),
+  'rabbitmq.automatic.recovery.enabled': RECOVERY,
+  'rabbitmq.topology.recovery.enabled': RECOVERY,
+  'rabbitmq.network.recovery.interval.ms': ignored('The wait after an outage grows up to `errors.retry.delay.max.ms`.'),
+  'rabbitmq.handshake.timeout.ms': ignored('See `rabbitmq.connection.timeout.ms`.'),
+  'rabbitmq.shutdown.timeout.ms': ignored('A connection has a second to close.'),
+  'rabbitmq.requested.': ignored('A task uses one channel, and frames of 128 KiB.'),
+  ...LICENCE_SETTINGS,
+} as const satisfies Settings;
+
+export type SharedConfig = ConfigOf<typeof SHARED>;
