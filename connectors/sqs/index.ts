@@ -1,0 +1,2 @@
+export { sqsSink } from './sink.ts';
+export { sqsSource } from './source.ts';

@@ -1,0 +1,76 @@
+/** The driver: one queue of Amazon SQS, and the keys that name it. */
+import type { SQS } from '@aws-sdk/client-sqs';
+import {
+  AWS_SETTINGS,
+  awsClientOptions,
+  awsError,
+  type ConfigOf,
+  type Context,
+  LICENCE_SETTINGS,
+  type Settings,
+  urlProblem,
+} from 'flotilla/connect';
+
+export const SHARED = {
+  'sqs.url': {
+    type: 'string',
+    aliases: ['sqs.queue.url'],
+    check: urlProblem,
+    doc: 'The queue, as `https://sqs.REGION.amazonaws.com/ACCOUNT/NAME`. Requests go to its host.',
+  },
+  'sqs.region': { type: 'string', default: null, doc: "Default: the region in the queue's URL, or else `us-east-1`." },
+  ...AWS_SETTINGS,
+  'sqs.credentials.provider.': { type: 'unsupported', doc: 'Set aws.access.key.id and aws.secret.access.key.' },
+  'sqs.proxy.': { type: 'unsupported', doc: 'Requests go straight to SQS.' },
+  'sqs.max.retries': { type: 'ignored', doc: 'An outage is waited out for as long as it lasts.' },
+  ...LICENCE_SETTINGS,
+} as const satisfies Settings;
+
+export type SharedConfig = ConfigOf<typeof SHARED>;
+
+/** The most messages in one request. */
+export const MAX_BATCH = 10;
+/** A receive waits for up to 20 s. */
+const TIMEOUT_MS = 40_000;
+
+export function regionOf(url: string): string {
+  return /(?:^|\.)([a-z]{2,4}(?:-[a-z]+)+-\d+)\./.exec(new URL(url).hostname)?.[1] ?? 'us-east-1';
+}
+
+export class Queue {
+  readonly url: string;
+  readonly place: string;
+  /** It keeps the order within each group of messages. */
+  readonly isFifo: boolean;
+  readonly #client: SQS;
+
+  private constructor(url: string, client: SQS) {
+    this.url = url;
+    this.place = `SQS at ${new URL(url).host}`;
+    this.isFifo = url.endsWith('.fifo');
+    this.#client = client;
+  }
+
+  static async open(context: Context<SharedConfig>): Promise<Queue> {
+    const { SQS } = await import('@aws-sdk/client-sqs');
+    const { 'sqs.url': url, 'sqs.region': region } = context.config;
+    const service = { endpoint: new URL(url).origin, region: region || regionOf(url), timeoutMs: TIMEOUT_MS };
+    return new Queue(url, new SQS(awsClientOptions(context, service)));
+  }
+
+  /** @throws OutageError; ConnectorError */
+  ask<Result>(request: (client: SQS, QueueUrl: string) => Promise<Result>): Promise<Result> {
+    return request(this.#client, this.url).catch((error: unknown) => Promise.reject(awsError(this.place, error, 'sqs.url')));
+  }
+
+  /** Returns the size of the largest message in bytes. @throws as `ask` does */
+  async maxMessageBytes(): Promise<number> {
+    const { Attributes } = await this.ask((sqs, QueueUrl) => sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['MaximumMessageSize'] }));
+    return Number(Attributes?.MaximumMessageSize ?? 1 << 20);
+  }
+}
+
+export async function validateQueue(context: Context<SharedConfig>): Promise<[]> {
+  await (await Queue.open(context)).maxMessageBytes();
+  return [];
+}
