@@ -1,0 +1,170 @@
+/** The driver: a client for a server, a replica set or a sharded cluster. */
+import { isIP, type LookupFunction } from 'node:net';
+import { ConnectorError, type Context, connectionError, OutageError, tlsOf } from 'flotilla/connect';
+import type { Document, MongoClient } from 'mongodb';
+import { DEFAULT_PORT, hostOf, parseUri, type SharedConfig } from './settings.ts';
+
+export type Library = typeof import('mongodb');
+
+/** MongoDB refused a command, and waiting will not help. */
+export class Refusal extends ConnectorError {
+  readonly serverCode: number;
+
+  constructor(serverCode: number, message: string, key: string | undefined) {
+    super(message, { key });
+    this.serverCode = serverCode;
+  }
+}
+
+/** The codes for elections, shutdowns, unreachable hosts, time limits, lost cursors, conflicts, stale routing and overload. */
+const PASSING = new Set([
+  6, 7, 24, 43, 50, 63, 64, 89, 91, 112, 133, 134, 150, 175, 189, 234, 237, 262, 462, 9001, 10107, 11600, 11601, 11602, 13388, 13435, 13436,
+]);
+const UNAUTHORIZED = 13;
+const WRONG_LOGIN = [18, 8000];
+const TIMEOUT_MS = 60_000;
+/** The driver's 30 s would outlast a validation. */
+const SERVER_SELECTION_MS = 5_000;
+
+export function isPassing(code: unknown): boolean {
+  return PASSING.has(Number(code));
+}
+
+export class Connection {
+  readonly library: Library;
+  readonly client: MongoClient;
+  readonly place: string;
+  readonly #context: Context<SharedConfig>;
+  /** The port of each server that the driver has heard of. */
+  readonly #ports = new Map<string, number>();
+  /** Why the driver must not reach one of them. */
+  #forbidden: ConnectorError | undefined;
+
+  private constructor(context: Context<SharedConfig>, library: Library) {
+    const uri = context.config['connection.uri'];
+    this.#context = context;
+    this.library = library;
+    this.place = `MongoDB at ${parseUri(uri).hosts.join(',')}`;
+    this.client = new library.MongoClient(uri, {
+      ...(!/[?&]serverSelectionTimeoutMS=/i.test(uri) && { serverSelectionTimeoutMS: SERVER_SELECTION_MS }),
+      ...(!/[?&]appName=/i.test(uri) && { appName: `flotilla ${context.name}`.slice(0, 40) }),
+      ...tlsOf('connection.', context.config),
+      lookup: this.#lookup,
+    });
+    this.client.on('serverOpening', ({ address }) => void this.#check(address));
+    context.signal.addEventListener('abort', this.close);
+  }
+
+  /** @throws OutageError; ConnectorError */
+  static async open(context: Context<SharedConfig>): Promise<Connection> {
+    const library = await import('mongodb');
+    const { scheme, hosts } = parseUri(context.config['connection.uri']);
+    for (const { name, port } of hosts.flatMap((each) => hostOf(each) ?? [])) {
+      // One of several servers may be gone, and the name of an SRV record has no address.
+      await context.address(name, port).catch((error: unknown) => {
+        if (!(error instanceof OutageError) || (hosts.length === 1 && scheme === 'mongodb')) throw error;
+      });
+    }
+    context.signal.throwIfAborted();
+    let connection: Connection;
+    try {
+      connection = new Connection(context, library);
+    } catch (error) {
+      throw new ConnectorError(`The driver refuses the URI: ${(error as Error).message}`, { key: 'connection.uri' });
+    }
+    try {
+      await connection.answer(connection.client.connect());
+      return connection;
+    } catch (error) {
+      connection.close();
+      throw error;
+    }
+  }
+
+  /** @throws OutageError; Refusal; and the driver's error about a document as it is */
+  async answer<Result>(request: Promise<Result>): Promise<Result> {
+    try {
+      return await this.#context.within(TIMEOUT_MS, this.place, request);
+    } catch (error) {
+      throw this.#forbidden ?? this.#errorOf(error);
+    }
+  }
+
+  command(database: string, command: Document): Promise<Document> {
+    return this.answer(this.client.db(database).command(command));
+  }
+
+  /**
+   * Checks the user's actions on a collection, or on any if the name is empty. A server without logins grants them all.
+   * @throws ConnectorError
+   */
+  async requireActions(database: string, collection: string, actions: readonly string[]): Promise<void> {
+    const { authInfo } = await this.command('admin', { connectionStatus: 1, showPrivileges: true });
+    if (authInfo.authenticatedUsers.length === 0) {
+      await this.command(database || 'admin', { listCollections: 1, nameOnly: true, filter: { name: 'flotilla' } });
+      return;
+    }
+    const applies = ({ anyResource, db, collection: name }: Document) =>
+      anyResource || ((db === '' || db === database) && (name === '' || name === collection || collection === ''));
+    const granted = authInfo.authenticatedUserPrivileges.flatMap((each: Document) => (applies(each['resource']) ? each['actions'] : []));
+    const missing = granted.includes('anyAction') ? [] : actions.filter((action) => !granted.includes(action));
+    if (missing.length === 0) return;
+    const target = [database, collection].filter(Boolean).join('.') || 'all databases';
+    throw new ConnectorError(`The user lacks the actions ${missing.join(', ')} on ${target}. Grant a role that has them.`, {
+      key: 'database',
+    });
+  }
+
+  readonly close = (): void => {
+    this.#context.signal.removeEventListener('abort', this.close);
+    this.client.close().catch(() => {});
+  };
+
+  readonly #lookup: LookupFunction = (name, { all }, done) => {
+    this.#context.address(name, this.#ports.get(name) ?? DEFAULT_PORT).then(
+      (address) => (all ? done(null, [{ address, family: isIP(address) }]) : done(null, address, isIP(address))),
+      (error) => done(error, []),
+    );
+  };
+
+  /** A server names the others. The driver looks up no address, so closing the client is the only way to keep it from one. */
+  async #check(address: string): Promise<void> {
+    const { name, port } = hostOf(address) ?? { name: address, port: DEFAULT_PORT };
+    this.#ports.set(name, port);
+    await this.#context.address(name, port).catch((error: unknown) => {
+      if (!(error instanceof ConnectorError)) return;
+      this.#forbidden = new ConnectorError(`${this.place} has the member ${address}. ${error.message}`, { key: 'connection.uri' });
+      this.close();
+    });
+  }
+
+  #errorOf(error: unknown): unknown {
+    const { MongoServerError, MongoBulkWriteError, MongoServerSelectionError, MongoInvalidArgumentError, BSON } = this.library;
+    if (error instanceof MongoInvalidArgumentError || error instanceof RangeError || BSON.BSONError.isBSONError(error)) return error;
+    if (error instanceof MongoBulkWriteError && error.result.getWriteConcernError() === undefined && error.result.hasWriteErrors())
+      return error;
+    if (error instanceof MongoServerSelectionError) {
+      const cause = [...(error.reason?.servers.values() ?? [])].find((server) => server.error)?.error;
+      return connectionError(this.place, cause ?? error);
+    }
+    // With `promoteValues: false`, the code is an object.
+    const code = error instanceof MongoServerError ? Number(error.code) : Number.NaN;
+    if (!(error instanceof MongoServerError) || Number.isNaN(code)) return connectionError(this.place, error);
+    // The message about a missing right quotes the whole command.
+    const text = `${this.place} answered: ${error.message.replace(/ to execute command .*|\.$/s, '').slice(0, 500)} (code ${code}).`;
+    if (isPassing(code)) return new OutageError(text);
+    const isLogin = code === UNAUTHORIZED || WRONG_LOGIN.includes(code);
+    return new Refusal(
+      code,
+      isLogin ? `${text} Check the login in connection.uri, and its roles.` : text,
+      isLogin ? 'connection.uri' : undefined,
+    );
+  }
+}
+
+/** Runs `check` on a connection of its own. */
+export async function checkOn(context: Context<SharedConfig>, check: (connection: Connection) => Promise<void>): Promise<[]> {
+  const connection = await Connection.open(context);
+  await check(connection).finally(connection.close);
+  return [];
+}

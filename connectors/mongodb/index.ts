@@ -1,0 +1,2 @@
+export { mongodbSink } from './sink/sink.ts';
+export { mongodbSource } from './source/source.ts';

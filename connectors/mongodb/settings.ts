@@ -1,0 +1,76 @@
+/** The keys that the sink and the source share. No message quotes the URI, which may hold a password. */
+import { type ConfigOf, type Host, parseHost, type Settings, tlsSettings } from 'flotilla/connect';
+
+export const DEFAULT_PORT = 27_017;
+
+export interface Uri {
+  readonly scheme: string;
+  /** As they were written. */
+  readonly hosts: readonly string[];
+}
+
+const URI = /^(mongodb(?:\+srv)?):\/\/(?:[^/?@]*@)?([^/?@]+)(?:\/[^?]*)?(?:\?(.*))?$/s;
+/** The driver's other options could read the worker's files, use its cloud login, or connect through a proxy. */
+const OPTIONS = new Set(
+  `appName authMechanism authSource compressors connectTimeoutMS directConnection heartbeatFrequencyMS journal loadBalanced
+  localThresholdMS maxConnecting maxIdleTimeMS maxPoolSize maxStalenessSeconds minPoolSize readConcernLevel readPreference
+  readPreferenceTags replicaSet retryReads retryWrites serverMonitoringMode serverSelectionTimeoutMS socketTimeoutMS srvMaxHosts
+  srvServiceName ssl tls tlsAllowInvalidCertificates tlsAllowInvalidHostnames tlsInsecure w waitQueueTimeoutMS wTimeoutMS
+  zlibCompressionLevel`
+    .toLowerCase()
+    .split(/\s+/),
+);
+const MECHANISMS = /^(?:DEFAULT|SCRAM-SHA-(?:1|256)|PLAIN|MONGODB-X509)$/i;
+
+/** Call it only for a URI without a problem. */
+export function parseUri(uri: string): Uri {
+  const [, scheme = '', hosts = ''] = URI.exec(uri) ?? [];
+  return { scheme, hosts: hosts.split(',') };
+}
+
+export function hostOf(address: string): Host | undefined {
+  return address.endsWith('.sock') ? undefined : parseHost(address, DEFAULT_PORT);
+}
+
+function uriProblem(uri: string): string | undefined {
+  const [, , hosts, query] = URI.exec(uri) ?? [];
+  if (!hosts?.split(',').every(hostOf))
+    return 'Write it as mongodb://USER:PASSWORD@HOST:27017/?OPTIONS. In the login, write @ as %40, / as %2F and ? as %3F.';
+  for (const [name, value] of new URLSearchParams(query)) {
+    if (/^tls.*File/i.test(name)) return 'The URI cannot name a file. Give PEM text in the keys that begin with connection.ssl.';
+    if (!OPTIONS.has(name.toLowerCase())) return `The option ${JSON.stringify(name.slice(0, 40))} is not supported.`;
+    if (/^authMechanism$/i.test(name) && !MECHANISMS.test(value)) return 'Log in with a password or with a certificate.';
+    if (/^w$/i.test(name) && value === '0') return 'With w=0, MongoDB would not confirm a write. Remove the option.';
+  }
+  return undefined;
+}
+
+const pem = { type: 'unsupported', doc: 'Give PEM text in the keys that begin with `connection.ssl.`.' } as const;
+
+export const SHARED = {
+  'connection.uri': {
+    type: 'string',
+    default: `mongodb://localhost:${DEFAULT_PORT}`,
+    check: uriProblem,
+    importance: 'high',
+    doc: 'The servers and the login, as `mongodb://USER:PASSWORD@HOST:27017/?OPTIONS` or `mongodb+srv://…`.',
+  },
+  ...tlsSettings('connection.'),
+  'connection.ssl.truststore': pem,
+  'connection.ssl.keystore': pem,
+  'server.api.': { type: 'ignored', doc: 'No version of the API is declared.' },
+  'mongo.custom.auth.': { type: 'unsupported', accepts: ['false'], doc: 'Log in with a password or with a certificate.' },
+  'mongo.errors.': { type: 'unsupported', doc: 'Set the same key without `mongo.`.' },
+} as const satisfies Settings;
+
+export type SharedConfig = ConfigOf<typeof SHARED>;
+
+/** Declares a key whose values are Java classes. Each may be given with or without its package. */
+export function classSetting<const Name extends string>(javaPackage: string, names: readonly [Name, ...Name[]], doc: string) {
+  const values = [...names, ...names.map((name) => `com.mongodb.kafka.connect.${javaPackage}.${name}`)];
+  return { type: 'enum', values, default: names[0], doc } as const;
+}
+
+export function simpleName(className: string): string {
+  return className.slice(className.lastIndexOf('.') + 1);
+}

@@ -1,0 +1,69 @@
+/** The keys of the sink. */
+import type { ConfigOf, Problem, Settings } from 'flotilla/connect';
+import { classSetting, SHARED, simpleName } from '../settings.ts';
+
+const TRANSFORMS = 'Change the records with transforms, such as ReplaceField.';
+const only = (doc: string, ...accepts: string[]) => ({ type: 'unsupported', accepts, doc }) as const;
+const javaClass = (name: string) => `com.mongodb.kafka.connect.sink.${name}`;
+
+export const SINK = {
+  ...SHARED,
+  database: {
+    type: 'string',
+    check: (name) => (/^[^/\\. "$\0]{1,63}$/.test(name) ? undefined : 'A database has 1 to 63 characters, without spaces and /\\."$.'),
+    doc: 'The database.',
+  },
+  collection: { type: 'string', default: '', importance: 'high', doc: "The collection. Default: the name of the record's topic." },
+  'document.id.strategy': {
+    ...classSetting(
+      'sink.processor.id.strategy',
+      ['BsonOidStrategy', 'ProvidedInKeyStrategy', 'ProvidedInValueStrategy', 'FullKeyStrategy', 'KafkaMetaDataStrategy'],
+      "Where `_id` comes from if the value has none: the record's place and time, the key's `_id`, nowhere, the whole key, or `TOPIC#PARTITION#OFFSET`.",
+    ),
+    importance: 'high',
+  },
+  'document.id.strategy.overwrite.existing': {
+    type: 'boolean',
+    default: false,
+    doc: "Whether the strategy also replaces a value's own `_id`.",
+  },
+  'writemodel.strategy': classSetting(
+    'sink.writemodel.strategy',
+    ['DefaultWriteModelStrategy', 'ReplaceOneDefaultStrategy', 'UpdateOneDefaultStrategy'],
+    "`UpdateOneDefaultStrategy` sets the value's fields and keeps the document's others. The others replace the document.",
+  ),
+  'delete.on.null.values': {
+    type: 'boolean',
+    default: false,
+    importance: 'medium',
+    doc: 'Whether a tombstone deletes the document with its key. Otherwise it is skipped.',
+  },
+  'max.batch.size': { type: 'int', default: 0, min: 0, doc: 'The most records in one write. 0 stands for 2,000.' },
+  'bulk.write.ordered': { type: 'ignored', doc: 'Writes are ordered. A bad record does not take later ones with it.' },
+  'max.num.retries': { type: 'ignored', doc: 'An outage is waited out for as long as it lasts.' },
+  'retries.defer.timeout': { type: 'ignored', doc: 'The wait grows up to `errors.retry.delay.max.ms`.' },
+  'delete.writemodel.strategy': only('A tombstone deletes by `_id`.', javaClass('writemodel.strategy.DeleteOneDefaultStrategy')),
+  'post.processor.chain': only(TRANSFORMS, javaClass('processor.DocumentIdAdder')),
+  'namespace.mapper': only('Choose the collection with RegexRouter.', javaClass('namespace.mapping.DefaultNamespaceMapper')),
+  'key.projection.': only(TRANSFORMS, 'none'),
+  'value.projection.': only(TRANSFORMS, 'none'),
+  'field.': only(TRANSFORMS, '[]'),
+  'change.data.capture.handler': only('Use ExtractNewRecordState, or publish.full.document.only at the source.'),
+  'topic.override.': only('Create one connector for each topic that needs its own keys.'),
+  'timeseries.': only('Time series collections take no upserts.'),
+  'rate.limiting.': only("Set a quota for the connector's consumer.", '0'),
+  'csfle.': only('Fields are not encrypted.', 'false'),
+} as const satisfies Settings;
+
+export type SinkConfig = ConfigOf<typeof SINK>;
+
+export function sinkProblems(config: SinkConfig): Problem[] {
+  const isByKey = /Key/.test(simpleName(config['document.id.strategy']));
+  if (!config['delete.on.null.values'] || isByKey) return [];
+  return [
+    {
+      key: 'delete.on.null.values',
+      message: 'A tombstone has only its key. Set document.id.strategy to ProvidedInKeyStrategy or FullKeyStrategy.',
+    },
+  ];
+}

@@ -1,0 +1,75 @@
+/** Writes a document as the original's formatters do. A key must have the same bytes as theirs, or it would go to another partition. */
+import { javaText, type Schema } from 'flotilla/connect';
+import type { Binary, BSONRegExp, Document, Timestamp } from 'mongodb';
+import type { Library } from '../connection.ts';
+import { isDocument } from '../documents.ts';
+
+const DOUBLE: Schema = { type: 'double' };
+/** Java's driver leaves only letters, numbers, spaces, punctuation and symbols as they are. */
+const ESCAPED = /["\\\u{10000}-\u{10ffff}]|[^\p{Lu}\p{Ll}\p{Lt}\p{Lo}\p{N}\p{Zs}\p{P}\p{S}]/gu;
+const PLAIN = /^[ !#-[\]-~]*$/;
+
+function stringOf(text: string): string {
+  const unit = (each: string) => `\\u${each.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  const escaped = (found: string) =>
+    /["\\\b\f\n\r\t]/.test(found) ? JSON.stringify(found).slice(1, -1) : found.split('').map(unit).join('');
+  return `"${PLAIN.test(text) ? text : text.replace(ESCAPED, escaped)}"`;
+}
+
+/** The documents must have been read with `promoteValues: false`, so that each number still has its type. */
+export function jsonWriter({ BSON }: Library, formatter: string): (value: unknown) => string {
+  const [isLegacy, isSimple] = [formatter === 'DefaultJson', formatter === 'SimplifiedJson'];
+  const write = (value: unknown): string => {
+    if (typeof value === 'string') return stringOf(value);
+    if (typeof value !== 'object' || value === null) return String(value ?? null);
+    if (Array.isArray(value)) return `[${value.map(write).join(', ')}]`;
+    if (isDocument(value))
+      return `{${Object.entries(value)
+        .map(([name, item]) => `${stringOf(name)}: ${write(item)}`)
+        .join(', ')}}`;
+    return value instanceof Date ? date(value) : typed(value as Document);
+  };
+  const date = (value: Date) => {
+    const ms = value.getTime();
+    if (Number.isNaN(ms)) return 'null';
+    if (isSimple)
+      return `"${value
+        .toISOString()
+        .replace(/\.?0*Z$/, 'Z')
+        .replace(/^([+-])0+(?=\d{4})/, '$1')}"`;
+    return write({ $date: isLegacy ? ms : { $numberLong: String(ms) } });
+  };
+  const typed = (value: Document): string => {
+    const wrapped = (name: string, text: string, isBare: boolean) => (isBare ? text : `{"${name}": "${text}"}`);
+    switch (value['_bsontype']) {
+      case 'Int32':
+        return wrapped('$numberInt', String(value['value']), isLegacy || isSimple);
+      case 'Double':
+        return wrapped('$numberDouble', javaText(DOUBLE, value['value']), (isLegacy || isSimple) && Number.isFinite(value['value']));
+      case 'Long':
+        return wrapped('$numberLong', String(value), isSimple);
+      case 'ObjectId':
+        return isSimple ? `"${value}"` : `{"$oid": "${value}"}`;
+      case 'Decimal128':
+        return isSimple ? `"${value}"` : `{"$numberDecimal": "${value}"}`;
+      case 'Binary': {
+        const base64 = (value as Binary).toString('base64');
+        const subType = (value as Binary).sub_type.toString(16).toUpperCase().padStart(2, '0');
+        return write(isSimple ? base64 : isLegacy ? { $binary: base64, $type: subType } : { $binary: { base64, subType } });
+      }
+      case 'BSONRegExp': {
+        const { pattern, options } = value as BSONRegExp;
+        return write(isLegacy ? { $regex: pattern, $options: options } : { $regularExpression: { pattern, options } });
+      }
+      case 'Timestamp':
+        return write({ $timestamp: { t: (value as Timestamp).t, i: (value as Timestamp).i } });
+      case 'BSONSymbol':
+        return write(isSimple ? String(value) : { $symbol: String(value) });
+      case 'DBRef':
+        return write(value['toJSON']());
+      default:
+        return write(BSON.EJSON.serialize(value, { relaxed: false }));
+    }
+  };
+  return write;
+}

@@ -1,0 +1,157 @@
+/** The keys of the source. */
+import { type ConfigOf, type Problem, patternProblem, type Settings } from 'flotilla/connect';
+import { classSetting, SHARED } from '../settings.ts';
+
+const group = 'First copy';
+const only = (doc: string, ...accepts: string[]) => ({ type: 'unsupported', accepts, doc }) as const;
+const ignored = (doc: string) => ({ type: 'ignored', doc }) as const;
+const AS_TEXT = 'Keys and values are JSON text. Use StringConverter.';
+
+function jsonOf(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+function pipelineProblem(text: string): string | undefined {
+  const stages = jsonOf(text || '[]');
+  const isRight = Array.isArray(stages) && stages.every((stage) => Object.keys(Object(stage))[0]?.startsWith('$'));
+  return isRight ? undefined : 'Expected a JSON list of stages with double quotes, such as [{"$match": {"operationType": "insert"}}].';
+}
+
+function mapProblem(text: string): string | undefined {
+  const map = jsonOf(text || '{}');
+  if (typeof map !== 'object' || map === null || Array.isArray(map) || !Object.values(map).every((each) => typeof each === 'string'))
+    return 'Expected JSON such as {"shop.orders": "orders", "*": "others"}.';
+  return Object.keys(map).some((name) => name.startsWith('/'))
+    ? 'Patterns are not supported here. Use the transform RegexRouter.'
+    : undefined;
+}
+
+/** Returns the seconds since 1970, or NaN. */
+export function secondsOf(text: string): number {
+  return /^\d{1,10}$/.test(text)
+    ? Number(text)
+    : /^\d{4}-.*T.*(?:Z|[+-]\d\d:\d\d)$/.test(text)
+      ? Math.floor(Date.parse(text) / 1_000)
+      : Number.NaN;
+}
+
+export const SOURCE = {
+  ...SHARED,
+  database: { type: 'string', default: '', importance: 'high', doc: 'The database. Default: all.' },
+  collection: { type: 'string', default: '', importance: 'high', doc: 'The collection. Default: all.' },
+  pipeline: {
+    type: 'string',
+    default: '[]',
+    check: pipelineProblem,
+    importance: 'medium',
+    doc: 'Stages that filter or change the events, as JSON.',
+  },
+  'startup.mode': {
+    type: 'enum',
+    values: ['latest', 'copy_existing', 'timestamp'],
+    default: 'latest',
+    importance: 'high',
+    doc: 'Where to start without an offset. `copy_existing` first writes each document as an insert.',
+  },
+  'startup.mode.timestamp.start.at.operation.time': {
+    type: 'string',
+    default: '',
+    check: (text) =>
+      text === '' || secondsOf(text) >= 0 ? undefined : 'Expected seconds since 1970, or a time such as 2030-01-31T12:00:00Z.',
+    doc: 'The start for `timestamp`, in seconds since 1970 or as ISO 8601.',
+  },
+  'copy.existing': { type: 'boolean', default: false, group, doc: 'The earlier way to say `startup.mode=copy_existing`.' },
+  'startup.mode.copy.existing.pipeline': {
+    type: 'string',
+    default: '[]',
+    aliases: ['copy.existing.pipeline'],
+    check: pipelineProblem,
+    group,
+    doc: 'Stages that filter or change the documents of the copy, 1,000 at a time.',
+  },
+  'startup.mode.copy.existing.namespace.regex': {
+    type: 'string',
+    default: '',
+    aliases: ['copy.existing.namespace.regex'],
+    check: patternProblem,
+    group,
+    doc: 'Only collections are copied whose `DATABASE.COLLECTION` contains a match.',
+  },
+  'startup.mode.copy.existing.': ignored('The copy reads one page at a time.'),
+  'copy.existing.': ignored('The copy reads one page at a time.'),
+  'publish.full.document.only': {
+    type: 'boolean',
+    default: false,
+    importance: 'high',
+    doc: 'Whether a value is the document, and not the whole event.',
+  },
+  'publish.full.document.only.tombstone.on.delete': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether a delete is then a tombstone. Otherwise it is left out.',
+  },
+  'change.stream.full.document': {
+    type: 'enum',
+    values: ['default', 'updateLookup', 'whenAvailable', 'required'],
+    default: 'default',
+    doc: 'Whether an update has the whole document too. `publish.full.document.only` changes the default to `updateLookup`.',
+  },
+  'change.stream.full.document.before.change': {
+    type: 'enum',
+    values: ['default', 'off', 'whenAvailable', 'required'],
+    default: 'default',
+    doc: 'Whether an event has the document as it was before.',
+  },
+  'change.stream.show.expanded.events': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether changes of indexes and collections are events too.',
+  },
+  'change.stream.document.key.as.key': {
+    type: 'boolean',
+    default: true,
+    doc: "Whether a record's key is the document's key. Otherwise it is the event's id.",
+  },
+  'output.json.formatter': classSetting(
+    'source.json.formatter',
+    ['DefaultJson', 'ExtendedJson', 'SimplifiedJson'],
+    '`ExtendedJson` keeps every type. `SimplifiedJson` writes ids, dates, decimals and bytes as plain strings.',
+  ),
+  'topic.prefix': { type: 'string', default: '', importance: 'medium', doc: 'A topic is `PREFIX.DATABASE.COLLECTION.SUFFIX`.' },
+  'topic.suffix': { type: 'string', default: '', doc: 'See `topic.prefix`.' },
+  'topic.separator': { type: 'string', default: '.', doc: 'What stands between those parts.' },
+  'topic.namespace.map': {
+    type: 'string',
+    default: '{}',
+    check: mapProblem,
+    doc: 'Other names for `DATABASE.COLLECTION`, `DATABASE` or `*`, as JSON.',
+  },
+  'offset.partition.name': {
+    type: 'string',
+    default: '',
+    doc: 'The name under which the offset is stored. Default: the hosts and the collection.',
+  },
+  'poll.max.batch.size': { type: 'int', default: 1_000, min: 1, max: 10_000, doc: 'The most events in one answer of the server.' },
+  'batch.size': ignored('See `poll.max.batch.size`.'),
+  'poll.await.time.ms': ignored('An event is read as soon as it happens.'),
+  'heartbeat.': ignored('The offset also moves while nothing changes, without a topic.'),
+  'output.format.key': only(AS_TEXT, 'json'),
+  'output.format.value': only(AS_TEXT, 'json'),
+  'output.schema.': only(AS_TEXT, 'false'),
+  'topic.mapper': only('Use the transform RegexRouter.', 'com.mongodb.kafka.connect.source.topic.mapping.DefaultTopicMapper'),
+  collation: only('The pipeline compares strings by their bytes.'),
+} as const satisfies Settings;
+
+export type SourceConfig = ConfigOf<typeof SOURCE>;
+
+export function sourceProblems(config: SourceConfig): Problem[] {
+  const time = 'startup.mode.timestamp.start.at.operation.time';
+  return [
+    ...(config.collection !== '' && config.database === '' ? [{ key: 'database', message: "Name the collection's database." }] : []),
+    ...(config['startup.mode'] === 'timestamp' && config[time] === '' ? [{ key: time, message: 'startup.mode=timestamp needs it.' }] : []),
+  ];
+}

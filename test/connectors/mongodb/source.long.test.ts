@@ -1,0 +1,184 @@
+import type { SourceBatch, SourceDefinition } from 'flotilla/connect';
+import { Binary, BSON, BSONRegExp, Decimal128, type Document, Double, Long, MinKey, ObjectId, Timestamp } from 'mongodb';
+import { expect, it } from 'vitest';
+import { mongodbSink, mongodbSource } from '../../../connectors/mongodb/index.ts';
+import { freePorts } from '../../processes.ts';
+import { describeSourceFaults, type Row } from '../faults.ts';
+import { startConnect } from '../kit.ts';
+import { exampleOf } from '../manual.ts';
+import { ServerProcess } from '../server-process.ts';
+import { startMongod } from './mongod.ts';
+import { uriOf, withMongodb } from './server.ts';
+
+const mongodb = withMongodb();
+
+function prepare(through = mongodb.port()) {
+  const database = mongodb.newDatabase();
+  const config = {
+    ...{ 'connector.class': 'mongodb-source', 'connection.uri': uriOf(through), database: database.databaseName, collection: 'rows' },
+    ...{ 'startup.mode': 'copy_existing', 'value.converter': 'StringConverter' },
+  };
+  // biome-ignore lint/suspicious/noExplicitAny: the ids have all types
+  return { database, config, topic: `${database.databaseName}.rows`, rows: database.collection<any>('rows') };
+}
+
+describeSourceFaults({
+  ...{ source: mongodbSource, ...mongodb, backlog: { rows: 8_000, bytes: 8_000 } },
+  async prepare(through) {
+    const { config, topic, rows } = prepare(through);
+    const add = (all: readonly Row[]) => rows.insertMany(all.map((row) => ({ ...row })));
+    return { config: { ...config, 'publish.full.document.only': true }, topic, add };
+  },
+});
+
+/** Returns the source with a pause after its third page, which lasts until the task ends. */
+function pausing(): { source: SourceDefinition; paused: Promise<void> } {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  let pages = 0;
+  const read: SourceDefinition['read'] = async function* (context): AsyncGenerator<SourceBatch> {
+    for await (const batch of mongodbSource.read(context)) {
+      const isLast = batch.records.length > 0 && ++pages === 3;
+      yield isLast ? { ...batch, onStored: resolve } : batch;
+      if (isLast) await context.sleep(3_600_000);
+    }
+  };
+  return { source: { ...mongodbSource, read }, paused: promise };
+}
+
+it('a copy goes on after a crash, over ids of several types, and the changes meanwhile follow it once', async () => {
+  const { config, topic, rows } = prepare();
+  const ids = [...Array(150).keys(), ...Array.from({ length: 50 }, (_, at) => `text ${at + 10}`), { part: 1 }, new ObjectId()];
+  await rows.insertMany(ids.map((_id) => ({ _id })));
+  const { source, paused } = pausing();
+  const { connect, cluster, values, until } = await startConnect({ plugins: [source] });
+  await connect.create('c', config);
+  await paused;
+  expect(await connect.offsets('c')).toMatchObject([{ offset: { copy: 'true', namespace: topic } }]);
+  await rows.insertOne({ _id: 1_000 });
+  await rows.deleteOne({ _id: 149 });
+  await connect.crash();
+  await until(async () => expect(await cluster.records(topic)).toHaveLength(ids.length + 2));
+  const events = (await values(topic))
+    .map((value) => BSON.EJSON.parse(value ?? ''))
+    .map((each) => [each.operationType, each.documentKey._id]);
+  expect(events).toEqual([...ids.map((id) => ['insert', id]), ['insert', 1_000], ['delete', 149]]);
+});
+
+it('a copy that outlasts the snapshot reads the documents as they are', async () => {
+  const { config, topic, rows } = prepare();
+  await rows.insertMany(Array.from({ length: 200 }, (_, _id) => ({ _id })));
+  const admin = mongodb.client().db('admin');
+  const { source, paused } = pausing();
+  const { connect, cluster, until } = await startConnect({ plugins: [source] });
+  await connect.create('c', config);
+  await paused;
+  const atClusterTime = new Timestamp(BigInt(String((await connect.offsets('c'))[0]?.offset?.['time'])));
+  await admin.command({ setParameter: 1, minSnapshotHistoryWindowInSeconds: 0 });
+  await until(async () => {
+    await mongodb.client().db('other').collection('noise').insertOne({});
+    await expect(rows.db.command({ find: 'rows', readConcern: { level: 'snapshot', atClusterTime } })).rejects.toMatchObject({ code: 239 });
+  });
+  await admin.command({ setParameter: 1, minSnapshotHistoryWindowInSeconds: 300 });
+  await rows.insertOne({ _id: 200 });
+  await connect.crash();
+  await until(async () => expect(await cluster.records(topic)).toHaveLength(202));
+  expect((await cluster.records(topic)).map(({ key }) => JSON.parse(key ?? '')._id)).toEqual([...Array(201).keys(), 200]);
+});
+
+const ALL_TYPES = {
+  ...{
+    _id: new ObjectId('0123456789abcdef01234567'),
+    int: 1,
+    long: Long.fromBigInt(2n ** 63n - 1n),
+    double: new Double(0.5),
+    text: 'ü "q"\n🚢',
+  },
+  ...{
+    price: Decimal128.fromString('12345678901234567890.10'),
+    at: new Date(1_500),
+    bytes: new Binary(Uint8Array.of(0, 255), 0x80),
+    none: null,
+  },
+  ...{ 'a.b c': [{ deep: true }], pattern: new BSONRegExp('^a', 'i'), time: new Timestamp({ t: 1, i: 2 }), least: new MinKey() },
+};
+
+it.each(['DefaultJson', 'ExtendedJson'])(
+  "with %s, the manual's source and a sink copy every type, update and delete",
+  async (formatter) => {
+    const { database, config, rows } = prepare();
+    const copy = mongodb.newDatabase().collection('copy');
+    await rows.insertMany([ALL_TYPES, { _id: 1, n: 1 }, { _id: 2 }]);
+    const { connect, until } = await startConnect({ plugins: [mongodbSource, mongodbSink] });
+    const { 'connection.uri': uri, collection } = config;
+    const own = { 'connection.uri': uri, database: database.databaseName, collection, 'output.json.formatter': formatter };
+    await connect.create('in', { ...exampleOf('mongodb.md', 'MongoSourceConnector'), ...own });
+    const target = { 'connection.uri': uri, database: copy.dbName, collection: 'copy', topics: `mongo.${database.databaseName}.rows` };
+    await connect.create('out', { ...exampleOf('mongodb.md', 'MongoSinkConnector'), ...target, 'value.converter': 'StringConverter' });
+    const bytesOf = async (from: typeof rows | typeof copy) =>
+      from
+        .find({}, { raw: true })
+        .sort({ _id: 1 })
+        .map((raw) => Buffer.from(raw).toString('hex'))
+        .toArray();
+    await until(async () => expect(await bytesOf(copy)).toEqual(await bytesOf(rows)));
+    await rows.updateOne({ _id: 1 }, { $inc: { n: 1 } });
+    await rows.deleteOne({ _id: 2 });
+    await until(async () => expect(await bytesOf(copy)).toEqual(await bytesOf(rows)));
+    expect(await copy.countDocuments()).toBe(2);
+  },
+);
+
+it('a stream goes on after its collection is dropped, also if the pipeline hides that, and after a restart', async () => {
+  const { config, topic, rows } = prepare();
+  const { connect, cluster, until, setState } = await startConnect({ plugins: [mongodbSource] });
+  await connect.create('c', { ...config, 'startup.mode': 'latest', pipeline: '[{"$match": {"operationType": "insert"}}]' });
+  await until(async () => expect(await connect.offsets('c')).toHaveLength(1));
+  for (const _id of [1, 2]) {
+    await rows.insertOne({ _id });
+    await rows.drop();
+  }
+  await until(async () => expect(await cluster.records(topic)).toHaveLength(2));
+  await setState('STOPPED');
+  await rows.insertOne({ _id: 3 });
+  await setState('RUNNING');
+  await until(async () => expect((await cluster.records(topic)).map(({ key }) => key)).toEqual(['{"_id": 1}', '{"_id": 2}', '{"_id": 3}']));
+});
+
+it('a whole database goes to the mapped topics, and the offset moves while nothing changes', async () => {
+  const { config, database } = prepare();
+  const name = database.databaseName;
+  for (const each of ['a', 'b', 'skipped']) await database.collection(each).insertOne({ each });
+  await database.createCollection('view', { viewOn: 'a' });
+  const { connect, cluster, until } = await startConnect({ plugins: [mongodbSource] });
+  const keys = {
+    collection: '',
+    'topic.prefix': 'p',
+    'topic.namespace.map': `{"${name}.a": "first"}`,
+    'copy.existing.namespace.regex': '\\.[abv]',
+  };
+  await connect.create('c', { ...config, ...keys });
+  const offset = async (): Promise<Document | undefined> => (await connect.offsets('c'))[0]?.offset ?? undefined;
+  await until(async () => cluster.clock.advance('3s').then(async () => expect(await offset()).toHaveProperty('_id')));
+  const topics = (await (await cluster.client()).admin.listTopics()).map((topic) => topic.name).filter((each) => each.startsWith('p.'));
+  expect(topics.sort()).toEqual([`p.${name}.b`, 'p.first']);
+  const before = await offset();
+  await mongodb.client().db('other').collection('noise').insertOne({});
+  await until(async () => cluster.clock.advance('3s').then(async () => expect(await offset()).not.toEqual(before)));
+});
+
+it('validation names a server that is no replica set, a missing right and a wrong pipeline', async () => {
+  const { config, database } = prepare();
+  await mongodb
+    .client()
+    .db('admin')
+    .command({ createUser: 'stranger', pwd: 'pw', roles: [{ role: 'read', db: 'other' }] });
+  await using alone = new ServerProcess();
+  const port = await freePorts(1);
+  await startMongod(alone, port);
+  const { problems } = await startConnect({ plugins: [mongodbSource] });
+  expect(await problems({ ...config, 'connection.uri': `mongodb://127.0.0.1:${port}` })).toContain('is no replica set');
+  expect(await problems({ ...config, 'connection.uri': uriOf(mongodb.port(), 'stranger:pw') })).toContain(
+    `find, changeStream on ${database.databaseName}.rows`,
+  );
+  expect(await problems({ ...config, pipeline: '[{"$group": {"_id": 1}}]' })).toMatch(/^pipeline: .*\$group/);
+});
