@@ -1,0 +1,113 @@
+/** The input folder: which of its files are ready, and where they go afterwards. */
+import { randomUUID } from 'node:crypto';
+import { constants, type Stats } from 'node:fs';
+import { access, copyFile, type FileHandle, lstat, mkdir, open, readdir, rename, unlink } from 'node:fs/promises';
+import { extname, join } from 'node:path';
+import { ConnectorError, type Context, compilePattern, fileError } from 'flotilla/connect';
+import { hasKnownEnding } from './records.ts';
+import type { Config } from './settings.ts';
+
+export interface Arrival {
+  readonly name: string;
+  /** It changes when the file does. */
+  readonly stamp: string;
+}
+
+/** Editors and uploads use such names until a file is complete. */
+const UNFINISHED = /^[.~]|(?:~|\.(?:tmp|temp|part|partial|filepart|crdownload|swp))$/i;
+
+export class Folder {
+  readonly #context: Context<Config>;
+  readonly #matches: (name: string) => boolean;
+  /** When each file was first seen as it is now. Its own time may be that of an original, or of another machine's clock. */
+  #seen = new Map<string, Arrival & { readonly sinceMs: number }>();
+
+  constructor(context: Context<Config>) {
+    const pattern = context.config['input.file.pattern'];
+    this.#context = context;
+    this.#matches = pattern ? compilePattern(pattern).matches : hasKnownEnding;
+  }
+
+  /** @throws ConnectorError with the key to correct */
+  async check(): Promise<void> {
+    const { 'cleanup.policy': policy, 'halt.on.error': halts } = this.#context.config;
+    const input = await this.#pathOf('input.path');
+    const isChanged = policy !== 'NONE' || !halts;
+    await access(`${input}/.`, constants.R_OK | constants.X_OK | (isChanged ? constants.W_OK : 0)).catch(({ code }) => {
+      const lack = code === 'ENOENT' || code === 'ENOTDIR' ? 'is not a folder. Create it' : `is closed to the worker's user (${code})`;
+      throw new ConnectorError(`${input} ${lack}.`, { key: 'input.path' });
+    });
+    for (const key of [...(policy === 'MOVE' ? ['finished.path' as const] : []), ...(halts ? [] : ['error.path' as const])])
+      if ((await this.#pathOf(key)) === input) throw new ConnectorError('This must be another folder than input.path.', { key });
+  }
+
+  /** Returns the files that have stayed unchanged for long enough, in the order of their names. Links and folders are left out. */
+  async ready(): Promise<Arrival[]> {
+    const { clock, config } = this.#context;
+    const input = await this.#pathOf('input.path');
+    const seen = new Map<string, Arrival & { readonly sinceMs: number }>();
+    for (const name of (await readdir(input)).filter((each) => !UNFINISHED.test(each) && this.#matches(each)).sort()) {
+      const stamp = await stampAt(join(input, name));
+      const known = this.#seen.get(name);
+      if (stamp !== undefined) seen.set(name, known?.stamp === stamp ? known : { name, stamp, sinceMs: clock.monotonicMs() });
+    }
+    this.#seen = seen;
+    return [...seen.values()].filter(({ sinceMs }) => clock.monotonicMs() - sinceMs >= config['file.minimum.age.ms']);
+  }
+
+  /** Returns undefined if the file has changed or gone. */
+  async open({ name, stamp }: Arrival): Promise<FileHandle | undefined> {
+    // A FIFO that has taken the file's place would block, and a link could lead out of the roots.
+    const flags = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW;
+    const file = await open(join(await this.#pathOf('input.path'), name), flags).catch(unlessMissing);
+    if (file !== undefined && stampOf(await file.stat()) === stamp) return file;
+    await file?.close();
+    return undefined;
+  }
+
+  /** Deletes the file, or moves it and replaces no other. Returns false if it has changed or gone. */
+  async remove({ name, stamp }: Arrival, to: 'finished.path' | 'error.path' | undefined): Promise<boolean> {
+    const path = join(await this.#pathOf('input.path'), name);
+    if ((await stampAt(path)) !== stamp) return false;
+    if (to === undefined) await unlink(path).catch(unlessMissing);
+    else
+      await move(path, await this.#pathOf(to), name).catch((error) => Promise.reject(fileError(this.#context.config[to] || path, error)));
+    return true;
+  }
+
+  #pathOf(key: 'input.path' | 'finished.path' | 'error.path'): Promise<string> {
+    const { config, realPath } = this.#context;
+    return realPath(config[key] || `${config['input.path']}/${key.replace('.path', '')}`).catch((error: unknown) => {
+      throw error instanceof ConnectorError ? new ConnectorError(error.message, { key }) : error;
+    });
+  }
+}
+
+/** An empty file has no stamp, because an upload often begins with one. */
+export function stampOf(stats: Stats): string | undefined {
+  return stats.isFile() && stats.size > 0 ? `${stats.size} ${stats.mtimeMs}` : undefined;
+}
+
+async function stampAt(path: string): Promise<string | undefined> {
+  const stats = await lstat(path).catch(unlessMissing);
+  return stats && stampOf(stats);
+}
+
+async function move(path: string, folder: string, name: string): Promise<void> {
+  await mkdir(folder, { recursive: true });
+  const ending = extname(name);
+  let target = join(folder, name);
+  if ((await lstat(target).catch(unlessMissing)) !== undefined)
+    target = join(folder, `${name.slice(0, name.length - ending.length).slice(0, 60)}.${randomUUID()}${ending}`);
+  await rename(path, target).catch(async (error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EXDEV') return unlessMissing(error);
+    await copyFile(path, target, constants.COPYFILE_EXCL);
+    const copy = await open(target, 'r');
+    await copy.sync().finally(() => copy.close());
+    return unlink(path);
+  });
+}
+
+function unlessMissing(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== 'ENOENT') throw error;
+}

@@ -1,0 +1,45 @@
+/** The original's JSON for a schema, such as `{"type": "STRUCT", "fieldSchemas": {"id": {"type": "INT64", "isOptional": false}}}`. */
+import type { Schema, SchemaType } from 'flotilla/connect';
+
+interface Written {
+  readonly type?: unknown;
+  readonly name?: string;
+  readonly version?: number;
+  readonly isOptional?: boolean;
+  readonly parameters?: Readonly<Record<string, string>>;
+  readonly fieldSchemas?: Readonly<Record<string, Written>>;
+  readonly keySchema?: Written;
+  readonly valueSchema?: Written;
+}
+
+const TYPES = new Map<string, SchemaType>([
+  ...(['boolean', 'int8', 'int16', 'int32', 'int64', 'string', 'bytes', 'array', 'map', 'struct'] as const).map(
+    (type) => [type, type] as const,
+  ),
+  ['float32', 'float'],
+  ['float64', 'double'],
+]);
+
+/** Returns undefined for an empty text. @throws if {@link schemaProblem} finds one */
+export function parseSchema(text: string): Schema | undefined {
+  return text === '' ? undefined : schemaOf(JSON.parse(text));
+}
+
+export function schemaProblem(text: string): string | undefined {
+  try {
+    return (parseSchema(text)?.type ?? 'struct') === 'struct' ? undefined : 'The type must be STRUCT.';
+  } catch (error) {
+    return `This is not a schema: ${(error as Error).message}`;
+  }
+}
+
+function schemaOf(written: Written | undefined): Schema {
+  const { name, version, isOptional, parameters, fieldSchemas = {}, keySchema, valueSchema } = written ?? {};
+  const type = TYPES.get(String(written?.type).toLowerCase());
+  if (type === undefined) throw new Error(`each part needs one of the types ${[...TYPES.keys()].join(', ').toUpperCase()}.`);
+  const schema = { type, name, version, parameters, optional: isOptional === true };
+  if (type === 'array') return { ...schema, items: schemaOf(valueSchema) };
+  if (type === 'map') return { ...schema, keys: schemaOf(keySchema), values: schemaOf(valueSchema) };
+  if (type !== 'struct') return schema;
+  return { ...schema, fields: Object.entries(fieldSchemas).map(([field, each]) => ({ name: field, schema: schemaOf(each) })) };
+}

@@ -1,0 +1,179 @@
+/**
+ * Jeremy Custenborder's SpoolDir connectors. A file is read twice: first to check all of it, and then to store its records. So a bad file
+ * leaves no record, and can be corrected and dropped again.
+ */
+import { createHash } from 'node:crypto';
+import type { FileHandle } from 'node:fs/promises';
+import {
+  ConnectorError,
+  type Data,
+  DataError,
+  defineSource,
+  fileError,
+  fileFormats,
+  type Schema,
+  type SourceBatch,
+  type SourceContext,
+  type Struct,
+} from 'flotilla/connect';
+import { type Arrival, Folder, stampOf } from './folder.ts';
+import { type Reading, recordsOf } from './records.ts';
+import { parseSchema } from './schema.ts';
+import { type Config, configProblems, SETTINGS } from './settings.ts';
+
+/** The offset of `{ fileName }`. It is removed with its file. */
+type Place = {
+  /** The SHA-256 of the whole file. Another file of the same name starts from its beginning. */
+  readonly hash: string;
+  /** How many of its records are stored. */
+  readonly records: number;
+  /** Set when all are. */
+  readonly stamp?: string;
+};
+
+/** This many files share a transaction before they are cleaned up. */
+const FILES_AT_ONCE = 100;
+const spoolDir = (name: string) => `com.github.jcustenborder.kafka.connect.spooldir.SpoolDir${name}SourceConnector`;
+
+export const folderSource = defineSource({
+  name: 'folder-source',
+  classes: ['Csv', 'Json', 'SchemaLessJson'].map(spoolDir),
+  doc: 'Writes the records of each CSV, JSON or XML file that is dropped into a folder to a topic.',
+  config: SETTINGS,
+  guarantee: 'exactly-once',
+  check: configProblems,
+  validate: (context) => new Folder(context).check().then(() => []),
+  checkOffset: ({ fileName }, { hash, records }) =>
+    typeof fileName === 'string' && typeof hash === 'string' && Number.isSafeInteger(records)
+      ? undefined
+      : "The partition needs a `fileName`, and the offset the file's SHA-256 as `hash` and a count of `records`.",
+  async *read(context) {
+    const { config, sleep } = context;
+    try {
+      const spool = new Spool(context, { config, formats: await fileFormats(), schema: parseSchema(config['value.schema']) });
+      await spool.folder.check();
+      for (; ; await sleep(config['empty.poll.wait.ms'])) {
+        const ready = await spool.folder.ready();
+        for (let at = 0; at < ready.length; at += FILES_AT_ONCE) yield* spool.take(ready.slice(at, at + FILES_AT_ONCE));
+      }
+    } catch (error) {
+      throw fileError((error as NodeJS.ErrnoException).path ?? config['input.path'], error);
+    }
+  },
+});
+
+class Spool {
+  readonly folder: Folder;
+  readonly #context: SourceContext<Config>;
+  readonly #reading: Reading;
+  readonly #keyFields: readonly string[];
+  readonly #keySchemas = new WeakMap<Schema, Schema>();
+  /** The offsets that have changed since the task started. Null hides one that was stored then. */
+  readonly #places = new Map<string, Place | null>();
+
+  constructor(context: SourceContext<Config>, reading: Reading) {
+    const { 'key.schema': keySchema, 'key.fields': keyFields } = context.config;
+    this.folder = new Folder(context);
+    this.#context = context;
+    this.#reading = reading;
+    this.#keyFields = parseSchema(keySchema)?.fields?.map(({ name }) => name) ?? keyFields;
+  }
+
+  async *take(arrivals: readonly Arrival[]): AsyncGenerator<SourceBatch> {
+    const policy = this.#context.config['cleanup.policy'];
+    let failure: unknown;
+    try {
+      for (const arrival of arrivals) if (!this.#isDone(arrival)) yield* this.#read(arrival);
+    } catch (error) {
+      failure = error;
+    }
+    const done = policy === 'NONE' ? [] : arrivals.filter((arrival) => this.#isDone(arrival));
+    if (done.length > 0) yield* this.#untilStored();
+    for (const arrival of done)
+      if (await this.folder.remove(arrival, policy === 'MOVE' ? 'finished.path' : undefined)) yield this.#batch(arrival, [], null);
+    if (failure !== undefined) throw failure;
+  }
+
+  async *#untilStored(): AsyncGenerator<SourceBatch> {
+    const stored = Promise.withResolvers<void>();
+    yield { records: [], onStored: stored.resolve };
+    await this.#context.within(2 ** 31 - 1, 'The topic', stored.promise);
+  }
+
+  async *#read(arrival: Arrival): AsyncGenerator<SourceBatch> {
+    const { name, stamp } = arrival;
+    const file = await this.folder.open(arrival);
+    if (file === undefined) return;
+    try {
+      const hash = await this.#check(arrival, file);
+      if (hash === undefined) return;
+      const place = this.#placeOf(name);
+      const stored = place?.hash === hash ? place.records : 0;
+      if (place !== undefined && place.hash !== hash && place.stamp === undefined)
+        this.#context.log.warn('folder.file-changed', { file: name });
+      let records = 0;
+      for await (const batch of recordsOf(this.#reading, name, file)) {
+        const fresh = batch.slice(Math.max(0, stored - records));
+        records += batch.length;
+        if (fresh.length > 0) yield this.#batch(arrival, fresh, { hash, records });
+      }
+      if (stampOf(await file.stat()) === stamp) yield this.#batch(arrival, [], { hash, records, stamp });
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** Returns the file's hash, or undefined if the file is bad or has changed. */
+  async #check(arrival: Arrival, file: FileHandle): Promise<string | undefined> {
+    const { config, signal, log } = this.#context;
+    const hash = createHash('sha256');
+    let problem: DataError | undefined;
+    try {
+      for await (const batch of recordsOf(this.#reading, arrival.name, file, (bytes) => hash.update(bytes))) {
+        signal.throwIfAborted();
+        for (const data of batch) this.#keyOf(data);
+      }
+    } catch (error) {
+      if (!(error instanceof DataError)) throw error;
+      problem = error;
+    }
+    if (stampOf(await file.stat()) !== arrival.stamp) return undefined;
+    if (problem === undefined) return hash.digest('hex');
+    if (config['halt.on.error'])
+      throw new ConnectorError(
+        `${arrival.name}: ${problem.message} Correct or remove the file, and restart the task. Or set halt.on.error=false.`,
+      );
+    if (await this.folder.remove(arrival, 'error.path')) log.warn('folder.file-refused', { file: arrival.name, reason: problem.message });
+    return undefined;
+  }
+
+  #batch({ name }: Arrival, all: readonly Data[], offset: Place | null): SourceBatch {
+    const partition = { fileName: name };
+    if (offset === null && this.#context.offset(partition) === undefined) this.#places.delete(name);
+    else this.#places.set(name, offset);
+    const { topic } = this.#context.config;
+    const headers = Object.freeze([Object.freeze({ key: 'file.name', value: name })]);
+    const records = all.map((data) => ({ topic, ...this.#keyOf(data), valueSchema: data.schema, value: data.value, headers }));
+    return { records, partition, offset };
+  }
+
+  #keyOf({ schema, value }: Data): { key: Struct; keySchema: Schema | undefined } | undefined {
+    if (this.#keyFields.length === 0) return undefined;
+    const missing = this.#keyFields.find((name) => !Object.hasOwn(Object(value), name));
+    if (missing !== undefined) throw new DataError(`A record lacks the key's field ${missing}.`);
+    if (schema !== undefined && !this.#keySchemas.has(schema)) {
+      const fields = this.#keyFields.flatMap((name) => schema.fields?.find((field) => field.name === name) ?? []);
+      this.#keySchemas.set(schema, { type: 'struct', fields });
+    }
+    const key = Object.fromEntries(this.#keyFields.map((name) => [name, (value as Struct)[name] ?? null]));
+    return { key, keySchema: schema && this.#keySchemas.get(schema) };
+  }
+
+  #isDone({ name, stamp }: Arrival): boolean {
+    return this.#placeOf(name)?.stamp === stamp;
+  }
+
+  #placeOf(name: string): Place | undefined {
+    return this.#places.has(name) ? (this.#places.get(name) ?? undefined) : (this.#context.offset({ fileName: name }) as Place | undefined);
+  }
+}
