@@ -11,6 +11,7 @@ import type { Peer } from '../peers/system.ts';
 
 export interface Side {
   readonly name: 'Flotilla' | 'Kafka';
+  readonly bootstrap: string;
   readonly brokerPids: readonly number[];
   /** The connectors' files. */
   readonly files: TemporaryDirectory;
@@ -52,10 +53,10 @@ const KAFKA_TUNING = [
 /** By default, Debezium sleeps for 500 ms whenever it has nothing to do. */
 const DEBEZIUM_TUNING = { 'poll.interval.ms': '5', 'max.batch.size': '8192', 'max.queue.size': '32768' };
 
-async function openShared(bootstrap: string, opened: AsyncDisposableStack): Promise<Pick<Side, 'files' | 'observer'>> {
+async function openShared(bootstrap: string, opened: AsyncDisposableStack): Promise<Pick<Side, 'bootstrap' | 'files' | 'observer'>> {
   const java = ['java', '-Xmx512m', '-XX:+UseSerialGC', '-cp', join(await kafkaJars(KAFKA_VERSION, 'client'), '*')];
   const observer = new JavaProgram([...java, join(import.meta.dirname, 'Observer.java'), bootstrap]);
-  return { observer: opened.use(observer), files: opened.use(new TemporaryDirectory()) };
+  return { bootstrap, observer: opened.use(observer), files: opened.use(new TemporaryDirectory()) };
 }
 
 /** Starts three brokers, which stop when `opened` is disposed. */

@@ -1,0 +1,97 @@
+/**
+ * `npx node bench/sinks.ts` measures each sink in a real worker, beside a plain loop with the same client and batch size. The loop has its
+ * records in memory, and the sink reads them from three brokers on the same machine. Each server's program must be on the PATH.
+ *
+ *   --only LIST    redis, mongodb, rabbitmq, mqtt (default: all)
+ *   --seconds N    how long the loop writes (default 8). The sink then gets as many records. The first third of each is a warm-up.
+ *   --json         print one object at the end
+ */
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { type Client, connect } from '../src/client/index.ts';
+import { openFlotillaSide } from './connect/sides.ts';
+import { type Entry, SINK_SYSTEMS, type SinkSystem } from './connect/sink-systems.ts';
+import { Worker } from './connect/worker.ts';
+import { chosen, Figures } from './figures.ts';
+import { numberFlag, runBenchmark } from './peers/system.ts';
+
+interface Sample {
+  readonly atMs: number;
+  readonly records: number;
+}
+
+const OPTIONS = { only: { type: 'string' }, seconds: { type: 'string', default: '8' }, json: { type: 'boolean', default: false } } as const;
+const AS_TEXT = { 'key.converter': 'StringConverter', 'value.converter': 'StringConverter' };
+const FILL_BATCH = 5_000;
+
+const { values } = parseArgs({ options: OPTIONS });
+await runBenchmark(main);
+
+async function main(): Promise<void> {
+  const names = chosen(values.only, Object.keys(SINK_SYSTEMS) as (keyof typeof SINK_SYSTEMS)[]);
+  const seconds = numberFlag('seconds', values.seconds, 0);
+  const figures = new Figures(values.json);
+  await using opened = new AsyncDisposableStack();
+  const side = await openFlotillaSide(
+    { code: join(import.meta.dirname, '..'), nodeOptions: [], settings: [], compression: 'none' },
+    opened,
+  );
+  const client = opened.use(await connect({ bootstrap: side.bootstrap }));
+  const worker = opened.use(await Worker.start(side));
+  for (const name of names) {
+    await using server = new AsyncDisposableStack();
+    const system = await SINK_SYSTEMS[name](server);
+    const loop = await plainLoop(system, seconds);
+    await system.clear();
+    const sink = await throughSink(client, worker, name, system, loop.at(-1)?.records ?? 0);
+    figures.note(`${name}, plain loop, records a second`, Math.round(rateOf(loop)));
+    figures.note(`${name}, sink, records a second`, Math.round(rateOf(sink)));
+    figures.note(`${name}, share`, rateOf(sink) / rateOf(loop), { atLeast: 0.7 });
+  }
+  figures.end();
+}
+
+function entriesFrom(first: number, length: number): Entry[] {
+  return Array.from({ length }, (_, at) => {
+    const id = first + at;
+    return {
+      key: `order-${id}`,
+      value: `{"id":${id},"customer":"customer-${id % 1_000}","total":${id % 500}.25,"status":"paid","items":[1,2,3]}`,
+    };
+  });
+}
+
+async function plainLoop(system: SinkSystem, seconds: number): Promise<Sample[]> {
+  const samples = [{ atMs: performance.now(), records: 0 }];
+  for (let records = 0, endMs = performance.now() + 1_000 * seconds; performance.now() < endMs; ) {
+    await system.write(entriesFrom(records, system.batchSize));
+    records += system.batchSize;
+    samples.push({ atMs: performance.now(), records });
+  }
+  return samples;
+}
+
+/** Samples the group's offset whenever a commit has moved it. */
+async function throughSink(client: Client, worker: Worker, name: string, system: SinkSystem, total: number): Promise<Sample[]> {
+  await client.admin.createTopic({ name, partitions: 1, replicas: 3 });
+  await using producer = client.producer();
+  for (let first = 0; first < total; first += FILL_BATCH)
+    await producer.sendBatch(name, entriesFrom(first, Math.min(FILL_BATCH, total - first)));
+  const samples = [{ atMs: performance.now(), records: 0 }];
+  await worker.create(name, { ...system.config, ...AS_TEXT, topics: name });
+  const hasAll = async () => {
+    const group = await client.admin.groups.describe(`connect-${name}`).catch(() => undefined);
+    const records = group?.offsets[0]?.offset ?? 0;
+    if (records > (samples.at(-1)?.records ?? 0)) samples.push({ atMs: performance.now(), records });
+    return records === total;
+  };
+  await worker.until(`the sink ${name}`, hasAll, 50);
+  await worker.delete(name);
+  // The last commit comes up to a second after the last write.
+  return samples.length > 3 ? samples.slice(0, -1) : samples;
+}
+
+function rateOf(samples: readonly Sample[]): number {
+  const [first, last] = [samples[Math.floor(samples.length / 3)] as Sample, samples.at(-1) as Sample];
+  return (1_000 * (last.records - first.records)) / (last.atMs - first.atMs);
+}
