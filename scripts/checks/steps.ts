@@ -23,7 +23,7 @@ export interface Step {
 }
 
 const { cc, cxx, java, python, go, kcat, chromium, nginx, haproxy, caddy, systemd, helm, mount, namespaces, docker, kubernetes } = TOOLS;
-const { postgresql, opensearch, search, ksqldbCases } = TOOLS;
+const { postgresql, opensearch, search, ksqldbCases, redis, mosquitto, rabbitmq, mongodb, moto } = TOOLS;
 const CLIENTS = [java, python, go, kcat];
 const SIM = 'node test/sim/main.ts';
 const JEPSEN = 'node test/jepsen-lite/main.ts';
@@ -106,6 +106,11 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'long-worker', tests: long('test/worker/') },
     { name: 'long-connectors', tests: long('test/connectors/'), needs: [java, postgresql] },
     { name: 'long-search', tests: long('test/connectors/elasticsearch/'), needs: [search] },
+    { name: 'long-redis', tests: long('test/connectors/redis/'), needs: [redis], reads: ['docs'] },
+    { name: 'long-mqtt', tests: long('test/connectors/mqtt/'), needs: [mosquitto], reads: ['docs'] },
+    { name: 'long-rabbitmq', tests: long('test/connectors/rabbitmq/'), needs: [rabbitmq], reads: ['docs'] },
+    { name: 'long-mongodb', tests: long('test/connectors/mongodb/'), needs: [mongodb, java], reads: ['docs'] },
+    { name: 'long-sqs', tests: long('test/connectors/sqs/'), needs: [moto], reads: ['docs'] },
     { name: 'long-docker', tests: long('test/docker/'), needs: [docker], reads: ['docs'] },
     { name: 'long-install', commands: ['node scripts/install-test.ts --container'], needs: [docker] },
     { name: 'long-kubernetes', tests: long('test/kubernetes/'), needs: [helm, kubernetes] },
@@ -131,10 +136,11 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         'node bench/http.ts --seconds 0.5 --rest 0',
         'node bench/console.ts --topics 20 --groups 5 --pairs 1 --seconds 1',
         'node bench/connect.ts --smoke',
+        'node bench/sinks.ts --seconds 0.3',
         'node bench/streams.ts --smoke',
         'node bench/sql.ts --smoke',
       ],
-      needs: [chromium, java, postgresql],
+      needs: [chromium, java, postgresql, redis, mosquitto, rabbitmq, mongodb],
       reads: ['bench'],
     },
   ],

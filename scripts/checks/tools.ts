@@ -19,6 +19,7 @@ const works = (command: string, ...args: string[]) =>
 /** Debian installs servers in /usr/sbin, which is not on every user's PATH. */
 const serverWorks = (name: string) => works(name, '-v') || works(`/usr/sbin/${name}`, '-v');
 const debian = (packages: string, isPresent: () => boolean): Tool => ({ isPresent, remedy: `Run apt-get install ${packages}.` });
+const onPath = (name: string, remedy: string): Tool => ({ isPresent: () => works('sh', '-c', `command -v ${name}`), remedy });
 
 export const TOOLS = {
   cc: debian('gcc libc6-dev', () => missingCompiler() === undefined),
@@ -34,6 +35,11 @@ export const TOOLS = {
   haproxy: debian('haproxy', () => serverWorks('haproxy')),
   caddy: debian('caddy', () => works('caddy', 'version')),
   postgresql: debian('postgresql', () => works('initdb', '--version') || globSync('/usr/lib/postgresql/*/bin/initdb').length > 0),
+  redis: debian('redis-server', () => works('redis-server', '--version')),
+  mosquitto: onPath('mosquitto', 'Run apt-get install mosquitto.'),
+  rabbitmq: onPath('rabbitmq-server', "Install RabbitMQ 4, and put its own sbin folder and Erlang's epmd on the PATH."),
+  mongodb: onPath('mongod', 'Install MongoDB 8.'),
+  moto: onPath('moto_server', "Run pip install 'moto[sqs]' flask flask-cors."),
   systemd: debian('systemd', () => works('systemd-analyze', '--version')),
   // The command fails if the module needs a newer Go.
   go: { isPresent: () => works('go', '-C', 'test/interop/go', 'list', '-m'), remedy: 'Install Go 1.26 or later from https://go.dev/dl.' },
