@@ -98,12 +98,22 @@ export const mqttSource = defineSource({
   },
 });
 
-/** The library handles no packet, not even the answer to a ping, until the handler of the last message is done. So it is done at once. */
-function receive({ client, socket, lost, place }: Connection): Inbox<IPublishPacket> {
-  const inbox = new Inbox<IPublishPacket>(socket);
+/**
+ * The library handles no packet, not even the answer to a ping, until the handler of the last message is done. So a handler is done at
+ * once, unless the inbox is full. That stops the reading too.
+ */
+function receive({ client, lost, place }: Connection): Inbox<IPublishPacket> {
+  let goOn: (() => void) | undefined;
+  const resume = () => {
+    const held = goOn;
+    goOn = undefined;
+    held?.();
+  };
+  const inbox = new Inbox<IPublishPacket>({ pause() {}, resume });
   client.handleMessage = (packet, done) => {
     inbox.add(packet, packet.payload.length);
-    done(packet.qos === 1 ? NOT_YET : undefined);
+    goOn = () => done(packet.qos === 1 ? NOT_YET : undefined);
+    if (!inbox.isFull) resume();
   };
   lost.catch((error: unknown) => inbox.end(connectionError(place, error)));
   return inbox;

@@ -37,8 +37,8 @@ export interface SourceSubject extends Subject {
   prepare(port: number): Promise<{ readonly config: GivenConfig; readonly topic: string; add(rows: readonly Row[]): Promise<unknown> }>;
   /** Default: the value is the row's JSON. */
   rowOf?(value: string): Row;
-  /** A backlog that is far larger than what a task may hold. Default: 4,000 rows of 8 kB. */
-  readonly backlog?: { readonly rows: number; readonly bytes: number };
+  /** A backlog that is far larger than what a task may hold. Default: 4,000 rows of 8 kB. `config` switches off the server's own limits. */
+  readonly backlog?: { readonly rows: number; readonly bytes: number; readonly config?: GivenConfig };
 }
 
 export const WRONG_PASSWORD = 'not-the-password';
@@ -169,7 +169,7 @@ export function describeSinkFaults(subject: SinkSubject): void {
 
 export function describeSourceFaults(subject: SourceSubject): void {
   const { source, rows: count = 200, rowOf = JSON.parse, backlog = { rows: 4_000, bytes: 8_000 } } = subject;
-  const start = async (maxMessageBytes = 1 << 20) => {
+  const start = async ({ maxMessageBytes = 1 << 20, more = {} } = {}) => {
     const link = await linkTo(subject.port());
     const { config, topic, add } = await subject.prepare(link.port);
     const worker = await startWorker(source, subject.place);
@@ -178,7 +178,7 @@ export function describeSourceFaults(subject: SourceSubject): void {
     const arrived = async (): Promise<Row[]> => (await worker.values(topic)).map((value) => rowOf(value ?? ''));
     const has = (total: number) => worker.until(async () => expect(idsOf(await arrived())).toEqual(idsOf(rowsFrom(0, total))));
     await add(rowsFrom(0, count));
-    await worker.create({ ...config, 'errors.tolerance': 'all' });
+    await worker.create({ ...config, ...more, 'errors.tolerance': 'all' });
     await has(count);
     return { ...worker, link, add, arrived, has };
   };
@@ -215,7 +215,7 @@ export function describeSourceFaults(subject: SourceSubject): void {
     });
 
     it('when one record is too large for the topic, and the next has a new field', async () => {
-      const { add, has, arrived, until, task } = await start(50_000);
+      const { add, has, arrived, until, task } = await start({ maxMessageBytes: 50_000 });
       await add([{ id: -1, more: 'x'.repeat(60_000) }, ...rowsFrom(count, 1, 'new')]);
       await has(count + 1);
       expect(await arrived()).toContainEqual(expect.objectContaining({ id: count, more: 'new' }));
@@ -223,7 +223,7 @@ export function describeSourceFaults(subject: SourceSubject): void {
     });
 
     it('when the topic is slower than the server, and then takes only a part of the backlog', async () => {
-      const { cluster, link, add, has } = await start();
+      const { cluster, link, add, has } = await start({ more: backlog.config ?? {} });
       const before = link.deliveredBytes();
       await cluster.clock.hold(async () => {
         await add(rowsFrom(count, backlog.rows, 'x'.repeat(backlog.bytes)));

@@ -64,7 +64,7 @@ describeSourceFaults({
   place: 'The MQTT broker at',
   wrongLogin,
   prepare: prepareSource,
-  backlog: { rows: 8_000, bytes: 8_000 },
+  backlog: { rows: 8_000, bytes: 8_000, config: { 'mqtt.qos': 0 } },
 });
 
 describeSinkFaults({
