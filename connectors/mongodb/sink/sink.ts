@@ -31,29 +31,41 @@ export const mongodbSink = defineSink<typeof SINK, { connection: Connection; wri
   close: ({ connection }) => connection.close(),
 });
 
-/** An ordered write stops at a bad document. The rest is then sent again. */
+/** An ordered write stops at a bad document. The next is then small, so that many bad ones do not each make it send all the rest. */
 async function writeAll(context: SinkContext<SinkConfig>, connection: Connection, name: string, writes: readonly Write[]): Promise<void> {
+  for (let at = 0, size = writes.length; at < writes.length; ) {
+    const done = await writeSome(context, connection, name, writes.slice(at, at + size));
+    at += done;
+    size = 2 * done;
+  }
+}
+
+/** Returns how many are written or rejected, which is at least one. */
+async function writeSome(
+  context: SinkContext<SinkConfig>,
+  connection: Connection,
+  name: string,
+  writes: readonly Write[],
+): Promise<number> {
   const { MongoBulkWriteError, BSON } = connection.library;
   const collection = connection.client.db(context.config.database).collection(name);
-  for (let rest = writes; rest.length > 0; ) {
-    try {
-      await connection.answer(collection.bulkWrite(rest.map(({ operation }) => operation)));
-      return;
-    } catch (error) {
-      if (error instanceof MongoBulkWriteError) {
-        const { index = 0, code, errmsg = '' } = error.result.getWriteErrorAt(0) ?? {};
-        // The message about a duplicate ends with the document's values.
-        const text = `${connection.place} refused a document: ${errmsg.replace(/ dup key: .*/s, '').slice(0, 500)} (code ${code}).`;
-        if (isPassing(code)) throw new OutageError(text);
-        context.reject((rest[index] as Write).record, new DataError(text));
-        rest = rest.slice(index + 1);
-        continue;
-      }
-      // The driver does not say which document is too large.
-      const tooLarge = new Set(rest.filter(({ operation }) => BSON.calculateObjectSize(operation) >= 16 << 20));
-      if (tooLarge.size === 0) throw error;
-      for (const { record } of tooLarge) context.reject(record, new DataError('The document is larger than 16 MiB.'));
-      rest = rest.filter((write) => !tooLarge.has(write));
+  try {
+    await connection.answer(collection.bulkWrite(writes.map(({ operation }) => operation)));
+    return writes.length;
+  } catch (error) {
+    if (error instanceof MongoBulkWriteError) {
+      const { index = 0, code, errmsg = '' } = error.result.getWriteErrorAt(0) ?? {};
+      // The message about a duplicate ends with the document's values.
+      const text = `${connection.place} refused a document: ${errmsg.replace(/ dup key: .*/s, '').slice(0, 500)} (code ${code}).`;
+      if (isPassing(code)) throw new OutageError(text);
+      context.reject((writes[index] as Write).record, new DataError(text));
+      return index + 1;
     }
+    // The driver sends nothing if a document is too large, and does not say which.
+    const large = writes.findIndex(({ operation }) => BSON.calculateObjectSize(operation) >= 16 << 20);
+    if (large < 0) throw error;
+    if (large > 0) return writeSome(context, connection, name, writes.slice(0, large));
+    context.reject((writes[0] as Write).record, new DataError('The document is larger than 16 MiB.'));
+    return 1;
   }
 }
