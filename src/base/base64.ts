@@ -1,13 +1,19 @@
 /** Base64 with padding (RFC 4648, section 4), without Node's Buffer. */
 const DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 
+const CODES = Uint8Array.from(DIGITS, (digit) => digit.charCodeAt(0));
+const PADDING = 0x3d;
+const ASCII = new TextDecoder();
+
+/** A string that grows by one character at a time would take 32 bytes for each. */
 export function toBase64(bytes: Uint8Array): string {
-  let text = '';
-  for (let at = 0; at < bytes.length; at += 3) {
+  const codes = new Uint8Array(4 * Math.ceil(bytes.length / 3));
+  for (let at = 0, to = 0; at < bytes.length; at += 3) {
     const bits = ((bytes[at] ?? 0) << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0);
-    for (let digit = 0; digit < 4; digit++) text += at + digit > bytes.length ? '=' : DIGITS[(bits >> (18 - 6 * digit)) & 63];
+    for (let digit = 0; digit < 4; digit++)
+      codes[to++] = at + digit > bytes.length ? PADDING : (CODES[(bits >> (18 - 6 * digit)) & 63] ?? 0);
   }
-  return text;
+  return ASCII.decode(codes);
 }
 
 /** The value of each ASCII character as a digit, or -1. */
