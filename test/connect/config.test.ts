@@ -86,6 +86,7 @@ describe('resolving a connector', () => {
 
   it.each<[RawConfig, string, string]>([
     [{ 'connector.class': 'mock-snik' }, 'connector.class', 'Did you mean mock-sink?'],
+    [{ 'connector.class': 'com.example.another.long.package.mock-sink' }, 'connector.class', 'Did you mean mock-sink?'],
     [{ 'topics.regex': 'r.*' }, 'topics', 'either `topics` or `topics.regex`'],
     [{ topics: 'a b' }, 'topics', "is not a topic's name"],
     [{ 'errors.deadletterqueue.topic.name': 'rows' }, 'errors.deadletterqueue.topic.name', 'its own dead letters'],

@@ -247,8 +247,10 @@ class Resolver {
       const found = await findPlugin(this.#plugins, role, name);
       if (found !== undefined) return found;
       const known = [...BUILT_IN, ...(await this.#plugins.all())].filter((each) => roleOf(each) === role).flatMap(namesOf);
-      const near = nearest(name.slice(0, 200), known);
-      const hint = near !== undefined && near.distance <= name.length / 3 ? ` Did you mean ${near.candidate}?` : '';
+      // Connectors for different systems share long packages, which say nothing.
+      const simple = name.slice(name.lastIndexOf('.') + 1).slice(0, 200);
+      const near = nearest(simple, known);
+      const hint = near !== undefined && near.distance <= simple.length / 3 ? ` Did you mean ${near.candidate}?` : '';
       this.#problem(key, `There is no ${role} ${quoted(name)}.${hint} \`flotilla connect plugins\` lists them.`);
     } catch (error) {
       this.#problem(key, sentenceOf(error));
