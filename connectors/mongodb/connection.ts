@@ -147,7 +147,6 @@ export class Connection {
       const cause = [...(error.reason?.servers.values() ?? [])].find((server) => server.error)?.error;
       return connectionError(this.place, cause ?? error);
     }
-    // With `promoteValues: false`, the code is an object.
     const code = error instanceof MongoServerError ? Number(error.code) : Number.NaN;
     if (!(error instanceof MongoServerError) || Number.isNaN(code)) return connectionError(this.place, error);
     // The message about a missing right quotes the whole command.

@@ -1,6 +1,6 @@
-/** Turns Connect's values, and JSON text with MongoDB's extensions, into the driver's documents. No number is rounded. */
-import { DataError, Decimal, JsonNumber, LOGICAL, parseExact, type Schema, type Struct, type Value } from 'flotilla/connect';
-import type { Document } from 'mongodb';
+/** Turns Connect's values, and JSON text with MongoDB's extensions, into the driver's values. No number is rounded, and no field moves. */
+import { DataError, Decimal, JsonNumber, LOGICAL, parseExact, parseOrdered, type Schema, type Struct, type Value } from 'flotilla/connect';
+import { decode, type Fields, farDateError } from './bson.ts';
 import type { Library } from './connection.ts';
 
 const DAY_MS = 86_400_000;
@@ -8,11 +8,8 @@ const DAY_MS = 86_400_000;
 const MAX_DEPTH = 100;
 const EXTENSION =
   /^\$(?:oid|date|number(?:Int|Long|Double|Decimal)|binary|uuid|timestamp|regularExpression|regex|minKey|maxKey|symbol|code|undefined)$/;
+const ZERO = new Decimal(0n, 0);
 const MILLISECONDS = new Set<string | undefined>([LOGICAL.time, LOGICAL.timestamp]);
-
-export function isDocument(value: unknown): value is Document {
-  return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
-}
 
 export class Documents {
   readonly #library: Library;
@@ -22,16 +19,15 @@ export class Documents {
   }
 
   /** A string is read as JSON, and bytes as BSON. `part` names it in a message. @throws DataError */
-  of(part: string, schema: Schema | undefined, value: Value): Document {
+  of(part: string, schema: Schema | undefined, value: Value): Fields {
     let document: unknown;
     try {
       if (typeof value === 'string') document = this.parse(value);
-      else if (value instanceof Uint8Array) document = this.#library.BSON.deserialize(value, { promoteValues: false, bsonRegExp: true });
-      else document = this.value(schema, value);
+      else document = value instanceof Uint8Array ? decode(this.#library, value) : this.value(schema, value);
     } catch (error) {
       if (error instanceof DataError) throw error;
     }
-    if (isDocument(document)) return document;
+    if (document instanceof Map) return document;
     throw new DataError(
       `The ${part} is no document: it must have fields, or be JSON text or BSON. Check ${part}.converter, or use HoistField.`,
     );
@@ -39,7 +35,7 @@ export class Documents {
 
   /** Reads JSON text, in which `{"$oid": …}` and its like stand for MongoDB's types. */
   parse(text: string): unknown {
-    return this.#convert(undefined, parseExact(text, MAX_DEPTH) as Value, 0, true);
+    return this.#convert(undefined, parseOrdered(text, MAX_DEPTH), 0, true);
   }
 
   /** @throws DataError */
@@ -50,34 +46,46 @@ export class Documents {
   #convert(schema: Schema | undefined, value: Value | undefined, depth: number, isExtended: boolean): unknown {
     if (typeof value === 'number' || typeof value === 'bigint') return this.#number(schema, value);
     if (typeof value !== 'object' || value === null || value instanceof Uint8Array || value instanceof Date) return value ?? null;
-    if (value instanceof JsonNumber)
-      return /^-?\d+$/.test(value.text) ? this.#number(undefined, BigInt(value.text)) : this.#decimal(value.text);
+    if (value instanceof JsonNumber) return this.#written(value.text);
     if (value instanceof Decimal) return this.#decimal(String(value));
     if (depth >= MAX_DEPTH) throw new DataError(`The document is nested deeper than ${MAX_DEPTH} levels.`);
     const inner = (each: Schema | undefined, item: Value | undefined) => this.#convert(each, item, depth + 1, isExtended);
     if (Array.isArray(value)) return value.map((item) => inner(schema?.items, item));
-    if (value instanceof Map) return Object.fromEntries(Array.from(value, ([key, item]) => [nameOf(key), inner(schema?.values, item)]));
+    if (isExtended && value instanceof Map && EXTENSION.test(value.keys().next().value ?? '')) return this.#extension(value);
+    const fields: Fields = new Map();
     const struct = value as Struct;
-    const own = (name: string) => (Object.hasOwn(struct, name) ? struct[name] : null);
-    if (schema?.fields) return Object.fromEntries(schema.fields.map((field) => [nameOf(field.name), inner(field.schema, own(field.name))]));
-    const names = Object.keys(struct);
-    const extension = isExtended && EXTENSION.test(names[0] ?? '') ? this.#extension(struct) : undefined;
-    return extension === undefined ? Object.fromEntries(names.map((name) => [nameOf(name), inner(undefined, struct[name])])) : extension;
+    for (const { name, schema: each } of schema?.fields ?? [])
+      fields.set(nameOf(name), inner(each, Object.hasOwn(struct, name) ? struct[name] : null));
+    if (schema?.fields === undefined)
+      for (const [key, item] of value instanceof Map ? value : Object.entries(struct)) fields.set(nameOf(key), inner(schema?.values, item));
+    return fields;
   }
 
-  /** The original's default format is older than today's Extended JSON. It has these types in another form. */
-  #extension(struct: Struct): unknown {
+  /** The original's default format is older than today's Extended JSON. It has bytes and dates in another form. */
+  #extension(fields: ReadonlyMap<Value, Value>): unknown {
     const { BSON, Binary } = this.#library;
-    const { $binary, $type, $date } = struct;
+    const plain = plainOf(fields) as Struct;
+    const { $binary, $type, $date } = plain;
     if (typeof $binary === 'string') return Binary.createFromBase64($binary, Number.parseInt(String($type ?? 0), 16));
-    return typeof $date === 'number' ? new Date($date) : BSON.EJSON.deserialize(struct, { relaxed: false });
+    const value = typeof $date === 'number' ? new Date($date) : BSON.EJSON.deserialize(plain, { relaxed: false });
+    if (value instanceof Date && Number.isNaN(value.getTime())) throw farDateError();
+    return value;
+  }
+
+  /** A number with a point or an exponent is a double, also if it is whole. */
+  #written(digits: string): unknown {
+    if (/^-?\d+$/.test(digits)) return this.#number(undefined, digits.length < 16 ? Number(digits) : BigInt(digits));
+    const number = Number(digits);
+    const isExact =
+      typeof parseExact(digits, 1) === 'number' || Decimal.parse(digits)?.compare(Decimal.parse(String(number)) ?? ZERO) === 0;
+    return isExact ? new this.#library.Double(number) : this.#decimal(digits);
   }
 
   #number(schema: Schema | undefined, value: number | bigint): unknown {
     const { Double, Long } = this.#library;
     if (schema?.name === LOGICAL.date || MILLISECONDS.has(schema?.name)) {
       const date = new Date(Number(value) * (schema?.name === LOGICAL.date ? DAY_MS : 1));
-      if (Number.isNaN(date.getTime())) throw new DataError('A date is too far from 1970.');
+      if (Number.isNaN(date.getTime())) throw farDateError();
       return date;
     }
     if (typeof value === 'bigint') return BigInt.asIntN(64, value) === value ? Long.fromBigInt(value) : this.#decimal(String(value));
@@ -95,9 +103,13 @@ export class Documents {
   }
 }
 
-/** The driver would take an object with the field `_bsontype` for one of its own. */
+function plainOf(value: Value): unknown {
+  if (value instanceof JsonNumber) return Number(value.text);
+  return value instanceof Map ? Object.fromEntries(Array.from(value, ([name, item]) => [name, plainOf(item)])) : value;
+}
+
 function nameOf(key: Value): string {
-  if (typeof key === 'object' || (typeof key === 'string' && (key.includes('\0') || key === '_bsontype')))
-    throw new DataError("A field's name is not text, has NUL, or is _bsontype.");
+  if (typeof key === 'object' || (typeof key === 'string' && key.includes('\0')))
+    throw new DataError("A field's name is not text, or has NUL.");
   return String(key);
 }

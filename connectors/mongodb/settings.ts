@@ -60,7 +60,8 @@ export const SHARED = {
   'connection.ssl.keystore': pem,
   'server.api.': { type: 'ignored', doc: 'No version of the API is declared.' },
   'mongo.custom.auth.': { type: 'unsupported', accepts: ['false'], doc: 'Log in with a password or with a certificate.' },
-  'mongo.errors.': { type: 'unsupported', doc: 'Set the same key without `mongo.`.' },
+  'mongo.errors.log.': { type: 'ignored', doc: 'See `errors.log.enable`.' },
+  'mongo.errors.': { type: 'unsupported', accepts: ['none'], doc: 'Set the same key without `mongo.`.' },
 } as const satisfies Settings;
 
 export type SharedConfig = ConfigOf<typeof SHARED>;

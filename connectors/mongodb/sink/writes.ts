@@ -42,10 +42,12 @@ export class Writes {
 
   #operationOf(record: SinkRecord): AnyBulkWriteOperation {
     if (record.value === null) return { deleteOne: { filter: filterOf(this.#idOf(record, undefined)) } };
-    const { _id: own, ...fields } = this.#documents.of('value', record.valueSchema, record.value);
+    const fields = this.#documents.of('value', record.valueSchema, record.value);
+    const own = fields.get('_id');
+    fields.delete('_id');
     const keepsOwn = own !== undefined && own !== null && !this.#config['document.id.strategy.overwrite.existing'];
     const filter = filterOf(keepsOwn ? own : this.#idOf(record, own));
-    const names = Object.keys(fields);
+    const names = [...fields.keys()];
     // In an update, a dot would reach into another field.
     if (names.some((name) => name.startsWith('$') || (this.#isUpdate && name.includes('.'))))
       throw new DataError(`A field's name begins with $${this.#isUpdate ? ' or has a dot' : ''}. Rename it with ReplaceField.`);
@@ -62,7 +64,7 @@ export class Writes {
     // The original refuses a key without fields, which is the most usual kind.
     if (typeof key === 'string' ? !key.trimStart().startsWith('{') : typeof key !== 'object') return this.#documents.value(keySchema, key);
     const document = this.#documents.of('key', keySchema, key);
-    return this.#idStrategy === 'FullKeyStrategy' ? document : (document['_id'] ?? refuse('The key has no _id. Use FullKeyStrategy.'));
+    return this.#idStrategy === 'FullKeyStrategy' ? document : (document.get('_id') ?? refuse('The key has no _id. Use FullKeyStrategy.'));
   }
 
   /** As in any ObjectId, four bytes are the time in seconds. The other eight add the offset to a hash of the partition. */

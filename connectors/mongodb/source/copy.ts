@@ -1,12 +1,10 @@
 /** The first copy. It reads each collection in the order of `_id`, as it was when the copy began, and can go on after any page. */
-import { compilePattern, type SourceContext } from 'flotilla/connect';
+import { ConnectorError, compilePattern, type SourceContext } from 'flotilla/connect';
 import type { Document, Timestamp } from 'mongodb';
+import { decode } from '../bson.ts';
 import { type Connection, Refusal } from '../connection.ts';
 import { Documents } from '../documents.ts';
 import type { SourceConfig } from './settings.ts';
-
-/** Each number keeps its type, and a pattern its options. */
-export const EXACT = { promoteValues: false, bsonRegExp: true } as const;
 
 /** How far the copy has got. */
 export interface Place {
@@ -17,7 +15,8 @@ export interface Place {
 }
 
 export interface Page {
-  readonly events: readonly Document[];
+  /** As BSON. */
+  readonly events: readonly Buffer[];
   readonly place: Place;
 }
 
@@ -40,38 +39,39 @@ export class Copy {
   }
 
   async *pages(from: Place | undefined): AsyncGenerator<Page> {
-    const { BSON } = this.#connection.library;
     for (const namespace of await this.#namespaces()) {
       if (from !== undefined && namespace < from.namespace) continue;
       const [db = '', coll = ''] = namespace.split(/\.(.*)/s);
-      let last = namespace === from?.namespace ? BSON.deserialize(Buffer.from(from.after, 'base64'), EXACT) : undefined;
+      let after = namespace === from?.namespace ? [this.#compare('$gt', Buffer.from(from.after, 'base64'))] : [];
       for (let size = 1; ; ) {
-        // Unlike `$gt`, `min` passes from one type of id to the next. It includes its own id, which may have been deleted since.
-        const query = {
-          find: coll,
-          projection: { _id: 1 },
-          sort: { _id: 1 },
-          hint: { _id: 1 },
-          limit: size + 1,
-          ...(last && { min: last }),
-        };
-        const found = await this.#read(db, query);
-        const ids = last && found[0] && Buffer.from(BSON.serialize(last)).equals(BSON.serialize(found[0])) ? found.slice(1) : found;
-        if (ids.length === 0) break;
-        const events = await this.#read(db, {
-          aggregate: coll,
-          pipeline: this.#pipeline({ db, coll }, ids),
-          cursor: { batchSize: PAGE + 2 },
-        });
-        last = ids.at(-1) as Document;
-        yield { events, place: { namespace, after: Buffer.from(BSON.serialize(last)).toString('base64') } };
-        const bytes = BSON.calculateObjectSize({ events });
-        size = Math.max(1, Math.min(PAGE, 8 * size, Math.floor((ids.length * PAGE_BYTES) / bytes)));
+        const ids = [...after, { $sort: { _id: 1 } }, { $limit: size }, { $project: { _id: 1 } }];
+        const [last] = await this.#read(db, coll, [...ids, { $sort: { _id: -1 } }, { $limit: 1 }]);
+        if (last === undefined) break;
+        const events = await this.#read(db, coll, [
+          ...after,
+          this.#compare('$lte', last),
+          { $sort: { _id: 1 } },
+          ...this.#stages({ db, coll }),
+        ]);
+        yield { events, place: { namespace, after: last.toString('base64') } };
+        after = [this.#compare('$gt', last)];
+        const bytes = events.reduce((sum, { length }) => sum + length, 1);
+        size = Math.max(1, Math.min(PAGE, 8 * size, Math.floor((size * PAGE_BYTES) / bytes)));
       }
     }
   }
 
-  #pipeline(ns: Document, ids: readonly Document[]): Document[] {
+  /** Unlike a query's operators, those of `$expr` also compare ids of different types. `document` has only `_id`. */
+  #compare(operator: '$gt' | '$lte', document: Buffer): Document {
+    const { library } = this.#connection;
+    const fields = decode(library, document);
+    // Another id than the server's would make the copy skip documents, or never end.
+    if (!document.equals(library.BSON.serialize(fields)))
+      throw new ConnectorError('A document has an _id that the driver cannot write, so its collection cannot be copied.');
+    return { $match: { $expr: { [operator]: ['$_id', { $literal: fields.get('_id') }] } } };
+  }
+
+  #stages(ns: Document): Document[] {
     const { config } = this.#context;
     const documents = new Documents(this.#connection.library);
     const event = {
@@ -79,8 +79,6 @@ export class Copy {
       ...{ documentKey: { _id: '$_id' }, fullDocument: '$$ROOT' },
     };
     return [
-      { $match: { _id: { $in: ids.map(({ _id }) => _id) } } },
-      { $sort: { _id: 1 } },
       ...(documents.parse(config['startup.mode.copy.existing.pipeline'] || '[]') as Document[]),
       { $replaceRoot: { newRoot: event } },
       ...(documents.parse(config.pipeline || '[]') as Document[]),
@@ -88,15 +86,16 @@ export class Copy {
   }
 
   /** A server keeps old versions for five minutes by default. After that, the copy reads the documents as they are now. */
-  async #read(database: string, command: Document): Promise<Document[]> {
-    const cursor = this.#connection.client.db(database).runCursorCommand({ ...command, readConcern: this.#readConcern }, EXACT);
+  async #read(database: string, collection: string, pipeline: readonly Document[]): Promise<Buffer[]> {
+    const command = { aggregate: collection, pipeline, cursor: { batchSize: PAGE + 1 }, readConcern: this.#readConcern };
+    const cursor = this.#connection.client.db(database).runCursorCommand(command, { raw: true });
     try {
-      return await this.#connection.answer(cursor.toArray());
+      return await this.#connection.answer(cursor.toArray() as Promise<Buffer[]>);
     } catch (error) {
       if (!(error instanceof Refusal && NO_SNAPSHOT.includes(error.serverCode)) || this.#readConcern['level'] !== 'snapshot') throw error;
       this.#context.log.warn('mongodb.snapshot-expired', { reason: error.message });
       this.#readConcern = { level: 'majority' };
-      return this.#read(database, command);
+      return this.#read(database, collection, pipeline);
     }
   }
 

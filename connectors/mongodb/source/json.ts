@@ -1,8 +1,8 @@
 /** Writes a document as the original's formatters do. A key must have the same bytes as theirs, or it would go to another partition. */
 import { javaText, type Schema } from 'flotilla/connect';
 import type { Binary, BSONRegExp, Document, Timestamp } from 'mongodb';
+import { FarDate } from '../bson.ts';
 import type { Library } from '../connection.ts';
-import { isDocument } from '../documents.ts';
 
 const DOUBLE: Schema = { type: 'double' };
 /** Java's driver leaves only letters, numbers, spaces, punctuation and symbols as they are. */
@@ -16,22 +16,21 @@ function stringOf(text: string): string {
   return `"${PLAIN.test(text) ? text : text.replace(ESCAPED, escaped)}"`;
 }
 
-/** The documents must have been read with `promoteValues: false`, so that each number still has its type. */
+/** Writes what `decode` returns. */
 export function jsonWriter({ BSON }: Library, formatter: string): (value: unknown) => string {
   const [isLegacy, isSimple] = [formatter === 'DefaultJson', formatter === 'SimplifiedJson'];
   const write = (value: unknown): string => {
     if (typeof value === 'string') return stringOf(value);
     if (typeof value !== 'object' || value === null) return String(value ?? null);
     if (Array.isArray(value)) return `[${value.map(write).join(', ')}]`;
-    if (isDocument(value))
-      return `{${Object.entries(value)
-        .map(([name, item]) => `${stringOf(name)}: ${write(item)}`)
-        .join(', ')}}`;
-    return value instanceof Date ? date(value) : typed(value as Document);
+    if (value instanceof FarDate) return write({ $date: isLegacy ? value.ms : { $numberLong: String(value.ms) } });
+    if (value instanceof Date) return date(value);
+    if ('_bsontype' in value) return typed(value);
+    const fields = Array.from(value instanceof Map ? value : Object.entries(value), ([name, item]) => `${stringOf(name)}: ${write(item)}`);
+    return `{${fields.join(', ')}}`;
   };
   const date = (value: Date) => {
     const ms = value.getTime();
-    if (Number.isNaN(ms)) return 'null';
     if (isSimple)
       return `"${value
         .toISOString()
@@ -65,8 +64,6 @@ export function jsonWriter({ BSON }: Library, formatter: string): (value: unknow
         return write({ $timestamp: { t: (value as Timestamp).t, i: (value as Timestamp).i } });
       case 'BSONSymbol':
         return write(isSimple ? String(value) : { $symbol: String(value) });
-      case 'DBRef':
-        return write(value['toJSON']());
       default:
         return write(BSON.EJSON.serialize(value, { relaxed: false }));
     }

@@ -1,34 +1,33 @@
 /** Turns an event of a change stream, or a document of the first copy in the same form, into a record. */
 import type { Schema, SourceRecord } from 'flotilla/connect';
-import type { Document } from 'mongodb';
+import type { Fields } from '../bson.ts';
 import type { Library } from '../connection.ts';
-import { isDocument } from '../documents.ts';
 import { simpleName } from '../settings.ts';
 import { jsonWriter } from './json.ts';
 import type { SourceConfig } from './settings.ts';
 
 const STRING: Schema = { type: 'string' };
 
-export function recordMaker(library: Library, config: SourceConfig): (event: Document) => SourceRecord[] {
+export function recordMaker(library: Library, config: SourceConfig): (event: Fields) => SourceRecord[] {
   const json = jsonWriter(library, simpleName(config['output.json.formatter']));
   const names = new Map<string, string>(Object.entries(JSON.parse(config['topic.namespace.map'] || '{}')));
-  const topicOf = ({ db = '', coll = '' }: Document) => {
+  const topicOf = ({ db = '', coll = '' }: Readonly<Record<string, string>>) => {
     const ofDatabase = names.get(db);
     const mapped = (coll && names.get(`${db}.${coll}`)) || (!ofDatabase && names.get('*'));
     const parts = [config['topic.prefix'], ...(mapped ? [mapped] : [ofDatabase || db, coll]), config['topic.suffix']];
     return parts.filter(Boolean).join(config['topic.separator']);
   };
   return (event) => {
-    const { _id, ns, documentKey, fullDocument, operationType } = event;
+    const { _id, ns, documentKey, fullDocument, operationType } = Object.fromEntries(event);
     if (operationType === 'invalidate') return [];
     // The original leaves out an event whose pipeline has removed its namespace.
-    const topic = topicOf(ns ?? { db: config.database, coll: config.collection });
+    const topic = topicOf(ns instanceof Map ? Object.fromEntries(ns) : { db: config.database, coll: config.collection });
     const key = json(config['change.stream.document.key.as.key'] && documentKey ? documentKey : { _id });
-    const record = (value: Document | null) => [
+    const record = (value: Fields | null) => [
       { topic, keySchema: STRING, key, valueSchema: value ? STRING : undefined, value: value && json(value) },
     ];
     if (!config['publish.full.document.only']) return record(event);
-    if (isDocument(fullDocument)) return record(fullDocument);
+    if (fullDocument instanceof Map) return record(fullDocument);
     return operationType === 'delete' && config['publish.full.document.only.tombstone.on.delete'] ? record(null) : [];
   };
 }

@@ -7,15 +7,16 @@
  */
 import { ConnectorError, defineSource, type SourceBatch, type SourceContext, type Struct } from 'flotilla/connect';
 import type { ChangeStreamOptions, Document } from 'mongodb';
+import { decode, type Fields } from '../bson.ts';
 import { Connection, checkOn, Refusal } from '../connection.ts';
 import { Documents } from '../documents.ts';
 import { parseUri } from '../settings.ts';
-import { Copy, EXACT, type Place } from './copy.ts';
+import { Copy, type Place } from './copy.ts';
 import { recordMaker } from './records.ts';
 import { SOURCE, type SourceConfig, secondsOf, sourceProblems } from './settings.ts';
 
 type Context = SourceContext<SourceConfig>;
-type Events = { readonly events: readonly Document[]; readonly offset: Struct };
+type Events = { readonly events: readonly Fields[]; readonly offset: Struct };
 
 const AWAIT_MS = 1_000;
 /** A quiet stream stores its token this often, so that the token stays within the oplog. */
@@ -72,7 +73,7 @@ async function* eventsFrom(context: Context, connection: Connection, stored: Str
   if (offset['copy']) {
     const copy = new Copy(context, connection, new Timestamp(BigInt(time)));
     for await (const { events, place } of copy.pages(offset['namespace'] ? (offset as unknown as Place) : undefined))
-      yield { events, offset: { time, copy: 'true', ...place } };
+      yield { events: events.map((event) => decode(connection.library, event)), offset: { time, copy: 'true', ...place } };
     yield { events: [], offset: { time } };
     context.log.info('mongodb.copied');
   }
@@ -91,19 +92,20 @@ async function* follow(
 ): AsyncGenerator<Events, unknown> {
   const stream = watch(config, connection, start);
   for (let storedMs = clock.monotonicMs(); ; ) {
-    const events: Document[] = [];
+    const events: Fields[] = [];
     for (let event = await connection.answer(stream.tryNext()); event !== null; ) {
-      events.push(event);
+      events.push(decode(connection.library, event['bson'][0]));
       event = stream.bufferedCount() > 0 ? await stream.tryNext() : null;
     }
     const last = events.at(-1);
-    reportLag(last?.['wallTime'] instanceof Date ? clock.wallMs() - last['wallTime'].getTime() : 0);
+    const wallTime = last?.get('wallTime');
+    reportLag(wallTime instanceof Date ? clock.wallMs() - wallTime.getTime() : 0);
     const token = stream.resumeToken as { readonly _data: string } | null;
     if (token && (last !== undefined || stream.closed || clock.monotonicMs() - storedMs >= IDLE_OFFSET_MS)) {
       storedMs = clock.monotonicMs();
       yield { events, offset: { _id: `{"_data": "${token._data}"}` } };
     }
-    if (stream.closed || last?.['operationType'] === 'invalidate') {
+    if (stream.closed || last?.get('operationType') === 'invalidate') {
       await connection.answer(stream.close());
       return token;
     }
@@ -114,12 +116,13 @@ function watch(config: SourceConfig, { client, library }: Connection, start: Cha
   const { database, collection, 'change.stream.full.document': after, 'change.stream.full.document.before.change': before } = config;
   const fullDocument = after === 'default' && config['publish.full.document.only'] ? 'updateLookup' : after;
   const options: ChangeStreamOptions = {
-    ...{ ...start, ...EXACT, maxAwaitTimeMS: AWAIT_MS, batchSize: config['poll.max.batch.size'] },
+    ...{ ...start, fieldsAsRaw: { bson: true }, maxAwaitTimeMS: AWAIT_MS, batchSize: config['poll.max.batch.size'] },
     ...(fullDocument !== 'default' && { fullDocument }),
     ...(before !== 'default' && { fullDocumentBeforeChange: before }),
     ...(config['change.stream.show.expanded.events'] && { showExpandedEvents: true }),
   };
-  const pipeline = new Documents(library).parse(config.pipeline || '[]') as Document[];
+  // The driver must read each event's token, and leaves only the documents within a list as BSON.
+  const pipeline = [...(new Documents(library).parse(config.pipeline || '[]') as Document[]), { $project: { bson: ['$$ROOT'] } }];
   if (collection !== '') return client.db(database).collection(collection).watch<Document, Document>(pipeline, options);
   return (database === '' ? client : client.db(database)).watch<Document, Document>(pipeline, options);
 }

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import * as library from 'mongodb';
 import { expect, it } from 'vitest';
-import { EXACT } from '../../../connectors/mongodb/source/copy.ts';
+import { decode } from '../../../connectors/mongodb/bson.ts';
 import { jsonWriter } from '../../../connectors/mongodb/source/json.ts';
 import { jarsOf } from '../../interop/java/jvm.ts';
 import { Running } from '../../interop/running.ts';
@@ -10,6 +10,11 @@ import { Running } from '../../interop/running.ts';
 const { BSON, Binary, BSONRegExp, BSONSymbol, Code, DBRef, Decimal128, Double, Long, MaxKey, MinKey, ObjectId, Timestamp, UUID } = library;
 
 const VALUES = [
+  new Map([
+    ['b', 1],
+    ['2024', 2],
+    ['_bsontype', 3],
+  ]),
   ...[null, true, 0, -(2 ** 31), [], {}, [[1, {}], { a: [null] }], { 'a"b': 1, '': 2, é: 3 }],
   ...[0, -0, 1, 0.1, 1e7, 1e-4, 1.5e300, Number.NaN, Number.NEGATIVE_INFINITY].map((each) => new Double(each)),
   ...[0n, -(2n ** 63n), 2n ** 63n - 1n].map((each) => Long.fromBigInt(each)),
@@ -41,7 +46,7 @@ it.each(['DefaultJson', 'ExtendedJson', 'SimplifiedJson'])(
       // The original's default format writes these bare, which is not JSON.
       .map((json) => json.replace(/^\{"value": (NaN|-Infinity)\}$/, '{"value": {"$numberDouble": "$1"}}'));
     expect(
-      documents.map((each) => jsonWriter(library, formatter)(BSON.deserialize(each, EXACT))),
+      documents.map((each) => jsonWriter(library, formatter)(decode(library, each))),
       err,
     ).toEqual(original);
   },

@@ -1,5 +1,5 @@
 import type { SourceBatch, SourceDefinition } from 'flotilla/connect';
-import { Binary, BSON, BSONRegExp, Decimal128, type Document, Double, Long, MinKey, ObjectId, Timestamp } from 'mongodb';
+import { Binary, BSON, BSONRegExp, Decimal128, type Document, Double, Long, MaxKey, MinKey, ObjectId, Timestamp } from 'mongodb';
 import { expect, it } from 'vitest';
 import { mongodbSink, mongodbSource } from '../../../connectors/mongodb/index.ts';
 import { freePorts } from '../../processes.ts';
@@ -47,7 +47,13 @@ function pausing(): { source: SourceDefinition; paused: Promise<void> } {
 
 it('a copy goes on after a crash, over ids of several types, and the changes meanwhile follow it once', async () => {
   const { config, topic, rows } = prepare();
-  const ids = [...Array(150).keys(), ...Array.from({ length: 50 }, (_, at) => `text ${at + 10}`), { part: 1 }, new ObjectId()];
+  const ids = [
+    ...Array(150).keys(),
+    ...Array.from({ length: 50 }, (_, at) => `text ${at + 10}`),
+    { part: 1 },
+    new ObjectId(),
+    new MaxKey(),
+  ];
   await rows.insertMany(ids.map((_id) => ({ _id })));
   const { source, paused } = pausing();
   const { connect, cluster, values, until } = await startConnect({ plugins: [source] });
@@ -85,12 +91,48 @@ it('a copy that outlasts the snapshot reads the documents as they are', async ()
   expect((await cluster.records(topic)).map(({ key }) => JSON.parse(key ?? '')._id)).toEqual([...Array(201).keys(), 200]);
 });
 
+it('an id keeps the order of its fields, also if one is a number, and a date may be as far as MongoDB allows', async () => {
+  const { config, topic, rows } = prepare();
+  const idOf = (at: number) =>
+    new Map<string, unknown>([
+      ['shop', 500 - at],
+      ['2024', at],
+    ]);
+  await rows.insertMany(Array.from({ length: 100 }, (_, at) => ({ _id: idOf(100 - at) })));
+  const { connect, cluster, until } = await startConnect({ plugins: [mongodbSource] });
+  await connect.create('c', { ...config, 'publish.full.document.only': true });
+  await until(async () => expect(await cluster.records(topic)).toHaveLength(100));
+  await rows.updateOne({ _id: idOf(1) }, [{ $set: { until: { $toDate: Long.MAX_VALUE } } }]);
+  const records = await cluster.records(topic, { count: 101 });
+  const keyOf = (at: number) => `{"_id": {"shop": ${500 - at}, "2024": ${at}}}`;
+  expect(records.map(({ key }) => key)).toEqual([...Array.from({ length: 100 }, (_, at) => keyOf(100 - at)), keyOf(1)]);
+  expect(records.at(-1)?.value).toContain('"until": {"$date": 9223372036854775807}');
+});
+
+it('a page of the copy reads only its own part of the index', async () => {
+  const { config, topic, rows, database } = prepare();
+  await rows.insertMany(Array.from({ length: 5_000 }, (_, at) => ({ _id: at % 2 === 0 ? { at } : new ObjectId() })));
+  await database.command({ profile: 2 });
+  const { connect, cluster } = await startConnect({ plugins: [mongodbSource] });
+  await connect.create('c', config);
+  await cluster.records(topic, { count: 5_000 });
+  const queries = await database.collection('system.profile').find({ 'command.readConcern.level': 'snapshot' }).toArray();
+  expect(queries.length).toBeGreaterThan(10);
+  expect(queries.filter(({ keysExamined, docsExamined }) => Math.max(keysExamined, docsExamined) > 1_002)).toEqual([]);
+});
+
 const ALL_TYPES = {
   ...{
     _id: new ObjectId('0123456789abcdef01234567'),
     int: 1,
     long: Long.fromBigInt(2n ** 63n - 1n),
     double: new Double(0.5),
+    whole: new Double(3e9),
+    ordered: new Map([
+      ['b', 1],
+      ['2', 2],
+      ['1', 3],
+    ]),
     text: 'ü "q"\n🚢',
   },
   ...{

@@ -1,0 +1,57 @@
+/**
+ * Reads BSON into Maps. The driver's objects would move a field such as `2024` to the front, and to MongoDB `{ a, 2024 }` is another id than
+ * `{ 2024, a }`.
+ */
+import { DataError } from 'flotilla/connect';
+import type { Library } from './connection.ts';
+
+export type Fields = Map<string, unknown>;
+
+const [STRING, DOCUMENT, ARRAY, DATE] = [2, 3, 4, 9];
+const MAX_DATE_MS = 8_640_000_000_000_000n;
+/** Each number keeps its type, and a pattern its options. */
+const EXACT = { promoteValues: false, bsonRegExp: true } as const;
+
+/** A date that JavaScript's cannot hold. People use the largest one for "never". */
+export class FarDate {
+  readonly ms: bigint;
+
+  constructor(ms: bigint) {
+    this.ms = ms;
+  }
+
+  toBSON(): never {
+    throw farDateError();
+  }
+}
+
+export function farDateError(): DataError {
+  return new DataError('The driver cannot write a date that is more than 270,000 years from 1970.');
+}
+
+export function decode(library: Library, document: Uint8Array): Fields {
+  const bytes = Buffer.from(document.buffer, document.byteOffset, document.length);
+  const entriesAt = (start: number): [string, unknown][] =>
+    Array.from(library.BSON.onDemand.parseToElements(bytes, start), ([type, nameAt, nameLength, at, length]) => [
+      bytes.toString('utf8', nameAt, nameAt + nameLength),
+      valueAt(type, at, length),
+    ]);
+  const valueAt = (type: number, at: number, length: number): unknown => {
+    if (type === STRING) return bytes.toString('utf8', at + 4, at + length - 1);
+    if (type === DOCUMENT) return new Map(entriesAt(at));
+    if (type === ARRAY) return entriesAt(at).map(([, value]) => value);
+    if (type !== DATE) return scalarOf(library, type, bytes.subarray(at, at + length));
+    const ms = bytes.readBigInt64LE(at);
+    return ms > MAX_DATE_MS || ms < -MAX_DATE_MS ? new FarDate(ms) : new Date(Number(ms));
+  };
+  return new Map(entriesAt(0));
+}
+
+/** The driver reads it as the only field of a document: its length, its type, an empty name, its bytes, and a zero. */
+function scalarOf({ BSON }: Library, type: number, value: Buffer): unknown {
+  const document = Buffer.allocUnsafe(value.length + 7).fill(0);
+  document.writeInt32LE(document.length);
+  document[4] = type;
+  document.set(value, 6);
+  return BSON.deserialize(document, EXACT)[''];
+}
