@@ -4,6 +4,7 @@ import { schemaProblem } from './schema.ts';
 const only = (doc: string, ...accepts: string[]) => ({ type: 'unsupported', accepts, doc }) as const;
 const ignored = (doc: string) => ({ type: 'ignored', doc }) as const;
 const notEmpty = (path: string) => (path === '' ? 'Name a folder.' : undefined);
+const ISO_8601 = 'Times are ISO 8601. Read others as text, and use the transform TimestampConverter.';
 const RFC_4180 = 'Cells are quoted as in RFC 4180.';
 
 function charsetProblem(name: string): string | undefined {
@@ -55,6 +56,12 @@ export const SETTINGS = {
     min: 0,
     doc: 'How long a file must stay unchanged before it is read, in milliseconds.',
   },
+  'max.record.bytes': {
+    type: 'int',
+    default: 1_000_000,
+    min: 1,
+    doc: "A file is bad if one of its records is larger as JSON. Keep it below the topic's `max.message.bytes`.",
+  },
   'empty.poll.wait.ms': { type: 'long', default: 500, min: 1, max: 86_400_000, doc: 'How often to look for files, in milliseconds.' },
   'file.charset': {
     type: 'string',
@@ -104,7 +111,8 @@ export const SETTINGS = {
   'csv.': ignored(`${RFC_4180} An empty cell is null.`),
   'schema.generation.': ignored('Without `value.schema`, each file has the columns of its first row.'),
   'timestamp.mode': only("A record's time is when it was read.", 'PROCESS_TIME'),
-  'parser.timestamp.': only('Times are ISO 8601. Read others as text, and use the transform TimestampConverter.', 'UTC'),
+  'parser.timestamp.timezone': only(ISO_8601, 'UTC'),
+  'parser.timestamp.date.formats': only(ISO_8601, "yyyy-MM-dd'T'HH:mm:ss,yyyy-MM-dd' 'HH:mm:ss"),
   'input.path.walk.recursively': only('Create one connector for each folder.', 'false'),
   'files.sort.attributes': only('Files are read in the order of their names.', 'NameAsc'),
   'processing.file.extension': ignored('The offsets say which files are being read.'),

@@ -11,6 +11,7 @@ import {
   defineSource,
   fileError,
   fileFormats,
+  plainJson,
   type Schema,
   type SourceBatch,
   type SourceContext,
@@ -128,10 +129,11 @@ class Spool {
     const { config, signal, log } = this.#context;
     const hash = createHash('sha256');
     let problem: DataError | undefined;
+    let records = 0;
     try {
       for await (const batch of recordsOf(this.#reading, arrival.name, file, (bytes) => hash.update(bytes))) {
         signal.throwIfAborted();
-        for (const data of batch) this.#keyOf(data);
+        for (const data of batch) this.#checkRecord(data, ++records);
       }
     } catch (error) {
       if (!(error instanceof DataError)) throw error;
@@ -145,6 +147,13 @@ class Spool {
       );
     if (await this.folder.remove(arrival, 'error.path')) log.warn('folder.file-refused', { file: arrival.name, reason: problem.message });
     return undefined;
+  }
+
+  #checkRecord(data: Data, number: number): void {
+    const limit = this.#context.config['max.record.bytes'];
+    const bytes = Buffer.byteLength(plainJson(data.schema, data.value));
+    if (bytes > limit) throw new DataError(`Record ${number} has ${bytes} bytes, and max.record.bytes is ${limit}.`);
+    this.#keyOf(data);
   }
 
   #batch({ name }: Arrival, all: readonly Data[], offset: Place | null): SourceBatch {

@@ -151,6 +151,7 @@ it('a later file may have more columns, or no header', async () => {
 describe('a bad file leaves no record', () => {
   it.each([
     ['a.csv', 'a,b\n1,2\n3\n', 'Line 3 has 1 cell'],
+    ['a.csv', `a\n1\n${'x'.repeat(2_000_000)}\n`, 'Record 2 has 2000008 bytes'],
     ['a.csv', Buffer.from('a\n1\nZoë\n', 'latin1'), 'set file.charset'],
     ['a.csv', Buffer.from('a,b\n1,2\n', 'utf16le'), 'set file.charset'],
     ['a.csv', Buffer.from('504b0304', 'hex'), 'Excel workbook'],
