@@ -26,7 +26,8 @@ function kcat(...args: string[]) {
   process.once('exit', () => child.kill('SIGKILL'));
   child.stdin.on('error', () => {}); // The exit code reports any failure.
   createInterface(child.stderr).on('line', (line) => {
-    if (/authentication|authorization|delivery failed/i.test(line) && !/Disconnected/.test(line)) fail(line);
+    // When kcat ends, it reports each login that is still under way as an authentication error.
+    if (/authentication|authorization|delivery failed/i.test(line) && !/Disconnected|Broker handle destroyed/.test(line)) fail(line);
     console.error(line);
   });
   const ended = once(child, 'close').then(([code]) => code === 0 || fail(`kcat ended with ${code}`));
