@@ -1,6 +1,6 @@
 /**
- * Reads BSON into Maps. The driver's objects would move a field such as `2024` to the front, and to MongoDB `{ a, 2024 }` is another id than
- * `{ 2024, a }`.
+ * Reads BSON into Maps. The driver's objects would move a field such as `2024` to the front, and to MongoDB `{ a, 2024 }` is another
+ * id than `{ 2024, a }`.
  */
 import { DataError } from 'flotilla/connect';
 import type { Library } from './connection.ts';

@@ -3,17 +3,21 @@ const DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/
 
 const CODES = Uint8Array.from(DIGITS, (digit) => digit.charCodeAt(0));
 const PADDING = 0x3d;
-const ASCII = new TextDecoder();
+/** The bytes that are encoded at once. A string that grew by one character at a time would take 32 bytes for each. */
+const PIECE = 3 * 1024;
 
-/** A string that grows by one character at a time would take 32 bytes for each. */
 export function toBase64(bytes: Uint8Array): string {
-  const codes = new Uint8Array(4 * Math.ceil(bytes.length / 3));
-  for (let at = 0, to = 0; at < bytes.length; at += 3) {
-    const bits = ((bytes[at] ?? 0) << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0);
-    for (let digit = 0; digit < 4; digit++)
-      codes[to++] = at + digit > bytes.length ? PADDING : (CODES[(bits >> (18 - 6 * digit)) & 63] ?? 0);
+  let text = '';
+  for (let start = 0; start < bytes.length; start += PIECE) {
+    const codes: number[] = [];
+    for (let at = start; at < Math.min(start + PIECE, bytes.length); at += 3) {
+      const bits = ((bytes[at] ?? 0) << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0);
+      for (let digit = 0; digit < 4; digit++)
+        codes.push(at + digit > bytes.length ? PADDING : (CODES[(bits >> (18 - 6 * digit)) & 63] ?? 0));
+    }
+    text += String.fromCharCode(...codes);
   }
-  return ASCII.decode(codes);
+  return text;
 }
 
 /** The value of each ASCII character as a digit, or -1. */

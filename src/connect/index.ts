@@ -7,7 +7,7 @@ export * from './api/aws.ts';
 export * from './api/connector.ts';
 export * from './api/errors.ts';
 export type * from './api/formats.ts';
-export { Inbox } from './api/inbox.ts';
+export { Inbox, type Pausable } from './api/inbox.ts';
 export * from './api/messages.ts';
 export { compilePattern, type JavaPattern, patternProblem } from './api/pattern.ts';
 export * from './api/plugin.ts';

@@ -11,6 +11,11 @@ it("encodes like Node's Buffer, and decodes the result", () => {
   );
 });
 
+it.each([3_071, 3_072, 3_073, 10_000])("encodes %i bytes like Node's Buffer", (length) => {
+  const bytes = Buffer.from(Array.from({ length }, (_, at) => at % 251));
+  expect(toBase64(bytes)).toBe(bytes.toString('base64'));
+});
+
 it.each(['A', 'AA=A', 'A===', 'AA-_', 'AAA\n', 'AA', 'AAA', '====', 'AA==AAAA', 'AAA\u0141'])('refuses %j', (text) =>
   expect(fromBase64(text)).toBeUndefined(),
 );

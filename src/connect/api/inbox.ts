@@ -1,6 +1,6 @@
 /** For a source whose client library pushes messages. */
 
-interface Pausable {
+export interface Pausable {
   pause(): unknown;
   resume(): unknown;
 }
