@@ -1,6 +1,6 @@
 /** `flotilla/connect`: all that a connector, a transform or a converter imports. */
 export { parseExact } from '../base/json/exact.ts';
-export { JsonNumber, parseTree as parseOrdered } from '../base/json/tree.ts';
+export { type JsonNode, JsonNumber, type JsonObject, parseTree as parseOrdered, TooDeep } from '../base/json/tree.ts';
 export { Secret } from '../base/secret.ts';
 export { Decimal } from '../values/decimal.ts';
 export * from './api/aws.ts';

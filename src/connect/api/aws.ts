@@ -14,7 +14,7 @@ export const AWS_SETTINGS = {
 } as const satisfies Settings;
 
 /** The part of the SDK's `HttpRequest` that is sent. Its path is already escaped. */
-interface SdkRequest {
+export interface SdkRequest {
   readonly method: string;
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
