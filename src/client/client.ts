@@ -12,6 +12,7 @@ import { MetadataCache } from './cluster/metadata-cache.ts';
 import { Reachability } from './cluster/reachability.ts';
 import { type ClientOptions, checkConnect } from './connect-options.ts';
 import { Consumer } from './consumer/consumer.ts';
+import { type DecodedBatch, decodeKafkaFetch, type KafkaFetch } from './consumer/kafka-fetch.ts';
 import type { ConsumerOptions, ConsumerRecordOf, TopicToRead } from './consumer/options.ts';
 import type { RecordOf, SubscribedTopic } from './group/received.ts';
 import type { SubscribeOptions } from './group/subscribe-options.ts';
@@ -144,6 +145,14 @@ export class Client implements AsyncDisposable {
     for (const { unreadBytes, lag } of this.#subscriptions) addReader(unreadBytes, lag);
     const { calls, streams } = this.#cluster.channels;
     return this.#cluster.observer.counts.snapshot({ ...present, inFlight: { calls, streams } });
+  }
+
+  /**
+   * Decodes one partition of an answer to Kafka's Fetch with this client's codecs, batch by batch. It makes no call.
+   * @throws FlotillaError CORRUPT_MESSAGE, INVALID_RECORD, MESSAGE_TOO_LARGE, UNSUPPORTED_COMPRESSION_TYPE, while it is iterated
+   */
+  decodeKafkaFetch(fetched: KafkaFetch): Iterable<DecodedBatch> {
+    return decodeKafkaFetch(this.#cluster.codecs, fetched);
   }
 
   /** Creates a producer. @throws FlotillaError INVALID_REQUIRED_ACKS or INVALID_REQUEST (conflicting options), CLOSED */

@@ -1,6 +1,7 @@
 /** The parts of the SDK that tools such as the command line and the REST API are built on. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Client, normalizeAcl, normalizeOffsetSpec, normalizeQuotaEntity } from '../../src/client/index.ts';
+import { must } from '../../src/base/assert.ts';
+import { type Client, normalizeAcl, normalizeOffsetSpec, normalizeQuotaEntity, type ReceivedBatch } from '../../src/client/index.ts';
 import { FEATURE_LEVEL } from '../../src/metadata/records.ts';
 import { TestCluster } from '../../src/testing/index.ts';
 
@@ -80,6 +81,50 @@ test('a handle acknowledges its record, and says when it is committed and revoke
   expect([first.committed, second.committed, second.revoked]).toEqual([true, false, false]);
   await subscription.close();
   expect(second.revoked).toBe(true);
+});
+
+test('a hold keeps acknowledged records uncommitted, so the next member gets them again', async () => {
+  await client.admin.createTopic({ name: 'held', partitions: 1 });
+  const producer = client.producer();
+  for (const values of ['abc', 'def'])
+    await producer.sendBatch(
+      'held',
+      [...values].map((value) => ({ value })),
+    );
+  const subscribe = () => client.subscribe('held', { group: 'files', ack: 'manual' });
+  const first = subscribe();
+  const batches = first.batches();
+  const both: ReceivedBatch[] = [(await batches.next()).value, (await batches.next()).value];
+  const hold = must(both[0], 'a batch').offsetHold();
+  hold.moveTo(1);
+  for (const batch of both) batch.ack();
+  await first.commit();
+  expect([first.partitions[0]?.committed, hold.revoked]).toEqual([1, false]);
+  hold.moveTo(2);
+  await first.close();
+  expect(hold.revoked).toBe(true);
+
+  await using second = subscribe();
+  const again = second.batches();
+  const rest: ReceivedBatch[] = [(await again.next()).value, (await again.next()).value];
+  expect(rest.flatMap(({ records }) => records.map(({ offset }) => offset))).toEqual([2, 3, 4, 5]);
+  const next = must(rest[0], 'a batch').offsetHold();
+  next.moveTo(2);
+  for (const batch of rest) batch.ack();
+  next.moveTo(undefined);
+  await second.commit();
+  expect(second.partitions[0]?.committed).toBe(6);
+});
+
+test("an answer to Kafka's Fetch is decoded from its offset on, without the batch that is cut off", async () => {
+  await client.admin.createTopic({ name: 'fetched', partitions: 1 });
+  const producer = client.producer({ compression: 'gzip' });
+  for (let sent = 0; sent < 3; sent++) await producer.sendBatch('fetched', [{ value: 'a' }, { value: 'b' }]);
+  const stored: Uint8Array[] = [];
+  await using consumer = client.consumer({ topics: ['fetched'], from: 'beginning', until: 'end' });
+  for await (const { bytes } of consumer.batches()) stored.push(Uint8Array.from(bytes));
+  const decoded = [...client.decodeKafkaFetch({ bytes: Buffer.concat(stored).subarray(0, -1), from: 1, aborted: [] })];
+  expect(decoded.map(({ records, nextOffset }) => `${records.map(({ offset }) => offset)} ${nextOffset}`)).toEqual(['1 2', '2,3 4']);
 });
 
 test('the normal forms fill in defaults and other spellings, and their errors use the given name', () => {

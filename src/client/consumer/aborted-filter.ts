@@ -13,7 +13,7 @@ export class AbortedFilter {
   readonly #ahead: { readonly producerId: number; readonly firstOffset: number }[];
   readonly #aborting = new Set<number>();
 
-  constructor(aborted: readonly AbortedTransaction[]) {
+  constructor(aborted: readonly Pick<AbortedTransaction, 'producerId' | 'firstOffset'>[]) {
     this.#ahead = aborted
       .map(({ producerId, firstOffset }) => ({ producerId: Number(producerId), firstOffset: Number(firstOffset) }))
       .sort((a, b) => b.firstOffset - a.firstOffset);

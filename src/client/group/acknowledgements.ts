@@ -16,6 +16,8 @@ export class Acknowledgements {
   readonly #open = new Map<number, number>();
   /** How many of the unacknowledged records are waiting for their turn or for a retry. */
   waiting = 0;
+  /** The application has asked that no offset from this one on counts as done. */
+  heldFrom = Number.POSITIVE_INFINITY;
   /**
    * Ascending ranges above the committed offset that were done out of order earlier, for example by a previous owner. They are not
    * delivered again.
@@ -50,20 +52,22 @@ export class Acknowledgements {
   /** Returns a copy in which these offsets are done too. */
   after(firsts: ReadonlySet<number>): Acknowledgements {
     const copy = new Acknowledgements(this.#earlier);
+    copy.heldFrom = this.heldFrom;
     for (const [first, last] of this.#open) if (!firsts.has(first)) copy.markDelivered(first, last);
     return copy;
   }
 
   /** Returns the offset to commit. All offsets below it are done. @param position The next offset to deliver. */
   committable(position: number): number {
-    for (const first of this.#open.keys()) return first;
+    for (const first of this.#open.keys()) return Math.min(this.heldFrom, first);
     const earlier = this.#earlier.find(({ last }) => last >= position);
-    return earlier !== undefined && earlier.first <= position ? earlier.last + 1 : position;
+    return Math.min(this.heldFrom, earlier !== undefined && earlier.first <= position ? earlier.last + 1 : position);
   }
 
   /** Returns the done ranges above {@link committable}. They are ascending and not adjacent, and there are at most {@link MAX_RANGES}. */
   ranges(position: number): OffsetRange[] {
     const ranges: OffsetRange[] = [];
+    if (this.heldFrom !== Number.POSITIVE_INFINITY) return ranges;
     let next = -1;
     const add = (first: number, last: number) => {
       const before = ranges.at(-1);

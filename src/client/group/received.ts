@@ -50,6 +50,30 @@ export class AckHandle {
   }
 }
 
+/**
+ * Keeps a partition's committed offset back, for a reader that collects many records before it stores them. It acknowledges them as they
+ * come, and holds the offset of the first one that is not stored. See {@link ReceivedBatch.offsetHold}.
+ */
+export class OffsetHold {
+  readonly #receipt: Receipt;
+
+  /** @internal */
+  constructor(receipt: Receipt) {
+    this.#receipt = receipt;
+  }
+
+  /** True once this member has lost the partition, given it up, or moved its position. Records from the committed offset on come again. */
+  get revoked(): boolean {
+    const { partition, acknowledgements } = this.#receipt;
+    return partition.isGone || partition.acknowledgements !== acknowledgements;
+  }
+
+  /** No commit passes `offset` until the next call. Undefined lifts the hold. Call it before you acknowledge the record at `offset`. */
+  moveTo(offset: number | undefined): void {
+    this.#receipt.acknowledgements.heldFrom = offset ?? Number.POSITIVE_INFINITY;
+  }
+}
+
 /** A record from a subscription, decoded with its topic's types. */
 export class ReceivedRecord<Key = Uint8Array | null, Value = Uint8Array | null, Name extends string = string> extends DecodedRecord<
   Key,
@@ -127,6 +151,11 @@ export class ReceivedBatch implements ConsumedBatch {
     this.#first = first;
   }
 
+  /** 32 hex digits. A topic that is deleted and created again has another id. */
+  get topicId(): string {
+    return this.#source.id;
+  }
+
   get header(): BatchHeader {
     return this.#batch.header;
   }
@@ -154,6 +183,11 @@ export class ReceivedBatch implements ConsumedBatch {
   /** True once this member has lost or given up the batch's partition. {@link ack} then has no effect. */
   get revoked(): boolean {
     return this.#source.isGone;
+  }
+
+  /** Returns the hold of this batch's partition. It does not keep the batch in memory. */
+  offsetHold(): OffsetHold {
+    return new OffsetHold(this.receipt);
   }
 
   /** Marks the whole batch as done. See {@link ReceivedRecord.ack}. */
