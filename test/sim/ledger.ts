@@ -32,7 +32,7 @@ const CODE: Readonly<Record<Kind, readonly string[]>> = {
   core: ['src/base', 'src/raft/core'],
 };
 /** Files in those folders that are not under test. */
-const BESIDE = /^src\/(?:cli|testing)\/|\.md$/;
+const BESIDE = /^src\/(?:cli|connect|testing|worker)\/|\.md$/;
 
 export function codeHash(kind: Kind): string {
   const hash = createHash('sha256');
