@@ -98,8 +98,9 @@ export class LogSnapshots {
   async open(segments: readonly Segment[], start: LogStart, stateAlone: boolean): Promise<LogSnapshot | undefined> {
     const { newest } = this;
     if (newest === undefined) return undefined;
-    const record = { ...(await this.#read(newest)), ...asOf(newest, start), group: this.#options.group };
-    const needed = stateAlone ? [] : segments.filter(({ base }) => base.index <= record.lastIndex);
+    const from = stateAlone ? start : withoutDeleted(start, segments, newest);
+    const record = { ...(await this.#read(newest)), ...asOf(newest, from), group: this.#options.group };
+    const needed = stateAlone ? [] : segments.filter(({ base }) => base.index >= from.firstIndex && base.index <= record.lastIndex);
     const opened = new OpenedSnapshot(record, needed, this.#options, () => this.#opened?.delete(opened));
     this.#opened ??= new Set();
     this.#opened.add(opened);
@@ -138,6 +139,13 @@ export class LogSnapshots {
     this.forget(lastIndex);
     throw new FlotillaError('STORAGE_ERROR', `${directory}: the snapshot at entry ${lastIndex} is damaged. Check this disk.`);
   }
+}
+
+/** Returns the start that the log will have once its deleted segments are removed. On a busy disk, that can lag by hundreds of segments. */
+function withoutDeleted(start: LogStart, segments: readonly Segment[], { lastIndex }: KeptSnapshot): LogStart {
+  const first = segments.findLast(({ base }) => base.offset <= start.logStartOffset && base.index <= lastIndex + 1);
+  const firstIndex = first?.base.index ?? start.firstIndex;
+  return { ...start, firstIndex, firstReplicableIndex: Math.max(firstIndex, start.firstReplicableIndex) };
 }
 
 /** Caps the log start offset at the snapshot's end. A later entry may have moved the start beyond it. */

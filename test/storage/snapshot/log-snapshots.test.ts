@@ -1,13 +1,14 @@
 /** The snapshots of an open log: what followers read, and what is retained while they read. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
 import type { SegmentedLog } from '../../../src/storage/log/partition-log.ts';
+import { encodeLogStart } from '../../../src/storage/log/start.ts';
 import { SNAPSHOT_IDLE_MS } from '../../../src/storage/snapshot/log-snapshots.ts';
 import { decodeSnapshot, writeSnapshot } from '../../../src/storage/snapshot/record.ts';
 import type { BrokerStorage } from '../../../src/storage/storage.ts';
 import type { LogSettings, LogSnapshot } from '../../../src/storage/types.ts';
-import { A, bytesOf, chainOf, checksums, entriesFrom, Fixture, groupKey, last, REPLICA, write } from '../fixture.ts';
+import { A, bytesOf, chainOf, checksums, entriesFrom, Fixture, groupKey, last, nextEntry, REPLICA, write } from '../fixture.ts';
 
 const all = chainOf(30, { bytes: 300, records: 2 });
 let fixture: Fixture;
@@ -62,6 +63,22 @@ describe('the newest snapshot of a log', () => {
     );
     expect(Buffer.compare(concat(payloads), due)).toBe(0);
     await expect(snapshot.read(0, 0, (snapshot.files[0]?.length ?? 0) + 1)).rejects.toThrow('a read is within the file');
+  });
+
+  it.each([
+    { offset: 38, firstIndex: 19 },
+    { offset: 60, firstIndex: 28 },
+  ])('leaves out the segments below offset $offset, where the log starts, although they are not removed yet', async (expected) => {
+    await filled();
+    const earlier = await log.openSnapshot();
+    const start = nextEntry(last(all), { kind: EntryKind.setLogStart, payload: encodeLogStart(expected.offset) });
+    await storage.wal.append([write([start])]);
+    log.append([start]);
+    const snapshot = (await log.openSnapshot())!;
+    const { firstIndex } = (await recordIn(snapshot))!;
+    expect([firstIndex, (snapshot.files.length - 1) / 2]).toEqual([expected.firstIndex, (snapshot.lastIndex + 1 - firstIndex) / 3]);
+    expect(await recordIn(snapshot)).toMatchObject({ firstReplicableIndex: firstIndex });
+    earlier?.release();
   });
 
   it("is only its record if the owner's state covers all entries, and does not exist before the first roll", async () => {
