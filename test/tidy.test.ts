@@ -268,11 +268,14 @@ describe('the house is in order', () => {
   });
 
   test("a connector imports only Connect's API, Node, its own files and the libraries that it pins", () => {
-    const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+    const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8'));
     const wrong = readdirSync(join(root, 'connectors')).flatMap((name) => {
       const folder = join(root, 'connectors', name);
       const { dependencies = {} } = JSON.parse(readFileSync(join(folder, 'connector.json'), 'utf8'));
-      const isPinned = (target: string) => target in dependencies && dependencies[target] === devDependencies[target];
+      const isPinned = (target: string) => {
+        const [library = ''] = /^(?:@[^/]+\/)?[^/]+/.exec(target) ?? [];
+        return library in dependencies && dependencies[library] === packages[`node_modules/${library}`]?.version;
+      };
       return files(folder).flatMap((path) => {
         const targets = [...readFileSync(path, 'utf8').matchAll(/(?:\bfrom |\bimport\()'([^' ]+)'[;)]/g)].map(([, target = '']) => target);
         const isOwn = (target: string) => target.startsWith('.') && resolve(dirname(path), target).startsWith(folder);
@@ -324,6 +327,8 @@ describe('the house is in order', () => {
       'broker/access/logins/logins.ts',
       ...broker,
       ...client,
+      'connect/storage/partitioner.ts',
+      'connect/storage/sink.ts',
       'connect/task/attempt.ts',
       'connect/task/preview.ts',
       'connect/transforms/timestamp-converter.ts',

@@ -1,5 +1,5 @@
 /** Confluent's ElasticsearchSinkConnector, and Aiven's OpensearchSinkConnector. */
-import { ConnectorError, type Context, DataError, defineSink, type Problem, type SinkContext, type SinkRecord } from 'flotilla/connect';
+import { ConnectorError, type Context, convertEach, defineSink, type Problem, type SinkContext, type SinkRecord } from 'flotilla/connect';
 import { type Action, actionOf, type Target, targetOf } from './action.ts';
 import { type Cluster, sendAll } from './bulk.ts';
 import { Indices } from './indices.ts';
@@ -48,17 +48,9 @@ export const opensearchSink = defineSink<typeof AIVEN_SETTINGS, Cluster>({
 
 function actionsOf(records: readonly SinkRecord[], { config, reject, skip }: SinkContext<Config>): Action[] {
   const targets = new Map<string, Target>();
-  const actions: Action[] = [];
-  for (const record of records) {
-    try {
-      const target = targets.get(record.topic) ?? targetOf(config, record.topic);
-      targets.set(record.topic, target);
-      const action = actionOf(config, target, record);
-      if (action !== undefined) actions.push(action);
-    } catch (error) {
-      if (!(error instanceof DataError)) throw error;
-      (config['drop.invalid.message'] ? skip : reject)(record, error);
-    }
-  }
-  return actions;
+  return convertEach(records, { reject: config['drop.invalid.message'] ? skip : reject }, (record) => {
+    const target = targets.get(record.topic) ?? targetOf(config, record.topic);
+    targets.set(record.topic, target);
+    return actionOf(config, target, record);
+  });
 }

@@ -10,13 +10,10 @@ export interface Reading {
 }
 
 const CHUNK_BYTES = 64 << 10;
-const MAX_LINE = 64 << 20;
 /** A document of XML is read as a whole. */
 const MAX_XML_BYTES = 32 << 20;
 const XML_BATCH = 500;
 const ENDINGS = { csv: /\.[ct]sv$/i, json: /\.(?:jsonl?|ndjson)$/i, xml: /\.xml$/i };
-const MARKS = { efbbbf: 'utf-8', fffe: 'utf-16le', feff: 'utf-16be' };
-const NO_TEXT = { '504b0304': 'a ZIP archive or an Excel workbook', d0cf11e0: 'an Excel workbook', '1f8b': 'compressed with gzip' };
 
 export function hasKnownEnding(name: string): boolean {
   return Object.values(ENDINGS).some((ending) => ending.test(name));
@@ -32,9 +29,7 @@ export async function* recordsOf(
   const { config, formats, schema } = reading;
   const { buffer, bytesRead } = await file.read(Buffer.alloc(256), 0, 256, 0);
   const head = buffer.subarray(0, bytesRead);
-  const kind = byStart(NO_TEXT, head);
-  if (kind !== undefined) throw new DataError(`The file is ${kind}. Save it as CSV, JSON or XML.`);
-  const encoding = byStart(MARKS, head) ?? config['file.charset'];
+  const encoding = formats.encodingOf(head, config['file.charset']);
   const format = formatOf(config, name, new TextDecoder(encoding).decode(head));
   if (format === 'xml') {
     const all = formats.xml(await wholeOf(chunksOf(file, onBytes)), schema, config['xml.record.element'] || undefined);
@@ -43,12 +38,8 @@ export async function* recordsOf(
     return;
   }
   const reader = format === 'csv' ? csvReader(reading) : formats.json(schema);
-  for await (const lines of linesOf(chunksOf(file, onBytes), encoding)) yield lines.flatMap((line) => reader.take(line));
+  for await (const lines of formats.lines(chunksOf(file, onBytes), encoding)) yield lines.flatMap((line) => reader.take(line));
   reader.end();
-}
-
-function byStart(table: Readonly<Record<string, string>>, head: Buffer): string | undefined {
-  return Object.entries(table).find(([start]) => head.toString('hex').startsWith(start))?.[1];
 }
 
 function formatOf({ 'input.format': given }: Config, name: string, start: string): string {
@@ -79,29 +70,4 @@ async function wholeOf(chunks: AsyncIterable<Buffer>): Promise<Buffer> {
     if (all.push(chunk) * CHUNK_BYTES > MAX_XML_BYTES)
       throw new DataError(`A file of XML has at most ${MAX_XML_BYTES >> 20} MiB. Split it.`);
   return Buffer.concat(all);
-}
-
-/** A line ends with LF, CRLF or CR. */
-async function* linesOf(chunks: AsyncIterable<Buffer>, encoding: string): AsyncGenerator<string[]> {
-  const decoder = new TextDecoder(encoding, { fatal: true });
-  const decode = (chunk?: Buffer) => {
-    try {
-      const text = decoder.decode(chunk, { stream: chunk !== undefined });
-      // UTF-16 without a mark is often valid UTF-8.
-      if (!text.includes('\0')) return text;
-    } catch {}
-    throw new DataError(`The file is not text in ${decoder.encoding}. Save it as UTF-8, or set file.charset, for example to windows-1252.`);
-  };
-  let [rest, endsInCr] = ['', false];
-  for await (const chunk of chunks) {
-    const text: string = decode(chunk);
-    const lines = (endsInCr && text.startsWith('\n') ? text.slice(1) : text).split(/\r\n?|\n/);
-    endsInCr = text.endsWith('\r');
-    lines[0] = rest + lines[0];
-    rest = lines.pop() as string;
-    if (rest.length > MAX_LINE) throw new DataError(`A line has more than ${MAX_LINE} characters. Put each record on a line of its own.`);
-    yield lines;
-  }
-  rest += decode();
-  if (rest !== '') yield [rest];
 }

@@ -1,8 +1,6 @@
-import { type ConfigOf, type Problem, patternProblem, type Settings, TOPIC_SETTING } from 'flotilla/connect';
+import { type ConfigOf, ignored, type Problem, patternProblem, type Settings, TOPIC_SETTING, unsupported } from 'flotilla/connect';
 import { schemaProblem } from './schema.ts';
 
-const only = (doc: string, ...accepts: string[]) => ({ type: 'unsupported', accepts, doc }) as const;
-const ignored = (doc: string) => ({ type: 'ignored', doc }) as const;
 const notEmpty = (path: string) => (path === '' ? 'Name a folder.' : undefined);
 const ISO_8601 = 'Times are ISO 8601. Read others as text, and use the transform TimestampConverter.';
 const RFC_4180 = 'Cells are quoted as in RFC 4180.';
@@ -105,16 +103,16 @@ export const SETTINGS = {
   },
   'csv.skip.lines': { type: 'int', default: 0, min: 0, group: 'CSV', doc: 'The lines above the first row, such as a title.' },
   'xml.record.element': { type: 'string', default: '', doc: 'The name of the elements that are records. Default: a file is one record.' },
-  'csv.quote.char': only(RFC_4180, '34'),
-  'csv.escape.char': only(RFC_4180, '34'),
-  'csv.ignore.quotations': only(RFC_4180, 'false'),
+  'csv.quote.char': unsupported(RFC_4180, '34'),
+  'csv.escape.char': unsupported(RFC_4180, '34'),
+  'csv.ignore.quotations': unsupported(RFC_4180, 'false'),
   'csv.': ignored(`${RFC_4180} An empty cell is null.`),
   'schema.generation.': ignored('Without `value.schema`, each file has the columns of its first row.'),
-  'timestamp.mode': only("A record's time is when it was read.", 'PROCESS_TIME'),
-  'parser.timestamp.timezone': only(ISO_8601, 'UTC'),
-  'parser.timestamp.date.formats': only(ISO_8601, "yyyy-MM-dd'T'HH:mm:ss,yyyy-MM-dd' 'HH:mm:ss"),
-  'input.path.walk.recursively': only('Create one connector for each folder.', 'false'),
-  'files.sort.attributes': only('Files are read in the order of their names.', 'NameAsc'),
+  'timestamp.mode': unsupported("A record's time is when it was read.", 'PROCESS_TIME'),
+  'parser.timestamp.timezone': unsupported(ISO_8601, 'UTC'),
+  'parser.timestamp.date.formats': unsupported(ISO_8601, "yyyy-MM-dd'T'HH:mm:ss,yyyy-MM-dd' 'HH:mm:ss"),
+  'input.path.walk.recursively': unsupported('Create one connector for each folder.', 'false'),
+  'files.sort.attributes': unsupported('Files are read in the order of their names.', 'NameAsc'),
   'processing.file.extension': ignored('The offsets say which files are being read.'),
   'task.': ignored('There is one task.'),
   'batch.size': ignored('A batch has the records of 64 KiB.'),

@@ -98,7 +98,7 @@ class Spool {
   async *#untilStored(): AsyncGenerator<SourceBatch> {
     const stored = Promise.withResolvers<void>();
     yield { records: [], onStored: stored.resolve };
-    await this.#context.within(2 ** 31 - 1, 'The topic', stored.promise);
+    await this.#context.abortable(stored.promise);
   }
 
   async *#read(arrival: Arrival): AsyncGenerator<SourceBatch> {

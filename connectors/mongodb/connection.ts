@@ -147,8 +147,8 @@ export class Connection {
       const cause = [...(error.reason?.servers.values() ?? [])].find((server) => server.error)?.error;
       return connectionError(this.place, cause ?? error);
     }
-    const code = error instanceof MongoServerError ? Number(error.code) : Number.NaN;
-    if (!(error instanceof MongoServerError) || Number.isNaN(code)) return connectionError(this.place, error);
+    if (!(error instanceof MongoServerError) || typeof error.code !== 'number') return connectionError(this.place, error);
+    const { code } = error;
     // The message about a missing right quotes the whole command.
     const text = `${this.place} answered: ${error.message.replace(/ to execute command .*|\.$/s, '').slice(0, 500)} (code ${code}).`;
     if (isPassing(code)) return new OutageError(text);

@@ -1,5 +1,5 @@
 /** The keys that the sink and the source share. No message quotes the URI, which may hold a password. */
-import { type ConfigOf, type Host, parseHost, type Settings, tlsSettings } from 'flotilla/connect';
+import { type ConfigOf, type Host, parseHost, pemInstead, type Settings, tlsSettings } from 'flotilla/connect';
 
 export const DEFAULT_PORT = 27_017;
 
@@ -45,7 +45,7 @@ function uriProblem(uri: string): string | undefined {
   return undefined;
 }
 
-const pem = { type: 'unsupported', doc: 'Give PEM text in the keys that begin with `connection.ssl.`.' } as const;
+const pem = pemInstead('the keys that begin with `connection.ssl.`');
 
 export const SHARED = {
   'connection.uri': {

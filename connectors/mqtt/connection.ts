@@ -1,7 +1,7 @@
 /** The driver: one connection to an MQTT broker. It never reconnects, because the worker starts the task again. */
 import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
-import { ConnectorError, type Context, connectionError, endpointOf, OutageError, tlsOf } from 'flotilla/connect';
+import { ConnectorError, type Context, connectionError, endpointOf, firstThatAnswers, tlsOf } from 'flotilla/connect';
 import type { IConnackPacket, MqttClient } from 'mqtt';
 import { parseServer, type Server, type SharedConfig } from './settings.ts';
 
@@ -47,19 +47,13 @@ export class Connection {
   /** Connects to the first broker that answers. @throws OutageError; ConnectorError */
   static async open(context: Context<SharedConfig>, session: Session): Promise<Connection> {
     const { 'mqtt.server.uri': uris, 'mqtt.protocol.version': version } = context.config;
-    const outages: string[] = [];
-    for (const server of uris.flatMap((uri) => parseServer(uri) ?? [])) {
-      try {
-        return await Connection.#toServer(context, session, server, version === '3.1.1' ? 4 : 5).catch((error: unknown) => {
-          if (version !== 'auto' || !(error instanceof ConnectorError && error.key === 'mqtt.protocol.version')) throw error;
-          return Connection.#toServer(context, session, server, 4);
-        });
-      } catch (error) {
-        if (!(error instanceof OutageError)) throw error;
-        outages.push(error.message);
-      }
-    }
-    throw new OutageError(outages.join(' '));
+    const servers = uris.flatMap((uri) => parseServer(uri) ?? []);
+    return firstThatAnswers(servers, (server) =>
+      Connection.#toServer(context, session, server, version === '3.1.1' ? 4 : 5).catch((error: unknown) => {
+        if (version !== 'auto' || !(error instanceof ConnectorError && error.key === 'mqtt.protocol.version')) throw error;
+        return Connection.#toServer(context, session, server, 4);
+      }),
+    );
   }
 
   static async #toServer(context: Context<SharedConfig>, session: Session, server: Server, protocolVersion: 4 | 5): Promise<Connection> {

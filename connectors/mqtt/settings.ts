@@ -1,5 +1,5 @@
 /** The keys that the source and the sink share. */
-import { type ConfigOf, type Host, LICENCE_SETTINGS, parseHost, type Settings, tlsSettings } from 'flotilla/connect';
+import { type ConfigOf, type Host, LICENCE_SETTINGS, parseHost, pemInstead, type Settings, tlsSettings } from 'flotilla/connect';
 
 export interface Server extends Host {
   readonly isSecure: boolean;
@@ -11,8 +11,6 @@ export function parseServer(uri: string): Server | undefined {
   const host = parseHost(rest, isSecure ? 8883 : 1883);
   return host && { ...host, isSecure };
 }
-
-const pem = (keys: string) => ({ type: 'unsupported', doc: `Give PEM text in ${keys}.` }) as const;
 
 export const SHARED = {
   'mqtt.server.uri': {
@@ -47,8 +45,8 @@ export const SHARED = {
   'mqtt.connect.timeout.seconds': { type: 'int', default: 30, min: 1, max: 86_400, doc: 'The time to connect, and for each answer.' },
   'mqtt.keepalive.interval.seconds': { type: 'int', default: 60, min: 0, max: 65_535, doc: 'How often an idle connection is checked.' },
   ...tlsSettings('mqtt.'),
-  'mqtt.ssl.trust.store.path': pem('mqtt.ssl.truststore.certificates'),
-  'mqtt.ssl.key.store.path': pem('mqtt.ssl.keystore.certificate.chain and mqtt.ssl.keystore.key'),
+  'mqtt.ssl.trust.store.path': pemInstead('mqtt.ssl.truststore.certificates'),
+  'mqtt.ssl.key.store.path': pemInstead('mqtt.ssl.keystore.certificate.chain and mqtt.ssl.keystore.key'),
   'max.retry.time.ms': { type: 'ignored', doc: 'An outage is waited out for as long as it lasts.' },
   ...LICENCE_SETTINGS,
 } as const satisfies Settings;

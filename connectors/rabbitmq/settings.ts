@@ -1,5 +1,5 @@
 /** The keys that the source and the sink share. */
-import { type ConfigOf, LICENCE_SETTINGS, type Settings, tlsSettings } from 'flotilla/connect';
+import { type ConfigOf, ignored, LICENCE_SETTINGS, NO_RETRY_LIMIT, type Settings, tlsSettings } from 'flotilla/connect';
 
 /** The length of a name in AMQP. */
 export const MAX_NAME_BYTES = 255;
@@ -7,9 +7,6 @@ export const MAX_NAME_BYTES = 255;
 export function nameProblem(name: string): string | undefined {
   return Buffer.byteLength(name) > MAX_NAME_BYTES ? `A name has at most ${MAX_NAME_BYTES} bytes.` : undefined;
 }
-
-const ignored = (doc: string) => ({ type: 'ignored', doc }) as const;
-const RECOVERY = ignored('An outage is waited out for as long as it lasts.');
 
 export const SHARED = {
   'rabbitmq.host': { type: 'string', default: 'localhost', importance: 'high', doc: "The server's name or address." },
@@ -21,8 +18,8 @@ export const SHARED = {
   'rabbitmq.requested.heartbeat.seconds': { type: 'int', default: 60, min: 0, max: 65_535, doc: 'How soon a dead connection is noticed.' },
   'rabbitmq.security.protocol': { type: 'enum', values: ['PLAINTEXT', 'SSL'], default: 'PLAINTEXT', group: 'TLS', doc: '`SSL` uses TLS.' },
   ...tlsSettings('rabbitmq.https.'),
-  'rabbitmq.automatic.recovery.enabled': RECOVERY,
-  'rabbitmq.topology.recovery.enabled': RECOVERY,
+  'rabbitmq.automatic.recovery.enabled': NO_RETRY_LIMIT,
+  'rabbitmq.topology.recovery.enabled': NO_RETRY_LIMIT,
   'rabbitmq.network.recovery.interval.ms': ignored('The wait after an outage grows up to `errors.retry.delay.max.ms`.'),
   'rabbitmq.handshake.timeout.ms': ignored('See `rabbitmq.connection.timeout.ms`.'),
   'rabbitmq.shutdown.timeout.ms': ignored('A connection has a second to close.'),

@@ -5,6 +5,7 @@ import {
   connectionError,
   type Endpoint,
   endpointOf,
+  firstThatAnswers,
   type Host,
   OutageError,
   parseHost,
@@ -50,8 +51,8 @@ export class Connection {
   /** Connects to the first server that answers. @throws OutageError; ConnectorError */
   static async open(context: Context<Config>): Promise<Connection> {
     const library = await import('@redis/client');
-    const outages: string[] = [];
-    for (const host of context.config['redis.hosts'].flatMap((each) => parseHost(each, DEFAULT_PORT) ?? [])) {
+    const hosts = context.config['redis.hosts'].flatMap((each) => parseHost(each, DEFAULT_PORT) ?? []);
+    return firstThatAnswers(hosts, async (host) => {
       const connection = new Connection(context, host, library);
       try {
         await connection.#toServer(host);
@@ -59,11 +60,9 @@ export class Connection {
         return connection;
       } catch (error) {
         connection.close();
-        if (!(error instanceof OutageError)) throw error;
-        outages.push(error.message);
+        throw error;
       }
-    }
-    throw new OutageError(outages.join(' '));
+    });
   }
 
   get isCluster(): boolean {

@@ -1,8 +1,6 @@
-import { type ConfigOf, parseHost, type Settings, tlsSettings } from 'flotilla/connect';
+import { type ConfigOf, NO_RETRY_LIMIT, parseHost, pemInstead, type Settings, tlsSettings } from 'flotilla/connect';
 
 export const DEFAULT_PORT = 6379;
-
-const pem = (keys: string) => ({ type: 'unsupported', doc: `Give PEM text in ${keys}.` }) as const;
 
 export const SETTINGS = {
   'redis.hosts': {
@@ -33,10 +31,10 @@ export const SETTINGS = {
   'redis.socket.connect.timeout.ms': { type: 'int', default: 10_000, min: 1, doc: 'The time to connect and log in, in milliseconds.' },
   'redis.ssl.enabled': { type: 'boolean', default: false, group: 'TLS', importance: 'medium', doc: 'Whether to use TLS.' },
   ...tlsSettings('redis.'),
-  'redis.ssl.truststore.path': pem('redis.ssl.truststore.certificates'),
-  'redis.ssl.keystore.path': pem('redis.ssl.keystore.certificate.chain and redis.ssl.keystore.key'),
+  'redis.ssl.truststore.path': pemInstead('redis.ssl.truststore.certificates'),
+  'redis.ssl.keystore.path': pemInstead('redis.ssl.keystore.certificate.chain and redis.ssl.keystore.key'),
   'redis.charset': { type: 'unsupported', accepts: ['UTF-8'], doc: 'For another encoding, use ByteArrayConverter.' },
-  'redis.auto.reconnect.enabled': { type: 'ignored', doc: 'An outage is waited out for as long as it lasts.' },
+  'redis.auto.reconnect.enabled': NO_RETRY_LIMIT,
   'redis.connection.': { type: 'ignored', doc: 'The wait after an outage grows up to `errors.retry.delay.max.ms`.' },
   'redis.request.queue.size': { type: 'ignored', doc: 'One batch is under way at a time.' },
   'redis.socket.': { type: 'ignored', doc: 'Sockets have keep-alive and no delay.' },

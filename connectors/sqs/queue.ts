@@ -7,6 +7,7 @@ import {
   type ConfigOf,
   type Context,
   LICENCE_SETTINGS,
+  NO_RETRY_LIMIT,
   type Settings,
   urlProblem,
 } from 'flotilla/connect';
@@ -22,7 +23,7 @@ export const SHARED = {
   ...AWS_SETTINGS,
   'sqs.credentials.provider.': { type: 'unsupported', doc: 'Set aws.access.key.id and aws.secret.access.key.' },
   'sqs.proxy.': { type: 'unsupported', doc: 'Requests go straight to SQS.' },
-  'sqs.max.retries': { type: 'ignored', doc: 'An outage is waited out for as long as it lasts.' },
+  'sqs.max.retries': NO_RETRY_LIMIT,
   ...LICENCE_SETTINGS,
 } as const satisfies Settings;
 

@@ -55,7 +55,7 @@ export const sqsSource = defineSource({
       const removed = Promise.withResolvers<void>();
       const onStored = () => remove(receipts).finally(removed.resolve);
       yield { records: Messages.map((message) => recordOf(config['kafka.topic'], queue.url, message)), onStored };
-      if (previous !== undefined) await context.within(2 ** 31 - 1, 'The topic', previous);
+      if (previous !== undefined) await context.abortable(previous);
       previous = removed.promise;
     }
   },

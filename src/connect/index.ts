@@ -1,13 +1,19 @@
 /** `flotilla/connect`: all that a connector, a transform or a converter imports. */
+
+export { concurrently } from '../base/concurrently.ts';
 export { parseExact } from '../base/json/exact.ts';
 export { type JsonNode, JsonNumber, type JsonObject, parseTree as parseOrdered, TooDeep } from '../base/json/tree.ts';
 export { Secret } from '../base/secret.ts';
+export type { DecodedBatch, KafkaFetch } from '../client/index.ts';
 export { Decimal } from '../values/decimal.ts';
 export * from './api/aws.ts';
 export * from './api/connector.ts';
+export type * from './api/destination.ts';
 export * from './api/errors.ts';
+export * from './api/file-store.ts';
 export type * from './api/formats.ts';
 export { Inbox, type Pausable } from './api/inbox.ts';
+export * from './api/keys.ts';
 export * from './api/messages.ts';
 export { compilePattern, type JavaPattern, patternProblem } from './api/pattern.ts';
 export * from './api/plugin.ts';
@@ -20,3 +26,4 @@ export { fileFormats } from './converters/documents/definitions.ts';
 export { headerContent } from './converters/headers.ts';
 export { javaText } from './converters/java-text.ts';
 export { plainJson } from './converters/json/write.ts';
+export { defineStorageSink, defineStorageSource, type StorageConnector } from './storage/definitions.ts';

@@ -40,7 +40,7 @@ export function threadOptions(parts: WorkerParts): ThreadOptions & { readonly sc
     settings: {
       ...{ cluster, places, defaults, logLevel, sessionTimeoutMs: keys['session.timeout.ms'] },
       login: sasl && { username: 'username' in sasl ? sasl.username : undefined, allowPlaintext: sasl.allowPlaintext },
-      limits: { files, hosts: keys['flotilla.connect.allowed.hosts'] },
+      limits: { files, hosts: keys['flotilla.connect.allowed.hosts'], scratch: stateDirectory(keys['flotilla.sql.state.dir']) },
     },
     services: {
       secret: async () => (sasl === undefined ? '' : secretOf(sasl)),

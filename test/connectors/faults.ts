@@ -15,7 +15,7 @@ export interface Row {
 
 interface Subject {
   /** The port of the real server on 127.0.0.1. */
-  readonly port: () => number;
+  readonly port: () => number | Promise<number>;
   /** What the status calls the server. */
   readonly place: string;
   /** Keys that spoil the login, and the key at which validation must say so. */
@@ -37,6 +37,8 @@ export interface SourceSubject extends Subject {
   prepare(port: number): Promise<{ readonly config: GivenConfig; readonly topic: string; add(rows: readonly Row[]): Promise<unknown> }>;
   /** Default: the value is the row's JSON. */
   rowOf?(value: string): Row;
+  /** Whether the source sleeps between its reads, by the cluster's clock. Default: false. */
+  readonly polls?: boolean;
   /** A backlog that is far larger than what a task may hold. Default: 4,000 rows of 8 kB. `config` switches off the server's own limits. */
   readonly backlog?: { readonly rows: number; readonly bytes: number; readonly config?: GivenConfig };
 }
@@ -46,6 +48,8 @@ const SERVER = 1;
 const QUICK = { 'errors.retry.delay.max.ms': 300, 'key.converter': 'JsonConverter', 'key.converter.schemas.enable': false };
 
 const rowsFrom = (first: number, length: number, more?: string): Row[] => Array.from({ length }, (_, at) => ({ id: first + at, more }));
+export const jsonLines = (rows: readonly Row[]) => rows.map((row) => `${JSON.stringify(row)}\n`).join('');
+export const rowsIn = (lines: Buffer): Row[] => JSON.parse(`[${String(lines).trim().replaceAll('\n', ',')}]`);
 const idsOf = (rows: readonly Row[]) => [...new Set(rows.map(({ id }) => id))].sort((a, b) => a - b);
 
 async function linkTo(serverPort: number) {
@@ -66,7 +70,9 @@ async function startWorker(plugin: SinkDefinition | SourceDefinition, place: str
   const { connect, cluster, task } = worker;
   const until = (condition: () => unknown) => cluster.until(condition, '2m');
   const create = (config: GivenConfig) => connect.create('c', { 'connector.class': plugin.name, ...QUICK, ...config });
-  const waits = () => until(async () => expect(await task()).toMatchObject({ state: 'RUNNING', waiting: expect.stringContaining(place) }));
+  // A connector that cannot list its work has no task yet.
+  const job = async () => (await task()) ?? (await connect.status('c')).connector;
+  const waits = () => until(async () => expect(await job()).toMatchObject({ state: 'RUNNING', waiting: expect.stringContaining(place) }));
   /** The cluster's clock runs ahead over the minute. */
   const waitsForAMinute = async () => {
     await waits();
@@ -80,7 +86,7 @@ async function startWorker(plugin: SinkDefinition | SourceDefinition, place: str
 
 function testWrongLogin(subject: SinkSubject | SourceSubject, plugin: SinkDefinition | SourceDefinition, more: GivenConfig): void {
   it('wrong credentials are refused by validation, and fail the task if the server was down then', async () => {
-    const link = await linkTo(subject.port());
+    const link = await linkTo(await subject.port());
     const config = { ...(await subject.prepare(link.port)).config, ...more, ...subject.wrongLogin.config(link.port) };
     const { connect, create, waits } = await startWorker(plugin, subject.place);
     const { problems } = await connect.validate({ 'connector.class': plugin.name, ...config });
@@ -98,7 +104,7 @@ function testWrongLogin(subject: SinkSubject | SourceSubject, plugin: SinkDefini
 export function describeSinkFaults(subject: SinkSubject): void {
   const { sink, rows: count = 200 } = subject;
   const start = async (plugin = sink) => {
-    const link = await linkTo(subject.port());
+    const link = await linkTo(await subject.port());
     const { config, written } = await subject.prepare(link.port);
     const worker = await startWorker(plugin, subject.place);
     const add = (rows: readonly Row[]) =>
@@ -115,7 +121,7 @@ export function describeSinkFaults(subject: SinkSubject): void {
 
   describe(`${sink.name} loses nothing`, () => {
     it('when the worker is killed in mid-batch, and some records are bad', async () => {
-      const { config, written } = await subject.prepare(subject.port());
+      const { config, written } = await subject.prepare(await subject.port());
       await checkSink({
         sink,
         config,
@@ -170,9 +176,20 @@ export function describeSinkFaults(subject: SinkSubject): void {
 export function describeSourceFaults(subject: SourceSubject): void {
   const { source, rows: count = 200, rowOf = JSON.parse, backlog = { rows: 4_000, bytes: 8_000 } } = subject;
   const start = async ({ maxMessageBytes = 1 << 20, more = {} } = {}) => {
-    const link = await linkTo(subject.port());
+    const link = await linkTo(await subject.port());
     const { config, topic, add } = await subject.prepare(link.port);
-    const worker = await startWorker(source, subject.place);
+    // Answers can also come from another server than the link's.
+    let answeredBytes = 0;
+    const read: typeof source.read = (context) =>
+      source.read({
+        ...context,
+        async http(request) {
+          const answer = await context.http(request);
+          answeredBytes += answer.body.length;
+          return answer;
+        },
+      });
+    const worker = await startWorker({ ...source, read }, subject.place);
     const { admin } = await worker.cluster.client();
     await admin.createTopic({ name: topic, partitions: 1, configs: { 'max.message.bytes': String(maxMessageBytes) } });
     const arrived = async (): Promise<Row[]> => (await worker.values(topic)).map((value) => rowOf(value ?? ''));
@@ -180,25 +197,34 @@ export function describeSourceFaults(subject: SourceSubject): void {
     await add(rowsFrom(0, count));
     await worker.create({ ...config, ...more, 'errors.tolerance': 'all' });
     await has(count);
-    return { ...worker, link, add, arrived, has };
+    const delivered = () => Math.max(link.deliveredBytes(), answeredBytes);
+    /** Stops the cluster, adds the rows, and returns how many bytes the source takes. `then` runs before the cluster goes on. */
+    const takenAlone = async (rows: readonly Row[], then = () => {}) => {
+      // A source that polls must be waiting for an answer, and not for the clock.
+      const heal = subject.polls ? link.break({ mode: 'hold' }) : undefined;
+      if (subject.polls) await setTimeout(1_000);
+      const before = delivered();
+      return worker.cluster.clock.hold(async () => {
+        await add(rows);
+        heal?.();
+        await untilStill(delivered);
+        then();
+        return delivered() - before;
+      });
+    };
+    return { ...worker, link, add, arrived, has, takenAlone };
   };
 
   describe(`${source.name} loses nothing`, () => {
     it('when the worker is killed in mid-batch', async () => {
-      const { config, topic, add } = await subject.prepare(subject.port());
+      const { config, topic, add } = await subject.prepare(await subject.port());
       const addIds = (ids: readonly number[]) => add(ids.map((id) => ({ id })));
       await checkSource({ source, config, topic, records: count, add: addIds, idOf: ({ value }) => rowOf(value ?? '').id });
     });
 
     it('when the worker dies with records that are read and not stored', async () => {
-      const { connect, cluster, link, add, has } = await start();
-      await cluster.clock.hold(async () => {
-        const before = link.deliveredBytes();
-        await add(rowsFrom(count, count));
-        await untilStill(link.deliveredBytes);
-        expect(link.deliveredBytes()).toBeGreaterThan(before);
-        connect.kill(1);
-      });
+      const { connect, cluster, takenAlone, has } = await start();
+      expect(await takenAlone(rowsFrom(count, count), () => connect.kill(1))).toBeGreaterThan(0);
       await cluster.clock.advance('10s');
       await connect.startWorker(1);
       await has(2 * count);
@@ -223,13 +249,9 @@ export function describeSourceFaults(subject: SourceSubject): void {
     });
 
     it('when the topic is slower than the server, and then takes only a part of the backlog', async () => {
-      const { cluster, link, add, has } = await start({ more: backlog.config ?? {} });
-      const before = link.deliveredBytes();
-      await cluster.clock.hold(async () => {
-        await add(rowsFrom(count, backlog.rows, 'x'.repeat(backlog.bytes)));
-        await untilStill(link.deliveredBytes);
-      });
-      expect(link.deliveredBytes() - before).toBeLessThan((backlog.rows * backlog.bytes) / 2);
+      const { takenAlone, has } = await start({ more: backlog.config ?? {} });
+      const taken = await takenAlone(rowsFrom(count, backlog.rows, 'x'.repeat(backlog.bytes)));
+      expect(taken).toBeLessThan((backlog.rows * backlog.bytes) / 2);
       await has(count + backlog.rows);
     });
 

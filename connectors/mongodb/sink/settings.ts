@@ -1,9 +1,8 @@
 /** The keys of the sink. */
-import type { ConfigOf, Problem, Settings } from 'flotilla/connect';
+import { type ConfigOf, type Problem, type Settings, unsupported } from 'flotilla/connect';
 import { classSetting, SHARED, simpleName } from '../settings.ts';
 
 const TRANSFORMS = 'Change the records with transforms, such as ReplaceField.';
-const only = (doc: string, ...accepts: string[]) => ({ type: 'unsupported', accepts, doc }) as const;
 const javaClass = (name: string) => `com.mongodb.kafka.connect.sink.${name}`;
 
 export const SINK = {
@@ -42,17 +41,17 @@ export const SINK = {
   'bulk.write.ordered': { type: 'ignored', doc: 'Writes are ordered. A bad record does not take later ones with it.' },
   'max.num.retries': { type: 'ignored', doc: 'An outage is waited out for as long as it lasts.' },
   'retries.defer.timeout': { type: 'ignored', doc: 'The wait grows up to `errors.retry.delay.max.ms`.' },
-  'delete.writemodel.strategy': only('A tombstone deletes by `_id`.', javaClass('writemodel.strategy.DeleteOneDefaultStrategy')),
-  'post.processor.chain': only(TRANSFORMS, javaClass('processor.DocumentIdAdder')),
-  'namespace.mapper': only('Choose the collection with RegexRouter.', javaClass('namespace.mapping.DefaultNamespaceMapper')),
-  'key.projection.': only(TRANSFORMS, 'none'),
-  'value.projection.': only(TRANSFORMS, 'none'),
-  'field.': only(TRANSFORMS, '[]'),
-  'change.data.capture.handler': only('Use ExtractNewRecordState, or publish.full.document.only at the source.'),
-  'topic.override.': only('Create one connector for each topic that needs its own keys.'),
-  'timeseries.': only('Time series collections take no upserts.'),
-  'rate.limiting.': only("Set a quota for the connector's consumer.", '0'),
-  'csfle.': only('Fields are not encrypted.', 'false'),
+  'delete.writemodel.strategy': unsupported('A tombstone deletes by `_id`.', javaClass('writemodel.strategy.DeleteOneDefaultStrategy')),
+  'post.processor.chain': unsupported(TRANSFORMS, javaClass('processor.DocumentIdAdder')),
+  'namespace.mapper': unsupported('Choose the collection with RegexRouter.', javaClass('namespace.mapping.DefaultNamespaceMapper')),
+  'key.projection.': unsupported(TRANSFORMS, 'none'),
+  'value.projection.': unsupported(TRANSFORMS, 'none'),
+  'field.': unsupported(TRANSFORMS, '[]'),
+  'change.data.capture.handler': unsupported('Use ExtractNewRecordState, or publish.full.document.only at the source.'),
+  'topic.override.': unsupported('Create one connector for each topic that needs its own keys.'),
+  'timeseries.': unsupported('Time series collections take no upserts.'),
+  'rate.limiting.': unsupported("Set a quota for the connector's consumer.", '0'),
+  'csfle.': unsupported('Fields are not encrypted.', 'false'),
 } as const satisfies Settings;
 
 export type SinkConfig = ConfigOf<typeof SINK>;

@@ -82,9 +82,10 @@ export class Writes {
   }
 }
 
-/** Without `$eq`, an id such as `{ "$gt": 0 }` would be a query. */
+/** Without `$eq`, an id such as `{ "$gt": 0 }` would be a query. With it, the server plans each write, which takes twice as long. */
 function filterOf(id: unknown): Document {
-  return { _id: { $eq: id } };
+  const isPlain = typeof id !== 'object' || /^(?:ObjectId|Int32|Long|Double)$/.test((id as { _bsontype?: string } | null)?._bsontype ?? '');
+  return { _id: isPlain ? id : { $eq: id } };
 }
 
 function refuse(message: string): never {

@@ -1,10 +1,8 @@
 /** The keys of the source. */
-import { type ConfigOf, type Problem, patternProblem, type Settings } from 'flotilla/connect';
+import { type ConfigOf, ignored, type Problem, patternProblem, type Settings, unsupported } from 'flotilla/connect';
 import { classSetting, SHARED } from '../settings.ts';
 
 const group = 'First copy';
-const only = (doc: string, ...accepts: string[]) => ({ type: 'unsupported', accepts, doc }) as const;
-const ignored = (doc: string) => ({ type: 'ignored', doc }) as const;
 const AS_TEXT = 'Keys and values are JSON text. Use StringConverter.';
 
 function jsonOf(text: string): unknown {
@@ -139,11 +137,11 @@ export const SOURCE = {
   'batch.size': ignored('See `poll.max.batch.size`.'),
   'poll.await.time.ms': ignored('An event is read as soon as it happens.'),
   'heartbeat.': ignored('The offset also moves while nothing changes, without a topic.'),
-  'output.format.key': only(AS_TEXT, 'json'),
-  'output.format.value': only(AS_TEXT, 'json'),
-  'output.schema.': only(AS_TEXT, 'false'),
-  'topic.mapper': only('Use the transform RegexRouter.', 'com.mongodb.kafka.connect.source.topic.mapping.DefaultTopicMapper'),
-  collation: only('The pipeline compares strings by their bytes.'),
+  'output.format.key': unsupported(AS_TEXT, 'json'),
+  'output.format.value': unsupported(AS_TEXT, 'json'),
+  'output.schema.': unsupported(AS_TEXT, 'false'),
+  'topic.mapper': unsupported('Use the transform RegexRouter.', 'com.mongodb.kafka.connect.source.topic.mapping.DefaultTopicMapper'),
+  collation: unsupported('The pipeline compares strings by their bytes.'),
 } as const satisfies Settings;
 
 export type SourceConfig = ConfigOf<typeof SOURCE>;

@@ -16,13 +16,18 @@ export const AWS_SETTINGS = {
 /** The part of the SDK's `HttpRequest` that is sent. Its path is already escaped. */
 export interface SdkRequest {
   readonly method: string;
+  readonly protocol: string;
+  readonly hostname: string;
+  readonly port?: number;
   readonly path: string;
+  readonly query?: Readonly<Record<string, string | readonly string[] | null>>;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string | Uint8Array;
 }
 
 export interface AwsService {
-  readonly endpoint: string;
+  /** Default: Amazon's for the region. */
+  readonly endpoint: string | undefined;
   readonly region: string;
   /** The time for one request, in milliseconds. */
   readonly timeoutMs: number;
@@ -30,14 +35,22 @@ export interface AwsService {
 
 /** Returns the options of a client that sends through `context.http`, tries each request once, and asks no metadata service. */
 export function awsClientOptions({ config, http }: Context<ConfigOf<typeof AWS_SETTINGS>>, { endpoint, region, timeoutMs }: AwsService) {
-  const { origin } = new URL(endpoint);
   const sessionToken = config['aws.session.token']?.reveal();
-  const handle = async ({ method, path, headers, body }: SdkRequest) => {
-    const answer = await http({ url: origin + path, method, headers, body, timeoutMs });
+  const handle = async (request: SdkRequest) => {
+    const { method, headers, body } = request;
+    const answer = await http({ url: urlOf(request), method, headers, body, timeoutMs });
     return { response: { statusCode: answer.status, headers: answer.headers, body: answer.body } };
   };
   return {
-    ...{ endpoint, region, maxAttempts: 1, defaultsMode: 'standard' as const, useFipsEndpoint: false, useDualstackEndpoint: false },
+    ...(endpoint !== undefined && { endpoint }),
+    ...{
+      region,
+      ignoreConfiguredEndpointUrls: true,
+      maxAttempts: 1,
+      defaultsMode: 'standard' as const,
+      useFipsEndpoint: false,
+      useDualstackEndpoint: false,
+    },
     credentials: {
       accessKeyId: config['aws.access.key.id'],
       secretAccessKey: config['aws.secret.access.key'].reveal(),
@@ -47,20 +60,31 @@ export function awsClientOptions({ config, http }: Context<ConfigOf<typeof AWS_S
   };
 }
 
+/** The query is escaped as the signature has it. */
+function urlOf({ protocol, hostname, port, path, query = {} }: SdkRequest): string {
+  const escaped = (text: string) =>
+    encodeURIComponent(text).replace(/[!'()*]/g, (each) => `%${each.charCodeAt(0).toString(16).toUpperCase()}`);
+  const pairs = Object.entries(query).flatMap(([name, value]) => [value ?? ''].flat().map((each) => `${escaped(name)}=${escaped(each)}`));
+  return `${protocol}//${hostname}${port ? `:${port}` : ''}${path}${pairs.length > 0 ? '?' : ''}${pairs.join('&')}`;
+}
+
 interface SdkError {
   readonly $metadata?: { readonly httpStatusCode?: number };
   readonly $response?: { readonly body?: Uint8Array };
 }
 
-const BUSY = /Throttl|SlowDown|RequestTimeout|OverLimit|RequestLimitExceeded/;
+const BUSY = /ConditionalRequestConflict|Throttl|SlowDown|RequestTimeout|OverLimit|RequestLimitExceeded/;
 const KEYS: readonly (readonly [RegExp, keyof typeof AWS_SETTINGS])[] = [
   [/InvalidClientTokenId|InvalidAccessKeyId|UnrecognizedClient/, 'aws.access.key.id'],
   [/SignatureDoesNotMatch|InvalidSignature/, 'aws.secret.access.key'],
   [/ExpiredToken|InvalidToken|InvalidSecurity/, 'aws.session.token'],
 ];
 
-/** Returns the error to throw for one of the SDK's. `place` names the service, and `key` is to blame if the login is not. */
-export function awsError(place: string, error: unknown, key: string): unknown {
+/**
+ * Returns the error to throw for one of the SDK's. `place` names the service, `key` is to blame if the login is not, and `right` is what
+ * the request needs.
+ */
+export function awsError(place: string, error: unknown, key: string, right?: string): unknown {
   const { $metadata, $response } = error as SdkError;
   const status = $metadata?.httpStatusCode;
   if (status === undefined) return error;
@@ -70,5 +94,7 @@ export function awsError(place: string, error: unknown, key: string): unknown {
   const text = `${place} answered ${status} (${name})${body === undefined ? `: ${messageOf(error).replace(/\.$/, '')}` : ''}.`;
   if (status >= 500 || status === 429 || BUSY.test(name)) return new OutageError(text);
   const blamed = KEYS.find(([pattern]) => pattern.test(name))?.[1] ?? key;
-  return new ConnectorError(`${text} Check ${blamed}${status === 403 ? " and the key's rights" : ''}.`, { key: blamed });
+  return new ConnectorError(`${text} Check ${blamed}${status === 403 ? ` and the key's ${right ? `right ${right}` : 'rights'}` : ''}.`, {
+    key: blamed,
+  });
 }

@@ -1,5 +1,7 @@
 /** Sources and sinks. docs/connect/writing-connectors.md is the guide. */
 import type { Clock, Logger } from '../../base/environment.ts';
+import type { DecodedBatch, KafkaFetch } from '../../client/index.ts';
+import type { Destination, Position } from './destination.ts';
 import type { PluginDefinition } from './plugin.ts';
 import type { SinkRecord, SourceRecord, Struct } from './record.ts';
 import type { ConfigOf, Findings, Problem, RawConfig, Settings } from './settings.ts';
@@ -9,6 +11,8 @@ export interface Context<Config> extends System {
   /** The connector's name. */
   readonly name: string;
   readonly config: Config;
+  /** The key `topics` of a sink. Empty if the connector has a transform, which might rename them. */
+  readonly topics: readonly string[];
   /** Fires when the work must end. Pass it to everything that waits. */
   readonly signal: AbortSignal;
   /** It hides the configuration's secrets. */
@@ -21,6 +25,8 @@ export interface Context<Config> extends System {
    * @throws OutageError after `ms` milliseconds; as {@link sleep} does. Close the connection then, because `answer` is still pending.
    */
   within<Result>(ms: number, place: string, answer: Promise<Result>): Promise<Result>;
+  /** Waits for something that takes no signal, without a limit. @throws as {@link sleep} does */
+  abortable<Result>(work: Promise<Result>): Promise<Result>;
 }
 
 export interface RetryOptions {
@@ -45,6 +51,18 @@ export interface SourceContext<Config> extends TaskContext<Config> {
   offset(partition: Struct): Struct | undefined;
   /** Tells the status how many milliseconds the task is behind its source. */
   reportLag(ms: number): void;
+  /** Creates topics and moves groups in the worker's cluster. A preview has none. */
+  readonly destination: Destination | undefined;
+  /** Decodes record batches that another cluster has sent. See `Client.decodeKafkaFetch`. */
+  decodeKafkaFetch(fetched: KafkaFetch): Iterable<DecodedBatch>;
+}
+
+/** A partition that a sink reads, as in `record.origin`. */
+export type SinkPartition = Omit<Position, 'offset'>;
+
+/** The records of one partition that a sink has taken and not yet stored. `offset` is that of the first. */
+export interface Held extends Position {
+  readonly records: number;
 }
 
 export interface SinkContext<Config> extends TaskContext<Config> {
@@ -55,6 +73,11 @@ export interface SinkContext<Config> extends TaskContext<Config> {
   reject(record: SinkRecord, error: Error): void;
   /** Like {@link reject} with `errors.tolerance=all`, whatever that key says. Use it where a key of the sink's own asks for that. */
   skip(record: SinkRecord, error: Error): void;
+  /**
+   * Returns the id of the topic that a record of this `write` was read from. A topic that is created again has another id, and its offsets
+   * begin again at 0. So a sink that recognizes repeats by their offsets must store the id with them.
+   */
+  topicId(origin: SinkPartition): string;
 }
 
 /** The records and the offset are stored together or not at all. A batch may have no records, and it may have no offset. */
@@ -66,6 +89,8 @@ export interface SourceBatch {
   readonly offset?: Struct | null | undefined;
   /** Called once the batch is stored, in the order of the batches. Acknowledge it to the other system here. */
   readonly onStored?: (() => void | Promise<void>) | undefined;
+  /** Called before `onStored` with the place of the batch's first record, and with how many were stored. Not called if none was. */
+  readonly onPlaced?: ((first: Position, records: number) => void) | undefined;
 }
 
 interface ConnectorDefinition<Declared extends Settings> extends PluginDefinition<Declared> {
@@ -74,6 +99,8 @@ interface ConnectorDefinition<Declared extends Settings> extends PluginDefinitio
    * configuration. Default: `at-least-once`.
    */
   readonly guarantee?: Guarantee | ((config: ConfigOf<Declared>) => Guarantee);
+  /** The converters that take the place of the worker's, such as `{ value: 'ByteArrayConverter' }`. A configuration can still name others. */
+  readonly converters?: { readonly key?: string; readonly value?: string; readonly header?: string };
   /**
    * Checks what the keys cannot check one by one. It runs if each key is right, and has 10 seconds. An outage is only a warning.
    * A list stands for `{ problems }`, and a `ConnectorError` for one problem.
@@ -116,6 +143,13 @@ export interface SinkDefinition<Declared extends Settings = Settings, State = un
    * at hand, and at the latest after 8 MiB. Only `write` can reject a record.
    */
   flush?(context: SinkContext<ConfigOf<Declared>>, state: State): void | Promise<void>;
+  /**
+   * If a sink has this, `flush` may keep records back, as for a file that is not full. The worker asks after each flush, and commits no
+   * offset past them. While there are any, it calls `flush` twice a second, also without new records.
+   */
+  held?(state: State): Iterable<Held>;
+  /** The task has lost a partition. Drop the records that are held, because they come again, here or in another task. */
+  release?(partition: SinkPartition, state: State): void;
   close?(state: State): void | Promise<void>;
 }
 

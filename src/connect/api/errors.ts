@@ -34,9 +34,16 @@ const NETWORK =
   /^(?:ECONN(?:REFUSED|RESET|ABORTED)|ETIMEDOUT|EPIPE|E(?:HOST|NET)(?:UNREACH|DOWN)|ENOTFOUND|EAI_AGAIN|UND_ERR_\w*(?:TIMEOUT|SOCKET))$/;
 const MAX_CAUSES = 8;
 
+/** Returns an error and the errors that caused it. */
+export function causesOf(error: unknown): Error[] {
+  const causes: Error[] = [];
+  for (let at = error; at instanceof Error && causes.length < MAX_CAUSES; at = at.cause) causes.push(at);
+  return causes;
+}
+
 /** Whether waiting may help: the error is retriable, or it or one of its causes is one of Node's network errors. */
 export function isOutage(error: unknown): boolean {
-  for (let at = error, depth = 0; at instanceof Error && depth < MAX_CAUSES; at = at.cause, depth++) {
+  for (const at of causesOf(error)) {
     if (at instanceof FlotillaError) return at.retriable;
     if (NETWORK.test(String((at as { readonly code?: unknown }).code))) return true;
   }

@@ -1,5 +1,5 @@
 /** The formats of whole files, for a source that reads them. */
-import type { Data, Schema } from './record.ts';
+import type { Data, Schema, Value } from './record.ts';
 
 /** Takes a file's lines without their ends. Both methods throw a `DataError` that names the line. */
 export interface LineReader {
@@ -20,7 +20,21 @@ export interface CsvOptions {
   readonly hasHeader?: boolean | undefined;
 }
 
+/** Reads the values of one Avro schema. */
+export interface AvroReader {
+  /** Undefined if Connect cannot describe it. The values are plain JSON then. */
+  readonly schema: Schema | undefined;
+  /** Reads `count` values that follow each other and fill the bytes. @throws DataError */
+  read(bytes: Uint8Array, count: number): Value[];
+}
+
 export interface FileFormats {
+  /** Returns the encoding that a file's byte order mark names, or else `fallback`. @throws DataError if it begins like an archive */
+  encodingOf(head: Uint8Array, fallback: string): string;
+  /** A line ends with LF, CRLF or CR. @throws DataError if the bytes are not text, or a line has over 64 Mi characters */
+  lines(chunks: AsyncIterable<Uint8Array>, encoding: string): AsyncIterable<string[]>;
+  /** Takes the schema's JSON, and maps it as AvroConverter does. @throws DataError */
+  avro(schema: string): AvroReader;
   csv(options: CsvOptions): LineReader;
   /** Reads objects: one on each line, one after the other on any lines, or the items of one list. */
   json(schema: Schema | undefined): LineReader;

@@ -1,6 +1,6 @@
 /** What connectors have in common whose client library opens its own sockets. */
 import { FlotillaError, messageOf } from '../../base/errors.ts';
-import { ConnectorError, OutageError } from './errors.ts';
+import { ConnectorError, causesOf, OutageError } from './errors.ts';
 import type { HttpRequest, System } from './system.ts';
 
 export interface Host {
@@ -24,15 +24,31 @@ export async function endpointOf(system: Pick<System, 'address'>, { name, port }
   return { host, port, ...tls, ...(tls !== undefined && host !== name && { servername: name }) };
 }
 
+/** Tries the servers in their order, and passes over each outage. @throws OutageError with all their messages; any other error at once */
+export async function firstThatAnswers<Server, Result>(
+  servers: readonly Server[],
+  open: (server: Server) => Promise<Result>,
+): Promise<Result> {
+  const outages: string[] = [];
+  for (const server of servers) {
+    try {
+      return await open(server);
+    } catch (error) {
+      if (!(error instanceof OutageError)) throw error;
+      outages.push(error.message);
+    }
+  }
+  throw new OutageError(outages.join(' '));
+}
+
 const TLS_CODE = /CERT|^ERR_(?:TLS|SSL|OSSL)_|^UNABLE_TO_|^EPROTO$/;
-const MAX_CAUSES = 8;
 
 /**
  * Returns the error to throw for a connection that has failed: a `ConnectorError` if TLS was refused, and otherwise an `OutageError`.
  * `place` names the other system. Flotilla's own errors are returned as they are.
  */
 export function connectionError(place: string, cause: unknown): Error {
-  for (let at = cause, depth = 0; at instanceof Error && depth < MAX_CAUSES; at = at.cause, depth++) {
+  for (const at of causesOf(cause)) {
     if (at instanceof FlotillaError) return at;
     const { code, reason = at.message } = at as { readonly code?: unknown; readonly reason?: unknown };
     if (TLS_CODE.test(String(code)))

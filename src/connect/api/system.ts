@@ -24,6 +24,29 @@ export interface HttpAnswer {
   readonly body: Uint8Array;
 }
 
+/** A file without a name, which goes with the process. Its methods throw the errors of `fileError`. */
+export interface ScratchFile {
+  write(bytes: Uint8Array, position: number): void;
+  /** Fills `into` with bytes that were written. */
+  read(into: Uint8Array, position: number): void;
+  close(): void;
+}
+
+export interface Codec {
+  compress(bytes: Uint8Array): Uint8Array;
+  /** @throws if the bytes are damaged, or the result has more than `maxBytes` */
+  decompress(bytes: Uint8Array, maxBytes: number): Uint8Array;
+}
+
+export interface Codecs {
+  /** `deflate`, `lz4` and `snappy` have no framing. Node has `zstd` from 22.15 on. */
+  readonly blocks: Readonly<Record<'brotli' | 'deflate' | 'gzip' | 'lz4' | 'snappy' | 'zstd', Codec | undefined>>;
+  crc32(bytes: Uint8Array): number;
+  randomBytes(count: number): Uint8Array;
+  gzip(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;
+  gunzip(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;
+}
+
 export interface System {
   /**
    * Returns the absolute path of a file, with its links resolved. The file need not exist. Call it before each `open`.
@@ -40,4 +63,7 @@ export interface System {
    * @throws the errors of {@link address}; OutageError if there is no answer; ConnectorError if the answer is too large or TLS fails
    */
   http(request: HttpRequest): Promise<HttpAnswer>;
+  /** Opens a file for what does not fit into memory, in the worker's `flotilla.sql.state.dir`. Close it when the task ends. */
+  scratchFile(): ScratchFile;
+  codecs(): Promise<Codecs>;
 }

@@ -64,7 +64,7 @@ const MAX_PROVIDED = 4 << 20;
 const PARTS = ['key', 'value', 'header'] as const;
 
 export async function resolveConfig(given: RawConfig, sources: ConfigSources): Promise<Resolution> {
-  const { config, provided, failures } = await withProvided(withDefaults(given, sources.defaults ?? {}), sources);
+  const { config, provided, failures } = await withProvided(withDefaults(given, await defaultsOf(given, sources)), sources);
   const resolver = new Resolver(config, sources.plugins);
   const resolved = await resolver.resolve();
   const { reader, plugin } = resolver;
@@ -94,6 +94,15 @@ export function invalidConfig(problems: readonly Problem[]): FlotillaError {
 
 export function guaranteeOf({ plugin, config }: Configured<Connector>): Guarantee {
   return (typeof plugin.guarantee === 'function' ? plugin.guarantee(config) : plugin.guarantee) ?? 'at-least-once';
+}
+
+/** A connector's own converters replace the worker's, with their keys. The resolver reports a class that cannot be found. */
+async function defaultsOf({ 'connector.class': given = '' }: RawConfig, sources: ConfigSources): Promise<RawConfig> {
+  const name = (await withProvided({ name: given }, sources)).config['name']?.trim();
+  const plugin = name ? await findPlugin(sources.plugins, 'connector', name).catch(() => undefined) : undefined;
+  const own = Object.entries(plugin?.converters ?? {}).map(([part, converter]): [string, string] => [`${part}.converter`, converter]);
+  const kept = Object.entries(sources.defaults ?? {}).filter(([key]) => !own.some(([prefix]) => key.startsWith(prefix)));
+  return Object.fromEntries([...kept, ...own]);
 }
 
 /** Kafka ignores `value.converter.schemas.enable` unless `value.converter` is set too. That surprises people, so here it applies. */

@@ -47,8 +47,10 @@ export function contextOf(parts: Pick<Attempt, 'resolved' | 'system' | 'environm
   return {
     ...systemOf(system, signal),
     ...{ name: resolved.common.name, config: resolved.config, signal, log },
+    topics: (resolved.common.transforms.length === 0 && resolved.sink?.topics) || [],
     clock: { monotonicMs: () => environment.monotonicMs(), wallMs: () => environment.wallMs() },
     sleep: (ms) => pause(environment, ms, signal, abortError),
+    abortable: (work) => abortable(work, signal),
     within(ms, place, answer) {
       const late = Promise.withResolvers<never>();
       const timer = environment.after(ms, () => late.reject(new OutageError(`${place} did not answer within ${ms} ms.`)));
@@ -63,6 +65,8 @@ export function systemOf(system: System, signal: AbortSignal): System {
     realPath: (path) => system.realPath(path),
     address: (host, port) => system.address(host, port),
     http: (request) => system.http({ ...request, signal: request.signal ?? signal }),
+    scratchFile: () => system.scratchFile(),
+    codecs: () => system.codecs(),
   };
 }
 

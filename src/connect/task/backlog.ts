@@ -4,6 +4,7 @@ export class Backlog<Item> {
   #items: Item[] = [];
   #weight = 0;
   #isEnded = false;
+  #isInterrupted = false;
   #changed: PromiseWithResolvers<void> | undefined;
 
   constructor(maxWeight: number) {
@@ -20,14 +21,25 @@ export class Backlog<Item> {
     return !this.#isEnded;
   }
 
-  /** Waits for items. Returns none once the backlog has ended and is empty. */
+  /** Whether it has ended and is empty. */
+  get isDone(): boolean {
+    return this.#isEnded && this.#items.length === 0;
+  }
+
+  /** Waits for items. Returns none once the backlog is done, or after {@link interrupt}. */
   async take(): Promise<Item[]> {
-    while (this.#items.length === 0 && !this.#isEnded) await this.#wait();
+    while (this.#items.length === 0 && !this.#isEnded && !this.#isInterrupted) await this.#wait();
+    this.#isInterrupted = false;
     const items = this.#items;
     this.#items = [];
     this.#weight = 0;
     this.#wake();
     return items;
+  }
+
+  interrupt(): void {
+    this.#isInterrupted = true;
+    this.#wake();
   }
 
   /** Accepts no more items. */

@@ -20,14 +20,22 @@ export class Destinations {
     this.#specOf = specOf;
   }
 
-  /** Call it before each write. Returns the topic's `max.message.bytes`. @throws FlotillaError TOPIC_AUTHORIZATION_FAILED */
-  async prepare(topic: string): Promise<number> {
+  /**
+   * Call it before each write. Returns the topic's `max.message.bytes`. `wish` applies if the topic is new.
+   * @throws FlotillaError TOPIC_AUTHORIZATION_FAILED
+   */
+  async prepare(topic: string, wish: Partial<TopicSpec> = {}): Promise<number> {
     const { rights, signal } = this.#attempt;
     await rights.require('write', 'topic', topic, signal);
-    const maxBytes = this.#maxBytes.get(topic) ?? (await this.#describe(topic).catch((error: unknown) => this.#create(topic, error)));
+    const maxBytes = this.#maxBytes.get(topic) ?? (await this.#describe(topic).catch((error: unknown) => this.#create(topic, wish, error)));
     if (this.#maxBytes.size >= MAX_REMEMBERED) this.#maxBytes.clear();
     this.#maxBytes.set(topic, maxBytes);
     return maxBytes;
+  }
+
+  /** Call it when the topic's settings change. */
+  forget(topic: string): void {
+    this.#maxBytes.delete(topic);
   }
 
   async #describe(topic: string): Promise<number> {
@@ -36,11 +44,11 @@ export class Destinations {
     return numberOf(configs.find(({ key }) => key === 'max.message.bytes')?.value?.trim() ?? '', byteUnits) || Number.POSITIVE_INFINITY;
   }
 
-  async #create(topic: string, error: unknown): Promise<number> {
+  async #create(topic: string, wish: Partial<TopicSpec>, error: unknown): Promise<number> {
     const { client, rights, signal } = this.#attempt;
     if (!(error instanceof FlotillaError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION')) throw error;
     if (!(await rights.allows('create', 'cluster', undefined, signal))) await rights.require('create', 'topic', topic, signal);
-    await client.admin.createTopic({ ...this.#specOf(topic), ifNotExists: true }, { signal });
+    await client.admin.createTopic({ ...this.#specOf(topic), ...wish, ifNotExists: true }, { signal });
     return this.#describe(topic);
   }
 }

@@ -191,7 +191,11 @@ async function fromSource(attempt: Attempt, plugin: SourceDefinition): Promise<I
     const context = contextOf({ ...attempt, signal });
     const [share] = (await plugin.tasks?.(context, 1)) ?? [{}];
     if (share === undefined) return `The source has nothing to read. ${ELSE}`;
-    const reading = plugin.read({ ...context, task: 0, share, retry: (work) => work(), offset: () => undefined, reportLag() {} });
+    const reading = plugin.read({
+      ...{ ...context, task: 0, share, offset: () => undefined, reportLag() {}, destination: undefined },
+      retry: (work) => work(),
+      decodeKafkaFetch: (fetched) => attempt.client.decodeKafkaFetch(fetched),
+    });
     batches = reading[Symbol.asyncIterator]();
     for (let next = await batches.next(); !next.done; next = await batches.next()) {
       const [found] = next.value.records;

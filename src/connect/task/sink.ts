@@ -12,6 +12,7 @@ import { classOf } from '../config/plugins.ts';
 import { type Attempt, cleanUp, taskContextOf } from './attempt.ts';
 import { Backlog } from './backlog.ts';
 import { DeadLetters } from './dead-letters.ts';
+import { HeldRecords } from './held-records.ts';
 import { Pipeline } from './pipeline.ts';
 import { topicsOf } from './sink-topics.ts';
 import { aborted } from './waits.ts';
@@ -24,6 +25,8 @@ const MIN_WEIGHT = 1 << 10;
 const MAX_WRITE_BYTES = 8 << 20;
 /** How often `topics.regex` is matched against the cluster's topics. */
 const MATCH_MS = 5_000;
+/** How often a sink that holds records is flushed. */
+const HELD_MS = 500;
 
 export async function runSink(attempt: Attempt): Promise<void> {
   const { job, resolved, rights, stopping } = attempt;
@@ -54,21 +57,25 @@ async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer
     from: sink['consumer.override.auto.offset.reset'] === 'latest' ? 'end' : 'beginning',
     isolation: sink['consumer.override.isolation.level'],
   });
-  progress.lag = () => subscription.lag + writer.unwritten;
+  progress.lag = () => subscription.lag + writer.unwritten + writer.held.count;
   const backlog = new Backlog<ReceivedBatch>(MAX_BACKLOG_BYTES);
   const done = new AbortController();
   const release = stopping.aborted ? backlog.end() : onAbort(stopping, () => backlog.end());
   const reading = Promise.race([receive(subscription, backlog, writer), watchTopics(attempt, sink, topics, done.signal)]);
   reading.catch(() => {}).finally(() => backlog.end());
   try {
-    for (let batches = await backlog.take(); batches.length > 0; batches = await backlog.take()) await writer.write(batches);
+    while (!backlog.isDone) {
+      const timer = writer.held.count > 0 ? environment.after(HELD_MS, () => backlog.interrupt()) : undefined;
+      const batches = await backlog.take().finally(() => timer?.cancel());
+      if (batches.length > 0 || !backlog.isDone) await writer.write(batches);
+    }
     if (!stopping.aborted) await reading;
   } finally {
     release?.();
     done.abort();
     backlog.end();
     // During an outage, the status keeps the last lag that is known.
-    const lag = subscription.lag + writer.unwritten;
+    const lag = subscription.lag + writer.unwritten + writer.held.count;
     progress.lag = () => lag;
     await writer.keepPlace(subscription);
     await subscription.close({ deadlineMs: 3_000 });
@@ -91,6 +98,7 @@ async function watchTopics(attempt: Attempt, sink: SinkConfig, topics: readonly 
 class SinkWriter {
   /** The records that were received and are not acknowledged. */
   unwritten = 0;
+  readonly held = new HeldRecords();
   readonly #attempt: Attempt;
   readonly #pipeline: Pipeline;
   readonly #group: string;
@@ -124,6 +132,7 @@ class SinkWriter {
       ...taskContextOf(attempt, () => this.#isStale()),
       reject: (record, error) => this.#reject(record, error, false),
       skip: (record, error) => this.#reject(record, error, true),
+      topicId: (origin) => this.held.topicIdOf(origin),
     };
     this.#deadLetters = new DeadLetters(attempt);
     const limits = [this.#plugin.batchSize?.(config), sink?.['consumer.override.max.poll.records']].filter((each) => each !== undefined);
@@ -143,6 +152,7 @@ class SinkWriter {
       await rights.require('read', 'topic', topic, signal);
       progress.topics.add(topic);
     }
+    this.#releaseRevoked();
     for (const batch of batches) {
       if (batch.revoked) this.unwritten -= batch.header.recordCount;
       else await this.#convert(batch);
@@ -154,7 +164,8 @@ class SinkWriter {
   async keepPlace(subscription: Subscription<ReceivedRecord>): Promise<void> {
     const { batch, written } = this.#current ?? {};
     this.unwritten = 0;
-    if (batch?.revoked === false && written !== undefined) await subscription.seek(batch.topic, batch.partition, written).catch(() => {});
+    if (batch?.revoked !== false || written === undefined) return;
+    await subscription.seek(batch.topic, batch.partition, this.held.firstOf(batch) ?? written).catch(() => {});
   }
 
   async close(): Promise<void> {
@@ -162,8 +173,13 @@ class SinkWriter {
     await Promise.all([this.#deadLetters.close(), cleanUp(this.#attempt, closing)]);
   }
 
+  #releaseRevoked(): void {
+    for (const partition of this.held.takeRevoked()) this.#plugin.release?.(partition, this.#state);
+  }
+
   async #convert(batch: ReceivedBatch): Promise<void> {
     const { topic, partition } = batch;
+    this.held.watch(batch);
     this.#current = { batch, written: undefined };
     for (const stored of batch.records) {
       if (this.#bytes >= MAX_WRITE_BYTES) await this.#flush(stored.offset);
@@ -208,7 +224,9 @@ class SinkWriter {
     await this.#write();
     if (this.#plugin.flush !== undefined) await abortable(Promise.resolve(this.#plugin.flush(this.#context, this.#state)), signal);
     await this.#deadLetters.flush();
-    progress.succeeded(this.#taken);
+    const heldBefore = this.held.count;
+    if (this.#plugin.held !== undefined) this.held.update(this.#plugin.held(this.#state));
+    progress.succeeded(this.#taken + heldBefore - this.held.count);
     for (const batch of this.#converted.splice(0)) {
       batch.ack();
       this.unwritten -= batch.header.recordCount;

@@ -8,6 +8,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import { headerBytes, type PackedRecord, PackedRecords, Slabs } from '../../base/packed-records.ts';
 import type { Producer, RecordToSend, Transaction } from '../../client/index.ts';
 import type { SourceBatch, SourceContext, SourceDefinition } from '../api/connector.ts';
+import type { Position } from '../api/destination.ts';
 import { ConnectorError, DataError, OutageError } from '../api/errors.ts';
 import type { SourceRecord } from '../api/record.ts';
 import type { ConfigOf, Settings } from '../api/settings.ts';
@@ -18,11 +19,15 @@ import { type Attempt, cleanUp, taskContextOf } from './attempt.ts';
 import { Backlog } from './backlog.ts';
 import { Destinations, specByRules } from './destinations.ts';
 import { complete, type Failure, type Outgoing, Pipeline, tolerate } from './pipeline.ts';
+import { destinationOf } from './source-destination.ts';
 
 interface Converted {
   readonly records: PackedRecords<Outgoing>;
   readonly offset: (RecordToSend & { readonly key: string }) | undefined;
   readonly onStored: SourceBatch['onStored'];
+  readonly onPlaced: SourceBatch['onPlaced'];
+  /** Set when it is sent, if it has `onPlaced`. */
+  sent?: { readonly first: Promise<Position>; readonly count: number } | undefined;
 }
 
 /** What lies between the two loops. */
@@ -52,14 +57,15 @@ export async function runSource(attempt: Attempt): Promise<void> {
   const releases = [stopping, attempt.signal].map((signal) => onAbort(signal, () => backlog.end()));
   let batches: AsyncIterator<SourceBatch> | undefined;
   try {
-    const context = await takeOver(attempt, producer);
+    const destinations = new Destinations(attempt, (topic) => specByRules(source.rules, topic));
+    const context = await takeOver(attempt, producer, destinations);
     const pipeline = await Pipeline.open(attempt);
     batches = (resolved.plugin as SourceDefinition).read(context)[Symbol.asyncIterator]();
     const queue = { backlog, slabs: new Slabs() };
     const reading = read(attempt, batches, pipeline, queue).finally(() => backlog.end());
     reading.catch(() => {});
     // What was read before a failure is still stored.
-    await store(attempt, producer, queue);
+    await store(attempt, producer, destinations, queue);
     await abortable(abortable(reading, stopping), attempt.signal);
   } finally {
     attempt.end();
@@ -69,7 +75,7 @@ export async function runSource(attempt: Attempt): Promise<void> {
 }
 
 /** Fences the task's previous holder, and only then reads the offsets. */
-async function takeOver(attempt: Attempt, producer: Producer): Promise<SourceContext<ConfigOf<Settings>>> {
+async function takeOver(attempt: Attempt, producer: Producer, destinations: Destinations): Promise<SourceContext<ConfigOf<Settings>>> {
   const { supervisor, job, progress, stopping: signal } = attempt;
   const confirm = async () => {
     if (!(await supervisor.isCurrent())) throw new OutageError('This worker may have lost the task.');
@@ -82,6 +88,8 @@ async function takeOver(attempt: Attempt, producer: Producer): Promise<SourceCon
   return {
     ...taskContextOf(attempt),
     offset: (partition) => offsets.get(offsetKey(job.connector, partition))?.offset,
+    destination: destinationOf(attempt, destinations),
+    decodeKafkaFetch: (fetched) => attempt.client.decodeKafkaFetch(fetched),
     reportLag: (ms) => {
       progress.lagMs = Math.max(0, Math.round(ms));
     },
@@ -92,11 +100,11 @@ async function read(attempt: Attempt, batches: AsyncIterator<SourceBatch>, pipel
   for (let next = await batches.next(); !next.done; next = await batches.next()) {
     const batch = next.value;
     if (!Array.isArray(batch?.records)) throw new ConnectorError('The source yielded something other than `{ records: [...], offset }`.');
-    const { partition = {}, offset, onStored } = batch;
+    const { partition = {}, offset, onStored, onPlaced } = batch;
     const stored = offset === undefined ? undefined : offsetRecord(attempt.job.connector, partition, offset);
     const records = new PackedRecords<Outgoing>(slabs);
     await convert(attempt, pipeline, batch.records, records, stored);
-    if (!(await backlog.add({ records, offset: stored, onStored }, OVERHEAD + records.weight))) return;
+    if (!(await backlog.add({ records, offset: stored, onStored, onPlaced }, OVERHEAD + records.weight))) return;
   }
 }
 
@@ -130,10 +138,8 @@ function skip(attempt: Attempt, failure: Failure, topic: string, offset: Convert
   tolerate(attempt, failure, place, 'Correct the configuration or the data, or set errors.tolerance=all to skip such records.');
 }
 
-async function store(attempt: Attempt, producer: Producer, { backlog, slabs }: Queue): Promise<void> {
+async function store(attempt: Attempt, producer: Producer, destinations: Destinations, { backlog, slabs }: Queue): Promise<void> {
   const { progress, signal } = attempt;
-  const { rules } = must(attempt.resolved.source, "a source's configuration");
-  const destinations = new Destinations(attempt, (topic) => specByRules(rules, topic));
   for (let batches = await backlog.take(); batches.length > 0; batches = await backlog.take()) {
     const limits = new Map<string, number>();
     for (const { records } of batches)
@@ -143,7 +149,10 @@ async function store(attempt: Attempt, producer: Producer, { backlog, slabs }: Q
     progress.succeeded(isEmpty ? 0 : await producer.transaction((tx) => send(attempt, tx, batches, limits), { signal }));
     slabs.release(batches.map(({ records }) => records));
     for (const [topic, limit] of limits) if (limit > 0) progress.topics.add(topic);
-    for (const { onStored } of batches) if (onStored !== undefined) await abortable(Promise.resolve(onStored()), signal);
+    for (const { onStored, onPlaced, sent } of batches) {
+      if (sent !== undefined) onPlaced?.(await sent.first, sent.count);
+      if (onStored !== undefined) await abortable(Promise.resolve(onStored()), signal);
+    }
   }
 }
 
@@ -157,11 +166,20 @@ async function send(
   const isCompressed = attempt.resolved.source?.['producer.override.compression.type'] !== 'none';
   const offsets = new Map<string, RecordToSend>();
   let count = 0;
-  for (const { records, offset } of batches) {
+  for (const batch of batches) {
+    const { records, offset, onPlaced } = batch;
+    const before = count;
+    let first: Promise<Position> | undefined;
     for (const record of records) {
       try {
         checkFit(record, limits.get(record.topic) ?? 0, isCompressed);
-        while (!tx.enqueue(record.topic, record)) await tx.ready();
+        if (onPlaced !== undefined && first === undefined) {
+          // A record that has to wait for room could be overtaken by the next.
+          await tx.ready();
+          first = tx.send(record.topic, record).then(({ partition, offset }) => ({ topic: record.topic, partition, offset }));
+          // A failure aborts the transaction, which reports it.
+          first.catch(() => {});
+        } else while (!tx.enqueue(record.topic, record)) await tx.ready();
         count++;
       } catch (error) {
         if (
@@ -172,6 +190,7 @@ async function send(
         skip(attempt, { ...PRODUCER, error }, record.topic, offset);
       }
     }
+    batch.sent = first && { first, count: count - before };
     if (offset !== undefined) offsets.set(offset.key, offset);
   }
   for (const offset of offsets.values()) while (!tx.enqueue(OFFSETS_TOPIC, offset)) await tx.ready();

@@ -10,6 +10,7 @@ import type { RawConfig, System } from '../../connect/index.ts';
 import { inspectorOf, type Validation } from '../../connect/task/inspector.ts';
 import { type JobPlatform, runJob } from '../../connect/task/run-job.ts';
 import { nodeCompressions } from '../../platform/compression/codecs.ts';
+import { nativeCompressions } from '../../platform/compression/native.ts';
 import { nativeCrc32c } from '../../platform/crc32c.ts';
 import { CompressionTable } from '../../record/compression.ts';
 import { nodeSystem } from '../../worker/system/system.ts';
@@ -182,7 +183,7 @@ export class TestConnect implements AsyncDisposable {
     const machine = world.client(host);
     const { environment } = machine;
     const client = await Client.open(
-      { ...machine, compression: new CompressionTable(nodeCompressions), crc32c: nativeCrc32c },
+      { ...machine, compression: new CompressionTable([...nodeCompressions, ...nativeCompressions]), crc32c: nativeCrc32c },
       { bootstrap },
     );
     const platform = this.#platform(id, client, environment);

@@ -105,7 +105,7 @@ export const WORKER_KEYS = {
   'flotilla.sql.state.dir': {
     type: 'string',
     default: null,
-    doc: 'The directory for the local state of lasting queries. Each cluster and worker gets a folder in it. Default: a temporary one.',
+    doc: "The directory for the local state of lasting queries, and for sinks' unfinished files. Workers can share it. Default: a temporary one.",
   },
   'flotilla.sql.functions': { type: 'list', default: [], doc: 'The files of the modules that export your own SQL functions.' },
   'flotilla.sql.lasting.memory.mb': {

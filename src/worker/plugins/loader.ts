@@ -8,7 +8,7 @@ import { type InstalledPlugins, installed, type Plugin, type Role } from '../../
 import * as api from '../../connect/index.ts';
 import { ConnectorError, defineTransform, type Transform } from '../../connect/index.ts';
 import { MODULE_FILE, type PluginModule, type PluginPlaces, realPathIn, type ScannedModule } from './modules.ts';
-import { librariesOf, type ShippedConnector, shippedConnectors } from './shipped.ts';
+import { librariesOf, requiredLibrariesOf, type ShippedConnector, shippedConnectors } from './shipped.ts';
 
 /** JavaScript's `import()`, which code in a bundle does not have. */
 export type ImportModule = (url: string) => Promise<Record<string, unknown>>;
@@ -80,9 +80,12 @@ export class PluginLoader implements InstalledPlugins {
   }
 
   async #useLibraries(connector: ShippedConnector): Promise<void> {
-    if (librariesOf(this.#places, connector) === undefined) await this.#services.needLibrary(connector.name);
+    if (librariesOf(this.#places, connector) === undefined)
+      await this.#services.needLibrary(connector.name).catch((error: unknown) => {
+        if (requiredLibrariesOf(this.#places, connector) === undefined) throw error;
+      });
     const own = dirname(connector.file);
-    this.#libraries.set(pathToFileURL(own + sep).href, pathToFileURL((librariesOf(this.#places, connector) ?? own) + sep).href);
+    this.#libraries.set(pathToFileURL(own + sep).href, pathToFileURL((requiredLibrariesOf(this.#places, connector) ?? own) + sep).href);
   }
 
   /** `my-module.js#myFunction`. Whoever may create a connector chooses the file, so the insides of packages are out of reach. */

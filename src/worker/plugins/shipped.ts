@@ -9,6 +9,8 @@ export interface ShippedConnector extends PluginModule {
   readonly description: string;
   /** Exact versions, by package. */
   readonly dependencies: Readonly<Record<string, string>>;
+  /** Those that only some configurations use. The others still run with an installation that lacks them. */
+  readonly optional?: readonly string[];
 }
 
 const IS_CLONE = import.meta.url.endsWith('.ts');
@@ -39,6 +41,12 @@ export function librariesOf(places: PluginPlaces, connector: ShippedConnector): 
       .find((each) => each !== undefined)?.version;
   const folders = [...places.path.map((each) => libraryFolder(each, connector)).filter(existsSync), dirname(connector.file)];
   return folders.find((folder) => Object.entries(connector.dependencies).every(([name, version]) => versionFrom(folder, name) === version));
+}
+
+/** Like {@link librariesOf}, but the optional ones may be missing. */
+export function requiredLibrariesOf(places: PluginPlaces, connector: ShippedConnector): string | undefined {
+  const required = Object.entries(connector.dependencies).filter(([name]) => !connector.optional?.includes(name));
+  return librariesOf(places, connector) ?? librariesOf(places, { ...connector, dependencies: Object.fromEntries(required) });
 }
 
 /** The folders in which Node looks for the packages that a module in `folder` imports. */

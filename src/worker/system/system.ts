@@ -1,14 +1,18 @@
 /** A connector's way to the files and hosts of this machine. */
+import { tmpdir } from 'node:os';
 import { must } from '../../base/assert.ts';
 import type { System } from '../../connect/index.ts';
 import { type FileLimits, realPathOf } from './files.ts';
 import { HostLimits } from './hosts.ts';
 import { HttpClient } from './http-client.ts';
+import { openScratchFile } from './scratch-file.ts';
 
 export interface SystemLimits {
   readonly files: FileLimits;
   /** The value of `flotilla.connect.allowed.hosts`. */
   readonly hosts: readonly string[];
+  /** The directory for scratch files. Default: the system's temporary one. */
+  readonly scratch?: string | undefined;
 }
 
 /** `close` ends its idle connections. @throws FlotillaError INVALID_CONFIG */
@@ -25,6 +29,8 @@ export function nodeSystem(limits: SystemLimits): System & { close(): void } {
       return must(preferred[turn++ % preferred.length], 'an allowed address').address;
     },
     http: (request) => client.request(request),
+    scratchFile: () => openScratchFile(limits.scratch ?? tmpdir()),
+    codecs: async () => (await import('./codecs.ts')).NODE_CODECS,
     close: () => client.close(),
   };
 }

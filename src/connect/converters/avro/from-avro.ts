@@ -11,7 +11,7 @@ import { structMapper } from '../../../values/structs.ts';
 import type { Struct as AvroStruct, Value as AvroValue, Variant } from '../../../values/types.ts';
 import type { Schema, Value } from '../../api/record.ts';
 import { kindOf, scaleOf } from '../fit.ts';
-import type { AvroConfig } from '../registry/keys.ts';
+import type { AvroStyle } from '../registry/keys.ts';
 import { Expansion, Indescribable, logicalSchema, PRECISION, withParameters } from '../registry/mapping.ts';
 import * as names from './names.ts';
 
@@ -33,11 +33,11 @@ type Annotated = Exclude<AvroType, UnionType>;
 const same: Convert = (value) => value as Value;
 
 export class FromAvro {
-  readonly #config: AvroConfig;
+  readonly #config: AvroStyle;
   readonly #expansion = new Expansion();
   readonly #types = new AvroTypes(true);
 
-  constructor(config: AvroConfig) {
+  constructor(config: AvroStyle) {
     this.#config = config;
   }
 

@@ -8,7 +8,7 @@ import type { Field, Schema, Value } from '../../api/record.ts';
 import { decimalBytes, fieldOf, isStruct, kindOf, mapOf, ownOnly, scaleOf } from '../fit.ts';
 import { numberText } from '../java-text.ts';
 import { identityOf } from '../json/schema.ts';
-import type { AvroConfig } from '../registry/keys.ts';
+import type { AvroStyle } from '../registry/keys.ts';
 import { entryFields, fallbackOf, freeName, PRECISION, symbolsOf, validName } from '../registry/mapping.ts';
 import * as names from './names.ts';
 
@@ -17,12 +17,12 @@ type Convert = (value: Value) => AvroValue;
 const PRIMITIVES: Readonly<Record<string, string>> = { int8: 'int', int16: 'int', int32: 'int', int64: 'long' };
 
 export class ToAvro {
-  readonly #config: AvroConfig;
+  readonly #config: AvroStyle;
   /** The full name of each named type that is defined, by the identity of its schema. */
   readonly #defined = new Map<string, string>();
   readonly #taken = new Set<string>();
 
-  constructor(config: AvroConfig) {
+  constructor(config: AvroStyle) {
     this.#config = config;
   }
 

@@ -10,12 +10,14 @@ import { readXml, readXmlElements } from '../../../values/xml/read.ts';
 import { DataError } from '../../api/errors.ts';
 import type { CsvOptions, FileFormats, LineReader } from '../../api/formats.ts';
 import type { Data, Schema, Value } from '../../api/record.ts';
+import { avroReaderOf } from '../avro/values.ts';
+import { encodingOf, linesOf } from './lines.ts';
 import { typeOf } from './types.ts';
 
 const TEXT: Schema = { type: 'string', optional: true };
 
 export const FILE_FORMATS: FileFormats = {
-  csv,
+  ...{ csv, encodingOf, lines: linesOf, avro: avroReaderOf },
   json(schema) {
     const file = new JsonFile();
     const parse = (text: string) => (schema === undefined ? parseText(text) : fromJson(typeOf(schema), parseText(text), PLAIN));

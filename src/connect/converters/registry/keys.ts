@@ -175,5 +175,10 @@ export const JSON_SCHEMA_KEYS = {
 
 export type RegistryConfig = ConfigOf<typeof REGISTRY_KEYS>;
 export type AvroConfig = ConfigOf<typeof AVRO_KEYS>;
+/** The keys that decide how a schema is mapped. */
+export type AvroStyle = Pick<
+  AvroConfig,
+  'connect.meta.data' | 'enhanced.avro.schema.support' | 'scrub.invalid.names' | 'allow.optional.map.keys' | 'ignore.default.for.nullables'
+>;
 export type ProtobufConfig = ConfigOf<typeof PROTOBUF_KEYS>;
 export type JsonSchemaConfig = ConfigOf<typeof JSON_SCHEMA_KEYS>;

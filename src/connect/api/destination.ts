@@ -1,0 +1,34 @@
+/** The worker's own cluster, for a source that brings topics and groups along. Each call needs the rights of the connector's owner. */
+import type { RawConfig } from './settings.ts';
+
+export interface TopicWish {
+  readonly name: string;
+  /** The topic gets at least this many. */
+  readonly partitions: number;
+  /** For a new topic. Default: as `topic.creation.` says, or else the cluster's. */
+  readonly replicas?: number | undefined;
+  /** Default: none. */
+  readonly configs?: RawConfig | undefined;
+}
+
+/** An offset in a partition. */
+export interface Position {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+export interface Destination {
+  /** 32 hex digits. */
+  readonly clusterId: string | undefined;
+  /**
+   * Creates the topic, or changes what differs. Returns the cluster's reason for each setting that it refuses, by key.
+   * @throws FlotillaError TOPIC_AUTHORIZATION_FAILED, INVALID_TOPIC_EXCEPTION, INVALID_REPLICATION_FACTOR
+   */
+  ensureTopic(wish: TopicWish): Promise<RawConfig>;
+  /**
+   * Moves a consumer group's offsets forwards, and never backwards. Returns false and changes nothing if the group has members.
+   * @throws FlotillaError GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED
+   */
+  advanceGroup(group: string, offsets: readonly Position[]): Promise<boolean>;
+}

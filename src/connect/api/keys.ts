@@ -1,0 +1,19 @@
+/** Declares the keys of an original connector that have no value here. */
+
+/** Accepts a key that makes no difference. `doc` says why. */
+export function ignored(doc: string) {
+  return { type: 'ignored', doc } as const;
+}
+
+/** Refuses a key whose effect is missing, unless its value is in `accepts`. `doc` says what to do instead. */
+export function unsupported(doc: string, ...accepts: string[]) {
+  return { type: 'unsupported', accepts, doc } as const;
+}
+
+/** Refuses a key that names one of Java's key stores. `keys` take its place. */
+export function pemInstead(keys: string) {
+  return unsupported(`Give PEM text in ${keys}.`);
+}
+
+/** Accepts a key that limits the retries. */
+export const NO_RETRY_LIMIT = ignored('An outage is waited out for as long as it lasts.');

@@ -1,0 +1,39 @@
+/** Splits a file of text into lines. */
+import { hex } from '../../../base/bytes.ts';
+import { DataError } from '../../api/errors.ts';
+
+const MAX_LINE = 64 << 20;
+const MARKS = { efbbbf: 'utf-8', fffe: 'utf-16le', feff: 'utf-16be' };
+const NO_TEXT = { '504b0304': 'a ZIP archive or an Excel workbook', d0cf11e0: 'an Excel workbook', '1f8b': 'compressed with gzip' };
+
+export function encodingOf(head: Uint8Array, fallback: string): string {
+  const byStart = (table: Readonly<Record<string, string>>) =>
+    Object.entries(table).find(([start]) => hex(head.subarray(0, 4)).startsWith(start))?.[1];
+  const kind = byStart(NO_TEXT);
+  if (kind !== undefined) throw new DataError(`The file is ${kind}. Save it as CSV, JSON or XML.`);
+  return byStart(MARKS) ?? fallback;
+}
+
+export async function* linesOf(chunks: AsyncIterable<Uint8Array>, encoding: string): AsyncGenerator<string[]> {
+  const decoder = new TextDecoder(encoding, { fatal: true });
+  const decode = (chunk?: Uint8Array) => {
+    try {
+      const text = decoder.decode(chunk, { stream: chunk !== undefined });
+      // UTF-16 without a mark is often valid UTF-8.
+      if (!text.includes('\0')) return text;
+    } catch {}
+    throw new DataError(`The file is not text in ${decoder.encoding}. Save it as UTF-8, or set file.charset, for example to windows-1252.`);
+  };
+  let [rest, endsInCr] = ['', false];
+  for await (const chunk of chunks) {
+    const text: string = decode(chunk);
+    const lines = (endsInCr && text.startsWith('\n') ? text.slice(1) : text).split(/\r\n?|\n/);
+    endsInCr = text.endsWith('\r');
+    lines[0] = rest + lines[0];
+    rest = lines.pop() as string;
+    if (rest.length > MAX_LINE) throw new DataError(`A line has more than ${MAX_LINE} characters. Put each record on a line of its own.`);
+    yield lines;
+  }
+  rest += decode();
+  if (rest !== '') yield [rest];
+}

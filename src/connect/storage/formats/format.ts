@@ -1,0 +1,57 @@
+/** What the formats of a storage connector's files have in common. */
+import { messageOf } from '../../../base/errors.ts';
+import { ConnectorError, DataError } from '../../api/errors.ts';
+import type { Data, Schema } from '../../api/record.ts';
+import type { Codec, Codecs } from '../../api/system.ts';
+import type { RowGroup, SpooledRow } from '../spool.ts';
+
+export interface RowWriter {
+  /** Returns the row as the spool keeps it. @throws DataError, so that `file` need not */
+  row(data: Data): SpooledRow;
+  file(groups: Iterable<RowGroup>): AsyncIterable<Uint8Array>;
+}
+
+export interface FileFormat {
+  /** With its dot. */
+  readonly ending: string;
+  /** About how many bytes of rows `file` wants at a time. */
+  readonly groupBytes: number;
+  /** Returns the schema of a file for this row, or undefined if any rows can share a file. @throws DataError */
+  schemaOf(data: Data): Schema | undefined;
+  /** @throws DataError */
+  writerOf(schema: Schema | undefined): RowWriter;
+}
+
+/** A file that is being read. */
+export interface Content {
+  readonly size: number;
+  read(start: number, end: number): Promise<Uint8Array>;
+}
+
+/** The largest part of a file that has to be in memory at once, such as a block of Avro or a row group of Parquet. */
+export const MAX_BLOCK_BYTES = 256 << 20;
+const CHUNK_BYTES = 4 << 20;
+
+export async function* chunksOf({ size, read }: Content): AsyncGenerator<Uint8Array> {
+  for (let at = 0; at < size; at += CHUNK_BYTES) yield read(at, Math.min(size, at + CHUNK_BYTES));
+}
+
+export function requiredSchema(title: string, { schema }: Data): Schema {
+  if (schema !== undefined) return schema;
+  throw new DataError(`${title} needs a schema, and the record has none. Give plain JSON one with value.converter.schema.content.`);
+}
+
+export function codecOf({ blocks }: Codecs, name: keyof Codecs['blocks']): Codec {
+  const codec = blocks[name];
+  if (codec === undefined) throw new ConnectorError(`This version of Node has no ${name}. Upgrade it, or choose another codec.`);
+  return {
+    compress: codec.compress,
+    decompress(bytes, maxBytes) {
+      try {
+        return codec.decompress(bytes, maxBytes);
+      } catch (error) {
+        throw new DataError(`A block of ${name} is damaged, or has more than ${maxBytes} bytes: ${messageOf(error)}`);
+      }
+    },
+  };
+}

@@ -1,0 +1,38 @@
+/** Chooses a format by the configuration, or by a file's ending. */
+import type { Context } from '../../api/connector.ts';
+import type { ParquetLibrary } from '../../api/file-store.ts';
+import type { Data } from '../../api/record.ts';
+import { type FormatName, formatNamed, type SinkConfig, type SourceConfig } from '../settings.ts';
+import { avroFileFormat, avroRows } from './avro.ts';
+import type { Content, FileFormat } from './format.ts';
+import { parquetRows } from './parquet-read.ts';
+import { parquetFormat } from './parquet-write.ts';
+import { textFormat, textRows } from './text.ts';
+
+const ENDINGS: readonly (readonly [FormatName, RegExp])[] = [
+  ['json', /\.(?:jsonl?|ndjson)(?:\.gz)?$/i],
+  ['csv', /\.[ct]sv(?:\.gz)?$/i],
+  ['avro', /\.avro$/i],
+  ['parquet', /\.parquet$/i],
+];
+
+export function formatByEnding(name: string, ofBytes: string): FormatName | undefined {
+  return ENDINGS.find(([, ending]) => ending.test(name))?.[0] ?? (name.replace(/\.gz$/, '').endsWith(ofBytes) ? 'bytearray' : undefined);
+}
+
+export async function formatOf({ config, codecs }: Context<SinkConfig>, parquet: () => Promise<ParquetLibrary>): Promise<FileFormat> {
+  const name = formatNamed(config['format.class']) ?? 'json';
+  if (name === 'parquet') return parquetFormat(config, await codecs(), await parquet());
+  return name === 'avro' ? avroFileFormat(config, await codecs()) : textFormat(name, config, await codecs());
+}
+
+/** Yields the rows in batches. @throws DataError */
+export async function* rowsOf(
+  { config, codecs }: Context<SourceConfig>,
+  name: FormatName,
+  content: Content,
+  parquet: () => Promise<ParquetLibrary>,
+): AsyncGenerator<readonly Data[]> {
+  if (name === 'parquet') yield* parquetRows(content, await codecs(), await parquet());
+  else yield* name === 'avro' ? avroRows(content, await codecs()) : textRows(name, config, content, await codecs());
+}

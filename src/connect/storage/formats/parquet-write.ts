@@ -1,0 +1,157 @@
+/** Writes Parquet. Its columns need many rows at once, so the spool keeps each row as a line of JSON that its schema can read back. */
+import { copyOf } from '../../../base/bytes.ts';
+import { byIdentity } from '../../../base/cache.ts';
+import { Mismatch } from '../../../schema/mismatch.ts';
+import type { Decimal } from '../../../values/decimal.ts';
+import { parseText } from '../../../values/json/format.ts';
+import { DataError } from '../../api/errors.ts';
+import type { ParquetLibrary } from '../../api/file-store.ts';
+import type { Dictionary, List, Schema, Struct, Value } from '../../api/record.ts';
+import type { Codecs } from '../../api/system.ts';
+import { dataError, fieldOf, kindOf, scaleOf } from '../../converters/fit.ts';
+import { jsonReader } from '../../converters/json/read.ts';
+import { JsonWriter } from '../../converters/json/write.ts';
+import { PRECISION } from '../../converters/registry/mapping.ts';
+import type { SinkConfig } from '../settings.ts';
+import { codecOf, type FileFormat, type RowWriter, requiredSchema } from './format.ts';
+
+/** Parquet's SchemaElement. A schema is a list of them, each group before its children. */
+export interface Element {
+  readonly name: string;
+  readonly repetition_type?: string | undefined;
+  readonly num_children?: number | undefined;
+  readonly type?: string | undefined;
+  readonly converted_type?: string | undefined;
+  readonly logical_type?: { readonly type: string; readonly [more: string]: unknown } | undefined;
+  readonly type_length?: number;
+  readonly precision?: number;
+  readonly scale?: number;
+}
+
+interface Column {
+  readonly elements: readonly Element[];
+  /** Returns the value as the library takes it. */
+  convert(value: Value): unknown;
+}
+
+/** The most that Spark, Trino and Snowflake read. */
+const MAX_PRECISION = 38;
+const EXACT = new JsonWriter({ isNatural: false, hasNumericDecimals: false, replacesNull: false });
+const SCALARS: Readonly<Record<string, Omit<Element, 'name'>>> = {
+  ...{ boolean: { type: 'BOOLEAN' }, int32: { type: 'INT32' }, int64: { type: 'INT64' }, float: { type: 'FLOAT' } },
+  ...{ double: { type: 'DOUBLE' }, bytes: { type: 'BYTE_ARRAY' }, string: { type: 'BYTE_ARRAY', converted_type: 'UTF8' } },
+  ...{ int8: { type: 'INT32', converted_type: 'INT_8' }, int16: { type: 'INT32', converted_type: 'INT_16' } },
+  ...{ date: { type: 'INT32', converted_type: 'DATE' }, time: { type: 'INT32', converted_type: 'TIME_MILLIS' } },
+  timestamp: { type: 'INT64', converted_type: 'TIMESTAMP_MILLIS' },
+};
+
+export function parquetFormat(config: SinkConfig, codecs: Codecs, library: ParquetLibrary): FileFormat {
+  const name = config['parquet.codec'] === 'uncompressed' ? 'none' : config['parquet.codec'];
+  const codec = name === 'none' ? 'UNCOMPRESSED' : name.toUpperCase();
+  const compressors = name === 'none' ? {} : { [codec]: codecOf(codecs, name).compress };
+  const writerOf = byIdentity((schema: Schema) => {
+    try {
+      return parquetWriter(schema, library, { codec, compressors });
+    } catch (error) {
+      throw dataError(error);
+    }
+  });
+  return {
+    ending: `${{ none: '', snappy: '.snappy', gzip: '.gz', zstd: '.zstd' }[name]}.parquet`,
+    groupBytes: 4 << 20,
+    schemaOf: (data) => requiredSchema('Parquet', data),
+    writerOf: (schema) => writerOf(schema as Schema),
+  };
+}
+
+function parquetWriter(schema: Schema, { ByteWriter, ParquetWriter }: ParquetLibrary, options: object): RowWriter {
+  if (!schema.fields?.length) throw new DataError('A row of Parquet needs a value with fields. Wrap it with the transform HoistField.');
+  const columns = schema.fields.map((field) => ({ name: field.name, ...columnOf(field.name, field.schema) }));
+  const elements = [{ name: schema.name ?? 'root', num_children: columns.length }, ...columns.flatMap((column) => column.elements)];
+  const [write, read] = [EXACT.of(schema), jsonReader(schema, { replacesNull: false })];
+  // JSON takes these although Parquet does not.
+  const checked = columns.filter((column) => column.elements.some(({ converted_type: type }) => type === 'DECIMAL' || type === 'MAP'));
+  return {
+    row({ value }) {
+      try {
+        const line = `${write(value)}\n`;
+        for (const { name, convert } of checked) convert(fieldOf(value as Struct, name));
+        return line;
+      } catch (error) {
+        throw dataError(error);
+      }
+    },
+    async *file(groups) {
+      const writer = new ByteWriter();
+      const parquet = new ParquetWriter({ ...options, writer, schema: elements } as never);
+      const written = () => {
+        const bytes = copyOf(writer.getBytes());
+        writer.index = 0;
+        return bytes;
+      };
+      for (const { bytes, count } of groups) {
+        const columnData = columns.map(({ name }) => ({ name, data: [] as unknown[] }));
+        for (const line of new TextDecoder().decode(bytes).split('\n', count)) {
+          const row = read(parseText(line)) as Struct;
+          for (const [at, { name, convert }] of columns.entries()) columnData[at]?.data.push(convert(fieldOf(row, name)));
+        }
+        parquet.write({ columnData, rowGroupSize: count } as never);
+        yield written();
+      }
+      parquet.finish();
+      yield written();
+    },
+  };
+}
+
+function columnOf(name: string, schema: Schema): Column {
+  const { elements, convert } = requiredColumn({ name, repetition_type: schema.optional ? 'OPTIONAL' : 'REQUIRED' }, schema);
+  return { elements, convert: (value) => (value === null ? null : convert(value)) };
+}
+
+function requiredColumn(own: Element, schema: Schema): Column {
+  const kind = kindOf(schema);
+  const repeated = (type: string, name: string, children: readonly Column[]): Element[] => [
+    { ...own, converted_type: type, num_children: 1 },
+    { name, repetition_type: 'REPEATED', num_children: children.length },
+    ...children.flatMap(({ elements }) => elements),
+  ];
+  if (kind === 'decimal') return decimalColumn(own, schema);
+  if (kind === 'array') {
+    const item = columnOf('element', schema.items as Schema);
+    return { elements: repeated('LIST', 'list', [item]), convert: (list) => (list as List).map(item.convert) };
+  }
+  if (kind === 'map') {
+    const [keys, values] = [columnOf('key', { ...(schema.keys as Schema), optional: false }), columnOf('value', schema.values as Schema)];
+    const entryOf = ([key, value]: [Value, Value]) => {
+      if (key === null) throw new Mismatch("Parquet does not allow null as a map's key");
+      return { key: keys.convert(key), value: values.convert(value) };
+    };
+    return { elements: repeated('MAP', 'key_value', [keys, values]), convert: (map) => Array.from(map as Dictionary, entryOf) };
+  }
+  if (kind !== 'struct') {
+    const convert = schema.type === 'int64' ? (value: Value) => BigInt(value as number) : (value: Value) => value;
+    return { elements: [{ ...own, ...SCALARS[kind] }], convert };
+  }
+  // Parquet has no group without fields. All that such a struct says is that it is there.
+  if (!schema.fields?.length) return { elements: [{ ...own, ...SCALARS['boolean'] }], convert: () => true };
+  const members = schema.fields.map((field) => ({ name: field.name, ...columnOf(field.name, field.schema) }));
+  return {
+    elements: [{ ...own, num_children: members.length }, ...members.flatMap(({ elements }) => elements)],
+    convert: (struct) => Object.fromEntries(members.map(({ name, convert }) => [name, convert(fieldOf(struct as Struct, name))])),
+  };
+}
+
+/** A decimal that may have more digits than readers take is text. */
+function decimalColumn(own: Element, schema: Schema): Column {
+  const scale = Math.max(0, scaleOf(schema));
+  const precision = Number(schema.parameters?.[PRECISION]) || MAX_PRECISION;
+  if (precision > MAX_PRECISION || scale > precision) return { elements: [{ ...own, ...SCALARS['string'] }], convert: String };
+  const convert = (value: Value) => {
+    const decimal = (value as Decimal).withScale(scale);
+    if (decimal === undefined || decimal.precision > precision) throw new Mismatch(`the decimal has more than ${precision} digits`);
+    return decimal.unscaled;
+  };
+  const stored = precision <= 18 ? { type: precision <= 9 ? 'INT32' : 'INT64' } : { type: 'FIXED_LEN_BYTE_ARRAY', type_length: 16 };
+  return { elements: [{ ...own, ...stored, converted_type: 'DECIMAL', precision, scale }], convert };
+}

@@ -1,0 +1,145 @@
+/** Gives each record its directory and its time. */
+import { BoundedCache } from '../../base/cache.ts';
+import type { Clock } from '../../base/environment.ts';
+import { quoted } from '../../base/format-value.ts';
+import { formatInstant } from '../../java/time/format.ts';
+import { instantOf, UTC, type Zone, zoneOf } from '../../java/time/zones.ts';
+import { utf8Bytes } from '../../values/primitives.ts';
+import { DataError } from '../api/errors.ts';
+import type { Data, SinkRecord } from '../api/record.ts';
+import { fieldOf, isStruct, kindOf } from '../converters/fit.ts';
+import { plainJson } from '../converters/json/write.ts';
+import { escaped, joined } from './paths.ts';
+import { partitionerOf, pathPatternOf, type SinkConfig } from './settings.ts';
+
+const DAY_MS = 86_400_000;
+const DAILY = "'year'=YYYY/'month'=MM/'day'=dd";
+/** Hive, Spark and Trino read this as null. */
+const NO_VALUE = '__HIVE_DEFAULT_PARTITION__';
+/** HDFS allows 255 bytes in a name, and S3 1,024 in a path. The file's own name needs up to 320. */
+const [MAX_PART_BYTES, MAX_DIRECTORY_BYTES] = [255, 700];
+const MAX_TIME_MS = Date.UTC(10_000, 0);
+const DEBEZIUM = 'io.debezium.time.';
+const UNITS_IN_MS = new Map<string | undefined, number>([
+  [`${DEBEZIUM}MicroTimestamp`, 1e3],
+  [`${DEBEZIUM}NanoTimestamp`, 1e6],
+]);
+const ISO_8601 = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|[+-]\d\d(?::?\d\d)?)?)?$/i;
+
+export class Partitioner {
+  readonly #config: SinkConfig;
+  readonly #clock: Clock;
+  readonly #zone: Zone;
+  readonly #below: (record: SinkRecord, timeMs: number) => string;
+  readonly #needsTime: boolean;
+  readonly #directories = new BoundedCache<string, string>(10_000);
+  #last: { readonly topic: string; readonly below: string; readonly directory: string } | undefined;
+
+  constructor(config: SinkConfig, clock: Clock) {
+    const kind = partitionerOf(config);
+    this.#config = config;
+    this.#clock = clock;
+    this.#zone = zoneOf(config.timezone) ?? UTC;
+    this.#needsTime = (kind !== 'default' && kind !== 'field') || config['rotate.interval.ms'] > 0;
+    if (kind === 'default') this.#below = ({ origin }) => `partition=${origin.partition}`;
+    else if (kind === 'field') this.#below = (record) => config['partition.field.name'].map((name) => partOf(record, name)).join('/');
+    else if (kind === 'timebased') this.#below = this.#byTime(config['path.format'], config['partition.duration.ms']);
+    else this.#below = kind === 'daily' ? this.#byTime(DAILY, DAY_MS) : this.#byTime(`${DAILY}/'hour'=HH`, 3_600_000);
+  }
+
+  /** Returns 0 if nothing depends on it. @throws DataError */
+  timeOf(record: SinkRecord): number {
+    const { 'timestamp.extractor': extractor, 'timestamp.field': field } = this.#config;
+    if (!this.#needsTime) return 0;
+    const ms =
+      extractor === 'Wallclock' ? this.#clock.wallMs() : extractor === 'Record' ? record.timestamp : this.#fieldTime(record, field);
+    if (Math.abs(ms) < MAX_TIME_MS) return ms;
+    throw new DataError(
+      `The record has no time: expected milliseconds since 1970 or ISO 8601 in ${extractor === 'Record' ? 'it' : field}.`,
+    );
+  }
+
+  /** @throws DataError */
+  directoryOf(record: SinkRecord, timeMs: number): string {
+    const below = this.#below(record, timeMs);
+    const { topic } = record;
+    if (this.#last?.below !== below || this.#last.topic !== topic)
+      this.#last = { topic, below, directory: this.#directoryAt(topic, below) };
+    return this.#last.directory;
+  }
+
+  #directoryAt(topic: string, below: string): string {
+    const key = `${topic}\n${below}`;
+    const known = this.#directories.get(key);
+    if (known !== undefined) return known;
+    const directory = joined(this.#config['topics.dir'], escaped(topic), below);
+    if (utf8Bytes(directory).length > MAX_DIRECTORY_BYTES || directory.split('/').some((part) => utf8Bytes(part).length > MAX_PART_BYTES))
+      throw new DataError(`The directory's name has more than ${MAX_DIRECTORY_BYTES} bytes, or a part of it more than ${MAX_PART_BYTES}.`);
+    return this.#directories.set(key, directory, key.length);
+  }
+
+  /** Returns when a file that begins now ends by the schedule. */
+  scheduledEnd(): number {
+    const intervalMs = this.#config['rotate.schedule.interval.ms'];
+    if (intervalMs <= 0) return Number.POSITIVE_INFINITY;
+    const nowMs = this.#clock.wallMs();
+    const sinceMidnight = modulo(nowMs + 1_000 * this.#zone.offsetAt(nowMs), DAY_MS);
+    return nowMs + intervalMs - (sinceMidnight % intervalMs);
+  }
+
+  #byTime(format: string, durationMs: number): (record: SinkRecord, timeMs: number) => string {
+    const pattern = pathPatternOf(format);
+    // Every zone's offset is whole seconds, so the last answer holds for the rest of its second.
+    let last = { second: Number.NaN, text: '' };
+    return (_, timeMs) => {
+      if (Math.floor(timeMs / 1_000) === last.second) return last.text;
+      const localMs = timeMs + 1_000 * this.#zone.offsetAt(timeMs);
+      const second = Math.floor(timeMs / 1_000);
+      const startMs = durationMs > 1_000 ? instantOf(this.#zone, localMs - modulo(localMs, durationMs)) : 1_000 * second;
+      last = { second, text: formatInstant(pattern, startMs, this.#zone) ?? '' };
+      return last.text;
+    };
+  }
+
+  /** A text without an offset is in the configured zone. */
+  #fieldTime(record: SinkRecord, name: string): number {
+    const { schema, value } = nested(record, name);
+    if (typeof value === 'number' && schema !== undefined && (kindOf(schema) === 'date' || schema.name === `${DEBEZIUM}Date`))
+      return instantOf(this.#zone, value * DAY_MS);
+    const perMs = UNITS_IN_MS.get(schema?.name) ?? 1;
+    if (typeof value === 'number') return Math.floor(value / perMs);
+    if (typeof value === 'bigint') return Number(value / BigInt(perMs));
+    if (value instanceof Date) return value.getTime();
+    if (typeof value !== 'string') return Number.NaN;
+    if (/^\d{10,15}$/.test(value)) return Number(value);
+    const [, day, time = '00:00', offset] = ISO_8601.exec(value) ?? [];
+    // `Date` would take February 30 for a day in March.
+    if (new Date(`${day}`).getUTCDate() !== Number(day?.slice(8))) return Number.NaN;
+    const ms = Date.parse(`${day}T${time}${offset?.toUpperCase().replace(/^(.\d\d):?(\d\d)?$/, (_, h, m) => `${h}:${m ?? '00'}`) ?? 'Z'}`);
+    return offset === undefined && !Number.isNaN(ms) ? instantOf(this.#zone, ms) : ms;
+  }
+}
+
+function modulo(count: number, by: number): number {
+  return ((count % by) + by) % by;
+}
+
+function partOf(record: SinkRecord, name: string): string {
+  const { schema, value } = nested(record, name);
+  if (value === null || value === '') return `${escaped(name)}=${NO_VALUE}`;
+  const json = typeof value === 'string' ? undefined : plainJson(schema, value);
+  if (/^[[{]/.test(json ?? '')) throw new DataError(`The field ${quoted(name)} holds several values, so it cannot name a directory.`);
+  return `${escaped(name)}=${escaped(json?.replace(/^"(.*)"$/, '$1') ?? (value as string))}`;
+}
+
+/** A missing field is null. */
+function nested({ valueSchema, value }: SinkRecord, name: string): Data {
+  if (value !== null && !isStruct(value) && !(value instanceof Map))
+    throw new DataError(`The value has no fields, so it has no ${quoted(name)}. Check value.converter.`);
+  const member = ({ schema, value }: Data, field: string): Data => ({
+    schema: schema?.fields?.find((each) => each.name === field)?.schema ?? schema?.values,
+    value: value instanceof Map ? (value.get(field) ?? null) : isStruct(value) ? fieldOf(value, field) : null,
+  });
+  const whole = member({ schema: valueSchema, value }, name);
+  return whole.value !== null ? whole : name.split('.').reduce(member, { schema: valueSchema, value });
+}

@@ -1,0 +1,35 @@
+/**
+ * Where files go: `TOPICS.DIR/TOPIC/DIRECTORIES/SOURCE+PARTITION+FIRST[+LAST].ENDING`. `TOPIC` is the topic after the transforms. `SOURCE`
+ * is the one that was read, so that topics which a transform merges do not share names. `FIRST` and `LAST` are offsets.
+ */
+
+export interface FileName {
+  readonly topic: string;
+  readonly partition: number;
+  readonly first: number;
+  readonly last: number | undefined;
+  /** With its dot. */
+  readonly ending: string;
+}
+
+const NAME = /^([\w.-]+)\+(\d{1,9})\+(\d{1,20})(?:\+(\d{1,20}))?(\..+)$/;
+/** Hive's list, so that its readers get the value back, and what else a path cannot have. */
+const SPECIAL = /[\p{Cc}"#%'*/:=?\\[\]^{}]|^\.(?=\.?$)/gu;
+
+export function parseName(name: string): FileName | undefined {
+  const [, topic, partition, first, last, ending = ''] = NAME.exec(name) ?? [];
+  if (topic === undefined) return undefined;
+  return { topic, partition: Number(partition), first: Number(first), last: last === undefined ? undefined : Number(last), ending };
+}
+
+/** Returns text from a record as one part of a path. */
+export function escaped(text: string): string {
+  const percent = (character: string) =>
+    character > '\x7f' ? encodeURIComponent(character) : `%${character.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`;
+  return text.toWellFormed().replace(SPECIAL, percent);
+}
+
+/** Leaves out empty parts. */
+export function joined(...parts: readonly string[]): string {
+  return parts.flatMap((part) => part.split('/').filter(Boolean)).join('/');
+}

@@ -1,0 +1,191 @@
+/** One task of a storage sink. `write` adds records to files in the spool, and `flush` stores those that have ended. */
+import { concurrently } from '../../base/concurrently.ts';
+import type { Held, SinkContext, SinkPartition } from '../api/connector.ts';
+import { DataError } from '../api/errors.ts';
+import type { FileStore } from '../api/file-store.ts';
+import { convertEach } from '../api/messages.ts';
+import type { Data, SinkRecord } from '../api/record.ts';
+import { Envelopes } from './envelope.ts';
+import type { FileFormat } from './formats/format.ts';
+import { Partitioner } from './partitioner.ts';
+import { fitsInto, isSameSchema, projected } from './schemas.ts';
+import { type OpenFile, Series, type Target } from './series.ts';
+import type { SinkConfig } from './settings.ts';
+import { Spool, SpooledRows } from './spool.ts';
+
+interface Partition extends SinkPartition {
+  /** Its name in the names of files. */
+  readonly source: string;
+  readonly topicId: string;
+  readonly envelopes: Envelopes;
+  /** By directory. */
+  readonly series: Map<string, Series>;
+  /** The latest time of its records. A late record does not move it, so it ends no file. */
+  timeMs: number;
+  isClaimed: boolean;
+}
+
+interface Placed {
+  readonly partition: Partition;
+  readonly series: Series;
+  readonly timeMs: number;
+}
+
+/** Each takes up to 32 KiB of memory. */
+const MAX_OPEN_FILES = 2_000;
+const MAX_KNOWN_SERIES = 20_000;
+const [UPLOADS, LOOK_UPS] = [4, 16];
+
+export class StorageSink {
+  readonly #target: Target;
+  readonly #config: SinkConfig;
+  readonly #partitioner: Partitioner;
+  readonly #spool: Spool;
+  readonly #partitions = new Map<string, Partition>();
+  /** The series that have unstored records, in the order in which they got them. */
+  readonly #active = new Map<Series, Partition>();
+  #last: Partition | undefined;
+
+  constructor(context: SinkContext<SinkConfig>, store: FileStore, format: FileFormat, namesLastOffset: boolean) {
+    this.#target = { context, store, format, namesLastOffset };
+    this.#config = context.config;
+    this.#partitioner = new Partitioner(context.config, context.clock);
+    this.#spool = new Spool(context.scratchFile);
+  }
+
+  async write(records: readonly SinkRecord[]): Promise<void> {
+    const { context, store } = this.#target;
+    const unknown = new Map<Series, number>();
+    const places: Placed[] = [];
+    const placed = convertEach(records, context, (record) => {
+      const place = this.#place(record);
+      if (place === undefined) return undefined;
+      if (place.series.last === undefined && !unknown.has(place.series)) unknown.set(place.series, record.origin.offset);
+      places.push(place);
+      return record;
+    });
+    const unclaimed = unknown.size === 0 ? [] : [...this.#partitions.values()].filter(({ isClaimed }) => !isClaimed);
+    await concurrently(unclaimed, LOOK_UPS, async (partition) => {
+      await context.retry(async () => store.claim?.(partition.source));
+      partition.isClaimed = true;
+    });
+    await concurrently([...unknown], LOOK_UPS, ([series, offset]) => context.retry(() => series.resume(offset)));
+    let at = 0;
+    convertEach(placed, context, (record) => this.#add(record, places[at++] as Placed));
+  }
+
+  async flush(): Promise<void> {
+    const nowMs = this.#target.context.clock.wallMs();
+    for (const [series, { timeMs }] of this.#active)
+      if (series.open !== undefined && (nowMs >= series.open.endWallMs || timeMs >= series.open.endTimeMs)) series.finish();
+    this.#keepLimits();
+    const due = [...this.#active.keys()].filter(({ finished }) => finished.length > 0);
+    await concurrently(due, UPLOADS, (series) => series.store());
+    for (const series of due) if (series.open === undefined) this.#active.delete(series);
+    this.#forgetIdle();
+  }
+
+  held(): Held[] {
+    const all = new Map<Partition, Held>();
+    for (const [{ open }, each] of this.#active) {
+      if (open === undefined) continue;
+      const { topic, partition, offset = open.first, records = 0 } = all.get(each) ?? { ...each, offset: undefined, records: undefined };
+      all.set(each, { topic, partition, offset: Math.min(offset, open.first), records: records + open.rows.count });
+    }
+    return [...all.values()];
+  }
+
+  release({ topic, partition }: SinkPartition): void {
+    for (const series of this.#partitions.get(`${topic}+${partition}`)?.series.values() ?? []) {
+      series.finish();
+      for (const { rows } of series.finished) rows.discard();
+      this.#active.delete(series);
+    }
+    this.#partitions.delete(`${topic}+${partition}`);
+    this.#last = undefined;
+  }
+
+  close(): void {
+    this.#spool.close();
+  }
+
+  /** Returns undefined for a record that is left out. @throws DataError */
+  #place(record: SinkRecord): Placed | undefined {
+    const onNull = this.#config['behavior.on.null.values'] ?? (this.#config['store.envelope'] ? 'write' : 'fail');
+    if (record.value === null && onNull === 'ignore') return undefined;
+    if (record.value === null && onNull === 'fail')
+      throw new DataError('The record is a tombstone. Set behavior.on.null.values=ignore, or keep it with store.envelope=true.');
+    const timeMs = this.#partitioner.timeOf(record);
+    const directory = this.#partitioner.directoryOf(record, timeMs);
+    const partition = this.#partitionOf(record.origin);
+    let series = partition.series.get(directory);
+    if (series === undefined) {
+      series = new Series(this.#target, directory, partition.source, partition.topicId);
+      partition.series.set(directory, series);
+    }
+    return { partition, series, timeMs };
+  }
+
+  #partitionOf({ topic, partition }: SinkPartition): Partition {
+    if (this.#last?.partition === partition && this.#last.topic === topic) return this.#last;
+    const source = `${topic}+${partition}`;
+    this.#last = this.#partitions.get(source) ?? {
+      ...{ topic, partition, source, topicId: this.#target.context.topicId({ topic, partition }) },
+      ...{ envelopes: new Envelopes(), series: new Map(), timeMs: Number.NEGATIVE_INFINITY, isClaimed: false },
+    };
+    this.#partitions.set(source, this.#last);
+    return this.#last;
+  }
+
+  /** @throws DataError, and changes nothing then */
+  #add(record: SinkRecord, { partition, series, timeMs }: Placed): undefined {
+    const { format } = this.#target;
+    const { offset } = record.origin;
+    const given = this.#config['store.envelope'] ? partition.envelopes.wrap(record) : { schema: record.valueSchema, value: record.value };
+    const schema = format.schemaOf(given);
+    const kept = series.open !== undefined && timeMs < series.open.endTimeMs && this.#takes(series.open, { ...given, schema });
+    const writer = kept && series.open ? series.open.writer : format.writerOf(schema);
+    const own = kept && given.schema !== undefined ? series.open?.schema : undefined;
+    const isOlder = own !== undefined && schema !== undefined && !isSameSchema(own, schema);
+    // A stored record is encoded too, because the task may have died before it stored the dead letter of a bad one.
+    const row = writer.row(isOlder ? { schema: own, value: projected(given.value, schema, own) } : given);
+    if (offset <= (series.last ?? -1)) return;
+    partition.timeMs = Math.max(partition.timeMs, timeMs);
+    if (!kept) series.finish();
+    const intervalMs = this.#config['rotate.interval.ms'];
+    series.open ??= {
+      ...{ schema, writer, rows: new SpooledRows(this.#spool, format.groupBytes), first: offset, last: offset },
+      endWallMs: this.#partitioner.scheduledEnd(),
+      endTimeMs: intervalMs > 0 ? partition.timeMs + intervalMs : Number.POSITIVE_INFINITY,
+    };
+    if (!kept) this.#active.set(series, partition);
+    series.open.rows.add(row);
+    series.open.last = series.last = offset;
+    if (series.open.rows.count >= this.#config['flush.size']) series.finish();
+  }
+
+  #takes({ schema: own }: OpenFile, { schema }: Data): boolean {
+    if (own === undefined || schema === undefined || own === schema) return own === schema;
+    return isSameSchema(own, schema) || (this.#config['schema.compatibility'] !== 'NONE' && fitsInto(schema, own));
+  }
+
+  /** Ends the oldest files if there are too many, and the largest if they take too much of the disk. */
+  #keepLimits(): void {
+    const open = [...this.#active.keys()].filter((series) => series.open !== undefined);
+    for (const series of open.splice(0, Math.max(0, open.length - MAX_OPEN_FILES))) series.finish();
+    const sizeOf = (series: Series) => series.open?.rows.size ?? 0;
+    let excess = open.reduce((sum, series) => sum + sizeOf(series), 0) - this.#config['scratch.max.bytes'];
+    for (const series of excess > 0 ? open.sort((a, b) => sizeOf(b) - sizeOf(a)) : []) {
+      if (excess <= 0) return;
+      excess -= sizeOf(series);
+      series.finish();
+    }
+  }
+
+  /** A partitioner by time meets new directories for ever. */
+  #forgetIdle(): void {
+    const partitions = [...this.#partitions.values()];
+    if (partitions.reduce((sum, { series }) => sum + series.size, 0) <= MAX_KNOWN_SERIES) return;
+    for (const { series } of partitions) for (const [directory, each] of series) if (!this.#active.has(each)) series.delete(directory);
+  }
+}

@@ -1,0 +1,59 @@
+/** For a sink with `held`: keeps the group's offsets behind the records that it has taken and not yet stored. */
+import { must } from '../../base/assert.ts';
+import type { OffsetHold, ReceivedBatch } from '../../client/index.ts';
+import type { Held, SinkPartition } from '../api/connector.ts';
+
+interface Entry extends SinkPartition {
+  readonly topicId: string;
+  readonly hold: OffsetHold;
+  held: Held | undefined;
+}
+
+export class HeldRecords {
+  /** In all partitions. */
+  count = 0;
+  readonly #entries = new Map<string, Entry>();
+
+  /** Call it before the batch's records go to the sink. */
+  watch(batch: ReceivedBatch): void {
+    const { topic, partition, topicId } = batch;
+    const entry = this.#entries.get(keyOf(batch));
+    // A hold also ends when the position jumps, because retention has overtaken the sink.
+    if (entry === undefined || entry.hold.revoked)
+      this.#entries.set(keyOf(batch), { topic, partition, topicId, hold: batch.offsetHold(), held: entry?.held });
+  }
+
+  topicIdOf(partition: SinkPartition): string {
+    return must(this.#entries.get(keyOf(partition)), 'the partition of a record that the sink was given').topicId;
+  }
+
+  /** Undefined if the sink holds no record of the partition. */
+  firstOf(partition: SinkPartition): number | undefined {
+    return this.#entries.get(keyOf(partition))?.held?.offset;
+  }
+
+  /** Call it before the records are acknowledged. */
+  update(all: Iterable<Held>): void {
+    const byKey = new Map(Array.from(all, (held) => [keyOf(held), held]));
+    this.count = 0;
+    for (const [key, entry] of this.#entries) {
+      entry.held = byKey.get(key);
+      entry.hold.moveTo(entry.held?.offset);
+      this.count += entry.held?.records ?? 0;
+    }
+  }
+
+  /** Forgets the partitions that were lost, and returns them. */
+  takeRevoked(): SinkPartition[] {
+    const revoked = [...this.#entries.values()].filter(({ hold }) => hold.revoked);
+    for (const entry of revoked) {
+      this.#entries.delete(keyOf(entry));
+      this.count -= entry.held?.records ?? 0;
+    }
+    return revoked.map(({ topic, partition }) => ({ topic, partition }));
+  }
+}
+
+function keyOf({ topic, partition }: SinkPartition): string {
+  return `${topic} ${partition}`;
+}
