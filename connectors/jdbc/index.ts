@@ -1,3 +1,3 @@
-/** A sink and a query source for PostgreSQL. docs/connect/jdbc.md is the manual. */
+/** A sink and a query source for PostgreSQL, MySQL and MariaDB. docs/connect/jdbc.md is the manual. */
 export { jdbcSink } from './sink/sink.ts';
 export { jdbcSource } from './source/source.ts';

@@ -1,13 +1,16 @@
 /** The keys that the sink and the source share. */
 import { type ConfigOf, ConnectorError, type Problem, type Settings } from 'flotilla/connect';
 import { zoneProblem } from './time.ts';
-import { parseUrl, type Target } from './url.ts';
 
 const group = 'Connection';
 export const WAITED_OUT = 'An outage is waited out for as long as it lasts.';
 
 export const CONNECTION = {
-  'connection.url': { type: 'string', group, doc: 'The database, as `jdbc:postgresql://HOST:5432/DATABASE?PARAMETERS`.' },
+  'connection.url': {
+    type: 'string',
+    group,
+    doc: 'The database, as `jdbc:postgresql://HOST:5432/DATABASE?PARAMETERS`, or with `mysql` or `mariadb`.',
+  },
   'connection.user': { type: 'string', default: null, group, importance: 'high', doc: 'The user, unless the URL has one.' },
   'connection.password': { type: 'password', default: null, group, importance: 'high', doc: "The user's password." },
   'connection.': { type: 'prefix', group, doc: "The URL's parameters as keys, such as `connection.sslmode`." },
@@ -18,11 +21,15 @@ export const CONNECTION = {
     default: 'UTC',
     check: zoneProblem,
     importance: 'medium',
-    doc: 'The time zone of the session, and of the values in columns of the type `timestamp without time zone`.',
+    doc: "The time zone of the values in `timestamp without time zone` and `DATETIME` columns, and of PostgreSQL's session.",
   },
   'date.timezone': { type: 'ignored', doc: 'A date is never moved to another zone.' },
   'date.calendar.system': { type: 'ignored', doc: 'Days before 1582 are in the Gregorian calendar, as in PostgreSQL.' },
-  'dialect.name': { type: 'unsupported', accepts: ['PostgreSqlDatabaseDialect'], doc: 'This connector supports only PostgreSQL.' },
+  'dialect.name': {
+    type: 'unsupported',
+    accepts: ['PostgreSqlDatabaseDialect', 'MySqlDatabaseDialect', 'MariaDbDatabaseDialect'],
+    doc: 'This connector supports only PostgreSQL, MySQL and MariaDB.',
+  },
   'jdbc.credentials.provider.class': {
     type: 'unsupported',
     accepts: ['io.confluent.connect.jdbc.util.DefaultJdbcCredentialsProvider'],
@@ -33,19 +40,9 @@ export const CONNECTION = {
 
 export type ConnectionConfig = ConfigOf<typeof CONNECTION>;
 
-/** @throws ConnectorError */
-export function targetOf(config: ConnectionConfig): Target {
-  const login = { user: config['connection.user'], password: config['connection.password']?.reveal() };
-  return parseUrl(config['connection.url'], { ...config['connection.'], ...login });
-}
-
-export function urlProblems(config: ConnectionConfig): Problem[] {
-  try {
-    targetOf(config);
-    return [];
-  } catch (error) {
-    return problemsOf('connection.url', error);
-  }
+/** Returns the URL's parameters that are given as keys. */
+export function propertiesOf(config: ConnectionConfig): Record<string, string | undefined> {
+  return { ...config['connection.'], user: config['connection.user'], password: config['connection.password']?.reveal() };
 }
 
 /** @throws the error, unless the configuration is its cause */

@@ -1,80 +1,33 @@
-/** Reads a `jdbc:postgresql:` URL as PostgreSQL's JDBC driver does. No message quotes the URL, which may hold a password. */
-import { ConnectorError } from 'flotilla/connect';
+/** What the JDBC URLs of all databases have in common. No message quotes the URL, which may hold a password. */
+import { ConnectorError, type Host, parseHost } from 'flotilla/connect';
 
-export interface Host {
-  readonly name: string;
-  readonly port: number;
-}
-
-export interface Target {
-  readonly hosts: readonly Host[];
-  readonly database: string;
-  readonly user: string;
-  readonly sslMode: (typeof SSL_MODES)[number];
-  readonly serverType: (typeof SERVER_TYPES)[number] | undefined;
-  readonly connectTimeoutMs: number;
-  /** 0 is no limit. */
-  readonly queryTimeoutMs: number;
-  /** All parameters, by the driver's names. */
-  readonly parameters: ReadonlyMap<string, string>;
-}
-
-const SSL_MODES = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'] as const;
-const SERVER_TYPES = ['any', 'primary', 'secondary', 'preferPrimary', 'preferSecondary'] as const;
-const FORM = 'Write it as jdbc:postgresql://HOST:5432/DATABASE.';
-const NO_CHECKS = 'org.postgresql.ssl.NonValidatingFactory';
-/** The parameters that would change who may connect to whom, with their harmless values. The driver's others only tune it. */
-const REFUSED: Readonly<Record<string, readonly string[]>> = {
-  sslfactory: [NO_CHECKS, 'org.postgresql.ssl.LibPQFactory', 'org.postgresql.ssl.DefaultJavaSSLFactory'],
-  gssEncMode: ['disable', 'allow', 'prefer'],
-  channelBinding: ['disable', 'prefer'],
-  sslhostnameverifier: [],
-  sslpasswordcallback: [],
-  socketFactory: [],
-  authenticationPluginClassName: [],
-  requireAuth: [],
-  service: [],
-};
-
-/** The URL's parameters take precedence over `properties`. @throws ConnectorError */
-export function parseUrl(url: string, properties: Readonly<Record<string, string | undefined>>): Target {
-  const [, authority = '', path = '', query = ''] = /^jdbc:postgresql:(?:\/\/([^/?]*)\/?)?([^?]*)(?:\?(.*))?$/s.exec(url) ?? refuse(url);
+/** A missing name is `localhost`. `form` says how to write the URL. */
+export function hostsOf(authority: string, defaultPort: number, form: string): Host[] {
   if (authority.includes('@')) throw new ConnectorError('A JDBC URL has no login before its host. Set connection.user and its password.');
+  return authority.split(',').map((text) => {
+    const host = parseHost(text.replace(/^(?=:|$)/, 'localhost'), defaultPort);
+    if (host === undefined) throw new ConnectorError(`The URL has a wrong host or port. ${form}`);
+    return host;
+  });
+}
+
+/** The query takes precedence over `properties`. `refused` has the harmless values of the parameters that have others too. */
+export function parametersOf(
+  query: string,
+  properties: Readonly<Record<string, string | undefined>>,
+  refused: Readonly<Record<string, readonly string[]>>,
+): { readonly parameters: ReadonlyMap<string, string>; readonly user: string } {
   const parameters = new Map(Object.entries(properties).filter((entry): entry is [string, string] => entry[1] !== undefined));
   for (const [name, value] of new URLSearchParams(query)) parameters.set(name, value);
-  for (const [name, harmless] of Object.entries(REFUSED))
+  for (const [name, harmless] of Object.entries(refused))
     if (parameters.get(name) && !harmless.includes(parameters.get(name) ?? ''))
       throw new ConnectorError(`This value of the parameter ${name} needs the Java driver. Remove the parameter.`);
   const user = parameters.get('user');
   if (!user) throw new ConnectorError('The user is missing. Set connection.user.');
-  const serverType = parameters.get('targetServerType')?.replace('master', 'primary').replace('slave', 'secondary');
-  return {
-    hosts: authority.split(',').map(hostOf),
-    database: decoded(path) || user,
-    user,
-    sslMode: sslModeOf(parameters),
-    serverType: serverType ? choice('targetServerType', SERVER_TYPES, serverType.replace('Slave', 'Secondary')) : undefined,
-    connectTimeoutMs: millisecondsOf(parameters, 'loginTimeout') || millisecondsOf(parameters, 'connectTimeout') || 10_000,
-    queryTimeoutMs: millisecondsOf(parameters, 'socketTimeout'),
-    parameters,
-  };
+  return { parameters, user };
 }
 
-function refuse(url: string): never {
-  const other = /^jdbc:(\w{1,30}):/.exec(url)?.[1];
-  throw new ConnectorError(
-    `${other ? `This connector supports only PostgreSQL, and the URL is for ${other}` : 'This is no JDBC URL'}. ${FORM}`,
-  );
-}
-
-function hostOf(text: string): Host {
-  const match = /^(?:\[([\da-f:.]+)\]|([\w.-]*))(?::(\d{1,5}))?$/i.exec(text);
-  const port = Number(match?.[3] ?? 5432);
-  if (match === null || port < 1 || port > 65_535) throw new ConnectorError(`The URL has a wrong host or port. ${FORM}`);
-  return { name: match[1] || match[2] || 'localhost', port };
-}
-
-function decoded(path: string): string {
+export function decoded(path: string): string {
   try {
     return decodeURIComponent(path.replaceAll('+', ' '));
   } catch {
@@ -82,21 +35,8 @@ function decoded(path: string): string {
   }
 }
 
-function sslModeOf(parameters: ReadonlyMap<string, string>): Target['sslMode'] {
-  const byDefault = /^(?:true)?$/i.test(parameters.get('ssl') ?? 'false') ? 'verify-full' : 'prefer';
-  const mode = choice('sslmode', SSL_MODES, parameters.get('sslmode') ?? byDefault);
-  // This is the old way to ask for encryption without checks.
-  return mode.startsWith('verify') && !parameters.has('sslmode') && parameters.get('sslfactory') === NO_CHECKS ? 'require' : mode;
-}
-
-function choice<Choice extends string>(name: string, choices: readonly Choice[], given: string): Choice {
+export function choice<Choice extends string>(name: string, choices: readonly Choice[], given: string): Choice {
   const found = choices.find((each) => each.toLowerCase() === given.toLowerCase());
   if (found === undefined) throw new ConnectorError(`The parameter ${name} must be one of ${choices.join(', ')}.`);
   return found;
-}
-
-function millisecondsOf(parameters: ReadonlyMap<string, string>, name: string): number {
-  const seconds = parameters.get(name) ?? '0';
-  if (!/^\d{1,6}$/.test(seconds)) throw new ConnectorError(`The parameter ${name} must be a number of seconds below 1,000,000.`);
-  return Number(seconds) * 1_000;
 }

@@ -1,6 +1,6 @@
 /** Picks the key and the other fields of a row from a record. */
 import { type Data, DataError, LOGICAL, type Schema, type SinkRecord } from 'flotilla/connect';
-import { identifierOf } from './names.ts';
+import type { SinkDialect } from '../dialect.ts';
 import type { SinkConfig } from './settings.ts';
 import { COUNTED, membersOf } from './values.ts';
 
@@ -16,6 +16,14 @@ export interface Row {
   readonly cells: readonly Cell[];
   /** The key's columns, in the order of a new table's primary key. */
   readonly key: readonly string[];
+  /** The positions of the cells, in the order of their names. Plain JSON has its fields in any order. */
+  readonly byName: readonly number[];
+}
+
+interface Layout extends Pick<Row, 'key' | 'byName'> {
+  readonly valueFields: readonly string[];
+  readonly keyFields: readonly string[];
+  readonly columns: readonly { readonly field: string; readonly name: string; readonly isKey: boolean }[];
 }
 
 type Fields = ReadonlyMap<string, Data>;
@@ -24,27 +32,45 @@ const COORDINATES = ['__connect_topic', '__connect_partition', '__connect_offset
 const NONE: Fields = new Map();
 const OPTIONAL_TEXT: Schema = { type: 'string', optional: true };
 
-/** @throws DataError */
-export function rowOf(record: SinkRecord, config: SinkConfig): Row {
+/** Returns a function that throws a `DataError`. A record mostly has the fields of the one before, and then shares its layout. */
+export function rowMaker(config: SinkConfig, dialect: SinkDialect): (record: SinkRecord) => Row {
+  let layout: Layout | undefined;
+  return (record) => {
+    const values = valuesOf(record, config);
+    const keys = keysOf(record, values, config);
+    if (layout === undefined || !hasNames(values, layout.valueFields) || !hasNames(keys, layout.keyFields))
+      layout = layoutOf(values, keys, config, dialect);
+    const cells = layout.columns.map(({ field, name, isKey }): Cell => {
+      const { schema, value } = interpreted(field, (isKey ? keys : values).get(field) as Data, config);
+      if (value === null && isKey) throw new DataError(`The key's field ${field} is null.`);
+      return { name, isKey, schema, value };
+    });
+    return { record, cells, key: layout.key, byName: layout.byName };
+  };
+}
+
+function hasNames(fields: Fields, names: readonly string[]): boolean {
+  let at = 0;
+  for (const name of fields.keys()) if (name !== names[at++]) return false;
+  return at === names.length;
+}
+
+function layoutOf(values: Fields, keys: Fields, config: SinkConfig, dialect: SinkDialect): Layout {
   const { 'fields.whitelist': whitelist, 'pk.mode': keyMode } = config;
-  const values = valuesOf(record, config);
-  const keys = keysOf(record, values, config);
+  const [valueFields, keyFields] = [[...values.keys()], [...keys.keys()]];
   // The original puts the coordinates first, and the fields that only the key has last.
-  const names = new Set([
+  const fields = new Set([
     ...(keyMode === 'kafka' ? COORDINATES.filter((name) => keys.has(name)) : []),
-    ...[...values.keys()].filter((name) => whitelist.length === 0 || whitelist.includes(name) || keys.has(name)),
-    ...[...keys.keys()].sort(),
+    ...valueFields.filter((name) => whitelist.length === 0 || whitelist.includes(name) || keys.has(name)),
+    ...keyFields.toSorted(),
   ]);
-  const isFolded = config['quote.sql.identifiers'] === 'never';
-  const cells = [...names].map((field): Cell => {
-    const { schema, value } = interpreted(field, (keys.get(field) ?? values.get(field)) as Data, config);
-    if (value === null && keys.has(field)) throw new DataError(`The key's field ${field} is null.`);
-    return { name: identifierOf(field, isFolded), isKey: keys.has(field), schema, value };
-  });
-  if (cells.length === 0) throw new DataError('The record has no field to write. Check fields.whitelist.');
-  if (new Set(cells.map(({ name }) => name)).size < cells.length)
+  const nameOf = (field: string) => dialect.identifierOf(field, config['quote.sql.identifiers'] === 'never');
+  const columns = Array.from(fields, (field, at) => ({ field, at, name: nameOf(field), isKey: keys.has(field) }));
+  if (columns.length === 0) throw new DataError('The record has no field to write. Check fields.whitelist.');
+  if (new Set(columns.map(({ name }) => dialect.identityOf(name))).size < columns.length)
     throw new DataError('Two fields have the same column, because their names differ only in case or after 63 bytes. Rename one.');
-  return { record, cells, key: [...keys.keys()].map((field) => identifierOf(field, isFolded)) };
+  const byName = columns.toSorted((a, b) => (a.name < b.name ? -1 : 1)).map(({ at }) => at);
+  return { valueFields, keyFields, columns, byName, key: keyFields.map(nameOf) };
 }
 
 function valuesOf({ value, valueSchema }: SinkRecord, config: SinkConfig): Fields {
@@ -77,9 +103,14 @@ function keysOf({ key, keySchema, origin }: SinkRecord, values: Fields, config: 
     return new Map(names.map((name) => [name, { schema: keySchema, value: key }]));
   }
   if (members.size === 0) throw new DataError('The record has no field for the key.');
-  const missing = names.find((name) => !members.has(name));
-  if (missing !== undefined) throw new DataError(`The record's ${mode.slice('record_'.length)} lacks the field ${missing} of pk.fields.`);
-  return names.length === 0 ? members : new Map(names.map((name) => [name, members.get(name) as Data]));
+  if (names.length === 0) return members;
+  const chosen = new Map<string, Data>();
+  for (const name of names) {
+    const member = members.get(name);
+    if (member === undefined) throw new DataError(`The record's ${mode.slice('record_'.length)} lacks the field ${name} of pk.fields.`);
+    chosen.set(name, member);
+  }
+  return chosen;
 }
 
 function interpreted(field: string, { schema, value: given }: Data, config: SinkConfig): Data {

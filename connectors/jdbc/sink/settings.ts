@@ -1,6 +1,6 @@
 /** The keys of the sink. */
 import type { ConfigOf, Problem, Settings } from 'flotilla/connect';
-import { CONNECTION, urlProblems, WAITED_OUT } from '../settings.ts';
+import { CONNECTION, WAITED_OUT } from '../settings.ts';
 
 // biome-ignore lint/suspicious/noTemplateCurlyInString: the original's placeholder
 export const TOPIC = '${topic}';
@@ -44,7 +44,7 @@ export const SINK = {
     type: 'enum',
     values: ['always', 'never'],
     default: 'always',
-    doc: 'With `never`, names are put in lower case, as PostgreSQL does with names that have no quotes.',
+    doc: 'With `never`, names for PostgreSQL are put in lower case, as it does with names that have no quotes.',
   },
   'replace.null.with.default': { type: 'boolean', default: true, doc: "Whether a null becomes the default in its field's schema." },
   'string.output.value.column.name': {
@@ -65,7 +65,7 @@ export const SINK = {
   'trim.sensitive.log': {
     type: 'boolean',
     default: false,
-    doc: "Leaves out PostgreSQL's message about a bad row, which may quote a value.",
+    doc: "Leaves out the database's message about a bad row, which may quote a value.",
   },
   'max.retries': { type: 'ignored', doc: `${WAITED_OUT} A bad row is not tried again.` },
   'table.types': { type: 'ignored', doc: 'The sink writes to any table or view that takes rows.' },
@@ -76,7 +76,7 @@ export type SinkConfig = ConfigOf<typeof SINK>;
 
 export function sinkProblems(config: SinkConfig): Problem[] {
   const { 'pk.mode': keyMode, 'insert.mode': mode, 'pk.fields': keyFields } = config;
-  const problems = urlProblems(config);
+  const problems: Problem[] = [];
   if (mode !== 'insert' && keyMode === 'none')
     problems.push({ key: 'pk.mode', message: `insert.mode=${mode} needs a key. Set pk.mode to record_key, record_value or kafka.` });
   if (config['delete.enabled'] && keyMode !== 'record_key')

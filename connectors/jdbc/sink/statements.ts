@@ -1,13 +1,9 @@
 /** Groups the rows of one table into statements, and keeps their order. */
 import { DataError, type SinkRecord } from 'flotilla/connect';
-import type { Text } from '../connection.ts';
-import { qualified, type TableName } from '../sql.ts';
-import type { Zone } from '../time.ts';
+import { quotedName, type Shape, type SinkDialect, type TableName, type Text } from '../dialect.ts';
 import type { Cell, Row } from './rows.ts';
 import type { SinkConfig } from './settings.ts';
-import { MAX_PARAMETERS, type Shape } from './sql.ts';
 import { type Columns, needsColumn } from './tables.ts';
-import { textOf } from './values.ts';
 
 export interface Statement {
   readonly shape: Shape;
@@ -19,16 +15,18 @@ export class Statements {
   readonly #table: TableName;
   readonly #columns: Columns | undefined;
   readonly #config: SinkConfig;
-  readonly #zone: Zone;
+  readonly #dialect: SinkDialect;
   /** The keys in the last statement. One upsert cannot change a row twice. */
   readonly #keys = new Set<string>();
+  /** The characters in its values. */
+  #length = 0;
 
   /** `columns` is undefined if the table does not exist. */
-  constructor(table: TableName, columns: Columns | undefined, config: SinkConfig, zone: Zone) {
+  constructor(table: TableName, columns: Columns | undefined, config: SinkConfig, dialect: SinkDialect) {
     this.#table = table;
     this.#columns = columns;
     this.#config = config;
-    this.#zone = zone;
+    this.#dialect = dialect;
   }
 
   /** @throws DataError */
@@ -36,19 +34,30 @@ export class Statements {
     const { record, key } = row;
     const action = this.#actionOf(row);
     if (action === 'delete' && this.#columns === undefined) return;
-    // Plain JSON has its fields in any order.
-    const cells = row.cells.filter((cell) => needsColumn(cell) || this.#columns?.has(cell.name)).sort((a, b) => (a.name < b.name ? -1 : 1));
-    if (cells.length === 0) throw new DataError('The record has only nulls, and the table has no column for them.');
-    const values = cells.map((cell) => this.#textOf(cell));
-    if (action === 'update' && cells.length === key.length) return;
-    const shape = { action, table: this.#table, columns: cells.map(({ name }) => name), key };
-    const keyText = action === 'upsert' || action === 'update' ? values.filter((_, at) => cells[at]?.isKey).join('\0') : undefined;
+    const [columns, values]: [string[], Text[]] = [[], []];
+    let [length, keyValues] = [0, ''];
+    for (const at of row.byName) {
+      const cell = row.cells[at] as Cell;
+      if (!needsColumn(cell) && !this.#columns?.get(cell.name)) continue;
+      const text = this.#textOf(cell);
+      columns.push(cell.name);
+      values.push(text);
+      length += text?.length ?? 0;
+      if (cell.isKey) keyValues += `${text}\0`;
+    }
+    if (columns.length === 0) throw new DataError('The record has only nulls, and the table has no column for them.');
+    if (action === 'update' && columns.length === key.length) return;
+    const shape = { action, table: this.#table, columns, key };
+    const keyText = action === 'upsert' || action === 'update' ? keyValues : undefined;
     let last = this.all.at(-1);
-    if (last === undefined || !hasRoom(last, shape) || (keyText !== undefined && this.#keys.has(keyText))) {
+    const hasRoom = last && isSameShape(last.shape, shape) && this.#dialect.fits(shape, last.rows.length + 1, this.#length + length);
+    if (last === undefined || !hasRoom || (keyText !== undefined && this.#keys.has(keyText))) {
       last = { shape, rows: [] };
       this.all.push(last);
       this.#keys.clear();
+      this.#length = 0;
     }
+    this.#length += length;
     last.rows.push({ record, values });
     if (keyText !== undefined) this.#keys.add(keyText);
   }
@@ -58,8 +67,8 @@ export class Statements {
     if (record.value === null) return 'delete';
     if (mode !== 'insert' || keyMode !== 'kafka') return mode;
     // A row with the same coordinates is the same record, which came again.
-    const primary = [...(this.#columns?.values() ?? [])].filter(({ isKey }) => isKey);
-    return primary.length === key.length && primary.every(({ name }) => key.includes(name)) ? 'insert-new' : 'insert';
+    const primary = (this.#columns?.all ?? []).filter(({ isKey }) => isKey);
+    return primary.length === key.length && key.every((name) => this.#columns?.get(name)?.isKey) ? 'insert-new' : 'insert';
   }
 
   #textOf(cell: Cell): Text {
@@ -67,20 +76,19 @@ export class Statements {
     if (column === undefined) {
       const advice =
         this.#config['auto.evolve'] || this.#columns === undefined
-          ? "The record's columns cannot be made: it has too many, a wrong default, or a name that PostgreSQL reserves, such as xmin."
+          ? "The record's columns cannot be made: it has too many, a wrong default, or a name that the database reserves, such as xmin."
           : 'Add it, set auto.evolve=true, or leave the field out with fields.whitelist.';
-      throw new DataError(`The table ${qualified(this.#table)} has no column ${JSON.stringify(cell.name)}. ${advice}`);
+      throw new DataError(`The table ${quotedName(this.#table)} has no column ${JSON.stringify(cell.name)}. ${advice}`);
     }
     try {
-      return textOf(cell, column, this.#zone);
+      return this.#dialect.valueOf(cell, column);
     } catch (error) {
       throw error instanceof DataError ? new DataError(`The column ${cell.name} cannot take its field. ${error.message}`) : error;
     }
   }
 }
 
-function hasRoom({ shape, rows }: Statement, next: Shape): boolean {
-  const same = (a: readonly string[], b: readonly string[]) => a.length === b.length && a.every((name, at) => name === b[at]);
-  const fits = (rows.length + 1) * shape.columns.length <= MAX_PARAMETERS;
-  return fits && shape.action === next.action && same(shape.columns, next.columns) && same(shape.key, next.key);
+function isSameShape(shape: Shape, next: Shape): boolean {
+  const same = (a: readonly string[], b: readonly string[]) => a === b || (a.length === b.length && a.every((name, at) => name === b[at]));
+  return shape.action === next.action && same(shape.columns, next.columns) && same(shape.key, next.key);
 }

@@ -1,6 +1,6 @@
-/** Chooses the type of a new column, and writes a value as text that its column's type reads. PostgreSQL checks that text. */
+/** Chooses the type of a new column, and writes a value as text that its column's type reads. The database checks that text. */
 import { type Data, DataError, Decimal, JsonNumber, LOGICAL, type Schema, type Struct, type Value } from 'flotilla/connect';
-import type { Column } from '../catalog.ts';
+import type { ColumnType } from '../dialect.ts';
 import { dateText, floorDivide, INFINITY, parseTimestamp, timestampText, timeText, withEra, type Zone } from '../time.ts';
 
 /** The logical types of the fields in `timestamp.fields.list`. */
@@ -60,10 +60,9 @@ const TYPES: Readonly<Record<Schema['type'], string>> = {
 };
 const NUMBER_TYPE = /^(?:int[248]|float[48]|numeric)$/;
 const INTEGER = /^-?\d{1,19}$/;
+const WITHOUT_FIELDS = [Uint8Array, Decimal, JsonNumber, Date, Array];
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-
-export type ColumnType = Pick<Column, 'type' | 'isArray'>;
 
 /** Returns the fields of a struct or the entries of a map, or undefined for any other value. */
 export function membersOf({ schema, value }: Data): Map<string, Data> | undefined {
@@ -71,11 +70,14 @@ export function membersOf({ schema, value }: Data): Map<string, Data> | undefine
     return new Map(
       [...value].map(([key, each]) => [nameOf({ schema: schema?.keys, value: key }), { schema: schema?.values, value: each }]),
     );
-  const isScalar = [Uint8Array, Decimal, JsonNumber, Date, Array].some((type) => value instanceof type);
-  if (typeof value !== 'object' || value === null || isScalar || schema?.name === VARIABLE_DECIMAL) return undefined;
-  const struct = value as Struct;
-  const fields = schema?.fields ?? Object.keys(struct).map((name) => ({ name, schema: undefined }));
-  return new Map(fields.map(({ name, schema }) => [name, { schema, value: Object.hasOwn(struct, name) ? (struct[name] ?? null) : null }]));
+  if (typeof value !== 'object' || value === null || schema?.name === VARIABLE_DECIMAL) return undefined;
+  if (WITHOUT_FIELDS.some((type) => value instanceof type)) return undefined;
+  const [struct, members] = [value as Struct, new Map<string, Data>()];
+  if (schema?.fields === undefined)
+    for (const name of Object.keys(struct)) members.set(name, { schema: undefined, value: struct[name] ?? null });
+  for (const field of schema?.fields ?? [])
+    members.set(field.name, { schema: field.schema, value: Object.hasOwn(struct, field.name) ? (struct[field.name] ?? null) : null });
+  return members;
 }
 
 function nameOf(key: Data): string {

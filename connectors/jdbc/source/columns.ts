@@ -1,27 +1,8 @@
-/** Gives each column its schema, and reads its text. A type that Connect lacks stays PostgreSQL's text. */
+/** Gives each column its schema, and reads its text. A type that Connect lacks stays the database's text. */
 import { ConnectorError, Decimal, LOGICAL, type Schema, type Struct, type Value } from 'flotilla/connect';
-import type { Result, Text } from '../connection.ts';
-import {
-  DAY,
-  floorDivide,
-  INFINITE_DAYS,
-  INFINITY,
-  MINUS_INFINITY,
-  parseTime,
-  parseTimestamp,
-  type Reading,
-  timestampText,
-  type Zone,
-} from '../time.ts';
+import type { ResultColumn, Text } from '../dialect.ts';
+import { DAY, floorDivide, INFINITE_DAYS, INFINITY, MINUS_INFINITY, parseTime, parseTimestamp, timestampText, type Zone } from '../time.ts';
 import type { SourceConfig } from './settings.ts';
-
-export type ResultColumn = Result['fields'][number];
-
-/** The ids of PostgreSQL's built-in types. */
-export const OID = {
-  ...{ bool: 16, bytea: 17, int8: 20, int2: 21, int4: 23, oid: 26, float4: 700, float8: 701 },
-  ...{ date: 1082, time: 1083, timestamp: 1114, timestamptz: 1184, timetz: 1266, bit: 1560, numeric: 1700 },
-} as const;
 
 interface Reader {
   readonly schema: Schema;
@@ -41,18 +22,19 @@ const TEXT: Reader = { schema: { type: 'string' }, read: (text) => text };
 const BOOLEAN: Reader = { schema: { type: 'boolean' }, read: (text) => text === 't' || text === '1' };
 const DOUBLE: Reader = { schema: { type: 'double' }, read: Number };
 const TIME: Reader = { schema: { type: 'int32', name: LOGICAL.time, version: 1 }, read: millisecondsOfDay };
-const READERS = new Map<number, Reader>([
-  [OID.bool, BOOLEAN],
-  [OID.bytea, { schema: { type: 'bytes' }, read: (text) => Buffer.from(text.slice(2), 'hex') }],
-  [OID.int2, integer('int16')],
-  [OID.int4, integer('int32')],
-  [OID.int8, integer('int64')],
-  [OID.oid, integer('int64')],
-  [OID.float4, { schema: { type: 'float' }, read: (text) => Math.fround(Number(text)) }],
-  [OID.float8, DOUBLE],
-  [OID.date, { schema: { type: 'int32', name: LOGICAL.date, version: 1 }, read: daysOf }],
-  [OID.time, TIME],
-  [OID.timetz, TIME],
+const READERS = new Map<string, Reader>([
+  ['bool', BOOLEAN],
+  ['bytea', { schema: { type: 'bytes' }, read: (text) => Buffer.from(text.slice(2), 'hex') }],
+  ['int1', integer('int8')],
+  ['int2', integer('int16')],
+  ['int4', integer('int32')],
+  ['int8', integer('int64')],
+  ['oid', integer('int64')],
+  ['float4', { schema: { type: 'float' }, read: (text) => Math.fround(Number(text)) }],
+  ['float8', DOUBLE],
+  ['date', { schema: { type: 'int32', name: LOGICAL.date, version: 1 }, read: daysOf }],
+  ['time', TIME],
+  ['timetz', TIME],
 ]);
 
 /** `required` has the columns that cannot be null. @throws ConnectorError */
@@ -78,20 +60,19 @@ export function int64Of(value: bigint): number | bigint {
   return Number.isSafeInteger(Number(value)) ? Number(value) : value;
 }
 
-function readerOf({ dataTypeID: type, dataTypeModifier: modifier }: ResultColumn, config: SourceConfig, zone: Zone): Reader {
-  if (type === OID.numeric) return numeric(modifier, config);
-  if (type === OID.timestamp || type === OID.timestamptz) return timestamp(config['timestamp.granularity'], zone);
-  return type === OID.bit && modifier === 1 ? BOOLEAN : (READERS.get(type) ?? TEXT);
+function readerOf(column: ResultColumn, config: SourceConfig, zone: Zone): Reader {
+  const { type } = column;
+  if (type === 'numeric') return numeric(column, config);
+  return type === 'timestamp' || type === 'timestamptz' ? timestamp(config['timestamp.granularity'], zone) : (READERS.get(type) ?? TEXT);
 }
 
 function integer(type: Schema['type']): Reader {
   return { schema: { type }, read: (text) => (text === 'NaN' ? text : text.length < 16 ? Number(text) : int64Of(BigInt(text))) };
 }
 
-function numeric(modifier: number, config: SourceConfig): Reader {
+function numeric({ precision, scale: given }: ResultColumn, config: SourceConfig): Reader {
   const mapping = config['numeric.mapping'] ?? (config['numeric.precision.mapping'] ? 'precision_only' : 'none');
-  // The modifier has the precision in its upper half, and a signed scale in its lowest 11 bits.
-  const [precision, declared] = modifier < 0 ? [0, FREE_SCALE] : [(modifier - 4) >> 16, ((modifier - 4) << 21) >> 21];
+  const declared = precision === 0 ? FREE_SCALE : given;
   const digits = precision - Math.min(0, declared);
   const isShort = precision > 0 && digits <= MAX_INTEGER_DIGITS;
   const scale = Math.max(0, declared);
@@ -114,10 +95,10 @@ function timestamp(granularity: SourceConfig['timestamp.granularity'], zone: Zon
     const micros = reading.offset === undefined ? zone.toInstant(reading.local) : reading.local - reading.offset;
     return isLogical ? floorDivide(micros, 1_000n) : isNanos ? micros * 1_000n : micros;
   };
-  // The session is in the same zone, so the text already has the local time.
   const isoOf = (text: string) => {
     const reading = parseTimestamp(text);
-    return reading === undefined ? text : timestampText(reading.local, isNanos ? '000' : '');
+    if (reading === undefined) return text;
+    return timestampText(reading.offset === undefined ? reading.local : zone.toLocal(reading.local - reading.offset), isNanos ? '000' : '');
   };
   if (granularity.endsWith('iso_datetime_string')) return { ...TEXT, read: isoOf };
   if (granularity.endsWith('string')) return { ...TEXT, read: (text) => String(countOf(text)) };
@@ -133,8 +114,9 @@ function daysOf(text: string): number {
   return reading ? Number(reading.local / DAY) : text === 'infinity' ? INFINITE_DAYS : -INFINITE_DAYS;
 }
 
-/** A time with a zone is moved to UTC. */
-function millisecondsOfDay(text: string): number {
-  const { local, offset } = parseTime(text) as Reading;
+/** A time with a zone is moved to UTC. MySQL's can also be negative or longer than a day. */
+function millisecondsOfDay(text: string): number | string {
+  const { local, offset } = parseTime(text) ?? {};
+  if (local === undefined) return text;
   return Number((offset === undefined ? local : (local - offset + DAY) % DAY) / 1_000n);
 }

@@ -3,10 +3,9 @@
  * never sees it. The horizon is a time by the database's clock such that all transactions that began before it have ended.
  */
 import type { SourceContext } from 'flotilla/connect';
-import type { Connection, Text } from '../connection.ts';
+import type { Connection, Text } from '../dialect.ts';
 import { parseTimestamp, type Reading } from '../time.ts';
 import type { SourceConfig } from './settings.ts';
-import { CLOCK, OPEN_TRANSACTIONS, PREPARED_TRANSACTIONS } from './sql.ts';
 
 /** Microseconds since 1970. */
 export interface Look {
@@ -61,16 +60,13 @@ export class Horizon {
 
   async #look(): Promise<Look> {
     const { mode, 'late.commit.wait.ms': maxMs } = this.#context.config;
-    const now = instantOf((await this.#connection.query(CLOCK)).rows[0]?.[0]);
+    const now = instantOf(await this.#connection.source.clock());
     if (maxMs === 0) return { now, horizon: now };
-    // `now()` is a transaction's start, so one that has only read so far can still write an old timestamp. It cannot draw an old id.
-    const running = await this.#connection.query(OPEN_TRANSACTIONS, [String(mode === 'incrementing')]);
-    // These come second, so that a transaction that is being prepared is in at least one list.
-    const prepared = await this.#connection.query(PREPARED_TRANSACTIONS);
+    const transactions = await this.#connection.source.openTransactions(mode === 'incrementing');
     const open = new Map<Text | undefined, Open>();
     let horizon = now;
     this.heldMs = 0;
-    for (const [id, pid, shown] of [...running.rows, ...prepared.rows]) {
+    for (const [id, pid, shown] of transactions) {
       // A new transaction began after the last look, but a prepared one may have been open then under another id.
       const start = shown ? instantOf(shown) : pid ? this.#last.now : this.#last.horizon;
       const transaction = this.#open.get(id) ?? { start, since: shown ? start : now };

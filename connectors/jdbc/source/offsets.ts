@@ -6,12 +6,10 @@
  *   gap          The milliseconds to add to the local time, if `db.timezone` leaves the row's time out.
  */
 import { ConnectorError, JsonNumber, type Struct, type Value } from 'flotilla/connect';
-import type { Text } from '../connection.ts';
-import type { TableName } from '../sql.ts';
+import type { Start, TableName, Text } from '../dialect.ts';
 import { floorDivide, parseTimestamp, type Reading, timestampText, type Zone } from '../time.ts';
 import { int64Of } from './columns.ts';
 import type { TypedOrder } from './order.ts';
-import type { Start } from './sql.ts';
 import { dotted } from './tables.ts';
 
 const NUMBERS = ['incrementing', 'timestamp', 'timestamp_nanos', 'copies', 'gap'];
@@ -68,8 +66,10 @@ export function offsetOf(terms: readonly Text[], copies: number | undefined, ord
   const offset: Record<string, Value> = {};
   if (order.timestamps.length > 0) {
     const reading = parseTimestamp(rest.shift() ?? '') as Reading;
-    const instant = reading.offset === undefined ? zone.toInstant(reading.local) : reading.local - reading.offset;
-    const gap = reading.offset === undefined ? reading.local - zone.toLocal(instant) : 0n;
+    // In MySQL, the first of several instants is a plain time in UTC.
+    const ahead = reading.offset ?? (order.hasZone ? 0n : undefined);
+    const instant = ahead === undefined ? zone.toInstant(reading.local) : reading.local - ahead;
+    const gap = ahead === undefined ? reading.local - zone.toLocal(instant) : 0n;
     offset.timestamp = int64Of(floorDivide(instant, 1_000n));
     offset.timestamp_nanos = Number(instant - floorDivide(instant, SECOND) * SECOND) * 1_000;
     if (gap !== 0n) offset.gap = Number(gap / 1_000n);

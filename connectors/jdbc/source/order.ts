@@ -1,9 +1,7 @@
 /** Chooses the columns by which a table or a query is read. */
 import { ConnectorError, compilePattern } from 'flotilla/connect';
-import type { Column } from '../catalog.ts';
-import { OID, type ResultColumn } from './columns.ts';
+import { type Column, type Order, type ResultColumn, WHOLE_ROW } from '../dialect.ts';
 import { parseMapping, type SourceConfig } from './settings.ts';
-import { type Order, WHOLE_ROW } from './sql.ts';
 
 export interface TypedOrder extends Order {
   /** Whether the timestamps are instants, and not what a clock in `db.timezone` shows. */
@@ -35,10 +33,10 @@ export function orderOf(relation: Relation, config: SourceConfig): TypedOrder {
             'Make the column NOT NULL, or set validate.non.null=false.',
         );
   const key = relation.columns.filter(({ isKey }) => isKey).map(({ name }) => name);
-  const digits = Math.min(6, ...times.map(({ dataTypeModifier }) => (dataTypeModifier < 0 ? 6 : dataTypeModifier)));
+  const digits = Math.min(6, ...times.map(({ scale }) => scale));
   return {
     ...{ timestamps, id, tieBreakers: key.length > 0 ? key.filter((name) => name !== id) : [WHOLE_ROW] },
-    hasZone: times.some(({ dataTypeID }) => dataTypeID === OID.timestamptz),
+    hasZone: times.some(({ type }) => type === 'timestamptz'),
     resolution: 10n ** BigInt(6 - digits),
   };
 }
@@ -46,7 +44,7 @@ export function orderOf(relation: Relation, config: SourceConfig): TypedOrder {
 function timestampsOf(relation: Relation, config: SourceConfig): ResultColumn[] {
   return (mapped(relation, config, 'timestamp.columns.mapping') ?? config['timestamp.column.name']).map((name) => {
     const column = find(relation, name);
-    if (column.dataTypeID === OID.timestamp || column.dataTypeID === OID.timestamptz) return column;
+    if (column.type === 'timestamp' || column.type === 'timestamptz') return column;
     throw new ConnectorError(`${titleOf(relation)} has no timestamps in ${name}. Choose another column, or cast it in a query.`);
   });
 }
@@ -58,7 +56,7 @@ function idOf(relation: Relation, config: SourceConfig): string {
   if (name === undefined)
     throw new ConnectorError(`${titleOf(relation)} has no column that a sequence fills. Set incrementing.column.name.`);
   const column = find(relation, name);
-  if ([OID.int2, OID.int4, OID.int8, OID.numeric].some((type) => type === column.dataTypeID)) return column.name;
+  if (/^(?:int[1248]|numeric)$/.test(column.type)) return column.name;
   throw new ConnectorError(`${titleOf(relation)} has no integers in ${name}. Choose another column, or mode=timestamp.`);
 }
 

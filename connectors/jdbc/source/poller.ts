@@ -1,19 +1,14 @@
 /** Polls one table or query through a cursor. */
 import type { SourceBatch, SourceContext, Struct } from 'flotilla/connect';
-import { columnsOf } from '../catalog.ts';
-import { type Connection, Refusal, type Text } from '../connection.ts';
-import { targetOf } from '../settings.ts';
-import { qualified, type TableName } from '../sql.ts';
+import { databaseOf } from '../database.ts';
+import { type Connection, type Cursor, Refusal, type Row, type Selection, type Start, type TableName } from '../dialect.ts';
 import { floorDivide, type Zone } from '../time.ts';
 import { type Layout, layoutOf } from './columns.ts';
 import { type Horizon, instantOf, type Look } from './horizon.ts';
 import { boundText, idOf, offsetOf, partitionsOf, startOf } from './offsets.ts';
 import { orderOf, type TypedOrder } from './order.ts';
 import { queryOf, type SourceConfig } from './settings.ts';
-import { BEGIN, declareAll, declareNew, describe, END, fetch, highestId, type Start, subquery } from './sql.ts';
 import { dotted } from './tables.ts';
-
-type Row = readonly Text[];
 
 /** What the pollers of one task share. */
 export interface Session {
@@ -23,7 +18,13 @@ export interface Session {
   readonly zone: Zone;
 }
 
-const UNDEFINED_TABLE = '42P01';
+interface Described {
+  readonly signature: string;
+  readonly selection: Selection;
+  readonly layout: Layout;
+  readonly order: TypedOrder | undefined;
+}
+
 /** A fetch has about this many characters, going by the largest row of the one before. */
 const FETCH_SIZE = 4 << 20;
 const FIRST_FETCH_ROWS = 16;
@@ -37,7 +38,7 @@ export class Poller {
   readonly #from: string;
   readonly #partition: Struct;
   #offset: Struct | undefined;
-  #shape: { readonly signature: string; readonly layout: Layout; readonly order: TypedOrder | undefined } | undefined;
+  #shape: Described | undefined;
   #fetchRows: number;
   /** The highest id at earlier polls. Once the horizon passes `seenAt`, no lower id can appear. */
   #unsettled: { readonly id: string; readonly seenAt: number }[] = [];
@@ -46,10 +47,11 @@ export class Poller {
   /** Without a table, it polls the configuration's query. */
   constructor(session: Session, table: TableName | undefined) {
     const { config, offset } = session.context;
-    const partitions = partitionsOf(table, targetOf(config).database);
+    const partitions = partitionsOf(table, databaseOf(config));
     this.#session = session;
     this.#table = table;
-    this.#from = table ? qualified(table) : subquery(queryOf(config));
+    // The line break ends a comment in the query's last line.
+    this.#from = table ? session.connection.qualified(table) : `(${queryOf(config)}\n)`;
     this.#partition = partitions[0];
     this.#offset = partitions.map(offset).find(Boolean);
     this.#fetchRows = Math.min(FIRST_FETCH_ROWS, config['batch.max.rows']);
@@ -69,51 +71,50 @@ export class Poller {
       this.#offset = { timestamp: initial === -1 ? Math.floor(look.now / 1_000) : initial };
       yield { records: [], partition: this.#partition, offset: this.#offset };
     }
-    await connection.query(BEGIN);
+    await connection.source.begin();
     const shape = await this.#describe();
-    if (shape !== undefined) yield* shape.order ? this.#readNew(shape.layout, shape.order, look) : this.#readAll(shape.layout);
-    await connection.query(END);
+    if (shape !== undefined) yield* shape.order ? this.#readNew(shape, shape.order, look) : this.#readAll(shape);
+    await connection.query('ROLLBACK');
   }
 
   /** Its lock keeps the columns as they are until the poll ends. Returns undefined if the table was dropped. */
   async #describe() {
     const { connection, context, zone } = this.#session;
     const table = this.#table;
-    const described = await connection.query(describe(this.#from), []).catch((error: unknown) => {
-      if (!(table && error instanceof Refusal && error.sqlState === UNDEFINED_TABLE)) throw error;
+    const described = await connection.query(`SELECT * FROM ${this.#from} AS q LIMIT 0`, []).catch((error: unknown) => {
+      if (!(table && error instanceof Refusal && error.kind === 'no-table')) throw error;
     });
     if (described === undefined) return undefined;
     const result = described.fields;
-    const columns = (table && (await columnsOf(connection, table))) ?? [];
+    const columns = (table && (await connection.columnsOf(table))) ?? [];
     const signature = JSON.stringify([result, columns]);
     if (this.#shape?.signature === signature) return this.#shape;
-    const required = columns.filter(({ isRequired }) => isRequired).map(({ name }) => name);
+    const lax = result.filter(({ hasZeroDates }) => hasZeroDates).map(({ name }) => name);
+    const required = columns.filter(({ name, isRequired }) => isRequired && !lax.includes(name)).map(({ name }) => name);
     const layout = layoutOf(table?.name, result, required, context.config, zone);
     const order = context.config.mode === 'bulk' ? undefined : orderOf({ name: table && dotted(table), result, columns }, context.config);
-    this.#shape = { signature, layout, order };
+    const selection = { from: this.#from, query: queryOf(context.config), suffix: context.config['query.suffix'], columns: result };
+    this.#shape = { signature, selection, layout, order };
     return this.#shape;
   }
 
-  async *#readAll(layout: Layout): AsyncGenerator<SourceBatch> {
-    const { connection, context } = this.#session;
-    const { text, values } = declareAll(this.#from, queryOf(context.config), context.config['query.suffix']);
-    await connection.query(text, values);
+  async *#readAll({ selection, layout }: Described): AsyncGenerator<SourceBatch> {
+    const cursor = await this.#session.connection.source.readAll(selection);
     for (let isLast = false; !isLast; ) {
-      const fetched = await this.#fetch(this.#fetchRows);
+      const fetched = await this.#fetch(cursor, this.#fetchRows);
       isLast = fetched.isLast;
       yield { records: this.#recordsOf(layout, fetched.rows) };
     }
   }
 
   /** A batch ends between rows that differ in timestamp or id if it can, so that its offset is one that the original understands. */
-  async *#readNew(layout: Layout, order: TypedOrder, look: Look | undefined): AsyncGenerator<SourceBatch> {
-    const { connection, context, zone } = this.#session;
-    const suffix = context.config['query.suffix'];
+  async *#readNew({ selection, layout }: Described, order: TypedOrder, look: Look | undefined): AsyncGenerator<SourceBatch> {
+    const { connection, zone } = this.#session;
+    const { suffix } = selection;
     const start = startOf(this.#offset ?? {}, order, zone);
-    const end = look ? this.#timestampEnd(order, look) : await this.#idEnd(order, start);
+    const end = look ? this.#timestampEnd(order, look) : await this.#idEnd(selection, order, start);
     if (end === undefined) return;
-    const { text, values } = declareNew(this.#from, order, start, end, suffix);
-    await connection.query(text, values);
+    const cursor = await connection.source.readNew(selection, order, start, end);
     const first = layout.schema.fields?.length ?? 0;
     const tiesAt = first + Math.min(1, order.timestamps.length) + Number(order.id !== undefined);
     const areEqual = (a: Row | undefined, b: Row | undefined, to: number) =>
@@ -121,7 +122,7 @@ export class Poller {
     let rows: Row[] = [];
     for (let isLast = false; !isLast; ) {
       const size = this.#fetchRows;
-      const fetched = await this.#fetch(Math.max(1, size + 1 - rows.length));
+      const fetched = await this.#fetch(cursor, Math.max(1, size + 1 - rows.length));
       rows = rows.concat(fetched.rows);
       isLast = fetched.isLast;
       const boundary = isLast ? rows.length : rows.findLastIndex((row) => !areEqual(row, rows.at(-1), tiesAt)) + 1;
@@ -156,10 +157,9 @@ export class Poller {
   }
 
   /** Whoever holds a lower id than a visible row's drew it earlier. So that transaction was open or over when the row was seen. */
-  async #idEnd(order: TypedOrder, start: Start): Promise<string | undefined> {
+  async #idEnd(selection: Selection, order: TypedOrder, start: Start): Promise<string | undefined> {
     const { connection, horizon } = this.#session;
-    const { text, values } = highestId(this.#from, order, start);
-    const [highest, seenAt] = (await connection.query(text, values)).rows[0] ?? [];
+    const [highest, seenAt] = await connection.source.highestId(selection, order, start);
     if (!highest) {
       this.#unsettled = [];
       return undefined;
@@ -172,9 +172,9 @@ export class Poller {
     return this.#settledId;
   }
 
-  async #fetch(count: number): Promise<{ readonly rows: readonly Row[]; readonly isLast: boolean }> {
-    const { connection, context } = this.#session;
-    const { rows } = await connection.query(fetch(count));
+  async #fetch(cursor: Cursor, count: number): Promise<{ readonly rows: readonly Row[]; readonly isLast: boolean }> {
+    const { context } = this.#session;
+    const rows = await cursor(count);
     const largest = rows.reduce(
       (most, row) =>
         Math.max(

@@ -1,6 +1,6 @@
 /** The keys of the source. */
 import { type ConfigOf, type Problem, patternProblem, type Settings } from 'flotilla/connect';
-import { CONNECTION, urlProblems, WAITED_OUT } from '../settings.ts';
+import { CONNECTION, WAITED_OUT } from '../settings.ts';
 
 /** An entry of a mapping is `PATTERN:column` or `PATTERN:[column|column]`. */
 export function parseMapping(entry: string): { readonly pattern: string; readonly columns: string[] } {
@@ -90,6 +90,7 @@ export const SOURCE = {
   'table.include.list': { type: 'list', default: [], check: patternsProblem, group, doc: 'Patterns for the whole of `schema.table`.' },
   'table.exclude.list': { type: 'list', default: [], check: patternsProblem, group, doc: 'Patterns for the tables to leave out.' },
   'schema.pattern': { type: 'string', default: '', group, doc: "The schemas to look in, as a pattern of SQL's LIKE. Default: all." },
+  'catalog.pattern': { type: 'string', default: '', group, doc: "In MySQL, the databases to look in, likewise. Default: the URL's." },
   'table.types': {
     type: 'list',
     default: ['TABLE'],
@@ -124,7 +125,6 @@ export const SOURCE = {
     doc: "The form of timestamps in records. Connect's logical type has only milliseconds. The others keep microseconds.",
   },
   'quote.sql.identifiers': { type: 'ignored', doc: 'A column is found in any letter case, and its name is always quoted.' },
-  'catalog.pattern': { type: 'ignored', doc: "A session sees only the URL's database." },
   'transaction.isolation.mode': { type: 'ignored', doc: 'Each poll of a table reads one snapshot of committed rows.' },
   'query.retry.attempts': { type: 'ignored', doc: `${WAITED_OUT} Any other error fails the task.` },
   'table.monitoring.startup.polling.limit.ms': { type: 'ignored', doc: 'The tasks start once the tables are known.' },
@@ -161,5 +161,5 @@ export function sourceProblems(config: SourceConfig): Problem[] {
     [timestamps && timestampMapping, 'timestamp.columns.mapping', 'Set either this key or timestamp.column.name.'],
     [id && idMapping, 'incrementing.column.mapping', 'Set either this key or incrementing.column.name.'],
   ];
-  return [...urlProblems(config), ...rules.filter(([isBroken]) => isBroken).map(([, key, message]) => ({ key, message }))];
+  return rules.filter(([isBroken]) => isBroken).map(([, key, message]) => ({ key, message }));
 }

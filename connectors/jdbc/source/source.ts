@@ -1,5 +1,5 @@
 import { defineSource } from 'flotilla/connect';
-import { Connection, loginProblems } from '../connection.ts';
+import { loginProblems, openConnection, urlProblems } from '../database.ts';
 import { Zone } from '../time.ts';
 import { Horizon } from './horizon.ts';
 import { offsetProblem } from './offsets.ts';
@@ -10,11 +10,14 @@ import { divideTables, tablesOf } from './tables.ts';
 export const jdbcSource = defineSource({
   name: 'jdbc-source',
   classes: ['io.confluent.connect.jdbc.JdbcSourceConnector'],
-  doc: 'Polls tables or a query in PostgreSQL for new and changed rows.',
+  doc: 'Polls tables or a query in PostgreSQL, MySQL or MariaDB for new and changed rows.',
   config: SOURCE,
   guarantee: (config) => (config.mode === 'bulk' ? 'at-least-once' : 'exactly-once'),
-  check: sourceProblems,
-  validate: loginProblems,
+  check: (config) => [...urlProblems(config), ...sourceProblems(config)],
+  validate(context) {
+    const { mode, 'late.commit.wait.ms': waitMs } = context.config;
+    return loginProblems(context, async ({ source }) => mode !== 'bulk' && waitMs !== 0 && source.openTransactions(false));
+  },
   checkOffset: offsetProblem,
   // A user's query may call a function that writes.
   canPreview: (config) => queryOf(config) === '',
@@ -22,7 +25,7 @@ export const jdbcSource = defineSource({
   tasksIntervalMs: (config) => (queryOf(config) === '' ? config['table.poll.interval.ms'] : undefined),
   async *read(context) {
     const { config, share, sleep, reportLag } = context;
-    const connection = await Connection.open(context, 'any');
+    const connection = await openConnection(context, 'any');
     try {
       const horizon = new Horizon(context, connection);
       const session = { context, connection, horizon, zone: new Zone(config['db.timezone']) };

@@ -1,9 +1,8 @@
 /** Finds the tables that a configuration chooses, and divides them among the tasks. */
 import { ConnectorError, type Context, compilePattern, type RawConfig } from 'flotilla/connect';
-import { Connection } from '../connection.ts';
-import { qualified, type TableName } from '../sql.ts';
+import { openConnection } from '../database.ts';
+import { quotedName, type TableName } from '../dialect.ts';
 import { queryOf, type SourceConfig } from './settings.ts';
-import { TABLES } from './sql.ts';
 
 interface Found extends TableName {
   /** The ways in which a list may name it. */
@@ -38,11 +37,14 @@ export function tablesOf(share: RawConfig): TableName[] {
 
 async function listTables(context: Context<SourceConfig>): Promise<Found[]> {
   const types = context.config['table.types'].map((type) => type.toUpperCase().replace('_', ' '));
-  const connection = await Connection.open(context, 'any');
-  const { rows } = await connection.query(TABLES, [context.config['schema.pattern'] || '%']).finally(connection.close);
-  return (rows as [string, string, string, string][]).flatMap(([schema, name, database, type]) => {
+  const connection = await openConnection(context, 'any');
+  const rows = await connection.source
+    .tables(context.config['schema.pattern'], context.config['catalog.pattern'])
+    .finally(connection.close);
+  return (rows as readonly [string, string, string, string][]).flatMap(([schema, name, database, type]) => {
     const table = { schema, name };
-    return types.includes(type) ? { ...table, spellings: [name, dotted(table), qualified(table), `${database}.${dotted(table)}`] } : [];
+    const spellings = [name, dotted(table), quotedName(table), connection.qualified(table), `${database}.${dotted(table)}`];
+    return types.includes(type) ? { ...table, spellings } : [];
   });
 }
 

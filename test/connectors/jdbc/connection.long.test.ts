@@ -16,11 +16,12 @@ async function problems({ connect, sinkConfig }: Scene, config: GivenConfig): Pr
 }
 
 it('says what is wrong with a configuration', async () => {
-  const scene = await start();
+  const scene = await start('CREATE TABLE t (id int)');
   const { url, sourceConfig } = scene;
   const cases: [GivenConfig, RegExp][] = [
     [{ 'max.retries': 3, 'connection.attempts': 5, 'table.types': 'VIEW', 'dialect.name': 'PostgreSqlDatabaseDialect' }, /^$/],
-    [{ 'connection.url': 'jdbc:mysql://localhost/shop' }, /^connection.url: This connector supports only PostgreSQL/],
+    [{ 'connection.url': 'jdbc:oracle:thin:@db' }, /^connection.url: This connector supports only PostgreSQL/],
+    [{ topics: 't,u' }, /^table.name.format: The table "public"."u" does not exist[^\n]*$/],
     [{ 'connection.password': 'wrong' }, /^connection.password: .*authentication failed/],
     [{ 'connection.url': `${url}x` }, /^connection.url: .*does not exist/],
     [{ 'connection.sslmode': 'require' }, /^connection.url: .*does not support SSL/],
@@ -74,7 +75,7 @@ it("checks a certificate against the URL's host, and can show its own", async ()
     writeFileSync(join(directory, name), content);
     return join(directory, name);
   };
-  const scene = await start('CREATE ROLE alice LOGIN', { fileRoots: [directory], allowedHosts: ['127.0.0.1'] });
+  const scene = await start('CREATE ROLE alice LOGIN; CREATE TABLE t (id int)', { fileRoots: [directory], allowedHosts: ['127.0.0.1'] });
   const { server, database } = scene;
   const [authority, other] = [await TestAuthority.create(), await TestAuthority.create('CN=Other')];
   const [own, alice] = [await authority.issue('CN=db', { hosts: ['localhost'] }), await authority.issue('CN=alice', { hosts: [] })];

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseUrl } from '../../../connectors/jdbc/url.ts';
+import { parseUrl } from '../../../connectors/jdbc/postgresql/url.ts';
 
 const parse = (url: string) => parseUrl(url, { user: 'ann', password: 'from-key' });
 
@@ -31,7 +31,7 @@ describe('a JDBC URL', () => {
   });
 
   it.each([
-    ['jdbc:mysql://db/shop?password=hunter2', 'only PostgreSQL, and the URL is for mysql'],
+    ['jdbc:oracle:thin:ann/hunter2@db', 'only PostgreSQL, MySQL and MariaDB, and the URL is for oracle'],
     ['postgres://ann:hunter2@db/shop', 'no JDBC URL'],
     ['jdbc:postgresql://ann:hunter2@db/shop', 'no login before its host'],
     ['jdbc:postgresql://db:70000/shop', 'wrong host or port'],

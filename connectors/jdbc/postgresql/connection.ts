@@ -1,48 +1,46 @@
-/** The driver: one session with PostgreSQL through `pg`. All values travel as text, so that nothing passes through a double or a Date. */
+/** The driver: one session with PostgreSQL through `pg`. */
 import { createPrivateKey } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
-import { ConnectorError, type Context, isOutage, OutageError, type Problem } from 'flotilla/connect';
-import type { Client, DatabaseError, FieldDef } from 'pg';
-import { type ConnectionConfig, problemsOf, targetOf } from './settings.ts';
-import { START_SESSION } from './sql.ts';
-import { Zone } from './time.ts';
-import type { Host, Target } from './url.ts';
+import { ConnectorError, type Context, type Host, isOutage, OutageError } from 'flotilla/connect';
+import type { Client, DatabaseError } from 'pg';
+import { type Connection, Refusal, type RefusalKind, type Result, type TableName, type Text } from '../dialect.ts';
+import { type ConnectionConfig, propertiesOf } from '../settings.ts';
+import { Zone } from '../time.ts';
+import { columnsOf, resultColumnOf } from './catalog.ts';
+import { PostgresqlSink } from './sink.ts';
+import { postgresqlSource } from './source.ts';
+import { qualified, START_SESSION } from './sql.ts';
+import { parseUrl, type Target } from './url.ts';
 
-export type Text = string | null;
-
-export interface Result {
-  readonly rows: readonly (readonly Text[])[];
-  readonly fields: readonly Pick<FieldDef, 'name' | 'dataTypeID' | 'dataTypeModifier'>[];
-}
-
-/** PostgreSQL refused a statement or a login, and waiting will not help. */
-export class Refusal extends ConnectorError {
-  readonly sqlState: string;
-
-  constructor(sqlState: string, message: string) {
-    super(message);
-    this.sqlState = sqlState;
-  }
-}
-
+/** One key in two spellings, a wrong value, a broken constraint or check option, a value past a limit, and a trigger's objection. */
+const ABOUT_A_ROW = /^(?:21|22|23|44|54|P0)/;
+const KINDS: Readonly<Record<string, RefusalKind>> = { '25006': 'read-only', '42P01': 'no-table', '28P01': 'password' };
+const ADVICE: Readonly<Record<string, string>> = {
+  '23505': 'If records may come again or change a row, set insert.mode=upsert.',
+  '42P10': "An upsert needs a primary key or a unique index on exactly the key's columns. Check pk.fields.",
+  '428C9': 'Leave the field out with fields.whitelist.',
+  '42501': 'Grant the right to the user.',
+};
 /** Lost connections, deadlocks, lack of resources, shutdowns and timeouts, and busy locks. */
 const PASSING = /^(?:08|40|53|57|58|55P03|55006|25P0[34])/;
 const AS_TEXT = { getTypeParser: () => (text: string) => text };
 const NO_TLS = 'The server does not support SSL connections';
 const KEEP_ALIVE_MS = 30_000;
 
-export class Connection {
-  /** Whether the server is a read-only copy of another. */
+export class PostgresqlConnection implements Connection {
   isStandby = false;
-  /** Whether it may still take statements. */
   isOpen = true;
+  readonly sink: PostgresqlSink;
+  readonly source = postgresqlSource(this);
+  readonly qualified = qualified;
   readonly #client: Client;
   readonly #place: string;
   readonly #signal: AbortSignal;
 
-  private constructor(client: Client, { name, port }: Host, signal: AbortSignal) {
+  private constructor(client: Client, { name, port }: Host, signal: AbortSignal, zone: Zone) {
+    this.sink = new PostgresqlSink(this, zone);
     this.#client = client;
     this.#place = `PostgreSQL at ${name}:${port}`;
     this.#signal = signal;
@@ -51,15 +49,15 @@ export class Connection {
   }
 
   /** Connects to the first of the URL's hosts that is of the wanted type. @throws OutageError; ConnectorError */
-  static async open(context: Context<ConnectionConfig>, byDefault: 'any' | 'primary'): Promise<Connection> {
-    const target = targetOf(context.config);
+  static async open(context: Context<ConnectionConfig>, byDefault: 'any' | 'primary'): Promise<PostgresqlConnection> {
+    const target = parseUrl(context.config['connection.url'], propertiesOf(context.config));
     const type = target.serverType ?? byDefault;
     const wantsStandby = /secondary/i.test(type);
     const failures: Error[] = [];
-    let secondBest: Connection | undefined;
+    let secondBest: PostgresqlConnection | undefined;
     for (const host of target.hosts) {
       try {
-        const connection = await Connection.#toHost(context, target, host);
+        const connection = await PostgresqlConnection.#toHost(context, target, host);
         if (type === 'any' || connection.isStandby === wantsStandby) {
           secondBest?.close();
           return connection;
@@ -76,15 +74,15 @@ export class Connection {
     throw failures.some(isOutage) ? new OutageError(failures.map(({ message }) => message).join(' ')) : failures[0];
   }
 
-  static async #toHost(context: Context<ConnectionConfig>, target: Target, host: Host): Promise<Connection> {
+  static async #toHost(context: Context<ConnectionConfig>, target: Target, host: Host): Promise<PostgresqlConnection> {
     const { sslMode } = target;
     const tls = sslMode === 'disable' ? false : await tlsOptions(context, target, host);
     try {
-      return await Connection.#logIn(context, target, host, sslMode === 'allow' ? false : tls);
+      return await PostgresqlConnection.#logIn(context, target, host, sslMode === 'allow' ? false : tls);
     } catch (error) {
       const needsOtherWay = error instanceof Refusal ? error.sqlState === '28000' : String(error).includes(NO_TLS);
       if (!needsOtherWay || (sslMode !== 'allow' && sslMode !== 'prefer')) throw error;
-      return Connection.#logIn(context, target, host, sslMode === 'allow' ? tls : false);
+      return PostgresqlConnection.#logIn(context, target, host, sslMode === 'allow' ? tls : false);
     }
   }
 
@@ -101,10 +99,11 @@ export class Connection {
       ...{ keepAlive: true, keepAliveInitialDelayMillis: KEEP_ALIVE_MS, types: AS_TEXT },
     });
     context.signal.throwIfAborted();
-    const connection = new Connection(client, host, context.signal);
+    const zone = new Zone(context.config['db.timezone']);
+    const connection = new PostgresqlConnection(client, host, context.signal, zone);
     try {
       await client.connect().catch((error: Error) => Promise.reject(connection.#loginError(error)));
-      const settings = [new Zone(context.config['db.timezone']).setting, parameters.get('currentSchema') ?? null];
+      const settings = [zone.setting, parameters.get('currentSchema') ?? null];
       connection.isStandby = (await connection.query(START_SESSION, settings)).rows[0]?.[0] === 't';
       return connection;
     } catch (error) {
@@ -113,17 +112,21 @@ export class Connection {
     }
   }
 
-  /** With `values`, the text can only be one statement. @throws OutageError; Refusal */
   async query(text: string, values?: readonly Text[]): Promise<Result> {
     try {
       const query = { text, rowMode: 'array' as const, ...(values && { values: values as Text[], queryMode: 'extended' }) };
-      return await this.#client.query(query);
+      // Several statements in one text give a list, which nobody reads.
+      const { rows = [], fields = [] } = await this.#client.query(query);
+      return { rows, fields: fields.map(resultColumnOf) };
     } catch (error) {
       throw this.#answerOf(error as Error) ?? this.#lost(error as Error);
     }
   }
 
-  /** Ends the session at once. The server rolls its transaction back. */
+  columnsOf(table: TableName) {
+    return columnsOf(this, table);
+  }
+
   readonly close = (): void => {
     this.isOpen = false;
     this.#signal.removeEventListener('abort', this.close);
@@ -137,7 +140,8 @@ export class Connection {
     const { severity, code = '', message } = error as DatabaseError;
     if (severity === undefined) return undefined;
     const text = `${this.#place} answered: ${message} (SQLSTATE ${code}).`;
-    return PASSING.test(code) ? new OutageError(text) : new Refusal(code, text);
+    if (PASSING.test(code)) return new OutageError(text);
+    return new Refusal(text, code, KINDS[code] ?? (ABOUT_A_ROW.test(code) ? 'row' : 'other'), ADVICE[code]);
   }
 
   #lost(error: Error): Error {
@@ -150,16 +154,6 @@ export class Connection {
       return this.#lost(error);
     const advice = error.message.startsWith('SASL') ? 'Check connection.password.' : "Check the URL's sslmode and sslrootcert.";
     return this.#answerOf(error) ?? new ConnectorError(`The login to ${this.#place} failed: ${error.message}. ${advice}`);
-  }
-}
-
-/** Tries to log in. @throws OutageError */
-export async function loginProblems(context: Context<ConnectionConfig>): Promise<Problem[]> {
-  try {
-    (await Connection.open(context, 'any')).close();
-    return [];
-  } catch (error) {
-    return problemsOf(error instanceof Refusal && error.sqlState === '28P01' ? 'connection.password' : 'connection.url', error);
   }
 }
 

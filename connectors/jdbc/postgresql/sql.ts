@@ -1,9 +1,5 @@
 /** The SQL text that the sink and the source share. Names from outside reach a statement only through {@link quoted}. */
-
-export interface TableName {
-  readonly schema: string;
-  readonly name: string;
-}
+import type { TableName } from '../dialect.ts';
 
 export function quoted(name: string): string {
   return `"${name.replaceAll('"', '""')}"`;

@@ -1,0 +1,42 @@
+/** Chooses the dialect by the URL. */
+import type { Context, Problem } from 'flotilla/connect';
+import { type Connection, Refusal } from './dialect.ts';
+import { MysqlConnection } from './mysql/connection.ts';
+import { isMysqlUrl, parseMysqlUrl } from './mysql/url.ts';
+import { PostgresqlConnection } from './postgresql/connection.ts';
+import { parseUrl } from './postgresql/url.ts';
+import { type ConnectionConfig, problemsOf, propertiesOf } from './settings.ts';
+
+/** Connects to the first of the URL's hosts that is of the wanted type. @throws OutageError; ConnectorError */
+export function openConnection(context: Context<ConnectionConfig>, wanted: 'any' | 'primary'): Promise<Connection> {
+  return (isMysqlUrl(context.config['connection.url']) ? MysqlConnection : PostgresqlConnection).open(context, wanted);
+}
+
+/** @throws ConnectorError */
+export function databaseOf(config: ConnectionConfig): string {
+  const url = config['connection.url'];
+  return (isMysqlUrl(url) ? parseMysqlUrl : parseUrl)(url, propertiesOf(config)).database;
+}
+
+export function urlProblems(config: ConnectionConfig): Problem[] {
+  try {
+    databaseOf(config);
+    return [];
+  } catch (error) {
+    return problemsOf('connection.url', error);
+  }
+}
+
+/** Logs in, and runs `check`. @throws OutageError */
+export async function loginProblems(
+  context: Context<ConnectionConfig>,
+  check?: (connection: Connection) => Promise<unknown>,
+): Promise<Problem[]> {
+  try {
+    const connection = await openConnection(context, 'any');
+    await Promise.resolve(check?.(connection)).finally(connection.close);
+    return [];
+  } catch (error) {
+    return problemsOf(error instanceof Refusal && error.kind === 'password' ? 'connection.password' : 'connection.url', error);
+  }
+}

@@ -1,0 +1,177 @@
+/**
+ * What the sink and the source need from a kind of database. All values travel as text, so that nothing passes through a double or a Date.
+ * Types have PostgreSQL's names, such as `int8`, `bytea` and `timestamptz`, and values have its spelling.
+ */
+import { ConnectorError, type Data } from 'flotilla/connect';
+
+export type Text = string | null;
+export type Row = readonly Text[];
+
+export interface TableName {
+  /** In MySQL, the database. */
+  readonly schema: string;
+  readonly name: string;
+}
+
+export interface ColumnType {
+  /** For an array, that of its elements. */
+  readonly type: string;
+  readonly isArray: boolean;
+}
+
+export interface Column extends ColumnType {
+  readonly name: string;
+  readonly isRequired: boolean;
+  /** Whether it is a part of the primary key. */
+  readonly isKey: boolean;
+  /** Whether a sequence fills it. */
+  readonly isSerial: boolean;
+}
+
+export interface ResultColumn {
+  readonly name: string;
+  readonly type: string;
+  /** The digits of a `numeric`. 0 if it declares none. */
+  readonly precision: number;
+  /** The digits after the point, of a `numeric` or of a second. */
+  readonly scale: number;
+  /** Whether a value can be null although the column is NOT NULL. */
+  readonly hasZeroDates?: boolean;
+}
+
+export interface Result {
+  readonly rows: readonly Row[];
+  readonly fields: readonly ResultColumn[];
+}
+
+/** `row`: some value is to blame. `read-only`: the server has become a standby, or takes no writes for now. */
+export type RefusalKind = 'row' | 'read-only' | 'no-table' | 'password' | 'other';
+
+/** The database refused a statement or a login, and waiting will not help. */
+export class Refusal extends ConnectorError {
+  readonly sqlState: string;
+  readonly kind: RefusalKind;
+  /** What the user of a sink can do about it. */
+  readonly advice: string | undefined;
+
+  constructor(message: string, sqlState: string, kind: RefusalKind, advice?: string) {
+    super(message);
+    this.sqlState = sqlState;
+    this.kind = kind;
+    this.advice = advice;
+  }
+}
+
+export interface Session {
+  /** With `values`, the text can only be one statement. @throws OutageError; Refusal */
+  query(text: string, values?: readonly Text[]): Promise<Result>;
+}
+
+export interface Connection extends Session {
+  /** Whether it may still take statements. */
+  readonly isOpen: boolean;
+  /** Whether the server is a read-only copy of another. */
+  readonly isStandby: boolean;
+  readonly sink: SinkDialect;
+  readonly source: SourceDialect;
+  qualified(table: TableName): string;
+  /** Returns undefined if there is no such table. */
+  columnsOf(table: TableName): Promise<Column[] | undefined>;
+  /** Ends the session at once. The server rolls its transaction back. */
+  readonly close: () => void;
+}
+
+/** What the rows of one statement have in common. */
+export interface Shape {
+  /** `insert-new` leaves out a row whose key is there. */
+  readonly action: 'insert' | 'insert-new' | 'upsert' | 'update' | 'delete';
+  readonly table: TableName;
+  /** In the order of each row's values. They include the key's. */
+  readonly columns: readonly string[];
+  readonly key: readonly string[];
+}
+
+export interface NewColumn {
+  readonly name: string;
+  /** Its name and type in SQL, with its default. */
+  readonly definition: string;
+  readonly isRequired: boolean;
+}
+
+export interface SinkDialect {
+  readonly maxColumns: number;
+  /** Returns the name as the database stores it. @throws DataError */
+  identifierOf(given: string, isFolded: boolean): string;
+  /** Returns a text that is the same for all names of one column. */
+  identityOf(column: string): string;
+  /** Takes the parts of a name between its dots. @throws ConnectorError */
+  tableOf(parts: readonly string[]): Promise<TableName>;
+  /** Returns undefined if the database would refuse the column. */
+  definitionOf(name: string, data: Data, isKey: boolean): string | undefined;
+  /** Runs `work`, which may call {@link define}, while no other task defines the table. */
+  defining(table: TableName, work: () => Promise<void>): Promise<void>;
+  /** Creates the table with this primary key, or else adds the columns to it. */
+  define(table: TableName, columns: readonly NewColumn[], key: readonly string[] | undefined): Promise<void>;
+  /** Returns the value as {@link run} takes it. @throws DataError */
+  valueOf(data: Data, column: ColumnType): Text;
+  /** Whether one statement can have this many rows, with this many characters in their values. */
+  fits(shape: Shape, rows: number, length: number): boolean;
+  run(shape: Shape, rows: readonly Row[]): Promise<unknown>;
+  begin(): Promise<unknown>;
+  /** Checks the constraints that wait for the commit, from now on. */
+  checkConstraints(): Promise<unknown>;
+}
+
+/** The name of a tie-breaker that is a hash of the whole row. No column has this name. */
+export const WHOLE_ROW = '';
+
+/** The columns by which rows are read, in this order. */
+export interface Order {
+  /** The first that is not null counts. */
+  readonly timestamps: readonly string[];
+  readonly id: string | undefined;
+  readonly tieBreakers: readonly string[];
+}
+
+/** Where a poll begins. */
+export interface Start {
+  /** Values for the first terms of the order. */
+  readonly values: readonly Text[];
+  /** How many of the rows with these values were read. Infinity is all. */
+  readonly read: number;
+}
+
+/** A table, or else the user's query. The query and the suffix are the user's SQL. */
+export interface Selection {
+  /** The table's qualified name, or the query in parentheses. */
+  readonly from: string;
+  readonly query: string;
+  readonly suffix: string;
+  readonly columns: readonly ResultColumn[];
+}
+
+/** Returns the next rows, and fewer only at the end. The connection takes no other statement until then. */
+export type Cursor = (count: number) => Promise<readonly Row[]>;
+
+export interface SourceDialect {
+  /** Returns the schema, the name, the database and JDBC's kind of each table. The patterns are the configuration's, and may be empty. */
+  tables(schemaPattern: string, catalogPattern: string): Promise<readonly Row[]>;
+  /** Begins a read-only transaction in which each statement has a new snapshot. ROLLBACK ends it. */
+  begin(): Promise<unknown>;
+  readAll(selection: Selection): Promise<Cursor>;
+  /** Each row has the terms of the order after its own columns. `end` is the first timestamp not to read, or else the last id to read. */
+  readNew(selection: Selection, order: Order, start: Start, end: string): Promise<Cursor>;
+  /** Returns the highest id after the start, and a time by which it was visible. */
+  highestId(selection: Selection, order: Order, start: Start): Promise<Row>;
+  clock(): Promise<Text>;
+  /**
+   * Returns the id, the process and the start of each open transaction, as of some time during the call. The last two may be null. With
+   * `isById`, only those count that can have drawn an id.
+   */
+  openTransactions(isById: boolean): Promise<readonly Row[]>;
+}
+
+/** In messages and logs. */
+export function quotedName({ schema, name }: TableName): string {
+  return [schema, name].map((part) => `"${part.replaceAll('"', '""')}"`).join('.');
+}

@@ -1,0 +1,43 @@
+/** Gives the columns of a result PostgreSQL's types, and their values its spelling. */
+import type { FieldPacket } from 'mysql2';
+import type { ResultColumn, Text } from '../dialect.ts';
+
+export interface FieldReader {
+  readonly column: ResultColumn;
+  read(bytes: Buffer): Text;
+}
+
+/** The protocol's numbers for types. Each integer has its type with a sign, and that without one. */
+const INTEGERS: Readonly<Record<number, readonly [string, string]>> = {
+  ...{ 1: ['int1', 'int2'], 2: ['int2', 'int4'], 3: ['int4', 'int8'] },
+  ...{ 8: ['int8', 'numeric'], 9: ['int4', 'int4'], 13: ['int2', 'int2'] },
+};
+const OTHERS: Readonly<Record<number, string>> = { 4: 'float4', 5: 'float8', 11: 'time', 245: 'text' };
+const DATES: Readonly<Record<number, string>> = { 7: 'timestamptz', 10: 'date', 12: 'timestamp' };
+const [BIT, DECIMAL] = [16, 246];
+const [UNSIGNED, ENUM_OR_SET] = [32, 256 | 2_048];
+const BINARY_CHARSET = 63;
+const ZERO_DATE = /^(?:\d{4}-00|\d{4}-\d\d-00)/;
+
+export function fieldReader({ name, columnType = -1, columnLength = 0, decimals, characterSet, flags }: FieldPacket): FieldReader {
+  const isUnsigned = (Number(flags) & UNSIGNED) !== 0;
+  const typed = (type: string, read: FieldReader['read'] = String, more = {}): FieldReader => ({
+    column: { name, type, precision: type === 'numeric' ? 20 : 0, scale: 0, ...more },
+    read,
+  });
+  const [integer, date] = [INTEGERS[columnType]?.[Number(isUnsigned)], DATES[columnType]];
+  if (integer !== undefined) return typed(integer);
+  if (date !== undefined) {
+    const read = (bytes: Buffer) => (ZERO_DATE.test(String(bytes)) ? null : `${bytes}${date === 'timestamptz' ? '+00' : ''}`);
+    return typed(date, read, { scale: Math.min(6, decimals), hasZeroDates: true });
+  }
+  if (columnType === DECIMAL)
+    return typed('numeric', String, { precision: columnLength - Number(decimals > 0) - Number(!isUnsigned), scale: decimals });
+  if (columnType === BIT)
+    return typed(columnLength === 1 ? 'bool' : columnLength < 64 ? 'int8' : 'numeric', (bytes) =>
+      String(BigInt(`0x0${bytes.toString('hex')}`)),
+    );
+  if (OTHERS[columnType] !== undefined) return typed(OTHERS[columnType]);
+  if (characterSet === BINARY_CHARSET) return typed('bytea', (bytes) => `\\x${bytes.toString('hex')}`);
+  return typed((Number(flags) & ENUM_OR_SET) === 0 ? 'text' : 'enum');
+}

@@ -1,0 +1,75 @@
+/**
+ * The SQL text that the sink and the source share. Names from outside reach a statement only through {@link quoted}, and values only
+ * through {@link literal}. The session's character set and mode are fixed, so a backslash always escapes.
+ */
+import { DataError } from 'flotilla/connect';
+import type { Column, Session, TableName, Text } from '../dialect.ts';
+import { Refusal } from '../dialect.ts';
+import { parseTimestamp, timestampText, type Zone } from '../time.ts';
+
+const NUMBER = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i;
+const NUMBER_TYPE = /^(?:int[1248]|float[48]|numeric|bit|bool)$/;
+/** By the first word of a column's type. Any other is text. */
+const TYPES: readonly (readonly [RegExp, string])[] = [
+  [/^(?:(?:tiny|small|medium|big)?int|year)$/, 'int8'],
+  [/^decimal$/, 'numeric'],
+  [/^(?:float|double)$/, 'float8'],
+  [/^(?:\w*blob|\w*binary|geom\w+|\w*point|\w*linestring|\w*polygon|vector)$/, 'bytea'],
+  [/^datetime$/, 'timestamp'],
+  [/^timestamp$/, 'timestamptz'],
+];
+
+/** Without strict mode, MySQL would cut or zero a value that does not fit. Without the last mode, an id of 0 would draw a new one. */
+export const START_SESSION = `
+  SET NAMES utf8mb4, time_zone = '+00:00', autocommit = 1, net_write_timeout = 86400,
+    sql_mode = CONCAT_WS(',', NULLIF(TRIM(BOTH ',' FROM REPLACE(CONCAT(',', @@sql_mode, ','), ',NO_BACKSLASH_ESCAPES,', ',')), ''),
+      'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO')`;
+
+export function quoted(name: string): string {
+  return `\`${name.replaceAll('`', '``')}\``;
+}
+
+export function qualified({ schema, name }: TableName): string {
+  return `${quoted(schema)}.${quoted(name)}`;
+}
+
+export function stringLiteral(text: string): string {
+  return /['\\]/.test(text) ? `'${text.replace(/['\\]/g, '$&$&')}'` : `'${text}'`;
+}
+
+/** Takes PostgreSQL's spelling. A number has no quotes, because MySQL would compare it as a double. @throws DataError */
+export function literal(text: Text, type: string, zone: Zone): string {
+  if (text === null) return 'NULL';
+  if (type === 'bytea') return `X'${Buffer.from(text.slice(2), 'hex').toString('hex')}'`;
+  if (NUMBER_TYPE.test(type)) {
+    const digits = text === 'true' ? '1' : text === 'false' ? '0' : text.trim();
+    if (NUMBER.test(digits)) return digits;
+    throw new DataError('The value is not a number that MySQL has.');
+  }
+  const reading = type === 'timestamptz' ? parseTimestamp(text) : undefined;
+  // The session is in UTC, because a server need not know the names of zones.
+  if (reading !== undefined)
+    return `'${timestampText(reading.offset === undefined ? zone.toInstant(reading.local) : reading.local - reading.offset)}'`;
+  // MariaDB takes no time of day for a date.
+  return stringLiteral(type === 'date' ? text.replace(/^(\d{4}-\d\d-\d\d)[T ].*/, '$1') : text);
+}
+
+export async function columnsOf(session: Session, table: TableName): Promise<Column[] | undefined> {
+  try {
+    const { rows } = await session.query(`SHOW COLUMNS FROM ${qualified(table)}`);
+    return rows.map(([name, declared, allowsNull, key, , extra]) => {
+      const [word = ''] = /^\w+/.exec(textOf(declared).toLowerCase()) ?? [];
+      const type = TYPES.find(([pattern]) => pattern.test(word))?.[1] ?? (/^(?:date|time|bit|json)$/.test(word) ? word : 'text');
+      const flags = { isRequired: allowsNull === 'NO', isKey: textOf(key) === 'PRI', isSerial: /auto_increment/i.test(textOf(extra)) };
+      return { name: textOf(name), type, isArray: false, ...flags };
+    });
+  } catch (error) {
+    if (error instanceof Refusal && error.kind === 'no-table') return undefined;
+    throw error;
+  }
+}
+
+/** MySQL labels some text of its catalog as bytes. */
+export function textOf(cell: Text | undefined): string {
+  return /^\\x[\da-f]*$/.test(cell ?? '') ? Buffer.from(cell?.slice(2) ?? '', 'hex').toString() : (cell ?? '');
+}

@@ -1,0 +1,135 @@
+/** The sink's statements for PostgreSQL. Values are parameters without a type, so it reads each by its column's, and never cuts one short. */
+import { ConnectorError, type Data, DataError } from 'flotilla/connect';
+import type { ColumnType, NewColumn, Result, Row, Session, Shape, SinkDialect, TableName, Text } from '../dialect.ts';
+import { notATable } from '../sink/names.ts';
+import { columnTypeOf, textOf } from '../sink/values.ts';
+import type { Zone } from '../time.ts';
+import { qualified, quoted } from './sql.ts';
+
+/** The protocol counts a statement's parameters in 16 bits. */
+const MAX_PARAMETERS = 65_535;
+/** PostgreSQL cuts longer names. */
+const MAX_NAME_BYTES = 63;
+const SYSTEM_COLUMNS = new Set(['tableoid', 'xmin', 'cmin', 'xmax', 'cmax', 'ctid']);
+const BEGIN = 'BEGIN ISOLATION LEVEL READ COMMITTED';
+
+export class PostgresqlSink implements SinkDialect {
+  readonly maxColumns = 1_600;
+  readonly #session: Session;
+  readonly #zone: Zone;
+  /** The session's database and schema. */
+  #current: Promise<Result> | undefined;
+
+  constructor(session: Session, zone: Zone) {
+    this.#session = session;
+    this.#zone = zone;
+  }
+
+  identifierOf(given: string, isFolded: boolean): string {
+    if (given === '' || given.includes('\0') || !given.isWellFormed())
+      throw new DataError(
+        `PostgreSQL does not allow the name ${JSON.stringify(given.slice(0, MAX_NAME_BYTES))}. Rename it with a transform.`,
+      );
+    const name = isFolded ? given.replace(/[A-Z]+/g, (letters) => letters.toLowerCase()) : given;
+    if (Buffer.byteLength(name) <= MAX_NAME_BYTES) return name;
+    return name.slice(0, new TextEncoder().encodeInto(name, new Uint8Array(MAX_NAME_BYTES)).read);
+  }
+
+  identityOf(column: string): string {
+    return column;
+  }
+
+  async tableOf(parts: readonly string[]): Promise<TableName> {
+    this.#current ??= this.#session.query('SELECT current_database(), current_schema()');
+    const [own, first = null] = (await this.#current).rows[0] ?? [];
+    const [name, schema = first, database = own] = parts.toReversed();
+    if (name === undefined || parts.length > 3 || database !== own) throw notATable(parts, String(own));
+    if (schema === null) throw new ConnectorError("No schema of the search path exists. Create one, or correct the URL's currentSchema.");
+    if (schema.startsWith('pg_') || schema === 'information_schema')
+      throw new ConnectorError(`The schema ${schema} belongs to PostgreSQL. Choose another one with table.name.format.`);
+    return { schema, name };
+  }
+
+  definitionOf(name: string, data: Data, isKey: boolean): string | undefined {
+    const column = columnTypeOf(data, isKey);
+    try {
+      const text = this.valueOf({ schema: data.schema, value: data.schema?.default ?? null }, column);
+      if (SYSTEM_COLUMNS.has(name) || text?.includes('\0')) return undefined;
+      // A definition takes no parameters. This form of a literal means the same whatever standard_conforming_strings is.
+      const rule = text === null ? '' : ` DEFAULT E'${text.replace(/['\\]/g, '$&$&')}'`;
+      return `${quoted(name)} ${column.type}${column.isArray ? '[]' : ''}${rule}`;
+    } catch (error) {
+      if (error instanceof DataError) return undefined;
+      throw error;
+    }
+  }
+
+  async defining(table: TableName, work: () => Promise<void>): Promise<void> {
+    // While ALTER TABLE waits for its lock, everybody else waits behind it.
+    await this.#session.query(`${BEGIN}; SET LOCAL lock_timeout = '5s'`);
+    // IF NOT EXISTS alone fails when two sessions create a table at once.
+    await this.#session.query("SELECT pg_advisory_xact_lock(hashtext('flotilla-jdbc-sink'), hashtext($1))", [table.name]);
+    await work();
+    await this.#session.query('COMMIT');
+  }
+
+  async define(table: TableName, columns: readonly NewColumn[], key: readonly string[] | undefined): Promise<void> {
+    const added = columns.map(({ definition }) => `ADD COLUMN IF NOT EXISTS ${definition}`);
+    const parts = columns.map(({ definition, isRequired }) => definition + (isRequired ? ' NOT NULL' : ''));
+    if (key?.length) parts.push(`PRIMARY KEY (${listOf(key)})`);
+    const target = qualified(table);
+    await this.#session.query(
+      key ? `CREATE TABLE IF NOT EXISTS ${target} (${parts.join(', ')})` : `ALTER TABLE ${target} ${added.join(', ')}`,
+      [],
+    );
+  }
+
+  valueOf(data: Data, column: ColumnType): Text {
+    return textOf(data, column, this.#zone);
+  }
+
+  fits({ columns }: Shape, rows: number): boolean {
+    return rows * columns.length <= MAX_PARAMETERS;
+  }
+
+  run(shape: Shape, rows: readonly Row[]): Promise<unknown> {
+    return this.#session.query(statementOf(shape, rows.length), rows.flat());
+  }
+
+  begin(): Promise<unknown> {
+    return this.#session.query(BEGIN);
+  }
+
+  checkConstraints(): Promise<unknown> {
+    return this.#session.query('SET CONSTRAINTS ALL IMMEDIATE');
+  }
+}
+
+function statementOf({ action, table, columns, key }: Shape, rowCount: number): string {
+  const target = qualified(table);
+  const others = columns.filter((name) => !key.includes(name));
+  const rows = Array.from({ length: rowCount }, (_, row) => columns.map((_, at) => `$${row * columns.length + at + 1}`).join(','));
+  if (action !== 'update' && action !== 'delete') {
+    // A copy of a table may generate its key as the original does. The record's key must count, or later changes would miss the row.
+    const overriding = key.length > 0 ? ' OVERRIDING SYSTEM VALUE' : '';
+    const insert = `INSERT INTO ${target} AS t (${listOf(columns)})${overriding} VALUES (${rows.join('),(')})`;
+    if (action === 'insert') return insert;
+    const changes = action === 'upsert' ? others.map((name) => `${quoted(name)} = EXCLUDED.${quoted(name)}`) : [];
+    return `${insert} ON CONFLICT (${listOf(key)}) DO ${changes.length > 0 ? `UPDATE SET ${changes.join(', ')}` : 'NOTHING'}`;
+  }
+  // A first row of nulls gives the parameters their types, and matches no key.
+  const types = columns.map((name) => `(NULL::${target}).${quoted(name)}`).join(',');
+  const values = `(VALUES ${[types, ...rows].map((row, at) => `(${at},${row})`).join(',')}) AS v`;
+  const given = (name: string) => `v.column${columns.indexOf(name) + 2}`;
+  const matches = key.map((name) => `t.${quoted(name)} = ${given(name)}`).join(' AND ');
+  if (action === 'delete') return `DELETE FROM ${target} AS t USING ${values} WHERE ${matches}`;
+  // Different texts can be the same key, as 1.0 and 1.00 are. The last one counts.
+  const givenKey = key.map(given).join(', ');
+  const latest = `(SELECT DISTINCT ON (${givenKey}) * FROM ${values} ORDER BY ${givenKey}, v.column1 DESC) AS v`;
+  const changes = others.map((name) => `${quoted(name)} = ${given(name)}`).join(', ');
+  return `UPDATE ${target} AS t SET ${changes} FROM ${latest} WHERE ${matches}`;
+}
+
+function listOf(names: readonly string[]): string {
+  return names.map(quoted).join(', ');
+}

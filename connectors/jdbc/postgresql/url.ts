@@ -1,0 +1,71 @@
+/** Reads a `jdbc:postgresql:` URL as PostgreSQL's JDBC driver does. No message quotes the URL, which may hold a password. */
+import { ConnectorError, type Host } from 'flotilla/connect';
+import { choice, decoded, hostsOf, parametersOf } from '../url.ts';
+
+export interface Target {
+  readonly hosts: readonly Host[];
+  readonly database: string;
+  readonly user: string;
+  readonly sslMode: (typeof SSL_MODES)[number];
+  readonly serverType: (typeof SERVER_TYPES)[number] | undefined;
+  readonly connectTimeoutMs: number;
+  /** 0 is no limit. */
+  readonly queryTimeoutMs: number;
+  /** All parameters, by the driver's names. */
+  readonly parameters: ReadonlyMap<string, string>;
+}
+
+const SSL_MODES = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'] as const;
+const SERVER_TYPES = ['any', 'primary', 'secondary', 'preferPrimary', 'preferSecondary'] as const;
+const FORM = 'Write it as jdbc:postgresql://HOST:5432/DATABASE.';
+const NO_CHECKS = 'org.postgresql.ssl.NonValidatingFactory';
+/** The parameters that would change who may connect to whom, with their harmless values. The driver's others only tune it. */
+const REFUSED: Readonly<Record<string, readonly string[]>> = {
+  sslfactory: [NO_CHECKS, 'org.postgresql.ssl.LibPQFactory', 'org.postgresql.ssl.DefaultJavaSSLFactory'],
+  gssEncMode: ['disable', 'allow', 'prefer'],
+  channelBinding: ['disable', 'prefer'],
+  sslhostnameverifier: [],
+  sslpasswordcallback: [],
+  socketFactory: [],
+  authenticationPluginClassName: [],
+  requireAuth: [],
+  service: [],
+};
+
+/** The URL's parameters take precedence over `properties`. @throws ConnectorError */
+export function parseUrl(url: string, properties: Readonly<Record<string, string | undefined>>): Target {
+  const [, authority = '', path = '', query = ''] = /^jdbc:postgresql:(?:\/\/([^/?]*)\/?)?([^?]*)(?:\?(.*))?$/s.exec(url) ?? refuse(url);
+  const hosts = hostsOf(authority, 5432, FORM);
+  const { parameters, user } = parametersOf(query, properties, REFUSED);
+  const serverType = parameters.get('targetServerType')?.replace('master', 'primary').replace('slave', 'secondary');
+  return {
+    hosts,
+    database: decoded(path) || user,
+    user,
+    sslMode: sslModeOf(parameters),
+    serverType: serverType ? choice('targetServerType', SERVER_TYPES, serverType.replace('Slave', 'Secondary')) : undefined,
+    connectTimeoutMs: millisecondsOf(parameters, 'loginTimeout') || millisecondsOf(parameters, 'connectTimeout') || 10_000,
+    queryTimeoutMs: millisecondsOf(parameters, 'socketTimeout'),
+    parameters,
+  };
+}
+
+function refuse(url: string): never {
+  const other = /^jdbc:(\w{1,30}):/.exec(url)?.[1];
+  throw new ConnectorError(
+    `${other ? `This connector supports only PostgreSQL, MySQL and MariaDB, and the URL is for ${other}` : 'This is no JDBC URL'}. ${FORM}`,
+  );
+}
+
+function sslModeOf(parameters: ReadonlyMap<string, string>): Target['sslMode'] {
+  const byDefault = /^(?:true)?$/i.test(parameters.get('ssl') ?? 'false') ? 'verify-full' : 'prefer';
+  const mode = choice('sslmode', SSL_MODES, parameters.get('sslmode') ?? byDefault);
+  // This is the old way to ask for encryption without checks.
+  return mode.startsWith('verify') && !parameters.has('sslmode') && parameters.get('sslfactory') === NO_CHECKS ? 'require' : mode;
+}
+
+function millisecondsOf(parameters: ReadonlyMap<string, string>, name: string): number {
+  const seconds = parameters.get(name) ?? '0';
+  if (!/^\d{1,6}$/.test(seconds)) throw new ConnectorError(`The parameter ${name} must be a number of seconds below 1,000,000.`);
+  return Number(seconds) * 1_000;
+}
