@@ -1,0 +1,131 @@
+/**
+ * HDFS as a store of files. A task writes each file in a directory of its own, `TOPICS.DIR/+tmp/CONNECTOR/SOURCE/CLAIM`, and then renames
+ * it. The next holder of the partition deletes that directory, so a task that was frozen has nothing to rename, and nowhere to write.
+ */
+import { randomUUID } from 'node:crypto';
+import { ConnectorError, type Context, type FileStore, inParts, type NewFile, type StoredFile } from 'flotilla/connect';
+import type { Config } from './settings.ts';
+import { Missing, WebHdfs } from './web-hdfs.ts';
+
+interface Status {
+  readonly pathSuffix: string;
+  readonly type: string;
+  readonly length: number;
+  readonly modificationTime: number;
+}
+
+interface Listing {
+  readonly DirectoryListing: {
+    readonly partialListing: { readonly FileStatuses: { readonly FileStatus: readonly Status[] } };
+    readonly remainingEntries: number;
+  };
+}
+
+/** The extended attribute that has a file's mark. */
+const MARK = 'user.flotilla.end';
+const PART_BYTES = 8 << 20;
+
+export class HdfsStore implements FileStore {
+  readonly place: string;
+  readonly #hdfs: WebHdfs;
+  readonly #temporary: string;
+  /** The directory of each source that this task has claimed. */
+  readonly #claims = new Map<string, string>();
+
+  constructor(context: Context<Config & { readonly 'topics.dir'?: string }>) {
+    this.#hdfs = new WebHdfs(context);
+    this.place = this.#hdfs.place;
+    this.#temporary = `${context.config['topics.dir']}/+tmp/${encodeURIComponent(context.name).slice(0, 255)}`;
+  }
+
+  /** A sink creates its directory, so it needs the right in the nearest one that exists. */
+  async check(directory: string, use: 'read' | 'write'): Promise<void> {
+    try {
+      await this.#hdfs.ask('GET', 'CHECKACCESS', directory, { fsaction: use === 'read' ? 'r-x' : 'rwx' });
+    } catch (error) {
+      if (!(error instanceof Missing)) throw error;
+      const parent = directory.replace(/\/*[^/]+\/*$/, '');
+      if (use === 'write' && parent !== directory) return this.check(parent, use);
+      throw new ConnectorError(`${this.place} has no directory ${this.#hdfs.absolute(directory)}. Check topics.dir.`, {
+        key: 'topics.dir',
+      });
+    }
+  }
+
+  async claim(source: string): Promise<void> {
+    const [all, own] = [`${this.#temporary}/${source}`, randomUUID()];
+    await this.#hdfs.ask('PUT', 'MKDIRS', `${all}/${own}`);
+    for await (const { pathSuffix } of this.#list(all, ''))
+      if (pathSuffix !== own) await this.#hdfs.ask('DELETE', 'DELETE', `${all}/${pathSuffix}`, { recursive: 'true' });
+    this.#claims.set(source, `${all}/${own}`);
+  }
+
+  async *names(directory: string, prefix: string, after: string): AsyncGenerator<string> {
+    for await (const { pathSuffix } of this.#list(directory, after)) {
+      if (!pathSuffix.startsWith(prefix)) return;
+      yield pathSuffix;
+    }
+  }
+
+  async markOf(path: string): Promise<string | undefined> {
+    const { XAttrs = [] } = await this.#hdfs.ask<{ XAttrs?: { name: string; value: string }[] }>('GET', 'GETXATTRS', path, {
+      encoding: 'hex',
+    });
+    const digits = XAttrs.find(({ name }) => name === MARK)?.value;
+    return digits && Buffer.from(digits.slice(2), 'hex').toString();
+  }
+
+  async create({ directory, name, mark, source, content }: NewFile): Promise<boolean> {
+    const draft = `${this.#claims.get(source)}/${randomUUID()}`;
+    try {
+      await this.#write(draft, content);
+      const attribute = { 'xattr.name': MARK, 'xattr.value': `0x${Buffer.from(mark).toString('hex')}`, flag: 'CREATE' };
+      await this.#hdfs.ask('PUT', 'SETXATTR', draft, attribute);
+      await this.#hdfs.ask('PUT', 'MKDIRS', directory);
+      const destination = this.#hdfs.absolute(`${directory}/${name}`);
+      return (await this.#hdfs.ask<{ boolean: boolean }>('PUT', 'RENAME', draft, { destination })).boolean;
+    } catch (error) {
+      if (error instanceof Missing) return false;
+      void this.#hdfs.ask('DELETE', 'DELETE', draft).catch(() => {});
+      throw error;
+    }
+  }
+
+  async *files(directory: string): AsyncGenerator<StoredFile> {
+    for await (const { pathSuffix, type, length, modificationTime } of this.#list(directory, '')) {
+      const path = [directory, pathSuffix].filter(Boolean).join('/');
+      if (type === 'FILE') yield { path, size: length, version: `${modificationTime} ${length}` };
+      else if (type === 'DIRECTORY' && pathSuffix !== '+tmp') yield* this.files(path);
+    }
+  }
+
+  async read({ path }: StoredFile, start: number, end: number): Promise<Uint8Array> {
+    const bytes = await this.#hdfs.transfer('GET', 'OPEN', path, { offset: start, length: end - start });
+    if (bytes.length !== end - start) throw new Missing(`${this.place} has changed the file ${path} while it was read.`);
+    return bytes;
+  }
+
+  /** A request has its whole body in memory, so a large file is appended in parts. */
+  async #write(path: string, content: AsyncIterable<Uint8Array>): Promise<void> {
+    let isCreated = false;
+    for await (const { bytes } of inParts(content, PART_BYTES)) {
+      if (isCreated) await this.#hdfs.transfer('POST', 'APPEND', path, {}, bytes);
+      else await this.#hdfs.transfer('PUT', 'CREATE', path, { createparent: 'false' }, bytes);
+      isCreated = true;
+    }
+  }
+
+  /** Hadoop rewrites a query with a capital in a parameter's name, and then takes each `+` in its values for a space. */
+  async *#list(directory: string, after: string): AsyncGenerator<Status> {
+    for (let startafter: string | undefined = after; startafter !== undefined; ) {
+      const page: Listing | undefined = await this.#hdfs
+        .ask<Listing>('GET', 'LISTSTATUS_BATCH', directory, startafter ? { startafter } : {})
+        .catch((error: unknown) => (error instanceof Missing ? undefined : Promise.reject(error)));
+      const statuses: readonly Status[] = page?.DirectoryListing.partialListing.FileStatuses.FileStatus ?? [];
+      if (statuses.some(({ pathSuffix }) => pathSuffix === startafter))
+        throw new ConnectorError(`${this.place} lists ${directory} from its start again. Check that no gateway changes the query.`);
+      yield* statuses;
+      startafter = page?.DirectoryListing.remainingEntries ? statuses.at(-1)?.pathSuffix : undefined;
+    }
+  }
+}

@@ -1,0 +1,101 @@
+/** The driver: the operations of WebHDFS. A name node answers those on content with the address of a data node. */
+import { ConnectorError, type Context, describeAnswer, firstThatAnswers, type HttpAnswer, OutageError, tlsOf } from 'flotilla/connect';
+import { type Config, parseUrl } from './settings.ts';
+
+type Parameters = Readonly<Record<string, string | number>>;
+
+/** The file or its directory is not there. */
+export class Missing extends OutageError {}
+
+const REDIRECT = 307;
+const TIMEOUT_MS = 90_000;
+/** It is a standby, is starting or is full, or it has too few data nodes for now. */
+const PASSING =
+  /^(?:Standby|SafeMode|Retriable|ObserverRetryOnActive|\w*QuotaExceeded|IO|RecoveryInProgress|AlreadyBeingCreated|Connect)Exception$/;
+
+export class WebHdfs {
+  readonly place: string;
+  readonly #context: Context<Config>;
+  /** The one that answered last comes first. */
+  #nodes: readonly { readonly origin: string; readonly root: string }[];
+
+  constructor(context: Context<Config>) {
+    this.#context = context;
+    this.#nodes = context.config['hdfs.url'].flatMap((url) => parseUrl(url) ?? []);
+    this.place = `HDFS at ${this.#nodes.map(({ origin }) => new URL(origin).host).join(', ')}`;
+  }
+
+  /** Returns the path from the root of the file system. */
+  absolute(path: string): string {
+    return `/${`${this.#nodes[0]?.root}/${path}`.split('/').filter(Boolean).join('/')}`;
+  }
+
+  /** Asks the active name node. @throws Missing; OutageError; ConnectorError */
+  async ask<Result>(method: string, op: string, path: string, parameters: Parameters = {}): Promise<Result> {
+    const answer = await this.#atNameNode(method, op, path, parameters);
+    const json = jsonOf(answer);
+    if (json === undefined) throw this.#notWebHdfs(answer);
+    return json as Result;
+  }
+
+  /** Sends or reads content. The body goes only to the data node. @throws as {@link ask} does */
+  async transfer(method: string, op: string, path: string, parameters: Parameters, body?: Uint8Array): Promise<Uint8Array> {
+    const first = await this.#atNameNode(method, op, path, parameters);
+    const url = first.headers['location'];
+    // A gateway such as HttpFS serves content itself.
+    if (first.status !== REDIRECT && body === undefined) return first.body;
+    if (first.status !== REDIRECT || url === undefined) throw this.#notWebHdfs(first);
+    return this.#checked(await this.#send(method, url, body)).body;
+  }
+
+  async #atNameNode(method: string, op: string, path: string, parameters: Parameters): Promise<HttpAnswer> {
+    const { 'hdfs.user': user, 'hdfs.delegation.token': token } = this.#context.config;
+    const all = { op, ...(token?.reveal() ? { delegation: token.reveal() } : { 'user.name': user }), ...parameters };
+    const query = Object.entries(all).map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
+    const rest = `/webhdfs/v1${this.absolute(path).split('/').map(encodeURIComponent).join('/')}?${query.join('&')}`;
+    const answer = await firstThatAnswers(this.#nodes, async (node) => {
+      const given = await this.#send(method, node.origin + rest, undefined);
+      if (exceptionOf(given)?.exception === 'StandbyException') this.#checked(given);
+      this.#nodes = [node, ...this.#nodes.filter((each) => each !== node)];
+      return given;
+    });
+    return this.#checked(answer);
+  }
+
+  #send(method: string, url: string, body: Uint8Array | undefined): Promise<HttpAnswer> {
+    const { http, config } = this.#context;
+    const headers = body && { 'content-type': 'application/octet-stream' };
+    return http({ url, method, headers, body, timeoutMs: TIMEOUT_MS, maxBytes: 256 << 20, tls: tlsOf('hdfs.', config) });
+  }
+
+  #checked(answer: HttpAnswer): HttpAnswer {
+    if (answer.status < 400) return answer;
+    const { exception = '', message = '' } = exceptionOf(answer) ?? {};
+    const said = exception ? `${exception}: ${message.split('\n')[0]?.slice(0, 500).replace(/\.$/, '')}` : describeAnswer(answer);
+    const text = `${this.place} answered ${said}.`;
+    if (exception === 'FileNotFoundException') throw new Missing(text);
+    if (answer.status >= 500 || PASSING.test(exception)) throw new OutageError(text);
+    const login = this.#context.config['hdfs.delegation.token']?.reveal() ? 'hdfs.delegation.token' : 'hdfs.user';
+    const key = answer.status === 401 || /AccessControl|Security|InvalidToken/.test(exception) ? login : 'hdfs.url';
+    throw new ConnectorError(`${text} Check ${key}.`, { key });
+  }
+
+  #notWebHdfs(answer: HttpAnswer): ConnectorError {
+    return new ConnectorError(`${this.place} answered ${describeAnswer(answer)}, which is not WebHDFS. Check hdfs.url.`, {
+      key: 'hdfs.url',
+    });
+  }
+}
+
+/** Some operations answer with no body. */
+function jsonOf({ body }: HttpAnswer): unknown {
+  try {
+    return body.length === 0 ? {} : JSON.parse(Buffer.from(body).toString());
+  } catch {
+    return undefined;
+  }
+}
+
+function exceptionOf(answer: HttpAnswer): { readonly exception?: string; readonly message?: string } | undefined {
+  return answer.status < 400 ? undefined : (jsonOf(answer) as { RemoteException?: object } | undefined)?.RemoteException;
+}
