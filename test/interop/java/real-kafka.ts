@@ -9,12 +9,13 @@ const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk';
 export class RealKafka implements AsyncDisposable {
   readonly bootstrap: string;
   readonly #files: TemporaryDirectory;
-  readonly #broker: Running;
+  readonly #command: readonly string[];
+  #broker: Running | undefined;
 
-  private constructor(bootstrap: string, files: TemporaryDirectory, broker: Running) {
+  private constructor(bootstrap: string, files: TemporaryDirectory, command: readonly string[]) {
     this.bootstrap = bootstrap;
     this.#files = files;
-    this.#broker = broker;
+    this.#command = command;
   }
 
   /** `more` holds lines for `server.properties`. The listener for clients is called PLAINTEXT. */
@@ -41,20 +42,22 @@ export class RealKafka implements AsyncDisposable {
     await writeFile(settings, [...addresses, ...roles, ...replicas, ...rest, ...more].join('\n'));
     const [file = '', ...args] = await javaCommand(KAFKA_VERSION, 'tools');
     await new Running(file, [...args, 'kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', settings]).finished;
-    const [java = '', ...options] = await javaCommand(
-      KAFKA_VERSION,
-      'tools',
-      '-Dorg.slf4j.simpleLogger.log.kafka.server=info',
-      'kafka.Kafka',
-      settings,
-    );
-    const broker = new Running(java, options);
-    await broker.says(/Kafka Server started/);
-    return new RealKafka(`127.0.0.1:${port}`, files, broker);
+    const command = await javaCommand(KAFKA_VERSION, 'tools', '-Dorg.slf4j.simpleLogger.log.kafka.server=info', 'kafka.Kafka', settings);
+    const kafka = new RealKafka(`127.0.0.1:${port}`, files, command);
+    await kafka.restart();
+    return kafka;
+  }
+
+  /** Kills the broker if it runs, and starts it with its data. */
+  async restart(): Promise<void> {
+    const [java = '', ...options] = this.#command;
+    await this.#broker?.end('SIGKILL');
+    this.#broker = new Running(java, options);
+    await this.#broker.says(/Kafka Server started/);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#broker.end('SIGKILL');
+    await this.#broker?.end('SIGKILL');
     this.#files[Symbol.dispose]();
   }
 }

@@ -1,0 +1,64 @@
+/** Kafka's Fetch, version 10. The library would decode the records slowly and without their checksums, so this keeps their bytes. */
+import type { Connection, Reader } from '@platformatic/kafka';
+import type { KafkaFetch } from 'flotilla/connect';
+
+export type Library = typeof import('@platformatic/kafka');
+
+export interface Wanted {
+  readonly topic: string;
+  readonly partition: number;
+  /** The leader's. */
+  readonly epoch: number;
+  readonly offset: number;
+}
+
+export interface FetchedPartition extends Omit<KafkaFetch, 'from'> {
+  readonly topic: string;
+  readonly partition: number;
+  readonly errorCode: number;
+  /** The end of the committed records. */
+  readonly stableOffset: number;
+}
+
+const WAIT_MS = 500;
+/** A broker sends the first batch even if it is larger. */
+const [MAX_BYTES, MAX_PARTITION_BYTES] = [2 << 20, 1 << 20];
+const READ_COMMITTED = 1;
+/** The id and the epoch of a fetch without a session. */
+const NO_SESSION = [0, -1] as const;
+
+export function fetchApi({ createAPI, fetchV10 }: Library, connection: Connection, wanted: readonly Wanted[]): Promise<FetchedPartition[]> {
+  const topics = Array.from(
+    Map.groupBy(wanted, ({ topic }) => topic),
+    ([topicId, all]) => ({
+      topicId,
+      partitions: all.map(({ partition, epoch, offset }) => ({
+        ...{ partition, currentLeaderEpoch: epoch, fetchOffset: BigInt(offset) },
+        ...{ lastFetchedEpoch: -1, partitionMaxBytes: MAX_PARTITION_BYTES },
+      })),
+    }),
+  );
+  const request = () => fetchV10.createRequest(WAIT_MS, 1, MAX_BYTES, READ_COMMITTED, ...NO_SESSION, topics, [], '');
+  return createAPI<[], FetchedPartition[]>(1, 10, request, (...[, , , reader]) => parse(reader), false, false).async(connection);
+}
+
+function parse(reader: Reader): FetchedPartition[] {
+  const list = <Item>(item: () => Item): Item[] => Array.from({ length: Math.max(0, reader.readInt32()) }, item);
+  // The throttle time, and the error and the id of the session.
+  reader.skip(4 + 2 + 4);
+  return list(() => {
+    const topic = reader.readString(false);
+    return list(() => {
+      const [partition, errorCode, , stableOffset] = [
+        reader.readInt32(),
+        reader.readInt16(),
+        reader.readInt64(),
+        Number(reader.readInt64()),
+      ];
+      // The log's start.
+      reader.skip(8);
+      const aborted = list(() => ({ producerId: reader.readInt64(), firstOffset: reader.readInt64() }));
+      return { topic, partition, errorCode, stableOffset, aborted, bytes: reader.readNullableBytes(false) ?? new Uint8Array() };
+    });
+  }).flat();
+}

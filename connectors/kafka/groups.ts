@@ -1,0 +1,56 @@
+/** Copies the offsets of consumer groups. It runs beside the fetches, so that thousands of groups do not hold up records. */
+import { isOutage, type SourceContext } from 'flotilla/connect';
+import type { Cluster } from './cluster.ts';
+import type { Copy } from './copy.ts';
+import { type Config, filterOf } from './settings.ts';
+
+export class Groups {
+  readonly #context: SourceContext<Config>;
+  readonly #cluster: Cluster;
+  readonly #copies: ReadonlyMap<string, Copy>;
+  /** By group, the offsets that it was last given. Those are not sent again, so an operator can move the group here. */
+  #given = new Map<string, string>();
+  #dueMs = 0;
+  #failure: { readonly error: unknown } | undefined;
+
+  constructor(context: SourceContext<Config>, cluster: Cluster, copies: ReadonlyMap<string, Copy>) {
+    this.#context = context;
+    this.#cluster = cluster;
+    this.#copies = copies;
+  }
+
+  /** @throws what the last round has met, unless waiting helps */
+  syncIfDue(): void {
+    const { config, clock } = this.#context;
+    if (this.#failure !== undefined) throw this.#failure.error;
+    if (!config['sync.group.offsets.enabled'] || clock.monotonicMs() < this.#dueMs) return;
+    this.#dueMs = Number.POSITIVE_INFINITY;
+    this.#sync()
+      .catch((error: unknown) => {
+        if (!isOutage(error)) this.#failure = { error };
+      })
+      .finally(() => {
+        this.#dueMs = clock.monotonicMs() + 1_000 * config['sync.group.offsets.interval.seconds'];
+      });
+  }
+
+  async #sync(): Promise<void> {
+    const { config, destination } = this.#context;
+    const pinned = new Map<Copy, number[]>();
+    const given = new Map<string, string>();
+    for await (const { group, offsets } of this.#cluster.groups(filterOf(config.groups, config['groups.exclude']))) {
+      const translated = offsets.flatMap(({ topic, partition, offset: original }) => {
+        const copy = this.#copies.get(`${topic} ${partition}`);
+        if (copy === undefined) return [];
+        pinned.set(copy, [...(pinned.get(copy) ?? []), original]);
+        const offset = copy.translation.translate(original);
+        return offset === undefined ? [] : { topic: copy.target, partition, offset };
+      });
+      const text = JSON.stringify(translated);
+      if (translated.length > 0 && (this.#given.get(group) === text || (await destination?.advanceGroup(group, translated))))
+        given.set(group, text);
+    }
+    this.#given = given;
+    for (const [{ translation }, offsets] of pinned) translation.pinned = offsets;
+  }
+}

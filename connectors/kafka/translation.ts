@@ -1,0 +1,57 @@
+/**
+ * Turns a partition's offsets in the other cluster into those of its copy. They differ, because the copy has transaction markers and lacks
+ * what was aborted, compacted or deleted. Where it is not sure, it answers too low: a group may read a record twice, but skips none.
+ */
+
+/** The records from `from` to before `next` were stored as `count` records, the first of them at `target`. */
+export type Run = readonly [from: number, next: number, target: number, count: number];
+
+const [MAX_RUNS, MAX_STORED] = [512, 32];
+
+export class Translation {
+  /** The offsets of groups. The runs that hold them are kept, so a group far behind still gets its exact place. */
+  pinned: readonly number[] = [];
+  /** Whether it has changed since {@link toStore}. */
+  isChanged = false;
+  #runs: Run[];
+
+  constructor(stored: readonly Run[] = []) {
+    this.#runs = [...stored];
+  }
+
+  add(run: Run): void {
+    const [from, next, target, count] = run;
+    // The user has moved the offset back, so the newer copy counts.
+    while ((this.#runs.at(-1)?.[1] ?? -1) > from) this.#runs.pop();
+    const last = this.#runs.at(-1);
+    const isDense = (each: Run) => each[1] - each[0] === each[3];
+    if (last?.[1] === from && last[2] + last[3] === target && isDense(last) && isDense(run))
+      this.#runs[this.#runs.length - 1] = [last[0], next, last[2], last[3] + count];
+    else if (this.#runs.push(run) > MAX_RUNS) this.#runs = thinned(this.#runs, this.pinned.slice(0, MAX_RUNS / 4));
+    this.isChanged = true;
+  }
+
+  /** Returns undefined before the first record is copied. */
+  translate(offset: number): number | undefined {
+    const run = this.#runs.findLast(([from]) => from <= offset);
+    if (run === undefined) return this.#runs.length === 0 ? undefined : 0;
+    const [, next, target, count] = run;
+    return target + Math.max(0, count - Math.max(0, next - offset));
+  }
+
+  /** Returns few enough runs to store them each second. */
+  toStore(): Run[] {
+    let runs = this.#runs;
+    while (runs.length > MAX_STORED) runs = thinned(runs, []);
+    this.isChanged = false;
+    return runs;
+  }
+}
+
+/** Drops every second run of the older half. Done again and again, that leaves gaps that grow with their age. */
+function thinned(runs: readonly Run[], pinned: readonly number[]): Run[] {
+  const isPinned = (at: number) => pinned.some((offset) => (runs[at]?.[0] ?? 0) <= offset && offset < (runs[at + 1]?.[0] ?? 0));
+  const unpinned = runs.map((_, at) => at).filter((at) => !isPinned(at));
+  const dropped = new Set(unpinned.filter((_, rank) => rank % 2 === 1 && rank < unpinned.length / 2));
+  return runs.filter((_, at) => !dropped.has(at));
+}
