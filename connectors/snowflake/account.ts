@@ -1,0 +1,190 @@
+/**
+ * The driver: Snowflake's SQL API for tables, and the REST API of Snowpipe Streaming for rows. Snowflake's library for Node has no
+ * streaming, and asks cloud metadata addresses when it is imported.
+ */
+import { createHash, createPublicKey } from 'node:crypto';
+import {
+  ConnectorError,
+  type Context,
+  describeAnswer,
+  type Findings,
+  type HttpAnswer,
+  type HttpRequest,
+  OutageError,
+  retryAfterMs,
+} from 'flotilla/connect';
+import { type Config, originOf, privateKeyOf } from './settings.ts';
+
+export interface ChannelStatus {
+  readonly channel_status_code?: string;
+  readonly last_committed_offset_token?: string | null;
+  /** The first is in the answer to opening a channel, and the second in a status. */
+  readonly rows_error_count?: number;
+  readonly rows_errors?: number;
+  readonly last_error_message?: string | null;
+}
+
+interface Ingest {
+  readonly origin: string;
+  readonly token: string;
+}
+
+/** Both kinds of token last an hour at most. */
+const TOKEN_MS = 30 * 60_000;
+/** The SQL API answers 202 after 45 s. */
+const TIMEOUT_MS = 60_000;
+const NO_SUCH_OBJECT = '002003';
+
+export class Account {
+  readonly place: string;
+  readonly #context: Context<Config>;
+  readonly #origin: string;
+  #ingest: { readonly untilMs: number; readonly login: Promise<Ingest> } | undefined;
+
+  constructor(context: Context<Config>) {
+    this.#context = context;
+    this.#origin = originOf(context.config['snowflake.url.name']) ?? '';
+    this.place = `Snowflake at ${new URL(this.#origin).host}`;
+  }
+
+  async check(): Promise<Findings> {
+    const { 'snowflake.role.name': role, 'snowflake.schema.name': schema } = this.#context.config;
+    await this.connect();
+    if ((await this.#sql(`DESCRIBE SCHEMA ${this.#qualified()}`)) === undefined)
+      return {
+        problems: [{ key: 'snowflake.schema.name', message: `${this.place} shows this role no schema ${schema} in that database.` }],
+      };
+    const own = role && (await this.#sql('SELECT CURRENT_ROLE()', false))?.[0]?.[0];
+    const message = `Rows are written with the user's default role, which is ${own}. That role needs INSERT and EVOLVE SCHEMA.`;
+    return { warnings: role && own !== role.toUpperCase() ? [{ key: 'snowflake.role.name', message }] : [] };
+  }
+
+  /** Returns the host and the token for rows. */
+  connect(): Promise<Ingest> {
+    const nowMs = this.#context.clock.monotonicMs();
+    if (this.#ingest === undefined || nowMs >= this.#ingest.untilMs) this.#ingest = { untilMs: nowMs + TOKEN_MS, login: this.#logIn() };
+    return this.#ingest.login.catch((error: unknown) => {
+      this.#ingest = undefined;
+      throw error;
+    });
+  }
+
+  /** Looks first, because a role may write to a table without the right to create one. `table` needs no quotes. */
+  async ensureTable(table: string): Promise<void> {
+    const { config, log } = this.#context;
+    const name = `${this.#qualified()}."${table}"`;
+    if ((await this.#sql(`DESCRIBE TABLE ${name}`)) !== undefined) return;
+    const columns = `RECORD_METADATA VARIANT${config['snowflake.enable.schematization'] ? '' : ', RECORD_CONTENT VARIANT'}`;
+    if (
+      (await this.#sql(`CREATE TABLE IF NOT EXISTS ${name} (${columns}) ENABLE_SCHEMA_EVOLUTION = TRUE ERROR_LOGGING = TRUE`)) === undefined
+    )
+      throw new ConnectorError(`${this.place} shows this role no schema ${this.#qualified()}. Check snowflake.schema.name.`);
+    log.info('snowflake.table-created', { table });
+  }
+
+  /** Ends the channel's earlier holder, and drops the rows that it has sent and Snowflake has not committed. */
+  async openChannel(table: string, channel: string): Promise<{ next_continuation_token: string; channel_status: ChannelStatus }> {
+    return this.#json(await this.#streaming('PUT', `${this.#pipeOf(table)}/channels/${channel}`, 'application/json', '{}'));
+  }
+
+  /** Returns the next continuation token, or undefined if the channel must be opened again. */
+  async append(table: string, channel: string, query: Readonly<Record<string, string>>, rows: string): Promise<string | undefined> {
+    const path = `data/${this.#pipeOf(table)}/channels/${channel}/rows?${new URLSearchParams(query)}`;
+    const answer = await this.#streaming('POST', path, 'application/x-ndjson', rows);
+    const isStale = [404, 409].includes(answer.status) || (answer.status === 400 && /STALE_|REOPEN|INVALID_CHANNEL/.test(textOf(answer)));
+    return isStale ? undefined : this.#json<{ next_continuation_token: string }>(answer).next_continuation_token;
+  }
+
+  /** A channel that is gone has no entry. */
+  async statuses(table: string, channels: readonly string[]): Promise<Readonly<Record<string, ChannelStatus | undefined>>> {
+    const body = JSON.stringify({ channel_names: channels });
+    const answer = await this.#streaming('POST', `${this.#pipeOf(table)}:bulk-channel-status`, 'application/json', body);
+    return answer.status === 404 ? {} : this.#json<{ channel_statuses: Record<string, ChannelStatus> }>(answer).channel_statuses;
+  }
+
+  #qualified(): string {
+    const { 'snowflake.database.name': database, 'snowflake.schema.name': schema } = this.#context.config;
+    return `"${database}"."${schema}"`.toUpperCase();
+  }
+
+  /** Each table has a pipe of this name without being asked. */
+  #pipeOf(table: string): string {
+    const { 'snowflake.database.name': database, 'snowflake.schema.name': schema } = this.#context.config;
+    return `databases/${database.toUpperCase()}/schemas/${schema.toUpperCase()}/pipes/${table}-STREAMING`;
+  }
+
+  /** Returns the rows, or undefined if an object is missing or hidden. None of these statements needs a warehouse. */
+  async #sql(statement: string, hasRole = true): Promise<string[][] | undefined> {
+    const role = hasRole ? this.#context.config['snowflake.role.name']?.toUpperCase() : undefined;
+    const answer = await this.#control('POST', '/api/v2/statements', 'application/json', JSON.stringify({ statement, role }));
+    if (answer.status === 202) throw new OutageError(`${this.place} has not finished a statement yet.`);
+    return answer.status === 422 && textOf(answer).includes(NO_SUCH_OBJECT) ? undefined : this.#json<{ data: string[][] }>(answer).data;
+  }
+
+  async #streaming(method: string, path: string, type: string, body: string, isRenewed = false): Promise<HttpAnswer> {
+    const { origin, token } = await this.connect();
+    const answer = await this.#send({ method, url: `${origin}/v2/streaming/${path}`, body }, token, { 'content-type': type });
+    if (answer.status !== 401 || isRenewed) return answer;
+    this.#ingest = undefined;
+    return this.#streaming(method, path, type, body, true);
+  }
+
+  async #logIn(): Promise<Ingest> {
+    // The reference shows these answers as JSON, and the tutorial as plain text.
+    const member = (answer: HttpAnswer, name: string) => {
+      const text = textOf(this.#checked(answer)).trim();
+      return text.startsWith('{') ? String(this.#json<Record<string, string>>(answer)[name]) : text;
+    };
+    const host = member(await this.#control('GET', '/v2/streaming/hostname'), 'hostname').replaceAll('_', '-');
+    if (!/^[a-z\d.-]+(?::\d+)?$/i.test(host)) throw new ConnectorError(`${this.place} names no host for rows. Check snowflake.url.name.`);
+    const form = new URLSearchParams({ grant_type: 'urn:ietf:params:oauth:grant-type:jwt-bearer', scope: host });
+    const token = member(await this.#control('POST', '/oauth/token', 'application/x-www-form-urlencoded', String(form)), 'token');
+    return { origin: `${new URL(this.#origin).protocol}//${host}`, token };
+  }
+
+  async #control(method: string, path: string, type?: string, body?: string): Promise<HttpAnswer> {
+    const { SignJWT } = await import('jose');
+    const { config, clock } = this.#context;
+    const key = privateKeyOf(config);
+    const { hostname } = new URL(this.#origin);
+    // A region or a cloud after the account's name is no part of it.
+    const user = `${hostname.split(hostname.includes('.global.') ? /[-.]/ : '.')[0]}.${config['snowflake.user.name']}`.toUpperCase();
+    const fingerprint = createHash('sha256')
+      .update(createPublicKey(key).export({ format: 'der', type: 'spki' }))
+      .digest('base64');
+    const iat = Math.floor(clock.wallMs() / 1_000);
+    const claims = { iss: `${user}.SHA256:${fingerprint}`, sub: user, iat, exp: iat + TOKEN_MS / 1_000 };
+    const token = await new SignJWT(claims).setProtectedHeader({ alg: 'RS256', typ: 'JWT' }).sign(key);
+    const headers = { 'x-snowflake-authorization-token-type': 'KEYPAIR_JWT', ...(type && { 'content-type': type }) };
+    return this.#send({ method, url: this.#origin + path, body }, token, headers);
+  }
+
+  #send(request: HttpRequest, token: string, headers: Readonly<Record<string, string>>): Promise<HttpAnswer> {
+    const all = { ...headers, authorization: `Bearer ${token}`, accept: 'application/json', 'user-agent': 'Flotilla/1' };
+    return this.#context.http({ ...request, headers: all, timeoutMs: TIMEOUT_MS });
+  }
+
+  #checked(answer: HttpAnswer): HttpAnswer {
+    const { status } = answer;
+    if (status < 300) return answer;
+    const text = `${this.place} answered ${describeAnswer(answer)}.`;
+    if (status >= 500 || status === 408 || status === 429)
+      throw new OutageError(text, { retryAfterMs: retryAfterMs(answer, this.#context.clock.wallMs()) });
+    if (status !== 401) throw new ConnectorError(`${text} Check the names, and the role's rights.`, { key: 'snowflake.url.name' });
+    const advice = "Check snowflake.user.name, snowflake.private.key and the worker's clock.";
+    throw new ConnectorError(`${text} ${advice}`, { key: 'snowflake.private.key' });
+  }
+
+  #json<Result>(answer: HttpAnswer): Result {
+    const text = textOf(this.#checked(answer));
+    try {
+      return JSON.parse(text);
+    } catch {
+      throw new OutageError(`${this.place} answered ${describeAnswer(answer)}, which is not JSON.`);
+    }
+  }
+}
+
+function textOf({ body }: HttpAnswer): string {
+  return Buffer.from(body).toString();
+}

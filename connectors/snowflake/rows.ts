@@ -1,0 +1,45 @@
+/** A record as one line of NDJSON. */
+import { DataError, headerContent, plainJson, type SinkRecord, type Struct } from 'flotilla/connect';
+import type { Config } from './settings.ts';
+
+/** The limit of one request is 4 MB. */
+export const MAX_REQUEST_BYTES = 4_000_000;
+
+export interface Row {
+  readonly offset: number;
+  readonly line: string;
+  readonly bytes: number;
+}
+
+/** @throws DataError */
+export function rowOf(record: SinkRecord, config: Config): Row {
+  const members = [contentOf(record, config), config['snowflake.metadata.all'] ? `"RECORD_METADATA":${metadataOf(record, config)}` : ''];
+  const line = `{${members.filter(Boolean).join(',')}}\n`;
+  const bytes = Buffer.byteLength(line);
+  if (bytes > MAX_REQUEST_BYTES) throw new DataError(`The row has ${bytes} bytes, and Snowflake takes ${MAX_REQUEST_BYTES} in a request.`);
+  return { offset: record.origin.offset, line, bytes };
+}
+
+function contentOf({ valueSchema, value }: SinkRecord, config: Config): string {
+  if (value === null) return '';
+  const json = plainJson(valueSchema, value);
+  if (!config['snowflake.enable.schematization']) return `"RECORD_CONTENT":${json}`;
+  if (!json.startsWith('{'))
+    throw new DataError('The value has no fields. Check value.converter, or set snowflake.enable.schematization=false.');
+  const names = value instanceof Map ? [...value.keys()].map(String) : Object.keys(value as Struct);
+  const columns = new Set(['RECORD_METADATA', ...names.map((name) => name.toUpperCase())]);
+  if (columns.size <= names.length)
+    throw new DataError('Two fields have the same column, because their names differ only in case, or one is RECORD_METADATA. Rename one.');
+  return json.slice(1, -1);
+}
+
+function metadataOf({ origin, timestamp, keySchema, key, headers }: SinkRecord, config: Config): string {
+  const members = [];
+  if (config['snowflake.metadata.topic']) members.push(`"topic":"${origin.topic}"`);
+  if (config['snowflake.metadata.offset.and.partition']) members.push(`"partition":${origin.partition},"offset":${origin.offset}`);
+  if (config['snowflake.metadata.createtime']) members.push(`"CreateTime":${timestamp}`);
+  if (key !== null) members.push(`"key":${plainJson(keySchema, key)}`);
+  const named = headers.length > 0 && new Map(headers.map((header) => [header.key, headerContent(header.schema, header.value)]));
+  if (named) members.push(`"headers":${plainJson(undefined, named)}`);
+  return `{${members.join(',')}}`;
+}
