@@ -1,0 +1,104 @@
+/** The driver for the login and the REST API. jsforce would open its own sockets, past the operator's limits on hosts. */
+import { ConnectorError, type Context, describeAnswer, type HttpAnswer, OutageError, parseExact, retryAfterMs } from 'flotilla/connect';
+import { grantOf, privateKeyOf, type SharedConfig, secretKeyOf } from './settings.ts';
+
+export interface Login {
+  readonly token: string;
+  readonly instanceUrl: string;
+  readonly orgId: string;
+}
+
+/** A query may run for two minutes. */
+const TIMEOUT_MS = 130_000;
+/** The allowance of calls is counted over 24 hours, so asking again soon only uses it up. */
+const LIMIT_WAIT_MS = 600_000;
+/** A request's line and headers may have 16,384 bytes together. */
+const MAX_URL = 12_000;
+const MAX_DEPTH = 100;
+const NOT_JSON = {};
+const PASSING = /^(?:INVALID_QUERY_LOCATOR|QUERY_TIMEOUT|SERVER_UNAVAILABLE|UNABLE_TO_LOCK_ROW)$/;
+
+export class Org {
+  readonly place: string;
+  readonly #context: Context<SharedConfig>;
+  #login: Login | undefined;
+
+  constructor(context: Context<SharedConfig>) {
+    this.#context = context;
+    this.place = `Salesforce at ${new URL(context.config['salesforce.instance']).host}`;
+  }
+
+  async logIn(): Promise<Login> {
+    const { config, http } = this.#context;
+    const url = new URL('/services/oauth2/token', config['salesforce.instance']).href;
+    const headers = { 'content-type': 'application/x-www-form-urlencoded' };
+    const answer = await http({ method: 'POST', url, headers, body: String(new URLSearchParams(await this.#form())) });
+    const { access_token: token, instance_url: instanceUrl, id, error = '' } = jsonOf(answer) as Record<string, string | undefined>;
+    if (answer.status === 200 && token && instanceUrl) {
+      this.#login = { token, instanceUrl, orgId: id?.split('/').at(-2) ?? token.split('!')[0] ?? '' };
+      return this.#login;
+    }
+    const text = `${this.place} answered the login with ${answer.status === 200 ? 'no token' : describeAnswer(answer)}.`;
+    if (answer.status >= 500 || answer.status === 429 || /rate.limit|unknown_error|server_error/.test(error)) throw new OutageError(text);
+    const key =
+      error === 'invalid_client_id'
+        ? 'salesforce.consumer.key'
+        : error === 'invalid_client'
+          ? 'salesforce.consumer.secret'
+          : error
+            ? secretKeyOf(config)
+            : 'salesforce.instance';
+    throw new ConnectorError(`${text} Check ${key}, and that the connected app allows ${grantOf(config)}.`, { key });
+  }
+
+  /** Returns the JSON at a path, and the time by Salesforce's clock. `key` is to blame for a refusal. It logs in whenever it has to. */
+  async get<Result>(path: string, key: string): Promise<{ readonly json: Result; readonly nowMs: number }> {
+    const { clock } = this.#context;
+    let { answer, status, json } = await this.#send(this.#login ?? (await this.logIn()), path);
+    if (status === 401) ({ answer, status, json } = await this.#send(await this.logIn(), path));
+    if (status === 200 && json !== NOT_JSON)
+      return { json: json as Result, nowMs: Date.parse(answer.headers['date'] ?? '') || clock.wallMs() };
+    const { errorCode = '', message = '' } = Array.isArray(json) ? json[0] : {};
+    const text = `${this.place} answered ${errorCode ? `${errorCode}: ${message.slice(-500).replace(/\s+/g, ' ').replace(/\.$/, '')}` : describeAnswer(answer)}.`;
+    if (errorCode === 'REQUEST_LIMIT_EXCEEDED') throw new OutageError(text, { retryAfterMs: LIMIT_WAIT_MS });
+    if (status >= 500 || status === 429 || status === 200 || PASSING.test(errorCode))
+      throw new OutageError(text, { retryAfterMs: retryAfterMs(answer, clock.wallMs()) });
+    throw new ConnectorError(`${text} Check ${key}, and the user's permissions.`, { key });
+  }
+
+  /** A query with hundreds of fields is too long for a URL, but not for one within a composite request. */
+  async #send({ token, instanceUrl }: Login, path: string): Promise<{ answer: HttpAnswer; status: number; json: unknown }> {
+    const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json', 'accept-encoding': 'gzip' };
+    const composite = path.length > MAX_URL && {
+      ...{ method: 'POST', url: instanceUrl + path.replace(/[^/]*\?.*/, 'composite') },
+      body: JSON.stringify({ compositeRequest: [{ method: 'GET', url: path, referenceId: 'query' }] }),
+    };
+    const answer = await this.#context.http({ url: instanceUrl + path, ...composite, headers, timeoutMs: TIMEOUT_MS });
+    const json = jsonOf(answer) as { compositeResponse?: { httpStatusCode: number; body: unknown }[] };
+    const inner = composite ? json.compositeResponse?.[0] : undefined;
+    return { answer, status: inner?.httpStatusCode ?? answer.status, json: inner?.body ?? json };
+  }
+
+  async #form(): Promise<Record<string, string>> {
+    const { config, clock } = this.#context;
+    const [client_id, username = ''] = [config['salesforce.consumer.key'], config['salesforce.username']];
+    const client = { client_id, client_secret: config['salesforce.consumer.secret']?.reveal() ?? '' };
+    const grant = grantOf(config);
+    if (grant === 'CLIENT_CREDENTIALS') return { grant_type: 'client_credentials', ...client };
+    const password = `${config['salesforce.password']?.reveal()}${config['salesforce.password.token']?.reveal() ?? ''}`;
+    if (grant === 'PASSWORD') return { grant_type: 'password', ...client, username, password };
+    const { SignJWT } = await import('jose');
+    const aud = `https://${/\/test\.|\.sandbox\./.test(config['salesforce.instance']) ? 'test' : 'login'}.salesforce.com`;
+    const claims = { iss: client_id, sub: username, aud, exp: Math.floor(clock.wallMs() / 1_000) + 180 };
+    const assertion = await new SignJWT(claims).setProtectedHeader({ alg: 'RS256' }).sign(privateKeyOf(config));
+    return { grant_type: 'urn:ietf:params:oauth:grant-type:jwt-bearer', assertion };
+  }
+}
+
+function jsonOf({ body }: HttpAnswer): unknown {
+  try {
+    return parseExact(Buffer.from(body).toString(), MAX_DEPTH) ?? NOT_JSON;
+  } catch {
+    return NOT_JSON;
+  }
+}
