@@ -22,10 +22,10 @@
  *   --smoke            use small sizes to check that it works; the figures mean nothing
  *   --json             print one object at the end
  */
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { noteKill, noteMemory, noteRates, noteStart, type Output, type Plan, SCENARIOS } from './connect/scenarios.ts';
-import { openFlotillaSide, openKafkaSide, type Side } from './connect/sides.ts';
+import { openFlotillaSide, openKafkaSide, profilingInto, type Side } from './connect/sides.ts';
 import { chosen, Figures, type Goal } from './figures.ts';
 import { numberFlag, Peer, PeerError, runBenchmark } from './peers/system.ts';
 import { MAX_WARM_UP_SECONDS } from './warm-up.ts';
@@ -76,7 +76,7 @@ async function main(): Promise<void> {
   const peer = systems.has('kafka') && directory !== undefined ? new Peer(directory, 'kafka', 'data/pids') : undefined;
   if (systems.has('kafka') && !peer?.isThere)
     throw new PeerError('Set --peers or $FLOTILLA_PEERS to a directory with the script kafka/kafka. bench/peers.ts describes the script.');
-  const nodeOptions = values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${resolve(values.profile)}`];
+  const nodeOptions = profilingInto(values.profile);
   const flotilla = { code: values.code, nodeOptions, settings: values.set, compression: values.compression };
   const ours = systems.has('flotilla') ? await measure((opened) => openFlotillaSide(flotilla, opened), plan, figures) : undefined;
   const theirs = peer && (await measure((opened) => openKafkaSide(peer, values['kafka-set'], opened), plan, figures));

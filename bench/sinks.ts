@@ -2,45 +2,63 @@
  * `npx node bench/sinks.ts` measures each sink in a real worker, beside a plain loop with the same client and batch size. The loop has its
  * records in memory, and the sink reads them from three brokers on the same machine. Each server's program must be on the PATH.
  *
- *   --only LIST    redis, mongodb, rabbitmq, mqtt (default: all)
- *   --seconds N    how long the loop writes (default 8). The sink then gets as many records. The first third of each is a warm-up.
+ *   --only LIST    redis, mongodb, rabbitmq, mqtt, mysql, s3, hdfs, and open-files: the memory of an S3 sink with 200 partitions (default: all)
+ *   --seconds N    how long the loop writes, after a warm-up of twice that (default 8). The sink then gets as many records. The first third of each is a warm-up.
+ *   --profile DIR  the worker writes a CPU profile of each thread there when it ends
  *   --json         print one object at the end
  */
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Client, connect } from '../src/client/index.ts';
-import { openFlotillaSide } from './connect/sides.ts';
-import { type Entry, SINK_SYSTEMS, type SinkSystem } from './connect/sink-systems.ts';
+import { openFlotillaSide, profilingInto, type Side } from './connect/sides.ts';
+import { entriesFrom, PLAIN_JSON, SINK_SYSTEMS, type SinkSystem } from './connect/sink-systems.ts';
 import { Worker } from './connect/worker.ts';
-import { chosen, Figures } from './figures.ts';
-import { numberFlag, runBenchmark } from './peers/system.ts';
+import { chosen, Figures, sum } from './figures.ts';
+import { largestResident, numberFlag, runBenchmark } from './peers/system.ts';
 
 interface Sample {
   readonly atMs: number;
   readonly records: number;
 }
 
-const OPTIONS = { only: { type: 'string' }, seconds: { type: 'string', default: '8' }, json: { type: 'boolean', default: false } } as const;
+const OPTIONS = {
+  only: { type: 'string' },
+  seconds: { type: 'string', default: '8' },
+  profile: { type: 'string' },
+  json: { type: 'boolean', default: false },
+} as const;
 const AS_TEXT = { 'key.converter': 'StringConverter', 'value.converter': 'StringConverter' };
 const FILL_BATCH = 5_000;
+const OPEN_FILES = 200;
 
 const { values } = parseArgs({ options: OPTIONS });
 await runBenchmark(main);
 
 async function main(): Promise<void> {
-  const names = chosen(values.only, Object.keys(SINK_SYSTEMS) as (keyof typeof SINK_SYSTEMS)[]);
+  const names = chosen(values.only, ['open-files', ...(Object.keys(SINK_SYSTEMS) as (keyof typeof SINK_SYSTEMS)[])]);
   const seconds = numberFlag('seconds', values.seconds, 0);
   const figures = new Figures(values.json);
   await using opened = new AsyncDisposableStack();
   const side = await openFlotillaSide(
-    { code: join(import.meta.dirname, '..'), nodeOptions: [], settings: [], compression: 'none' },
+    {
+      code: join(import.meta.dirname, '..'),
+      nodeOptions: profilingInto(values.profile),
+      settings: [],
+      compression: 'none',
+    },
     opened,
   );
   const client = opened.use(await connect({ bootstrap: side.bootstrap }));
+  if (names.has('open-files'))
+    figures.note('S3 with 200 open files, MB', await openFilesMB(client, side, 100 * Math.ceil(25 * seconds)), { atMost: 300 });
   const worker = opened.use(await Worker.start(side));
   for (const name of names) {
+    if (name === 'open-files') continue;
     await using server = new AsyncDisposableStack();
     const system = await SINK_SYSTEMS[name](server);
+    // A new server is slow at first.
+    await plainLoop(system, 2 * seconds);
+    await system.clear();
     const loop = await plainLoop(system, seconds);
     await system.clear();
     const sink = await throughSink(client, worker, name, system, loop.at(-1)?.records ?? 0);
@@ -51,14 +69,35 @@ async function main(): Promise<void> {
   figures.end();
 }
 
-function entriesFrom(first: number, length: number): Entry[] {
-  return Array.from({ length }, (_, at) => {
-    const id = first + at;
-    return {
-      key: `order-${id}`,
-      value: `{"id":${id},"customer":"customer-${id % 1_000}","total":${id % 500}.25,"status":"paid","items":[1,2,3]}`,
-    };
+/** Returns the peak memory of a new worker whose S3 sink fills a file of JSON for each partition, all at once. */
+async function openFilesMB(client: Client, side: Side, recordsInFile: number): Promise<number> {
+  await using opened = new AsyncDisposableStack();
+  const { config } = await SINK_SYSTEMS.s3(opened);
+  const worker = opened.use(await Worker.start(side));
+  await client.admin.createTopic({ name: 'wide', partitions: OPEN_FILES, replicas: 3 });
+  const producer = opened.use(client.producer());
+  await worker.create('wide', {
+    ...config,
+    ...AS_TEXT,
+    ...PLAIN_JSON,
+    'format.class': 'JsonFormat',
+    'flush.size': `${recordsInFile}`,
+    topics: 'wide',
   });
+  let peak = 0;
+  using _sampling = setInterval(() => (peak = Math.max(peak, largestResident([worker.pid]))), 50);
+  for (let first = 0; first < OPEN_FILES * recordsInFile; first += 100 * OPEN_FILES) {
+    const entries = entriesFrom(first, 100 * OPEN_FILES);
+    await producer.sendBatch(
+      'wide',
+      entries.map((entry, at) => ({ ...entry, partition: at % OPEN_FILES })),
+    );
+  }
+  const isStored = async () =>
+    sum((await client.admin.groups.describe('connect-wide')).offsets.map(({ offset }) => offset)) === OPEN_FILES * recordsInFile;
+  await worker.until('the files of all partitions', isStored, 200);
+  await worker.delete('wide');
+  return Math.round(peak);
 }
 
 async function plainLoop(system: SinkSystem, seconds: number): Promise<Sample[]> {
@@ -78,7 +117,7 @@ async function throughSink(client: Client, worker: Worker, name: string, system:
   for (let first = 0; first < total; first += FILL_BATCH)
     await producer.sendBatch(name, entriesFrom(first, Math.min(FILL_BATCH, total - first)));
   const samples = [{ atMs: performance.now(), records: 0 }];
-  await worker.create(name, { ...system.config, ...AS_TEXT, topics: name });
+  await worker.create(name, { ...AS_TEXT, ...system.config, topics: name });
   const hasAll = async () => {
     const group = await client.admin.groups.describe(`connect-${name}`).catch(() => undefined);
     const records = group?.offsets[0]?.offset ?? 0;

@@ -14,7 +14,7 @@ const COMMITS_PER_SECOND = 100;
 const STEADY_PER_SECOND = 2000;
 const TICK_MS = 50;
 /** V8 has no long plateaus, and a warm-up that ends too early can only lower Flotilla's figures. */
-const FLOTILLA_WINDOW_SECONDS = 15;
+export const FLOTILLA_WINDOW_SECONDS = 15;
 /** After its first start, a clone builds its bundle and saves its compiled code. */
 const FIRST_IDLE_MS = 3500;
 

@@ -53,6 +53,11 @@ const KAFKA_TUNING = [
 /** By default, Debezium sleeps for 500 ms whenever it has nothing to do. */
 const DEBEZIUM_TUNING = { 'poll.interval.ms': '5', 'max.batch.size': '8192', 'max.queue.size': '32768' };
 
+/** Returns Node's options for CPU profiles in a folder, if one is given. */
+export function profilingInto(folder: string | undefined): string[] {
+  return folder === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${resolve(folder)}`];
+}
+
 async function openShared(bootstrap: string, opened: AsyncDisposableStack): Promise<Pick<Side, 'bootstrap' | 'files' | 'observer'>> {
   const java = ['java', '-Xmx512m', '-XX:+UseSerialGC', '-cp', join(await kafkaJars(KAFKA_VERSION, 'client'), '*')];
   const observer = new JavaProgram([...java, join(import.meta.dirname, 'Observer.java'), bootstrap]);
@@ -92,10 +97,19 @@ export async function openKafkaSide(peer: Peer, settings: readonly string[], ope
     brokerPids: peer.pids(),
     sourceTuning: {},
     captureTuning: DEBEZIUM_TUNING,
-    workerCommand(url) {
-      const file = shared.files.join(`worker-${new URL(url).port}.properties`);
-      writeFileSync(file, [...connectSettings(BOOTSTRAP, url, 3), ...KAFKA_TUNING, ...settings].join('\n'));
-      return ['java', ...JVM_OPTIONS, '-cp', classPath, CONNECT_DISTRIBUTED, file];
-    },
+    workerCommand: kafkaWorkerCommand(shared, classPath, settings),
+  };
+}
+
+/** Returns Kafka's workers on the brokers of another side. */
+export async function withKafkaWorkers(side: Side): Promise<Side> {
+  return { ...side, name: 'Kafka', workerCommand: kafkaWorkerCommand(side, join(await kafkaJars(KAFKA_VERSION, 'tools'), '*'), []) };
+}
+
+function kafkaWorkerCommand({ bootstrap, files }: Pick<Side, 'bootstrap' | 'files'>, classPath: string, settings: readonly string[]) {
+  return (url: string) => {
+    const file = files.join(`worker-${new URL(url).port}.properties`);
+    writeFileSync(file, [...connectSettings(bootstrap, url, 3), ...KAFKA_TUNING, ...settings].join('\n'));
+    return ['java', ...JVM_OPTIONS, '-cp', classPath, CONNECT_DISTRIBUTED, file];
   };
 }

@@ -3,9 +3,12 @@ import { createClient } from '@redis/client';
 import { connect as dial } from 'amqplib';
 import { MongoClient } from 'mongodb';
 import { connectAsync } from 'mqtt';
+import { startHdfs } from '../../test/connectors/hdfs/server.ts';
 import { startMongod } from '../../test/connectors/mongodb/mongod.ts';
 import { LOGIN as MQTT_LOGIN, startMosquitto } from '../../test/connectors/mqtt/server.ts';
+import { startMysql } from '../../test/connectors/mysql/server.ts';
 import { LOGIN as RABBITMQ_LOGIN, startRabbitmq } from '../../test/connectors/rabbitmq/server.ts';
+import { startS3 } from '../../test/connectors/s3/server.ts';
 import { ServerProcess } from '../../test/connectors/server-process.ts';
 import { freePorts } from '../../test/processes.ts';
 import type { Config } from './worker.ts';
@@ -23,6 +26,21 @@ export interface SinkSystem {
   /** Resolves when the server has confirmed the entries. */
   write(entries: readonly Entry[]): Promise<unknown>;
   clear(): Promise<unknown>;
+}
+
+export const PLAIN_JSON = { 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': 'false' };
+const FILE_LINES = 50_000;
+const AS_LINES = { 'format.class': 'ByteArrayFormat', 'value.converter': 'ByteArrayConverter', 'flush.size': String(FILE_LINES) };
+
+/** Returns orders of about 90 bytes. */
+export function entriesFrom(first: number, length: number): Entry[] {
+  return Array.from({ length }, (_, at) => {
+    const id = first + at;
+    return {
+      key: `order-${id}`,
+      value: `{"id":${id},"customer":"customer-${id % 1_000}","total":${id % 500}.25,"status":"paid","items":[1,2,3]}`,
+    };
+  });
 }
 
 async function redis(opened: AsyncDisposableStack): Promise<SinkSystem> {
@@ -91,4 +109,46 @@ async function mqtt(opened: AsyncDisposableStack): Promise<SinkSystem> {
   };
 }
 
-export const SINK_SYSTEMS = { redis, mongodb, rabbitmq, mqtt };
+async function mysql(opened: AsyncDisposableStack): Promise<SinkSystem> {
+  const table = 'CREATE TABLE mysql (id BIGINT PRIMARY KEY, customer TEXT, total DOUBLE, status TEXT, items JSON)';
+  const { session, configAt } = await (await startMysql(opened, 'MySQL')).newDatabase(table);
+  const changes = ['customer', 'total', 'status', 'items'].map((column) => `${column} = VALUES(${column})`);
+  const rowOf = ({ value }: Entry) => {
+    const { id, customer, total, status, items } = JSON.parse(value);
+    return [id, customer, total, status, JSON.stringify(items)];
+  };
+  const upsert = { 'insert.mode': 'upsert', 'pk.mode': 'record_value', 'pk.fields': 'id' };
+  return {
+    config: { 'connector.class': 'jdbc-sink', ...configAt(), ...upsert, ...PLAIN_JSON },
+    batchSize: 3_000,
+    write: (entries) => session.query(`INSERT INTO mysql VALUES ? ON DUPLICATE KEY UPDATE ${changes}`, [entries.map(rowOf)]),
+    clear: () => session.query('TRUNCATE mysql'),
+  };
+}
+
+async function s3(opened: AsyncDisposableStack): Promise<SinkSystem> {
+  const { client, Bucket, config } = await startS3(opened);
+  return {
+    config: { 'connector.class': 's3-sink', ...config, ...AS_LINES },
+    batchSize: FILE_LINES,
+    write: (entries) => client.putObject({ Bucket, Key: `loop/${entries[0]?.key}`, Body: linesOf(entries) }),
+    clear: async () => {},
+  };
+}
+
+async function hdfs(opened: AsyncDisposableStack): Promise<SinkSystem> {
+  const { put, port } = await startHdfs(opened);
+  let files = 0;
+  return {
+    config: { 'connector.class': 'hdfs-sink', 'hdfs.url': `webhdfs://127.0.0.1:${port()}`, 'topics.dir': '/data/topics', ...AS_LINES },
+    batchSize: FILE_LINES,
+    write: (entries) => put(`/data/${files++}`, linesOf(entries)),
+    clear: async () => {},
+  };
+}
+
+function linesOf(entries: readonly Entry[]): string {
+  return entries.map(({ value }) => `${value}\n`).join('');
+}
+
+export const SINK_SYSTEMS = { redis, mongodb, rabbitmq, mqtt, mysql, s3, hdfs };
