@@ -23,7 +23,7 @@ export interface Step {
 }
 
 const { cc, cxx, java, python, go, kcat, chromium, nginx, haproxy, caddy, systemd, helm, mount, namespaces, docker, kubernetes } = TOOLS;
-const { postgresql, opensearch, search, ksqldbCases, redis, mosquitto, rabbitmq, mongodb, moto } = TOOLS;
+const { postgresql, opensearch, search, ksqldbCases, redis, mosquitto, rabbitmq, mongodb, moto, seaweedfs, mysql, mariadb } = TOOLS;
 const CLIENTS = [java, python, go, kcat];
 const SIM = 'node test/sim/main.ts';
 const JEPSEN = 'node test/jepsen-lite/main.ts';
@@ -111,6 +111,12 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'long-rabbitmq', tests: long('test/connectors/rabbitmq/'), needs: [rabbitmq], reads: ['docs'] },
     { name: 'long-mongodb', tests: long('test/connectors/mongodb/'), needs: [mongodb, java], reads: ['docs'] },
     { name: 'long-sqs', tests: long('test/connectors/sqs/'), needs: [moto], reads: ['docs'] },
+    { name: 'long-s3', tests: long('test/connectors/s3/'), needs: [seaweedfs, python], reads: ['docs'] },
+    { name: 'long-hdfs', tests: long('test/connectors/hdfs/'), needs: [java], reads: ['docs'] },
+    { name: 'long-mysql', tests: long('test/connectors/mysql/'), needs: [mysql, mariadb], reads: ['docs'] },
+    { name: 'long-kafka', tests: long('test/connectors/kafka/'), needs: [java], reads: ['docs'] },
+    { name: 'long-snowflake', tests: long('test/connectors/snowflake/'), reads: ['docs'] },
+    { name: 'long-salesforce', tests: long('test/connectors/salesforce/'), reads: ['docs'] },
     { name: 'long-docker', tests: long('test/docker/'), needs: [docker], reads: ['docs'] },
     { name: 'long-install', commands: ['node scripts/install-test.ts --container'], needs: [docker] },
     { name: 'long-kubernetes', tests: long('test/kubernetes/'), needs: [helm, kubernetes] },
@@ -137,10 +143,11 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         'node bench/console.ts --topics 20 --groups 5 --pairs 1 --seconds 1',
         'node bench/connect.ts --smoke',
         'node bench/sinks.ts --seconds 0.3',
+        'node bench/mirror.ts --records 200000 --rounds 1 --warm-up 0',
         'node bench/streams.ts --smoke',
         'node bench/sql.ts --smoke',
       ],
-      needs: [chromium, java, postgresql, redis, mosquitto, rabbitmq, mongodb],
+      needs: [chromium, java, postgresql, redis, mosquitto, rabbitmq, mongodb, mysql, seaweedfs],
       reads: ['bench'],
     },
   ],

@@ -40,6 +40,9 @@ export const TOOLS = {
   rabbitmq: onPath('rabbitmq-server', "Install RabbitMQ 4, and put its own sbin folder and Erlang's epmd on the PATH."),
   mongodb: onPath('mongod', 'Install MongoDB 8.'),
   moto: onPath('moto_server', "Run pip install 'moto[sqs]' flask flask-cors."),
+  seaweedfs: onPath('weed', 'Install SeaweedFS 4.'),
+  mysql: onPath('mysqld', "Install MySQL 8 or later, and put it on the PATH before MariaDB's mysqld."),
+  mariadb: onPath('mariadbd', 'Run apt-get install mariadb-server-core mariadb-client-core.'),
   systemd: debian('systemd', () => works('systemd-analyze', '--version')),
   // The command fails if the module needs a newer Go.
   go: { isPresent: () => works('go', '-C', 'test/interop/go', 'list', '-m'), remedy: 'Install Go 1.26 or later from https://go.dev/dl.' },
