@@ -2,8 +2,10 @@
  * `npx node bench/sinks.ts` measures each sink in a real worker, beside a plain loop with the same client and batch size. The loop has its
  * records in memory, and the sink reads them from three brokers on the same machine. Each server's program must be on the PATH.
  *
- *   --only LIST    redis, mongodb, rabbitmq, mqtt, mysql, s3, hdfs, and open-files: the memory of an S3 sink with 200 partitions (default: all)
- *   --seconds N    how long the loop writes, after a warm-up of twice that (default 8). The sink then gets as many records. The first third of each is a warm-up.
+ *   --only LIST    redis, mongodb, rabbitmq, mqtt, mysql, s3, hdfs, open-files (default: all). The last is the memory of an S3 sink
+ *                  with 200 partitions.
+ *   --seconds N    how long the loop writes, after a warm-up of twice that (default 8). The sink then gets as many records. The first
+ *                  third of each is not counted.
  *   --profile DIR  the worker writes a CPU profile of each thread there when it ends
  *   --json         print one object at the end
  */

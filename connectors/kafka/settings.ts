@@ -118,7 +118,7 @@ export const SETTINGS = {
   'source.cluster.': ignored("The other keys of Kafka's clients."),
   'source.consumer.': ignored('Only committed records are read, and fetches follow the load.'),
   'target.cluster.': ignored("The records go to the worker's cluster."),
-  'sync.topic.acls.enabled': unsupported('Copy the ACLs with kafka-acls.sh and `flotilla acl add`.', 'false'),
+  'sync.topic.acls.enabled': unsupported('Copy the ACLs with kafka-acls.sh, which works on both clusters.', 'false'),
   'emit.': ignored('There are no topics of checkpoints and heartbeats.'),
   'offset-syncs.': ignored("The connector's own offsets say where each record went."),
   'offset.lag.max': ignored('See `offset-syncs.`.'),

@@ -12,7 +12,7 @@ import { MysqlSource } from './source.ts';
 import { columnsOf, qualified, START_SESSION } from './sql.ts';
 import { type MysqlTarget, parseMysqlUrl } from './url.ts';
 
-/** Too many connections, shutdowns, lost connections, locks and deadlocks, killed statements, full disks, and a cluster that is not ready. */
+/** Too many or lost connections, shutdowns, locks and deadlocks, killed statements, full disks, and a cluster that is not ready. */
 const PASSING = [1021, 1040, 1041, 1047, 1053, 1114, 1158, 1159, 1160, 1161, 1180, 1203, 1205, 1213, 1226, 1317, 1927, 1969, 3024, 4031];
 const KINDS: readonly (readonly [RefusalKind, readonly number[]])[] = [
   ['password', [1045, 1698]],

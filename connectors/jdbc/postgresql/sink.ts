@@ -1,4 +1,4 @@
-/** The sink's statements for PostgreSQL. Values are parameters without a type, so it reads each by its column's, and never cuts one short. */
+/** The sink's statements for PostgreSQL. Values are parameters without a type, so it reads each by its column's, and cuts none short. */
 import { ConnectorError, type Data, DataError } from 'flotilla/connect';
 import type { ColumnType, NewColumn, Result, Row, Session, Shape, SinkDialect, TableName, Text } from '../dialect.ts';
 import { notATable } from '../sink/names.ts';

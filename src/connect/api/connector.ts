@@ -99,7 +99,7 @@ interface ConnectorDefinition<Declared extends Settings> extends PluginDefinitio
    * configuration. Default: `at-least-once`.
    */
   readonly guarantee?: Guarantee | ((config: ConfigOf<Declared>) => Guarantee);
-  /** The converters that take the place of the worker's, such as `{ value: 'ByteArrayConverter' }`. A configuration can still name others. */
+  /** The converters that replace the worker's, such as `{ value: 'ByteArrayConverter' }`. A configuration can still name others. */
   readonly converters?: { readonly key?: string; readonly value?: string; readonly header?: string };
   /**
    * Checks what the keys cannot check one by one. It runs if each key is right, and has 10 seconds. An outage is only a warning.

@@ -156,9 +156,9 @@ function store({ columns, lines }: Table, channel: Channel, line: string): void 
   const cells = Object.entries(JSON.parse(line)).flatMap(([name, value]) =>
     value === null ? [] : [[name.toUpperCase(), typeof value] as const],
   );
-  const misfit = cells.find(([name, type]) => columns.get(name) === 'number' && type !== 'number');
-  if (misfit !== undefined)
-    [channel.errors, channel.lastError] = [channel.errors + 1, `Failed to cast variant value to NUMBER: ${misfit[0]}`];
+  const mismatch = cells.find(([name, type]) => columns.get(name) === 'number' && type !== 'number');
+  if (mismatch !== undefined)
+    [channel.errors, channel.lastError] = [channel.errors + 1, `Failed to cast variant value to NUMBER: ${mismatch[0]}`];
   else {
     for (const [name, type] of cells) if (!columns.has(name)) columns.set(name, type);
     lines.push(line);

@@ -9,7 +9,7 @@ import { parquetRows } from './parquet-read.ts';
 import { parquetFormat } from './parquet-write.ts';
 import { textFormat, textRows } from './text.ts';
 
-const ENDINGS: readonly (readonly [FormatName, RegExp])[] = [
+const EXTENSIONS: readonly (readonly [FormatName, RegExp])[] = [
   ['json', /\.(?:jsonl?|ndjson)(?:\.gz)?$/i],
   ['csv', /\.[ct]sv(?:\.gz)?$/i],
   ['avro', /\.avro$/i],
@@ -17,7 +17,7 @@ const ENDINGS: readonly (readonly [FormatName, RegExp])[] = [
 ];
 
 export function formatByEnding(name: string, ofBytes: string): FormatName | undefined {
-  return ENDINGS.find(([, ending]) => ending.test(name))?.[0] ?? (name.replace(/\.gz$/, '').endsWith(ofBytes) ? 'bytearray' : undefined);
+  return EXTENSIONS.find(([, ending]) => ending.test(name))?.[0] ?? (name.replace(/\.gz$/, '').endsWith(ofBytes) ? 'bytearray' : undefined);
 }
 
 export async function formatOf({ config, codecs }: Context<SinkConfig>, parquet: () => Promise<ParquetLibrary>): Promise<FileFormat> {
