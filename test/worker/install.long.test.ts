@@ -26,6 +26,25 @@ describe('a shipped connector', () => {
     );
   });
 
+  test('still runs with the libraries of an earlier release, if it lacks only an optional one', async () => {
+    const dependencies = { 'store-client': '1.0.0', 'new-client': '1.0.0' };
+    writeFiles(directory.join('upgraded'), {
+      'package.json': { type: 'module' },
+      'store/connector.json': { description: 'A test.', license: 'MIT', dependencies, optional: ['new-client'] },
+      'store/index.ts': sourceModule('store', `validate: async () => [{ key: 'a', message: (await import('store-client')).greeting }]`),
+    });
+    writeFiles(directory.join('earlier', '.libraries', 'store', 'node_modules', 'store-client'), {
+      'package.json': { name: 'store-client', version: '1.0.0', type: 'module' },
+      'index.js': 'export const greeting = "Hello.";',
+    });
+    const { inspector, problems } = inspectorWith({
+      shipped: directory.join('upgraded'),
+      keys: { 'plugin.path': directory.join('earlier') },
+    });
+    onTestFinished(() => inspector.close());
+    expect(await problems({ 'connector.class': 'store' })).toBe('Hello.');
+  });
+
   test('gets its library at first use if the worker may install, and no install script runs', async () => {
     const scripts = { postinstall: `touch ${directory.join('ran')}` };
     const manifest = { name: 'store-client', version: '1.0.0', type: 'module', scripts };
