@@ -116,7 +116,7 @@ export class Mirror {
   async #refresh(moves: SourceBatch[]): Promise<void> {
     const { config, clock, task, share, destination, log } = this.#context;
     const { clusterId, topics } = await this.#cluster.metadata();
-    if (keepsNames(config) && Buffer.from(clusterId, 'base64url').toString('hex') === destination?.clusterId)
+    if (keepsNames(config) && clusterId === destination?.clusterId)
       throw new ConnectorError(`${this.#cluster.place} is the worker's own cluster, so each topic would be copied into itself.`);
     const isOwn = (name: string, partition: number) =>
       [...name].reduce((sum, each) => sum + each.charCodeAt(0), partition) % Number(share['tasks'] ?? 1) === task;
