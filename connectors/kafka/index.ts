@@ -1,5 +1,5 @@
 /** MirrorMaker 2's MirrorSourceConnector, with the group offsets of its MirrorCheckpointConnector. docs/connect/kafka.md is the manual. */
-import { defineSource } from 'flotilla/connect';
+import { defineSource, equalShares } from 'flotilla/connect';
 import { Cluster } from './cluster.ts';
 import { Mirror } from './mirror.ts';
 import { configProblems, SETTINGS, topicNames } from './settings.ts';
@@ -27,7 +27,7 @@ export const kafkaSource = defineSource({
     (Number.isSafeInteger(offset) || Array.isArray(runs))
       ? undefined
       : 'The partition needs `cluster`, `topic` and `partition`, and the offset the last `offset` that was copied.',
-  tasks: (_, maxTasks) => Array(maxTasks).fill({ tasks: String(maxTasks) }),
+  tasks: equalShares,
   async *read(context) {
     const cluster = await Cluster.open(context);
     try {

@@ -1,5 +1,5 @@
 /** One task. It keeps one fetch under way at each broker, and between answers it looks after topics and groups. */
-import { ConnectorError, OutageError, type Position, type SourceBatch, type SourceContext } from 'flotilla/connect';
+import { ConnectorError, isOwnShare, OutageError, type Position, type SourceBatch, type SourceContext } from 'flotilla/connect';
 import { type Cluster, EARLIEST, LATEST, type SourceTopic } from './cluster.ts';
 import { Copy } from './copy.ts';
 import type { FetchedPartition } from './fetch.ts';
@@ -114,12 +114,13 @@ export class Mirror {
   }
 
   async #refresh(moves: SourceBatch[]): Promise<void> {
-    const { config, clock, task, share, destination, log } = this.#context;
+    const { config, clock, destination, log } = this.#context;
     const { clusterId, topics } = await this.#cluster.metadata();
     if (keepsNames(config) && clusterId === destination?.clusterId)
       throw new ConnectorError(`${this.#cluster.place} is the worker's own cluster, so each topic would be copied into itself.`);
-    const isOwn = (name: string, partition: number) =>
-      [...name].reduce((sum, each) => sum + each.charCodeAt(0), partition) % Number(share['tasks'] ?? 1) === task;
+    // A topic's partitions go to the tasks in turn, beginning with one that its name picks.
+    const firstOf = (name: string) => [...name].reduce((sum, each) => sum + each.charCodeAt(0), 0);
+    const isOwn = (name: string, partition: number) => isOwnShare(this.#context, firstOf(name) + partition);
     const chosen = topics.filter(
       ({ name, partitions }) => this.#nameOf(name) && partitions.some((each) => isOwn(name, each.partitionIndex)),
     );

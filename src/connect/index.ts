@@ -19,6 +19,7 @@ export { compilePattern, type JavaPattern, patternProblem } from './api/pattern.
 export * from './api/plugin.ts';
 export * from './api/record.ts';
 export type * from './api/settings.ts';
+export * from './api/shares.ts';
 export * from './api/sockets.ts';
 export type * from './api/system.ts';
 export * from './api/web.ts';

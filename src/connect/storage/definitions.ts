@@ -3,6 +3,7 @@ import { type Context, defineSink, defineSource, type SinkDefinition, type Sourc
 import type { FileStore, ParquetLibrary } from '../api/file-store.ts';
 import type { PluginDefinition } from '../api/plugin.ts';
 import type { ConfigOf, Settings } from '../api/settings.ts';
+import { equalShares } from '../api/shares.ts';
 import { isByWallClock, SINK, type SinkConfig, SOURCE, type SourceConfig, sinkProblems } from './settings.ts';
 import type { StorageSink } from './sink.ts';
 
@@ -63,7 +64,7 @@ export function defineStorageSource<const Declared extends Settings>(connector: 
       typeof file === 'string' && typeof version === 'string' && Number.isSafeInteger(records)
         ? undefined
         : "The partition needs a `file`, and the offset the file's `version` and a count of `records`.",
-    tasks: (_, maxTasks) => Array(maxTasks).fill({ tasks: String(maxTasks) }),
+    tasks: equalShares,
     async *read(context) {
       const { readFiles } = await import('./source.ts');
       yield* readFiles(context, await store(context), parquet);

@@ -5,6 +5,7 @@ import { ConnectorError, DataError } from '../api/errors.ts';
 import type { FileStore, ParquetLibrary, StoredFile } from '../api/file-store.ts';
 import { compilePattern } from '../api/pattern.ts';
 import type { Data, SourceRecord } from '../api/record.ts';
+import { isOwnShare } from '../api/shares.ts';
 import { isEnvelope, unwrap } from './envelope.ts';
 import { formatByEnding, rowsOf } from './formats/index.ts';
 import { joined, parseName } from './paths.ts';
@@ -55,7 +56,7 @@ export async function* readFiles(
 }
 
 async function search(context: SourceContext<SourceConfig>, store: FileStore, isUnread: (file: StoredFile) => boolean) {
-  const { config, share, task } = context;
+  const { config } = context;
   const plan = planner(config);
   const byOrder = (a: Planned, b: Planned) => a.first - b.first || (a.file.path < b.file.path ? -1 : 1);
   const partitions = new Map<string, number>();
@@ -64,7 +65,7 @@ async function search(context: SourceContext<SourceConfig>, store: FileStore, is
   for await (const file of store.files(joined(config['topics.dir']))) {
     const each = file.size > 0 ? plan(file) : undefined;
     if (each?.partition !== undefined) partitions.set(each.topic, Math.max(partitions.get(each.topic) ?? 0, each.partition + 1));
-    if (each === undefined || hashOf(each.series) % Number(share['tasks'] ?? 1) !== task || !isUnread(file)) continue;
+    if (each === undefined || !isOwnShare(context, each.series) || !isUnread(file)) continue;
     if (planned.push(each) < 2 * MAX_PLANNED) continue;
     planned.sort(byOrder).length = MAX_PLANNED;
     isCut = true;
@@ -128,10 +129,4 @@ async function* read(
     log.warn('storage.file-skipped', { file: path, reason });
   }
   yield { records: [], partition: { file: path }, offset: { version, records, done: true } };
-}
-
-function hashOf(text: string): number {
-  let hash = 0;
-  for (let at = 0; at < text.length; at++) hash = (Math.imul(hash, 31) + text.charCodeAt(at)) >>> 0;
-  return hash;
 }
