@@ -2,6 +2,7 @@
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import {
+  answerJson,
   basicAuthorization,
   ConnectorError,
   type Context,
@@ -90,18 +91,14 @@ export class Server {
   }
 
   #read(origin: string, given: HttpAnswer): Answer {
-    const json = objectOf(given.body);
+    const json = objectOf(given);
     const error = typeof (json?.['error'] as ServerError | undefined)?.type === 'string' ? (json?.['error'] as ServerError) : undefined;
     const what = error ? `${given.status} (${reasonOf(error)})` : describeAnswer(given, this.#credentials?.split(' ').slice(1));
     return { status: given.status, json, error, summary: `${origin} answered ${what}` };
   }
 }
 
-function objectOf(body: Uint8Array): Answer['json'] {
-  try {
-    const json = JSON.parse(new TextDecoder().decode(body));
-    return typeof json === 'object' && json !== null ? json : undefined;
-  } catch {
-    return undefined;
-  }
+function objectOf(answer: HttpAnswer): Answer['json'] {
+  const json = answerJson(answer);
+  return typeof json === 'object' && json !== null ? (json as Answer['json']) : undefined;
 }

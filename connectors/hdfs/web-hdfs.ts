@@ -1,5 +1,14 @@
 /** The driver: the operations of WebHDFS. A name node answers those on content with the address of a data node. */
-import { ConnectorError, type Context, describeAnswer, firstThatAnswers, type HttpAnswer, OutageError, tlsOf } from 'flotilla/connect';
+import {
+  answerJson,
+  ConnectorError,
+  type Context,
+  describeAnswer,
+  firstThatAnswers,
+  type HttpAnswer,
+  OutageError,
+  tlsOf,
+} from 'flotilla/connect';
 import { type Config, parseUrl } from './settings.ts';
 
 type Parameters = Readonly<Record<string, string | number>>;
@@ -88,12 +97,8 @@ export class WebHdfs {
 }
 
 /** Some operations answer with no body. */
-function jsonOf({ body }: HttpAnswer): unknown {
-  try {
-    return body.length === 0 ? {} : JSON.parse(Buffer.from(body).toString());
-  } catch {
-    return undefined;
-  }
+function jsonOf(answer: HttpAnswer): unknown {
+  return answer.body.length === 0 ? {} : answerJson(answer);
 }
 
 function exceptionOf(answer: HttpAnswer): { readonly exception?: string; readonly message?: string } | undefined {

@@ -1,5 +1,6 @@
 /** Makes the header `Authorization`, and keeps the token of OAuth 2's client credentials fresh. */
 import {
+  answerJson,
   basicAuthorization,
   ConnectorError,
   type Context,
@@ -74,10 +75,6 @@ export class Login {
   }
 }
 
-function fieldsOf({ body }: HttpAnswer): Readonly<Record<string, unknown>> {
-  try {
-    return JSON.parse(new TextDecoder().decode(body)) ?? {};
-  } catch {
-    return {};
-  }
+function fieldsOf(answer: HttpAnswer): Readonly<Record<string, unknown>> {
+  return Object(answerJson(answer));
 }

@@ -1,5 +1,14 @@
 /** The driver for the login and the REST API. jsforce would open its own sockets, past the operator's limits on hosts. */
-import { ConnectorError, type Context, describeAnswer, type HttpAnswer, OutageError, parseExact, retryAfterMs } from 'flotilla/connect';
+import {
+  answerJson,
+  ConnectorError,
+  type Context,
+  describeAnswer,
+  type HttpAnswer,
+  OutageError,
+  parseExact,
+  retryAfterMs,
+} from 'flotilla/connect';
 import { grantOf, privateKeyOf, type SharedConfig, secretKeyOf } from './settings.ts';
 
 export interface Login {
@@ -95,10 +104,6 @@ export class Org {
   }
 }
 
-function jsonOf({ body }: HttpAnswer): unknown {
-  try {
-    return parseExact(Buffer.from(body).toString(), MAX_DEPTH) ?? NOT_JSON;
-  } catch {
-    return NOT_JSON;
-  }
+function jsonOf(answer: HttpAnswer): unknown {
+  return answerJson(answer, (text) => parseExact(text, MAX_DEPTH)) ?? NOT_JSON;
 }

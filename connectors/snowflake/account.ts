@@ -4,6 +4,8 @@
  */
 import { createHash, createPublicKey } from 'node:crypto';
 import {
+  answerJson,
+  answerText,
   ConnectorError,
   type Context,
   describeAnswer,
@@ -91,7 +93,8 @@ export class Account {
   async append(table: string, channel: string, query: Readonly<Record<string, string>>, rows: string): Promise<string | undefined> {
     const path = `data/${this.#pipeOf(table)}/channels/${channel}/rows?${new URLSearchParams(query)}`;
     const answer = await this.#streaming('POST', path, 'application/x-ndjson', rows);
-    const isStale = [404, 409].includes(answer.status) || (answer.status === 400 && /STALE_|REOPEN|INVALID_CHANNEL/.test(textOf(answer)));
+    const isStale =
+      [404, 409].includes(answer.status) || (answer.status === 400 && /STALE_|REOPEN|INVALID_CHANNEL/.test(answerText(answer)));
     return isStale ? undefined : this.#json<{ next_continuation_token: string }>(answer).next_continuation_token;
   }
 
@@ -118,7 +121,7 @@ export class Account {
     const role = hasRole ? this.#context.config['snowflake.role.name']?.toUpperCase() : undefined;
     const answer = await this.#control('POST', '/api/v2/statements', 'application/json', JSON.stringify({ statement, role }));
     if (answer.status === 202) throw new OutageError(`${this.place} has not finished a statement yet.`);
-    return answer.status === 422 && textOf(answer).includes(NO_SUCH_OBJECT) ? undefined : this.#json<{ data: string[][] }>(answer).data;
+    return answer.status === 422 && answerText(answer).includes(NO_SUCH_OBJECT) ? undefined : this.#json<{ data: string[][] }>(answer).data;
   }
 
   async #streaming(method: string, path: string, type: string, body: string, isRenewed = false): Promise<HttpAnswer> {
@@ -132,7 +135,7 @@ export class Account {
   async #logIn(): Promise<Ingest> {
     // The reference shows these answers as JSON, and the tutorial as plain text.
     const member = (answer: HttpAnswer, name: string) => {
-      const text = textOf(this.#checked(answer)).trim();
+      const text = answerText(this.#checked(answer)).trim();
       return text.startsWith('{') ? String(this.#json<Record<string, string>>(answer)[name]) : text;
     };
     const host = member(await this.#control('GET', '/v2/streaming/hostname'), 'hostname').replaceAll('_', '-');
@@ -176,15 +179,8 @@ export class Account {
   }
 
   #json<Result>(answer: HttpAnswer): Result {
-    const text = textOf(this.#checked(answer));
-    try {
-      return JSON.parse(text);
-    } catch {
-      throw new OutageError(`${this.place} answered ${describeAnswer(answer)}, which is not JSON.`);
-    }
+    const json = answerJson(this.#checked(answer));
+    if (json === undefined) throw new OutageError(`${this.place} answered ${describeAnswer(answer)}, which is not JSON.`);
+    return json as Result;
   }
-}
-
-function textOf({ body }: HttpAnswer): string {
-  return Buffer.from(body).toString();
 }

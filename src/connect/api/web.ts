@@ -21,6 +21,20 @@ export function basicAuthorization(user: string, password: Secret | undefined): 
   return `Basic ${toBase64(new TextEncoder().encode(`${user}:${password?.reveal() ?? ''}`))}`;
 }
 
+/** Returns an answer's body as text, taking it for UTF-8. */
+export function answerText({ body }: Pick<HttpAnswer, 'body'>): string {
+  return new TextDecoder().decode(body);
+}
+
+/** Returns an answer's body as JSON, or undefined if it is not JSON. Pass `parse` to keep large numbers exact. */
+export function answerJson(answer: Pick<HttpAnswer, 'body'>, parse: (text: string) => unknown = JSON.parse): unknown {
+  try {
+    return parse(answerText(answer));
+  } catch {
+    return undefined;
+  }
+}
+
 /** Returns an answer's status and the start of its body on one line, such as `400 (no such user)`. It hides `secrets` in the body. */
 export function describeAnswer({ status, body }: HttpAnswer, secrets: readonly string[] = []): string {
   const start = new TextDecoder().decode(body.subarray(0, SCANNED_BYTES));

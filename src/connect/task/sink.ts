@@ -57,7 +57,8 @@ async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer
     from: sink['consumer.override.auto.offset.reset'] === 'latest' ? 'end' : 'beginning',
     isolation: sink['consumer.override.isolation.level'],
   });
-  progress.lag = () => subscription.lag + writer.unwritten + writer.held.count;
+  const lag = () => subscription.lag + writer.unwritten + writer.held.count;
+  progress.lag = lag;
   const backlog = new Backlog<ReceivedBatch>(MAX_BACKLOG_BYTES);
   const done = new AbortController();
   const release = stopping.aborted ? backlog.end() : onAbort(stopping, () => backlog.end());
@@ -75,8 +76,8 @@ async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer
     done.abort();
     backlog.end();
     // During an outage, the status keeps the last lag that is known.
-    const lag = subscription.lag + writer.unwritten + writer.held.count;
-    progress.lag = () => lag;
+    const last = lag();
+    progress.lag = () => last;
     await writer.keepPlace(subscription);
     await subscription.close({ deadlineMs: 3_000 });
   }
