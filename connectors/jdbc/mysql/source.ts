@@ -27,6 +27,8 @@ interface Term {
   readonly type: string;
 }
 
+/** A date with a month or day of zero is ordered as this one. */
+const EARLIEST = '0001-01-01';
 const CLOCK = "CONCAT(UTC_TIMESTAMP(6), '+00')";
 /** InnoDB renews its list of transactions only after nobody has read it for 100 ms. */
 const LIST_KEPT_MS = 100;
@@ -44,8 +46,8 @@ export class MysqlSource implements SourceDialect {
   readonly #database: string;
   readonly #zone: Zone;
   readonly #context: Context<unknown>;
-  /** The tables and queries that were searched for timestamps of zero. */
-  readonly #searched = new Set<string>();
+  /** The tables and queries whose timestamps of zero are in the log. */
+  readonly #warned = new Set<string>();
 
   constructor(session: Reader, database: string, zone: Zone, context: Context<unknown>) {
     this.#session = session;
@@ -76,11 +78,14 @@ export class MysqlSource implements SourceDialect {
   }
 
   async readNew({ from, suffix, columns }: Selection, order: Order, start: Start, end: string): Promise<Cursor> {
-    const terms = termsOf(columns, order);
-    const [first] = terms as [Term];
-    if (order.timestamps.length > 0 && start.values.length === 0) await this.#warnOfZeros(from, first);
+    const [given, ...others] = termsOf(columns, order) as [Term, ...Term[]];
+    const isByTime = order.timestamps.length > 0;
+    // No index serves this order, so it is used only until the rows with zeros have been read.
+    const readsZeros = isByTime && (start.values[0] ?? EARLIEST).startsWith(EARLIEST) && (await this.#hasZeros(from, given));
+    const first = readsZeros ? { ...given, sql: `IF(${isZero(given)}, CAST('${EARLIEST}' AS DATETIME(6)), ${given.sql})` } : given;
+    const terms = [first, ...others];
     const bound = literal(end, first.type, this.#zone);
-    const upTo = order.timestamps.length > 0 ? `${first.sql} >= '0001-01-01' AND ${first.sql} < ${bound}` : `${first.sql} <= ${bound}`;
+    const upTo = isByTime ? `NOT ${isZero(first)} AND ${first.sql} < ${bound}` : `${first.sql} <= ${bound}`;
     const list = terms.map(({ sql }) => sql).join(', ');
     const where = `${this.#after(terms, order, start)} AND ${upTo}`;
     const cursor = this.#session.cursor(
@@ -117,12 +122,13 @@ export class MysqlSource implements SourceDialect {
     );
   }
 
-  /** `NOT NULL` does not keep them out, and like null they have no place in the order. */
-  async #warnOfZeros(from: string, time: Term): Promise<void> {
-    if (this.#searched.has(from)) return;
-    const rows = Number((await this.#session.query(`SELECT COUNT(*) FROM ${from} AS q WHERE ${time.sql} < '0001-01-01'`)).rows[0]?.[0]);
-    if (rows > 0) this.#context.log.warn('jdbc.rows-without-time', { table: from.startsWith('(') ? 'query' : from, rows });
-    this.#searched.add(from);
+  /** `NOT NULL` does not keep them out. */
+  async #hasZeros(from: string, time: Term): Promise<boolean> {
+    const rows = Number((await this.#session.query(`SELECT COUNT(*) FROM ${from} AS q WHERE ${isZero(time)}`)).rows[0]?.[0]);
+    if (rows === 0) return false;
+    if (!this.#warned.has(from)) this.#context.log.warn('jdbc.rows-without-time', { table: from.startsWith('(') ? 'query' : from, rows });
+    this.#warned.add(from);
+    return true;
   }
 
   /** It also leaves out a null id, which has no place in the order. */
@@ -144,6 +150,10 @@ function needsProcess(error: unknown): never {
   throw new ConnectorError(
     `${error.message} The source looks at open transactions, so as not to miss their rows. Grant PROCESS, or set late.commit.wait.ms=0.`,
   );
+}
+
+function isZero({ sql }: Term): string {
+  return `(${sql} < '${EARLIEST}' OR MONTH(${sql}) = 0 OR DAYOFMONTH(${sql}) = 0)`;
 }
 
 /** MySQL writes a float with six digits, and a double with all. */

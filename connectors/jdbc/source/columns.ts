@@ -8,11 +8,15 @@ interface Reader {
   readonly schema: Schema;
   /** Returns the text itself if the schema cannot hold it, as with a decimal NaN. The converter then applies `errors.tolerance`. */
   read(text: string): Value;
+  /** Says what such a text is. */
+  readonly misfit?: string;
 }
 
 export interface Layout {
   readonly schema: Schema;
   read(row: readonly Text[]): Struct;
+  /** Names a column whose value its schema cannot hold. */
+  hintFor(value: Struct): string | undefined;
 }
 
 /** The original's scale for a `numeric` that declares none. */
@@ -21,7 +25,11 @@ const MAX_INTEGER_DIGITS = 18;
 const TEXT: Reader = { schema: { type: 'string' }, read: (text) => text };
 const BOOLEAN: Reader = { schema: { type: 'boolean' }, read: (text) => text === 't' || text === '1' };
 const DOUBLE: Reader = { schema: { type: 'double' }, read: Number };
-const TIME: Reader = { schema: { type: 'int32', name: LOGICAL.time, version: 1 }, read: millisecondsOfDay };
+const TIME: Reader = {
+  schema: { type: 'int32', name: LOGICAL.time, version: 1 },
+  read: millisecondsOfDay,
+  misfit: 'a TIME that is negative or longer than a day',
+};
 const READERS = new Map<string, Reader>([
   ['bool', BOOLEAN],
   ['bytea', { schema: { type: 'bytes' }, read: (text) => Buffer.from(text.slice(2), 'hex') }],
@@ -49,8 +57,13 @@ export function layoutOf(
   if (twice !== undefined) throw new ConnectorError(`The query has two columns called ${twice[0]}. Rename one with AS.`);
   const readers = columns.map((column) => ({ name: column.name, ...readerOf(column, config, zone) }));
   const fields = readers.map(({ name, schema }) => ({ name, schema: { ...schema, optional: !required.includes(name) } }));
+  const partial = readers.filter(({ misfit }) => misfit !== undefined);
   return {
     schema: { type: 'struct', name, fields },
+    hintFor(value) {
+      const column = partial.find(({ name }) => typeof value[name] === 'string');
+      return column && `The column ${column.name} holds ${column.misfit}, and Connect has no such value. Cast it to text in a query.`;
+    },
     read: (row) => Object.fromEntries(readers.map(({ name, read }, at) => [name, row[at] === null ? null : read(row[at] as string)])),
   };
 }
@@ -83,6 +96,7 @@ function numeric({ precision, scale: given }: ResultColumn, config: SourceConfig
   return {
     schema: { type: 'bytes', name: LOGICAL.decimal, version: 1, parameters },
     read: (text) => Decimal.parse(text)?.withScale(scale) ?? text,
+    misfit: 'NaN, an infinity or a number with too many digits',
   };
 }
 

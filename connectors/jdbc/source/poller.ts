@@ -187,8 +187,8 @@ export class Poller {
     return { rows, isLast: rows.length < count };
   }
 
-  #recordsOf({ schema, read }: Layout, rows: readonly Row[]): SourceBatch['records'] {
+  #recordsOf({ schema, read, hintFor }: Layout, rows: readonly Row[]): SourceBatch['records'] {
     const topic = this.#session.context.config['topic.prefix'] + (this.#table?.name ?? '');
-    return rows.map((row) => ({ topic, valueSchema: schema, value: read(row) }));
+    return rows.map(read).map((value) => ({ topic, valueSchema: schema, value, hint: hintFor(value) }));
   }
 }

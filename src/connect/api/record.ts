@@ -100,6 +100,9 @@ export interface ConnectRecord {
 /** What a source yields. Only `topic` and `value` are required. */
 export type SourceRecord = Pick<ConnectRecord, 'topic' | 'value'> & {
   readonly [Name in Exclude<keyof ConnectRecord, 'topic' | 'value' | 'offset'>]?: ConnectRecord[Name] | undefined;
+} & {
+  /** Sentences for the user, if the source knows that a converter may refuse the record. A task that fails on it shows them. */
+  readonly hint?: string | undefined;
 };
 
 /** What a sink writes. A transform may have changed `topic`. */

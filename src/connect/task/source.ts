@@ -123,7 +123,7 @@ async function convert(
       if (outgoing instanceof Promise) outgoing = await outgoing;
     } catch (error) {
       const outcome = await pipeline.recover(error, () => pipeline.toBytes(record));
-      if (!('result' in outcome)) skip(attempt, outcome, record.topic, offset);
+      if (!('result' in outcome)) skip(attempt, outcome, record.topic, offset, each.hint);
       outgoing = 'result' in outcome ? outcome.result : null;
     }
     if (outgoing === null) continue;
@@ -133,9 +133,10 @@ async function convert(
   }
 }
 
-function skip(attempt: Attempt, failure: Failure, topic: string, offset: Converted['offset']): void {
+function skip(attempt: Attempt, failure: Failure, topic: string, offset: Converted['offset'], hint?: string): void {
   const place = `a record for the topic ${topic}${offset ? `, in the batch that ends at ${offset.value}` : ''}`;
-  tolerate(attempt, failure, place, 'Correct the configuration or the data, or set errors.tolerance=all to skip such records.');
+  const advice = 'Correct the configuration or the data, or set errors.tolerance=all to skip such records.';
+  tolerate(attempt, failure, place, hint === undefined ? advice : `${hint} ${advice}`);
 }
 
 async function store(attempt: Attempt, producer: Producer, destinations: Destinations, { backlog, slabs }: Queue): Promise<void> {

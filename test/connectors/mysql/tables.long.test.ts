@@ -228,16 +228,28 @@ describe.each(['MySQL', 'MariaDB'] as const)('in %s, the source', (kind) => {
     await until(async () => expect((await ids()).sort()).toEqual([1, 1, 1, 2, 3]));
   });
 
-  it('counts the rows whose timestamp is zero, and reads them once they have one', async () => {
+  it.each([
+    ['DATETIME', 'Europe/Berlin', "'2026-01-00'"],
+    ['TIMESTAMP', 'UTC', '0'],
+  ])('reads the rows whose %s is zero first, and again once they have a time', async (type, zone, other) => {
     const warnings: unknown[] = [];
     const log: Logger = { ...silentLogger, warn: (event, fields) => void warnings.push([event, fields?.['rows']]), child: () => log };
-    const table = `CREATE TABLE t (${ID}, at DATETIME NOT NULL); INSERT INTO t VALUES (1, 0), (2, '1970-01-01')`;
+    const table = `CREATE TABLE t (${ID}, at ${type} NOT NULL); INSERT INTO t VALUES (1, 0), (3, ${other})`;
     const { source, hasIds, session } = await start(kind, table, { log });
-    await source({ mode: 'timestamp+incrementing', 'timestamp.column.name': 'at', ...PLAIN });
-    await hasIds([2]);
-    expect(warnings).toEqual([['jdbc.rows-without-time', 1]]);
+    await source({ mode: 'timestamp+incrementing', 'timestamp.column.name': 'at', 'db.timezone': zone, ...PLAIN });
+    await hasIds([1, 3]);
+    await session.query("INSERT INTO t VALUES (2, '1971-01-01')");
+    await hasIds([1, 3, 2]);
     await session.query("UPDATE t SET at = '2020-01-01' WHERE id = 1");
-    await hasIds([2, 1]);
+    await hasIds([1, 3, 2, 1]);
+    expect(warnings).toEqual([['jdbc.rows-without-time', 2]]);
+  });
+
+  it('names the column that holds a TIME outside a day', async () => {
+    const { source, connect, until } = await start(kind, `CREATE TABLE t (${ID}, span TIME); INSERT INTO t VALUES (1, '100:00')`);
+    await source({ mode: 'incrementing', ...PLAIN });
+    const hint = 'The column span holds a TIME that is negative or longer than a day';
+    await until(async () => expect((await connect.status('in')).tasks[0]?.trace).toContain(hint));
   });
 
   it('reads a query with its own WHERE, and a view in bulk', async () => {
