@@ -2,12 +2,12 @@
  * Reads and writes the fields of a struct with generated code. In a loop, all structs would share one property access and one call, which
  * the engine cannot make fast. The code depends only on the number of fields: names are passed in as data, and never become part of it.
  */
+import { evaluate } from '../base/generated-code.ts';
 import { within } from '../schema/mismatch.ts';
 import { put, type Struct, type Value } from './types.ts';
 
 /** The engine does not optimize longer functions. */
 const MAX_GENERATED_FIELDS = 200;
-let serial = 0;
 
 /** Returns a function that calls each reader in turn. A `Mismatch` that one throws gets the field's name. */
 export function structReader<Input>(names: readonly string[], readers: readonly ((input: Input) => Value)[]): (input: Input) => Struct {
@@ -77,13 +77,6 @@ type Repeat = (statement: (index: number) => string) => string;
 function generated<Result>(names: readonly string[], calls: readonly unknown[], body: (each: Repeat) => string): Result | undefined {
   if (names.length > MAX_GENERATED_FIELDS || names.includes('__proto__')) return undefined;
   const each: Repeat = (statement) => names.map((_, index) => statement(index)).join('\n');
-  // The engine would share what it has learned between functions with the same text.
-  const code = `// ${serial++}\n${each((i) => `const name${i} = names[${i}], call${i} = calls[${i}];`)}${body(each)}`;
-  try {
-    return new Function('names', 'calls', 'within', code)(names, calls, within) as Result;
-  } catch (error) {
-    // The process forbids generated code.
-    if (error instanceof EvalError) return undefined;
-    throw error;
-  }
+  const constants = each((i) => `const name${i} = names[${i}], call${i} = calls[${i}];`);
+  return evaluate(`${constants}${body(each)}`, { names, calls, within });
 }

@@ -1,10 +1,6 @@
 /** Composite types, and fields that exist only in some versions. */
 import type { Codec, Type, Version } from './codec.ts';
-import { MalformedMessageError, type WireReader } from './reader.ts';
-import { WireWriter } from './writer.ts';
-
-/** Kafka's own brokers refuse more. */
-const MAX_TAGGED_FIELDS = 10_000;
+import { type Member, structCodec } from './struct-codec.ts';
 
 /** A field that may be left out when a message is written. */
 export interface Field<Out, In = Out> {
@@ -84,16 +80,6 @@ type Mandatory<F> = { [K in keyof F]: F[K] extends Field<unknown, never> ? never
 type Out<F> = { readonly [K in keyof F]: OutOf<F[K]> };
 type In<F> = { readonly [K in Mandatory<F>]: InOf<F[K]> } & { readonly [K in Exclude<keyof F, Mandatory<F>>]?: InOf<F[K]> | undefined };
 
-interface Member {
-  readonly name: string;
-  readonly codec: Codec<unknown, unknown>;
-  readonly absent: unknown;
-}
-
-interface TaggedMember extends Member {
-  readonly tag: number;
-}
-
 export function struct<const F extends Readonly<Record<string, AnyField>>>(fields: F): Type<Out<F>, In<F>> {
   const all = Object.entries(fields).map(([name, field]) => {
     const given = 'at' in field ? from(0, field) : field;
@@ -107,7 +93,7 @@ export function struct<const F extends Readonly<Record<string, AnyField>>>(field
     const tags = version.flexible
       ? here.flatMap((field) => (field.tag === undefined ? [] : [{ tag: field.tag, ...member(field) }]))
       : undefined;
-    return codecOf(members, tags, empty) as unknown as Codec<Out<F>, In<F>>;
+    return structCodec(members, tags, empty) as unknown as Codec<Out<F>, In<F>>;
   };
   // A nullable structure is preceded by a byte that says whether it is null.
   const orNull = (version: Version): Codec<Out<F> | null, In<F> | null> => {
@@ -122,61 +108,4 @@ export function struct<const F extends Readonly<Record<string, AnyField>>>(field
     };
   };
   return { empty: empty as Out<F>, at, orNull };
-}
-
-type Values = Record<string, unknown>;
-
-function codecOf(members: readonly Member[], tags: readonly TaggedMember[] | undefined, empty: Values): Codec<Values> {
-  const shapes = members.map(({ name, codec }) => `${snakeCase(name)}:${codec.shape}`);
-  if (tags !== undefined)
-    shapes.push(`_tagged_fields:{${tags.map(({ tag, name, codec }) => `#${tag} ${snakeCase(name)}:${codec.shape}`).join(' ')}}`);
-  return {
-    shape: `(${shapes.join(' ')})`,
-    read: (r) => {
-      const values = { ...empty };
-      for (const { name, codec } of members) values[name] = codec.read(r);
-      if (tags !== undefined) readTagged(r, tags, values);
-      return values;
-    },
-    write: (w, values) => {
-      // Only undefined selects the default. Null is a value in nullable fields.
-      for (const { name, codec, absent } of members) codec.write(w, values[name] === undefined ? absent : values[name]);
-      if (tags !== undefined) writeTagged(w, tags, values);
-    },
-  };
-}
-
-function readTagged(r: WireReader, tags: readonly TaggedMember[], values: Values): void {
-  const count = r.uvarint();
-  if (count > MAX_TAGGED_FIELDS) throw new MalformedMessageError(`A structure has ${count} tagged fields, which is too many.`);
-  for (let left = count; left > 0; left--) {
-    const number = r.uvarint();
-    const known = tags.find(({ tag }) => tag === number);
-    const size = r.uvarint();
-    const end = r.left - size;
-    if (known === undefined) r.bytes(size);
-    else values[known.name] = known.codec.read(r);
-    if (r.left !== end) throw new MalformedMessageError(`A tagged field claims ${size} bytes, but has ${size + end - r.left}.`);
-  }
-}
-
-function writeTagged(w: WireWriter, tags: readonly TaggedMember[], values: Values): void {
-  const given = tags.filter(({ name, absent }) => isGiven(values[name], absent));
-  w.uvarint(given.length);
-  for (const { tag, name, codec } of given) {
-    const value = new WireWriter();
-    codec.write(value, values[name]);
-    w.uvarint(tag);
-    w.uvarint(value.length);
-    for (const part of value.finish()) w.bytes(part);
-  }
-}
-
-function isGiven(value: unknown, absent: unknown): boolean {
-  return value !== undefined && value !== absent && !(Array.isArray(value) && value.length === 0);
-}
-
-/** Kafka's schemas name their fields like this. */
-function snakeCase(name: string): string {
-  return name.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }

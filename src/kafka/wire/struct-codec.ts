@@ -1,0 +1,108 @@
+/**
+ * Reads and writes one version of a structure. Its code is generated, because in a loop all structures would share one property access and
+ * one call, which the engine cannot make fast.
+ */
+import { evaluate } from '../../base/generated-code.ts';
+import type { Codec } from './codec.ts';
+import { MalformedMessageError, type WireReader } from './reader.ts';
+import { WireWriter } from './writer.ts';
+
+/** Kafka's own brokers refuse more. */
+const MAX_TAGGED_FIELDS = 10_000;
+
+type Values = Record<string, unknown>;
+type Methods = Omit<Codec<Values>, 'shape'>;
+
+export interface Member {
+  readonly name: string;
+  readonly codec: Codec<unknown, unknown>;
+  readonly absent: unknown;
+}
+
+interface TaggedMember extends Member {
+  readonly tag: number;
+}
+
+/** `tags` is undefined unless the version is flexible. `empty` has the fields of all versions, in the order of `members`. */
+export function structCodec(members: readonly Member[], tags: readonly TaggedMember[] | undefined, empty: Values): Codec<Values> {
+  const shapes = members.map(({ name, codec }) => `${snakeCase(name)}:${codec.shape}`);
+  if (tags !== undefined)
+    shapes.push(`_tagged_fields:{${tags.map(({ tag, name, codec }) => `#${tag} ${snakeCase(name)}:${codec.shape}`).join(' ')}}`);
+  return { shape: `(${shapes.join(' ')})`, ...(compiled(members, tags, empty) ?? interpreted(members, tags, empty)) };
+}
+
+/** It does what {@link interpreted} does. The names come from the declarations in this source, never from a client. */
+function compiled(members: readonly Member[], tags: readonly TaggedMember[] | undefined, empty: Values): Methods | undefined {
+  const key = JSON.stringify;
+  const each = (statement: (at: number, name: string) => string) => members.map(({ name }, at) => statement(at, key(name))).join('\n');
+  const fields = Object.keys(empty).map((name) => {
+    const at = members.findIndex((member) => member.name === name);
+    return `${key(name)}: ${at < 0 ? `empty[${key(name)}]` : `read${at}(r)`}`;
+  });
+  const hasTags = tags?.map(({ name }, at) => `isGiven(values[${key(name)}], tags[${at}].absent)`).join(' || ') || 'false';
+  const code = `
+    ${each((at) => `const { codec: { read: read${at}, write: write${at} }, absent: absent${at} } = members[${at}];`)}
+    return {
+      read(r) {
+        const values = { ${fields.join(', ')} };
+        ${tags === undefined ? '' : 'readTagged(r, tags, values);'}
+        return values;
+      },
+      write(w, values) {
+        ${each((at, name) => `write${at}(w, values[${name}] === undefined ? absent${at} : values[${name}]);`)}
+        ${tags === undefined ? '' : `if (${hasTags}) writeTagged(w, tags, values); else w.uvarint(0);`}
+      },
+    };`;
+  return evaluate(code, { members, tags, empty, readTagged, writeTagged, isGiven });
+}
+
+function interpreted(members: readonly Member[], tags: readonly TaggedMember[] | undefined, empty: Values): Methods {
+  return {
+    read: (r) => {
+      const values = { ...empty };
+      for (const { name, codec } of members) values[name] = codec.read(r);
+      if (tags !== undefined) readTagged(r, tags, values);
+      return values;
+    },
+    write: (w, values) => {
+      // Only undefined selects the default. Null is a value in nullable fields.
+      for (const { name, codec, absent } of members) codec.write(w, values[name] === undefined ? absent : values[name]);
+      if (tags !== undefined) writeTagged(w, tags, values);
+    },
+  };
+}
+
+function readTagged(r: WireReader, tags: readonly TaggedMember[], values: Values): void {
+  const count = r.uvarint();
+  if (count > MAX_TAGGED_FIELDS) throw new MalformedMessageError(`A structure has ${count} tagged fields, which is too many.`);
+  for (let left = count; left > 0; left--) {
+    const number = r.uvarint();
+    const known = tags.find(({ tag }) => tag === number);
+    const size = r.uvarint();
+    const end = r.left - size;
+    if (known === undefined) r.bytes(size);
+    else values[known.name] = known.codec.read(r);
+    if (r.left !== end) throw new MalformedMessageError(`A tagged field claims ${size} bytes, but has ${size + end - r.left}.`);
+  }
+}
+
+function writeTagged(w: WireWriter, tags: readonly TaggedMember[], values: Values): void {
+  const given = tags.filter(({ name, absent }) => isGiven(values[name], absent));
+  w.uvarint(given.length);
+  for (const { tag, name, codec } of given) {
+    const value = new WireWriter();
+    codec.write(value, values[name]);
+    w.uvarint(tag);
+    w.uvarint(value.length);
+    for (const part of value.finish()) w.bytes(part);
+  }
+}
+
+function isGiven(value: unknown, absent: unknown): boolean {
+  return value !== undefined && value !== absent && !(Array.isArray(value) && value.length === 0);
+}
+
+/** Kafka's schemas name their fields like this. */
+function snakeCase(name: string): string {
+  return name.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+}
