@@ -1,14 +1,18 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.SplittableRandom;
+import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.admin.Admin;
@@ -32,11 +36,15 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  *   produce TOPIC RECORDS FILE KEY=VALUE...  seconds, and bytes sent; FILE has one value per line, or is "-" for random bytes
  *   consume TOPIC RECORDS                    seconds
  *   latency TOPIC RECORDS PER_SECOND         p50, p99 and maximum in milliseconds; a rate of 0 keeps one record in flight
+ *   start TOPIC PARTITIONS BYTES KEYED BATCH_BYTES PRODUCERS PER_SECOND    starts a load of bench/steady/loads.ts
+ *   window                                   its records since the last window, and their p50 and p99 in milliseconds
+ *   stop
  */
 public class Loads {
   static final AtomicReference<Exception> failure = new AtomicReference<>();
   static String bootstrap;
   static byte[] randomValue;
+  static Steady steady;
 
   public static void main(String[] args) {
     bootstrap = args[0];
@@ -58,7 +66,7 @@ public class Loads {
   }
 
   static String run(Admin admin, String[] words) throws Exception {
-    String topic = words[1];
+    String topic = words.length > 1 ? words[1] : "";
     int count = words.length > 2 ? Integer.parseInt(words[2]) : 0;
     switch (words[0]) {
       case "create":
@@ -77,6 +85,14 @@ public class Loads {
         return consume(topic, count);
       case "latency":
         return latency(topic, count, Integer.parseInt(words[3]));
+      case "start":
+        steady = new Steady(topic, Arrays.stream(words).skip(2).mapToInt(Integer::parseInt).toArray());
+        return "";
+      case "window":
+        return steady.window();
+      case "stop":
+        steady.stop();
+        return "";
       default:
         throw new IllegalArgumentException("Unknown command: " + words[0]);
     }
@@ -145,5 +161,103 @@ public class Loads {
     }
     Arrays.sort(ms);
     return ms[records / 2] + " " + ms[(int) (records * 0.99)] + " " + ms[records - 1];
+  }
+
+  /** A load that runs until it is stopped. */
+  static class Steady {
+    static final long STEP_NANOS = 100_000;
+    /** Times are counted in steps, up to a minute. */
+    static final int STEPS = 600_000;
+    final String topic;
+    final int partitions, bytes, batchBytes, producers, rate;
+    final boolean isKeyed;
+    final List<Thread> threads = new ArrayList<>();
+    volatile AtomicLongArray times = new AtomicLongArray(STEPS);
+    volatile boolean isStopped;
+
+    Steady(String topic, int[] numbers) throws Exception {
+      this.topic = topic;
+      partitions = numbers[0];
+      bytes = numbers[1];
+      isKeyed = numbers[2] == 1;
+      batchBytes = numbers[3];
+      producers = numbers[4];
+      rate = numbers[5];
+      try (var first = open()) {
+        for (int at = 0; at < partitions; at++) first.send(new ProducerRecord<>(topic, at, null, null), (metadata, error) -> fail(error));
+      }
+      for (int at = 0; at < producers; at++) threads.add(new Thread(this::produce));
+      if (rate > 0) threads.add(new Thread(this::consume));
+      for (var thread : threads) {
+        thread.setUncaughtExceptionHandler((ignored, error) -> fail(new Exception(error)));
+        thread.start();
+      }
+    }
+
+    static void fail(Exception error) {
+      if (error != null) failure.set(error);
+    }
+
+    KafkaProducer<byte[], byte[]> open() {
+      int lingerMs = producers > 1 || rate > 0 ? 0 : 5;
+      Map<String, Object> config = Map.of("bootstrap.servers", bootstrap, "batch.size", batchBytes, "linger.ms", lingerMs);
+      return new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer());
+    }
+
+    /** With a rate, a value begins with the time when it was due. */
+    void produce() {
+      var random = new SplittableRandom();
+      byte[] noise = Arrays.copyOf(randomValue, bytes);
+      try (var producer = open()) {
+        long start = System.nanoTime();
+        for (long n = 0; !isStopped; n++) {
+          long due = rate == 0 ? System.nanoTime() : start + n * 1_000_000_000L / rate;
+          while (rate > 0 && System.nanoTime() < due) LockSupport.parkNanos(due - System.nanoTime());
+          byte[] key = isKeyed ? ByteBuffer.allocate(8).putLong(random.nextLong()).array() : null;
+          byte[] value = rate > 0 ? ByteBuffer.wrap(noise.clone()).putLong(due).array() : noise;
+          var sent = producer.send(new ProducerRecord<>(topic, key, value), (metadata, error) -> {
+            fail(error);
+            if (rate == 0) arrived(due);
+          });
+          if (producers > 1) sent.get();
+        }
+      } catch (Exception error) {
+        fail(error);
+      }
+    }
+
+    void consume() {
+      Map<String, Object> config = Map.of("bootstrap.servers", bootstrap, "auto.offset.reset", "earliest");
+      try (var consumer = new KafkaConsumer<>(config, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+        consumer.assign(consumer.partitionsFor(topic).stream().map(info -> new TopicPartition(topic, info.partition())).toList());
+        while (!isStopped)
+          for (var record : consumer.poll(Duration.ofMillis(100)))
+            if (record.value() != null) arrived(ByteBuffer.wrap(record.value()).getLong());
+      }
+    }
+
+    void arrived(long since) {
+      times.incrementAndGet((int) Math.min((System.nanoTime() - since) / STEP_NANOS, STEPS - 1));
+    }
+
+    String window() {
+      var taken = times;
+      times = new AtomicLongArray(STEPS);
+      long[] upTo = new long[STEPS];
+      long count = 0;
+      for (int step = 0; step < STEPS; step++) upTo[step] = count += taken.get(step);
+      return count + " " + millisecondsAt(upTo, count * 0.5) + " " + millisecondsAt(upTo, count * 0.99);
+    }
+
+    static double millisecondsAt(long[] upTo, double rank) {
+      int step = 0;
+      while (upTo[step] < rank) step++;
+      return (step + 1) * STEP_NANOS / 1e6;
+    }
+
+    void stop() throws InterruptedException {
+      isStopped = true;
+      for (var thread : threads) thread.join();
+    }
   }
 }

@@ -4,8 +4,8 @@ import { makeTopic, measureConsume, measureGap, measureLatency, measureProduce }
 import { DELETE_DELAY_MS, RECORD_BYTES, runRound, type System, type Workload } from './system.ts';
 
 /** Starts three brokers with default settings, except that they free a deleted topic's disk space at once. */
-export function startFlotilla(): Promise<DevCluster> {
-  return DevCluster.start({ quiet: true, env: { FLOTILLA_LOG_SEGMENT_DELETE_DELAY_MS: String(DELETE_DELAY_MS) } });
+export function startFlotilla({ env, ...options }: { env?: NodeJS.ProcessEnv; root?: string } = {}): Promise<DevCluster> {
+  return DevCluster.start({ ...options, quiet: true, env: { ...env, FLOTILLA_LOG_SEGMENT_DELETE_DELAY_MS: String(DELETE_DELAY_MS) } });
 }
 
 /** Three Flotilla brokers and the SDK. They stop when `opened` is disposed. */

@@ -1,10 +1,11 @@
 /** Drives Loads.java, which runs Kafka's Java client against any cluster that speaks the Kafka protocol. */
 import { join } from 'node:path';
 import { KAFKA_VERSION, kafkaJars } from '../../test/interop/java/jvm.ts';
+import type { Load, LoadClient, Window } from '../steady/loads.ts';
 import { JavaProgram } from './java-program.ts';
 import { PARTITIONS, RECORD_BYTES, recordsToMB, type Topics } from './system.ts';
 
-export class JavaClient implements Topics, Disposable {
+export class JavaClient implements Topics, LoadClient, Disposable {
   readonly #program: JavaProgram;
 
   private constructor(program: JavaProgram) {
@@ -51,6 +52,19 @@ export class JavaClient implements Topics, Disposable {
   async latency(topic: string, records: number, perSecond = 0): Promise<{ p50Ms: number; p99Ms: number; maxMs: number }> {
     const [p50Ms = Number.NaN, p99Ms = Number.NaN, maxMs = Number.NaN] = await this.#program.request('latency', topic, records, perSecond);
     return { p50Ms, p99Ms, maxMs };
+  }
+
+  async startLoad(topic: string, { partitions, bytes, isKeyed, batchBytes, producers, rate }: Load): Promise<void> {
+    await this.#program.request('start', topic, partitions, bytes, Number(isKeyed), batchBytes, producers, rate);
+  }
+
+  async takeWindow(): Promise<Window> {
+    const [records = Number.NaN, p50Ms = Number.NaN, p99Ms = Number.NaN] = await this.#program.request('window');
+    return { records, p50Ms, p99Ms };
+  }
+
+  async stopLoad(): Promise<void> {
+    await this.#program.request('stop');
   }
 
   [Symbol.dispose](): void {

@@ -1,0 +1,131 @@
+/**
+ * `node bench/steady.ts --peers DIR` runs six loads against warm clusters in turn, and prints medians and ratios. Flotilla syncs on a
+ * majority, and Kafka writes to the page cache. steady/loads.ts has the loads.
+ *
+ *   --systems A,B   default flotilla,kafka,sdk. All but `sdk` use Kafka's Java client:
+ *                     flotilla, kafka  three brokers of each
+ *                     sdk              Flotilla with its SDK
+ *                     bare             the floor: steady/bare-broker.ts
+ *                     beside           Flotilla from the checkout of --beside
+ *   --only A,B      the loads (default all)
+ *   --peers DIR     as for `npx node bench/peers.ts` (default $FLOTILLA_PEERS); only `kafka/kafka` is needed
+ *   --beside DIR    another checkout, with its node_modules
+ *   --rounds N      number of rounds (default 3)
+ *   --seconds N     the measured time of a load, after half as much that does not count (default 10)
+ *   --warm-up N     the longest warm-up of each system, in seconds (default 360)
+ *   --count         also count promises and heap bytes, which slows Node's brokers down
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { chosen, judged, median } from './figures.ts';
+import { largestResident, numberFlag, pause, runBenchmark } from './peers/system.ts';
+import { COSTS, costsOf } from './steady/costs.ts';
+import { LOADS, type LoadName } from './steady/loads.ts';
+import { openSystem, SYSTEMS, type System, type SystemName } from './steady/systems.ts';
+import { MAX_WARM_UP_SECONDS, warmUp } from './warm-up.ts';
+
+type Figures = Readonly<Record<string, number>>;
+
+const WARM_UP_RUN_SECONDS = 2;
+/** Only a JVM needs the rule's whole minute. */
+const NODE_WINDOW_SECONDS = 15;
+/** The time that brokers get to delete a topic's files. */
+const cleanUpMs = (partitions: number) => 500 + 8 * partitions;
+
+const { values } = parseArgs({
+  options: {
+    systems: { type: 'string', default: 'flotilla,kafka,sdk' },
+    only: { type: 'string' },
+    peers: { type: 'string' },
+    beside: { type: 'string' },
+    rounds: { type: 'string', default: '3' },
+    seconds: { type: 'string', default: '10' },
+    'warm-up': { type: 'string', default: String(MAX_WARM_UP_SECONDS) },
+    count: { type: 'boolean', default: false },
+  },
+});
+let topicCount = 0;
+
+await runBenchmark(main);
+
+async function main(): Promise<void> {
+  const loads = [...chosen(values.only, Object.keys(LOADS) as LoadName[])];
+  const [rounds, seconds] = [numberFlag('rounds', values.rounds, 1), numberFlag('seconds', values.seconds, 0.1)];
+  const maxSeconds = numberFlag('warm-up', values['warm-up'], 0);
+  await using opened = new AsyncDisposableStack();
+  const counts = opened.adopt(mkdtempSync(join(tmpdir(), 'flotilla-counts-')), (path) => rmSync(path, { recursive: true, force: true }));
+  const env = values.count ? { BENCH_COUNTS: counts, NODE_OPTIONS: `--import=${import.meta.resolve('./steady/counter.ts')}` } : {};
+  const places = { peers: values.peers ?? process.env.FLOTILLA_PEERS, beside: values.beside, env };
+  const systems = new Map<SystemName, System>();
+  for (const name of chosen(values.systems, SYSTEMS)) {
+    const system = await openSystem(name, places, opened);
+    systems.set(name, system);
+    if (maxSeconds > 0) await warm(name, system, loads, maxSeconds);
+  }
+  for (const load of loads) {
+    const turns = [...systems].filter(([, system]) => canRun(system, load));
+    const results = new Map(turns.map(([name]) => [name, [] as Figures[]]));
+    // Who goes first changes with each round.
+    for (let round = 0; round < rounds; round++, turns.reverse())
+      for (const [name, system] of turns) results.get(name)?.push(await measure(system, load, seconds, counts));
+    report(load, results);
+  }
+}
+
+function canRun({ topics }: System, load: LoadName): boolean {
+  return topics !== undefined || LOADS[load].rate === 0;
+}
+
+/** A thousand partitions run the same code as a hundred, and take long to create. */
+function warm(name: SystemName, system: System, loads: readonly LoadName[], maxSeconds: number): Promise<void> {
+  const quick = new Set(loads.map((load) => (load === 'keyed-1000' ? 'keyed-100' : load)).filter((load) => canRun(system, load)));
+  const run = async () => {
+    const rates: number[] = [];
+    for (const load of quick) rates.push((await measure(system, load, WARM_UP_RUN_SECONDS))['records/s'] ?? 0);
+    return rates;
+  };
+  return warmUp(name, run, { maxSeconds, windowSeconds: name === 'kafka' ? undefined : NODE_WINDOW_SECONDS, print: console.log });
+}
+
+async function measure({ pids, client, topics }: System, name: LoadName, seconds: number, counts?: string): Promise<Figures> {
+  const load = LOADS[name];
+  const topic = `steady-${++topicCount}-${load.partitions}`;
+  await topics?.createTopic(topic, load.partitions);
+  await client.startLoad(topic, load);
+  await pause(seconds * 500);
+  await client.takeWindow();
+  const [sinceMs, before] = [performance.now(), costsOf(pids, counts)];
+  await pause(seconds * 1_000);
+  const { records, p50Ms, p99Ms } = await client.takeWindow();
+  const [elapsedMs, after, resident] = [performance.now() - sinceMs, costsOf(pids, counts), largestResident(pids)];
+  await client.stopLoad();
+  await topics?.deleteTopic(topic);
+  if (topics !== undefined) await pause(cleanUpMs(load.partitions));
+  const costs = Object.fromEntries(COSTS.map((cost) => [cost, (after[cost] - before[cost]) / records]));
+  return { 'records/s': (records * 1_000) / elapsedMs, 'p50 ms': p50Ms, 'p99 ms': p99Ms, 'resident MB': resident, ...costs };
+}
+
+function report(load: LoadName, results: ReadonlyMap<SystemName, readonly Figures[]>): void {
+  const of = (name: SystemName, figure: string) => median((results.get(name) ?? []).map((round) => round[figure] ?? Number.NaN));
+  const rounded = (value: number) => Number(value.toPrecision(3));
+  console.log(`\n${load} (the costs are those of all brokers, for one record)`);
+  for (const [name, rounds] of results) {
+    const figures = Object.keys(rounds[0] ?? {}).filter((figure) => !Number.isNaN(of(name, figure)));
+    const each = (figure: string) => rounds.map((round) => rounded(round[figure] ?? 0)).join(' ');
+    console.log(`  ${name.padEnd(9)}${figures.map((figure) => `${figure} ${rounded(of(name, figure))}`).join(', ')}`);
+    if (rounds.length > 1) console.log(`  ${' '.repeat(9)}rounds: records/s ${each('records/s')}; CPU µs ${each('CPU µs')}`);
+  }
+  for (const other of (['kafka', 'bare', 'beside'] as const).filter((name) => results.has(name) && results.has('flotilla'))) {
+    const ratio = (figure: string) => rounded(of('flotilla', figure) / of(other, figure));
+    const { rate, goal } = LOADS[load];
+    const speed = rate === 0 ? 'records/s' : 'p99 ms';
+    const goals = {
+      [speed]: rate === 0 ? { atLeast: goal } : { atMost: rounded(Math.max(0.1, 10 / of(other, speed))) },
+      'CPU µs': { atMost: 0.5 },
+    };
+    for (const [figure, wanted] of Object.entries(goals))
+      console.log(`  to ${other}, ${figure}: ${ratio(figure)}${other === 'kafka' ? `  (${judged(ratio(figure), wanted)})` : ''}`);
+  }
+}

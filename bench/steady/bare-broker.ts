@@ -1,0 +1,201 @@
+/**
+ * The least that a Node process can do for a produce request of Kafka's: the floor for a broker's CPU time.
+ *
+ * It decodes the request, sends its batches to two peers, writes them with the same system call as the write-ahead log, and answers once
+ * two of the three have synced. Each turn of the event loop makes one write to each socket, and one sync is in flight. It has no
+ * checksums, offsets, terms, segments or limits, and nothing can be read back. A topic's name ends in its number of partitions.
+ *
+ * A frame between peers is a u32 length of the batches that follow, the u32 number of the sender's last request in them, and the u32 number
+ * of the last request of the receiver that the sender has synced.
+ */
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { pageAligned } from '../../src/base/bytes.ts';
+import type { DiskFile } from '../../src/base/environment.ts';
+import { apiVersions } from '../../src/kafka/api/api-versions.ts';
+import { initProducerId } from '../../src/kafka/api/init-producer-id.ts';
+import { metadata } from '../../src/kafka/api/metadata.ts';
+import { produce } from '../../src/kafka/api/produce.ts';
+import { encodeResponse, type Request, readRequest } from '../../src/kafka/frame.ts';
+import type { Read } from '../../src/kafka/wire/codec.ts';
+import { NodeDisk } from '../../src/platform/disk/disk.ts';
+import { borrowReads } from '../../src/port/borrowed-reads.ts';
+
+const PAGE_BYTES = 4_096;
+const FILE_BYTES = 256 << 20;
+const FRAME_BYTES = 32 << 20;
+const PEER_HEADER_BYTES = 12;
+const REPLICAS = [0, 1, 2];
+/** Later versions name topics by their ids. */
+const SERVED = [
+  [produce, 12],
+  [metadata, 9],
+  [apiVersions, 4],
+  [initProducerId, 5],
+] as const;
+
+interface Peer {
+  readonly socket: Socket;
+  /** Numbers of the peer's requests: the last that has arrived, is synced here, and was reported to it. */
+  received: number;
+  synced: number;
+  reported: number;
+  /** The last of this broker's requests that the peer has synced. */
+  matched: number;
+}
+
+/** Calls `receive` with each frame, which it must not keep. A frame begins with a u32 length that leaves out `headerBytes`. */
+function readFrames(socket: Socket, headerBytes: number, receive: (frame: Buffer) => void): void {
+  let held = Buffer.alloc(0);
+  let count = 0;
+  socket.on('error', () => socket.destroy());
+  borrowReads(socket, (chunk) => {
+    const keep = (bytes: Buffer) => {
+      if (count + bytes.length > held.length) held = Buffer.concat([held.subarray(0, count)], 2 * (count + bytes.length));
+      count += bytes.copy(held, count);
+    };
+    const isContinued = count > 0;
+    if (isContinued) keep(chunk);
+    const bytes = isContinued ? held.subarray(0, count) : chunk;
+    let at = 0;
+    while (at + headerBytes <= bytes.length && at + headerBytes + bytes.readUInt32BE(at) <= bytes.length) {
+      const end = at + headerBytes + bytes.readUInt32BE(at);
+      receive(bytes.subarray(at, end));
+      at = end;
+    }
+    if (isContinued && at === 0) return;
+    count = 0;
+    keep(bytes.subarray(at));
+  });
+}
+
+class BareBroker {
+  readonly #file: DiskFile;
+  readonly #ports: readonly number[];
+  readonly #peers: Peer[] = [];
+  /** One is filled while the other is written. */
+  #frames = [pageAligned(FRAME_BYTES), pageAligned(FRAME_BYTES)] as const;
+  #filled = 0;
+  #position = 0;
+  #isWriting = false;
+  #isTurnDue = false;
+  #unsent: Uint8Array[] = [];
+  readonly #waiting: { readonly socket: Socket; readonly response: Buffer }[] = [];
+  #requests = 0;
+  #synced = 0;
+  #answered = 0;
+
+  constructor(file: DiskFile, ports: readonly number[]) {
+    this.#file = file;
+    this.#ports = ports;
+  }
+
+  addPeer(socket: Socket): void {
+    const peer: Peer = { socket, received: 0, synced: 0, reported: 0, matched: 0 };
+    this.#peers.push(peer);
+    readFrames(socket, PEER_HEADER_BYTES, (frame) => {
+      this.#append(frame.subarray(PEER_HEADER_BYTES));
+      [peer.received, peer.matched] = [frame.readUInt32BE(4), frame.readUInt32BE(8)];
+      this.#scheduleTurn();
+    });
+  }
+
+  addClient(socket: Socket): void {
+    readFrames(socket, 4, (frame) => {
+      const request = readRequest(frame.subarray(4));
+      const response = Buffer.concat(encodeResponse(request, this.#answerTo(request)));
+      if (request.api !== produce) return void socket.write(response);
+      this.#requests++;
+      this.#waiting.push({ socket, response });
+      this.#scheduleTurn();
+    });
+  }
+
+  #answerTo({ api, message }: Request): unknown {
+    if (api === produce) {
+      const responses = (message as Read<typeof produce.request>).topicData.map(({ name, partitionData }) => {
+        for (const { records } of partitionData) this.#unsent.push(this.#append(records?.[0] as Uint8Array));
+        return { name, partitionResponses: partitionData.map(({ index }) => ({ index, errorCode: 0, baseOffset: 0 })) };
+      });
+      return { responses };
+    }
+    if (api === initProducerId) return { errorCode: 0, producerId: 1, producerEpoch: 0 };
+    if (api === apiVersions)
+      return { errorCode: 0, apiKeys: SERVED.map(([{ key }, maxVersion]) => ({ apiKey: key, minVersion: 0, maxVersion })) };
+    const replicas = { errorCode: 0, replicaNodes: REPLICAS, isrNodes: REPLICAS };
+    const topics = ((message as Read<typeof metadata.request>).topics ?? []).map(({ name }) => {
+      const length = Number(name?.split('-').at(-1));
+      return { errorCode: 0, name, partitions: Array.from({ length }, (_, at) => ({ ...replicas, partitionIndex: at, leaderId: at % 3 })) };
+    });
+    return { topics, brokers: this.#ports.map((port, nodeId) => ({ nodeId, host: '127.0.0.1', port })), controllerId: 0 };
+  }
+
+  #append(bytes: Uint8Array): Uint8Array {
+    this.#frames[0].set(bytes, this.#filled);
+    this.#filled += bytes.length;
+    return this.#frames[0].subarray(this.#filled - bytes.length, this.#filled);
+  }
+
+  #scheduleTurn(): void {
+    if (!this.#isTurnDue) setImmediate(() => this.#turn());
+    this.#isTurnDue = true;
+  }
+
+  #turn(): void {
+    this.#isTurnDue = false;
+    for (const peer of this.#peers) {
+      if (this.#unsent.length === 0 && peer.reported === peer.synced) continue;
+      const frame = Buffer.concat([Buffer.allocUnsafe(PEER_HEADER_BYTES), ...this.#unsent]);
+      frame.writeUInt32BE(frame.length - PEER_HEADER_BYTES, 0);
+      frame.writeUInt32BE(this.#requests, 4);
+      frame.writeUInt32BE(peer.synced, 8);
+      peer.reported = peer.synced;
+      peer.socket.write(frame);
+    }
+    this.#unsent = [];
+    if (this.#filled > 0 && !this.#isWriting) void this.#write();
+    const committed = [this.#synced, ...this.#peers.map(({ matched }) => matched)].sort((a, b) => a - b)[1] ?? 0;
+    for (const { socket, response } of this.#waiting.splice(0, committed - this.#answered)) socket.write(response);
+    this.#answered = committed;
+  }
+
+  async #write(): Promise<void> {
+    const [frame, other] = this.#frames;
+    const length = Math.ceil(this.#filled / PAGE_BYTES) * PAGE_BYTES;
+    const [requests, received] = [this.#requests, this.#peers.map(({ received }) => received)];
+    const position = this.#position + length > FILE_BYTES ? 0 : this.#position;
+    [this.#frames, this.#filled, this.#position, this.#isWriting] = [[other, frame], 0, position + length, true];
+    await this.#file.writeSynced(position, [frame.subarray(0, length)]);
+    [this.#synced, this.#isWriting] = [requests, false];
+    for (const [at, peer] of this.#peers.entries()) peer.synced = received[at] ?? 0;
+    this.#scheduleTurn();
+  }
+}
+
+/** Sends its two ports to its parent, gets those of all brokers, and says when it is connected. It dials the brokers after itself. */
+async function main(path: string): Promise<void> {
+  const file = await new NodeDisk().open(path, { create: true, synced: true });
+  for (let at = 0, zeros = pageAligned(4 << 20); at < FILE_BYTES; at += zeros.length) await file.writeSynced(at, [zeros]);
+  const listen = () => createServer({ noDelay: true }).listen(0, '127.0.0.1');
+  const [clients, peers] = [listen(), listen()];
+  await Promise.all([once(clients, 'listening'), once(peers, 'listening')]);
+  const own = [clients, peers].map((server) => (server.address() as AddressInfo).port);
+  const dialed: Socket[] = [];
+  peers.on('connection', (socket) => dialed.push(socket));
+  process.on('disconnect', () => process.exit());
+  process.send?.(own);
+  const [all] = (await once(process, 'message')) as [[number, number][]];
+  const later = all.slice(all.findIndex(([port]) => port === own[0]) + 1);
+  const sockets = later.map(([, port]) => connect({ port, host: '127.0.0.1', noDelay: true }));
+  await Promise.all(sockets.map((socket) => once(socket, 'connect')));
+  while (dialed.length + sockets.length < all.length - 1) await once(peers, 'connection');
+  const broker = new BareBroker(
+    file,
+    all.map(([port]) => port),
+  );
+  for (const socket of [...sockets, ...dialed]) broker.addPeer(socket);
+  clients.on('connection', (socket) => broker.addClient(socket));
+  process.send?.([]);
+}
+
+await main(process.argv[2] as string);

@@ -1,0 +1,22 @@
+/** Loaded into a broker with `--import`. It keeps the process's promises and allocated bytes in the file `$BENCH_COUNTS/PID`. */
+import { renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { GCProfiler, getHeapStatistics, promiseHooks } from 'node:v8';
+import { isMainThread } from 'node:worker_threads';
+
+const INTERVAL_MS = 100;
+const directory = process.env['BENCH_COUNTS'];
+
+if (directory !== undefined && isMainThread) {
+  const [path, profiler] = [join(directory, String(process.pid)), new GCProfiler()];
+  let [promises, freed] = [0, 0];
+  promiseHooks.onInit(() => void promises++);
+  profiler.start();
+  setInterval(() => {
+    for (const { beforeGC, afterGC } of profiler.stop().statistics)
+      freed += beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize;
+    profiler.start();
+    writeFileSync(`${path}.new`, `${promises} ${freed + getHeapStatistics().used_heap_size}`);
+    renameSync(`${path}.new`, path);
+  }, INTERVAL_MS).unref();
+}

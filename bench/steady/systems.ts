@@ -1,0 +1,76 @@
+/** Starts the clusters that take the loads. Each has three brokers and a client of its own. */
+import { type ChildProcess, fork } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { connect } from '../../src/client/index.ts';
+import { brokerMallocSettings } from '../../src/platform/process/heap.ts';
+import { makeTopic } from '../measures.ts';
+import { startFlotilla } from '../peers/flotilla.ts';
+import { JavaClient } from '../peers/java-client.ts';
+import { BOOTSTRAP, startKafka } from '../peers/kafka.ts';
+import { Peer, PeerError } from '../peers/system.ts';
+import type { LoadClient } from './loads.ts';
+import { SdkClient } from './sdk.ts';
+
+export const SYSTEMS = ['flotilla', 'kafka', 'sdk', 'bare', 'beside'] as const;
+export type SystemName = (typeof SYSTEMS)[number];
+
+export interface System {
+  readonly pids: readonly number[];
+  readonly client: LoadClient;
+  /** Undefined if the brokers have only a write-ahead log. Their topics need not be created, and cannot be read. */
+  readonly topics:
+    | { createTopic(topic: string, partitions: number): Promise<unknown>; deleteTopic(topic: string): Promise<unknown> }
+    | undefined;
+}
+
+export interface Places {
+  /** The directory of the script that starts Kafka. */
+  readonly peers: string | undefined;
+  /** The checkout for the system `beside`. */
+  readonly beside: string | undefined;
+  /** For the processes of Node's brokers. */
+  readonly env: NodeJS.ProcessEnv;
+}
+
+/** The system stops when `opened` is disposed. @throws PeerError */
+export async function openSystem(name: SystemName, { peers, beside, env }: Places, opened: AsyncDisposableStack): Promise<System> {
+  if (name === 'bare') return openBare(env, opened);
+  if (name === 'kafka') return openKafka(peers, opened);
+  if (name === 'beside' && beside === undefined) throw new PeerError('Name the other checkout with --beside.');
+  const cluster = opened.use(await startFlotilla({ env, ...(name === 'beside' && { root: beside as string }) }));
+  const admin = opened.use(await connect({ bootstrap: cluster.bootstrap }));
+  return {
+    pids: [1, 2, 3].map((broker) => cluster.pid(broker)),
+    client: name === 'sdk' ? new SdkClient(cluster.bootstrap) : opened.use(await JavaClient.start(cluster.bootstrap)),
+    topics: {
+      createTopic: (topic, partitions) => makeTopic(admin, topic, partitions),
+      deleteTopic: (topic) => admin.admin.deleteTopic(topic),
+    },
+  };
+}
+
+async function openKafka(directory: string | undefined, opened: AsyncDisposableStack): Promise<System> {
+  const kafka = directory === undefined ? undefined : new Peer(directory, 'kafka', 'data/pids');
+  if (!kafka?.isThere) throw new PeerError('Set --peers to a directory with the script kafka/kafka, or leave kafka out of --systems.');
+  await startKafka(kafka, opened);
+  const client = opened.use(await JavaClient.start(BOOTSTRAP));
+  return { pids: kafka.pids(), client, topics: client };
+}
+
+async function openBare(env: NodeJS.ProcessEnv, opened: AsyncDisposableStack): Promise<System> {
+  const directory = opened.adopt(mkdtempSync(join(tmpdir(), 'flotilla-bare-')), (path) => rmSync(path, { recursive: true, force: true }));
+  const start = (name: string) =>
+    fork(join(import.meta.dirname, 'bare-broker.ts'), [join(directory, name)], {
+      env: { ...process.env, ...brokerMallocSettings, ...env },
+    });
+  const brokers = ['1', '2', '3'].map((name) => opened.adopt(start(name), (broker) => void broker.kill('SIGKILL')));
+  const answer = async (broker: ChildProcess) => (await once(broker, 'message', { signal: AbortSignal.timeout(120_000) }))[0] as number[];
+  const ports = await Promise.all(brokers.map(answer));
+  for (const broker of brokers) broker.send(ports);
+  await Promise.all(brokers.map(answer));
+  const client = opened.use(await JavaClient.start(`127.0.0.1:${ports[0]?.[0]}`));
+  return { pids: brokers.map(({ pid }) => pid as number), client, topics: undefined };
+}
