@@ -20,14 +20,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { chosen, judged, median } from './figures.ts';
-import { largestResident, numberFlag, pause, runBenchmark } from './peers/system.ts';
+import { largestResident, numberFlag, PeerError, pause, runBenchmark } from './peers/system.ts';
 import { COSTS, costsOf } from './steady/costs.ts';
-import { LOADS, type LoadName } from './steady/loads.ts';
+import { LOADS, type LoadClient, type LoadName } from './steady/loads.ts';
 import { openSystem, SYSTEMS, type System, type SystemName } from './steady/systems.ts';
 import { MAX_WARM_UP_SECONDS, warmUp } from './warm-up.ts';
 
 type Figures = Readonly<Record<string, number>>;
 
+const FIRST_RECORD_MS = 60_000;
 const WARM_UP_RUN_SECONDS = 2;
 /** Only a JVM needs the rule's whole minute. */
 const NODE_WINDOW_SECONDS = 15;
@@ -94,6 +95,7 @@ async function measure({ pids, client, topics }: System, name: LoadName, seconds
   const topic = `steady-${++topicCount}-${load.partitions}`;
   await topics?.createTopic(topic, load.partitions);
   await client.startLoad(topic, load);
+  await untilRecordsArrive(client);
   await pause(seconds * 500);
   await client.takeWindow();
   const [sinceMs, before] = [performance.now(), costsOf(pids, counts)];
@@ -105,6 +107,12 @@ async function measure({ pids, client, topics }: System, name: LoadName, seconds
   if (topics !== undefined) await pause(cleanUpMs(load.partitions));
   const costs = Object.fromEntries(COSTS.map((cost) => [cost, (after[cost] - before[cost]) / records]));
   return { 'records/s': (records * 1_000) / elapsedMs, 'p50 ms': p50Ms, 'p99 ms': p99Ms, 'resident MB': resident, ...costs };
+}
+
+/** A cold client can take seconds to connect. */
+async function untilRecordsArrive(client: LoadClient): Promise<void> {
+  for (const untilMs = performance.now() + FIRST_RECORD_MS; (await client.takeWindow()).records === 0; await pause(200))
+    if (performance.now() > untilMs) throw new PeerError(`No record arrived within ${FIRST_RECORD_MS / 1_000} s.`);
 }
 
 function report(load: LoadName, results: ReadonlyMap<SystemName, readonly Figures[]>): void {
