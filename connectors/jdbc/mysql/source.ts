@@ -46,8 +46,8 @@ export class MysqlSource implements SourceDialect {
   readonly #database: string;
   readonly #zone: Zone;
   readonly #context: Context<unknown>;
-  /** The tables and queries whose timestamps of zero are in the log. */
-  readonly #warned = new Set<string>();
+  /** The tables and queries in which timestamps of zero were found. */
+  readonly #withZeros = new Set<string>();
 
   constructor(session: Reader, database: string, zone: Zone, context: Context<unknown>) {
     this.#session = session;
@@ -124,10 +124,11 @@ export class MysqlSource implements SourceDialect {
 
   /** `NOT NULL` does not keep them out. */
   async #hasZeros(from: string, time: Term): Promise<boolean> {
+    if (this.#withZeros.has(from)) return true;
     const rows = Number((await this.#session.query(`SELECT COUNT(*) FROM ${from} AS q WHERE ${isZero(time)}`)).rows[0]?.[0]);
     if (rows === 0) return false;
-    if (!this.#warned.has(from)) this.#context.log.warn('jdbc.rows-without-time', { table: from.startsWith('(') ? 'query' : from, rows });
-    this.#warned.add(from);
+    this.#context.log.warn('jdbc.rows-without-time', { table: from.startsWith('(') ? 'query' : from, rows });
+    this.#withZeros.add(from);
     return true;
   }
 
