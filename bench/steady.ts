@@ -30,8 +30,8 @@ type Figures = Readonly<Record<string, number>>;
 
 const FIRST_RECORD_MS = 60_000;
 const WARM_UP_RUN_SECONDS = 2;
-/** Only a JVM needs the rule's whole minute. */
-const NODE_WINDOW_SECONDS = 15;
+/** All other systems have a JVM, at least as their client, and so need the rule's whole minute. */
+const SDK_WINDOW_SECONDS = 15;
 /** The time that brokers get to delete a topic's files. */
 const cleanUpMs = (partitions: number) => 500 + 8 * partitions;
 
@@ -87,7 +87,7 @@ function warm(name: SystemName, system: System, loads: readonly LoadName[], maxS
     for (const load of quick) rates.push((await measure(system, load, WARM_UP_RUN_SECONDS))['records/s'] ?? 0);
     return rates;
   };
-  return warmUp(name, run, { maxSeconds, windowSeconds: name === 'kafka' ? undefined : NODE_WINDOW_SECONDS, print: console.log });
+  return warmUp(name, run, { maxSeconds, windowSeconds: name === 'sdk' ? SDK_WINDOW_SECONDS : undefined, print: console.log });
 }
 
 async function measure({ pids, client, topics }: System, name: LoadName, seconds: number, counts?: string): Promise<Figures> {
