@@ -5,6 +5,7 @@ import { FlotillaError } from '../base/errors.ts';
 import { type Share, STALLED_MS, UNRESERVED_BYTES } from '../base/request-memory.ts';
 import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
 import { borrowReads } from '../port/borrowed-reads.ts';
+import { SendBatch } from '../port/direct-sends.ts';
 import { certificateSubjectOf } from '../port/tls.ts';
 import { isProduce } from './frame.ts';
 import { Frames } from './frames.ts';
@@ -58,7 +59,9 @@ export class KafkaConnection {
   #hasLapsed = false;
   #lapse: Timer | undefined;
   #hasBacklog = false;
-  #isCorked = false;
+  /** The responses of this task, which leave in one write. */
+  readonly #unsent: SendBatch;
+  #isSettling = false;
   /** Nothing more is read. */
   #isEnding = false;
   /** The socket is closed. As in Kafka, requests with acks=0 that arrived before that are still carried out. */
@@ -67,6 +70,7 @@ export class KafkaConnection {
   constructor(socket: Socket, options: ConnectionOptions) {
     this.#socket = socket;
     this.#options = options;
+    this.#unsent = new SendBatch(socket);
     const { operations, memory, turns, listener } = options;
     const { config } = operations.broker;
     this.#maxBytes = config.queuedMaxRequestBytes;
@@ -114,6 +118,7 @@ export class KafkaConnection {
   }
 
   end(): void {
+    this.#unsent.flush();
     this.#socket.end();
   }
 
@@ -124,7 +129,7 @@ export class KafkaConnection {
       this.#count();
       this.#reserve();
     }
-    const mustWait = this.#unread.length > 0 || this.#awaitsMemory || this.#isFull;
+    const mustWait = this.#unread.length > 0 || this.#awaitsMemory || this.#isFull();
     const taken = mustWait ? 0 : this.#read(chunk);
     if (taken < chunk.length) this.#unread.push(Buffer.from(chunk.subarray(taken)));
     this.#flow();
@@ -132,14 +137,14 @@ export class KafkaConnection {
 
   #released(): void {
     // The client could not send the rest of its request while it was not read.
-    if (this.#frames.isPartial && !this.#isEnding) this.#socket.setTimeout(this.#idleTimeoutMs);
+    if (this.#frames.isPartial && !this.#isEnding) this.#socket.setTimeout(this.#idleTimeoutMs());
     if (this.#unread.length > 0) this.#readUnread();
     else this.#flow();
   }
 
   #readUnread(): void {
     const [first] = this.#unread;
-    if (first === undefined || this.#isEnding || this.#awaitsMemory || this.#isFull) return;
+    if (first === undefined || this.#isEnding || this.#awaitsMemory || this.#isFull()) return;
     const taken = this.#read(first);
     if (taken < first.length) this.#unread[0] = first.subarray(taken);
     else this.#unread.shift();
@@ -156,9 +161,9 @@ export class KafkaConnection {
         const mayContinue = isProduce(frame) || this.#isSocketClosed;
         this.#session.receive(frame);
         this.#count();
-        return mayContinue && !this.#isFull;
+        return mayContinue && !this.#isFull();
       });
-      if (this.#socket.timeout !== this.#idleTimeoutMs && !this.#isEnding) this.#socket.setTimeout(this.#idleTimeoutMs);
+      if (this.#socket.timeout !== this.#idleTimeoutMs() && !this.#isEnding) this.#socket.setTimeout(this.#idleTimeoutMs());
       return taken;
     } catch (error) {
       this.#refuse(error);
@@ -166,7 +171,7 @@ export class KafkaConnection {
     }
   }
 
-  get #idleTimeoutMs(): number {
+  #idleTimeoutMs(): number {
     return this.#frames.isPartial ? Math.min(HALF_REQUEST_MS, this.#maxIdleMs) : this.#maxIdleMs;
   }
 
@@ -184,7 +189,7 @@ export class KafkaConnection {
     const hasUnread = this.#unread.length > 0 && !this.#isEnding;
     if (this.#isSocketClosed && !hasUnread && !this.#session.hasPendingNoAck) this.#close();
     if (this.#isEnding) return;
-    const isFull = this.#isFull || !this.#reserve();
+    const isFull = this.#isFull() || !this.#reserve();
     if (!isFull && !hasUnread) this.#watchLapse();
     if (isFull || hasUnread) this.#socket.pause();
     else if (this.#socket.isPaused()) this.#socket.resume();
@@ -196,7 +201,7 @@ export class KafkaConnection {
     });
   }
 
-  get #isFull(): boolean {
+  #isFull(): boolean {
     const { pending, pendingBytes, login, hasQueuedNoAck, isHeld } = this.#session;
     if (hasQueuedNoAck || isHeld) return true;
     if (pending > 0 && this.#reservedBytes === 0 && this.#options.memory.requests.isFull) return true;
@@ -211,7 +216,7 @@ export class KafkaConnection {
     this.#awaitsMemory = !this.#share.reserve(bytes, () => {
       this.#awaitsMemory = false;
       this.#reservedBytes = bytes;
-      if (!this.#isEnding) this.#socket.setTimeout(this.#idleTimeoutMs);
+      if (!this.#isEnding) this.#socket.setTimeout(this.#idleTimeoutMs());
       this.#settleSoon();
     });
     if (!this.#awaitsMemory) this.#reservedBytes = bytes;
@@ -245,35 +250,33 @@ export class KafkaConnection {
 
   #send(parts: readonly Uint8Array[], sent: () => void): void {
     this.#settleSoon();
-    if (!this.#socket.writable) {
-      sent();
-      return;
-    }
-    const last = parts.length - 1;
-    for (let at = 0; at <= last; at++) this.#socket.write(parts[at] as Uint8Array, at === last ? sent : undefined);
+    this.#unsent.push(parts, sent);
+    // The session must learn at once that the client is behind.
+    if (this.#unsent.bytes >= this.#socket.writableHighWaterMark) this.#unsent.flush();
   }
 
   /** Called when a request is done. Sends this turn's responses in one write, which makes room for more requests. */
   #settleSoon(): void {
-    if (this.#isCorked) return;
-    const socket = this.#socket;
-    this.#isCorked = true;
-    socket.cork();
-    this.#options.operations.broker.environment.soon(() => {
-      this.#isCorked = false;
-      socket.uncork();
-      this.#flow();
-      if (this.pending > 0) return;
-      if (this.#isEnding) socket.destroySoon();
-      else this.#options.quiet();
-    });
+    if (this.#isSettling) return;
+    this.#isSettling = true;
+    this.#options.operations.broker.environment.soon(this.#settle);
   }
+
+  readonly #settle = (): void => {
+    this.#isSettling = false;
+    this.#unsent.flush();
+    this.#flow();
+    if (this.pending > 0) return;
+    if (this.#isEnding) this.#socket.destroySoon();
+    else this.#options.quiet();
+  };
 
   /** Ends the connection. Earlier requests are still answered if the client reads the responses soon. */
   #refuse(error: unknown): void {
     const socket = this.#socket;
     this.#options.refused(error);
     this.#isEnding = true;
+    this.#unsent.flush();
     socket.pause();
     socket.setTimeout(FAREWELL_MS, () => socket.destroy());
     if (this.pending === 0) socket.destroySoon();

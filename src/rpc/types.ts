@@ -57,8 +57,8 @@ export interface StreamReceiver<O> {
 export interface RpcStream<I> {
   /**
    * Queues a message. If it returns false, wait for `drained`. It never throws, and does nothing after the stream has ended. `sent` is
-   * called at most once, when the message's bytes are no longer in use. A stream that breaks, or that passes messages on unserialized, need
-   * not call it.
+   * called at most once, when the message's bytes are no longer in use, which may be before this returns. A stream that breaks, or that
+   * passes messages on unserialized, need not call it.
    */
   send(message: I, sent?: () => void): boolean;
   /** Signals that this side will send no more messages. */

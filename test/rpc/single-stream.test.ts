@@ -152,7 +152,7 @@ test('a caller that had to wait for the connection gets a drain event', async ()
 
 test('a handler that filled the socket gets a drain event', async () => {
   const { open, got, served } = await serve(lean);
-  (await open()).send(frameOf(1 << 20));
+  (await open()).send(frameOf(16 << 20));
   await Promise.all([got.until(({ messages }) => messages.length === 2), served.until(({ drains }) => drains > 0)]);
   expect(served.drains).toBe(1);
 });

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import type { Message } from '@bufbuild/protobuf';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
 import { borrowReads } from '../../port/borrowed-reads.ts';
+import { sendParts } from '../../port/direct-sends.ts';
 import { MAX_MESSAGE_BYTES, type MessageCodec } from '../grpc-codec.ts';
 import { crashOnInvariant } from '../grpc-errors.ts';
 import { MessageParts } from '../message-parts.ts';
@@ -106,12 +107,7 @@ export class Connection {
       this.#fail(serialized);
       return true;
     }
-    const buffers = encodeMessage(serialized instanceof MessageParts ? serialized.parts : [serialized]);
-    if (buffers.length === 1) return socket.write(buffers[0] as Uint8Array, sent);
-    socket.cork();
-    for (let at = 0; at < buffers.length; at++) socket.write(buffers[at] as Uint8Array, at === buffers.length - 1 ? sent : undefined);
-    socket.uncork();
-    return !socket.writableNeedDrain;
+    return sendParts(socket, encodeMessage(serialized instanceof MessageParts ? serialized.parts : [serialized]), sent);
   }
 
   sendEnd(): void {
