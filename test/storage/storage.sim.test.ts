@@ -197,6 +197,8 @@ describe('storage', () => {
     };
     const read = log.read(0, 4, 10_000).catch((error: unknown) => error);
     await reading.promise;
+    // The read has opened the index, which the sync had closed.
+    opened.length = 0;
     await storage.deleteLog(A);
     expect(await read).toMatchObject({ code: 'NOT_LEADER_OR_FOLLOWER' });
     expect(opened).toEqual([]);

@@ -265,7 +265,7 @@ export class LogWriter {
     const run = this.#tail.firstIndex <= untilIndex ? this.#tail.run(untilIndex, RUN_BYTES) : undefined;
     const entries = [...shared, ...(run?.entries ?? NO_ENTRIES)];
     const { index, nextOffset } = must(entries.at(-1), 'entries are pending');
-    await segment.append(entries, this.#context.writer.hasManyLogs);
+    await segment.append(entries, { defersRows: true });
     this.#unsyncedBytes += this.#shared.bytes + (run?.bytes ?? 0);
     this.#shared.clear();
     if (run !== undefined) this.#tail.drop(run);

@@ -107,7 +107,7 @@ export class Segment {
    * Appends entries, without a sync. With `defersRows`, a few rows and Raft's own payloads stay in memory until the sync. A small append
    * then costs one write and one open file.
    */
-  async append(entries: readonly Entry[], defersRows = false): Promise<void> {
+  async append(entries: readonly Entry[], { defersRows = false } = {}): Promise<void> {
     assert(!this.cleaned, 'a cleaned segment takes no entries', this.name);
     const rows = new Uint8Array(entries.length * INDEX_ROW_BYTES);
     const logPayloads: Uint8Array[] = [];

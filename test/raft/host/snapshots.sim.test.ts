@@ -74,15 +74,15 @@ describe('a follower below the log’s start', () => {
     expect(cluster.fatal).toEqual([]);
   });
 
-  test('does not fetch chunks again that arrived before a broken link or survived a crash', async () => {
+  test.each([1, 2, 3])('does not fetch chunks again that arrived before a broken link or survived a crash (seed %i)', async (seed) => {
     const settings = { snapshotBytesPerSecond: 20_000 };
-    const whole = await StoredCluster.start(3, settings);
+    const whole = await StoredCluster.start(seed, settings);
     await awayAndBehind(whole);
     const expected = watchChunks(whole);
     await whole.boot(3 as BrokerId);
     await whole.environment.until(() => whole.owner(3 as BrokerId).restores === 1, 'the snapshot is installed', 60_000);
 
-    const cluster = await StoredCluster.start(3, settings);
+    const cluster = await StoredCluster.start(seed, settings);
     await awayAndBehind(cluster);
     const chunks = watchChunks(cluster);
     await cluster.boot(3 as BrokerId);
@@ -95,10 +95,25 @@ describe('a follower below the log’s start', () => {
     // Only the data that was in flight when the link broke is sent again.
     expect(chunks.again).toBeLessThan(expected.bytes / 10);
     const { same } = chunks;
-    cluster.kill(3 as BrokerId);
+    // Chunks are synced only at the end, so a power cut may leave none of them.
+    cluster.kill(3 as BrokerId, 'process');
     await cluster.boot(3 as BrokerId);
     await cluster.environment.until(() => cluster.owner(3 as BrokerId).restores === 1, 'the snapshot is installed', 60_000);
     expect(chunks.same).toBeGreaterThan(same);
+    await cluster.converge();
+    expect(cluster.fatal).toEqual([]);
+  });
+
+  test.each([1, 2, 3, 4])('installs the snapshot after a power cut in its middle, whatever is left of it (seed %i)', async (seed) => {
+    const cluster = await StoredCluster.start(seed, { snapshotBytesPerSecond: 20_000 });
+    await awayAndBehind(cluster);
+    const chunks = watchChunks(cluster);
+    await cluster.boot(3 as BrokerId);
+    await cluster.environment.until(() => chunks.bytes > 5_000, 'a part of it came', 60_000);
+    expect(cluster.owner(3 as BrokerId).restores).toBe(0);
+    cluster.kill(3 as BrokerId);
+    await cluster.boot(3 as BrokerId);
+    await cluster.environment.until(() => cluster.owner(3 as BrokerId).restores === 1, 'the snapshot is installed', 60_000);
     await cluster.converge();
     expect(cluster.fatal).toEqual([]);
   });

@@ -218,16 +218,19 @@ export class StoredCluster {
     }
   }
 
-  /** The machine loses power. */
-  kill(broker: BrokerId): void {
+  /** The machine loses power, or only the process dies and the page cache stays. */
+  kill(broker: BrokerId, what: 'machine' | 'process' = 'machine'): void {
     const node = this.nodes.get(broker);
     if (node === undefined) return;
     this.nodes.delete(broker);
     this.#pauses.get(broker)!.pause();
     this.network.down(broker);
     const disk = this.disks.get(broker)!;
-    disk.crash();
-    disk.restart();
+    if (what === 'process') disk.kill();
+    else {
+      disk.crash();
+      disk.restart();
+    }
   }
 
   replica(broker: BrokerId): RaftReplica {
