@@ -41,7 +41,7 @@ COPY bin ./bin
 COPY src ./src
 COPY --from=bundle /build/flotilla/src/cli/bundle/start.bundle ./src/cli/bundle/
 # V8 reuses compiled code only if its options are the same as at run time.
-ENV NODE_COMPILE_CACHE=/flotilla/compiled NODE_OPTIONS=--max-semi-space-size=2
+ENV NODE_COMPILE_CACHE=/flotilla/compiled NODE_OPTIONS=--max-semi-space-size=8
 RUN ln -s /flotilla/bin/flotilla.js /usr/local/bin/flotilla && install -d -o node -g node /var/lib/flotilla "$NODE_COMPILE_CACHE"
 # A new volume gets the owner of the directory that it is mounted on. docker-compose.secure.yaml mounts volumes here.
 RUN install -d -o node -g node /etc/flotilla /security /security/broker-1 /security/broker-2 /security/broker-3
@@ -72,7 +72,7 @@ LABEL org.opencontainers.image.title="Flotilla" \
   org.opencontainers.image.version="${VERSION}" \
   org.opencontainers.image.revision="${REVISION}"
 # Keep the young generation small and return freed buffers to the system, as `flotilla dev` does (src/platform/process/heap.ts).
-ENV NODE_OPTIONS=--max-semi-space-size=2 \
+ENV NODE_OPTIONS=--max-semi-space-size=8 \
   MALLOC_MMAP_THRESHOLD_=4194304 \
   MALLOC_TRIM_THRESHOLD_=16777216 \
   MALLOC_ARENA_MAX=1 \

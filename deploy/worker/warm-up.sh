@@ -3,7 +3,7 @@
 set -euo pipefail
 mkdir /tmp/first && cd /tmp/first
 flotilla security init . --hosts 127.0.0.1 --password-file password >/dev/null
-NODE_OPTIONS=--max-semi-space-size=2 flotilla start --config broker-1/broker.yaml &
+NODE_OPTIONS=--max-semi-space-size=8 flotilla start --config broker-1/broker.yaml &
 broker=$!
 export FLOTILLA_PROFILE=/tmp/first/client/profile.yaml
 flotilla cluster health --wait --timeout 120

@@ -4,20 +4,20 @@
  */
 import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
 
-/** Lets buffers grow to twice the heap's size before V8 marks the whole heap. */
-const LATE_MARKING = '--heap-growing-percent=200';
-/** From this many replicas on, the heap is most of the broker's memory, and must not triple. */
+/** Lets garbage and buffers grow to the heap's own size before V8 marks the whole heap. */
+const LATE_MARKING = '--heap-growing-percent=100';
+/** From this many replicas on, the heap is most of the broker's memory, and must not double. */
 const EARLY_MARKING = '--heap-growing-percent=50';
 const EARLY_MARKING_REPLICAS = 5_000;
 /**
- * The size of the young generation in MiB. A small one is collected often, in 1 ms each time, which frees most buffers within a few MB. The
- * default of 16 costs 30 MB more resident memory.
+ * The size of the young generation in MiB. A log entry lives for up to 200 ms, until it is in a segment. With this size, most small entries
+ * die before their second collection, which would move them to the old generation. Each MiB takes two of resident memory.
  */
-export const SMALL_YOUNG_GENERATION = '--max-semi-space-size=2';
+export const SMALL_YOUNG_GENERATION = '--max-semi-space-size=8';
 
 /**
- * Opening 10,000 replicas takes 15 to 17 CPU seconds with this size, and 24 with the small one. Objects created at startup survive, so a
- * small young generation is collected 1,500 times, on several threads, only to promote them.
+ * Opening 10,000 replicas takes 15 to 17 CPU seconds with this size, and 24 with 2 MiB. Objects created at startup survive, so a small
+ * young generation is collected very often, on several threads, only to promote them.
  */
 const LARGE_YOUNG_GENERATION = '--max-semi-space-size=32';
 /** This many replicas use more memory than the large young generation does. */
@@ -27,7 +27,7 @@ const MANY_REPLICAS = 1_000;
  * V8 fixes the young generation's limits at startup, but reads its growth factor each time. So a broker starts at the small size with the
  * large limit, and a factor of 1 holds it there.
  */
-const RESIZABLE_YOUNG_GENERATION = ['--min-semi-space-size=2', LARGE_YOUNG_GENERATION];
+const RESIZABLE_YOUNG_GENERATION = ['--min-semi-space-size=8', LARGE_YOUNG_GENERATION];
 const NO_GROWTH = '--semi-space-growth-factor=1';
 const DEFAULT_GROWTH = '--semi-space-growth-factor=2';
 /** In Node 20, each new thread resets the factor. */

@@ -27,11 +27,11 @@ it('keeps the young generation small until the broker has many replicas, and use
   const { stdout } = await promisify(execFile)(process.execPath, [...flags, '--input-type=module', '--eval', PROGRAM]);
   const [few, many, most] = JSON.parse(stdout);
   // The young generation has two halves. Loading the module may have doubled it once.
-  expect(few.bytes).toBeLessThanOrEqual(8 << 20);
-  expect(many.bytes).toBeGreaterThanOrEqual(16 << 20);
+  expect(few.bytes).toBeLessThanOrEqual(32 << 20);
+  expect(many.bytes).toBeGreaterThan(32 << 20);
   expect([many.tag, most.tag]).toEqual([few.tag, few.tag]);
 });
 
 it('fixes the size at startup on older versions of Node, and if the broker has many replicas already', () => {
-  expect([brokerHeapFlags(0, '22.12.0'), brokerHeapFlags(1_000)]).toEqual([['--max-semi-space-size=2'], ['--max-semi-space-size=32']]);
+  expect([brokerHeapFlags(0, '22.12.0'), brokerHeapFlags(1_000)]).toEqual([['--max-semi-space-size=8'], ['--max-semi-space-size=32']]);
 });
