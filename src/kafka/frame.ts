@@ -6,12 +6,14 @@
  *   response  int32 correlation id, tagged fields in flexible versions, the message
  */
 
+import { writeInt32 } from '../base/big-endian.ts';
 import { apiVersions } from './api/api-versions.ts';
 import { produce } from './api/produce.ts';
 import { saslAuthenticate } from './api/sasl-authenticate.ts';
 import type { Api, ApiCodecs } from './api.ts';
 import { apis } from './apis.ts';
 import { NO_ERROR } from './errors.ts';
+import { LENGTH_BYTES } from './frames.ts';
 import { takesTurns } from './request-turns.ts';
 import type { Read } from './wire/codec.ts';
 import { int16, int32, string } from './wire/primitives.ts';
@@ -94,11 +96,14 @@ function codecsFor(api: Api | undefined, version: number): ApiCodecs | undefined
 export function encodeResponse({ api, codecs, correlationId }: Request, message: unknown): readonly Uint8Array[] {
   if (correlationId === undefined) return bareToken(message as Read<typeof saslAuthenticate.response>);
   const writer = new WireWriter();
+  writer.int32(0);
   writer.int32(correlationId);
   // Clients read the ApiVersions header before they know which versions are served.
   if (codecs.flexible && api.key !== apiVersions.key) tags.write(writer, {});
   codecs.response.write(writer, message);
-  return framed(writer);
+  const parts = writer.finish();
+  writeInt32(parts[0] as Uint8Array, 0, writer.length - LENGTH_BYTES);
+  return parts;
 }
 
 /** A bare token has no error field. Closing the connection reports the error. */
@@ -106,13 +111,8 @@ function bareToken({ errorCode, authBytes }: Read<typeof saslAuthenticate.respon
   return errorCode === NO_ERROR ? [Buffer.concat([lengthOf(authBytes), authBytes])] : [];
 }
 
-/** The written bytes, with a length prefix. */
-export function framed(writer: WireWriter): readonly Uint8Array[] {
-  return [lengthOf(writer), ...writer.finish()];
-}
-
-function lengthOf({ length }: { readonly length: number }): Buffer {
-  const bytes = Buffer.allocUnsafe(4);
+function lengthOf({ length }: Uint8Array): Buffer {
+  const bytes = Buffer.allocUnsafe(LENGTH_BYTES);
   bytes.writeInt32BE(length);
   return bytes;
 }

@@ -2,10 +2,11 @@
  * Splits a byte stream into frames, each an int32 length followed by that many bytes. Memory is allocated for the bytes that arrived, not
  * for the announced length.
  */
+import { Buffer } from 'node:buffer';
 import { countReferences, MIN_COUNTED_BYTES } from '../base/counted-buffers.ts';
 import { MalformedMessageError } from './wire/reader.ts';
 
-const LENGTH_BYTES = 4;
+export const LENGTH_BYTES = 4;
 /** The length, API key and version at the start of every request. */
 const HEAD_BYTES = LENGTH_BYTES + 4;
 /** An incomplete frame gets a buffer this many times the bytes received, so that most frames are copied only once. */
@@ -83,7 +84,7 @@ export class Frames {
     if (held > this.#frame.length) {
       // Do not use Node's buffer pool. Batches stay in memory for a long time, and each would keep a whole pool alive.
       const larger = Buffer.allocUnsafeSlow(Math.min(size, GROWTH * held));
-      this.#frame.copy(larger, 0, 0, this.#held);
+      if (this.#held > 0) this.#frame.copy(larger, 0, 0, this.#held);
       this.#frame = larger;
     }
     chunk.copy(this.#frame, this.#held, at, at + count);

@@ -14,7 +14,7 @@ export const nodeEndpoints = array(struct({ nodeId: int32, host: string, port: i
 /** The leaders that one response names. */
 export class NamedLeaders {
   readonly #call: KafkaCall;
-  readonly #nodes = new Map<BrokerId, BrokerNode>();
+  #nodes: Map<BrokerId, BrokerNode> | undefined;
 
   constructor(call: KafkaCall) {
     this.#call = call;
@@ -26,11 +26,12 @@ export class NamedLeaders {
     const { operations, caller } = this.#call;
     const node = leader && brokerNode(operations.broker.metadata.image, caller.listener, leader.brokerId);
     if (leader === undefined || node === undefined) return undefined;
+    this.#nodes ??= new Map();
     this.#nodes.set(leader.brokerId, node);
     return { leaderId: leader.brokerId, leaderEpoch: leader.leaderEpoch };
   }
 
   get endpoints(): readonly BrokerNode[] {
-    return [...this.#nodes.values()];
+    return this.#nodes === undefined ? [] : [...this.#nodes.values()];
   }
 }

@@ -45,10 +45,11 @@
  *
  * The transport delivers complete frames. The decoder checks every field, in case of a fault or a peer with another version.
  */
-import { unreachable } from '../base/assert.ts';
-import { fromWords } from '../base/big-endian.ts';
+import { assert, unreachable } from '../base/assert.ts';
+import { fromWords, readUint32, writeInt32 } from '../base/big-endian.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { GROUP_KEY_BYTES, type GroupKey, type ReplicaId, readGroupKey, writeGroupKey } from '../base/ids.ts';
+import { appended } from '../base/lists.ts';
 import { transientBytes } from '../base/slab.ts';
 import { ENTRY_HEADER_BYTES, type Entry } from './core/entry.ts';
 import { decodeEntry, entrySize } from './core/entry-codec.ts';
@@ -156,8 +157,8 @@ export function encodeFrames(
     }
     bytes += size;
   });
-  if (messages.length > 0 || numbersOf !== undefined) frames.push(encodeFrame(messages, from, messages.length, bytes, numbersOf?.(true)));
-  return frames;
+  if (messages.length === 0 && numbersOf === undefined) return frames;
+  return appended(frames, encodeFrame(messages, from, messages.length, bytes, numbersOf?.(true)));
 }
 
 function encodeFrame(messages: readonly GroupMessage[], from: number, to: number, bytes: number, numbers?: FrameNumbers): EncodedFrame {
@@ -217,7 +218,6 @@ export function decodeNumberedFrame(frame: Uint8Array): { readonly messages: Gro
 /** Writes the fields above into a buffer that has room for all but the large payloads. */
 export class FrameWriter {
   readonly bytes: Uint8Array;
-  readonly #view: DataView;
   #at = 0;
   readonly #parts: Uint8Array[] = [];
   /** The bytes before this offset are already in `#parts`. */
@@ -225,28 +225,25 @@ export class FrameWriter {
 
   constructor(size: number) {
     this.bytes = transientBytes(size);
-    this.#view = new DataView(this.bytes.buffer, this.bytes.byteOffset, size);
   }
 
   u8(value: number): void {
-    this.#view.setUint8(this.#at, value);
-    this.#at += 1;
+    this.bytes[this.#at++] = value;
   }
 
   u16(value: number): void {
-    this.#view.setUint16(this.#at, value);
-    this.#at += 2;
+    this.u8(value >>> 8);
+    this.u8(value);
   }
 
   u32(value: number): void {
-    this.#view.setUint32(this.#at, value);
+    writeInt32(this.bytes, this.#at, value);
     this.#at += 4;
   }
 
   u64(value: number): void {
-    this.#view.setUint32(this.#at, Math.floor(value / 2 ** 32));
-    this.#view.setUint32(this.#at + 4, value >>> 0);
-    this.#at += 8;
+    this.u32(Math.floor(value / 2 ** 32));
+    this.u32(value >>> 0);
   }
 
   message(group: GroupKey, message: Message): void {
@@ -263,6 +260,7 @@ export class FrameWriter {
 
   /** Returns everything that was written, in order. */
   parts(): readonly Uint8Array[] {
+    assert(this.#at <= this.bytes.length, 'a frame fits its buffer', this.#at);
     if (this.#parts.length === 0 && this.#at === this.bytes.length) return [this.bytes];
     this.#closePart();
     return this.#parts;
@@ -393,12 +391,10 @@ function flagsOf(message: Message): number {
 /** Reads the same fields. Every read is checked against the end of the frame. */
 export class FrameReader {
   readonly #frame: Uint8Array;
-  readonly #view: DataView;
   #at = 0;
 
   constructor(frame: Uint8Array) {
     this.#frame = frame;
-    this.#view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength);
   }
 
   get remaining(): number {
@@ -406,18 +402,18 @@ export class FrameReader {
   }
 
   u8(): number {
-    return this.#view.getUint8(this.#take(1));
+    return this.#frame[this.#take(1)] as number;
   }
 
   u32(): number {
-    return this.#view.getUint32(this.#take(4));
+    return readUint32(this.#frame, this.#take(4));
   }
 
   u64(): number {
     const at = this.#take(8);
-    const high = this.#view.getUint32(at);
+    const high = readUint32(this.#frame, at);
     if (high >= 2 ** 21) throw corrupt('a number in it is above 2^53 - 1');
-    return fromWords(high, this.#view.getUint32(at + 4));
+    return fromWords(high, readUint32(this.#frame, at + 4));
   }
 
   term(): number {
@@ -437,10 +433,10 @@ export class FrameReader {
 
   messages(count: number, version = FRAME_VERSION): GroupMessage[] {
     if (count * ENVELOPE_BYTES > this.remaining) throw corrupt(`it claims ${count} messages in ${this.remaining} bytes`);
-    const messages: GroupMessage[] = [];
+    let messages: GroupMessage[] = [];
     for (let i = 0; i < count; i++) {
       const group = readGroupKey(this.#frame, this.#take(GROUP_KEY_BYTES));
-      messages.push({ group, message: this.#message(version) });
+      messages = appended(messages, { group, message: this.#message(version) });
     }
     return messages;
   }
@@ -553,7 +549,7 @@ export class FrameReader {
   #entries(prevIndex: number, prevTerm: number, term: number, count: number): Entry[] {
     if (prevTerm > term) throw corrupt('an append in it follows an entry of a later term');
     if (count * ENTRY_HEADER_BYTES > this.remaining) throw corrupt(`it claims ${count} entries in ${this.remaining} bytes`);
-    const entries: Entry[] = [];
+    let entries: Entry[] = [];
     let previousTerm = prevTerm;
     for (let i = 1; i <= count; i++) {
       const entry = this.#entry();
@@ -561,7 +557,7 @@ export class FrameReader {
         throw corrupt('the entries of an append in it do not follow each other');
       }
       previousTerm = entry.term;
-      entries.push(entry);
+      entries = appended(entries, entry);
     }
     return entries;
   }

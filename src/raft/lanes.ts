@@ -6,6 +6,7 @@
  * that has no response is lost, whatever the cause, and any other is only late. A frame without messages (a ping) keeps the numbers going.
  */
 import type { BrokerId } from '../base/ids.ts';
+import { appended } from '../base/lists.ts';
 import type { FrameNumbers } from './codec.ts';
 import type { LaneState } from './core/lane.ts';
 import type { RaftHostSettings } from './settings.ts';
@@ -15,7 +16,12 @@ const IDLE_AFTER_BEATS = 10;
 const IDLE_PING_EVERY = 5;
 
 /** Turns of peers whose messages have been stepped, and whose responses may still wait for the disk. */
-export type Receipts = readonly (readonly [lane: RaftLane, turn: number])[];
+export type Receipts = readonly Receipt[];
+
+interface Receipt {
+  readonly lane: RaftLane;
+  turn: number;
+}
 
 /** Both directions between this broker and one peer. */
 export class RaftLane implements LaneState {
@@ -46,7 +52,7 @@ export class Lanes {
   /** Groups keep these objects, so a lane stays even if its broker leaves. */
   readonly #lanes = new Map<BrokerId, RaftLane>();
   /** The newest whole turn of each peer since the last call of {@link takeReceipts}. */
-  readonly #received = new Map<RaftLane, number>();
+  #received: Receipt[] | undefined;
   #untilPing = 0;
 
   constructor(settings: Pick<RaftHostSettings, 'heartbeatMs' | 'laneTimeoutMs'>) {
@@ -75,7 +81,7 @@ export class Lanes {
     lane.lastFrame = frame;
     if (isAfterGap) lane.missedTurn = turn;
     if (isAfterGap || hasMessages) lane.idleBeats = 0;
-    if (isLast) this.#received.set(lane, turn);
+    if (isLast) this.#receivedWhole(lane, turn);
     // Higher numbers were meant for an earlier process of this broker.
     if (gapTurn < lane.nextTurn) lane.gapTurn = Math.max(lane.gapTurn, gapTurn);
     if (answeredTurn <= lane.answeredTurn || answeredTurn >= lane.nextTurn) return;
@@ -84,16 +90,21 @@ export class Lanes {
     lane.isMoving = lane.isNumbered;
   }
 
+  #receivedWhole(lane: RaftLane, turn: number): void {
+    const receipt = this.#received?.find((each) => each.lane === lane);
+    if (receipt === undefined) this.#received = appended(this.#received, { lane, turn });
+    else receipt.turn = turn;
+  }
+
   /** Pass the result to {@link handled} once the responses that the groups now hold have been queued. */
   takeReceipts(): Receipts | undefined {
-    if (this.#received.size === 0) return undefined;
-    const receipts = [...this.#received];
-    this.#received.clear();
+    const receipts = this.#received;
+    this.#received = undefined;
     return receipts;
   }
 
   handled(receipts: Receipts): void {
-    for (const [lane, turn] of receipts) lane.handledTurn = turn;
+    for (const { lane, turn } of receipts) lane.handledTurn = turn;
   }
 
   /** Advances the running time, and calls `ping` for each peer that must get a frame in this turn. */

@@ -1,17 +1,23 @@
 /** Collects a turn's messages, so that all messages to one broker are sent in one frame. */
 import type { BrokerId, GroupKey } from '../base/ids.ts';
+import { appended, NONE } from '../base/lists.ts';
 import { encodeFrames, type GroupMessage, MAX_FRAME_BYTES } from './codec.ts';
 import type { Message } from './core/types.ts';
 import type { Heartbeats } from './heartbeats.ts';
 import type { Lanes } from './lanes.ts';
 import type { PeerTransport } from './types.ts';
 
+interface Due {
+  readonly broker: BrokerId;
+  messages: GroupMessage[];
+}
+
 export class Outbox {
   readonly #transport: PeerTransport;
   readonly #heartbeats: Heartbeats;
   readonly #lanes: Lanes;
-  /** The peers that get a frame in this turn. */
-  readonly #byPeer = new Map<BrokerId, GroupMessage[]>();
+  /** The peers that get a frame in this turn. A broker has so few peers that a list is faster than a map. */
+  #due: Due[] | undefined;
 
   constructor(transport: PeerTransport, heartbeats: Heartbeats, lanes: Lanes) {
     this.#transport = transport;
@@ -28,26 +34,33 @@ export class Outbox {
       this.#heartbeats.queue(to, group, message);
       return;
     }
-    const messages = this.#byPeer.get(to);
-    if (messages === undefined) this.#byPeer.set(to, [{ group, message }]);
-    else messages.push({ group, message });
+    const due = this.#dueTo(to);
+    due.messages = appended(due.messages, { group, message });
   }
 
   /** Makes this turn send a frame to the peer, even if there is no message for it. */
   readonly ping = (to: BrokerId): void => {
-    if (!this.#byPeer.has(to)) this.#byPeer.set(to, []);
+    this.#dueTo(to);
   };
 
   /** Hands all messages to the transport. A frame that it refuses is lost, as on any network, and Raft sends again. */
   flush(): void {
-    if (this.#byPeer.size === 0) return;
-    for (const [broker, messages] of this.#byPeer) {
+    const due = this.#due;
+    if (due === undefined) return;
+    this.#due = undefined;
+    for (const { broker, messages } of due) {
       const lane = this.#lanes.to(broker);
       const numbersOf = lane.isNumbered ? (isLast: boolean) => lane.numbersOfNextFrame(isLast) : undefined;
       for (const frame of encodeFrames(messages, MAX_FRAME_BYTES, numbersOf)) this.#transport.send(broker, 'raft', frame);
       lane.nextTurn++;
       if (messages.length > 0) lane.idleBeats = 0;
     }
-    this.#byPeer.clear();
+  }
+
+  #dueTo(broker: BrokerId): Due {
+    for (const due of this.#due ?? NONE) if (due.broker === broker) return due;
+    const due = { broker, messages: [] };
+    this.#due = appended(this.#due, due);
+    return due;
   }
 }

@@ -13,22 +13,17 @@
  * - Messages that a Ready holds back are sent only once its write is durable.
  */
 import type { Scheduler } from '../base/environment.ts';
-import type { BrokerId, GroupKey, ReplicaId } from '../base/ids.ts';
-import type { WalWrite, WriteAheadLog } from '../storage/types.ts';
+import type { ReplicaId } from '../base/ids.ts';
+import { appended } from '../base/lists.ts';
+import type { WriteAheadLog } from '../storage/types.ts';
 import type { CatchUp } from './catch-up.ts';
 import type { Message, PersistUnit, Ready } from './core/types.ts';
-import type { Lanes, Receipts } from './lanes.ts';
+import type { Flush as FlushOf } from './flush.ts';
+import type { Lanes } from './lanes.ts';
 import type { Outbox } from './outbox.ts';
 import type { RaftReplica } from './replica.ts';
 
-/** One write to the log: the units of one turn, and the messages that wait for them. */
-interface Flush {
-  readonly units: { readonly replica: RaftReplica; readonly token: number }[];
-  readonly writes: WalWrite[];
-  readonly held: { readonly to: BrokerId; readonly group: GroupKey; readonly message: Message }[];
-  /** The peers' turns that are answered once those messages have left. */
-  readonly receipts: Receipts[];
-}
+type Flush = FlushOf<RaftReplica>;
 
 export interface ReadyLoopOptions {
   readonly scheduler: Scheduler;
@@ -55,8 +50,6 @@ export class ReadyLoop {
   #busy = false;
   /** The newest flush in flight. */
   #newestFlush: Flush | undefined;
-  /** Each replica's newest flush in flight. A Ready with nothing of its own to persist must still wait for it. */
-  readonly #lastFlush = new Map<RaftReplica, Flush>();
   /** Resolves when the newest flush ends, and never rejects. Flushes end in order. */
   #lastWrite: Promise<void> = Promise.resolve();
   #failed = false;
@@ -70,7 +63,7 @@ export class ReadyLoop {
     this.#options.stepped();
     if (replica.scheduled) return;
     replica.scheduled = true;
-    this.#dirty.push(replica);
+    this.#dirty = appended(this.#dirty, replica);
     if (this.#armed) return;
     this.#armed = true;
     if (this.#busy || this.#newestFlush !== undefined) this.#options.scheduler.nextTurn(this.#armedTurn);
@@ -107,7 +100,7 @@ export class ReadyLoop {
 
   /** Reports whether the replica has no pending work and no write in flight. */
   isIdle(replica: RaftReplica): boolean {
-    return !replica.scheduled && !replica.core.hasReady() && !this.#lastFlush.has(replica);
+    return !replica.scheduled && !replica.core.hasReady() && replica.lastFlush === undefined;
   }
 
   /** Resolves when all writes that are now in flight are durable. */
@@ -146,7 +139,7 @@ export class ReadyLoop {
     if (replica.core.hasUnsentCommit) this.#options.commitOwed(replica);
     for (const message of ready.messages) this.#send(replica, replica.withReaders(message));
     if (ready.persist !== undefined) this.#queue(replica, ready.persist, flush);
-    const waitsFor = this.#lastFlush.get(replica);
+    const waitsFor = replica.lastFlush;
     for (const response of ready.afterPersist) {
       const message = replica.withReaders(response);
       const to = replica.brokerOf(message.to);
@@ -162,7 +155,7 @@ export class ReadyLoop {
   #queue(replica: RaftReplica, unit: PersistUnit, flush: Flush): void {
     const { token, hardState, truncateTo, entries } = unit;
     const isMark = hardState === undefined && truncateTo === undefined && entries.length === 0;
-    const inFlight = this.#lastFlush.get(replica);
+    const inFlight = replica.lastFlush;
     if (isMark && inFlight !== undefined) {
       // The unit has nothing to write. It only marks that a response may be sent once all earlier writes are durable.
       inFlight.units.push({ replica, token });
@@ -170,7 +163,7 @@ export class ReadyLoop {
     }
     flush.units.push({ replica, token });
     flush.writes.push({ group: replica.group, hardState, truncateTo, entries });
-    this.#lastFlush.set(replica, flush);
+    replica.lastFlush = flush;
   }
 
   #send(replica: RaftReplica, message: Message): void {
@@ -189,7 +182,7 @@ export class ReadyLoop {
   #durable(flush: Flush): void {
     if (this.#newestFlush === flush) this.#newestFlush = undefined;
     for (const { replica, token } of flush.units) {
-      if (this.#lastFlush.get(replica) === flush) this.#lastFlush.delete(replica);
+      if (replica.lastFlush === flush) replica.lastFlush = undefined;
       if (!replica.closed) replica.persisted(token);
     }
     for (const { to, group, message } of flush.held) this.#options.outbox.add(to, group, message);
@@ -199,10 +192,12 @@ export class ReadyLoop {
   #markBusy(): void {
     if (this.#busy) return;
     this.#busy = true;
-    this.#options.scheduler.nextTurn(() => {
-      this.#busy = false;
-    });
+    this.#options.scheduler.nextTurn(this.#markIdle);
   }
+
+  readonly #markIdle = (): void => {
+    this.#busy = false;
+  };
 
   #fail(error: unknown): void {
     if (this.#failed) return;

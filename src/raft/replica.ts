@@ -11,6 +11,7 @@ import { release, retain } from '../base/counted-buffers.ts';
 import type { Clock } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
 import type { BrokerId, GroupKey, ReplicaId } from '../base/ids.ts';
+import { NONE } from '../base/lists.ts';
 import type { PartitionLog } from '../storage/types.ts';
 import { BrokerLookup, memberBroker } from './broker-lookup.ts';
 import { membersOf } from './core/configuration.ts';
@@ -20,6 +21,7 @@ import { isMajority } from './core/quorum.ts';
 import type { RaftCore } from './core/raft.ts';
 import type { Configuration, Message, Proposal, Ready } from './core/types.ts';
 import { describeReplica } from './describe.ts';
+import type { Flush } from './flush.ts';
 import { InSyncTracker } from './in-sync.ts';
 import { LeaderRequests } from './leader-requests.ts';
 import { closedHere, ledByOther, notAnotherVoter, notLeader, wentDown } from './replica-errors.ts';
@@ -77,6 +79,8 @@ export class RaftReplica implements Replica {
   installing: Promise<unknown> = NOTHING;
   /** Managed by the turn loop. */
   scheduled = false;
+  /** The newest flush in flight, also managed by the loop. A Ready with nothing of its own to persist must still wait for it. */
+  lastFlush: Flush<RaftReplica> | undefined;
   closed = false;
   irreparable: string | undefined;
   /** True if the last {@link release} had to keep entries, as for a slow follower. */
@@ -276,7 +280,7 @@ export class RaftReplica implements Replica {
     if (known === undefined) this.#brokers.learn(message.from, from);
     if (message.type === 'appendResponse') this.#responded(message.from, message.unread !== true);
     this.#holdVote(message);
-    if ('entries' in message) for (const { payload } of message.entries) retain(payload);
+    if (message.type === 'append' || message.type === 'pullResponse') for (const { payload } of message.entries) retain(payload);
     this.core.step(message);
     this.#host.schedule(this);
   }
@@ -289,7 +293,10 @@ export class RaftReplica implements Replica {
 
   /** Returns the message as it is sent. An append response tells the leader if nobody reads from this replica. */
   withReaders(message: Message): Message {
-    return message.type === 'appendResponse' && this.#owner.hasReaders === false ? { ...message, unread: true } : message;
+    if (message.type !== 'appendResponse' || this.#owner.hasReaders !== false) return message;
+    // A spread that adds a field is many times slower.
+    const { type, from, to, term, rejected, matchIndex, rejectedIndex, hintIndex, hintTerm, probation } = message;
+    return { type, from, to, term, rejected, matchIndex, rejectedIndex, hintIndex, hintTerm, probation, unread: true };
   }
 
   /** See RaftCore.checkLanes. */
@@ -454,7 +461,7 @@ export class RaftReplica implements Replica {
     if (persist !== undefined) this.#notifyAppended(persist.entries);
     if (ready !== undefined) this.#commit(ready);
     this.#notifyReady();
-    for (const { context, index } of ready?.readStates ?? []) this.#calls?.confirmed(context, index);
+    for (const { context, index } of ready?.readStates ?? NONE) this.#calls?.confirmed(context, index);
     if (this.#progressed) {
       this.#progressed = false;
       if (this.core.role === 'leader') this.#owner.progressed();

@@ -28,7 +28,7 @@ export interface Codecs {
 export function inspectBatch(batch: Uint8Array, header: BatchHeader, codecs: Codecs, options: InspectionOptions): Inspection {
   const codec = header.compression as CompressionName;
   const payload = decompressed(batch, header, codecs.compression, options.maxBytes);
-  const { isNumbered, ...found } = walk(payload, header, options.needsKeys);
+  const { isNumbered, found } = walk(payload, header, options.needsKeys);
   // Kafka refuses this too. It stores an uncompressed batch with wrong numbers, so that one is corrected.
   if (!isNumbered && codec !== 'none') throw invalidBatch('the offset deltas of its records are not 0, 1, 2 and so on');
   if (isNumbered && isSingleFrame(codec, recordsOf(batch), payload.length)) return found;
@@ -78,7 +78,7 @@ function walk(payload: Uint8Array, { recordCount, baseTimestamp }: BatchHeader, 
     if (timestamp < oldestTimestamp && timestamp !== NO_TIMESTAMP) oldestTimestamp = timestamp;
   }
   if (reader.position !== reader.end) throw invalidBatch(`${reader.end - reader.position} bytes follow the last record`);
-  return { oldestTimestamp, newestTimestamp, hasUntimed, largestRecordBytes, keyless, isNumbered };
+  return { found: { oldestTimestamp, newestTimestamp, hasUntimed, largestRecordBytes, keyless }, isNumbered };
 }
 
 /** Skips a key or a value. Returns false if it is null. */

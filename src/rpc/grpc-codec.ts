@@ -1,6 +1,7 @@
 import { type DescMessage, fromBinary, type Message, toBinary } from '@bufbuild/protobuf';
 import type { GenMessage } from '@bufbuild/protobuf/codegenv2';
 import { lengthOf } from '../base/bytes.ts';
+import { transientBytes } from '../base/slab.ts';
 import { FetchResponseSchema, ProduceRequestSchema, ProduceResponseSchema } from '../gen/flotilla/v1/data_pb.ts';
 import { type PeerFrame, PeerFrameSchema } from '../gen/flotilla/v1/raft_pb.ts';
 import {
@@ -13,6 +14,7 @@ import {
 } from './data-codec.ts';
 import { MessageParts } from './message-parts.ts';
 import { payloadParts } from './parted-frame.ts';
+import { varintSize } from './wire.ts';
 
 /** The maximum size of one message on any stream or call, in either direction. */
 export const MAX_MESSAGE_BYTES = 64 * 1024 * 1024;
@@ -57,11 +59,13 @@ function plain(bytes: Uint8Array): Uint8Array {
 const peerFrameCodec: MessageCodec = {
   serialize(message) {
     const parts = payloadParts(message as PeerFrame);
-    const prefix = [PAYLOAD_TAG];
     let length = lengthOf(parts);
-    for (; length >= 0x80; length >>>= 7) prefix.push((length & 0x7f) | 0x80);
-    prefix.push(length);
-    return new MessageParts([new Uint8Array(prefix), ...parts]).asBuffer();
+    const prefix = transientBytes(1 + varintSize(length));
+    let at = 0;
+    prefix[at++] = PAYLOAD_TAG;
+    for (; length >= 0x80; length >>>= 7) prefix[at++] = (length & 0x7f) | 0x80;
+    prefix[at] = length;
+    return new MessageParts(parts.length === 1 ? [prefix, parts[0] as Uint8Array] : [prefix, ...parts]).asBuffer();
   },
   deserialize(bytes) {
     const payload = soleField(bytes);
@@ -75,10 +79,10 @@ const peerFrameCodec: MessageCodec = {
 function soleField(bytes: Uint8Array): Uint8Array | undefined {
   if (bytes[0] !== PAYLOAD_TAG) return undefined;
   let length = 0;
-  for (let at = 1; at < 6; at++) {
+  for (let at = 1, unit = 1; at < 6; at++, unit *= 0x80) {
     const byte = bytes[at];
     if (byte === undefined) return undefined;
-    length += (byte & 0x7f) * 2 ** (7 * (at - 1));
+    length += (byte & 0x7f) * unit;
     if (byte < 0x80) {
       if (length !== bytes.length - at - 1) return undefined;
       return new Uint8Array(bytes.buffer, bytes.byteOffset + at + 1, length);

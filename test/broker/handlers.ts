@@ -1,3 +1,4 @@
+import { crc32 } from '../../src/base/crc32.ts';
 import { silentLogger } from '../../src/base/environment.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
 import type { TopicId } from '../../src/base/ids.ts';
@@ -18,7 +19,6 @@ import type { Partition } from '../../src/broker/partition/partition.ts';
 import type { Partitions } from '../../src/broker/partition/partitions.ts';
 import { MetadataStore } from '../../src/metadata/view.ts';
 import { nodeCryptography } from '../../src/platform/cryptography.ts';
-import { crc32 } from '../../src/raft/core/crc32.ts';
 import { inlineCompute } from '../../src/record/cleaning.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
 import { crc32c } from '../../src/record/crc32c.ts';

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
+import { crc32 } from '../../src/base/crc32.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
 import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
 import { nativeCompressions } from '../../src/platform/compression/native.ts';
-import { crc32 } from '../../src/raft/core/crc32.ts';
 import { decodeBatch, readBatchHeader, validateBatch } from '../../src/record/batch.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
 import { crc32c } from '../../src/record/crc32c.ts';

@@ -1,5 +1,5 @@
 /** Message sets as producers older than Kafka 0.11 write them. */
-import { crc32 } from '../../src/raft/core/crc32.ts';
+import { crc32 } from '../../src/base/crc32.ts';
 import { type Compression, CompressionCodec } from '../../src/record/types.ts';
 
 export interface OldMessage {

@@ -51,10 +51,7 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
   const others = new BrokerChannels({ brokerId, connect, environment, addressOf: (id) => addressOf(metadata.image, localBroker, id) });
   const transactions = assembleTransactions(assemblyContext, { partitions, groups: coordinators, others, clock });
   const assignedReplicas = assignReplicas(assemblyContext, { partitions, hotKeys, coordinators, diskMonitor, ...transactions });
-  const broker: BrokerContext = {
-    get config() {
-      return dynamic.now;
-    },
+  const parts: Omit<BrokerContext, 'config'> = {
     partitions,
     assignedReplicas,
     transactions: transactions.router,
@@ -76,6 +73,8 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
     log,
     fatal,
   };
+  // A getter in the literal would make V8 store the context as a hash table, and each request reads it dozens of times.
+  const broker = Object.defineProperty(parts, 'config', { get: () => dynamic.now, enumerable: true }) as BrokerContext;
   audit.follow(() => dynamic.now);
   moduleListeners.quarantined = (group, replicaId) => assignedReplicas.quarantined(group, replicaId);
   return { broker, others, clock, coordinators, diskMonitor, ...transactions };

@@ -47,9 +47,9 @@ export interface BatchSource {
 /** One connection's way into the broker. */
 export interface AdmissionQueue {
   /** True while batches wait. The connection must not be read. */
-  readonly isHeld: boolean;
+  isHeld(): boolean;
   /** The number of waiting batches. */
-  readonly length: number;
+  length(): number;
   /** If the batch may start now, counts it as in flight and returns true. Otherwise call {@link hold}. */
   tryStart(bytes: number): boolean;
   /** Calls `start` when the batch is counted as in flight, in the order of the calls. Its argument is false if the queue closed first. */
@@ -121,12 +121,8 @@ export class Admission {
   open(source: BatchSource): AdmissionQueue {
     const sender: Sender = { batches: 0, bytes: 0, held: [], next: 0, isQuiet: true, source };
     return {
-      get isHeld() {
-        return sender.held.length > 0;
-      },
-      get length() {
-        return sender.held.length - sender.next;
-      },
+      isHeld: () => sender.held.length > 0,
+      length: () => sender.held.length - sender.next,
       tryStart: (bytes) => {
         if (sender.held.length > 0 || !this.#mayStart(sender, bytes)) return false;
         if (sender.batches === 0) this.#busy++;
@@ -146,10 +142,10 @@ export class Admission {
       sender.isQuiet = sender.batches < SLICE_WORK && sender.bytes + bytes <= UNRESERVED_BYTES && !sender.source.hasBacklog();
       if (this.waiting > 0 && !sender.isQuiet) return false;
     }
-    return this.#turnWork < TURN_WORK && this.#hasRoom(sender, bytes) && !this.#waitsForDisk;
+    return this.#turnWork < TURN_WORK && this.#hasRoom(sender, bytes) && !this.#waitsForDisk();
   }
 
-  get #waitsForDisk(): boolean {
+  #waitsForDisk(): boolean {
     if (this.#isDiskBehind()) return this.#diskWaitMs < MAX_DISK_WAIT_MS;
     this.#diskWaitMs = 0;
     return false;
@@ -225,7 +221,7 @@ export class Admission {
     this.#serveAll(this.#quiet, TURN_WORK / 2, startMs + TURN_MS / 2);
     const isDone = this.#serveAll(this.#backlogged, TURN_WORK, startMs + TURN_MS);
     const isIdle = isDone && this.#serveAll(this.#quiet, TURN_WORK, startMs + TURN_MS);
-    if (this.#waitsForDisk) this.#limit = 'disk';
+    if (this.#waitsForDisk()) this.#limit = 'disk';
     else this.#limit = isIdle ? 'replication' : 'loop';
     if (this.#limit === 'loop') this.#scheduleTurn();
   }
@@ -233,7 +229,7 @@ export class Admission {
   /** Returns false if the turn's work or time has run out. A connection that still waits after its slice comes round again. */
   #serveAll(senders: Set<Sender>, untilWork: number, untilMs: number): boolean {
     for (const sender of senders) {
-      if (this.#turnWork >= untilWork || this.#waitsForDisk) return false;
+      if (this.#turnWork >= untilWork || this.#waitsForDisk()) return false;
       if (!this.#hasRoom(sender, sender.held[sender.next]?.bytes ?? 0)) continue;
       this.#serve(sender);
       if (this.#environment.monotonicMs() >= untilMs) return false;
@@ -278,7 +274,7 @@ export class Admission {
       this.heldTime.add(isWaiting ? limit : 'memory', nowMs - sinceMs);
       this.#watch();
       if (!isWaiting) return;
-      if (this.#waitsForDisk) this.#diskWaitMs += CHECK_MS;
+      if (this.#waitsForDisk()) this.#diskWaitMs += CHECK_MS;
       this.#msSinceStart += CHECK_MS;
       if (this.#msSinceStart >= STUCK_MS) this.#serveOldest();
       this.#scheduleTurn();
@@ -287,7 +283,7 @@ export class Admission {
 
   #serveOldest(): void {
     const [oldest] = this.#backlogged.size > 0 ? this.#backlogged : this.#quiet;
-    if (oldest === undefined || this.#waitsForDisk) return;
+    if (oldest === undefined || this.#waitsForDisk()) return;
     this.#ignoresInFlight = true;
     this.#serve(oldest);
     this.#ignoresInFlight = false;

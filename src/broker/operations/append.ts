@@ -82,7 +82,7 @@ export class Appends {
 
   /** True while batches wait for the broker's admission. The connection must not be read meanwhile. */
   get isHeld(): boolean {
-    return this.#queue.isHeld;
+    return this.#queue.isHeld();
   }
 
   /** Call this when the connection closes. Batches that are still waiting for admission or their partition are not appended. */
@@ -94,7 +94,7 @@ export class Appends {
 
   /** @throws THROTTLING_QUOTA_EXCEEDED if the client keeps sending without reading responses. The caller must disconnect it. */
   checkReads(): void {
-    if (this.#batches + this.#queue.length + this.#unread() < MAX_BATCHES_HELD) return;
+    if (this.#batches + this.#queue.length() + this.#unread() < MAX_BATCHES_HELD) return;
     throw new FlotillaError(
       'THROTTLING_QUOTA_EXCEEDED',
       `This client has not read the results of ${MAX_BATCHES_HELD} batches. Read them before sending more.`,

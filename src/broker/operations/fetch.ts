@@ -13,7 +13,6 @@ import type { Isolation, Partition } from '../partition/partition.ts';
 import { abortedInBoth, type TransactionalRun } from '../partition/transactional-run.ts';
 import { bytesBehind, CatchUpReads, OLD_DATA_BYTES } from './catch-up-reads.ts';
 import type { BrokerContext } from './context.ts';
-import type { InFlightFetches } from './fetch-load.ts';
 import { checkLosses } from './losses.ts';
 import { selectReadReplica } from './nearest-replica.ts';
 import { MAX_PARTITION_BYTES } from './read.ts';
@@ -175,7 +174,7 @@ export class Fetches {
 }
 
 /** One fetch request. */
-class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
+class DelayedFetch<P extends FetchPosition> {
   readonly partitions: Fetching<P>[];
   readonly #context: BrokerContext;
   readonly #catchUpReads: CatchUpReads<() => void>;
@@ -191,8 +190,8 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
   /** The next data to read is old, so the read must yield to producers. */
   #isHeldBack = false;
   #lacksMemory = false;
-  reads = 0;
-  pendingBytes = 0;
+  /** An object of its own, because the broker's set keeps what it has deleted until the next full collection. */
+  readonly #load = { reads: 0, pendingBytes: 0 };
 
   constructor(
     context: BrokerContext,
@@ -208,7 +207,7 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
     this.#memory = params.memory ?? UNLIMITED;
     this.#wantedBytes = Math.max(1, readableBytes(context.quotas, params.caller, Math.min(params.maxBytes, MAX_FETCH_BYTES)));
     this.partitions = positions.map((position) => this.#open(position));
-    context.fetchLoad.streams.add(this);
+    context.fetchLoad.streams.add(this.#load);
     this.#unwatch = context.authorizer.isEnforced ? context.authorizer.watch(() => this.#authorize()) : undefined;
     if (watched === undefined) return;
     watched.onWake = (position) => {
@@ -218,7 +217,11 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
     this.#stateConditions();
   }
 
-  get #maxBytes(): number {
+  get pendingBytes(): number {
+    return this.#load.pendingBytes;
+  }
+
+  #maxBytes(): number {
     const { room } = this.#memory;
     if (room === 'none') return 1;
     return room === 'short' ? Math.min(this.#wantedBytes, SHORT_FETCH_BYTES) : this.#wantedBytes;
@@ -227,7 +230,7 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
   /** There is nothing to wait for. */
   get isDone(): boolean {
     const { minBytes } = this.#params;
-    if (this.pendingBytes >= Math.min(minBytes, this.#maxBytes)) return true;
+    if (this.pendingBytes >= Math.min(minBytes, this.#maxBytes())) return true;
     if (this.partitions.some(({ error, readElsewhere }) => error !== undefined || readElsewhere !== undefined)) return true;
     // An empty result can still advance the caller's offset, if compaction removed the records.
     if (this.partitions.some(({ bytes, nextOffset, position }) => bytes === 0 && nextOffset > position.offset)) return true;
@@ -252,11 +255,11 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
     for (const position of this.#woken.splice(0)) this.partitions.push(this.#open(position));
     for (const one of this.partitions) {
       this.#lacksMemory = this.#memory.room === 'none';
-      if (this.#lacksMemory || this.pendingBytes >= this.#maxBytes) return;
+      if (this.#lacksMemory || this.pendingBytes >= this.#maxBytes()) return;
       if (this.#hasMore(one)) await this.#readFrom(one);
       // Each further partition would read a batch only to drop it. But one huge batch must not keep other partitions out of a response that
       // has room.
-      if (one.isFull && 2 * this.pendingBytes >= this.#maxBytes) return;
+      if (one.isFull && 2 * this.pendingBytes >= this.#maxBytes()) return;
     }
   }
 
@@ -311,7 +314,7 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
   }
 
   release(): void {
-    if (this.#context.fetchLoad.streams.delete(this)) this.#memory.add(-this.pendingBytes);
+    if (this.#context.fetchLoad.streams.delete(this.#load)) this.#memory.add(-this.pendingBytes);
     this.#unwatch?.();
     for (const release of this.#releases.splice(0)) release();
   }
@@ -334,7 +337,8 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
       if (authorizer.isEnforced) authorizer.require(caller, 'fetch', topicTarget(position.topic));
       const topicId = typeof position.topic === 'string' ? position.topic : partitions.topicIdOf(position.topic.name);
       one.partition = partitions.find(topicId, position.partition);
-      checkLosses(metadata.image, { ...position, topicId });
+      const { partition, offset, lastFetchedEpoch } = position;
+      checkLosses(metadata.image, { topicId, partition, offset, lastFetchedEpoch });
       this.#check(one);
       if (rack !== '' && one.error === undefined)
         one.readElsewhere = selectReadReplica(one.partition, { rack, listener: caller.listener }, this.#context);
@@ -386,13 +390,13 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
    */
   #fits(one: Fetching<P>, bytes: number): boolean {
     if (this.pendingBytes === 0) return true;
-    return this.pendingBytes + bytes <= this.#maxBytes && (one.bytes === 0 || bytes <= one.left);
+    return this.pendingBytes + bytes <= this.#maxBytes() && (one.bytes === 0 || bytes <= one.left);
   }
 
   #take(one: Fetching<P>, run: TransactionalRun): void {
     if (run.release !== undefined) this.#releases.push(run.release);
     one.take(run);
-    this.pendingBytes += run.bytes;
+    this.#load.pendingBytes += run.bytes;
     this.#memory.add(run.bytes);
   }
 
@@ -408,13 +412,13 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
 
   async #readFrom(one: Fetching<P>): Promise<void> {
     const partition = one.partition as Partition;
-    const bytes = Math.max(1, Math.min(one.left, this.#maxBytes - this.pendingBytes));
+    const bytes = Math.max(1, Math.min(one.left, this.#maxBytes() - this.pendingBytes));
     const isOld = bytesBehind(partition.replica.log, one.nextOffset) > OLD_DATA_BYTES;
     if (isOld && !this.#catchUpReads.begin(this.#resumed, bytes)) {
       this.#isHeldBack = true;
       return;
     }
-    this.reads++;
+    this.#load.reads++;
     try {
       const run = await this.#reserving(bytes, partition.read(one.nextOffset, bytes, this.#params.isolation));
       const fits = this.#fits(one, run.bytes);
@@ -430,7 +434,7 @@ class DelayedFetch<P extends FetchPosition> implements InFlightFetches {
       else if (!(error instanceof FlotillaError)) throw error;
       else one.isFull = true;
     } finally {
-      this.reads--;
+      this.#load.reads--;
     }
   }
 }

@@ -21,14 +21,15 @@ export class RequestCounts {
   readonly methods = new Map<string, MethodCounts>();
   /** The time from arrival to commit, for batches with acks=quorum. */
   readonly commits = new LatencyHistogram();
+  /** The same counts as {@link methods}. To build and hash a key for each request would cost more than counting it. */
+  readonly #byService = new Map<string, Map<string, MethodCounts>>();
 
   of({ name, parent }: { readonly name: string; readonly parent: { readonly name: string } }): MethodCounts {
-    const method = `${parent.name}/${name}`;
-    let counts = this.methods.get(method);
-    if (counts === undefined) {
-      counts = new MethodCounts();
-      this.methods.set(method, counts);
-    }
+    const known = this.#byService.get(parent.name)?.get(name);
+    if (known !== undefined) return known;
+    const counts = new MethodCounts();
+    this.methods.set(`${parent.name}/${name}`, counts);
+    this.#byService.set(parent.name, (this.#byService.get(parent.name) ?? new Map()).set(name, counts));
     return counts;
   }
 }

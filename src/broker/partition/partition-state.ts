@@ -41,6 +41,14 @@ export interface PartitionSubscriber {
   closed(error: FlotillaError): void;
 }
 
+/**
+ * It is emptied when it ends. A set leaves old copies of its table to the next full collection, and those would keep every fetch alive,
+ * with its request and its records.
+ */
+interface Subscription {
+  subscriber: PartitionSubscriber | undefined;
+}
+
 /** The maximum number of streams that wait on one partition. */
 export const MAX_SUBSCRIBERS = 10_000;
 
@@ -56,7 +64,7 @@ export class PartitionState implements ReplicaOwner {
   readonly #committed = new WaiterQueue<ProduceResult>();
   readonly #durable = new WaiterQueue<ProduceResult>();
   readonly #applied = new WaiterQueue<void>();
-  #subscribers: Set<PartitionSubscriber> | undefined;
+  #subscribers: Set<Subscription> | undefined;
   #producers: ProducerState | undefined;
   /** Entries that arrived while producer state was being restored. */
   #unrecorded: Entry[] = [];
@@ -268,9 +276,13 @@ export class PartitionState implements ReplicaOwner {
         `${MAX_SUBSCRIBERS} streams are already reading this partition. Try another replica.`,
       );
     }
-    this.#subscribers.add(subscriber);
+    const subscription: Subscription = { subscriber };
+    this.#subscribers.add(subscription);
     this.hasReaders = true;
-    return () => this.#subscribers?.delete(subscriber);
+    return () => {
+      subscription.subscriber = undefined;
+      this.#subscribers?.delete(subscription);
+    };
   }
 
   /** The number of streams that read this partition. */
@@ -279,7 +291,7 @@ export class PartitionState implements ReplicaOwner {
   }
 
   notify(): void {
-    for (const subscriber of this.#subscribers ?? []) subscriber.advanced();
+    if (this.#subscribers !== undefined) for (const { subscriber } of this.#subscribers) subscriber?.advanced();
   }
 
   /** Called when the partition leaves this broker. All waiters fail with `error`. */
@@ -291,7 +303,7 @@ export class PartitionState implements ReplicaOwner {
     this.#applied.rejectAll(error);
     const subscribers = this.#subscribers ?? [];
     this.#subscribers = undefined;
-    for (const subscriber of subscribers) subscriber.closed(error);
+    for (const { subscriber } of subscribers) subscriber?.closed(error);
     this.onClosed?.(error);
   }
 

@@ -4,12 +4,12 @@
  */
 import { must } from '../../base/assert.ts';
 import type { Inspection } from '../../base/compute.ts';
+import { crc32 } from '../../base/crc32.ts';
 import type { Environment } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
 import type { OpenTransaction, Participant } from '../../coordinator/transaction/participant.ts';
-import { crc32 } from '../../raft/core/crc32.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
 import type { Replica } from '../../raft/types.ts';
 import { logAppendTimeOf, stampBatch, stampLogAppendTime, storedCrc, validateBatch } from '../../record/batch.ts';

@@ -1,4 +1,6 @@
 /** Promises that wait for the log to reach an index. They are kept in index order, so an apply resolves them in a single pass. */
+import { appended } from '../../base/lists.ts';
+
 export interface Waiter<T> {
   readonly index: number;
   /** Monotonic milliseconds. */
@@ -28,7 +30,7 @@ export class WaiterQueue<T> {
     // The waiter nearly always goes last. Only a duplicate batch waits for an earlier index.
     let at = items.length;
     while (at > this.#head && (items[at - 1]?.index ?? 0) > index) at--;
-    if (at === items.length) items.push(waiter);
+    if (at === items.length) this.#items = appended(items, waiter);
     else items.splice(at, 0, waiter);
     return promise;
   }

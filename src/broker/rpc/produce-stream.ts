@@ -115,7 +115,7 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
     // A stream that has ended may never get to send its last results.
     if (this.#state !== 'open' && this.#inFlight === 0) this.#share.close();
     else this.#share.set(this.#pendingBytes + this.#reservedBytes);
-    const isHeld = this.#isHeld;
+    const isHeld = this.#isHeld();
     if (isHeld) this.#keepalive ??= this.#context.environment.after(KEEPALIVE_MS, () => this.#keepAlive());
     const mustPause = isHeld || (this.#state === 'open' && this.#appends.throttle.holds(this.#flow));
     if (mustPause === this.#isPaused) return;
@@ -125,7 +125,7 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
   };
 
   /** True if the broker, and not a quota, keeps the stream waiting. */
-  get #isHeld(): boolean {
+  #isHeld(): boolean {
     if (this.#state !== 'open') return false;
     const isShortOfMemory = this.#inFlight > 0 && this.#reservedBytes === 0 && this.#context.admission.memory.isFull;
     return this.#appends.isHeld || this.#awaitsMemory || isShortOfMemory;
@@ -133,7 +133,7 @@ class ProduceStream implements StreamReceiver<ProduceRequest> {
 
   #keepAlive(): void {
     this.#keepalive = undefined;
-    if (this.#isHeld && this.#writable) this.#send();
+    if (this.#isHeld() && this.#writable) this.#send();
     this.#flow();
   }
 

@@ -100,7 +100,9 @@ export const fetch = defineApi({
     const fetches = session.kept(Fetches, () => new Fetches(operations.broker, session.throttle));
     const isolation = isolationOf(requested.isolationLevel);
     const params = {
-      ...requested,
+      maxWaitMs: requested.maxWaitMs,
+      minBytes: requested.minBytes,
+      maxBytes: requested.maxBytes,
       memory: session.responseMemory,
       isolation,
       rack: requested.rackId,
@@ -161,7 +163,11 @@ function positionsOf({ topics }: Read<typeof request>): readonly Position[] {
   return topics.flatMap(({ topic: name, topicId, partitions }) => {
     const topic = topicId === NO_UUID ? { name } : (topicId as TopicId);
     return partitions.map(({ partition, fetchOffset, partitionMaxBytes, currentLeaderEpoch, lastFetchedEpoch }) => ({
-      ...{ topic, name, topicId, partition, lastFetchedEpoch },
+      topic,
+      name,
+      topicId,
+      partition,
+      lastFetchedEpoch,
       offset: fetchOffset,
       maxBytes: partitionMaxBytes,
       leaderEpoch: currentLeaderEpoch,
@@ -211,8 +217,14 @@ function partitionView(fetched: Fetched, isolation: Isolation, leaders: NamedLea
   const { highWatermark, lastStableOffset, logStartOffset } = partition;
   const abortedTransactions = isolation === 'read_committed' ? fetched.aborted : null;
   return {
-    ...{ partitionIndex: position.partition, errorCode: NO_ERROR, highWatermark, lastStableOffset, logStartOffset },
-    ...{ abortedTransactions, preferredReadReplica: readElsewhere ?? -1, records: recordsOf(fetched, operations.broker.crc32c) },
+    partitionIndex: position.partition,
+    errorCode: NO_ERROR,
+    highWatermark,
+    lastStableOffset,
+    logStartOffset,
+    abortedTransactions,
+    preferredReadReplica: readElsewhere ?? -1,
+    records: recordsOf(fetched, operations.broker.crc32c),
   };
 }
 

@@ -62,17 +62,17 @@ export const produce = defineApi({
   handle: async ({ acks, timeoutMs, transactionalId, topicData }, call) => {
     const leaders = new NamedLeaders(call);
     // Start all appends, in request order, before awaiting any.
-    const appending = topicData.map(({ name, topicId, partitionData: all }) => {
-      const topic = topicId === NO_UUID ? { name } : (topicId as TopicId);
-      const partitions = all.map((data) => appended(data, { acks, timeoutMs, transactionalId, topic }, leaders, call));
-      return Promise.all(partitions).then((partitionResponses) => ({ name, topicId, partitionResponses }));
-    });
+    const appending: Promise<PartitionResponse>[] = [];
+    for (const { name, topicId, partitionData: all } of topicData) {
+      const params = { acks, timeoutMs, transactionalId, topic: topicId === NO_UUID ? { name } : (topicId as TopicId) };
+      for (const data of all) appending.push(appended(data, params, leaders, call));
+    }
     // Each append has taken its own reference to the request's buffer.
     const first = topicData[0]?.partitionData[0]?.records?.[0];
     if (first !== undefined) release(first);
-    const responses = await Promise.all(appending);
-    if (acks !== 0) return { responses, nodeEndpoints: leaders.endpoints };
-    const refused = responses.flatMap(({ partitionResponses }) => partitionResponses).find(({ errorCode }) => errorCode !== NO_ERROR);
+    const results = appending.length === 1 ? [await (appending[0] as Promise<PartitionResponse>)] : await Promise.all(appending);
+    if (acks !== 0) return { responses: byTopic(topicData, results), nodeEndpoints: leaders.endpoints };
+    const refused = results.find(({ errorCode }) => errorCode !== NO_ERROR);
     if (refused !== undefined) throw new UnansweredRequestError(`A batch with acks=0 was refused: ${refused.errorMessage}`);
     return undefined;
   },
@@ -85,40 +85,62 @@ export const produce = defineApi({
 });
 
 type ProduceParams = Pick<Read<typeof request>, 'acks' | 'timeoutMs' | 'transactionalId'> & Pick<AppendRequest, 'topic'>;
+type PartitionResponse = Written<typeof partitionResponse>;
 
-async function appended(
-  { index, records: chunks }: Read<typeof partitionData>,
+function byTopic(topicData: Read<typeof request>['topicData'], results: readonly PartitionResponse[]) {
+  let end = 0;
+  return topicData.map(({ name, topicId, partitionData: all }) => {
+    end += all.length;
+    return { name, topicId, partitionResponses: results.slice(end - all.length, end) };
+  });
+}
+
+function appended(
+  data: Read<typeof partitionData>,
   params: ProduceParams,
   leaders: NamedLeaders,
-  { session, operations, version, caller }: KafkaCall,
-): Promise<Written<typeof partitionResponse>> {
-  try {
-    const { topic, timeoutMs } = params;
-    const transactionalId = params.transactionalId ?? '';
-    const { authorizer } = operations.broker;
-    const acks = acksOf(params);
-    // Check the right first, because records in an old format are unpacked before they are appended.
-    if (authorizer.isEnforced) authorizer.check(caller, 'produce', topicTarget(topic));
-    const batch = batchOf(chunks, version, operations.broker);
-    const request = {
-      topic,
-      partition: index,
-      records: batch,
-      acks,
-      leaderEpoch: 0,
-      timeoutMs,
-      transactionalId,
-      addsPartition: version >= ADDS_SINCE,
-      // With KIP-890, each transaction has a new epoch, and so begins with sequence 0.
-      mayContinue: transactionalId === '' || version < ADDS_SINCE,
-    };
-    const { baseOffset, logAppendTimeMs, logStartOffset } = await session.appends.append(request);
-    return { index, errorCode: NO_ERROR, baseOffset, logAppendTimeMs, logStartOffset };
-  } catch (error) {
-    const known = kafkaError(operations.broker, error);
-    const reported = params.transactionalId === null ? known : { ...known, errorCode: produceCode(known, version) };
+  call: KafkaCall,
+): Promise<PartitionResponse> {
+  const { index } = data;
+  const refused = (error: unknown): PartitionResponse => {
+    const known = kafkaError(call.operations.broker, error);
+    const reported = params.transactionalId === null ? known : { ...known, errorCode: produceCode(known, call.version) };
     return { ...failed(index, reported), currentLeader: leaders.of(known) };
+  };
+  try {
+    const appendRequest = appendRequestOf(data, params, call);
+    return call.session.appends
+      .append(appendRequest)
+      .then(
+        ({ baseOffset, logAppendTimeMs, logStartOffset }) => ({ index, errorCode: NO_ERROR, baseOffset, logAppendTimeMs, logStartOffset }),
+        refused,
+      );
+  } catch (error) {
+    return Promise.resolve(refused(error));
   }
+}
+
+/** Errors: TOPIC_AUTHORIZATION_FAILED, and those of {@link acksOf} and `batchOf`. */
+function appendRequestOf({ index, records: chunks }: Read<typeof partitionData>, params: ProduceParams, call: KafkaCall): AppendRequest {
+  const { operations, version, caller } = call;
+  const { topic, timeoutMs } = params;
+  const transactionalId = params.transactionalId ?? '';
+  const { authorizer } = operations.broker;
+  const acks = acksOf(params);
+  // Check the right first, because records in an old format are unpacked before they are appended.
+  if (authorizer.isEnforced) authorizer.check(caller, 'produce', topicTarget(topic));
+  return {
+    topic,
+    partition: index,
+    records: batchOf(chunks, version, operations.broker),
+    acks,
+    leaderEpoch: 0,
+    timeoutMs,
+    transactionalId,
+    addsPartition: version >= ADDS_SINCE,
+    // With KIP-890, each transaction has a new epoch, and so begins with sequence 0.
+    mayContinue: transactionalId === '' || version < ADDS_SINCE,
+  };
 }
 
 /** Errors: INVALID_REQUIRED_ACKS. */
@@ -128,7 +150,7 @@ function acksOf({ acks: number }: ProduceParams): Acks {
   throw new FlotillaError('INVALID_REQUIRED_ACKS', `acks=${number} is not known. Use -1 (all), 1 (the leader) or 0 (none).`);
 }
 
-function failed(index: number, { errorCode, errorMessage, cause }: KafkaError): Written<typeof partitionResponse> {
+function failed(index: number, { errorCode, errorMessage, cause }: KafkaError): PartitionResponse {
   // librdkafka drops the batch on THROTTLING_QUOTA_EXCEEDED, although a retry is safe.
   const code = cause.code === 'THROTTLING_QUOTA_EXCEEDED' ? new FlotillaError('REQUEST_TIMED_OUT', '').number : errorCode;
   const { records = [], reasons = [] } = cause instanceof RefusedRecordsError ? cause : {};

@@ -64,9 +64,9 @@ export class WireReader {
 
   uvarint(): number {
     let value = 0;
-    for (let shift = 0; shift < 35; shift += 7) {
+    for (let unit = 1; unit < 2 ** 35; unit *= 0x80) {
       const byte = this.#bytes[this.#take(1)] as number;
-      value += (byte & 0x7f) * 2 ** shift;
+      value += (byte & 0x7f) * unit;
       if (byte < 0x80) return value;
     }
     throw new MalformedMessageError('A varint is longer than five bytes.');

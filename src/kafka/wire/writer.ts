@@ -1,10 +1,13 @@
 /** Writes Kafka's primitive types. Record batches are passed on as they are, without a copy. */
+import { Buffer } from 'node:buffer';
+import { appended } from '../../base/lists.ts';
+
 const FIRST_BYTES = 256;
 const TWO_32 = 2 ** 32;
 
 export class WireWriter {
   /** The completed parts, in order. */
-  readonly #parts: Uint8Array[] = [];
+  #parts: Uint8Array[] | undefined;
   #partBytes = 0;
   #open = Buffer.allocUnsafe(FIRST_BYTES);
   #from = 0;
@@ -87,7 +90,7 @@ export class WireWriter {
   /** Returns the message in parts. Nothing may be written afterwards. */
   finish(): readonly Uint8Array[] {
     this.#close();
-    return this.#parts;
+    return this.#parts ?? [];
   }
 
   #take(length: number): number {
@@ -110,7 +113,7 @@ export class WireWriter {
   }
 
   #add(part: Uint8Array): void {
-    this.#parts.push(part);
+    this.#parts = appended(this.#parts, part);
     this.#partBytes += part.length;
   }
 }

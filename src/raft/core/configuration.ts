@@ -8,9 +8,9 @@
 
 import { readUint32, readUint64, writeInt32, writeInt64 } from '../../base/big-endian.ts';
 import { hex } from '../../base/bytes.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId, DirectoryId, ReplicaId } from '../../base/ids.ts';
-import { crc32 } from './crc32.ts';
 import { EntryKind } from './entry.ts';
 import type { Configuration, Member, Proposal } from './types.ts';
 

@@ -1,9 +1,9 @@
 /** Creates and decodes entries. The layout is specified in entry.ts. */
 import { assert } from '../../base/assert.ts';
 import { readUint32, readUint64, writeInt32, writeInt64 } from '../../base/big-endian.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { type Chain, type ChainResult, chainAfter } from './chain.ts';
-import { crc32 } from './crc32.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_VERSION, type Entry, EntryKind } from './entry.ts';
 import type { LogPosition, Proposal } from './types.ts';
 

@@ -186,6 +186,9 @@ export class Follower {
 
   /** Sends the response once the state that it reports is durable. */
   #respond(to: ReplicaId, term: number, response: Omit<AppendResponse, 'type' | 'from' | 'to' | 'term' | 'probation'>): void {
-    this.#next.afterPersisted({ type: 'appendResponse', from: this.#id, to, term, ...response, probation: this.probation });
+    const { rejected, matchIndex, rejectedIndex, hintIndex, hintTerm } = response;
+    const { probation } = this;
+    const type = 'appendResponse';
+    this.#next.afterPersisted({ type, from: this.#id, to, term, rejected, matchIndex, rejectedIndex, hintIndex, hintTerm, probation });
   }
 }

@@ -1,17 +1,13 @@
 import { assert } from '../../base/assert.ts';
 import type { ReplicaId } from '../../base/ids.ts';
 import { ConfigurationHistory, type EffectiveConfiguration } from './configuration-history.ts';
+import { EarlierPositions } from './earlier-positions.ts';
 import type { Entry } from './entry.ts';
 import { entrySize } from './entry-codec.ts';
 import { TermTable } from './term-table.ts';
 import type { Configuration, InitialLog, LogPosition } from './types.ts';
 
 const DEFAULT_WINDOW_BYTES = 16 * 1024 * 1024;
-/**
- * Replicas compare logs at an index that may have left the window (divergence.ts), so this many earlier positions are kept, or up to twice
- * as many.
- */
-const EARLIER_POSITIONS = 1024;
 
 /**
  * A replica's log as Raft sees it. The terms of all entries are known, and the newest entries (the window) are in memory. Entries below the
@@ -31,8 +27,8 @@ export class RaftLog {
   #ring = new Array<Entry | undefined>(1);
   /** The position before the window's first entry. */
   #base: LogPosition;
-  /** The positions just before the base, oldest first. Undefined if none are kept. */
-  #earlier: LogPosition[] | undefined;
+  /** The positions just before the base. Undefined if none are kept. */
+  #earlier: EarlierPositions | undefined;
   #last: LogPosition;
   #windowBytes = 0;
   #commitIndex: number;
@@ -127,30 +123,33 @@ export class RaftLog {
 
   /** Returns the position at an index between the window's base and the end, or shortly before the base. */
   positionAt(index: number): LogPosition | undefined {
-    if (index < this.#base.index) return this.#earlier?.at(index - this.#base.index);
+    if (index < this.#base.index) return this.#earlier?.at(index);
     return index === this.#base.index ? this.#base : this.get(index);
   }
 
   /** Returns the entries from `from` to `to` inclusive, or undefined unless all are in the window. */
   between(from: number, to: number): Entry[] | undefined {
     if (from <= this.#base.index || to > this.lastIndex) return undefined;
-    const entries: Entry[] = [];
-    for (let index = from; index <= to; index++) entries.push(this.get(index) as Entry);
+    return this.#slice(from, to);
+  }
+
+  #slice(from: number, to: number): Entry[] {
+    if (from > to) return [];
+    const entries = [this.get(from) as Entry];
+    for (let index = from + 1; index <= to; index++) entries.push(this.get(index) as Entry);
     return entries;
   }
 
   /** Returns entries of the window starting at `index`, up to `maxBytes` but at least one. Returns none past the end. */
   from(index: number, maxBytes: number): Entry[] {
     assert(index > this.#base.index, 'entries below the window come from segments', { index, base: this.#base.index });
-    const entries: Entry[] = [];
     let bytes = 0;
-    for (let at = index; at <= this.lastIndex; at++) {
-      const entry = this.get(at) as Entry;
-      bytes += entrySize(entry);
-      if (bytes > maxBytes && entries.length > 0) break;
-      entries.push(entry);
+    let end = index;
+    for (; end <= this.lastIndex; end++) {
+      bytes += entrySize(this.get(end) as Entry);
+      if (bytes > maxBytes && end > index) break;
     }
-    return entries;
+    return this.#slice(index, end - 1);
   }
 
   append(entry: Entry): void {
@@ -221,8 +220,7 @@ export class RaftLog {
 
   /** Returns the entries committed since the last call. */
   takeCommitted(): Entry[] {
-    const entries: Entry[] = [];
-    for (let index = this.#applyingIndex + 1; index <= this.#commitIndex; index++) entries.push(this.get(index) as Entry);
+    const entries = this.#slice(this.#applyingIndex + 1, this.#commitIndex);
     this.#applyingIndex = this.#commitIndex;
     return entries;
   }
@@ -248,12 +246,13 @@ export class RaftLog {
   }
 
   #moveBase(dropped: readonly Entry[]): void {
-    this.#earlier ??= [];
+    this.#earlier ??= new EarlierPositions(this.#base.index);
+    let base = this.#base;
     for (const entry of dropped) {
-      this.#earlier.push(this.#base);
-      this.#base = positionOf(entry);
+      this.#earlier.push(base);
+      base = entry;
     }
-    if (this.#earlier.length > 2 * EARLIER_POSITIONS) this.#earlier = this.#earlier.slice(-EARLIER_POSITIONS);
+    this.#base = positionOf(base);
     if (this.#last.index === this.#base.index) {
       this.#last = this.#base;
       this.#ring = new Array(1);

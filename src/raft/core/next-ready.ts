@@ -1,6 +1,5 @@
+import { NONE } from '../../base/lists.ts';
 import type { EntriesReadRequest, Message, ReadState, Ready, SnapshotSendRequest } from './types.ts';
-
-const NONE: readonly never[] = [];
 
 type Output = Pick<Ready, 'messages' | 'afterPersist' | 'reads' | 'snapshots' | 'readStates'>;
 
@@ -81,7 +80,8 @@ export class NextReady {
   /** Returns everything collected. If there is nothing to persist, no write is in flight either, so no message needs to be held back. */
   take(persists: boolean): Output {
     if (!this.#isUsed) return NO_OUTPUT;
-    const [messages, afterPersist] = [this.#messages ?? NONE, this.#afterPersist ?? NONE];
+    const messages = this.#messages ?? NONE;
+    const afterPersist = this.#afterPersist ?? NONE;
     const held = persists || afterPersist.length === 0;
     const output = {
       messages: held ? messages : [...messages, ...afterPersist],

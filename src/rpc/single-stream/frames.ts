@@ -6,6 +6,7 @@
  * The payloads of DATA frames, joined, are gRPC messages: u8 compressed (0) | u32 length | message.
  */
 
+import { Buffer } from 'node:buffer';
 import { readUint32, writeInt32 } from '../../base/big-endian.ts';
 import { concat, lengthOf } from '../../base/bytes.ts';
 import { countReferences, MIN_COUNTED_BYTES } from '../../base/counted-buffers.ts';

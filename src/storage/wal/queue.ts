@@ -50,7 +50,8 @@ export class WalQueue {
 
   /** Queues entries, in runs that are consecutive and fit a frame. */
   pushEntries(group: WalGroup, kind: RowKind, entries: readonly Entry[]): void {
-    for (const run of runsOf(entries, this.#maxFrameBytes)) this.#add(entriesRecord(group, kind, run));
+    if (entries.length === 1) this.#add(entriesRecord(group, kind, entries));
+    else for (const run of runsOf(entries, this.#maxFrameBytes)) this.#add(entriesRecord(group, kind, run));
   }
 
   pushBarrier(waiter: Waiter | undefined): void {
@@ -60,15 +61,15 @@ export class WalQueue {
   /** Takes the records of the next frame: as many as fit a frame and `atMostBytes`, and at least one. */
   take(atMostBytes = Number.POSITIVE_INFINITY): { records: WalRecord[]; bytes: number } {
     const maxBytes = Math.min(atMostBytes, this.#maxFrameBytes);
-    const records: WalRecord[] = [];
+    const from = this.#head;
     let bytes = 0;
     while (this.#head < this.#records.length) {
       const record = this.#records[this.#head];
       if (record === undefined || (bytes > 0 && bytes + record.bytes > maxBytes)) break;
-      records.push(record);
       bytes += record.bytes;
       this.#head++;
     }
+    const records = this.#records.slice(from, this.#head);
     // A queue in front of a slow disk may never be empty, so it must not be freed only then.
     if (this.#head * 2 >= this.#records.length) {
       this.#records = this.#records.slice(this.#head);

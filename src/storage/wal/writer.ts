@@ -254,8 +254,8 @@ export class WalWriter {
   async #flushFrame(): Promise<void> {
     if (this.#preparing === 'moving' && !(await this.#retireOldest({ yields: true }))) await this.#rotate();
     if (this.queue.empty) return;
-    if (this.#grantedBytes <= 0) await this.#stall.waitFor(() => this.#awaitGrant());
-    const { records, bytes } = this.queue.take(this.#grantedBytes);
+    if (this.#grantedBytes() <= 0) await this.#stall.waitFor(() => this.#awaitGrant());
+    const { records, bytes } = this.queue.take(this.#grantedBytes());
     let rowCount = 0;
     for (const record of records) if (record.group !== undefined) rowCount++;
     if (frameBytes(rowCount, bytes - rowCount * ROW_BYTES) > this.#remainingBytes(true)) await this.#rotate();
@@ -268,12 +268,12 @@ export class WalWriter {
     this.#prepare();
   }
 
-  get #grantedBytes(): number {
+  #grantedBytes(): number {
     return this.#recycling?.grantedBytes(this.#roomBytes) ?? Number.POSITIVE_INFINITY;
   }
 
   async #awaitGrant(): Promise<void> {
-    while (this.#grantedBytes <= 0) {
+    while (this.#grantedBytes() <= 0) {
       await Promise.race([this.#recycling?.nextStep(), this.#preparation]);
       if (this.#failure !== undefined) throw this.#failure;
     }

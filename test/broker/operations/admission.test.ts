@@ -85,7 +85,7 @@ it('starts a lone batch at once, and schedules nothing for it', () => {
   expect([connection.started, broker.tasks.length, broker.timers]).toEqual([[0], 0, 0]);
   for (let at = 0; at < 3 * TURN_WORK; at++) {
     connection.send(1, 1024).commit();
-    expect(connection.queue.isHeld).toBe(false);
+    expect(connection.queue.isHeld()).toBe(false);
     broker.turn();
   }
 });
@@ -96,11 +96,11 @@ it.each([
 ])('cuts a long request with batches of %i bytes into turns of %i, in order', (bytes, perTurn) => {
   const broker = new Broker();
   const connection = new Connection(broker).send(3 * perTurn, bytes);
-  expect([connection.started.length, connection.queue.length]).toEqual([perTurn, 2 * perTurn]);
+  expect([connection.started.length, connection.queue.length()]).toEqual([perTurn, 2 * perTurn]);
   broker.turn();
-  expect([connection.started.length, connection.queue.isHeld, connection.releases]).toEqual([2 * perTurn, true, 0]);
+  expect([connection.started.length, connection.queue.isHeld(), connection.releases]).toEqual([2 * perTurn, true, 0]);
   broker.turn();
-  expect([connection.queue.isHeld, connection.releases]).toEqual([false, 1]);
+  expect([connection.queue.isHeld(), connection.releases]).toEqual([false, 1]);
   expect(connection.started).toEqual(Array.from({ length: 3 * perTurn }, (_, at) => at));
 });
 

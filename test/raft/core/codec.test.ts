@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { writeInt32 } from '../../../src/base/big-endian.ts';
+import { crc32 } from '../../../src/base/crc32.ts';
 import type { BrokerId, DirectoryId, ReplicaId } from '../../../src/base/ids.ts';
 import { CHAIN_START } from '../../../src/raft/core/chain.ts';
 import { decodeConfiguration, encodeConfiguration, membersOf, proposalOf } from '../../../src/raft/core/configuration.ts';
-import { crc32 } from '../../../src/raft/core/crc32.ts';
 import { ENTRY_HEADER_BYTES, type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
 import { decodeEntry, entryOf, entrySize, makeEntry } from '../../../src/raft/core/entry-codec.ts';
 

@@ -1,0 +1,32 @@
+/** The newest positions that have left a log's window. Replicas may still compare their logs there (divergence.ts). */
+import type { LogPosition } from './types.ts';
+
+/** This many are kept, or up to twice as many. */
+const KEPT = 1024;
+const FIELDS = 4;
+
+export class EarlierPositions {
+  #firstIndex: number;
+  /** Plain numbers, because an object for each entry would outlive the young generation. */
+  #fields: number[] = [];
+
+  constructor(firstIndex: number) {
+    this.#firstIndex = firstIndex;
+  }
+
+  /** Adds the position that follows the last one. */
+  push({ term, nextOffset, chainHigh, chainLow }: LogPosition): void {
+    if (this.#fields.length === 2 * KEPT * FIELDS) {
+      this.#fields = this.#fields.slice(KEPT * FIELDS);
+      this.#firstIndex += KEPT;
+    }
+    this.#fields.push(term, nextOffset, chainHigh, chainLow);
+  }
+
+  at(index: number): LogPosition | undefined {
+    const at = (index - this.#firstIndex) * FIELDS;
+    if (at < 0 || at >= this.#fields.length) return undefined;
+    const [term, nextOffset, chainHigh, chainLow] = this.#fields.slice(at, at + FIELDS) as [number, number, number, number];
+    return { index, term, nextOffset, chainHigh, chainLow };
+  }
+}
