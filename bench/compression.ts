@@ -10,12 +10,14 @@
  *   --only documents,random  use only these data sets
  *   --json                   print one array at the end, with the medians and every round
  */
+
 import { parseArgs } from 'node:util';
 import { DATA, dataSets, type Measured, type Note } from './compression/data.ts';
 import { measureFlotilla } from './compression/flotilla.ts';
 import { measureKafka } from './compression/kafka.ts';
 import { chosen, judged, median } from './figures.ts';
-import { numberFlag, Peer, PeerError, runBenchmark } from './peers/system.ts';
+import { findKafka } from './peers/kafka.ts';
+import { numberFlag, PeerError, runBenchmark } from './peers/system.ts';
 import { MAX_WARM_UP_SECONDS } from './warm-up.ts';
 
 const COLUMNS: readonly (readonly [keyof Measured, string])[] = [
@@ -52,8 +54,7 @@ async function main(): Promise<void> {
   const names = chosen(values.only, DATA);
   const [rounds, seconds] = [Number(values.rounds), Number(values.seconds)];
   if (!(rounds >= 1 && seconds > 0)) throw new PeerError('--rounds must be at least 1, and --seconds must be above 0.');
-  const kafka = values.peers === undefined ? undefined : new Peer(values.peers, 'kafka', 'data/pids');
-  if (kafka?.isThere === false) throw new PeerError(`${values.peers} has no script kafka/kafka. bench/peers.ts describes the script.`);
+  const kafka = values.peers === undefined ? undefined : findKafka(values.peers);
   const sets = (await dataSets()).filter(({ name }) => names.has(name));
   const warming = { maxSeconds: numberFlag('warm-up', values['warm-up'], 0), print: values.json ? console.error : console.log };
   await measureFlotilla(sets, rounds, seconds, noteFor('flotilla'), kafka && warming);

@@ -22,12 +22,14 @@
  *   --smoke            use small sizes to check that it works; the figures mean nothing
  *   --json             print one object at the end
  */
+
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { noteKill, noteMemory, noteRates, noteStart, type Output, type Plan, SCENARIOS } from './connect/scenarios.ts';
 import { openFlotillaSide, openKafkaSide, profilingInto, type Side } from './connect/sides.ts';
 import { chosen, Figures, type Goal } from './figures.ts';
-import { numberFlag, Peer, PeerError, runBenchmark } from './peers/system.ts';
+import { findKafka } from './peers/kafka.ts';
+import { numberFlag, PeerError, runBenchmark } from './peers/system.ts';
 import { MAX_WARM_UP_SECONDS } from './warm-up.ts';
 
 const FULL = { rounds: 3, lines: 500_000, changes: 50_000, seconds: 10, 'warm-up': MAX_WARM_UP_SECONDS };
@@ -73,9 +75,7 @@ async function main(): Promise<void> {
   const figures = new Figures(values.json);
   const directory = values.peers ?? process.env.FLOTILLA_PEERS;
   const systems = chosen(values.systems ?? (directory === undefined ? 'flotilla' : undefined), ['flotilla', 'kafka']);
-  const peer = systems.has('kafka') && directory !== undefined ? new Peer(directory, 'kafka', 'data/pids') : undefined;
-  if (systems.has('kafka') && !peer?.isThere)
-    throw new PeerError('Set --peers or $FLOTILLA_PEERS to a directory with the script kafka/kafka. bench/peers.ts describes the script.');
+  const peer = systems.has('kafka') ? findKafka(directory) : undefined;
   const nodeOptions = profilingInto(values.profile);
   const flotilla = { code: values.code, nodeOptions, settings: values.set, compression: values.compression };
   const ours = systems.has('flotilla') ? await measure((opened) => openFlotillaSide(flotilla, opened), plan, figures) : undefined;

@@ -12,8 +12,8 @@ import { parseArgs } from 'node:util';
 import { median } from './figures.ts';
 import { startFlotilla } from './peers/flotilla.ts';
 import { JavaClient } from './peers/java-client.ts';
-import { BOOTSTRAP, startKafka } from './peers/kafka.ts';
-import { numberFlag, Peer, PeerError, RECORD_BYTES, runBenchmark, withTopic } from './peers/system.ts';
+import { BOOTSTRAP, findKafka, startKafka } from './peers/kafka.ts';
+import { numberFlag, RECORD_BYTES, runBenchmark, withTopic } from './peers/system.ts';
 import { MAX_WARM_UP_SECONDS, warmUp } from './warm-up.ts';
 
 /** The size of a warm-up's run, relative to a round. */
@@ -39,10 +39,7 @@ const { values } = parseArgs({
 await runBenchmark(main);
 
 async function main(): Promise<void> {
-  const directory = values.peers ?? process.env.FLOTILLA_PEERS;
-  const kafka = directory === undefined ? undefined : new Peer(directory, 'kafka', 'data/pids');
-  if (!kafka?.isThere)
-    throw new PeerError('Set --peers or $FLOTILLA_PEERS to a directory with the script kafka/kafka. bench/peers.ts describes the script.');
+  const kafka = findKafka(values.peers ?? process.env.FLOTILLA_PEERS);
   const records = Math.ceil((numberFlag('megabytes', values.megabytes, 1) * 1e6) / RECORD_BYTES);
   const [roundCount, maxSeconds] = [numberFlag('rounds', values.rounds, 1), numberFlag('warm-up', values['warm-up'], 0)];
   await using opened = new AsyncDisposableStack();

@@ -13,7 +13,7 @@
  *   --rounds N      number of rounds (default 3)
  *   --seconds N     the measured time of a load, after half as much that does not count (default 10)
  *   --warm-up N     the longest warm-up of each system, in seconds (default 360)
- *   --count         also count promises and heap bytes, which slows Node's brokers down
+ *   --count         also count promises, heap bytes and the pauses for garbage collection, which slows Node's brokers down
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -66,7 +66,7 @@ async function main(): Promise<void> {
     if (maxSeconds > 0) await warm(name, system, loads, maxSeconds);
   }
   for (const load of loads) {
-    const turns = [...systems].filter(([, system]) => canRun(system, load));
+    const turns = [...systems];
     const results = new Map(turns.map(([name]) => [name, [] as Figures[]]));
     // Who goes first changes with each round.
     for (let round = 0; round < rounds; round++, turns.reverse())
@@ -75,13 +75,9 @@ async function main(): Promise<void> {
   }
 }
 
-function canRun({ topics }: System, load: LoadName): boolean {
-  return topics !== undefined || LOADS[load].rate === 0;
-}
-
 /** A thousand partitions run the same code as a hundred, and take long to create. */
 function warm(name: SystemName, system: System, loads: readonly LoadName[], maxSeconds: number): Promise<void> {
-  const quick = new Set(loads.map((load) => (load === 'keyed-1000' ? 'keyed-100' : load)).filter((load) => canRun(system, load)));
+  const quick = new Set(loads.map((load) => (load === 'keyed-1000' ? 'keyed-100' : load)));
   const run = async () => {
     const rates: number[] = [];
     for (const load of quick) rates.push((await measure(system, load, WARM_UP_RUN_SECONDS))['records/s'] ?? 0);
@@ -94,7 +90,7 @@ async function measure({ pids, client, topics }: System, name: LoadName, seconds
   const load = LOADS[name];
   const topic = `steady-${++topicCount}-${load.partitions}`;
   await topics?.createTopic(topic, load.partitions);
-  await client.startLoad(topic, load);
+  await client.startLoad(topic, { ...load, isUnread: topics === undefined });
   await untilRecordsArrive(client);
   await pause(seconds * 500);
   await client.takeWindow();

@@ -15,9 +15,11 @@
  *   --smoke            use small sizes to check that it works; the figures mean nothing
  *   --json             print one object at the end
  */
+
 import { parseArgs } from 'node:util';
 import { chosen, Figures } from './figures.ts';
-import { Peer, PeerError, runBenchmark } from './peers/system.ts';
+import { findKafka } from './peers/kafka.ts';
+import { type Peer, PeerError, runBenchmark } from './peers/system.ts';
 import { noteCoordinatorKill } from './transactions/coordinator-kill.ts';
 import { noteLatency, noteShare } from './transactions/pipeline.ts';
 import { noteRate } from './transactions/rate.ts';
@@ -65,7 +67,5 @@ function kafkaPeer(figures: Figures): Peer | undefined {
     figures.say('Kafka is not measured. Set --peers or $FLOTILLA_PEERS to a directory with the script kafka/kafka.');
     return undefined;
   }
-  const kafka = new Peer(directory, 'kafka', 'data/pids');
-  if (!kafka.isThere) throw new PeerError(`${directory} has no script kafka/kafka. bench/peers.ts describes the script.`);
-  return kafka;
+  return findKafka(directory);
 }

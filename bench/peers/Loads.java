@@ -36,7 +36,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  *   produce TOPIC RECORDS FILE KEY=VALUE...  seconds, and bytes sent; FILE has one value per line, or is "-" for random bytes
  *   consume TOPIC RECORDS                    seconds
  *   latency TOPIC RECORDS PER_SECOND         p50, p99 and maximum in milliseconds; a rate of 0 keeps one record in flight
- *   start TOPIC PARTITIONS BYTES KEYED BATCH_BYTES PRODUCERS PER_SECOND    starts a load of bench/steady/loads.ts
+ *   start TOPIC PARTITIONS BYTES KEYED BATCH_BYTES PRODUCERS PER_SECOND UNREAD    starts a load of bench/steady/loads.ts
  *   window                                   its records since the last window, and their p50 and p99 in milliseconds
  *   stop
  */
@@ -170,7 +170,7 @@ public class Loads {
     static final int STEPS = 600_000;
     final String topic;
     final int partitions, bytes, batchBytes, producers, rate;
-    final boolean isKeyed;
+    final boolean isKeyed, isRead;
     final List<Thread> threads = new ArrayList<>();
     volatile AtomicLongArray times = new AtomicLongArray(STEPS);
     volatile boolean isStopped;
@@ -183,11 +183,12 @@ public class Loads {
       batchBytes = numbers[3];
       producers = numbers[4];
       rate = numbers[5];
+      isRead = rate > 0 && numbers[6] == 0;
       try (var first = open()) {
         for (int at = 0; at < partitions; at++) first.send(new ProducerRecord<>(topic, at, null, null), (metadata, error) -> fail(error));
       }
       for (int at = 0; at < producers; at++) threads.add(new Thread(this::produce));
-      if (rate > 0) threads.add(new Thread(this::consume));
+      if (isRead) threads.add(new Thread(this::consume));
       for (var thread : threads) {
         thread.setUncaughtExceptionHandler((ignored, error) -> fail(new Exception(error)));
         thread.start();
@@ -217,7 +218,7 @@ public class Loads {
           byte[] value = rate > 0 ? ByteBuffer.wrap(noise.clone()).putLong(due).array() : noise;
           var sent = producer.send(new ProducerRecord<>(topic, key, value), (metadata, error) -> {
             fail(error);
-            if (rate == 0) arrived(due);
+            if (!isRead) arrived(due);
           });
           if (producers > 1) sent.get();
         }

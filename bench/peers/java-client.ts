@@ -54,8 +54,8 @@ export class JavaClient implements Topics, LoadClient, Disposable {
     return { p50Ms, p99Ms, maxMs };
   }
 
-  async startLoad(topic: string, { partitions, bytes, isKeyed, batchBytes, producers, rate }: Load): Promise<void> {
-    await this.#program.request('start', topic, partitions, bytes, Number(isKeyed), batchBytes, producers, rate);
+  async startLoad(topic: string, { partitions, bytes, isKeyed, batchBytes, producers, rate, isUnread = false }: Load): Promise<void> {
+    await this.#program.request('start', topic, partitions, bytes, Number(isKeyed), batchBytes, producers, rate, Number(isUnread));
   }
 
   async takeWindow(): Promise<Window> {

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { usageOf } from '../../test/dev-cluster.ts';
 import { JavaClient } from './java-client.ts';
-import { DELETE_DELAY_MS, GAP_RECORDS_PER_SECOND, type Peer, PeerError, pause, readyAfter, runRound, type System } from './system.ts';
+import { DELETE_DELAY_MS, GAP_RECORDS_PER_SECOND, Peer, PeerError, pause, readyAfter, runRound, type System } from './system.ts';
 
 const BROKERS = 3;
 const PORT = 39092;
@@ -13,6 +13,14 @@ const KILL_AFTER_MS = 2000;
 
 /** Producer settings tuned for throughput. The buffer is as large as that of Flotilla's SDK. */
 export const LARGE_BATCHES = ['batch.size=262144', 'linger.ms=5', 'buffer.memory=67108864', 'max.request.size=8388608'];
+
+/** Finds Kafka's script in the directory of the peers. @throws PeerError */
+export function findKafka(directory: string | undefined): Peer {
+  const kafka = directory === undefined ? undefined : new Peer(directory, 'kafka', 'data/pids');
+  if (kafka?.isThere) return kafka;
+  const problem = directory === undefined ? 'Set --peers or $FLOTILLA_PEERS to a directory with the' : `${directory} has no`;
+  throw new PeerError(`${problem} script kafka/kafka. bench/peers.ts describes the script.`);
+}
 
 /**
  * Starts three brokers at {@link BOOTSTRAP}, which stop when `opened` is disposed. Returns the milliseconds until they were ready.

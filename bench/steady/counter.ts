@@ -1,4 +1,4 @@
-/** Loaded into a broker with `--import`. It keeps the process's promises and allocated bytes in the file `$BENCH_COUNTS/PID`. */
+/** Loaded into a broker with `--import`. It keeps its promises, allocated bytes and µs of collections in the file `$BENCH_COUNTS/PID`. */
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { GCProfiler, getHeapStatistics, promiseHooks } from 'node:v8';
@@ -9,14 +9,16 @@ const directory = process.env['BENCH_COUNTS'];
 
 if (directory !== undefined && isMainThread) {
   const [path, profiler] = [join(directory, String(process.pid)), new GCProfiler()];
-  let [promises, freed] = [0, 0];
+  let [promises, freed, micros] = [0, 0, 0];
   promiseHooks.onInit(() => void promises++);
   profiler.start();
   setInterval(() => {
-    for (const { beforeGC, afterGC } of profiler.stop().statistics)
+    for (const { beforeGC, afterGC, cost } of profiler.stop().statistics) {
       freed += beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize;
+      micros += cost;
+    }
     profiler.start();
-    writeFileSync(`${path}.new`, `${promises} ${freed + getHeapStatistics().used_heap_size}`);
+    writeFileSync(`${path}.new`, `${promises} ${freed + getHeapStatistics().used_heap_size} ${micros}`);
     renameSync(`${path}.new`, path);
   }, INTERVAL_MS).unref();
 }

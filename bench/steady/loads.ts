@@ -12,6 +12,8 @@ export interface Load {
   readonly producers: number;
   /** Records a second, which a consumer then reads and times. 0 means as fast as possible, timed by their acknowledgements. */
   readonly rate: number;
+  /** Set to time a load with a rate by its acknowledgements, without a consumer. */
+  readonly isUnread?: boolean;
   /** The goal for Flotilla's rate, as a multiple of Kafka's. A load with a fixed rate is judged by its p99. */
   readonly goal: number;
 }

@@ -9,8 +9,8 @@ import { brokerMallocSettings } from '../../src/platform/process/heap.ts';
 import { makeTopic } from '../measures.ts';
 import { startFlotilla } from '../peers/flotilla.ts';
 import { JavaClient } from '../peers/java-client.ts';
-import { BOOTSTRAP, startKafka } from '../peers/kafka.ts';
-import { Peer, PeerError } from '../peers/system.ts';
+import { BOOTSTRAP, findKafka, startKafka } from '../peers/kafka.ts';
+import { PeerError } from '../peers/system.ts';
 import type { LoadClient } from './loads.ts';
 import { SdkClient } from './sdk.ts';
 
@@ -53,8 +53,7 @@ export async function openSystem(name: SystemName, { peers, beside, env }: Place
 }
 
 async function openKafka(directory: string | undefined, opened: AsyncDisposableStack): Promise<System> {
-  const kafka = directory === undefined ? undefined : new Peer(directory, 'kafka', 'data/pids');
-  if (!kafka?.isThere) throw new PeerError('Set --peers to a directory with the script kafka/kafka, or leave kafka out of --systems.');
+  const kafka = findKafka(directory);
   await startKafka(kafka, opened);
   const client = opened.use(await JavaClient.start(BOOTSTRAP));
   return { pids: kafka.pids(), client, topics: client };
