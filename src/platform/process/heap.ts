@@ -33,6 +33,13 @@ const DEFAULT_GROWTH = '--semi-space-growth-factor=2';
 /** In Node 20, each new thread resets the factor. */
 const RESIZABLE_SINCE_NODE = 24;
 
+/**
+ * Some seconds after a load has ended, V8 collects the heap to shrink it. By default it then forgets the shapes of all short-lived objects,
+ * and with them the optimized code of every request. The next load would cost up to twice as much until all of it is compiled again.
+ */
+const KEEP_CODE_WHEN_IDLE = '--no-memory-reducer-favors-memory';
+const KEEPS_CODE_SINCE_NODE = 24;
+
 /** Returns the command-line flags for a process that runs only a broker. `replicas` is the number of replicas in its data directory. */
 export function brokerHeapFlags(replicas: number, nodeVersion = process.versions.node): readonly string[] {
   if (replicas >= MANY_REPLICAS) return [LARGE_YOUNG_GENERATION];
@@ -89,5 +96,6 @@ export const brokerMallocSettings: Readonly<Record<string, string>> = {
 export function tuneHeap(): void {
   isTuned = true;
   setFlagsFromString(LATE_MARKING);
+  if (Number.parseInt(process.versions.node, 10) >= KEEPS_CODE_SINCE_NODE) setFlagsFromString(KEEP_CODE_WHEN_IDLE);
   if (isResizable) setFlagsFromString(NO_GROWTH);
 }
