@@ -3,6 +3,9 @@ import { defaultExclude, defineConfig } from 'vitest/config';
 import type { InlineConfig } from 'vitest/node';
 import { globOf, TIERS, type Tier } from './scripts/checks/tiers.ts';
 
+// The benchmarks' variable is no setting, so a broker that inherited it would log a warning that tests do not expect.
+delete process.env['FLOTILLA_PEERS'];
+
 /** For tests that run within the worker's process. */
 export const inProcess = {
   setupFiles: ['test/seeds-setup.ts'],
