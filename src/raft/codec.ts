@@ -46,10 +46,10 @@
  * The transport delivers complete frames. The decoder checks every field, in case of a fault or a peer with another version.
  */
 import { assert, unreachable } from '../base/assert.ts';
-import { fromWords, readUint32, writeInt32 } from '../base/big-endian.ts';
+import { fromWords, readUint32, writeInt32, writeInt64 } from '../base/big-endian.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { GROUP_KEY_BYTES, type GroupKey, type ReplicaId, readGroupKey, writeGroupKey } from '../base/ids.ts';
-import { appended } from '../base/lists.ts';
+import { appended, NONE } from '../base/lists.ts';
 import { transientBytes } from '../base/slab.ts';
 import { ENTRY_HEADER_BYTES, type Entry } from './core/entry.ts';
 import { decodeEntry, entrySize } from './core/entry-codec.ts';
@@ -126,10 +126,9 @@ export function encodedBytes(message: Message): number {
 }
 
 const NO_LOG_END = { lastIndex: 0, lastTerm: 0 };
-const NO_ENTRIES: readonly Entry[] = [];
 
 function entriesOf(message: Message): readonly Entry[] {
-  return message.type === 'append' || message.type === 'pullResponse' ? message.entries : NO_ENTRIES;
+  return message.type === 'append' || message.type === 'pullResponse' ? message.entries : NONE;
 }
 
 /** The parts of a frame, which are sent back to back. */
@@ -242,8 +241,8 @@ export class FrameWriter {
   }
 
   u64(value: number): void {
-    this.u32(Math.floor(value / 2 ** 32));
-    this.u32(value >>> 0);
+    writeInt64(this.bytes, this.#at, value);
+    this.#at += 8;
   }
 
   message(group: GroupKey, message: Message): void {

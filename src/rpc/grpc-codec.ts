@@ -14,7 +14,7 @@ import {
 } from './data-codec.ts';
 import { MessageParts } from './message-parts.ts';
 import { payloadParts } from './parted-frame.ts';
-import { varintSize } from './wire.ts';
+import { varintSize, writeVarint } from './wire.ts';
 
 /** The maximum size of one message on any stream or call, in either direction. */
 export const MAX_MESSAGE_BYTES = 64 * 1024 * 1024;
@@ -59,12 +59,10 @@ function plain(bytes: Uint8Array): Uint8Array {
 const peerFrameCodec: MessageCodec = {
   serialize(message) {
     const parts = payloadParts(message as PeerFrame);
-    let length = lengthOf(parts);
+    const length = lengthOf(parts);
     const prefix = transientBytes(1 + varintSize(length));
-    let at = 0;
-    prefix[at++] = PAYLOAD_TAG;
-    for (; length >= 0x80; length >>>= 7) prefix[at++] = (length & 0x7f) | 0x80;
-    prefix[at] = length;
+    prefix[0] = PAYLOAD_TAG;
+    writeVarint(prefix, 1, length);
     return new MessageParts(parts.length === 1 ? [prefix, parts[0] as Uint8Array] : [prefix, ...parts]).asBuffer();
   },
   deserialize(bytes) {

@@ -104,10 +104,7 @@ export class ItemWriter {
   }
 
   private varint(value: number): void {
-    let rest = value;
-    for (; rest >= 0x80; rest = rest < TWO_TO_THE_32 ? rest >>> 7 : Math.floor(rest / 128))
-      this.bytes[this.position++] = (rest % 128) | 0x80;
-    this.bytes[this.position++] = rest;
+    this.position = writeVarint(this.bytes, this.position, value);
   }
 
   /** Negative numbers take ten bytes, as 64-bit two's complement. */
@@ -116,6 +113,15 @@ export class ItemWriter {
     for (; rest >= 0x80n; rest >>= 7n) this.bytes[this.position++] = Number(rest & 0x7fn) | 0x80;
     this.bytes[this.position++] = Number(rest);
   }
+}
+
+/** Returns the position after the number. */
+export function writeVarint(bytes: Uint8Array, start: number, value: number): number {
+  let at = start;
+  let rest = value;
+  for (; rest >= 0x80; rest = rest < TWO_TO_THE_32 ? rest >>> 7 : Math.floor(rest / 128)) bytes[at++] = (rest % 128) | 0x80;
+  bytes[at] = rest;
+  return at + 1;
 }
 
 export function varintSize(value: number): number {

@@ -4,6 +4,7 @@
  */
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import { NONE } from '../../base/lists.ts';
 import type { Entry } from '../../raft/core/entry.ts';
 import type { LogPosition } from '../../raft/core/types.ts';
 import type { SegmentList } from '../segment/list.ts';
@@ -19,8 +20,6 @@ import type { LogTail } from './tail.ts';
 const RUN_BYTES = 4 << 20;
 /** The maximum number of entries in a segment. Their rows take 72 MiB. */
 export const MAX_SEGMENT_ENTRIES = 1 << 20;
-
-const NO_ENTRIES: readonly Entry[] = [];
 
 /** A request to start a new segment after an entry. */
 export interface Roll {
@@ -258,14 +257,14 @@ export class LogWriter {
       this.#segments.push(segment);
     }
     // No roll comes before the end of the shared runs, because a log with a pending roll shares nothing.
-    const shared = this.#shared.isEmpty ? NO_ENTRIES : await this.#readShared();
+    const shared = this.#shared.isEmpty ? NONE : await this.#readShared();
     if (shared === undefined) return;
     // A roll may have come during the waits above.
     const untilIndex = this.#rolls[0]?.after.index ?? Number.MAX_SAFE_INTEGER;
     const run = this.#tail.firstIndex <= untilIndex ? this.#tail.run(untilIndex, RUN_BYTES) : undefined;
-    const entries = [...shared, ...(run?.entries ?? NO_ENTRIES)];
+    const entries = [...shared, ...(run?.entries ?? NONE)];
     const { index, nextOffset } = must(entries.at(-1), 'entries are pending');
-    await segment.append(entries, { defersRows: true });
+    await segment.append(entries);
     this.#unsyncedBytes += this.#shared.bytes + (run?.bytes ?? 0);
     this.#shared.clear();
     if (run !== undefined) this.#tail.drop(run);

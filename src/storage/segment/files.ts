@@ -82,18 +82,18 @@ export class SegmentFiles {
   }
 
   /**
-   * Appends without a sync. With `mayDefer`, a few bytes stay in memory until the next {@link sync} or {@link writeDeferred}. Until then,
-   * only {@link read} sees them.
+   * Appends without a sync. Except for `.log`, a few bytes stay in memory until the next {@link sync} or {@link writeDeferred}. Until
+   * then, only {@link read} sees them.
    */
-  async write(extension: Extension, position: number, buffers: readonly Uint8Array[], mayDefer = false): Promise<void> {
+  async write(extension: Extension, position: number, buffers: readonly Uint8Array[]): Promise<void> {
+    if (extension === 'log') return this.#write(extension, position, buffers);
     const before = this.#deferred[extension];
-    if (before === undefined && !mayDefer) return this.#write(extension, position, buffers);
     const start = before?.position ?? position;
     assert(start + (before?.bytes.length ?? 0) === position, 'a write continues the deferred bytes', { extension, position });
     // Always a copy, because the caller may free its buffers.
     const bytes = concat([before?.bytes ?? new Uint8Array(0), ...buffers]);
     this.#deferred[extension] = { position: start, bytes };
-    if (!mayDefer || bytes.length > MAX_DEFERRED_BYTES) await this.#writeDeferred(extension);
+    if (bytes.length > MAX_DEFERRED_BYTES) await this.#writeDeferred(extension);
   }
 
   async writeDeferred(): Promise<void> {

@@ -104,10 +104,10 @@ export class Segment {
   }
 
   /**
-   * Appends entries, without a sync. With `defersRows`, a few rows and Raft's own payloads stay in memory until the sync. A small append
-   * then costs one write and one open file.
+   * Appends entries, without a sync. A few rows and Raft's own payloads stay in memory until the sync, so a small append costs one write
+   * and one open file.
    */
-  async append(entries: readonly Entry[], { defersRows = false } = {}): Promise<void> {
+  async append(entries: readonly Entry[]): Promise<void> {
     assert(!this.cleaned, 'a cleaned segment takes no entries', this.name);
     const rows = new Uint8Array(entries.length * INDEX_ROW_BYTES);
     const logPayloads: Uint8Array[] = [];
@@ -129,8 +129,8 @@ export class Segment {
     }
     assert(logEnd <= MAX_FILE_BYTES, 'a segment is below 4 GiB; lower segment.bytes', logEnd);
     if (logPayloads.length > 0) await this.#files.write('log', this.logBytes, logPayloads);
-    if (controlPayloads.length > 0) await this.#files.write('control', this.#controlBytes, controlPayloads, defersRows);
-    await this.#files.write('entries', this.#rowCount * INDEX_ROW_BYTES, [rows], defersRows);
+    if (controlPayloads.length > 0) await this.#files.write('control', this.#controlBytes, controlPayloads);
+    await this.#files.write('entries', this.#rowCount * INDEX_ROW_BYTES, [rows]);
     for (const entry of entries) index.add({ nextOffset: entry.nextOffset, maxTimestamp: maxTimestampOf(entry) });
     this.logBytes = logEnd;
     this.#controlBytes = controlEnd;

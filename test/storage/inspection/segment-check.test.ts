@@ -23,6 +23,7 @@ beforeEach(async () => {
   await disk.makeDirectory('log');
   segment = new Segment(disk, 'log', checksums, first, undefined);
   await segment.append(all);
+  await segment.writeDeferred();
   await segment.close();
 });
 
@@ -128,6 +129,7 @@ describe('a segment', () => {
   it('calls the pacing callback after each 256 KiB, and once for the rest', async () => {
     const large = new Segment(disk, 'log', checksums, { index: 11, offset: 18, generation: 0 }, undefined);
     await large.append(chainOf(7, { after: all.at(-1), bytes: 100_000 }));
+    await large.writeDeferred();
     const paces: number[] = [];
     const options = { disk, directory: 'log', synced: undefined, ...checksums, report: () => expect.fail('it is whole') };
     await checkSegment(options, large.base, undefined, async (bytes) => void paces.push(bytes));
@@ -178,6 +180,7 @@ describe('all segments of a log', () => {
     const rest = chainOf(3, { after: all.at(-1), bytes: 100 });
     const second = new Segment(disk, 'log', checksums, { index: 11, offset: 18, generation: 0 }, undefined);
     await second.append(rest);
+    await second.writeDeferred();
     disk.corrupt(`${name}.log`, 270);
     const found: Damage[] = [];
     const read: Entry[] = [];
@@ -194,6 +197,7 @@ describe('all segments of a log', () => {
     // A segment that continues a different log.
     const foreign = new Segment(disk, 'log', checksums, { index: 14, offset: 21, generation: 0 }, undefined);
     await foreign.append(chainOf(1, { after: { ...(rest[2] as Entry), chainLow: 5 } }));
+    await foreign.writeDeferred();
     found.length = 0;
     for await (const _ of storedEntries({ ...options, synced: 14 }));
     expect(found.at(-1)).toMatchObject({ what: 'entry 14 does not continue the log before it', entries: [14, 14] });

@@ -44,6 +44,7 @@ async function segment(from: number, to: number): Promise<Segment> {
   const base = { index: from, offset: from === 1 ? 0 : at(from - 1).nextOffset, generation: 0 };
   const made = new Segment(disk, 'log', checksums, base, undefined);
   await made.append(all.slice(from - 1, to));
+  await made.writeDeferred();
   await made.close();
   return made;
 }

@@ -42,10 +42,10 @@ it('deferred bytes cost no disk operation until there are too many, and are a co
   const { disk, files } = await newFiles();
   const before = disk.operations;
   const bytes = new Uint8Array(MAX_DEFERRED_BYTES).fill(1);
-  await files.write('entries', 0, [bytes], true);
+  await files.write('entries', 0, [bytes]);
   bytes.fill(9);
   expect([await files.read('entries', 5, 2), disk.operations]).toEqual([Uint8Array.of(1, 1), before]);
-  await files.write('entries', MAX_DEFERRED_BYTES, [Uint8Array.of(2)], true);
+  await files.write('entries', MAX_DEFERRED_BYTES, [Uint8Array.of(2)]);
   expect([...disk.bytes(files.pathOf('entries'))]).toEqual([...Array(MAX_DEFERRED_BYTES).fill(1), 2]);
 });
 
@@ -58,7 +58,8 @@ it('reads see every write, and a sync covers those before it, however they overl
       const checks: Promise<void>[] = [];
       for (const [at, { bytes, defers, syncs, from }] of steps.entries()) {
         const added = Buffer.alloc(bytes, at + 1);
-        await files.write('entries', model.length, [added], defers);
+        await files.write('entries', model.length, [added]);
+        if (!defers) await files.writeDeferred();
         model = Buffer.concat([model, added]);
         const [written, start] = [model, from % model.length];
         const isDurable = () => {

@@ -45,6 +45,7 @@ const found = (rows = all.length) => new Segment(disk, 'log', checksums, base, {
 async function written(entries: readonly Entry[] = all): Promise<Segment> {
   const segment = made();
   for (let at = 0; at < entries.length; at += 70) await segment.append(entries.slice(at, at + 70));
+  await segment.writeDeferred();
   return segment;
 }
 
@@ -175,6 +176,7 @@ describe('reading headers', () => {
     expect(reads.filter((file) => file === 'log')).toHaveLength(1);
     const other = new Segment(disk, 'log', checksums, { index: 1, offset: 0, generation: 0 }, undefined);
     await other.append(chainOf(5, { bytes: 20_000 }));
+    await other.writeDeferred();
     reads.length = 0;
     await other.visitHeaders(0, 5, () => true);
     expect(reads.filter((file) => file === 'log')).toHaveLength(5);

@@ -30,6 +30,7 @@ function recordOf(end: Entry, more: Partial<SegmentSnapshot> = {}): SegmentSnaps
 async function segmentOf(entries: readonly Entry[], offset = (entries[0]?.nextOffset ?? 0) - 2): Promise<Segment> {
   const segment = new Segment(disk, DIRECTORY, checksums, { index: entries[0]?.index ?? 0, offset, generation: 0 }, undefined);
   await segment.append(entries);
+  await segment.writeDeferred();
   await segment.close();
   return segment;
 }
