@@ -107,7 +107,9 @@ export class KafkaConnection {
       this.#flow();
       resume();
     });
-    socket.setTimeout(this.#maxIdleMs, () => this.#idleTimedOut());
+    socket.allowHalfOpen = true;
+    socket.once('end', () => this.#flow());
+    socket.setTimeout(this.#maxIdleMs).on('timeout', () => this.#idleTimedOut());
     // A large request is read only once its memory is reserved, and little is read beyond it.
     const nextBytes = () => UNRESERVED_BYTES + (this.#reservedBytes > 0 ? this.#frames.missingBytes : 0);
     borrowReads(socket, (chunk) => this.#arrived(chunk), nextBytes);
@@ -177,8 +179,9 @@ export class KafkaConnection {
 
   #idleTimedOut(): void {
     // A slow request does not count as idleness, unless it is waiting for a client that reads no responses.
-    if ((this.#session.pending > 0 || this.#awaitsMemory) && !this.#socket.writableNeedDrain) return;
-    if (this.#frames.isPartial && !this.#isEnding) this.#refuse(new MalformedMessageError('The rest of a request never arrived.'));
+    const isWaiting = (this.#session.pending > 0 || this.#awaitsMemory) && !this.#socket.writableNeedDrain;
+    if (isWaiting) this.#socket.setTimeout(this.#idleTimeoutMs());
+    else if (this.#frames.isPartial && !this.#isEnding) this.#refuse(new MalformedMessageError('The rest of a request never arrived.'));
     else this.#socket.destroy();
   }
 
@@ -188,6 +191,8 @@ export class KafkaConnection {
     this.#countUnsent();
     const hasUnread = this.#unread.length > 0 && !this.#isEnding;
     if (this.#isSocketClosed && !hasUnread && !this.#session.hasPendingNoAck) this.#close();
+    // A client that has sent its last byte may still read. It may also be gone, so only its batches are worth the wait.
+    if (this.#socket.readableEnded && this.#socket.writable && !this.#session.isAppending) this.end();
     if (this.#isEnding) return;
     const isFull = this.#isFull() || !this.#reserve();
     if (!isFull && !hasUnread) this.#watchLapse();

@@ -243,6 +243,40 @@ it('does not read a connection whose batch waits, keeps it open however long tha
   expect([replica.lastIndex, log.lines]).toEqual([102, []]);
 });
 
+/** A client whose batches wait until the replica commits them. `atEnd` runs right after they are sent. */
+async function waitingProducer(correlationIds: number[], atEnd?: (caller: Caller) => void) {
+  const replica = new FakeReplica();
+  partitions.push(await openPartition(replica, environment));
+  const topicData = [{ name: 'orders', partitionData: [{ index: 0, records: [batch(1)] }] }];
+  const frames = correlationIds.map((correlationId) =>
+    framed(frameOf(produce, 3, { correlationId, clientId: 'test' }, { acks: -1, timeoutMs: 0, topicData })),
+  );
+  const caller = new Caller(port, frames.join(''));
+  atEnd?.(caller);
+  await vi.waitUntil(() => replica.lastIndex === frames.length, 20_000);
+  return { caller, commit: (index: number) => replica.commitTo(index) };
+}
+
+it('closes an idle connection whose last request took longer than the idle time', async () => {
+  await ports.close(0);
+  await open('connections.max.idle.ms=1000');
+  const { caller, commit } = await waitingProducer([222]);
+  // Its idle time has passed once a connection that began later is closed.
+  await new Caller(port, asks(3)).closed;
+  commit(1);
+  expect(await caller.closed).toContain(answerTo(222));
+});
+
+it('answers the batches of a client that has closed its sending side, and then closes the connection', async () => {
+  const { caller, commit } = await waitingProducer([222, 233], ({ socket }) => socket.end());
+  // The broker has seen the end once it has answered a connection that began later.
+  await new Caller(port, asks(3)).hears(answerTo(3));
+  commit(1);
+  await caller.hears(answerTo(222));
+  commit(2);
+  expect(await caller.closed).toContain(answerTo(233));
+});
+
 /** A client that sends 60 fetches of 900 kB each, and reads no response. */
 async function stalledConsumer(): Promise<Caller> {
   const replica = new FakeReplica();
