@@ -14,19 +14,28 @@
  *   --seconds N     the measured time of a load, after half as much that does not count (default 10)
  *   --warm-up N     the longest warm-up of each system, in seconds (default 360)
  *   --count         also count promises, heap bytes and the pauses for garbage collection, which slows Node's brokers down
+ *   --pauses        also trace each pause of Node's brokers from 10 ms on, which slows them down too
+ *   --profile       also say where their CPU time goes, with Linux's perf
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { chosen, judged, median } from './figures.ts';
+import { chosen, judged, median, sum } from './figures.ts';
 import { largestResident, numberFlag, PeerError, pause, runBenchmark } from './peers/system.ts';
 import { COSTS, costsOf } from './steady/costs.ts';
 import { LOADS, type LoadClient, type LoadName } from './steady/loads.ts';
+import { describePauses, type Pause, pausesOf } from './steady/pauses.ts';
+import { profileOf } from './steady/profile.ts';
 import { openSystem, SYSTEMS, type System, type SystemName } from './steady/systems.ts';
 import { MAX_WARM_UP_SECONDS, warmUp } from './warm-up.ts';
 
-type Figures = Readonly<Record<string, number>>;
+interface Round {
+  readonly figures: Readonly<Record<string, number>>;
+  readonly pauses: readonly Pause[];
+  /** The measured time, summed over the brokers. */
+  readonly brokerMs: number;
+}
 
 const FIRST_RECORD_MS = 60_000;
 const WARM_UP_RUN_SECONDS = 2;
@@ -45,6 +54,8 @@ const { values } = parseArgs({
     seconds: { type: 'string', default: '10' },
     'warm-up': { type: 'string', default: String(MAX_WARM_UP_SECONDS) },
     count: { type: 'boolean', default: false },
+    pauses: { type: 'boolean', default: false },
+    profile: { type: 'boolean', default: false },
   },
 });
 let topicCount = 0;
@@ -57,7 +68,9 @@ async function main(): Promise<void> {
   const maxSeconds = numberFlag('warm-up', values['warm-up'], 0);
   await using opened = new AsyncDisposableStack();
   const counts = opened.adopt(mkdtempSync(join(tmpdir(), 'flotilla-counts-')), (path) => rmSync(path, { recursive: true, force: true }));
-  const env = values.count ? { BENCH_COUNTS: counts, NODE_OPTIONS: `--import=${import.meta.resolve('./steady/counter.ts')}` } : {};
+  const probes = [...(values.count ? ['counter'] : []), ...(values.pauses ? ['tracer'] : [])];
+  const imports = probes.map((name) => `--import=${import.meta.resolve(`./steady/${name}.ts`)}`);
+  const env = probes.length > 0 ? { BENCH_COUNTS: counts, NODE_OPTIONS: imports.join(' ') } : {};
   const places = { peers: values.peers ?? process.env.FLOTILLA_PEERS, beside: values.beside, env };
   const systems = new Map<SystemName, System>();
   for (const name of chosen(values.systems, SYSTEMS)) {
@@ -67,7 +80,7 @@ async function main(): Promise<void> {
   }
   for (const load of loads) {
     const turns = [...systems];
-    const results = new Map(turns.map(([name]) => [name, [] as Figures[]]));
+    const results = new Map(turns.map(([name]) => [name, [] as Round[]]));
     // Who goes first changes with each round.
     for (let round = 0; round < rounds; round++, turns.reverse())
       for (const [name, system] of turns) results.get(name)?.push(await measure(system, load, seconds, counts));
@@ -80,13 +93,13 @@ function warm(name: SystemName, system: System, loads: readonly LoadName[], maxS
   const quick = new Set(loads.map((load) => (load === 'keyed-1000' ? 'keyed-100' : load)));
   const run = async () => {
     const rates: number[] = [];
-    for (const load of quick) rates.push((await measure(system, load, WARM_UP_RUN_SECONDS))['records/s'] ?? 0);
+    for (const load of quick) rates.push((await measure(system, load, WARM_UP_RUN_SECONDS)).figures['records/s'] ?? 0);
     return rates;
   };
   return warmUp(name, run, { maxSeconds, windowSeconds: name === 'sdk' ? SDK_WINDOW_SECONDS : undefined, print: console.log });
 }
 
-async function measure({ pids, client, topics }: System, name: LoadName, seconds: number, counts?: string): Promise<Figures> {
+async function measure({ pids, isNode, client, topics }: System, name: LoadName, seconds: number, counts?: string): Promise<Round> {
   const load = LOADS[name];
   const topic = `steady-${++topicCount}-${load.partitions}`;
   await topics?.createTopic(topic, load.partitions);
@@ -98,11 +111,14 @@ async function measure({ pids, client, topics }: System, name: LoadName, seconds
   await pause(seconds * 1_000);
   const { records, p50Ms, p99Ms } = await client.takeWindow();
   const [elapsedMs, after, resident] = [performance.now() - sinceMs, costsOf(pids, counts), largestResident(pids)];
+  const pauses = counts === undefined ? [] : pausesOf(pids, counts, Date.now() - elapsedMs);
+  const profile = values.profile && isNode && counts !== undefined ? await profileOf(pids, seconds / 2, counts) : {};
   await client.stopLoad();
   await topics?.deleteTopic(topic);
   if (topics !== undefined) await pause(cleanUpMs(load.partitions));
   const costs = Object.fromEntries(COSTS.map((cost) => [cost, (after[cost] - before[cost]) / records]));
-  return { 'records/s': (records * 1_000) / elapsedMs, 'p50 ms': p50Ms, 'p99 ms': p99Ms, 'resident MB': resident, ...costs };
+  const figures = { 'records/s': (records * 1_000) / elapsedMs, 'p50 ms': p50Ms, 'p99 ms': p99Ms, 'resident MB': resident };
+  return { figures: { ...figures, ...costs, ...profile }, pauses, brokerMs: elapsedMs * pids.length };
 }
 
 /** A cold client can take seconds to connect. */
@@ -111,15 +127,17 @@ async function untilRecordsArrive(client: LoadClient): Promise<void> {
     if (performance.now() > untilMs) throw new PeerError(`No record arrived within ${FIRST_RECORD_MS / 1_000} s.`);
 }
 
-function report(load: LoadName, results: ReadonlyMap<SystemName, readonly Figures[]>): void {
-  const of = (name: SystemName, figure: string) => median((results.get(name) ?? []).map((round) => round[figure] ?? Number.NaN));
+function report(load: LoadName, results: ReadonlyMap<SystemName, readonly Round[]>): void {
+  const of = (name: SystemName, figure: string) => median((results.get(name) ?? []).map(({ figures }) => figures[figure] ?? Number.NaN));
   const rounded = (value: number) => Number(value.toPrecision(3));
   console.log(`\n${load} (the costs are those of all brokers, for one record)`);
   for (const [name, rounds] of results) {
-    const figures = Object.keys(rounds[0] ?? {}).filter((figure) => !Number.isNaN(of(name, figure)));
-    const each = (figure: string) => rounds.map((round) => rounded(round[figure] ?? 0)).join(' ');
+    const figures = Object.keys(rounds[0]?.figures ?? {}).filter((figure) => !Number.isNaN(of(name, figure)));
+    const each = (figure: string) => rounds.map((round) => rounded(round.figures[figure] ?? 0)).join(' ');
     console.log(`  ${name.padEnd(9)}${figures.map((figure) => `${figure} ${rounded(of(name, figure))}`).join(', ')}`);
     if (rounds.length > 1) console.log(`  ${' '.repeat(9)}rounds: records/s ${each('records/s')}; CPU µs ${each('CPU µs')}`);
+    const [pauses, brokerMs] = [rounds.flatMap((round) => round.pauses), sum(rounds.map((round) => round.brokerMs))];
+    for (const line of describePauses(pauses, brokerMs)) console.log(`  ${' '.repeat(9)}${line}`);
   }
   for (const other of (['kafka', 'bare', 'beside'] as const).filter((name) => results.has(name) && results.has('flotilla'))) {
     const ratio = (figure: string) => rounded(of('flotilla', figure) / of(other, figure));

@@ -19,6 +19,8 @@ export type SystemName = (typeof SYSTEMS)[number];
 
 export interface System {
   readonly pids: readonly number[];
+  /** False for Kafka, which has a JVM. */
+  readonly isNode: boolean;
   readonly client: LoadClient;
   /** Undefined if the brokers have only a write-ahead log. Their topics need not be created, and cannot be read. */
   readonly topics:
@@ -44,6 +46,7 @@ export async function openSystem(name: SystemName, { peers, beside, env }: Place
   const admin = opened.use(await connect({ bootstrap: cluster.bootstrap }));
   return {
     pids: [1, 2, 3].map((broker) => cluster.pid(broker)),
+    isNode: true,
     client: name === 'sdk' ? new SdkClient(cluster.bootstrap) : opened.use(await JavaClient.start(cluster.bootstrap)),
     topics: {
       createTopic: (topic, partitions) => makeTopic(admin, topic, partitions),
@@ -56,7 +59,7 @@ async function openKafka(directory: string | undefined, opened: AsyncDisposableS
   const kafka = findKafka(directory);
   await startKafka(kafka, opened);
   const client = opened.use(await JavaClient.start(BOOTSTRAP));
-  return { pids: kafka.pids(), client, topics: client };
+  return { pids: kafka.pids(), isNode: false, client, topics: client };
 }
 
 async function openBare(env: NodeJS.ProcessEnv, opened: AsyncDisposableStack): Promise<System> {
@@ -71,5 +74,5 @@ async function openBare(env: NodeJS.ProcessEnv, opened: AsyncDisposableStack): P
   for (const broker of brokers) broker.send(ports);
   await Promise.all(brokers.map(answer));
   const client = opened.use(await JavaClient.start(`127.0.0.1:${ports[0]?.[0]}`));
-  return { pids: brokers.map(({ pid }) => pid as number), client, topics: undefined };
+  return { pids: brokers.map(({ pid }) => pid as number), isNode: true, client, topics: undefined };
 }
