@@ -4,6 +4,8 @@ import { seeds, upTo } from '../../seeds.ts';
 import { MixedGroup, type StoredReplica } from './mixed-group.ts';
 
 const SEEDS = 200;
+/** After the restart, a term gets its second leader. */
+const SECOND_LEADER_SEED = 88_077;
 
 const isSame = (a: Entry | undefined, b: Entry | undefined) =>
   a !== undefined && b !== undefined && a.chainHigh === b.chainHigh && a.chainLow === b.chainLow;
@@ -20,7 +22,7 @@ function contradict(one: StoredReplica, other: StoredReplica): boolean {
 test('replicas whose logs were mixed with those of their copies keep working if a majority of them agrees', () => {
   let conflicting = 0;
   let set = 0;
-  for (const seed of seeds(upTo(SEEDS / 2), SEEDS / 2)) {
+  for (const seed of seeds([...upTo(SEEDS / 2), SECOND_LEADER_SEED], SEEDS / 2)) {
     const group = new MixedGroup(seed);
     const { originals, random } = group;
     group.run(60, 0.3);
@@ -40,9 +42,12 @@ test('replicas whose logs were mixed with those of their copies keep working if 
       return whole().length >= 2 && whole().every(({ core, durable }) => isSame(durable.at(-1), last) && core?.commitIndex === last?.index);
     };
     const leads = group.run(600, 0, () => leader() !== undefined);
+    // If a copy cast a replica's vote, a term can get a second leader. Its entries then contradict logs that agreed until now.
+    const isSecondLeader = before.some(({ log }) => log.at(-1)?.term === (leader()?.core?.term ?? 0));
+    if (seed === SECOND_LEADER_SEED) expect(isSecondLeader).toBe(true);
     for (const replica of originals) group.propose(replica);
     const settles = leads && group.run(600, 0.02, isSettled);
-    if (agreeing.length > 0) expect(settles, `seed ${seed}: a majority agreed, and does not go on`).toBe(true);
+    if (agreeing.length > 0 && !isSecondLeader) expect(settles, `seed ${seed}: a majority agreed, and does not go on`).toBe(true);
     if (settles) set++;
 
     for (const [at, { core, durable }] of originals.entries()) {
