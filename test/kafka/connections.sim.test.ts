@@ -62,6 +62,11 @@ function framed(message: Buffer, length = message.length): string {
 const asks = (correlationId: number) => framed(frameOf(apiVersions, 0, { correlationId, clientId: 'test' }, {}));
 const answerTo = (correlationId: number) => Buffer.of(0, 0, 0, correlationId).toString('latin1');
 
+function sends(correlationId: number): string {
+  const topicData = [{ name: 'orders', partitionData: [{ index: 0, records: [batch(1)] }] }];
+  return framed(frameOf(produce, 3, { correlationId, clientId: 'test' }, { acks: -1, timeoutMs: 0, topicData }));
+}
+
 /** Builds a request with a valid header. */
 function request(key: number, version: number, ...rest: readonly number[]): Buffer {
   return Buffer.concat([Buffer.of(0, key, 0, version, 0, 0, 0, 9, 0xff, 0xff), Buffer.from(rest)]);
@@ -225,9 +230,6 @@ it('does not read a connection whose batch waits, keeps it open however long tha
   await open('flotilla.produce.max.batches.in.flight=4', 'connections.max.idle.ms=1000');
   const replica = new FakeReplica();
   partitions.push(await openPartition(replica, environment));
-  const topicData = [{ name: 'orders', partitionData: [{ index: 0, records: [batch(1)] }] }];
-  const sends = (correlationId: number) =>
-    framed(frameOf(produce, 3, { correlationId, clientId: 'test' }, { acks: -1, timeoutMs: 0, topicData }));
   using received = vi.spyOn(KafkaSession.prototype, 'receive');
   const flooding = new Caller(port, sends(1).repeat(99) + sends(222));
   await vi.waitUntil(() => replica.lastIndex === 4, 20_000);
@@ -247,10 +249,7 @@ it('does not read a connection whose batch waits, keeps it open however long tha
 async function waitingProducer(correlationIds: number[], atEnd?: (caller: Caller) => void) {
   const replica = new FakeReplica();
   partitions.push(await openPartition(replica, environment));
-  const topicData = [{ name: 'orders', partitionData: [{ index: 0, records: [batch(1)] }] }];
-  const frames = correlationIds.map((correlationId) =>
-    framed(frameOf(produce, 3, { correlationId, clientId: 'test' }, { acks: -1, timeoutMs: 0, topicData })),
-  );
+  const frames = correlationIds.map(sends);
   const caller = new Caller(port, frames.join(''));
   atEnd?.(caller);
   await vi.waitUntil(() => replica.lastIndex === frames.length, 20_000);
