@@ -53,7 +53,9 @@ export class Follower {
       this.reject(from, term, prevIndex, hintIndex);
       return;
     }
-    if (!this.adopt(prevIndex, entries)) {
+    // An empty append carries no chain, so it cannot disprove a difference that this leader's entries have shown.
+    const differs = entries.length === 0 && this.divergedIndex > 0 && this.#divergedTerm === term && prevIndex + 1 >= this.divergedIndex;
+    if (differs || !this.adopt(prevIndex, entries)) {
       this.#divergedTerm = term;
       this.#contradict(message);
       return;
@@ -140,7 +142,18 @@ export class Follower {
    */
   adopt(prevIndex: number, entries: readonly Entry[]): boolean {
     const fresh = this.#known(prevIndex, entries);
-    return fresh === entries.length || this.#appendFrom(entries, fresh);
+    return fresh === entries.length ? this.#matches(entries.at(-1)) : this.#appendFrom(entries, fresh);
+  }
+
+  /**
+   * Compares an entry with the one that has its index and term here. They differ only if a log is damaged, or if a term had two leaders.
+   * The chain covers the earlier entries too.
+   */
+  #matches(entry: Entry | undefined): boolean {
+    const own = entry === undefined ? undefined : checkAt(this.#log, entry.index);
+    if (entry === undefined || own === undefined || isSame(own, entry)) return true;
+    this.divergedIndex = entry.index + 1;
+    return false;
   }
 
   /** Returns the index of the first of these entries that would replace an existing one, or undefined if none would. */
@@ -149,7 +162,7 @@ export class Follower {
     return index <= Math.min(prevIndex + entries.length, this.#log.lastIndex) ? index : undefined;
   }
 
-  /** Returns how many of these entries are already in the log. */
+  /** Returns how many of these entries have the same term in the log. */
   #known(prevIndex: number, entries: readonly Entry[]): number {
     let known = 0;
     while (known < entries.length && this.#log.termAt(prevIndex + 1 + known) === entries[known]?.term) known++;

@@ -114,8 +114,8 @@ export class RaftCore {
     return this.#rest !== undefined;
   }
   /**
-   * The first index at which a leader sent an entry whose chain does not continue this log, or 0 if there is none. It means that one of the
-   * two logs is damaged (hazard B29).
+   * The index from which a leader's entries cannot continue this log, because the chains differ before it, or 0 if there is none. It means
+   * that one of the two logs is damaged (hazard B29).
    */
   get divergedIndex(): number {
     return this.#follower.divergedIndex;

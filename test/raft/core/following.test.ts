@@ -123,6 +123,18 @@ describe('entries from a leader', () => {
     expect(one.state).toMatchObject({ divergedIndex: 3, lastIndex: 2 });
   });
 
+  test.each(['chainHigh', 'chainLow'] as const)('are not acknowledged if this log has their terms and a different %s', (half) => {
+    const other = leaders.map((entry) => (entry.index < 4 ? entry : { ...entry, [half]: entry[half] ^ 1 }));
+    const one = following([1, 1, 2, 3, 3]);
+    expect(append(one, 2, 4, 4, other).messages).toEqual([]);
+    // An empty append has no chain, so the follower has to remember the difference.
+    expect(append(one, 4, 4, 4, other).messages).toEqual([]);
+    expect(one.state).toMatchObject({ divergedIndex: 5, lastIndex: 5, commitIndex: 0 });
+    // The leader can compare the logs at an entry that differs.
+    expect(sent(one.hear({ type: 'heartbeat', from: 2 }), 'heartbeatResponse')).toMatchObject([{ check: checkOf(leaders[3]!) }]);
+    expect(answersTo(append(one, 1, 3, 0, other))).toEqual([{ matchIndex: 3 }]);
+  });
+
   test('that keep mismatching mark this replica as damaged once the leader has committed them', () => {
     const other = makeLog([1, 1, 3]).map((entry) => ({ ...entry, chainLow: entry.chainLow ^ 1 }));
     const send = (one: OneCore, commit: number) =>

@@ -49,6 +49,11 @@ test('replicas whose logs were mixed with those of their copies keep working if 
     const settles = leads && group.run(600, 0.02, isSettled);
     if (agreeing.length > 0 && !isSecondLeader) expect(settles, `seed ${seed}: a majority agreed, and does not go on`).toBe(true);
     if (settles) set++;
+    if (seed === SECOND_LEADER_SEED) {
+      const committed = whole().map(({ core, durable }) => durable.slice(0, core?.commitIndex));
+      expect(committed).toHaveLength(2);
+      expect(committed[0], 'the second leader committed entries that its follower does not have').toEqual(committed[1]);
+    }
 
     for (const [at, { core, durable }] of originals.entries()) {
       const { log, commit } = before[at]!;
