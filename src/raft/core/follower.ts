@@ -44,7 +44,7 @@ export class Follower {
     if (!isWellFormed(message)) return;
     const ownTerm = log.termAt(prevIndex);
     if (ownTerm === undefined && prevIndex < log.commitIndex) {
-      this.#accept(from, term, log.commitIndex);
+      if (this.#mayAcknowledge(message, log.commitIndex, false)) this.#accept(from, term, log.commitIndex);
       return;
     }
     if (ownTerm !== prevTerm) {
@@ -62,8 +62,17 @@ export class Follower {
     }
     this.contradicted = 0;
     const lastNew = prevIndex + entries.length;
+    if (!this.#mayAcknowledge(message, lastNew, log.positionAt(lastNew) !== undefined)) return;
     this.commitTo(Math.min(message.commit, lastNew));
     if (entries.length > 0 || !isSteady) this.#accept(from, term, lastNew);
+  }
+
+  /**
+   * An entry that has left memory is committed, and cannot be compared. Only its leader can have committed an entry of the current term. If
+   * the leader says that it has not, the message is late or the term has two leaders, and an acknowledgement could commit another entry.
+   */
+  #mayAcknowledge({ term, commit }: AppendRequest, index: number, isCompared: boolean): boolean {
+    return isCompared || index <= commit || this.#log.termAt(index) !== term;
   }
 
   /**

@@ -382,6 +382,8 @@ export class Leader {
 
   #replicate(progress: Progress): void {
     const log = this.#log;
+    if (progress.state === 'probe' && !progress.blocked && progress.nextIndex > log.lastIndex)
+      progress.nextIndex -= this.#repeated(progress).length;
     while (!progress.blocked && (progress.state === 'probe' || progress.nextIndex <= log.lastIndex)) {
       if (progress.nextIndex < log.firstSendableIndex) {
         this.#requestEntries(progress);
@@ -395,10 +397,27 @@ export class Leader {
     else if (this.#sendAppend(progress, [])) progress.commitTurn = progress.lane.nextTurn;
   }
 
-  /** Returns false if the term of the preceding entry is no longer known. */
+  /**
+   * Returns the entry before `nextIndex` if it is not known to match, to be sent in place of an empty append. That has no chain, so the
+   * follower could acknowledge it only by term (hazard B29). An entry that has left memory is committed.
+   */
+  #repeated({ nextIndex, matchIndex }: Progress): readonly Entry[] {
+    const index = nextIndex - 1;
+    return index > matchIndex && index >= this.#log.firstSendableIndex ? [this.#log.get(index) as Entry] : [];
+  }
+
+  /** Sends entries from `nextIndex` on. Returns false if the term of the preceding entry is no longer known. */
   #sendAppend(progress: Progress, entries: readonly Entry[]): boolean {
-    const log = this.#log;
     const prevIndex = progress.nextIndex - 1;
+    if (!this.#send(progress, prevIndex, entries)) return false;
+    let bytes = 0;
+    for (const entry of entries) bytes += entrySize(entry);
+    if (entries.length > 0 || progress.state === 'probe') progress.sent(prevIndex + entries.length, bytes);
+    return true;
+  }
+
+  #send(progress: Progress, prevIndex: number, entries: readonly Entry[]): boolean {
+    const log = this.#log;
     const prevTerm = log.termAt(prevIndex);
     // Terms before the first replicable index may be unknown. Such a follower needs a snapshot.
     if (prevTerm === undefined) return false;
@@ -413,9 +432,6 @@ export class Leader {
       commit: log.commitIndex,
       entries,
     });
-    let bytes = 0;
-    for (const entry of entries) bytes += entrySize(entry);
-    if (entries.length > 0 || progress.state === 'probe') progress.sent(prevIndex + entries.length, bytes);
     return true;
   }
 
@@ -438,8 +454,8 @@ export class Leader {
   }
 
   /**
-   * Recovers from lost appends. In the probe state, the probe is sent again. In the pipelined state, an empty append follows everything
-   * sent so far, and the follower rejects it if anything before it is missing. On a lane without numbers, a loss is assumed if the
+   * Recovers from lost appends. In the probe state, the probe is sent again. In the pipelined state, the last entry is sent
+   * again, and the follower rejects it if anything before it is missing. On a lane without numbers, a loss is assumed if the
    * follower answers heartbeats but has acknowledged nothing since its last answer.
    */
   #recoverLoss(progress: Progress): void {
@@ -449,8 +465,9 @@ export class Leader {
     if (progress.lane.isNumbered ? !progress.hasLost : !(progress.state === 'probe' || (quiet && progress.inflight.count > 0))) return;
     progress.losses++;
     progress.askedTurn = progress.lane.nextTurn;
+    const last = this.#repeated(progress);
     if (progress.state === 'probe') progress.paused = false;
-    else this.#sendAppend(progress, []);
+    else this.#send(progress, progress.nextIndex - 1 - last.length, last);
   }
 
   /** Reports whether the uncommitted entries wait only for answers that are on their way. */

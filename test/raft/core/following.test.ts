@@ -96,7 +96,8 @@ describe('entries from a leader', () => {
       firstReplicableIndex: 4,
     };
     const one = new OneCore({ hardState, log });
-    expect(answersTo(append(one, 1, 2))).toEqual([{ matchIndex: 4 }]);
+    expect(append(one, 1, 2, 3).messages).toEqual([]);
+    expect(answersTo(append(one, 1, 2, 4))).toEqual([{ matchIndex: 4 }]);
     expect(answersTo(append(one, 3, 5))).toEqual([{ matchIndex: 5 }]);
   });
 
@@ -133,6 +134,18 @@ describe('entries from a leader', () => {
     // The leader can compare the logs at an entry that differs.
     expect(sent(one.hear({ type: 'heartbeat', from: 2 }), 'heartbeatResponse')).toMatchObject([{ check: checkOf(leaders[3]!) }]);
     expect(answersTo(append(one, 1, 3, 0, other))).toEqual([{ matchIndex: 3 }]);
+  });
+
+  test('that cannot be compared any more are acknowledged only if that cannot commit them', () => {
+    const terms = leaders.slice(1, 4).map(({ term, index }) => ({ term, index }));
+    const one = new OneCore({
+      hardState: { term: 3, vote: 0, commit: 5 },
+      log: { base: leaders[4]!, tail: [], terms, firstReplicableIndex: 3 },
+    });
+    expect(append(one, 3, 4, 3).messages).toEqual([]);
+    expect(answersTo(append(one, 3, 4, 4))).toEqual([{ matchIndex: 4 }]);
+    // An entry of an earlier term never commits by counting.
+    expect(answersTo(append(one, 2, 3, 0))).toEqual([{ matchIndex: 3 }]);
   });
 
   test('that keep mismatching mark this replica as damaged once the leader has committed them', () => {

@@ -146,16 +146,16 @@ describe("a leader's heartbeats", () => {
 
   test('detect a lost append, which is then sent again', () => {
     const one = leading();
-    propose(one);
+    for (let i = 0; i < 2; i++) propose(one);
     one.acknowledge(3);
     // The follower acknowledged entries since its last heartbeat response, and may be about to acknowledge more.
     expect(beat(one, 2).messages).toEqual([]);
-    expect(sent(beat(one, 2), 'append', 2)).toMatchObject([{ prevIndex: 2, entries: [] }]);
+    expect(sent(beat(one, 2), 'append', 2)).toMatchObject([{ prevIndex: 2, entries: [{ index: 3 }] }]);
     // The follower lacks the preceding entry, so everything from there is sent again.
     const rejected = { type: 'appendResponse', from: 2, rejected: true, rejectedIndex: 2, hintIndex: 1, hintTerm: 1 } as const;
-    expect(sent(one.hear(rejected), 'append', 2)).toMatchObject([{ prevIndex: 1, entries: [{ index: 2 }] }]);
+    expect(sent(one.hear(rejected), 'append', 2)).toMatchObject([{ prevIndex: 1, entries: [{ index: 2 }, { index: 3 }] }]);
     expect(sent(propose(one), 'append', 2)).toEqual([]);
-    expect(sent(beat(one, 2), 'append', 2)).toMatchObject([{ prevIndex: 1, entries: [{ index: 2 }, { index: 3 }] }]);
+    expect(sent(beat(one, 2), 'append', 2)).toMatchObject([{ prevIndex: 1, entries: [{ index: 2 }, { index: 3 }, { index: 4 }] }]);
     one.acknowledge(2);
     // With nothing in flight, no probe is needed.
     expect(beat(one, 2).messages).toEqual([]);

@@ -121,8 +121,8 @@ describe('a leader that changes the members', () => {
   test('sends the log to a new learner, but does not count it or transfer leadership to it', () => {
     const one = leading();
     one.core.proposeMembers(of([1, 2, 3], [4]));
-    expect(sent(one.settle(), 'append', 4)).toMatchObject([{ prevIndex: 2, entries: [] }]);
-    one.hear({ type: 'appendResponse', from: 4, rejected: true, rejectedIndex: 2 });
+    expect(sent(one.settle(), 'append', 4)).toMatchObject([{ prevIndex: 1, entries: [{ index: 2 }] }]);
+    one.hear({ type: 'appendResponse', from: 4, rejected: true, rejectedIndex: 1 });
     one.acknowledge(4);
     expect([one.core.commitIndex, one.core.durableOn(2)]).toEqual([1, 1]);
     expect(one.core.transferLeadership(id(4))).toBe(false);

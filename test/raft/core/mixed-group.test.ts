@@ -5,7 +5,9 @@ import { MixedGroup, type StoredReplica } from './mixed-group.ts';
 
 const SEEDS = 200;
 /** After the restart, a term gets its second leader. */
-const SECOND_LEADER_SEED = 88_077;
+const SECOND_LEADER_SEED = 1_075;
+/** It once made a leader commit entries of which its follower had released a different version. */
+const RELEASED_ENTRIES_SEED = 2_278;
 
 const isSame = (a: Entry | undefined, b: Entry | undefined) =>
   a !== undefined && b !== undefined && a.chainHigh === b.chainHigh && a.chainLow === b.chainLow;
@@ -22,7 +24,7 @@ function contradict(one: StoredReplica, other: StoredReplica): boolean {
 test('replicas whose logs were mixed with those of their copies keep working if a majority of them agrees', () => {
   let conflicting = 0;
   let set = 0;
-  for (const seed of seeds([...upTo(SEEDS / 2), SECOND_LEADER_SEED], SEEDS / 2)) {
+  for (const seed of seeds([...upTo(SEEDS / 2), SECOND_LEADER_SEED, RELEASED_ENTRIES_SEED], SEEDS / 2)) {
     const group = new MixedGroup(seed);
     const { originals, random } = group;
     group.run(60, 0.3);
@@ -49,15 +51,13 @@ test('replicas whose logs were mixed with those of their copies keep working if 
     const settles = leads && group.run(600, 0.02, isSettled);
     if (agreeing.length > 0 && !isSecondLeader) expect(settles, `seed ${seed}: a majority agreed, and does not go on`).toBe(true);
     if (settles) set++;
-    if (seed === SECOND_LEADER_SEED) {
-      const committed = whole().map(({ core, durable }) => durable.slice(0, core?.commitIndex));
-      expect(committed).toHaveLength(2);
-      expect(committed[0], 'the second leader committed entries that its follower does not have').toEqual(committed[1]);
-    }
 
     for (const [at, { core, durable }] of originals.entries()) {
       const { log, commit } = before[at]!;
-      if (core?.damage !== undefined) continue;
+      if (core === undefined || core.damage !== undefined) continue;
+      const last = core.commitIndex - 1;
+      const copies = originals.filter((other) => isSame(other.durable[last], durable[last])).length;
+      if (last >= log.length) expect(copies, `seed ${seed}: replica ${at + 1} committed a new entry that only it has`).toBeGreaterThan(1);
       const cut = log.slice(0, commit).findIndex((entry, index) => !isSame(entry, durable[index]));
       expect(cut, `seed ${seed}: replica ${at + 1} gave up entry ${cut + 1}, which it had committed`).toBe(-1);
     }

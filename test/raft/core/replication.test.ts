@@ -4,6 +4,7 @@ import type { ReplicaId } from '../../../src/base/ids.ts';
 import { InflightWindow } from '../../../src/raft/core/progress.ts';
 import type { Message } from '../../../src/raft/core/types.ts';
 import { SeededRandom } from '../../../src/testing/world/random.ts';
+import { memberOf } from '../../sim/core/simulated-replica.ts';
 import { indexesOf, OneCore, proposalOfBytes, sent } from './one-core.ts';
 
 const propose = (one: OneCore, bytes = 0) => {
@@ -41,6 +42,26 @@ describe("a leader's appends", () => {
     }
     expect(one.follower(2)).toMatchObject({ matchIndex: 101, nextIndex: 102, inflight: { count: 0, bytes: 0 } });
     expect(one.core.commitIndex).toBe(101);
+  });
+
+  // An empty append has no chain. A follower with other entries of the same terms would acknowledge it, and the leader would commit.
+  describe('repeat the last entry if it is not known to match (B29)', () => {
+    test('after a loss', () => {
+      const one = leading();
+      for (let i = 0; i < 2; i++) propose(one);
+      const before = one.follower(2);
+      const appends = [1, 2].flatMap(() => sent(one.hear({ type: 'heartbeatResponse', from: 2 }), 'append', 2));
+      expect(appends).toMatchObject([{ prevIndex: 2, entries: [{ index: 3 }] }]);
+      expect(one.follower(2)).toEqual(before);
+    });
+
+    test('in a probe', () => {
+      const one = leading();
+      one.core.proposeMembers({ voters: one.core.configuration.voters, learners: [memberOf(4)] });
+      expect(sent(one.settle(), 'append', 4)).toMatchObject([{ prevIndex: 1, entries: [{ index: 2 }] }]);
+      const rejection = { type: 'appendResponse', from: 4, rejected: true, rejectedIndex: 1 } as const;
+      expect(sent(one.hear(rejection), 'append', 4)).toMatchObject([{ prevIndex: 0, entries: [{ index: 1 }, { index: 2 }] }]);
+    });
   });
 
   test('respect the byte limits per append and in flight, but carry at least one entry', () => {
