@@ -30,8 +30,9 @@ interface Holder extends Process {
 /** How often to try taking over a dead holder's file. An attempt fails if another process is doing the same. */
 const ATTEMPTS = 5;
 
-/** Time for a process that has just taken the kernel's lock to write its name. */
+/** A process that has just taken the kernel's lock must still write its name. The name is looked for this often, at this interval. */
 const NAMING_MS = 100;
+const NAMING_ATTEMPTS = 30;
 
 /** Gives concurrent calls in one process distinct temporary files. */
 let calls = 0;
@@ -66,8 +67,16 @@ async function acquireKernelLock(directory: string, leaveNoFile: boolean): Promi
   const lock = await lockOrExplain(directory, path);
   if (lock !== undefined && !(await hasOpenState(directory))) return lock;
   lock?.release();
-  await sleep(NAMING_MS);
-  throw inUse(directory, parseHolder((await readText(join(directory, 'lock'))) ?? ''));
+  throw inUse(directory, await untilNamed(directory));
+}
+
+async function untilNamed(directory: string): Promise<Holder | undefined> {
+  for (let attempt = 0; attempt < NAMING_ATTEMPTS; attempt++) {
+    await sleep(NAMING_MS);
+    const holder = parseHolder((await readText(join(directory, 'lock'))) ?? '');
+    if (holder !== undefined) return holder;
+  }
+  return undefined;
 }
 
 async function lockOrExplain(directory: string, path: string): Promise<KernelLock | undefined> {

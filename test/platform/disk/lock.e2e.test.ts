@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { chmodSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { NodeDisk } from '../../../src/platform/disk/disk.ts';
 import { BrokerUnderTest, freePorts, TemporaryDirectory, until } from '../../processes.ts';
@@ -124,6 +125,15 @@ test('exactly one of several processes that start at once locks an empty directo
     const refusal = `DATA_DIRECTORY: ${path} is in use by process ${rivals[winner]?.pid} on ${hostname()}. Stop that broker first.`;
     expect(said).toEqual(rivals.map((_, at) => (at === winner ? 'held' : refusal)));
   }
+});
+
+test('a refusal names a holder that is slow to write its name', async () => {
+  const holder = await holding(data);
+  const name = readFileSync(join(data, 'lock'));
+  rmSync(join(data, 'lock'));
+  const writing = sleep(300).then(() => writeFileSync(join(data, 'lock'), name));
+  await expect(disk.lock(data)).rejects.toThrow(`in use by process ${holder.pid}`);
+  await writing;
 });
 
 test('a process can lock several directories, but not the same one twice, even through a symlink', async () => {
