@@ -1,12 +1,13 @@
 /**
- * A work queue. Each job is sent once and handled by one of the workers. A failed job is retried. If all attempts fail, it goes to a
- * dead-letter topic with the reason. Two workers share the group 'thumbnails'. Start the program a second time to get four.
+ * A work queue. Each job is sent once and handled by one of the workers. A failed job is retried after a back-off. If all attempts fail, it
+ * becomes a dead letter. Two workers share the group 'thumbnails', although the topic has one partition.
  *
  *   npx node examples/work-queue.ts
  *
  * FLOTILLA_BOOTSTRAP sets the brokers (default 127.0.0.1:7101), and JOBS sets the number of jobs (default 200).
  */
-import { connect, defineTopic, json, type RecordOf, string } from 'flotilla/client';
+import { setTimeout as delay } from 'node:timers/promises';
+import { connect, defineTopic, json, type QueueRecordOf, string } from 'flotilla/client';
 
 interface Job {
   readonly id: number;
@@ -15,55 +16,56 @@ interface Job {
 
 const { FLOTILLA_BOOTSTRAP: bootstrap = '127.0.0.1:7101', JOBS = '200' } = process.env;
 const count = Number(JOBS);
-const run = Date.now().toString(36);
-const jobs = defineTopic('thumbnail-jobs', { key: string(), value: json<Job>() });
+const jobs = defineTopic('thumbnail-queue', { key: string(), value: json<Job>() });
+const queue = { topic: jobs.name, group: 'thumbnails' };
 
 await using client = await connect({ bootstrap });
-for (const name of [jobs.name, 'thumbnail-jobs.failed']) await client.admin.createTopic({ name, partitions: 6, ifNotExists: true });
-
+const { queues } = client.admin;
+await client.admin.createTopic({ name: jobs.name, partitions: 1, ifNotExists: true });
 // Jobs for the same image have the same key, so they run in order. Jobs for different images run concurrently.
+await queues.configure(queue.group, {
+  set: { 'share.ordering': 'key', 'share.delivery.count.limit': '3', 'share.retry.backoff.ms': '50' },
+});
+
+// The last job is due in a second.
 const producer = client.producer();
 await Promise.all(
   Array.from({ length: count }, (_, id) =>
-    producer.send(jobs, { key: `${run}/image-${id % 50}`, value: { id, image: `image-${id % 50}.png` } }),
+    producer.send(jobs, {
+      key: `image-${id % 50}`,
+      value: { id, image: `image-${id % 50}.png` },
+      delay: id === count - 1 ? 1_000 : undefined,
+    }),
   ),
 );
 console.log(`${count} jobs sent`);
 
 let done = 0;
-let tries = 0;
-const failed = new Set<number>();
-const workers = ['one', 'two'].map((clientId) => client.subscribe(jobs, { group: 'thumbnails', clientId }));
+let attempts = 0;
 
 /** Every tenth job fails on its first attempt, and one job always fails. */
-async function makeThumbnail(
-  { key, value: { id, image } }: RecordOf<typeof jobs>,
-  { attempt }: { readonly attempt: number },
-): Promise<void> {
-  if (!key.startsWith(run)) return; // left by an earlier run
-  tries++;
-  await new Promise((resolve) => setTimeout(resolve, 5));
-  if (id === 13) {
-    if (attempt === 3) finish(() => failed.add(id));
-    throw new Error(`${image} is not an image`);
-  }
+async function makeThumbnail({ value: { id, image }, attempt }: QueueRecordOf<typeof jobs>): Promise<void> {
+  attempts++;
+  await delay(5);
+  if (id === 13) throw new Error(`${image} is not an image`);
   if (id % 10 === 0 && attempt === 1) throw new Error('the disk is full');
-  finish(() => done++);
+  done++;
 }
 
-function finish(note: () => void): void {
-  note();
-  if (done + failed.size === count) for (const worker of workers) worker.stop();
-}
+const workers = [client.queue(jobs, { group: queue.group }), client.queue(jobs, { group: queue.group })];
+const running = Promise.all(workers.map((worker) => worker.run(makeThumbnail, { concurrency: 16 })));
 
-const policy = { concurrency: 16, retry: { attempts: 3, backoffMs: 50 }, deadLetter: 'thumbnail-jobs.failed' };
-await Promise.all(workers.map((worker) => worker.run(makeThumbnail, policy)));
-console.log(`${done} done, ${failed.size} failed, ${tries} attempts`);
-
-// The headers of a dead letter give the reason and the record's original position.
-const decoder = new TextDecoder();
-for await (const { key, headers } of client.consumer({ topics: ['thumbnail-jobs.failed'], from: 'beginning', until: 'end' })) {
-  if (!decoder.decode(key ?? undefined).startsWith(run)) continue;
-  const why = headers.find((header) => header.key === 'dead-letter.message');
-  console.log(`dead letter: ${decoder.decode(why?.value ?? undefined)}`);
+// A real worker runs until its process is stopped. These stop when nothing is left to do.
+for (let left = count; left > 0; ) {
+  await Promise.race([running, delay(200)]);
+  if (attempts === 0) continue;
+  const { waiting, delayed, inWork } = await queues.describe(queue);
+  left = waiting + delayed + inWork;
 }
+await Promise.all(workers.map((worker) => worker.close()));
+
+const dead = await queues.deadLetters(queue);
+console.log(`${done} done, ${dead.length} failed, ${attempts} attempts`);
+for (const { record, cause, deliveries } of dead)
+  console.log(`dead letter: ${string().decode(record?.key ?? null)}, ${cause} after ${deliveries} deliveries`);
+await queues.discardDeadLetters(queue, 'all');

@@ -90,9 +90,9 @@ test('orders-by-key finds every order complete and in order', async () => {
 });
 
 test('work-queue does every job once, retries failures, and dead-letters a job that keeps failing', async () => {
-  // Six jobs fail once, and one fails three times. A job awaiting a retry starts over if the other worker takes its partition.
-  expect(await printed('work-queue.ts', { JOBS: '60' })).toMatch(
-    /^60 jobs sent\n59 done, 1 failed, (6[89]|[7-9]\d) attempts\ndead letter: image-13.png is not an image\n$/,
+  // Six jobs fail once, and one fails three times.
+  expect(await printed('work-queue.ts', { JOBS: '60' })).toBe(
+    '60 jobs sent\n59 done, 1 failed, 68 attempts\ndead letter: image-13, exhausted after 3 deliveries\n',
   );
 });
 

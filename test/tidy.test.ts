@@ -26,6 +26,7 @@ const allowed: Record<string, readonly string[]> = {
   storage: ['base', 'record', 'raft/core'],
   raft: ['base', 'raft/core', 'storage'],
   rsm: ['base', 'raft', 'raft/core'],
+  queue: ['base', 'rsm'],
   metadata: ['base', 'security', 'rsm'],
   controller: ['base', 'security', 'gen', 'rpc/types', 'raft', 'raft/core', 'rsm', 'metadata'],
   coordinator: ['base', 'raft', 'raft/core', 'rsm', 'metadata', 'record'],
@@ -39,6 +40,7 @@ const allowed: Record<string, readonly string[]> = {
     'raft/core',
     'storage',
     'rsm',
+    'queue',
     'metadata',
     'controller',
     'coordinator',
@@ -131,6 +133,7 @@ const inBroker = [
   'time',
   'access',
   'partition',
+  'queues',
   'upkeep',
   'coordinators',
   'groups',
@@ -312,14 +315,17 @@ describe('the house is in order', () => {
     expect(wrong.map((path) => relative(root, path))).toEqual([]);
   });
 
-  test('the wall clock is used only for timestamps, record age, clock skew reports and token expiry (hazard B20)', () => {
+  test('the wall clock is used only for timestamps, record age, due times, clock skew reports and token expiry (hazard B20)', () => {
     const broker = [
       'broker/partition/partition.ts',
       'broker/operations/plain-records.ts',
+      'broker/queues/dead-letter-copier.ts',
       'broker/schemas/log.ts',
+      'broker/time/steady-clock.ts',
       'broker/time/trusted-clock.ts',
     ];
     const client = ['client/health/fetch-reports.ts', 'client/login/credentials.ts', 'client/producer/sender.ts'];
+    const delays = ['client/topics/records.ts', 'client/topics/schedule.ts'];
     const streams = ['operators/processor', 'query/wire', 'runtime/follower', 'runtime/task-loop', 'task/task', 'memory-run'];
     const allowed = [
       'base/environment.ts',
@@ -327,6 +333,7 @@ describe('the house is in order', () => {
       'broker/access/logins/logins.ts',
       ...broker,
       ...client,
+      ...delays,
       'connect/storage/partitioner.ts',
       'connect/storage/sink.ts',
       'connect/task/attempt.ts',

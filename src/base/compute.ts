@@ -10,6 +10,8 @@ export interface Compute {
    * `inspectBatch`, and REQUEST_TIMED_OUT if the thread failed.
    */
   inspect(batch: Uint8Array, options: InspectionOptions): Promise<Inspection>;
+  /** Returns the records of a compressed batch. Errors: those of `payloadOf` (record/batch.ts), and REQUEST_TIMED_OUT. */
+  decompress(batch: Uint8Array): Promise<Uint8Array>;
   /** Finishes within its own deadline. Calls in flight reject. */
   close(): Promise<void>;
 }
@@ -32,6 +34,8 @@ export interface Inspection {
   readonly largestRecordBytes: number;
   /** The positions of the first records without a key, if they were asked for. */
   readonly keyless: readonly number[];
+  /** The headers (record/schedule.ts) of the first record in which one is not a time, or else of the record that is due last. */
+  readonly schedule?: { readonly deliverAtMs: number; readonly invalid: string | undefined } | undefined;
   /** The batch to store instead, if the records were numbered wrongly or compressed in a form that some client cannot read. */
   readonly rewritten?: Uint8Array;
 }

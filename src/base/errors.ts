@@ -262,10 +262,18 @@ export const ErrorCodes = {
    * some records.
    */
   STALE_MEMBER_EPOCH: { code: 113, retriable: false },
+  /** The worker no longer holds the record of a queue, usually because its lock has expired. The record may be delivered again. */
+  INVALID_RECORD_STATE: { code: 121, retriable: false },
+  /** The broker has no session for this share consumer. Kafka's clients open a new one. */
+  SHARE_SESSION_NOT_FOUND: { code: 122, retriable: true },
+  /** A share consumer and the broker disagree about their session. Kafka's clients open a new one. */
+  INVALID_SHARE_SESSION_EPOCH: { code: 123, retriable: true },
   /** The topic pattern is not valid RE2 syntax. Correct it. */
   INVALID_REGULAR_EXPRESSION: { code: 128, retriable: false },
   /** A streams topology is invalid, or does not fit the application's stored state. The message says what to change. */
   STREAMS_INVALID_TOPOLOGY: { code: 130, retriable: false },
+  /** Too many share consumers fetch from the broker. They retry. Raise `group.share.max.share.sessions`. */
+  SHARE_SESSION_LIMIT_REACHED: { code: 133, retriable: true },
   /** The caller's own `AbortSignal` fired. */
   ABORTED: { code: 1000, retriable: false },
   /** The client, producer or consumer is closed. Open another one. */

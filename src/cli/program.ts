@@ -1,4 +1,5 @@
 /** The commands, their arguments and options, and their help. */
+
 import { Command, CommanderError } from 'commander';
 import type { Flags } from './access/settings.ts';
 import { defineAccessOptions } from './arguments/access-options.ts';
@@ -11,6 +12,7 @@ import { defineGroup } from './arguments/group-commands.ts';
 import { kafkaHint } from './arguments/kafka-options.ts';
 import { defineDev, defineStart } from './arguments/machine-commands.ts';
 import * as value from './arguments/options.ts';
+import { defineQueue } from './arguments/queue-commands.ts';
 import { defineSchema } from './arguments/schema-commands.ts';
 import { defineAcl, defineProfile, defineQuota, defineUser } from './arguments/security-commands.ts';
 import { defineSecuritySetup } from './arguments/setup-commands.ts';
@@ -87,6 +89,7 @@ export function defineProgram(streams: Pick<Streams, 'stdout' | 'stderr' | 'env'
   defineBalance(program, choose);
   defineReassign(program, choose);
   defineGroup(program, choose);
+  defineQueue(program, choose);
   defineTransactions(program, choose);
   defineSchema(program, choose);
   defineConnect(program, choose);

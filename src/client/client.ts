@@ -14,20 +14,24 @@ import { type ClientOptions, checkConnect } from './connect-options.ts';
 import { Consumer } from './consumer/consumer.ts';
 import { type DecodedBatch, decodeKafkaFetch, type KafkaFetch } from './consumer/kafka-fetch.ts';
 import type { ConsumerOptions, ConsumerRecordOf, TopicToRead } from './consumer/options.ts';
+import { readTopic } from './consumer/options.ts';
 import type { RecordOf, SubscribedTopic } from './group/received.ts';
 import type { SubscribeOptions } from './group/subscribe-options.ts';
 import { Subscription } from './group/subscription.ts';
 import { TaskGroup, type TaskGroupOptions, type TaskRunner } from './group/task-group.ts';
 import { withIdentity } from './login/identity.ts';
-import { callback } from './options/values.ts';
+import { callback, readOptions } from './options/values.ts';
 import { checkProcess, type ProcessHandler, type ProcessOptions } from './processing/process-options.ts';
 import { Processor, type UntypedHandler } from './processing/processor.ts';
 import type { ProducerOptions } from './producer/options.ts';
 import { DEFAULT_CLOSE_DEADLINE_MS, Producer } from './producer/producer.ts';
+import { type QueueOptions, queueReads } from './queue/options.ts';
+import { Queue } from './queue/queue.ts';
+import type { QueueRecord, QueueRecordOf } from './queue/queue-record.ts';
 import { type ClientLogger, Observer, type OpenChannel } from './telemetry/observer.ts';
 import { Tracing } from './telemetry/open-telemetry.ts';
 import type { ClientStatistics } from './telemetry/statistics.ts';
-import type { SendableTopic } from './topics/topic.ts';
+import type { SendableTopic, Topic } from './topics/topic.ts';
 import { abortable, retryDelayMs, sleep, throwIfAborted } from './wait.ts';
 
 /** The platform that a client runs on. connect.ts has the one for Node, and a simulation provides its own. */
@@ -67,6 +71,7 @@ export class Client implements AsyncDisposable {
     close(options: { readonly deadlineMs: number }): Promise<void>;
   }>();
   readonly #taskGroups = new Set<TaskGroup>();
+  readonly #queues = new Set<Pick<Queue, 'close'>>();
   /** The dead-letter producer, shared by all subscriptions. */
   #deadLetters: Producer | undefined;
   #closed: Promise<void> | undefined;
@@ -195,6 +200,34 @@ export class Client implements AsyncDisposable {
   }
 
   /**
+   * Makes a worker that shares the topic's records with the other workers of its group. Any number of workers can read one partition, and
+   * a slow or failing record delays no other. Delays, retries and dead letters are kept by the brokers.
+   *
+   * ```ts
+   * await using queue = client.queue('jobs', { group: 'mailers' });
+   * await queue.run((job) => sendMail(job.value), { concurrency: 32 });
+   * ```
+   * @throws FlotillaError INVALID_REQUEST, INVALID_GROUP_ID, CLOSED
+   */
+  queue<const Queued extends string | Topic>(topic: Queued, options: QueueOptions): Queue<QueueRecordOf<Queued>> {
+    return this.#newQueue(topic, options, true);
+  }
+
+  /** @internal A worker that is no member of its group, for one request of the REST API. */
+  transientQueue(topic: string, options: QueueOptions): Queue {
+    return this.#newQueue(topic, options, false);
+  }
+
+  #newQueue<Received extends QueueRecord<unknown, unknown>>(topic: unknown, options: unknown, isMember: boolean): Queue<Received> {
+    this.#assertOpen();
+    const settings = readOptions(this.#cluster.observer, 'queue', options, queueReads, { required: ['group'] });
+    const queued = readTopic(topic, 'topic');
+    const queue = new Queue<Received>(this.#cluster, queued, { ...settings, isMember }, () => this.#queues.delete(queue));
+    this.#queues.add(queue);
+    return queue;
+  }
+
+  /**
    * Joins a group whose members share named tasks instead of partitions. `run` is called for each task that this member gets.
    *
    * ```ts
@@ -244,9 +277,9 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Closes the client. Subscriptions, shared tasks and `process` calls stop first: their handlers may finish, and they commit and leave
-   * their groups. Consumers then close, producers deliver their buffered records, and the connections close. All this takes at most
-   * `deadlineMs` (default 10,000), even if the cluster is unreachable.
+   * Closes the client. Subscriptions, queues, shared tasks and `process` calls stop first: their handlers may finish, and they commit
+   * and leave their groups. Consumers then close, producers deliver their buffered records, and the connections close. All this takes at
+   * most `deadlineMs` (default 10,000), even if the cluster is unreachable.
    * @throws after everything is closed, if a producer failed to deliver records whose results nobody awaits ({@link Producer.close})
    */
   close(options?: { readonly deadlineMs?: number | undefined }): Promise<void> {
@@ -267,7 +300,7 @@ export class Client implements AsyncDisposable {
     const left = () => ({ deadlineMs: Math.max(0, deadline - environment.monotonicMs()) });
     // Close subscriptions first, so that the records that their handlers send are still delivered.
     const share = { deadlineMs: left().deadlineMs / 2 };
-    await Promise.all([...this.#subscriptions, ...this.#taskGroups].map((member) => member.close(share)));
+    await Promise.all([...this.#subscriptions, ...this.#taskGroups, ...this.#queues].map((member) => member.close(share)));
     const handles = [...this.#handles].map((handle) => (handle instanceof Producer ? handle.close(left()) : handle.close()));
     const closed = await Promise.allSettled(handles);
     this.#closing.abort(new FlotillaError('CLOSED', 'The client is closed.'));

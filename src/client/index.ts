@@ -35,6 +35,19 @@ export type {
 } from './admin/groups.ts';
 export type { ChangeOptions, TopicChangeOptions } from './admin/operations.ts';
 export type { PartitionRecovery, RecoveryCandidate, RecoveryPlan } from './admin/partition-recovery.ts';
+export type {
+  DeadLetter,
+  DeadLetterCause,
+  DeadLettersOptions,
+  QueueAdmin,
+  QueueCounts,
+  QueueDescription,
+  QueueName,
+  QueuePartition,
+  QueueSetting,
+  QueueSummary,
+  RecordPlace,
+} from './admin/queues.ts';
 export type { QuotaAdmin, QuotaChange } from './admin/quotas.ts';
 export { normalizeQuotaEntity } from './admin/quotas.ts';
 export type { OngoingReassignment, PartitionReassignment } from './admin/reassignments.ts';
@@ -104,6 +117,9 @@ export type { Partitioner } from './producer/partitioner.ts';
 export type { Producer } from './producer/producer.ts';
 export type { SendOptions } from './producer/send-options.ts';
 export type { Sender } from './producer/sender.ts';
+export type { QueueOptions, QueueRunOptions, ReceiveOptions, RejectOptions, ReleaseOptions } from './queue/options.ts';
+export type { Queue } from './queue/queue.ts';
+export type { QueueRecord, QueueRecordOf } from './queue/queue-record.ts';
 export type { RaftGroupFilter } from './raft/groups.ts';
 export type {
   RaftConfiguration,
@@ -124,6 +140,7 @@ export type { OpenTelemetryApi } from './telemetry/open-telemetry.ts';
 export type { ClientStatistics } from './telemetry/statistics.ts';
 export type { DecodedRecord } from './topics/decoded-record.ts';
 export type { Data, HeadersToSend, ProducerRecord, RecordToSend } from './topics/records.ts';
+export type { RecordSchedule } from './topics/schedule.ts';
 export { bytes, json, nullable, protobuf, type Serde, string } from './topics/serdes.ts';
 export type { SchemaIssue, SchemaResult, StandardSchema } from './topics/standard-schema.ts';
 export { defineTopic, RecordTypeError, type SendableTopic, type Topic, type TypedRecord } from './topics/topic.ts';

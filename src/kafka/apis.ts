@@ -6,6 +6,7 @@ import { alterClientQuotas } from './api/alter-client-quotas.ts';
 import { alterConfigs } from './api/alter-configs.ts';
 import { alterPartitionReassignments } from './api/alter-partition-reassignments.ts';
 import { alterReplicaLogDirs } from './api/alter-replica-log-dirs.ts';
+import { alterShareGroupOffsets } from './api/alter-share-group-offsets.ts';
 import { alterUserScramCredentials } from './api/alter-user-scram-credentials.ts';
 import { apiVersions } from './api/api-versions.ts';
 import { consumerGroupDescribe } from './api/consumer-group-describe.ts';
@@ -17,6 +18,7 @@ import { createTopics } from './api/create-topics.ts';
 import { deleteAcls } from './api/delete-acls.ts';
 import { deleteGroups } from './api/delete-groups.ts';
 import { deleteRecords } from './api/delete-records.ts';
+import { deleteShareGroupOffsets } from './api/delete-share-group-offsets.ts';
 import { deleteTopics } from './api/delete-topics.ts';
 import { describeAcls } from './api/describe-acls.ts';
 import { describeClientQuotas } from './api/describe-client-quotas.ts';
@@ -27,6 +29,7 @@ import { describeGroups } from './api/describe-groups.ts';
 import { describeLogDirs } from './api/describe-log-dirs.ts';
 import { describeProducers } from './api/describe-producers.ts';
 import { describeQuorum } from './api/describe-quorum.ts';
+import { describeShareGroupOffsets } from './api/describe-share-group-offsets.ts';
 import { describeTopicPartitions } from './api/describe-topic-partitions.ts';
 import { describeTransactions } from './api/describe-transactions.ts';
 import { describeUserScramCredentials } from './api/describe-user-scram-credentials.ts';
@@ -54,6 +57,10 @@ import { produce } from './api/produce.ts';
 import { renewDelegationToken } from './api/renew-delegation-token.ts';
 import { saslAuthenticate } from './api/sasl-authenticate.ts';
 import { saslHandshake } from './api/sasl-handshake.ts';
+import { shareAcknowledge } from './api/share-acknowledge.ts';
+import { shareFetch } from './api/share-fetch.ts';
+import { shareGroupDescribe } from './api/share-group-describe.ts';
+import { shareGroupHeartbeat } from './api/share-group-heartbeat.ts';
 import { syncGroup } from './api/sync-group.ts';
 import { txnOffsetCommit } from './api/txn-offset-commit.ts';
 import { unregisterBroker } from './api/unregister-broker.ts';
@@ -68,6 +75,7 @@ const served: readonly Api[] = [
   alterConfigs,
   alterPartitionReassignments,
   alterReplicaLogDirs,
+  alterShareGroupOffsets,
   alterUserScramCredentials,
   apiVersions,
   consumerGroupDescribe,
@@ -79,6 +87,7 @@ const served: readonly Api[] = [
   deleteAcls,
   deleteGroups,
   deleteRecords,
+  deleteShareGroupOffsets,
   deleteTopics,
   describeAcls,
   describeClientQuotas,
@@ -89,6 +98,7 @@ const served: readonly Api[] = [
   describeLogDirs,
   describeProducers,
   describeQuorum,
+  describeShareGroupOffsets,
   describeTopicPartitions,
   describeTransactions,
   describeUserScramCredentials,
@@ -116,6 +126,10 @@ const served: readonly Api[] = [
   renewDelegationToken,
   saslAuthenticate,
   saslHandshake,
+  shareAcknowledge,
+  shareFetch,
+  shareGroupDescribe,
+  shareGroupHeartbeat,
   syncGroup,
   txnOffsetCommit,
   unregisterBroker,

@@ -1,6 +1,6 @@
 /** The cluster's features and their levels, as Kafka clients and tools know them. */
 import type { MetadataImage } from '../metadata/image.ts';
-import { FEATURE_LEVEL, MIN_FEATURE_LEVEL, TRANSACTIONS_LEVEL } from '../metadata/records.ts';
+import { FEATURE_LEVEL, MIN_FEATURE_LEVEL, QUEUES_LEVEL, TRANSACTIONS_LEVEL } from '../metadata/records.ts';
 
 /** Determines which records and requests brokers write. It is raised once all brokers are upgraded. */
 export const CLUSTER_FEATURE = 'flotilla.version';
@@ -11,7 +11,12 @@ const GROUPS = 'group.version';
 /** At 2, clients that know KIP-890 let each write add its partition, and get a new epoch after each transaction. */
 export const TRANSACTIONS_FEATURE = 'transaction.version';
 
+/** At 1, share groups work. Kafka's tools look at it. */
+const SHARE_FEATURE = 'share.version';
+
 export interface Feature {
+  /** The level of {@link CLUSTER_FEATURE} with which this feature rises. */
+  readonly follows?: number;
   readonly name: string;
   readonly least: number;
   /** The highest level that this broker supports. */
@@ -24,6 +29,7 @@ export function featuresOf({ featureLevel }: Pick<MetadataImage, 'featureLevel'>
   return [
     { name: CLUSTER_FEATURE, least: MIN_FEATURE_LEVEL, highest: FEATURE_LEVEL, now: featureLevel },
     { name: GROUPS, least: 0, highest: 1, now: 1 },
-    { name: TRANSACTIONS_FEATURE, least: 0, highest: 2, now: featureLevel >= TRANSACTIONS_LEVEL ? 2 : 0 },
+    { name: TRANSACTIONS_FEATURE, least: 0, highest: 2, now: featureLevel >= TRANSACTIONS_LEVEL ? 2 : 0, follows: TRANSACTIONS_LEVEL },
+    { name: SHARE_FEATURE, least: 0, highest: 1, now: featureLevel >= QUEUES_LEVEL ? 1 : 0, follows: QUEUES_LEVEL },
   ];
 }

@@ -1,10 +1,12 @@
 /** Which of Kafka's APIs count against which quota, besides `request_percentage`. */
+
 import type { QuotaKey } from '../security/quota.ts';
 import { createPartitions } from './api/create-partitions.ts';
 import { createTopics } from './api/create-topics.ts';
 import { deleteTopics } from './api/delete-topics.ts';
 import { fetch } from './api/fetch.ts';
 import { produce } from './api/produce.ts';
+import { shareFetch } from './api/share-fetch.ts';
 import type { Api } from './api.ts';
 
 /** The first version of each that knows THROTTLING_QUOTA_EXCEEDED (KIP-599). */
@@ -16,7 +18,7 @@ const refusedSince = new Map([
 
 export function byteQuotaOf({ key }: Api): QuotaKey | undefined {
   if (key === produce.key) return 'producer_byte_rate';
-  return key === fetch.key ? 'consumer_byte_rate' : undefined;
+  return key === fetch.key || key === shareFetch.key ? 'consumer_byte_rate' : undefined;
 }
 
 export function changesTopics({ key }: Api): boolean {

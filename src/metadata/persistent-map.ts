@@ -62,6 +62,11 @@ export class PersistentMap<K extends string, V> implements ReadonlyMap<K, V> {
     for (const { key } of leaves(this.#root)) yield key;
   }
 
+  /** Unlike that of {@link values}, this order is the same for equal maps, whatever their history. */
+  valuesByKey(): V[] {
+    return [...this.keys()].sort().map((key) => this.get(key) as V);
+  }
+
   *values(): Generator<V, undefined> {
     for (const { value } of leaves(this.#root)) yield value;
   }

@@ -234,8 +234,10 @@ export const KAFKA_PARITY_LEVEL = 9;
 export const WORKERS_LEVEL = 10;
 /** From this level on, a broker with many replicas keeps their owners and their small tails in shared files (docs/adr/0032). */
 export const SHARED_FILES_LEVEL = 11;
+/** From this level on, queues work. Adds entries of the kind `queue`, partition state 3, group records 18 to 21 and groups format 6. */
+export const QUEUES_LEVEL = 12;
 /** The feature level that a new cluster starts at, and the highest that this build supports. */
-export const FEATURE_LEVEL = SHARED_FILES_LEVEL;
+export const FEATURE_LEVEL = QUEUES_LEVEL;
 /** The lowest feature level that this build supports. */
 export const MIN_FEATURE_LEVEL = 1;
 

@@ -8,7 +8,7 @@ import { concat } from '../base/bytes.ts';
 import type { Cleaning, CleaningOptions, Compute, OffsetMapResult } from '../base/compute.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { AbortedRanges } from './aborted-ranges.ts';
-import { checkCrc, decodeBatch, readBatchHeader, splitBatches } from './batch.ts';
+import { checkCrc, decodeBatch, payloadOf, readBatchHeader, splitBatches } from './batch.ts';
 import { cleanBatch } from './clean.ts';
 import { MAX_DECOMPRESSED_BYTES } from './compression.ts';
 import { type Codecs, inspectBatch } from './inspection.ts';
@@ -121,6 +121,7 @@ export function inlineCompute(codecs: Codecs): Compute {
       } satisfies Cleaning;
     },
     inspect: async (batch, options) => inspectBatch(batch, readBatchHeader(batch), codecs, options),
+    decompress: async (batch) => payloadOf(batch, readBatchHeader(batch), { ...codecs, maxBytes: MAX_DECOMPRESSED_BYTES }),
     close: async () => {},
   };
 }

@@ -8,6 +8,7 @@ import { invalidBatch, NO_TIMESTAMP, payloadOf, stampCrc } from './batch.ts';
 import { compressedBatch, recordsOf } from './builder.ts';
 import type { CompressionTable } from './compression.ts';
 import { isSingleFrame } from './framing.ts';
+import { readSchedule, type Schedule } from './schedule.ts';
 import type { BatchHeader, CompressionName, Crc32c } from './types.ts';
 import { VarintReader, varintSize, writeVarint } from './varint.ts';
 
@@ -57,6 +58,7 @@ function walk(payload: Uint8Array, { recordCount, baseTimestamp }: BatchHeader, 
   let hasUntimed = false;
   let largestRecordBytes = 0;
   let isNumbered = true;
+  let schedule: Schedule | undefined;
   for (let at = 0; at < recordCount; at++) {
     const length = reader.varint();
     const end = reader.position + length;
@@ -67,10 +69,13 @@ function walk(payload: Uint8Array, { recordCount, baseTimestamp }: BatchHeader, 
     skipNullable(reader);
     const headers = reader.varint();
     if (headers < 0) throw invalidBatch(`a record states ${headers} headers`);
-    for (let left = headers; left > 0; left--) {
-      reader.advance(reader.varint());
-      skipNullable(reader);
-    }
+    const own = headers === 0 ? undefined : readSchedule(reader, headers);
+    if (
+      own !== undefined &&
+      schedule?.invalid === undefined &&
+      (own.invalid !== undefined || own.deliverAtMs > (schedule?.deliverAtMs ?? 0))
+    )
+      schedule = own;
     if (reader.position !== end) throw invalidBatch(`a record states ${length} bytes but has ${reader.position - end + length}`);
     if (length > largestRecordBytes) largestRecordBytes = length;
     if (timestamp < 0) hasUntimed = true;
@@ -78,7 +83,7 @@ function walk(payload: Uint8Array, { recordCount, baseTimestamp }: BatchHeader, 
     if (timestamp < oldestTimestamp && timestamp !== NO_TIMESTAMP) oldestTimestamp = timestamp;
   }
   if (reader.position !== reader.end) throw invalidBatch(`${reader.end - reader.position} bytes follow the last record`);
-  return { found: { oldestTimestamp, newestTimestamp, hasUntimed, largestRecordBytes, keyless }, isNumbered };
+  return { found: { oldestTimestamp, newestTimestamp, hasUntimed, largestRecordBytes, keyless, schedule }, isNumbered };
 }
 
 /** Skips a key or a value. Returns false if it is null. */

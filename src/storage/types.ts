@@ -109,6 +109,13 @@ export interface PartitionLog {
    * {@link logStartOffset}. `visit` gets the 61 header bytes, or the entire batch if it is a marker.
    */
   scanBatchHeaders(fromOffset: number, visit: (header: Uint8Array, nextOffset: number) => void): Promise<void>;
+  /** The index of the last entry of the kind `queue`. It may be 0 if {@link snapshot} covers that entry. */
+  readonly lastQueueIndex: number;
+  /**
+   * Reads the payloads of the entries of the kind `queue` from `fromIndex` on, without the batches between them. One call covers a part of
+   * the log, and the next continues at `nextIndex`.
+   */
+  readQueueEntries(fromIndex: number): Promise<QueueEntries>;
   /**
    * The state that recovery starts from (producer state, or a state machine's checkpoint), and its log position. It is written at each
    * segment roll.
@@ -228,6 +235,11 @@ export interface CleanableSegment extends StoredSegment {
   readonly nextOffset: number;
   /** Whether the segment was compacted. Each of its records was then the newest for its key. */
   readonly cleaned: boolean;
+}
+
+export interface QueueEntries {
+  readonly payloads: readonly Uint8Array[];
+  readonly nextIndex: number;
 }
 
 export interface BatchRun {

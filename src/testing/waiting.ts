@@ -2,7 +2,9 @@
  * Wraps SDK handles so that they report their pending promises to the clock. A pending promise means that the test is waiting for the
  * cluster, so virtual time may run ahead. Values other than promises and handles are returned unchanged.
  */
+
 import type { Admin } from '../client/admin/admin.ts';
+import { QueueAdmin } from '../client/admin/queues.ts';
 import type { Client } from '../client/client.ts';
 import type { Consumer } from '../client/consumer/consumer.ts';
 import { Producer } from '../client/producer/producer.ts';
@@ -58,5 +60,6 @@ function transacting(producer: Producer, clock: Clock) {
 /** Returns true for SDK objects with methods and for iterators. Streams and event emitters are not wrapped. */
 function isHandle(value: unknown): value is Handle {
   if (typeof value !== 'object' || value === null || 'addEventListener' in value || 'on' in value) return false;
+  if (value instanceof QueueAdmin) return true;
   return 'next' in value || Symbol.asyncDispose in value || Symbol.asyncIterator in value || 'listTopics' in value || 'lookUp' in value;
 }

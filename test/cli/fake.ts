@@ -337,7 +337,17 @@ export class FakeCluster {
     Admin,
     Exclude<
       keyof Admin,
-      'groups' | 'metadata' | 'users' | 'acls' | 'quotas' | 'schemas' | 'survey' | 'growTopic' | 'whoAmI' | `${string}Transaction${string}`
+      | 'groups'
+      | 'queues'
+      | 'metadata'
+      | 'users'
+      | 'acls'
+      | 'quotas'
+      | 'schemas'
+      | 'survey'
+      | 'growTopic'
+      | 'whoAmI'
+      | `${string}Transaction${string}`
     >
   > {
     return {

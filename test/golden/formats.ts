@@ -60,6 +60,7 @@ import {
 } from './examples.ts';
 import { NUMBERED_FRAMES } from './numbered-frames.ts';
 import { offsetsLogFormats } from './offsets-log.ts';
+import { queueFormats } from './queues.ts';
 import { SHARED_FILES } from './shared-files.ts';
 import { transactionFormats } from './transactions.ts';
 import { workersFormats } from './workers.ts';
@@ -176,6 +177,7 @@ export const formats: readonly Format[] = [
   ...transactionFormats,
   ...offsetsLogFormats,
   ...workersFormats,
+  ...queueFormats,
   {
     name: 'record-batch-v2',
     write: batch,

@@ -56,6 +56,9 @@ it('exports exactly the documented metrics, with their types and labels', async 
   await client.admin.createTopic({ name: 'orders', partitions: 2, replicas: 1 }).catch(() => undefined);
   await client.admin.groups.resetOffsets('audit', [{ topic: 'orders', partition: 0, offset: 2 }]);
   const { members } = await client.admin.groups.describe('billing');
+  // A queue's entries add to the size of the log.
+  const logBytes = (await scrape()).valueOf('flotilla_log_size_bytes', { topic: 'orders' });
+  await client.admin.queues.reset({ topic: 'orders', group: 'packers' }, 'beginning');
   const now = await scrape();
 
   const documented = [...metrics, ...Object.keys(processMetrics).map((name) => ({ name }))].map(({ name }) => name);
@@ -70,13 +73,12 @@ it('exports exactly the documented metrics, with their types and labels', async 
   }
 
   expect(now.valueOf('flotilla_produced_records_total', { topic: 'orders' })).toBe(5);
+  expect(now.valueOf('flotilla_queue_records', { group: 'packers', topic: 'orders', state: 'waiting' })).toBe(5);
   const stored = now.samplesOf('flotilla_log_size_bytes').map(({ labels }) => labels['topic']);
   expect(stored.sort()).toEqual(['__consumer_offsets', 'orders']);
   // A consumer may fetch records again when its partitions are assigned.
   expect(now.valueOf('flotilla_fetched_records_total', { topic: 'orders' })).toBeGreaterThanOrEqual(5);
-  expect(now.valueOf('flotilla_log_size_bytes', { topic: 'orders' })).toBe(
-    now.valueOf('flotilla_produced_bytes_total', { topic: 'orders' }),
-  );
+  expect(logBytes).toBe(now.valueOf('flotilla_produced_bytes_total', { topic: 'orders' }));
   expect(now.valueOf('flotilla_requests_total', { method: 'Admin/CreateTopic', outcome: 'ok' })).toBe(1);
   expect(now.valueOf('flotilla_requests_total', { method: 'Admin/CreateTopic', outcome: 'TOPIC_ALREADY_EXISTS' })).toBe(1);
   const batches = now.valueOf('flotilla_requests_total', { method: 'Data/Produce', outcome: 'ok' });

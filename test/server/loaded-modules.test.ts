@@ -38,7 +38,7 @@ test('a broker imports only the listed folders and packages at its start', () =>
   expect(atStart).toEqual({
     folders: [
       ...words('base broker controller coordinator gen http kafka metadata platform port'),
-      ...words('raft record registry rpc rsm schema security server storage'),
+      ...words('queue raft record registry rpc rsm schema security server storage'),
     ],
     packages: words('@bufbuild/protobuf @grpc/grpc-js @node-rs/crc32 level lz4-napi pino re2js snappy'),
   });

@@ -223,7 +223,8 @@ async function noWayBack(id: number): Promise<void> {
   await cluster.stop(id);
   // Shared tails raise the directory's version, which a broker reads before the metadata. It depends on the load whether there are any.
   const { identity } = JSON.parse(readFileSync(join(cluster.dataOf(id), 'directory.json'), 'utf8')) as { identity: { version: number } };
-  const reason = identity.version > 1 ? /written by a newer release/ : /feature level|Upgrade the broker/;
+  // It may also meet a queue's entry in its write-ahead log first.
+  const reason = identity.version > 1 ? /written by a newer release/ : /feature level|Upgrade (?:the|this) broker/;
   const broker = cluster.launch(id, 'older');
   const ended = await Promise.race([broker.ended, new Promise<undefined>((resolve) => setTimeout(resolve, PASS_MS, undefined).unref())]);
   if (ended === undefined) await broker.end('SIGKILL');

@@ -1,4 +1,4 @@
-/** The checks for what feature levels 10 and 11 add. Replace them when the base moves on. */
+/** The checks for what feature levels 10 to 12 add. Replace them when the base moves on. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -17,12 +17,15 @@ export async function leaveBehind(client: Client): Promise<void> {
   await client.admin.createTopic({ name: TOPIC, partitions: 1, replicas: 3 });
   await client.admin.groups.resetOffsets('with-data', [{ topic: TOPIC, partition: 0, offset: 0 }]);
   await checkGroupsRefuse(client, 'older');
+  await client.producer().send(TOPIC, { value: 'job' });
+  await checkQueueRefuses(client);
 }
 
 /** All brokers run the new release, at the older level. */
 export async function checkBeforeFinalizing(client: Client, cluster: MixedCluster): Promise<void> {
   assert.deepEqual(withOwnerLists(cluster), []);
   await checkGroupsRefuse(client, 'newer');
+  await checkQueueRefuses(client);
   await assert.rejects(client.admin.acls.create(RULE), TOO_EARLY);
   assert.equal((await client.admin.acls.check(RULE)).allowed, true);
 }
@@ -41,6 +44,13 @@ export async function checkFinalized(client: Client, cluster: MixedCluster): Pro
   });
   group.setTasks(['only'], 0);
   assert.equal(await Promise.race([started.promise, group.ended]), 'only');
+  await using queue = client.queue(TOPIC, { group: 'workers' });
+  const [job] = await queue.receive({ waitMs: 30_000 });
+  assert.deepEqual([job?.offset, await job?.ack()], [0, true]);
+}
+
+async function checkQueueRefuses(client: Client): Promise<void> {
+  await assert.rejects(client.queue(TOPIC, { group: 'workers' }).receive(), { code: 'UNSUPPORTED_VERSION' });
 }
 
 function withOwnerLists(cluster: MixedCluster): number[] {

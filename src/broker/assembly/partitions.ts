@@ -1,6 +1,8 @@
 /** Assembles the partitions that this broker holds, and the context that operations on them share. */
+
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { BrokerAuthorizer } from '../access/authorization/broker-authorizer.ts';
+import { queueSettings } from '../config/queue-settings.ts';
 import { GroupCoordinators } from '../groups/coordinators.ts';
 import { addressOf } from '../membership/controllers.ts';
 import { Admission } from '../operations/admission.ts';
@@ -12,10 +14,12 @@ import type { ClusterContext } from '../operations/other-brokers.ts';
 import { AssignedReplicas } from '../partition/assigned-replicas.ts';
 import { HotKeys } from '../partition/hot-keys.ts';
 import { Partitions } from '../partition/partitions.ts';
+import type { QueueHost } from '../queues/host.ts';
 import { BrokerChannels } from '../rpc/other-brokers.ts';
 import { TrustedClock } from '../time/trusted-clock.ts';
 import { DiskMonitor } from '../upkeep/disk-monitor.ts';
 import type { AssemblyContext } from './context.ts';
+import { assembleQueues } from './queues.ts';
 import { assembleTransactions, type TransactionComponents } from './transactions.ts';
 
 /** Producers pause before Raft refuses their batches. The rest is room for the batches that one turn starts. */
@@ -26,6 +30,7 @@ export interface HostedPartitions extends ClusterContext, TransactionComponents 
   readonly clock: TrustedClock;
   readonly coordinators: GroupCoordinators;
   readonly diskMonitor: DiskMonitor;
+  readonly queues: QueueHost;
 }
 
 export function assemblePartitions(assemblyContext: AssemblyContext): HostedPartitions {
@@ -43,8 +48,10 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
   const clock = new TrustedClock(environment, log);
   const checksum = (payload: Uint8Array) => crc32(payload);
   const groupConfig = () => dynamic.now.groups;
+  const settingsOf = (groupId: string) => queueSettings(dynamic.now.queues, metadata.image.groupConfigs.get(groupId));
   const coordinators = new GroupCoordinators({
     ...{ metadata, environment, log, clock, checksum, config: groupConfig, failed: fatal },
+    shareLimits: (groupId) => ({ sessionTimeoutMs: settingsOf(groupId).sessionTimeoutMs, maxMembers: dynamic.now.queues.maxMembers }),
     hidesTopics: config.security.hasAuthorizer,
   });
   const partitions = new Partitions(brokerId, metadata, () => assemblyContext.host.keepAlive());
@@ -77,7 +84,8 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
   const broker = Object.defineProperty(parts, 'config', { get: () => dynamic.now, enumerable: true }) as BrokerContext;
   audit.follow(() => dynamic.now);
   moduleListeners.quarantined = (group, replicaId) => assignedReplicas.quarantined(group, replicaId);
-  return { broker, others, clock, coordinators, diskMonitor, ...transactions };
+  const queues = assembleQueues(assemblyContext, { broker, others }, settingsOf);
+  return { broker, others, clock, coordinators, diskMonitor, queues, ...transactions };
 }
 
 function admissionOf({ options, dynamic, host, raft }: AssemblyContext): Admission {

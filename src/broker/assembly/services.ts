@@ -11,6 +11,8 @@ import { ClassicGroupOperations } from '../operations/classic-groups.ts';
 import { GroupOperations } from '../operations/groups.ts';
 import { HeartbeatMembers } from '../operations/heartbeat-members.ts';
 import { ProducerIds } from '../operations/producer-ids.ts';
+import { Deliveries } from '../operations/queues/deliveries.ts';
+import { ShareGroupOperations } from '../operations/queues/share-groups.ts';
 import { SchemaOperations } from '../operations/schemas.ts';
 import { DelegationTokens } from '../operations/security/delegation-tokens.ts';
 import { awaitsInitialUsers } from '../operations/security/initial-users.ts';
@@ -22,6 +24,8 @@ import { groupHandlers } from '../rpc/groups.ts';
 import { healthHandler } from '../rpc/health.ts';
 import { listOffsetsHandler } from '../rpc/list-offsets.ts';
 import { produceHandler } from '../rpc/produce-stream.ts';
+import { queueAdminHandlers } from '../rpc/queue-admin.ts';
+import { workerHandlers } from '../rpc/queue-workers.ts';
 import { schemaHandlers } from '../rpc/schemas.ts';
 import { scrubHandler } from '../rpc/scrub.ts';
 import { securityHandlers } from '../rpc/security.ts';
@@ -73,13 +77,13 @@ export function serveHealth({ assemblyContext, hosted, quorum, upkeep }: BrokerC
 
 /** Called once the broker has joined its cluster. A broker that has not caught up would tell clients that their topics do not exist. */
 export function serveClients(all: BrokerComponents, logins: Logins, stopping: AbortSignal): BrokerOperations {
-  const { assemblyContext, hosted, quorum, membership, upkeep, security, callerChannels } = all;
-  const { dispatcher, host, dynamic } = assemblyContext;
+  const { assemblyContext, hosted, quorum, membership, security, callerChannels } = all;
+  const { dynamic } = assemblyContext;
   logins.follow(assemblyContext.metadata);
   const { broker: context, coordinators } = hosted;
+  const shareGroups = new ShareGroupOperations({ broker: context, host: hosted.queues, others: hosted.others }, coordinators);
   const groupOptions = { context, coordinators, topic: membership.offsetsTopic };
   const groups = new GroupOperations(groupOptions);
-  const ofGroups = groupHandlers(context, groups);
   const { controller, local, hint } = quorum;
   const producerIds = new ProducerIds({ broker: context, controller, local, hint });
   const transactions = new TransactionOperations({
@@ -88,6 +92,37 @@ export function serveClients(all: BrokerComponents, logins: Logins, stopping: Ab
   });
   const schemas = new SchemaOperations(context, all.schemas.registry);
   context.validator.schemas = all.schemas.checks;
+  const operations = {
+    broker: context,
+    others: hosted.others,
+    controller,
+    local,
+    hint,
+    dynamic,
+    logins,
+    groups,
+    shareGroups,
+    deliveries: new Deliveries(context, hosted.queues),
+    classicGroups: new ClassicGroupOperations(groupOptions),
+    heartbeatMembers: new HeartbeatMembers(groupOptions),
+    disk: hosted.diskMonitor,
+    cryptography: assemblyContext.options.cryptography,
+    delegationTokens: new DelegationTokens(security.context, hosted.clock),
+    producerIds,
+    transactions,
+    schemas,
+    callerChannels,
+    stopping,
+  };
+  addHandlers(all, operations);
+  return operations;
+}
+
+function addHandlers(all: BrokerComponents, operations: BrokerOperations): void {
+  const { assemblyContext, hosted, quorum, upkeep, security } = all;
+  const { dispatcher, host, dynamic } = assemblyContext;
+  const { broker: context, groups, shareGroups, deliveries, transactions, schemas } = operations;
+  const ofGroups = groupHandlers(context, groups);
   dispatcher.addStreams(
     produceHandler(context),
     fetchHandler(context),
@@ -102,29 +137,11 @@ export function serveClients(all: BrokerComponents, logins: Logins, stopping: Ab
     ...adminHandlers({ ...hosted, ...quorum, host }),
     ...securityHandlers(security.context),
     ...ofGroups.unary,
+    ...workerHandlers(context, deliveries, shareGroups),
+    ...queueAdminHandlers(operations),
     ...transactionHandlers(context, transactions),
     ...schemaHandlers(context, schemas, all.schemas.leader),
   );
-  return {
-    broker: context,
-    others: hosted.others,
-    controller,
-    local,
-    hint,
-    dynamic,
-    logins,
-    groups,
-    classicGroups: new ClassicGroupOperations(groupOptions),
-    heartbeatMembers: new HeartbeatMembers(groupOptions),
-    disk: hosted.diskMonitor,
-    cryptography: assemblyContext.options.cryptography,
-    delegationTokens: new DelegationTokens(security.context, hosted.clock),
-    producerIds,
-    transactions,
-    schemas,
-    callerChannels,
-    stopping,
-  };
 }
 
 export function readinessOfComponents({ assemblyContext, hosted, quorum }: BrokerComponents): () => Readiness {
@@ -155,10 +172,10 @@ export function readinessOfComponents({ assemblyContext, hosted, quorum }: Broke
 
 export function observeComponents({ assemblyContext, hosted, quorum, upkeep }: BrokerComponents): Promise<ObservedComponents> {
   const { host, transport, storage, metadata, options } = assemblyContext;
-  const { broker: context, others, diskMonitor: disk, coordinators, transactionCoordinators, orphans } = hosted;
+  const { broker: context, others, diskMonitor: disk, coordinators, transactionCoordinators, orphans, queues } = hosted;
   const { retention, cleaner } = upkeep;
   return observe({
-    ...{ context, others, host, transport, disk, retention, cleaner, coordinators, transactionCoordinators, orphans },
+    ...{ context, others, host, transport, disk, retention, cleaner, coordinators, transactionCoordinators, orphans, queues },
     wal: storage.wal,
     controllerId: () => controllerIdOf(quorum),
     controllerIds: () => controllerIds(metadata.image, options.config),

@@ -28,6 +28,7 @@ import { allOf, unknownTopicKeys } from './names.ts';
 import { checkNoEffectSetting, noEffectTopicKey } from './no-effect-topic-keys.ts';
 import { processesOf } from './processes.ts';
 import { checkProtection, listenerOfProtocol } from './protection.ts';
+import { type QueueConfig, queueConfig } from './queues.ts';
 import { type SecurityConfig, type SecurityValues, securityConfig } from './security.ts';
 import { listenerSetting } from './security-keys.ts';
 import { type ConfigLayer, type ConfigSources, type EffectiveSetting, environmentName, readSettings, rowOf } from './sources.ts';
@@ -64,6 +65,8 @@ export interface TopicConfig {
   readonly timestampBeforeMaxMs: number;
   readonly timestampAfterMaxMs: number;
   readonly schemaValidation: 'off' | 'id' | 'payload';
+  /** Whether queues may write dead letters to the topic. */
+  readonly takesDeadLetters: boolean;
 }
 
 /** How this broker cleans compacted logs. */
@@ -116,6 +119,7 @@ export interface BrokerConfig {
   readonly cleaner: CleanerConfig;
   readonly connections: ConnectionConfig;
   readonly groups: GroupConfig;
+  readonly queues: QueueConfig;
   readonly http: HttpConfig;
   readonly transactions: TransactionConfig;
   readonly security: SecurityConfig;
@@ -210,6 +214,7 @@ export function validateTopicConfig(configs: ReadonlyMap<string, string>, defaul
     timestampBeforeMaxMs: (value('message.timestamp.before.max.ms') as number | undefined) ?? defaults.timestampBeforeMaxMs,
     timestampAfterMaxMs: (value('message.timestamp.after.max.ms') as number | undefined) ?? defaults.timestampAfterMaxMs,
     schemaValidation: (value('flotilla.schema.validation') as TopicConfig['schemaValidation'] | undefined) ?? defaults.schemaValidation,
+    takesDeadLetters: (value('errors.deadletterqueue.group.enable') ?? String(defaults.takesDeadLetters)) === 'true',
   });
 }
 
@@ -355,6 +360,7 @@ function assemble(values: Values, settings: readonly EffectiveSetting[]): Broker
       },
       connections: connectionConfig(number, list),
       groups: groupConfig(number, text('group.consumer.migration.policy') ?? ''),
+      queues: queueConfig(number, text('errors.deadletterqueue.topic.name.prefix') ?? ''),
       http: httpConfig(values),
       unprotectedTopics: list('flotilla.unprotected.topics'),
       transactions: transactionConfig(number),
@@ -442,6 +448,7 @@ function topicDefaults(values: Values): TopicConfig {
     timestampBeforeMaxMs: number('log.message.timestamp.before.max.ms'),
     timestampAfterMaxMs: number('log.message.timestamp.after.max.ms'),
     schemaValidation: text('flotilla.log.schema.validation') as TopicConfig['schemaValidation'],
+    takesDeadLetters: text('flotilla.log.deadletterqueue.group.enable') === 'true',
   });
 }
 

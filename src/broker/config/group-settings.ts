@@ -1,13 +1,16 @@
 /** The settings of a single group, which override the broker's. The names, defaults and ranges are those of Kafka 4.3 (GroupConfig). */
+
+import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { GroupConfig } from './groups.ts';
 import type { BrokerKey } from './keys.ts';
 import { probableName } from './names.ts';
-import { type ConfigKey, parseConfigValue } from './value.ts';
+import { type BoundedName, boundedNames, type QueueConfig, queueKeys } from './queues.ts';
+import { type ConfigKey, type ConfigValue, parseConfigValue } from './value.ts';
 
 const INT32_MAX = 2_147_483_647;
-/** Bounds the metadata. No valid value needs half of this. */
-const MAX_VALUE_LENGTH = 100;
+/** Bounds the metadata. The longest value is the name of a topic. */
+const MAX_VALUE_LENGTH = 249;
 
 export interface GroupSettingKey extends ConfigKey {
   /** The broker setting that applies if the group does not set this one. */
@@ -16,11 +19,24 @@ export interface GroupSettingKey extends ConfigKey {
   readonly noEffect?: string;
 }
 
-const SHARE = { dynamic: true, noEffect: 'Flotilla has no share groups.' } as const;
 const STREAMS = { dynamic: true, noEffect: 'Flotilla has no streams groups.' } as const;
 const time = (standard: number | undefined, min: number) =>
   ({ type: 'duration', default: standard?.toString(), min, max: INT32_MAX, isBound: false }) as const;
 const count = (standard: number, min: number) => ({ type: 'int', default: String(standard), min, max: INT32_MAX }) as const;
+const choice = (...values: [string, string]) => ({ type: 'enum', default: values[0], values: values.toSorted(), dynamic: true }) as const;
+const bounded = (name: BoundedName): GroupSettingKey => {
+  const broker = `group.share.${name}` as const;
+  return {
+    ...must(
+      queueKeys.find(({ key }) => key === broker),
+      'a broker setting',
+      name,
+    ),
+    key: `share.${name}`,
+    default: undefined,
+    broker,
+  };
+};
 const ASSIGNMENT_INTERVAL = { ...time(1000, 0), doc: 'Minimum time between two assignments.' };
 const HEARTBEAT_INTERVAL = { ...time(5000, 1), doc: 'How often members send heartbeats.' };
 const SESSION_TIMEOUT = { ...time(45_000, 1), doc: 'How long a member may send no heartbeat before it is removed.' };
@@ -28,6 +44,8 @@ const SESSION_TIMEOUT = { ...time(45_000, 1), doc: 'How long a member may send n
 /** `latest`, `earliest`, or `by_duration:` and an ISO 8601 duration of days, hours, minutes and seconds that is not negative. */
 const OFFSET_RESET =
   /^(?:latest|earliest|by_duration:\+?[Pp](?=[\dTt])(?:\d+[Dd])?(?:[Tt](?=\d)(?:\d+[Hh])?(?:\d+[Mm])?(?:\d+(?:[.,]\d{0,9})?[Ss])?)?)$/;
+
+const UNIT_MS: Readonly<Record<string, number>> = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000 };
 
 export const groupSettingKeys: readonly GroupSettingKey[] = [
   {
@@ -50,29 +68,57 @@ export const groupSettingKeys: readonly GroupSettingKey[] = [
     dynamic: true,
     noEffect: 'Partitions are assigned as soon as the group changes, so that none waits for an owner.',
   },
-  { key: 'share.assignment.interval.ms', ...ASSIGNMENT_INTERVAL, ...SHARE },
-  { key: 'share.auto.offset.reset', type: 'string', default: 'latest', doc: 'Where a share group starts to read.', ...SHARE },
-  { key: 'share.delivery.count.limit', ...count(5, 2), doc: 'Maximum number of deliveries of a record.', ...SHARE },
-  { key: 'share.heartbeat.interval.ms', ...HEARTBEAT_INTERVAL, ...SHARE },
+  {
+    key: 'share.assignment.interval.ms',
+    ...ASSIGNMENT_INTERVAL,
+    dynamic: true,
+    noEffect: 'Partitions are assigned as soon as the group changes.',
+  },
+  {
+    key: 'share.auto.offset.reset',
+    type: 'string',
+    default: 'latest',
+    dynamic: true,
+    doc: "Where a queue starts to read: latest, earliest, or an age such as by_duration:PT12H. If it is not set, the SDK's option `from` decides.",
+  },
+  bounded('delivery.count.limit'),
+  bounded('heartbeat.interval.ms'),
   {
     key: 'share.isolation.level',
-    type: 'enum',
-    default: 'read_uncommitted',
-    values: ['read_committed', 'read_uncommitted'],
-    doc: 'Whether the records of open and aborted transactions are delivered.',
-    ...SHARE,
+    ...choice('read_uncommitted', 'read_committed'),
+    doc: 'Whether a queue delivers the records of open and aborted transactions.',
   },
-  { key: 'share.partition.max.record.locks', ...count(2000, 100), doc: 'Maximum number of locked records per partition.', ...SHARE },
-  { key: 'share.record.lock.duration.ms', ...time(30_000, 1000), doc: 'How long a delivered record is locked.', ...SHARE },
   {
-    key: 'share.renew.acknowledge.enable',
-    type: 'enum',
-    default: 'true',
-    values: ['true', 'false'],
-    doc: 'Whether a member may renew the lock of a record.',
-    ...SHARE,
+    key: 'share.ordering',
+    ...choice('none', 'key'),
+    doc: 'With `key`, a queue delivers the records of a key one at a time, in order. A change applies to the records that it has not read yet.',
   },
-  { key: 'share.session.timeout.ms', ...SESSION_TIMEOUT, ...SHARE },
+  bounded('partition.max.record.locks'),
+  bounded('record.lock.duration.ms'),
+  { key: 'share.renew.acknowledge.enable', ...choice('true', 'false'), doc: 'Whether a worker may renew the lock of a record.' },
+  {
+    key: 'share.retry.backoff.ms',
+    ...time(0, 0),
+    dynamic: true,
+    doc: 'How long a record waits for its second delivery, after a release or an expired lock.',
+  },
+  {
+    key: 'share.retry.backoff.multiplier',
+    ...{ type: 'number', default: '2', min: 1, max: 100, dynamic: true },
+    doc: 'Each further wait is this many times as long.',
+  },
+  { key: 'share.retry.backoff.max.ms', ...time(3_600_000, 0), dynamic: true, doc: 'The wait grows up to this time.' },
+  bounded('session.timeout.ms'),
+  {
+    key: 'errors.deadletterqueue.topic.name',
+    ...{ type: 'string', default: '', dynamic: true },
+    doc: "The topic that gets a copy of a queue's dead letters. It must set errors.deadletterqueue.group.enable=true, and its name must begin with errors.deadletterqueue.topic.name.prefix.",
+  },
+  {
+    key: 'errors.deadletterqueue.copy.record.enable',
+    ...choice('false', 'true'),
+    doc: "Whether a dead letter in that topic has the record's key, value and headers. Otherwise it only says where the record is.",
+  },
   { key: 'streams.assignment.interval.ms', ...ASSIGNMENT_INTERVAL, ...STREAMS },
   { key: 'streams.heartbeat.interval.ms', ...HEARTBEAT_INTERVAL, ...STREAMS },
   { key: 'streams.initial.rebalance.delay.ms', ...time(3000, 0), doc: 'How long a new group waits for more members.', ...STREAMS },
@@ -92,6 +138,7 @@ export function validateGroupSettings(
   settings: Settings,
   before: Settings,
   { minSessionTimeoutMs, maxSessionTimeoutMs }: GroupConfig,
+  queues: QueueConfig,
 ): void {
   for (const [key, text] of settings) {
     if (before.get(key) === text) continue;
@@ -102,7 +149,8 @@ export function validateGroupSettings(
     }
     if (text.length > MAX_VALUE_LENGTH) throw invalid(`The value of ${key} has more than ${MAX_VALUE_LENGTH} characters.`);
     const bounds = key === 'consumer.session.timeout.ms' && { min: minSessionTimeoutMs, max: maxSessionTimeoutMs };
-    parseConfigValue({ ...row, ...bounds }, text);
+    const name = boundedNames.find((each) => key === `share.${each}`);
+    parseConfigValue({ ...row, ...bounds, ...(name && queues.bounded[name]) }, text);
     if (key === 'share.auto.offset.reset' && !OFFSET_RESET.test(text.trim()))
       throw invalid(`${key}=${text} is not valid. Set it to latest, earliest, or a duration like by_duration:PT12H.`);
   }
@@ -124,14 +172,30 @@ export function groupConfigWith(config: GroupConfig, settings: Settings | undefi
   };
 }
 
-/** Returns undefined if the key is not set, or has a value that only a newer release can read. */
-function numberIn(settings: Settings, key: string): number | undefined {
+/** The value of a setting, or else its own default. A value that only a newer release can read counts as not set. */
+export function groupValue(settings: Settings, key: string): ConfigValue {
+  const row = must(byKey.get(key), 'a group setting', key);
+  return valueIn(settings, key) ?? (row.default ? parseConfigValue(row, row.default) : undefined);
+}
+
+/** Converts a value such as `by_duration:PT1H` to milliseconds. Returns undefined for any other text. */
+export function durationOfReset(text: string): number | undefined {
+  if (!OFFSET_RESET.test(text)) return undefined;
+  const parts = [...text.toLowerCase().matchAll(/([\d.,]+)([dhms])/g)];
+  return parts.reduce((sum, [, count = '', unit = '']) => sum + Number(count.replace(',', '.')) * (UNIT_MS[unit] ?? 0), 0);
+}
+
+function valueIn(settings: Settings, key: string): ConfigValue {
   const [row, text] = [byKey.get(key), settings.get(key)];
   try {
-    return row === undefined || text === undefined ? undefined : (parseConfigValue(row, text) as number);
+    return row === undefined || text === undefined ? undefined : parseConfigValue(row, text);
   } catch {
     return undefined;
   }
+}
+
+function numberIn(settings: Settings, key: string): number | undefined {
+  return valueIn(settings, key) as number | undefined;
 }
 
 function invalid(message: string): FlotillaError {

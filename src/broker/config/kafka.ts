@@ -128,7 +128,11 @@ const rows: readonly Row[] = [
   { keys: 'transaction.partition.verification.enable', explanation: 'partitions always verify transactions' },
   { keys: 'transaction.state.log.*', explanation: 'every transaction change is always synced to disk on a majority of replicas' },
   { keys: 'transaction.two.phase.commit.enable', explanation: 'Flotilla has no two-phase commit with other systems' },
-  { keys: 'group.share.* share.*', explanation: 'Flotilla has no share groups' },
+  {
+    keys: 'group.share.* share.*',
+    explanation: "a queue's state is in the log of its partition, and Flotilla has one assignor for share groups",
+  },
+  { keys: 'errors.deadletterqueue.auto.create.topics.enable', explanation: 'create a dead letter topic before a group names it' },
   { keys: 'group.streams.*', explanation: 'Flotilla has no streams groups' },
   { keys: 'log.local.retention.* remote.* follower.fetch.last.tiered.offset.enable', explanation: 'Flotilla has no tiered storage' },
   { keys: 'zookeeper.*', explanation: 'Flotilla does not use ZooKeeper' },

@@ -9,6 +9,7 @@ import { groupKeys } from './groups.ts';
 import { httpKeys } from './http.ts';
 import { machineKeys } from './machine.ts';
 import { processKeys } from './processes.ts';
+import { queueKeys } from './queues.ts';
 import { securityKeys } from './security-keys.ts';
 import { storageKeys } from './storage-keys.ts';
 import { transactionKeys } from './transactions.ts';
@@ -546,6 +547,7 @@ export const brokerKeys = [
   ...connectionKeys,
   ...httpKeys,
   ...groupKeys,
+  ...queueKeys,
   ...transactionKeys,
   ...securityKeys,
 ] as const satisfies readonly ConfigKey[];

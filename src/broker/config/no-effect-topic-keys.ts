@@ -20,7 +20,6 @@ const AS_PRODUCED = 'Batches are stored as the producer compressed them, so that
 const NOT_TIERED = "Flotilla has no tiered storage. All records stay on the brokers' disks.";
 const THROTTLED =
   'The broker setting leader.replication.throttled.rate applies to all replicas that catch up or move, and never slows the others, so it needs no list.';
-const NO_SHARE_GROUPS = 'Flotilla has no share groups.';
 const INDEXED = 'Flotilla uses a different kind of segment index, which needs no setting.';
 
 const dynamic = true;
@@ -186,12 +185,6 @@ export const noEffectTopicKeys: readonly NoEffectTopicKey[] = [
     dynamic,
     doc: 'Bytes per partition that brokers keep of records that are in tiered storage. -2 means retention.bytes.',
     noEffect: NOT_TIERED,
-  },
-  {
-    ...flag,
-    key: 'errors.deadletterqueue.group.enable',
-    doc: 'Whether share groups may write dead letters to this topic.',
-    noEffect: NO_SHARE_GROUPS,
   },
 ];
 

@@ -22,6 +22,12 @@ export const topicKeys = [
   { broker: 'log.message.timestamp.before.max.ms', key: 'message.timestamp.before.max.ms', type: 'duration', min: 0 },
   { broker: 'log.message.timestamp.after.max.ms', key: 'message.timestamp.after.max.ms', type: 'duration', min: 0 },
   { broker: 'flotilla.log.schema.validation', key: 'flotilla.schema.validation', type: 'enum', values: schemaValidations },
+  {
+    broker: 'flotilla.log.deadletterqueue.group.enable',
+    key: 'errors.deadletterqueue.group.enable',
+    type: 'enum',
+    values: ['true', 'false'],
+  },
 ] as const satisfies readonly (Omit<ConfigKey, 'default' | 'dynamic' | 'doc'> & { broker: BrokerKey })[];
 
 export type TopicKey = (typeof topicKeys)[number]['key'];

@@ -1,7 +1,7 @@
 /** The consumer group coordinators on this broker. Also deletes their expired offsets periodically. */
 import type { Environment, Logger } from '../../base/environment.ts';
 import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
-import { GroupCoordinator } from '../../coordinator/group/coordinator.ts';
+import { GroupCoordinator, type GroupCoordinatorOptions } from '../../coordinator/group/coordinator.ts';
 import { PatternMatches } from '../../coordinator/group/members/topic-pattern.ts';
 import type { MetadataView } from '../../metadata/image.ts';
 import type { GroupConfig } from '../config/groups.ts';
@@ -17,6 +17,7 @@ export interface GroupCoordinatorsOptions {
   /** Read on each use. */
   readonly config: () => GroupConfig;
   /** See GroupCoordinatorOptions. */
+  readonly shareLimits: GroupCoordinatorOptions['shareLimits'];
   readonly hidesTopics?: boolean;
   readonly failed: (error: Error) => void;
 }
@@ -24,8 +25,8 @@ export interface GroupCoordinatorsOptions {
 export class GroupCoordinators extends ExpiringHost<GroupCoordinator> {
   readonly #clock: TrustedClock;
 
-  constructor({ metadata, environment, log, checksum, clock, config, failed, hidesTopics = false }: GroupCoordinatorsOptions) {
-    const shared = { metadata, environment, log, checksum, failed, hidesTopics, patterns: new PatternMatches() };
+  constructor({ metadata, environment, log, checksum, clock, config, failed, shareLimits, hidesTopics = false }: GroupCoordinatorsOptions) {
+    const shared = { metadata, environment, log, checksum, failed, shareLimits, hidesTopics, patterns: new PatternMatches() };
     const open = (partition: number) =>
       GroupCoordinator.open({
         ...shared,

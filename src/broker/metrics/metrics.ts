@@ -2,6 +2,7 @@
  * The table of broker metrics. Names and units follow Prometheus conventions, and every label has a limited number of values.
  * docs/reference/metrics.md is generated from the table, and src/http/metrics.ts serves it.
  */
+
 import { FlotillaError } from '../../base/errors.ts';
 import type { LatencyHistogram } from '../../base/latency-histogram.ts';
 import { RELEASE } from '../../base/release.ts';
@@ -9,6 +10,7 @@ import { LIMITS } from '../operations/held-time.ts';
 import { MAX_TOPICS, OTHER_TOPICS, type TopicTotals } from '../partition/topic-totals.ts';
 import { MAX_GROUPS } from './groups.ts';
 import type { Observation, ObservedComponents } from './observation.ts';
+import { recordsOfQueues } from './queues.ts';
 
 export interface Sample {
   readonly labels: Readonly<Record<string, string>>;
@@ -447,6 +449,24 @@ export const metrics: readonly Metric[] = [
     help: `Consumer group lag: records that the group has not processed, in the partitions for which it has committed offsets. Includes transaction markers and aborted records. ${groupBound}`,
     labels: ['group'],
     read: byGroup(({ lag }) => lag),
+  },
+  {
+    name: 'flotilla_queue_records',
+    type: 'gauge',
+    help: `Records of a queue in the partitions that this broker leads, by state: \`waiting\`, \`delayed\`, \`in_work\` or \`dead\`. A delayed record counts as waiting until a worker's request has passed it. Reported for the first ${MAX_GROUPS} queues by name.`,
+    labels: ['topic', 'group', 'state'],
+    read: ({ components }) =>
+      recordsOfQueues(components?.queues.queues() ?? []).flatMap(({ topic, group, counts }) =>
+        Object.entries(counts).map(([state, value]) => ({ labels: { topic, group, state }, value })),
+      ),
+  },
+  {
+    name: 'flotilla_queue_events_total',
+    type: 'counter',
+    help: 'What happened to records in the queues that this broker leads: `delivered`, `accepted`, `released` (for a retry), `timed_out` (a lock expired) or `died`.',
+    labels: ['event'],
+    read: ({ components }) =>
+      Object.entries(components?.queues.context.counts ?? {}).map(([event, value]) => ({ labels: { event }, value })),
   },
 
   {

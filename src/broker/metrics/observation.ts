@@ -1,4 +1,5 @@
 /** A snapshot of the state that a broker's metrics are computed from. The other modules only keep counters, and this module reads them. */
+
 import type { TopicId } from '../../base/ids.ts';
 import type { RaftHost } from '../../raft/types.ts';
 import type { WriteAheadLog } from '../../storage/types.ts';
@@ -10,6 +11,7 @@ import { highWatermarks } from '../operations/describe-topic.ts';
 import { type HeldPartition, heldPartitions } from '../operations/held-partitions.ts';
 import type { OtherBrokers } from '../operations/other-brokers.ts';
 import type { RequestCounts } from '../operations/request-counts.ts';
+import type { QueueHost } from '../queues/host.ts';
 import { within } from '../time/deadline.ts';
 import type { TransactionCoordinators, TransactionCounts } from '../transactions/coordinators.ts';
 import type { Orphans } from '../transactions/orphans.ts';
@@ -42,6 +44,7 @@ export interface MetricSources {
   readonly retention: Retention;
   readonly cleaner: Cleaner;
   readonly coordinators: GroupCoordinators;
+  readonly queues: QueueHost;
   readonly transactionCoordinators: TransactionCoordinators;
   readonly orphans: Pick<Orphans, 'aborted'>;
   readonly controllerIds: () => readonly number[];

@@ -4,6 +4,7 @@ import { release, retain } from '../../base/counted-buffers.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { partitionKey } from '../../coordinator/group/state/partition-key.ts';
+import { QUEUES_LEVEL } from '../../metadata/records.ts';
 import { topicTarget } from '../access/authorization/broker-authorizer.ts';
 import type { Caller } from '../access/caller.ts';
 import { Throttle } from '../access/quotas/throttle.ts';
@@ -147,7 +148,7 @@ export class Appends {
   }
 
   #propose(request: AppendRequest, topicId: TopicId, bytes: Uint8Array, size: number): Promise<ProduceResult> {
-    const { environment, requests, partitions, validator } = this.#context;
+    const { environment, requests, partitions, validator, metadata } = this.#context;
     const { records, acks, leaderEpoch, mayContinue } = request;
     const sinceMs = environment.monotonicMs();
     const deadlineMs = sinceMs + timeoutOf(this.#context, request);
@@ -159,7 +160,8 @@ export class Appends {
       const batch = records instanceof Uint8Array ? records : this.#plain.build(records, partition.maxMessageBytes);
       this.throttle.take(this.caller, 'producer_byte_rate', batch.length);
       const enlist = request.transactionalId === '' ? undefined : this.#enlistOf(request, topicId);
-      produced = validator.produce(partition, batch, { acks, leaderEpoch, deadlineMs, enlist, mayContinue });
+      const hasQueues = metadata.image.featureLevel >= QUEUES_LEVEL;
+      produced = validator.produce(partition, batch, { acks, leaderEpoch, deadlineMs, enlist, mayContinue, hasQueues });
     } catch (error) {
       return this.#refused(bytes, size, error);
     }

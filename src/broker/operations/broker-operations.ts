@@ -1,4 +1,5 @@
 /** Everything that a broker does for clients, shared by all protocols. */
+
 import type { CallerRoute } from '../access/brokers/on-behalf.ts';
 import type { Caller } from '../access/caller.ts';
 import type { Logins } from '../access/logins/logins.ts';
@@ -9,6 +10,8 @@ import type { HeartbeatMembers } from './heartbeat-members.ts';
 import type { LogDirsContext } from './log-dirs.ts';
 import type { ClusterContext } from './other-brokers.ts';
 import type { ProducerIds } from './producer-ids.ts';
+import type { Deliveries } from './queues/deliveries.ts';
+import type { ShareGroupOperations } from './queues/share-groups.ts';
 import type { SchemaOperations } from './schemas.ts';
 import type { SecurityContext } from './security/change.ts';
 import type { DelegationTokens } from './security/delegation-tokens.ts';
@@ -19,6 +22,8 @@ export interface BrokerOperations extends ClusterContext, SecurityContext {
   readonly dynamic: DynamicConfig;
   readonly logins: Logins;
   readonly groups: GroupOperations;
+  readonly shareGroups: ShareGroupOperations;
+  readonly deliveries: Deliveries;
   readonly transactions: TransactionOperations;
   readonly schemas: SchemaOperations;
   /** Lets a protocol edge call other brokers on behalf of its caller. */

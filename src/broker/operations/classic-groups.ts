@@ -64,7 +64,10 @@ export class ClassicGroupOperations {
     this.#checkLevel();
     const { clientId, host } = call.caller;
     const join = checkedJoin({ ...given, clientId, host }, this.#options.context.config.groups.classic);
-    return this.#atCoordinator(groupId, (groups) => groups.join(groupId, join, signalOf(call)));
+    return this.#atCoordinator(groupId, (groups) => {
+      this.#options.coordinators.of(groupId).checkNoShareGroup(groupId, 'INCONSISTENT_GROUP_PROTOCOL');
+      return groups.join(groupId, join, signalOf(call));
+    });
   }
 
   /**

@@ -1,10 +1,14 @@
 /** The settings of single groups. config-resources.ts describes and changes them. */
+
 import { FlotillaError } from '../../base/errors.ts';
 import type { SetGroupConfigs } from '../../controller/types.ts';
 import { groupConfigWith, validateGroupSettings } from '../config/group-settings.ts';
 import type { GroupConfig } from '../config/groups.ts';
 import type { BrokerContext } from './context.ts';
 import { checkGroupId } from './group-input.ts';
+import { deadLetterTopic } from './queues/dead-letter-topic.ts';
+
+const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name';
 
 /** The settings that apply to the group now. */
 export function configOfGroup({ config, metadata }: Pick<BrokerContext, 'config' | 'metadata'>, groupId: string): GroupConfig {
@@ -18,7 +22,9 @@ export function checkConfiguredGroup(groupId: string): void {
 }
 
 /** Errors: INVALID_REQUEST, INVALID_GROUP_ID, INVALID_CONFIG. */
-export function checkGroupConfigs({ config }: BrokerContext, { groupId, configs, before }: SetGroupConfigs): void {
+export function checkGroupConfigs({ config, metadata }: BrokerContext, { groupId, configs, before }: SetGroupConfigs): void {
   checkConfiguredGroup(groupId);
-  validateGroupSettings(new Map(Object.entries(configs)), new Map(Object.entries(before)), config.groups);
+  validateGroupSettings(new Map(Object.entries(configs)), new Map(Object.entries(before)), config.groups, config.queues);
+  const topic = configs[DEAD_LETTER_TOPIC]?.trim();
+  if (topic && configs[DEAD_LETTER_TOPIC] !== before[DEAD_LETTER_TOPIC]) deadLetterTopic({ config, metadata }, topic);
 }

@@ -136,6 +136,7 @@ export class GroupOperations {
       allowed.size === 0 && offsets.length > 0
         ? undefined
         : await this.#atCoordinator(groupId, call, `committing offsets of group ${groupId}`, async (coordinator, signal) => {
+            coordinator.checkNoShareGroup(groupId);
             const transaction = producer && (await this.#enlisted(coordinator, producer, signal));
             return coordinator.commit({ ...commit, offsets: allowed, transaction });
           });
@@ -267,7 +268,11 @@ export class GroupOperations {
     const nowMs = this.#coordinators.stampMs();
     const reset = { groupId, offsets: new Map(checkedOffsets(offsets, this.#context.config.groups)), evict };
     for (const key of reset.offsets.keys()) authorizer.require(call.caller, 'change-topic-offsets', { topicId: topicOf(key) });
-    await this.#change(groupId, call, (image, { classic }) => resetOffsets(image, reset, nowMs, classic), evict);
+    const change = (image: GroupsImage, coordinator: GroupCoordinator) => {
+      coordinator.checkNoShareGroup(groupId);
+      return resetOffsets(image, reset, nowMs, coordinator.classic);
+    };
+    await this.#change(groupId, call, change, evict);
   }
 
   /** Errors: TOPIC_AUTHORIZATION_FAILED, GROUP_ID_NOT_FOUND, GROUP_SUBSCRIBED_TO_TOPIC. */

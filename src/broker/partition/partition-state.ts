@@ -1,10 +1,12 @@
 /**
- * The state that a partition keeps in step with its replica's log: the high watermark, the last stable offset, producer state, and the
- * requests that wait for a commit. All calls from the replica are synchronous and in log order.
+ * The state that a partition keeps in step with its replica's log: the high watermark, the last stable offset, producer state, queues,
+ * and the requests that wait for a commit. All calls from the replica are synchronous and in log order.
  */
 import { pin } from '../../base/counted-buffers.ts';
 import type { Environment, Timer } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import { PartitionQueues } from '../../queue/partition-queues.ts';
+import { splitSnapshot, withQueues } from '../../queue/snapshot.ts';
 import { type Entry, EntryKind } from '../../raft/core/entry.ts';
 import type { Leadership, Replica, ReplicaOwner } from '../../raft/types.ts';
 import {
@@ -66,6 +68,8 @@ export class PartitionState implements ReplicaOwner {
   readonly #applied = new WaiterQueue<void>();
   #subscribers: Set<Subscription> | undefined;
   #producers: ProducerState | undefined;
+  /** Undefined until the log has an entry of a queue. It is restored together with the producer state. */
+  #queues: PartitionQueues | undefined;
   /** Entries that arrived while producer state was being restored. */
   #unrecorded: Entry[] = [];
   /** The number of restores started. */
@@ -120,17 +124,39 @@ export class PartitionState implements ReplicaOwner {
     return this.#producers;
   }
 
+  /** As of the last committed entry. Undefined if the partition never had a queue or a delayed record, or is not restored yet. */
+  get queues(): PartitionQueues | undefined {
+    return this.#queues;
+  }
+
+  /** True if this replica leads, and its state includes all that earlier leaders have committed. */
+  get isCurrent(): boolean {
+    const { leadership, log } = this.#replica;
+    const isApplied = log.terms.at(-1)?.term === leadership.term && log.lastIndex === this.#appliedIndex;
+    return leadership.role === 'leader' && isApplied && this.#producers !== undefined;
+  }
+
   /**
-   * Rebuilds producer state from the log's snapshot, the batches after it, and the entries appended meanwhile. If several restores overlap,
-   * the last one wins. A snapshot can replace the log during a read, and the outcome of the earlier restore is then ignored.
+   * Rebuilds producer state and queues from the log's snapshot, the batches after it, and the entries appended meanwhile. If several
+   * restores overlap, the last one wins. A snapshot can replace the log during a read, and the earlier restore's outcome is then ignored.
    */
   async restore(): Promise<void> {
     const turn = ++this.#restores;
     const { log } = this.#replica;
     const isOvertaken = () => turn !== this.#restores || this.#replica.log !== log;
     try {
-      const producers = await this.#read();
+      const snapshot = log.snapshot === undefined || !this.#holdsRecords ? undefined : splitSnapshot(log.snapshot.state);
+      const producers = await this.#read(snapshot?.producers);
+      let queues = snapshot?.queues;
+      // Entries commit meanwhile, so nothing may be awaited between the last check and the assignment.
+      for (let index = (log.snapshot?.index ?? 0) + 1; index <= log.lastQueueIndex && !isOvertaken(); ) {
+        const { payloads, nextIndex } = await log.readQueueEntries(index);
+        queues ??= new PartitionQueues();
+        for (const payload of payloads) queues.applyEntry(payload);
+        index = nextIndex;
+      }
       if (isOvertaken()) return;
+      this.#queues = queues;
       producers.committed(this.#highWatermark);
       this.#producers = producers;
     } catch (error) {
@@ -146,12 +172,12 @@ export class PartitionState implements ReplicaOwner {
     this.notify();
   }
 
-  async #read(): Promise<ProducerState> {
+  async #read(encoded: Uint8Array | undefined): Promise<ProducerState> {
     const { log } = this.#replica;
     const producers =
-      log.snapshot === undefined || !this.#holdsRecords
+      log.snapshot === undefined || encoded === undefined
         ? new ProducerState(0, this.#environment)
-        : ProducerState.decode(log.snapshot.state, log.snapshot.nextOffset, this.#environment);
+        : ProducerState.decode(encoded, log.snapshot.nextOffset, this.#environment);
     // The scan misses entries that commit while it runs. Those come from #unrecorded.
     const scannedTo = log.nextOffset;
     await log.scanBatchHeaders(producers.nextOffset, (header, nextOffset) => {
@@ -170,6 +196,7 @@ export class PartitionState implements ReplicaOwner {
     this.#durable.rejectAll(error);
     this.#formerStableOffset = this.lastStableOffset;
     this.#producers = undefined;
+    this.#queues = undefined;
     this.#unrecorded = [];
     this.#highWatermark = log.nextOffset;
     this.#appliedIndex = log.lastIndex;
@@ -181,7 +208,8 @@ export class PartitionState implements ReplicaOwner {
   }
 
   #setSnapshotSource(): void {
-    if (this.#holdsRecords) this.#replica.log.snapshotSource = (nextOffset) => this.#producers?.encode(nextOffset);
+    if (this.#holdsRecords)
+      this.#replica.log.snapshotSource = (nextOffset) => this.#producers && withQueues(this.#producers.encode(nextOffset), this.#queues);
   }
 
   appended(entries: readonly Entry[]): void {
@@ -215,6 +243,7 @@ export class PartitionState implements ReplicaOwner {
   apply(entries: readonly Entry[]): void {
     const last = entries.at(-1);
     if (last === undefined || last.index <= this.#appliedIndex) return;
+    if (this.#replica.log.lastQueueIndex > this.#appliedIndex && this.#producers !== undefined) this.#applyToQueues(entries);
     this.#appliedIndex = last.index;
     this.#applied.release(last.index);
     if (last.nextOffset > this.#highWatermark) {
@@ -224,6 +253,12 @@ export class PartitionState implements ReplicaOwner {
     this.#producers?.transactions?.startAt(this.#replica.log.logStartOffset);
     this.#releaseCommitted();
     this.notify();
+  }
+
+  #applyToQueues(entries: readonly Entry[]): void {
+    this.#queues ??= new PartitionQueues();
+    for (const { kind, index, payload } of entries)
+      if (kind === EntryKind.queue && index > this.#appliedIndex) this.#queues.applyEntry(payload);
   }
 
   progressed(): void {

@@ -12,7 +12,7 @@ import { SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
 import type { OpenTransaction, Participant } from '../../coordinator/transaction/participant.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
 import type { Replica } from '../../raft/types.ts';
-import { logAppendTimeOf, stampBatch, stampLogAppendTime, storedCrc, validateBatch } from '../../record/batch.ts';
+import { stampBatch, stampLogAppendTime, storedCrc, validateBatch } from '../../record/batch.ts';
 import { type CompressionTable, MAX_DECOMPRESSED_BYTES } from '../../record/compression.ts';
 import { inspectBatch } from '../../record/inspection.ts';
 import { type Marker, MarkerBuilder } from '../../record/marker.ts';
@@ -23,11 +23,13 @@ import { logSettingsOf, type TopicConfig } from '../config/config.ts';
 import type { AbortedTransaction } from './aborted-index.ts';
 import { type Acks, checkKind, checkRecords, stampNewestTime } from './batch-checks.ts';
 import { CleanedPoints } from './cleaned-points.ts';
+import { checkSchedule, RetentionHolds } from './delayed-records.ts';
+import { duplicateResult } from './duplicates.ts';
 import type { HotKeys } from './hot-keys.ts';
 import { PartitionLoad } from './partition-load.ts';
 import { PartitionState, type PartitionSubscriber, type ProduceResult } from './partition-state.ts';
 import { type Enlist, PendingBatches } from './pending-batches.ts';
-import type { ProducerBatch, ProducerState } from './producer-state.ts';
+import type { ProducerState } from './producer-state.ts';
 import { newestRecord, recordAt } from './record-times.ts';
 import type { TopicTotals } from './topic-totals.ts';
 import { checkNoTransaction, markersToBegin, markersToEnd, orphanMarker } from './transaction-rules.ts';
@@ -55,6 +57,8 @@ export interface ProduceOptions {
   readonly enlist?: Enlist | undefined;
   /** Whether a producer that the partition does not know may continue its sequence (first-sequences.ts). Default: false. */
   readonly mayContinue?: boolean | undefined;
+  /** Whether the cluster has queues, so that a record's due time counts. Default: false. */
+  readonly hasQueues?: boolean | undefined;
   /** The result of inspecting the batch. If not set, the partition inspects it on the event loop. */
   readonly inspection?: Inspection | undefined;
   /** The error from schema validation. A duplicate of a batch that is already in the log still gets its original result. */
@@ -115,6 +119,8 @@ export class Partition implements Participant {
   /** Both are created for the first transaction. */
   #pendingBatches: PendingBatches | undefined;
   #markerBuilder: MarkerBuilder | undefined;
+  /** Created for the first delayed record. */
+  #holds: RetentionHolds | undefined;
 
   /** Called by the Raft host when it opens the replica. {@link state} is the replica's owner. */
   constructor(replica: Replica, options: PartitionOptions) {
@@ -251,7 +257,7 @@ export class Partition implements Participant {
     }
     this.#checkContent(batch, inspection, options);
     this.#checkCapacity(acks);
-    return this.#appendChecked(batch, header, options);
+    return this.#appendChecked(batch, header, options, inspection);
   }
 
   #inspect(batch: Uint8Array, header: BatchHeader): Inspection {
@@ -284,7 +290,7 @@ export class Partition implements Participant {
     this.#checkCapacity(options.acks);
     if (serial !== undefined) this.#proposeMarkers(markersToBegin(this.#producers, { producerId, epoch, serial }));
     else if (this.#producers.transactions?.openOf(producerId)?.epoch !== epoch) return undefined;
-    return this.#appendChecked(batch, header, options);
+    return this.#appendChecked(batch, header, options, options.inspection);
   }
 
   /** A batch that is already in the log is not refused because of later changes. Errors: those of ProducerState.check. */
@@ -297,13 +303,14 @@ export class Partition implements Participant {
       recordCount,
       mayContinue ? this.leaderEpoch : undefined,
     );
-    return original && this.#duplicateResult(original, this.leaderEpoch, deadlineMs);
+    return original && duplicateResult(this.replica, this.state, original, deadlineMs);
   }
 
-  #checkContent(batch: Uint8Array, inspection: Inspection, { refusal }: ProduceOptions): void {
+  #checkContent(batch: Uint8Array, inspection: Inspection, { refusal, hasQueues }: ProduceOptions): void {
     if (refusal !== undefined) throw refusal;
     const nowMs = this.#environment.wallMs();
     checkRecords(batch, inspection, nowMs, this.#config, this.topic);
+    if (hasQueues) checkSchedule(inspection, nowMs, this.retention.retentionMs, this.topic);
     if (this.#config.timestampType !== 'LogAppendTime') stampNewestTime(batch, inspection, nowMs, this.#crc32c);
   }
 
@@ -312,8 +319,13 @@ export class Partition implements Participant {
     this.#checkRoom?.();
   }
 
-  #appendChecked(batch: Uint8Array, header: BatchHeader, { acks, deadlineMs }: ProduceOptions): Promise<ProduceResult> {
+  #appendChecked(batch: Uint8Array, header: BatchHeader, options: ProduceOptions, { schedule }: Inspection): Promise<ProduceResult> {
+    const { acks, deadlineMs, hasQueues } = options;
     const { leaderEpoch } = this;
+    if (hasQueues && schedule !== undefined) {
+      this.#holds ??= new RetentionHolds(this.replica);
+      this.#holds.hold(schedule.deliverAtMs, this.#environment.wallMs());
+    }
     const appendTime = this.#config.timestampType === 'LogAppendTime';
     const logAppendTimeMs = appendTime ? this.#environment.wallMs() : -1;
     if (appendTime) stampLogAppendTime(batch, logAppendTimeMs, this.#crc32c);
@@ -386,29 +398,6 @@ export class Partition implements Participant {
   /** The cleaner calls this once the records of these transactions are gone from the log. Reads in flight still see them. */
   forgetAborted(isGone: (aborted: AbortedTransaction) => boolean): void {
     this.state.producers?.transactions?.forgetAborted(isGone);
-  }
-
-  /** Answers a duplicate batch with the original result, once the original has committed. */
-  async #duplicateResult(original: ProducerBatch, leaderEpoch: number, deadlineMs: number): Promise<ProduceResult> {
-    const { index, baseOffset, logAppendTimeMs } = original;
-    const first = { baseOffset, leaderEpoch, logAppendTimeMs: logAppendTimeMs ?? -1, logStartOffset: this.logStartOffset };
-    const result = await this.state.untilCommitted(index, deadlineMs, first);
-    return logAppendTimeMs === undefined ? { ...result, logAppendTimeMs: await this.#storedAppendTime(original) } : result;
-  }
-
-  /** Also returns -1 if the batch was deleted or cannot be read, because it is committed either way. */
-  async #storedAppendTime({ baseOffset, nextOffset }: ProducerBatch): Promise<number> {
-    const from = Math.max(baseOffset, this.logStartOffset);
-    if (from >= nextOffset) return -1;
-    try {
-      const { chunks, release } = await this.replica.log.read(from, nextOffset, 1);
-      const time = chunks[0] === undefined ? -1 : logAppendTimeOf(chunks[0]);
-      release?.();
-      return time;
-    } catch (error) {
-      if (error instanceof FlotillaError) return -1;
-      throw error;
-    }
   }
 
   /**

@@ -57,12 +57,11 @@ const wireSources: Readonly<Record<NonNullable<DescribedSetting['source']>, Wire
   cluster: WireSource.CLUSTER,
   broker: WireSource.BROKER,
   topic: WireSource.TOPIC,
-  // This call does not describe groups.
-  group: WireSource.UNSPECIFIED,
+  group: WireSource.GROUP,
 };
-const sources = Object.keys(wireSources).filter((source) => source !== 'group') as NonNullable<DescribedSetting['source']>[];
+const sources = Object.keys(wireSources) as NonNullable<DescribedSetting['source']>[];
 
-function settingToWire({
+export function settingToWire({
   key,
   value,
   source,

@@ -3,6 +3,7 @@
  * BROKER_NOT_AVAILABLE, which clients retry. Inter-broker methods are served on the listeners for brokers. On other listeners they get
  * separate responses that point to the right address.
  */
+
 import type { DescMethod, DescService } from '@bufbuild/protobuf';
 import type { Clock } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
@@ -11,6 +12,7 @@ import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import { Controller } from '../../gen/flotilla/v1/controller_pb.ts';
 import { Data } from '../../gen/flotilla/v1/data_pb.ts';
 import { Groups } from '../../gen/flotilla/v1/group_pb.ts';
+import { QueuePeers, Queues } from '../../gen/flotilla/v1/queue_pb.ts';
 import { Raft } from '../../gen/flotilla/v1/raft_pb.ts';
 import { Schemas } from '../../gen/flotilla/v1/schema_pb.ts';
 import { SchemaPeers } from '../../gen/flotilla/v1/schema_peers_pb.ts';
@@ -25,6 +27,7 @@ import { RequestCounts } from '../operations/request-counts.ts';
 const services: readonly DescService[] = [
   Data,
   Groups,
+  Queues,
   Transactions,
   Schemas,
   Admin,
@@ -33,11 +36,12 @@ const services: readonly DescService[] = [
   Raft,
   TransactionPeers,
   SchemaPeers,
+  QueuePeers,
 ];
 
 /** Whether the method belongs to a service that only brokers may call. */
 export const isBetweenBrokers = ({ parent }: DescMethod) =>
-  parent === Raft || parent === Controller || parent === TransactionPeers || parent === SchemaPeers;
+  parent === Raft || parent === Controller || parent === TransactionPeers || parent === SchemaPeers || parent === QueuePeers;
 
 /** Identify is exempt, because brokers call it at any configured address before they know which listener is for brokers. */
 const isOfBrokers = (method: DescMethod) => isBetweenBrokers(method) && method !== Raft.method.identify;

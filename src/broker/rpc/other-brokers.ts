@@ -1,9 +1,11 @@
 /** Calls other brokers, over one channel per broker that is opened on first use. */
+
 import { create } from '@bufbuild/protobuf';
 import type { Environment } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { formatGroupName } from '../../base/group-name.ts';
 import type { BrokerId } from '../../base/ids.ts';
+import { topicIdToBytes } from '../../base/ids.ts';
 import {
   Admin,
   DeleteRecordsRequestSchema,
@@ -13,15 +15,19 @@ import {
 } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import { DescribeGroupRequestSchema, Groups } from '../../gen/flotilla/v1/group_pb.ts';
+import { AppendDeadLettersRequestSchema, QueuePeers, QueueRequestSchema } from '../../gen/flotilla/v1/queue_pb.ts';
 import { DescribeReplicasRequestSchema } from '../../gen/flotilla/v1/raft_groups_pb.ts';
 import type { CallOptions, Connect, RpcChannel } from '../../rpc/types.ts';
 import type { CallLimits } from '../operations/call.ts';
 import type { OtherBrokers } from '../operations/other-brokers.ts';
+import type { CommandContext } from '../operations/queues/commands.ts';
+import type { DeadLetterContext } from '../operations/queues/dead-letter-topic.ts';
 import type { SchemasLeader } from '../schemas/leader.ts';
 import type { TransactionPeer } from '../transactions/peer.ts';
 import { FORWARDED_HEADER } from './call.ts';
 import { settingFromWire } from './describe-configs.ts';
 import { partitionsFromWire } from './describe-topic.ts';
+import { commandMethods, commandToWire, resultFromWire } from './queue-wire.ts';
 import { remoteLeader } from './schemas.ts';
 import { TransactionLink } from './transaction-link.ts';
 import { fromWireError } from './wire.ts';
@@ -105,6 +111,19 @@ export class BrokerChannels implements OtherBrokers {
     const { replicas } = await this.#channel(broker).unary(Admin.method.describeReplicas, request, limits);
     const replica = replicas.find((each) => each.replicaId === BigInt(replicaId) && each.notOpen === '' && each.quarantined === '');
     return Number(replica?.settledTo ?? 0n);
+  };
+
+  queueCommand: CommandContext['others']['queueCommand'] = async (broker, command, limits) => {
+    const request = create(QueueRequestSchema, commandToWire(command));
+    const { partitions } = await this.#forward(broker, limits, (channel, options) =>
+      channel.unary(commandMethods[command.type], request, options),
+    );
+    return partitions.map(resultFromWire);
+  };
+
+  appendDeadLetters: DeadLetterContext['others']['appendDeadLetters'] = async (broker, { topicId, partition, batch }, limits) => {
+    const request = create(AppendDeadLettersRequestSchema, { topicId: topicIdToBytes(topicId), partition, batch });
+    await this.#forward(broker, limits, (channel, options) => channel.unary(QueuePeers.method.appendDeadLetters, request, options));
   };
 
   /** Forwards a request to another broker. */

@@ -135,9 +135,10 @@ export class Retention {
   }
 
   #startAt(partition: Partition, wanted: number): void {
+    const heldFrom = partition.state.queues?.heldFrom(this.#options.clock.nowMs() ?? 0) ?? wanted;
     // read_committed readers have not been able to read past an open transaction yet. The transaction's timeout limits the wait.
-    const start = Math.min(wanted, partition.lastStableOffset);
-    if (start <= partition.logStartOffset) return;
+    const start = Math.min(wanted, partition.lastStableOffset, heldFrom);
+    if (start <= partition.logStartOffset || !partition.state.isCurrent) return;
     const { topic, partition: number } = partition;
     const deadlineMs = this.#options.environment.monotonicMs() + this.#options.requestTimeoutMs;
     this.#options.log.info('retention.applied', { topic, partition: number, from: partition.logStartOffset, to: start });

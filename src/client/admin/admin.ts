@@ -78,6 +78,7 @@ import {
 } from './input.ts';
 import { type ChangeOptions, idToWire, operate, type TopicChangeOptions } from './operations.ts';
 import { planRecoveries, planRecovery, type RecoveryPlan, recoveryToWire } from './partition-recovery.ts';
+import { QueueAdmin } from './queues.ts';
 import { QuotaAdmin } from './quotas.ts';
 import {
   cancelReassignments,
@@ -101,6 +102,8 @@ import { UserAdmin } from './users.ts';
 export class Admin {
   /** Consumer groups. */
   readonly groups: GroupAdmin;
+  /** Queues, their settings and their dead letters. */
+  readonly queues: QueueAdmin;
   /** Users with passwords. */
   readonly users: UserAdmin;
   /** Access control lists. */
@@ -117,6 +120,7 @@ export class Admin {
     this.#cluster = cluster;
     this.#changes = new ChangeQueue(cluster);
     this.groups = new GroupAdmin(cluster);
+    this.queues = new QueueAdmin(cluster);
     this.users = new UserAdmin(cluster);
     this.acls = new AclAdmin(cluster);
     this.quotas = new QuotaAdmin(cluster);

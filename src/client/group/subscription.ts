@@ -335,7 +335,7 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
       sendToDeadLetter: async (record, attempts, error) => {
         const letter = deadLetter(record, group, attempts, error);
         if ('deadLetters' in writer) await writer.deadLetters().send(topic, letter);
-        else outbox?.add(record, [outputOf(topic, letter)]);
+        else outbox?.add(record, [outputOf(topic, letter, this.#cluster.environment)]);
       },
       failed: (record, attempt, error, outcome) => {
         const failure = { group, topic: record.topic, partition: record.partition, offset: record.offset, attempt, outcome, error };

@@ -1,4 +1,5 @@
 /** Collects the records that one attempt of a `process` handler writes. */
+import type { Clock } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { formatValue } from '../../base/format-value.ts';
 import { isTopicName } from '../../base/group-name.ts';
@@ -16,24 +17,26 @@ export interface Output {
 }
 
 /** Encodes immediately, so that an invalid record fails only its handler and not the whole transaction. */
-export function outputOf(topic: string | SendableTopic, record: RecordToSend | TypedRecord): Output {
+export function outputOf(topic: string | SendableTopic, record: RecordToSend | TypedRecord, clock: Clock): Output {
   if (typeof topic !== 'string') {
     const plain = encodeRecord(topic, record);
-    const output = outputOf(topic.name, plain);
+    const output = outputOf(topic.name, plain, clock);
     return usesRegistry(topic) ? { ...output, typed: topic } : output;
   }
   if (!isTopicName(topic)) throw wrongTopic(topic);
-  return { topic, record: encoded(record as RecordToSend) };
+  return { topic, record: encoded(record as RecordToSend, clock) };
 }
 
 /** The handler's context. Few handlers use `signal` or `send`, so both are created on demand. */
 export class Outputs implements ProcessContext {
   readonly attempt: number;
   readonly #context: HandlerContext;
+  readonly #clock: Clock;
   readonly #outputs: Output[] = [];
   #hasEnded = false;
 
-  constructor(context: HandlerContext) {
+  constructor(context: HandlerContext, clock: Clock) {
+    this.#clock = clock;
     this.attempt = context.attempt;
     this.#context = context;
   }
@@ -49,7 +52,7 @@ export class Outputs implements ProcessContext {
           'INVALID_TXN_STATE',
           'The handler has ended, so this record was not written. Await all work that calls send.',
         );
-      this.#outputs.push(outputOf(topic, record));
+      this.#outputs.push(outputOf(topic, record, this.#clock));
     };
   }
 
@@ -62,7 +65,7 @@ export class Outputs implements ProcessContext {
           'INVALID_RECORD',
           `The handler returned ${formatValue(record)}, but process has no output topic. Set the option 'to', or return nothing.`,
         );
-      this.#outputs.push(outputOf(to, record));
+      this.#outputs.push(outputOf(to, record, this.#clock));
     }
     return this.#outputs;
   }

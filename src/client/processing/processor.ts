@@ -63,7 +63,7 @@ export class Processor {
       await this.#withRetries(() => abortable(SchemaIds.of(this.#cluster).fetch(to), closing));
     if (closing.aborted) return;
     const handle = async (record: Received, context: HandlerContext) => {
-      const outputs = new Outputs(context);
+      const outputs = new Outputs(context, this.#cluster.environment);
       let written: readonly Output[];
       try {
         written = outputs.with(to, await handler(record, outputs));

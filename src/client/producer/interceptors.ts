@@ -1,6 +1,6 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { Tracing } from '../telemetry/open-telemetry.ts';
-import { encoded, type ProducerRecord, plainRecord, type RecordToSend } from '../topics/records.ts';
+import { encodedHeaders, type ProducerRecord, plainRecord, type RecordToSend } from '../topics/records.ts';
 import type { RecordMetadata } from './batch.ts';
 import type { SendOptions } from './send-options.ts';
 
@@ -42,5 +42,5 @@ export function intercepted(interceptors: readonly SendInterceptor[], send: Send
 
 /** Traces each record and puts the trace context in its headers. */
 export function traced(tracing: Tracing): SendInterceptor {
-  return (topic, record, next) => tracing.send(topic, record, encoded({ value: null, headers: record.headers }).headers, next);
+  return (topic, record, next) => tracing.send(topic, record, encodedHeaders(record.headers), next);
 }

@@ -187,7 +187,7 @@ export abstract class Sender implements QueueOwner {
     const send = this.#mustWait(topic, plain) ? this.#afterSchema(topic) : this.#intercepted;
     // The headers may be a one-shot iterable, and interceptors need to read them too.
     if (send !== undefined) plain = plainRecord(plain);
-    const made = encoded(plain);
+    const made = encoded(plain, this.environment);
     const size = recordSizeBound(made.key, made.value, made.headers);
     this.#buffer.assertFits(size);
     if (!this.#buffer.hasSpace(size)) return false;
@@ -279,7 +279,7 @@ export abstract class Sender implements QueueOwner {
       throwIfAborted(options?.signal);
       this.assertOpen();
       const plain = plainRecord(given);
-      const { key, value, headers } = encoded(plain);
+      const { key, value, headers } = encoded(plain, this.environment);
       const bytes = recordSizeBound(key, value, headers);
       this.#buffer.assertFits(bytes);
       // Copy the headers, because the caller may reuse the object.
@@ -305,7 +305,7 @@ export abstract class Sender implements QueueOwner {
       throwIfAborted(options?.signal);
       if (options?.takenMs === undefined) this.assertOpen();
       else throwIfAborted(this.#closing.signal);
-      const made = encoded(record);
+      const made = encoded(record, this.environment);
       const size = recordSizeBound(made.key, made.value, made.headers);
       this.#buffer.assertFits(size);
       promise = new Promise<RecordMetadata>(keepEnds);
@@ -329,7 +329,7 @@ export abstract class Sender implements QueueOwner {
       const waiting = results.waitingAt(at);
       try {
         this.assertOpen();
-        const made = encoded(records[at] as RecordToSend);
+        const made = encoded(records[at] as RecordToSend, this.environment);
         const size = recordSizeBound(made.key, made.value, made.headers);
         this.#buffer.assertFits(size);
         if (this.#buffer.hasSpace(size)) this.#accept(topic, made, size, waiting);

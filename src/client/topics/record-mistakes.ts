@@ -3,13 +3,15 @@ import { FlotillaError } from '../../base/errors.ts';
 import { formatValue, quoted } from '../../base/format-value.ts';
 import { otherTimeUnit } from '../../base/time-units.ts';
 
-type Field = 'key' | 'value' | 'headers' | 'timestamp' | 'partition';
+type Field = 'key' | 'value' | 'headers' | 'timestamp' | 'partition' | 'delay' | 'deliverAt';
 const FIELDS: readonly Field[] = ['key', 'value', 'headers', 'timestamp', 'partition'];
 /** Other common names for a field. */
 const SYNONYMS = new Map<string, Field>([
   ['time', 'timestamp'],
   ['ts', 'timestamp'],
   ['timestampms', 'timestamp'],
+  ['delayms', 'delay'],
+  ['deliveratms', 'deliverAt'],
 ]);
 
 /** Caches names that are not misspelled fields, such as the `offset` of a consumed record, so that each is checked only once. */

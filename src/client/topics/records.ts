@@ -1,13 +1,15 @@
+import type { Clock } from '../../base/environment.ts';
 import { otherTimeUnit } from '../../base/time-units.ts';
 import type { RecordHeader } from '../../record/types.ts';
 import { writeUtf8 } from '../../record/utf8.ts';
 import { checkNames, noRecord, noValue, wrongData, wrongHeaders, wrongPartition, wrongTimestamp } from './record-mistakes.ts';
+import { type RecordSchedule, withSchedule } from './schedule.ts';
 
 /** A key, value or header value. Strings are sent as UTF-8. Do not modify a Uint8Array until its record is acknowledged. */
 export type Data = string | Uint8Array | null;
 
 /** A record to send, as interceptors see it. `send` accepts the more general {@link RecordToSend}. */
-export interface ProducerRecord {
+export interface ProducerRecord extends RecordSchedule {
   /** Records with the same key go to the same partition. Default: none. */
   readonly key?: Data | undefined;
   /** `null` is a tombstone, which deletes the key in a compacted topic. */
@@ -55,7 +57,7 @@ export interface EncodedRecord {
 }
 
 /** @throws FlotillaError INVALID_RECORD, INVALID_TIMESTAMP */
-export function encoded(given: RecordToSend): EncodedRecord {
+export function encoded(given: RecordToSend, clock: Pick<Clock, 'wallMs'>): EncodedRecord {
   const fields = fieldsOf(given);
   const { key, value, headers, timestamp, partition } = fields;
   if (value === undefined) throw noValue(given);
@@ -63,15 +65,22 @@ export function encoded(given: RecordToSend): EncodedRecord {
   if (key === undefined || headers === undefined || timestamp === undefined) checkNames(given);
   if (partition !== undefined && partition !== null && typeof partition !== 'number') throw wrongPartition(partition);
   if (timestamp !== undefined && isStoredOddly(fields)) {
-    return { ...encoded({ ...fields, timestamp: undefined }), timestamp: fields.timestamp, offset: fields.offset };
+    return { ...encoded({ ...fields, timestamp: undefined }, clock), timestamp: fields.timestamp, offset: fields.offset };
   }
+  const own = encodedHeaders(headers);
+  const isScheduled = fields.deliverAt !== undefined || fields.delay !== undefined || fields.expiresAt !== undefined;
   return {
     key: key === undefined ? null : bytesOf(key, 'key'),
     value: bytesOf(value, 'value'),
-    headers: headers === undefined || headers === null ? noHeaders : headerList(headers).map(encodedHeader),
+    headers: isScheduled ? withSchedule(own, fields, clock) : own,
     timestamp: timestamp === undefined || timestamp === NO_TIMESTAMP ? undefined : millisecondsOf(timestamp),
     partition,
   };
+}
+
+/** @throws FlotillaError INVALID_RECORD */
+export function encodedHeaders(headers: RecordToSend['headers']): readonly RecordHeader[] {
+  return headers === undefined || headers === null ? noHeaders : headerList(headers).map(encodedHeader);
 }
 
 const NO_TIMESTAMP = -1;
@@ -92,8 +101,9 @@ export function fieldsOf(given: RecordToSend): RecordToSend {
 function completed(given: RecordToSend, read: RecordToSend): RecordToSend {
   const field = <Name extends keyof RecordToSend>(name: Name) => (Object.hasOwn(given, name) ? given : read)[name];
   // `partition` is not a getter, so a copy has it unless the caller removed it.
-  const { partition } = given;
+  const { partition, deliverAt, delay, expiresAt } = given;
   const record = { key: field('key'), value: field('value'), headers: field('headers'), timestamp: field('timestamp'), partition };
+  if ((deliverAt ?? delay ?? expiresAt) !== undefined) Object.assign(record, { deliverAt, delay, expiresAt });
   return record.timestamp === read.timestamp && isStoredOddly(read) ? Object.assign(record, { offset: read.offset }) : record;
 }
 

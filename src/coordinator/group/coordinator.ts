@@ -5,7 +5,7 @@
 
 import { must } from '../../base/assert.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
-import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { type ErrorCode, FlotillaError, messageOf } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { pause } from '../../base/pause.ts';
 import type { MetadataDelta, MetadataView } from '../../metadata/image.ts';
@@ -33,6 +33,7 @@ import { OffsetsLogReader } from './offsets/log-reader.ts';
 import { catchUpRecords, expireTombstones, withLogRecord } from './offsets/log-records.ts';
 import { type Commit, type Committing, expireOffsets, forgetTopics } from './offsets/offsets.ts';
 import { expireMarkers, orphanRecords } from './offsets/transactions.ts';
+import { checkNoShareGroup, ShareCoordinator, type ShareLimits } from './share/coordinator.ts';
 import type { Group, GroupsDelta, GroupsImage, Subscription } from './state/image.ts';
 import { ImageWatch } from './state/image-watch.ts';
 import { groupsMachine } from './state/machine.ts';
@@ -55,6 +56,8 @@ export interface GroupCoordinatorOptions {
   readonly maxMembers: () => number;
   /** The settings for groups that use Kafka's classic protocol. */
   readonly classic: () => ClassicGroupSettings;
+  /** The limits of a share group. Read at each use. */
+  readonly shareLimits: (groupId: string) => ShareLimits;
   /** Called when the replica has failed permanently. The broker must exit and report the error. */
   readonly failed: (error: Error) => void;
 }
@@ -66,6 +69,8 @@ const RETRY_MS = 1_000;
 export class GroupCoordinator implements Participant {
   /** The groups that use Kafka's classic protocol. */
   readonly classic: ClassicGroups;
+  /** The groups of queues. */
+  readonly share: ShareCoordinator;
   /** The partition of __consumer_offsets. */
   readonly partition: number;
   /** What clients read from the partition. */
@@ -134,6 +139,12 @@ export class GroupCoordinator implements Participant {
       write: (records) => this.#write(records),
       confirmed: () => this.confirmed(),
     });
+    this.share = new ShareCoordinator({
+      ...{ environment, log, metadata: () => options.metadata.image, limitsOf: options.shareLimits },
+      image: () => this.#runtime.state,
+      run: (operation) => this.run(operation),
+      isTaken: ({ groups }, groupId) => groups.has(groupId) || this.classic.size(groupId) > 0,
+    });
     const visibility = new TopicVisibility({
       sessionOf: (groupId, memberId) => this.#sessionOf(groupId, memberId),
       connectionOf: (groupId, memberId) =>
@@ -194,6 +205,11 @@ export class GroupCoordinator implements Participant {
     return this.read(() => undefined);
   }
 
+  /** Refuses a consumer's request with that code if the id belongs to a share group. */
+  checkNoShareGroup(groupId: string, code?: ErrorCode): void {
+    checkNoShareGroup(this.#runtime.newest, groupId, code);
+  }
+
   isConnected(groupId: string, memberId: string): boolean {
     return this.#sessionOf(groupId, memberId)?.isConnected === true;
   }
@@ -216,6 +232,7 @@ export class GroupCoordinator implements Participant {
     try {
       const joined = this.run((image) => {
         this.classic.checkOpen(groupId);
+        checkNoShareGroup(image, groupId);
         return { records: joinAnyRecords(image, join, input, metadata), response: undefined };
       });
       this.classic.follow(groupId);
@@ -355,6 +372,7 @@ export class GroupCoordinator implements Participant {
 
   #begin(): void {
     this.classic.begin();
+    this.share.begin();
     for (const group of this.#runtime.state.groups.values())
       for (const memberId of group.members.keys()) this.#newSession(group.groupId, memberId);
     this.#options.log.debug('group-coordinator.activated', { partition: this.#options.partition, groups: this.#runtime.state.groups.size });
@@ -387,6 +405,7 @@ export class GroupCoordinator implements Participant {
     for (const session of this.#sessions.values()) session.end(reason);
     this.#sessions.clear();
     this.classic.end(reason);
+    this.share.end();
   }
 
   #applied({ members }: GroupsDelta): void {

@@ -1,10 +1,12 @@
 /** All endpoints of the REST API. */
+
 import { confluentEndpoints } from '../confluent/endpoints.ts';
 import { adminEndpoints } from './admin/endpoints.ts';
 import { consumeEndpoints } from './consume/endpoints.ts';
 import type { Endpoint } from './endpoint.ts';
 import { liveEndpoints } from './live/endpoints.ts';
 import { openApiEndpoint } from './openapi.ts';
+import { queueEndpoints } from './queues/endpoints.ts';
 import { recordEndpoints } from './records/endpoints.ts';
 import { sessionEndpoints } from './session.ts';
 
@@ -13,6 +15,7 @@ export const endpoints: readonly Endpoint[] = [
   ...sessionEndpoints,
   ...recordEndpoints,
   ...consumeEndpoints,
+  ...queueEndpoints,
   openApiEndpoint(() => endpoints),
   ...liveEndpoints,
   ...confluentEndpoints,

@@ -1,5 +1,6 @@
 /** DeleteGroups: deletes empty groups and their offsets. */
 
+import { FlotillaError } from '../../base/errors.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { groupError, ofGroup } from '../groups/errors.ts';
 import { inSlices } from '../groups/slices.ts';
@@ -26,9 +27,12 @@ export const deleteGroups = defineApi({
 });
 
 async function deleted(groupId: string, call: KafkaCall): Promise<Written<typeof result>> {
-  const { broker, groups } = call.operations;
+  const { broker, groups, shareGroups } = call.operations;
   try {
-    await groups.deleteGroup(groupId, call);
+    await groups.deleteGroup(groupId, call).catch(async (error: unknown) => {
+      const isUnknown = error instanceof FlotillaError && error.code === 'GROUP_ID_NOT_FOUND';
+      if (!isUnknown || !(await shareGroups.deleteGroup(groupId, call))) throw error;
+    });
     return { groupId, errorCode: 0 };
   } catch (error) {
     const { errorCode, errorMessage } = groupError(broker, error);

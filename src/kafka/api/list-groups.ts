@@ -1,7 +1,7 @@
 /** ListGroups: the groups that this broker coordinates. */
 import { defineApi } from '../api.ts';
 import { ofGroup } from '../groups/errors.ts';
-import { protocolTypeOf, stateOf, typeOf } from '../groups/views.ts';
+import { protocolTypeOf, shareStateOf, stateOf, typeOf } from '../groups/views.ts';
 import { int16, int32, string } from '../wire/primitives.ts';
 import { array, from, struct } from '../wire/schema.ts';
 
@@ -22,11 +22,18 @@ export const listGroups = defineApi({
   }),
   handle: async ({ statesFilter, typesFilter }, call) => {
     const isWanted = [filterOf(statesFilter), filterOf(typesFilter)] as const;
-    const listed = await call.operations.groups.listGroups(call);
-    const groups = listed.map((each) => ({
+    const [listed, shared] = await Promise.all([call.operations.groups.listGroups(call), call.operations.shareGroups.list(call)]);
+    const ofConsumers = listed.map((each) => ({
       ...{ groupId: each.group.groupId, protocolType: protocolTypeOf(each) },
       ...{ groupState: stateOf(each), groupType: typeOf(each) },
     }));
+    const ofQueues = shared.groups.map((each) => ({
+      groupId: each.groupId,
+      protocolType: 'share',
+      groupState: shareStateOf(each),
+      groupType: 'share',
+    }));
+    const groups = [...ofConsumers, ...ofQueues];
     return { errorCode: 0, groups: groups.filter(({ groupState, groupType }) => isWanted[0](groupState) && isWanted[1](groupType)) };
   },
   refuse: (error) => {

@@ -1,10 +1,9 @@
 /** UpdateFeatures: raises the cluster's feature level. The other features follow it. */
 import { FlotillaError } from '../../base/errors.ts';
 import { operate } from '../../broker/operations/cluster.ts';
-import { TRANSACTIONS_LEVEL } from '../../metadata/records.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { outcomeOf } from '../errors.ts';
-import { CLUSTER_FEATURE, featuresOf, TRANSACTIONS_FEATURE } from '../features.ts';
+import { CLUSTER_FEATURE, featuresOf } from '../features.ts';
 import type { Read } from '../wire/codec.ts';
 import { boolean, int8, int16, int32, string } from '../wire/primitives.ts';
 import { array, from, nullable, struct, until } from '../wire/schema.ts';
@@ -51,6 +50,5 @@ function check({ feature, maxVersionLevel: level }: Read<typeof update>, raisedT
   if (found === undefined) throw refuse(`There is no such feature. The features are ${known.map(({ name }) => name).join(', ')}.`);
   if (level < found.now) throw refuse(`It is at ${found.now}, and cannot be lowered.`);
   if (level > found.highest) throw refuse(`This release supports it up to ${found.highest}.`);
-  if (feature === TRANSACTIONS_FEATURE && level > found.now && raisedTo < TRANSACTIONS_LEVEL)
-    throw refuse(`It follows ${CLUSTER_FEATURE}. Raise that to ${TRANSACTIONS_LEVEL}.`);
+  if (level > found.now && raisedTo < (found.follows ?? 0)) throw refuse(`It follows ${CLUSTER_FEATURE}. Raise that to ${found.follows}.`);
 }

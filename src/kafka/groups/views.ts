@@ -1,5 +1,7 @@
 /** Groups as Kafka clients see them. */
+
 import type { ListedGroup } from '../../broker/operations/groups.ts';
+import type { ShareGroup } from '../../broker/operations/queues/share-groups.ts';
 
 export type GroupType = 'classic' | 'consumer';
 
@@ -16,6 +18,10 @@ export function typeOf({ group, size, classic }: ListedGroup): GroupType {
 
 export function stateOf({ state, classic }: ListedGroup): string {
   return classic === undefined ? consumerStates[state] : classicStates[classic.phase];
+}
+
+export function shareStateOf({ members }: ShareGroup): string {
+  return members.size === 0 ? 'Empty' : 'Stable';
 }
 
 /** Empty if the group has never had a member. */

@@ -3,7 +3,7 @@ import type { CleaningOptions, Inspection, InspectionOptions, OffsetMapResult } 
 
 export type ComputeRequest =
   | { readonly type: 'begin'; readonly options: CleaningOptions }
-  | { readonly type: 'note' | 'clean'; readonly bytes: Uint8Array }
+  | { readonly type: 'note' | 'clean' | 'decompress'; readonly bytes: Uint8Array }
   | { readonly type: 'end' }
   | { readonly type: 'inspect'; readonly bytes: Uint8Array; readonly options: InspectionOptions };
 

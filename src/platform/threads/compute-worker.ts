@@ -2,9 +2,9 @@
 import { parentPort } from 'node:worker_threads';
 import { must } from '../../base/assert.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
-import { readBatchHeader } from '../../record/batch.ts';
+import { payloadOf, readBatchHeader } from '../../record/batch.ts';
 import { BatchCleaner } from '../../record/cleaning.ts';
-import { CompressionTable } from '../../record/compression.ts';
+import { CompressionTable, MAX_DECOMPRESSED_BYTES } from '../../record/compression.ts';
 import { inspectBatch } from '../../record/inspection.ts';
 import { nodeCompressions } from '../compression/codecs.ts';
 import { nativeCompressions } from '../compression/native.ts';
@@ -20,6 +20,10 @@ function response(request: ComputeRequest): ComputeResponse {
   switch (request.type) {
     case 'inspect':
       return { inspection: inspectBatch(request.bytes, readBatchHeader(request.bytes), codecs, request.options) };
+    case 'decompress':
+      return {
+        bytes: transferable(payloadOf(request.bytes, readBatchHeader(request.bytes), { ...codecs, maxBytes: MAX_DECOMPRESSED_BYTES })),
+      };
     case 'begin':
       // Producers wait for inspections, but nobody waits for the thread that cleans.
       lowerThreadPriority();

@@ -32,14 +32,23 @@ export class WorkerCompute implements Compute {
   }
 
   async inspect(bytes: Uint8Array, options: InspectionOptions): Promise<Inspection> {
+    const failed = (why: string) => `The record batch could not be checked, so it was not appended: ${why} Send it again.`;
+    return (await this.#askInspector({ type: 'inspect', bytes, options }, failed)).inspection as Inspection;
+  }
+
+  async decompress(bytes: Uint8Array): Promise<Uint8Array> {
+    const failed = (why: string) => `The record batch could not be decompressed: ${why} Try again.`;
+    return (await this.#askInspector({ type: 'decompress', bytes }, failed)).bytes as Uint8Array;
+  }
+
+  async #askInspector(request: Parameters<typeof moving>[0], failed: (why: string) => string): Promise<ComputeResponse> {
     try {
       if (this.#closed) throw stopping();
       if (this.#inspector?.dead !== false) this.#inspector = new Thread(this.#path, 'compute');
-      return (await this.#inspector.request(...moving({ type: 'inspect', bytes, options }))).inspection as Inspection;
+      return await this.#inspector.request(...moving(request));
     } catch (error) {
       if (error instanceof FlotillaError && error.code !== 'CLOSED') throw error;
-      const message = `The record batch could not be checked, so it was not appended: ${sentenceOf(error)} Send it again.`;
-      throw new FlotillaError('REQUEST_TIMED_OUT', message, { cause: error });
+      throw new FlotillaError('REQUEST_TIMED_OUT', failed(sentenceOf(error)), { cause: error });
     }
   }
 

@@ -31,6 +31,8 @@ export const EntryKind = {
   tombstoneFloor: 4,
   producerExpiry: 5,
   checkpoint: 6,
+  /** Changes of the partition's queues: see queue/changes.ts. Since feature level 12. */
+  queue: 7,
 } as const;
 export type EntryKind = (typeof EntryKind)[keyof typeof EntryKind];
 

@@ -43,6 +43,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
   readonly snapshot: PartitionLog['snapshot'];
   snapshotSource: PartitionLog['snapshotSource'];
   onReleasable: PartitionLog['onReleasable'];
+  lastQueueIndex: number;
   readonly #context: LogContext;
   readonly #segments: SegmentList;
   readonly #shared: SharedRuns;
@@ -78,6 +79,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     this.#logStartOffset = loaded.start.logStartOffset;
     this.#tombstoneFloor = loaded.tombstoneFloor;
     this.snapshot = loaded.snapshot;
+    this.lastQueueIndex = loaded.lastQueueIndex;
     const { firstReplicableIndex } = loaded.start;
     this.#segments = new SegmentList(loaded.segments, firstReplicableIndex);
     this.#snapshots = new LogSnapshots(context, loaded.newestSnapshot);
@@ -233,6 +235,10 @@ export class SegmentedLog implements PartitionLog, WritableLog {
 
   async readEntries(fromIndex: number, maxBytes: number): Promise<Entry[]> {
     return fromIndex > this.#last.index ? [] : this.#reader.readEntries(fromIndex, maxBytes);
+  }
+
+  readQueueEntries(fromIndex: number): ReturnType<PartitionLog['readQueueEntries']> {
+    return this.#reader.readQueueEntries(fromIndex);
   }
 
   offsetForTime(timestampMs: number, fromOffset: number = this.logStartOffset): Promise<number | undefined> {
@@ -447,6 +453,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     }
     if (entry.kind === EntryKind.setLogStart) this.#startAt(decodeLogStart(entry.payload));
     if (entry.kind === EntryKind.tombstoneFloor) this.#tombstoneFloor = Math.max(this.#tombstoneFloor, decodeTombstoneFloor(entry.payload));
+    if (entry.kind === EntryKind.queue) this.lastQueueIndex = entry.index;
     this.#last = entry;
   }
 

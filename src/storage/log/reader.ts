@@ -1,15 +1,17 @@
 /** Reads one log: its segments, then its runs in shared files, then its tail in memory. */
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import type { Entry } from '../../raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../raft/core/entry.ts';
 import { batchBaseOffsetAt, batchMaxTimestampAt } from '../payload.ts';
 import { wholeBatches } from '../segment/batches.ts';
 import type { SegmentList } from '../segment/list.ts';
 import type { HeaderVisitor, Segment } from '../segment/segment.ts';
-import type { BatchRun } from '../types.ts';
+import type { BatchRun, QueueEntries } from '../types.ts';
 import type { LogContext } from './context.ts';
 import type { SharedRuns } from './shared-runs.ts';
 import type { LogTail } from './tail.ts';
+
+const QUEUE_READ_BYTES = 1 << 20;
 
 export interface LogReaderOptions {
   readonly context: Pick<LogContext, 'directory' | 'checksums' | 'readBuffers' | 'damaged'>;
@@ -82,6 +84,19 @@ export class LogReader {
     }
     const { firstReplicableIndex } = segments;
     throw new FlotillaError('OFFSET_OUT_OF_RANGE', `Entry ${fromIndex} is below the first retained entry, ${firstReplicableIndex}.`);
+  }
+
+  async readQueueEntries(fromIndex: number): Promise<QueueEntries> {
+    const { segments, shared, tail } = this.#options;
+    if (fromIndex >= Math.min(tail.firstIndex, shared.firstIndex)) {
+      const entries = await this.readEntries(fromIndex, QUEUE_READ_BYTES);
+      const payloads = entries.filter(({ kind }) => kind === EntryKind.queue).map(({ payload }) => payload);
+      return { payloads, nextIndex: fromIndex + entries.length };
+    }
+    const segment = must(segments.ofIndex(fromIndex), 'a segment holds the entry', fromIndex);
+    const read = await this.#from(segment, () => segment.readOfKind(EntryKind.queue, fromIndex, QUEUE_READ_BYTES));
+    if (read === 'replaced') throw new SegmentReplaced();
+    return read;
   }
 
   async offsetForTime(timestampMs: number, fromOffset: number): Promise<number | undefined> {

@@ -25,6 +25,7 @@ export interface LoadedLog {
   readonly newestSnapshot: KeptSnapshot | undefined;
   readonly start: LogStart;
   readonly tombstoneFloor: number;
+  readonly lastQueueIndex: number;
   readonly sizeBytes: number;
   /** False if synced data is missing. */
   readonly whole: boolean;
@@ -120,7 +121,8 @@ async function loadSegments(access: RecoveryContext, { names, synced, snapshot, 
   // A cleaned segment cannot be appended to.
   if (active?.cleaned) segments.push(newSegment(access, { index: last.index + 1, offset: last.nextOffset, generation: 0 }));
   const terms = history.terms.filter(({ index }) => index <= last.index);
-  return { segments, last, terms, configuration, snapshot: state, newestSnapshot, start, tombstoneFloor, sizeBytes, whole };
+  const { lastQueueIndex } = history;
+  return { segments, last, terms, configuration, snapshot: state, newestSnapshot, start, tombstoneFloor, lastQueueIndex, sizeBytes, whole };
 }
 
 /**
@@ -231,6 +233,7 @@ interface RowOf {
 /** Collects the terms, the last configuration and the start of the log from rows, in order. */
 class History {
   readonly terms: TermStart[];
+  lastQueueIndex = 0;
   #configurationAt: RowOf | undefined;
   /** One row for each time the start moved since the snapshot. */
   readonly #logStarts: RowOf[] = [];
@@ -245,6 +248,7 @@ class History {
     if (row.kind === EntryKind.config) this.#configurationAt = { row, segment };
     else if (row.kind === EntryKind.setLogStart) this.#logStarts.push({ row, segment });
     else if (row.kind === EntryKind.tombstoneFloor) this.#floors.push({ row, segment });
+    else if (row.kind === EntryKind.queue) this.lastQueueIndex = row.index;
   }
 
   /** Returns 0 if no row sets it. */

@@ -14,7 +14,7 @@ import { assert, must } from '../../base/assert.ts';
 import { assertNotFreed } from '../../base/counted-buffers.ts';
 import type { Disk } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import type { Entry } from '../../raft/core/entry.ts';
+import type { Entry, EntryKind } from '../../raft/core/entry.ts';
 import type { LogPosition } from '../../raft/core/types.ts';
 import { BATCH_CRC_START, BATCH_HEADER_BYTES, storedCrc } from '../../record/batch.ts';
 import { MARKER_BYTES, scannedPartOf } from '../../record/marker.ts';
@@ -226,11 +226,13 @@ export class Segment {
    */
   async #rowsUntil(position: number, rows: IndexRow[], at: number): Promise<readonly IndexRow[]> {
     const start = must(rows[0], 'rows are at hand').position;
+    const first = rows.length;
     for (let next = at; next < this.#rowCount; ) {
       const last = must(rows.at(-1), 'rows are at hand');
       const end = last.position + last.length;
       if (end >= position) break;
-      const likely = Math.ceil(((position - end) * rows.length) / (end - start));
+      // The rows of a queue's entries lie between those of the batches, and may be most of them.
+      const likely = Math.ceil(((position - end) * (next - at + first)) / (end - start));
       const wanted = Math.min(READ_ROWS, likely, this.#rowCount - next);
       const found = await this.#intactRows(next, wanted);
       rows.push(...found.filter(isInLog));
@@ -297,6 +299,23 @@ export class Segment {
     const damaged = entries.findIndex((entry, at) => !this.#intact(entry, taken[at] as IndexRow));
     if (damaged === 0) throw this.#corrupt(`entry ${taken[0]?.index}`);
     return damaged < 0 ? entries : entries.slice(0, damaged);
+  }
+
+  /** Reads about `maxBytes` of the payloads of one of Raft's own kinds, verified, from `index` on. It covers at least one entry. */
+  async readOfKind(kind: EntryKind, index: number, maxBytes: number): Promise<{ payloads: Uint8Array[]; nextIndex: number }> {
+    const taken: IndexRow[] = [];
+    let [bytes, nextIndex] = [0, index];
+    for (const row of await this.#rows(index - this.base.index, READ_ROWS)) {
+      if (bytes >= maxBytes) break;
+      nextIndex++;
+      if (row.kind !== kind) continue;
+      taken.push(row);
+      bytes += row.length;
+    }
+    if (nextIndex === index) throw this.#corruptRow(index - this.base.index);
+    const span = await this.#span(taken, PayloadFile.control);
+    for (const row of taken) if (!this.#intact(this.#entryIn(row, span), row)) throw this.#corrupt(`entry ${row.index}`);
+    return { payloads: taken.map((row) => this.#entryIn(row, span).payload), nextIndex };
   }
 
   /** Yields all batches, verified, in runs of about `maxBytes` and at least one batch. */

@@ -42,13 +42,20 @@ export interface AuthorizationCase {
   readonly byId?: boolean;
   /** Whether the request creates its topic, which must not exist yet. */
   readonly creates?: boolean;
+  /** Whether the subject's group is a queue's, and not a consumer group. */
+  readonly isQueue?: boolean;
   /** Set for list requests. Without the right, the response omits this value and has no error. */
   readonly lists?: keyof Pick<Subject, 'name' | 'groupId' | 'transactionalId'>;
 }
 
-type More = Pick<AuthorizationCase, 'gets' | 'byId' | 'creates' | 'lists'> & { readonly version?: number };
+type More = Pick<AuthorizationCase, 'gets' | 'byId' | 'creates' | 'isQueue' | 'lists'> & { readonly version?: number };
 
-function kafka(name: string, needs: string, request: (subject: Subject) => object, { version, ...more }: More = {}): AuthorizationCase {
+export function kafka(
+  name: string,
+  needs: string,
+  request: (subject: Subject) => object,
+  { version, ...more }: More = {},
+): AuthorizationCase {
   const api = [...apis.values()].find((each) => each.name === name);
   if (api === undefined) throw new Error(`no API ${name}`);
   const ask: AuthorizationCase['ask'] = (cluster, subject) =>
@@ -56,7 +63,7 @@ function kafka(name: string, needs: string, request: (subject: Subject) => objec
   return { protocol: 'kafka', api: name, needs: needs.split(', '), ask, ...more };
 }
 
-function grpc<M extends DescMethod>(
+export function grpc<M extends DescMethod>(
   method: M,
   needs: string,
   request: (subject: Subject) => MessageInitShape<M['input']>,

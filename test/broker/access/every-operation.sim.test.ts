@@ -1,4 +1,5 @@
 /** Sends every client request with exactly the rights that it needs, and then with each of those rights missing. */
+
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { type ErrorCode, FlotillaError } from '../../../src/base/errors.ts';
 import { type TopicId, topicIdToBytes } from '../../../src/base/ids.ts';
@@ -6,9 +7,13 @@ import { type Action, actions } from '../../../src/broker/access/authorization/a
 import { BrokerAuthorizer } from '../../../src/broker/access/authorization/broker-authorizer.ts';
 import { Dispatcher, isBetweenBrokers } from '../../../src/broker/rpc/dispatcher.ts';
 import { Logins } from '../../../src/gen/flotilla/v1/login_pb.ts';
+import { Queues } from '../../../src/gen/flotilla/v1/queue_pb.ts';
 import { apis } from '../../../src/kafka/apis.ts';
-import { type AuthorizationCase, cases, exceptions, type Subject } from './authorization-cases.ts';
+import { type AuthorizationCase, exceptions, cases as otherCases, type Subject } from './authorization-cases.ts';
 import { GuardedCluster, textOfResponse } from './guarded-cluster.ts';
+import { queueCases } from './queue-cases.ts';
+
+const cases = [...otherCases, ...queueCases];
 
 let cluster: GuardedCluster;
 beforeAll(async () => {
@@ -45,11 +50,14 @@ function absent(number: number): Subject {
   return { name, topicId, bytes: topicIdToBytes(topicId), groupId: name, transactionalId: name, producerId: 0 };
 }
 
-async function subjectOf({ creates, needs }: AuthorizationCase, number: number): Promise<Subject> {
+async function subjectOf({ creates, needs, isQueue }: AuthorizationCase, number: number): Promise<Subject> {
   if (creates) return absent(number);
   const topic = await cluster.topic(needs.includes('alter topic') ? `growing-${number}` : 'orders');
   const groupId = `billing-${number}.`;
-  if (needs.some((right) => right.endsWith('group')) || cases[number]?.lists === 'groupId') await cluster.commit(groupId, topic);
+  if (isQueue) {
+    await cluster.grant(`read group ${groupId}`, `read topic ${topic.name}`);
+    await cluster.call(Queues.method.resetQueue, { groupId, topic: topic.name, partitions: [{ partition: 0, offsets: [0] }] });
+  } else if (needs.some((right) => right.endsWith('group')) || cases[number]?.lists === 'groupId') await cluster.commit(groupId, topic);
   const transactionalId = `payments-${number}.`;
   const producerId = needs.some((right) => right.endsWith('transactional-id')) ? await cluster.initProducer(transactionalId) : 0;
   return { ...topic, groupId, transactionalId, producerId };

@@ -34,6 +34,7 @@ export class LocalCoordinator {
       log: silentLogger,
       clock: new TrustedClock(environment, silentLogger),
       checksum: () => 0,
+      shareLimits: () => ({ sessionTimeoutMs: 45_000, maxMembers: 100 }),
       config: () => context.config.groups,
       failed: (error) => {
         throw error;

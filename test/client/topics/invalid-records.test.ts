@@ -1,8 +1,10 @@
 /** Tests the errors for invalid records. In plain JavaScript, no compiler catches these mistakes. */
 import { describe, expect, it } from 'vitest';
 import { suggestField } from '../../../src/client/topics/record-mistakes.ts';
-import { encoded, type RecordToSend } from '../../../src/client/topics/records.ts';
+import { encoded as encodedAt, type RecordToSend } from '../../../src/client/topics/records.ts';
 import { refusalOf } from '../../refusal.ts';
+
+const encoded = (record: RecordToSend) => encodedAt(record, { wallMs: () => 0 });
 
 const refusal = (record: unknown) => refusalOf(() => encoded(record as RecordToSend));
 const NO_RECORD = 'INVALID_RECORD: A record must be an object like { key, value }, not';

@@ -1,6 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { encoded, type RecordToSend } from '../../../src/client/topics/records.ts';
+import { encoded as encodedAt, type RecordToSend } from '../../../src/client/topics/records.ts';
+
+const encoded = (record: RecordToSend) => encodedAt(record, { wallMs: () => 0 });
 
 const decoder = new TextDecoder();
 const textOf = (bytes: Uint8Array | null) => (bytes === null ? null : decoder.decode(bytes));

@@ -1,8 +1,10 @@
 /** Tests copies of records whose stored time the SDK would not accept from an application. */
 import { describe, expect, it } from 'vitest';
 import { DecodedRecord } from '../../../src/client/topics/decoded-record.ts';
-import { encoded, plainRecord, type RecordToSend } from '../../../src/client/topics/records.ts';
+import { encoded as encodedAt, plainRecord, type RecordToSend } from '../../../src/client/topics/records.ts';
 import { defineTopic, encodeRecord } from '../../../src/client/topics/topic.ts';
+
+const encoded = (record: RecordToSend) => encodedAt(record, { wallMs: () => 0 });
 
 const SECONDS = 1_790_000_000;
 const topic = defineTopic('t');

@@ -57,6 +57,7 @@ export class World {
   async takeOver(): Promise<void> {
     const coordinator = await GroupCoordinator.open({
       partition: 0,
+      shareLimits: () => ({ sessionTimeoutMs: 45_000, maxMembers: 100 }),
       environment: this.environment,
       log: { ...silentLogger, error: (event, fields) => this.errors.push([event, fields?.['group']]) },
       metadata: this.topics.store,

@@ -61,6 +61,7 @@ class World {
     for (const broker of [1, 2]) {
       const coordinator = await GroupCoordinator.open({
         partition: 0,
+        shareLimits: () => ({ sessionTimeoutMs: 45_000, maxMembers: 100 }),
         environment: world.environment,
         log: silentLogger,
         metadata: world.topics.store,

@@ -120,6 +120,8 @@ export class FakePartitionLog implements PartitionLog {
   snapshotSource = undefined;
   readonly snapshot = undefined;
   readonly sizeBytes = 0;
+  readonly lastQueueIndex = 0;
+  readonly readQueueEntries = () => Promise.reject(new Error('The fake log has no queues.'));
   readonly logStartOffset = 0;
   readonly firstReplicableIndex = 1;
   readonly lastSnapshot = undefined;

@@ -30,7 +30,11 @@ const isChange = true;
 
 const table = {
   produce: { ...topic('write'), kafka: ['Produce', 'AddPartitionsToTxn'], grpc: ['Produce'] },
-  fetch: { ...topic('read'), kafka: ['Fetch'], grpc: ['Fetch'] },
+  fetch: {
+    ...topic('read'),
+    kafka: ['Fetch', 'ShareFetch', 'ShareAcknowledge'],
+    grpc: ['Fetch', 'Receive', 'AwaitRecords', 'ListDeadLetters'],
+  },
   'list-offsets': { ...topic('describe'), kafka: ['ListOffsets', 'OffsetForLeaderEpoch'], grpc: ['ListOffsets'] },
   'describe-topic': {
     ...topic('describe'),
@@ -76,12 +80,16 @@ const table = {
     kafka: ['AlterConfigs', 'IncrementalAlterConfigs'],
     grpc: ['AlterTopicConfigs'],
   },
-  subscribe: { ...topic('describe'), kafka: ['ConsumerGroupHeartbeat'], grpc: ['Member'] },
-  'see-topic-offsets': { ...topic('describe'), kafka: ['OffsetFetch'], grpc: ['FetchOffsets', 'ListGroups'] },
+  subscribe: { ...topic('describe'), kafka: ['ConsumerGroupHeartbeat', 'ShareGroupHeartbeat'], grpc: ['Member', 'QueueHeartbeat'] },
+  'see-topic-offsets': {
+    ...topic('describe'),
+    kafka: ['OffsetFetch', 'DescribeShareGroupOffsets'],
+    grpc: ['FetchOffsets', 'ListGroups', 'ListQueues', 'DescribeQueue'],
+  },
   'change-topic-offsets': {
     ...topic('read'),
-    kafka: ['OffsetCommit', 'TxnOffsetCommit', 'OffsetDelete'],
-    grpc: ['CommitOffsets', 'ResetOffsets', 'DeleteOffsets'],
+    kafka: ['OffsetCommit', 'TxnOffsetCommit', 'OffsetDelete', 'AlterShareGroupOffsets', 'DeleteShareGroupOffsets'],
+    grpc: ['CommitOffsets', 'ResetOffsets', 'DeleteOffsets', 'ResetQueue', 'DeleteQueue', 'RetryDeadLetters', 'DiscardDeadLetters'],
   },
 
   'find-coordinator': { ...group('describe'), kafka: ['FindCoordinator'], grpc: ['FindCoordinator'] },
@@ -90,24 +98,49 @@ const table = {
     kafka: ['JoinGroup', 'SyncGroup', 'Heartbeat', 'LeaveGroup', 'ConsumerGroupHeartbeat'],
     grpc: ['Member'],
   },
+  'work-in-queue': {
+    ...group('read'),
+    kafka: ['ShareGroupHeartbeat', 'ShareFetch', 'ShareAcknowledge'],
+    grpc: ['QueueHeartbeat', 'Receive', 'AwaitRecords'],
+  },
+  'change-dead-letters': { ...group('read'), isChange, grpc: ['RetryDeadLetters', 'DiscardDeadLetters'] },
   'commit-offsets': { ...group('read'), kafka: ['OffsetCommit', 'AddOffsetsToTxn', 'TxnOffsetCommit'], grpc: ['CommitOffsets'] },
-  'fetch-offsets': { ...group('describe'), kafka: ['OffsetFetch'], grpc: ['FetchOffsets', 'ListGroups'] },
-  'reset-offsets': { ...group('read'), isChange, grpc: ['ResetOffsets'], note: 'As in Kafka, where a reset is a commit.' },
-  'delete-offsets': { ...group('delete'), isChange, kafka: ['OffsetDelete'], grpc: ['DeleteOffsets'] },
+  'fetch-offsets': {
+    ...group('describe'),
+    kafka: ['OffsetFetch', 'DescribeShareGroupOffsets'],
+    grpc: ['FetchOffsets', 'ListGroups', 'DescribeQueue', 'ListDeadLetters'],
+  },
+  'reset-offsets': {
+    ...group('read'),
+    isChange,
+    kafka: ['AlterShareGroupOffsets'],
+    grpc: ['ResetOffsets', 'ResetQueue'],
+    note: 'As in Kafka, where a reset is a commit.',
+  },
+  'delete-offsets': {
+    ...group('delete'),
+    isChange,
+    kafka: ['OffsetDelete', 'DeleteShareGroupOffsets'],
+    grpc: ['DeleteOffsets', 'DeleteQueue'],
+  },
   'list-groups': {
     ...group('describe'),
     orOnCluster: 'describe',
     kafka: ['ListGroups'],
-    grpc: ['ListGroups'],
+    grpc: ['ListGroups', 'ListQueues'],
     note: 'The list omits the groups for which the caller lacks this right.',
   },
-  'describe-group': { ...group('describe'), kafka: ['DescribeGroups', 'ConsumerGroupDescribe'], grpc: ['DescribeGroup'] },
-  'describe-group-configs': { ...group('describe-configs'), kafka: ['DescribeConfigs'] },
+  'describe-group': {
+    ...group('describe'),
+    kafka: ['DescribeGroups', 'ConsumerGroupDescribe', 'ShareGroupDescribe'],
+    grpc: ['DescribeGroup'],
+  },
+  'describe-group-configs': { ...group('describe-configs'), kafka: ['DescribeConfigs'], grpc: ['ConfigureQueue'] },
   'alter-group-configs': {
     ...group('alter-configs'),
     isChange,
     kafka: ['AlterConfigs', 'IncrementalAlterConfigs'],
-    grpc: ['SetGroupConfigs', 'Operate'],
+    grpc: ['SetGroupConfigs', 'ConfigureQueue', 'Operate'],
   },
   'delete-group': { ...group('delete'), isChange, kafka: ['DeleteGroups'], grpc: ['DeleteGroup'] },
 

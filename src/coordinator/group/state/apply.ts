@@ -1,8 +1,10 @@
 /** Applies records to an image, and returns the next image and the delta. Pure. Unchanged parts are shared. */
+
 import { must, unreachable } from '../../../base/assert.ts';
 import { PersistentMap } from '../../../metadata/persistent-map.ts';
 import { logAfter } from '../offsets/log.ts';
 import { applyTransactionRecord, withoutPending } from '../offsets/pending.ts';
+import { applyShareRecord, type ShareRecord } from '../share/image.ts';
 import type { ClassicGeneration, ClassicMember, CommittedOffset, Group, GroupDetails, GroupsDelta, GroupsImage, Member } from './image.ts';
 import type { PartitionKey } from './partition-key.ts';
 import type { GroupRecord, OffsetsLogRecord, TransactionRecord } from './records.ts';
@@ -24,8 +26,8 @@ export function applyGroupRecords(
   const members: { groupId: string; memberId: string }[] = [];
   for (const record of records) {
     for (const member of changedMembers(state, record)) members.push(member);
-    const { groups, transactions, markers } = applyRecord(state, record);
-    state = { groups, transactions, markers, offsetsLog: logAfter(state.offsetsLog, record, state, groups) };
+    const { groups, transactions, markers, shareGroups } = applyRecord(state, record);
+    state = { groups, transactions, markers, shareGroups, offsetsLog: logAfter(state.offsetsLog, record, state, groups) };
   }
   return { state, delta: { members } };
 }
@@ -49,6 +51,11 @@ function applyRecord(image: GroupsImage, record: GroupRecord): GroupsImage {
     case 'offsetsLog':
     case 'tombstonesRemoved':
       return image;
+    case 'shareGroup':
+    case 'shareMember':
+    case 'shareMemberRemoved':
+    case 'shareGroupRemoved':
+      return { ...image, shareGroups: applyShareRecord(image.shareGroups, record) };
     case 'groupRemoved':
       return { ...image, groups: groups.without(record.groupId) };
     default:
@@ -58,7 +65,7 @@ function applyRecord(image: GroupsImage, record: GroupRecord): GroupsImage {
 
 function applyTo(
   group: Group | undefined,
-  record: Exclude<GroupRecord, { type: 'groupRemoved' } | TransactionRecord | OffsetsLogRecord>,
+  record: Exclude<GroupRecord, { type: 'groupRemoved' } | TransactionRecord | OffsetsLogRecord | ShareRecord>,
 ): Group {
   if (record.type === 'group') {
     const { type: _, ...said } = record;

@@ -1,8 +1,8 @@
 /**
  * Encodes all groups of a partition, as the state in its log's snapshots.
  *
- *   u8 format (5; 4 if no member has assignment data; 3 without an offsets log either; 2 if there are also no transactions or markers;
- *     1 if no group has classic members either)
+ *   u8 format (6; 5 without share groups; 4 if no member has assignment data either; 3 without an offsets log too; 2 if there are also no
+ *     transactions or markers; 1 if no group has classic members either)
  *   varint groups, for each by id:
  *     the body of a `group` record (records.ts)
  *     varint members, for each by id: member details, varint epoch, target partitions,
@@ -23,10 +23,14 @@
  *       u8 0 for a tombstone, or
  *       u8 1, varint offset, varint leaderEpoch + 1, string metadata, or
  *       u8 2, string protocolType, varint generation, string protocol, the classic generation as above
+ *   since format 6: varint share groups, for each by id: the body of a `shareGroup` record, varint members,
+ *     for each by id: the body of a `shareMember` record without the group id
  */
+
 import { must } from '../../../base/assert.ts';
 import { PersistentMap } from '../../../metadata/persistent-map.ts';
 import { ByteReader, ByteWriter, MalformedRecordError } from '../../../rsm/codec.ts';
+import { readShareGroups, writeShareGroups } from '../share/image.ts';
 import { noGroups } from './apply.ts';
 import type {
   ClassicGeneration,
@@ -70,14 +74,17 @@ const TRANSACTIONS_FORMAT = 3;
 /** Requires feature level 9. */
 const OFFSETS_LOG_FORMAT = 4;
 /** Requires feature level 10. */
-const FORMAT = 5;
+const DATA_FORMAT = 5;
+/** Requires feature level 12. */
+const FORMAT = 6;
 
 const [TOMBSTONE, COMMIT, METADATA] = [0, 1, 2];
 
 const noPending: Group['pending'] = PersistentMap.empty();
 
-function oldestFormatOf({ groups, transactions, markers, offsetsLog }: GroupsImage): number {
-  for (const { members } of groups.values()) for (const { assignmentData } of members.values()) if (assignmentData) return FORMAT;
+function oldestFormatOf({ groups, transactions, markers, offsetsLog, shareGroups }: GroupsImage): number {
+  if (shareGroups !== undefined) return FORMAT;
+  for (const { members } of groups.values()) for (const { assignmentData } of members.values()) if (assignmentData) return DATA_FORMAT;
   if (offsetsLog !== undefined) return OFFSETS_LOG_FORMAT;
   if (transactions.size + markers.size > 0) return TRANSACTIONS_FORMAT;
   return [...groups.values()].some(({ classic }) => classic !== undefined) ? CLASSIC_FORMAT : FIRST_FORMAT;
@@ -87,22 +94,23 @@ export function encodeGroups(image: GroupsImage): Uint8Array {
   const { groups } = image;
   const format = oldestFormatOf(image);
   const w = new ByteWriter().u8(format).varint(groups.size);
-  for (const group of inOrder(groups)) {
+  for (const group of groups.valuesByKey()) {
     writeGroup(w, group);
     w.varint(group.members.size);
-    for (const member of inOrder(group.members)) {
+    for (const member of group.members.valuesByKey()) {
       writeMember(w, member);
       writePartitions(w.varint(member.epoch), member.target);
       writeHeld(w, member.held);
-      if (format >= FORMAT) writeBytes(w, member.assignmentData ?? new Uint8Array());
+      if (format >= DATA_FORMAT) writeBytes(w, member.assignmentData ?? new Uint8Array());
     }
     if (format >= CLASSIC_FORMAT) writeClassic(w, group.classic);
     writePartitions(w, group.offsets.keys(), (key) => writeCommitted(w, must(group.offsets.get(key), 'a key of the map', key)));
     if (format >= TRANSACTIONS_FORMAT) writePending(w, group.pending);
   }
   if (format >= TRANSACTIONS_FORMAT) writeTransactions(w, image);
-  if (format >= FORMAT) w.u8(Number(image.offsetsLog !== undefined));
+  if (format >= DATA_FORMAT) w.u8(Number(image.offsetsLog !== undefined));
   if (image.offsetsLog !== undefined) writeOffsetsLog(w, image.offsetsLog);
+  if (image.shareGroups !== undefined) writeShareGroups(w, image.shareGroups);
   return w.finish();
 }
 
@@ -123,17 +131,18 @@ export function decodeGroups(bytes: Uint8Array): GroupsImage {
     groups = groups.with(group.groupId, group);
   }
   const image = { ...noGroups, groups, ...(format >= TRANSACTIONS_FORMAT && readTransactions(r)) };
-  const hasOffsetsLog = format >= FORMAT ? r.u8() !== 0 : format === OFFSETS_LOG_FORMAT;
+  const hasOffsetsLog = format >= DATA_FORMAT ? r.u8() !== 0 : format === OFFSETS_LOG_FORMAT;
   const offsetsLog = hasOffsetsLog ? readOffsetsLog(r) : undefined;
+  const shareGroups = format >= FORMAT ? readShareGroups(r) : undefined;
   r.end();
-  return { ...image, offsetsLog };
+  return { ...image, offsetsLog, shareGroups };
 }
 
 function readMembers(r: ByteReader, format: number): Group['members'] {
   let members = PersistentMap.empty<string, Member>();
   for (let left = r.count(10); left > 0; left--) {
     const member = { ...readMember(r), epoch: r.varint(), target: readSet(r), held: readHeld(r) };
-    const assignmentData = format >= FORMAT ? readBytes(r) : undefined;
+    const assignmentData = format >= DATA_FORMAT ? readBytes(r) : undefined;
     members = members.with(member.memberId, assignmentData?.length ? { ...member, assignmentData } : member);
   }
   return members;
@@ -143,7 +152,7 @@ function writeClassic(w: ByteWriter, classic: ClassicGeneration | undefined): vo
   w.u8(classic === undefined ? 0 : 1);
   if (classic === undefined) return;
   w.string(classic.leader).u8(Number(classic.isOver)).varint(classic.members.size);
-  for (const member of inOrder(classic.members)) {
+  for (const member of classic.members.valuesByKey()) {
     writeClassicMember(w, member);
     writeBytes(w, member.assignment);
   }
@@ -196,12 +205,12 @@ function readPending(r: ByteReader): Group['pending'] {
 
 function writeTransactions(w: ByteWriter, { transactions, markers }: GroupsImage): void {
   w.varint(transactions.size);
-  for (const transaction of inOrder(transactions)) {
+  for (const transaction of transactions.valuesByKey()) {
     writeTransaction(w, transaction).varint(transaction.groupIds.size);
     for (const groupId of [...transaction.groupIds].sort()) w.string(groupId);
   }
   w.varint(markers.size);
-  for (const marker of inOrder(markers)) writeTransaction(w, marker).varint(marker.writtenAtMs);
+  for (const marker of markers.valuesByKey()) writeTransaction(w, marker).varint(marker.writtenAtMs);
 }
 
 function readTransactions(r: ByteReader): Omit<GroupsImage, 'groups'> {
@@ -217,9 +226,9 @@ function readTransactions(r: ByteReader): Omit<GroupsImage, 'groups'> {
 function writeOffsetsLog(w: ByteWriter, { endOffset, clockMs, topicNames, groups }: OffsetsLog): void {
   writeTopicNames(w.varint(endOffset).varint(clockMs), topicNames);
   w.varint(groups.size);
-  for (const { groupId, records } of inOrder(groups)) {
+  for (const { groupId, records } of groups.valuesByKey()) {
     w.string(groupId).varint(records.size);
-    for (const { key, offset, timestampMs, value } of inOrder(records)) {
+    for (const { key, offset, timestampMs, value } of records.valuesByKey()) {
       w.string(key).varint(offset).varint(timestampMs);
       if (value === undefined) w.u8(TOMBSTONE);
       else if ('offset' in value)
@@ -249,8 +258,4 @@ function readLoggedValue(r: ByteReader): LoggedRecord['value'] {
   if (kind === COMMIT) return { offset: r.varint(), leaderEpoch: r.varint() - 1, metadata: r.string() };
   if (kind === METADATA) return { protocolType: r.string(), generation: r.varint(), protocol: r.string(), classic: readClassic(r) };
   throw new MalformedRecordError(`A record of the offsets log has the kind ${kind}.`);
-}
-
-function inOrder<V>(map: PersistentMap<string, V>): V[] {
-  return [...map.keys()].sort().map((key) => must(map.get(key), 'a key of the map', key));
 }

@@ -6,9 +6,11 @@
  * There are three epochs, as in KIP-848. The group epoch rises when members, subscriptions or partitions change. The assignment epoch is
  * the group epoch that the targets were computed for. A member's epoch catches up once it holds nothing outside its target.
  */
+
 import type { TopicId } from '../../../base/ids.ts';
 import type { PersistentMap } from '../../../metadata/persistent-map.ts';
 import type { TransactionIdentity } from '../../../record/marker.ts';
+import type { ShareGroups } from '../share/image.ts';
 import type { PartitionKey } from './partition-key.ts';
 
 export interface GroupsImage {
@@ -19,6 +21,8 @@ export interface GroupsImage {
   readonly markers: PersistentMap<string, LastMarker>;
   /** What clients read from the partition. It begins at feature level 9. */
   readonly offsetsLog?: OffsetsLog | undefined;
+  /** Undefined if there are none. Since feature level 12. */
+  readonly shareGroups?: ShareGroups | undefined;
 }
 
 export interface OffsetTransaction extends TransactionIdentity {

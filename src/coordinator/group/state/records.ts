@@ -35,6 +35,14 @@
  *
  *  17 assignmentData string groupId, string memberId, varint length, data bytes
  *
+ * Since feature level 12, for share groups (share/image.ts):
+ *
+ *  18 shareGroup         string groupId, varint epoch, varint topics (for each: string)
+ *  19 shareMember        string groupId, string memberId, string clientId, string host, string rack, varint topics (for each: string),
+ *                        u8 takesAll, varint joinEpoch
+ *  20 shareMemberRemoved string groupId, string memberId
+ *  21 shareGroupRemoved  string groupId
+ *
  * Transaction: varint producerId, varint epoch, varint serial.
  * Partitions: see partition-key.ts.
  * Member details: string memberId, string instanceId, string clientId, string host, string rack, varint rebalanceTimeoutMs,
@@ -42,11 +50,13 @@
  * Classic member: string memberId, string instanceId, string clientId, string host, varint rebalanceTimeoutMs,
  *   varint sessionTimeoutMs, varint protocols (for each: string name, varint length, metadata bytes).
  */
+
 import { must } from '../../../base/assert.ts';
 import { copyOf } from '../../../base/bytes.ts';
 import type { TopicId } from '../../../base/ids.ts';
 import type { Marker, TransactionIdentity } from '../../../record/marker.ts';
 import { type BodyCodecs, type ByteReader, type ByteWriter, type RecordCodec, recordCodec } from '../../../rsm/codec.ts';
+import { type ShareRecord, shareBodies } from '../share/image.ts';
 import type { ClassicMemberDetails, CommittedOffset, GroupDetails, MemberDetails, OffsetRange } from './image.ts';
 import { type PartitionKey, readPartitions, writePartitions } from './partition-key.ts';
 
@@ -70,6 +80,7 @@ export type GroupRecord =
   | { readonly type: 'classicAssignment'; readonly groupId: string; readonly memberId: string; readonly assignment: Uint8Array }
   | { readonly type: 'assignmentData'; readonly groupId: string; readonly memberId: string; readonly data: Uint8Array }
   | TransactionRecord
+  | ShareRecord
   | OffsetsLogRecord;
 
 export type OffsetsLogRecord =
@@ -88,6 +99,7 @@ export interface WrittenOffsets {
 }
 
 const bodies: BodyCodecs<GroupRecord> = {
+  ...shareBodies,
   group: { number: 1, write: writeGroup, read: (r) => ({ type: 'group', ...readGroup(r) }) },
   member: {
     number: 2,

@@ -2,10 +2,12 @@
  * Converts the records of a produce request from JSON to bytes. They are checked by hand, because checking each against a shape would cost
  * more than sending it.
  */
+
 import { FlotillaError, sentenceOf } from '../../../base/errors.ts';
 import { formatValue, quoted } from '../../../base/format-value.ts';
 import { isObject } from '../../../base/json/exact.ts';
 import { nearest } from '../../../base/nearest.ts';
+import type { RecordSchedule } from '../../../client/index.ts';
 import type { RecordHeader } from '../../../record/types.ts';
 import { type RecordPart, unframe } from '../../../schema/framing.ts';
 import { type Form, forms } from '../../../values/json/forms.ts';
@@ -109,6 +111,7 @@ export class RecordReader {
       headers: own.length === 0 ? this.#headers : [...own, ...this.#headers],
       partition: partitionOf(record) ?? this.#input.partition,
       ...timeOf(record),
+      ...scheduleOf(record),
     };
   }
 
@@ -185,6 +188,13 @@ function checkedBytes({ schema }: Encoder, bytes: Uint8Array, part: RecordPart, 
 function formOf({ form }: Fields): Form | undefined {
   if (form === undefined || forms.includes(form as Form)) return form as Form | undefined;
   throw wrong(`Its form is ${formatValue(form)}. Give one of ${forms.join(', ')}.`);
+}
+
+/** The producer checks the rest. */
+function scheduleOf({ deliverAt, delay, expiresAt }: Fields): RecordSchedule | undefined {
+  if ((deliverAt ?? delay ?? expiresAt ?? null) === null) return undefined;
+  const read = (time: unknown, name: string) => ((time ?? null) === null ? undefined : readTime(time, `Its ${name}`));
+  return { deliverAt: read(deliverAt, 'deliverAt'), delay: delay as number | undefined, expiresAt: read(expiresAt, 'expiresAt') };
 }
 
 function timeOf({ timestamp, offset }: Fields): Pick<Outgoing, 'timestamp' | 'offset'> {

@@ -7,11 +7,11 @@
 
 import { abortable } from '../../../base/abort.ts';
 import { type ErrorCode, FlotillaError } from '../../../base/errors.ts';
-import type { Client, Producer, RecordMetadata } from '../../../client/index.ts';
+import type { Client, Producer, RecordMetadata, RecordSchedule } from '../../../client/index.ts';
 import { recordSizeBound } from '../../../record/builder.ts';
 import type { RecordHeader } from '../../../record/types.ts';
 
-export interface Outgoing {
+export interface Outgoing extends RecordSchedule {
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
   readonly headers: readonly RecordHeader[];

@@ -32,6 +32,7 @@ export class ClassicWorld {
     for (const broker of [1, 2]) {
       const coordinator = await GroupCoordinator.open({
         partition: 0,
+        shareLimits: () => ({ sessionTimeoutMs: 45_000, maxMembers: 100 }),
         environment: world.environment,
         log: silentLogger,
         metadata: world.topics.store,

@@ -19,20 +19,14 @@ const ABSENT = 'absent';
 
 const OWN_TOPIC_KEYS = ['flotilla.schema.validation', 'retention.topic.bytes'];
 const NEWER_TOPIC_KEYS = ['errors.deadletterqueue.group.enable', 'remote.copy.lag.*', 'max.decompressed.message.bytes'];
-const KAFKA_FEATURES = ['metadata', 'kraft', 'share', 'streams', 'eligible.leader.replicas'];
+const KAFKA_FEATURES = ['metadata', 'kraft', 'streams', 'eligible.leader.replicas'];
 
 export const differences: readonly Difference[] = [
   {
-    methods: '`describeShareGroups`, the three methods for their offsets, `describeStreamsGroups`',
-    what: 'They fail at once with `UnsupportedVersionException`.',
-    why: 'Flotilla has no share groups or streams groups.',
-    cases: [
-      'describeShareGroups',
-      'listShareGroupOffsets',
-      'alterShareGroupOffsets',
-      'deleteShareGroupOffsets',
-      'describeStreamsGroups',
-    ].map((step) => [step, '*', '*', UNSUPPORTED]),
+    methods: '`describeStreamsGroups`',
+    what: 'It fails at once with `UnsupportedVersionException`.',
+    why: 'Flotilla has no streams groups.',
+    cases: [['describeStreamsGroups', '*', '*', UNSUPPORTED]],
   },
   {
     methods: '`createTopics`, `describeConfigs`',

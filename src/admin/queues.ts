@@ -1,0 +1,20 @@
+/** Describes many queues, for the lists of the command line and the console. */
+import { concurrently } from '../base/concurrently.ts';
+import { type Admin, type CallOptions, FlotillaError, type QueueDescription, type QueueName } from '../client/index.ts';
+
+const AT_ONCE = 8;
+/** The queue was deleted after it was listed, or the caller may only list it. */
+const SKIPPED: ReadonlySet<string> = new Set(['GROUP_ID_NOT_FOUND', 'UNKNOWN_TOPIC_OR_PARTITION', 'GROUP_AUTHORIZATION_FAILED']);
+
+/** Keeps the order of the queues. */
+export async function describeQueues(admin: Admin, queues: readonly QueueName[], call: CallOptions): Promise<QueueDescription[]> {
+  const described = new Map<QueueName, QueueDescription>();
+  await concurrently(queues, AT_ONCE, async (queue) => {
+    try {
+      described.set(queue, await admin.queues.describe(queue, call));
+    } catch (error) {
+      if (!(error instanceof FlotillaError && SKIPPED.has(error.code))) throw error;
+    }
+  });
+  return queues.flatMap((queue) => described.get(queue) ?? []);
+}

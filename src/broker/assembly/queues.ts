@@ -1,0 +1,21 @@
+/** Assembles the queues of the partitions that this broker leads. */
+import type { QueueSettings } from '../config/queue-settings.ts';
+import { type DeadLetterContext, writeDeadLetters } from '../operations/queues/dead-letter-topic.ts';
+import { BatchCache } from '../queues/batch-cache.ts';
+import { type BrokerQueueContext, QueueCounts } from '../queues/context.ts';
+import { QueueHost } from '../queues/host.ts';
+import { SteadyClock } from '../time/steady-clock.ts';
+import type { AssemblyContext } from './context.ts';
+
+export function assembleQueues(
+  { options }: AssemblyContext,
+  cluster: DeadLetterContext,
+  settingsOf: (groupId: string) => QueueSettings,
+): QueueHost {
+  const { environment, crc32c, log, compute } = options;
+  const context: BrokerQueueContext = {
+    ...{ environment, crc32c, log, settingsOf, clock: new SteadyClock(environment), counts: new QueueCounts() },
+    appendDeadLetters: (...letters) => writeDeadLetters(cluster, ...letters),
+  };
+  return new QueueHost(context, cluster.broker.partitions, new BatchCache(compute));
+}

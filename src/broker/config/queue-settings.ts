@@ -1,0 +1,71 @@
+/** The settings that apply to one queue: those of its group, and else the broker's. */
+import { byIdentity } from '../../base/cache.ts';
+import { MAX_DELIVERIES } from '../../queue/record-table.ts';
+import { durationOfReset, groupValue } from './group-settings.ts';
+import type { BoundedName, QueueConfig } from './queues.ts';
+
+const MAX_LOCKS = 100_000;
+
+/** Times are in milliseconds. */
+export interface QueueSettings {
+  readonly lockMs: number;
+  readonly deliveryLimit: number;
+  readonly maxLocks: number;
+  readonly maxWaiting: number;
+  readonly sessionTimeoutMs: number;
+  readonly heartbeatIntervalMs: number;
+  /** Where a group without a position begins. A number is the age of the first record. Undefined if the group does not say. */
+  readonly start: 'earliest' | 'latest' | number | undefined;
+  readonly isolation: 'read_committed' | 'read_uncommitted';
+  readonly mayRenew: boolean;
+  readonly isOrdered: boolean;
+  readonly backoff: { readonly firstMs: number; readonly multiplier: number; readonly maxMs: number };
+  /** Empty if there is none. */
+  readonly deadLetterTopic: string;
+  /** Whether a dead letter has the record's key, value and headers. */
+  readonly copiesRecords: boolean;
+}
+
+const NO_SETTINGS: ReadonlyMap<string, string> = new Map();
+
+const known = byIdentity((config: QueueConfig) => byIdentity((settings: ReadonlyMap<string, string>) => combined(config, settings)));
+
+/** A group's choice stays within the broker's bounds, which may have changed since. */
+export function queueSettings(config: QueueConfig, settings = NO_SETTINGS): QueueSettings {
+  return known(config)(settings);
+}
+
+function combined(config: QueueConfig, settings: ReadonlyMap<string, string>): QueueSettings {
+  const value = (key: string) => groupValue(settings, key);
+  const within = (name: BoundedName) => {
+    const { standard, min, max } = config.bounded[name];
+    const chosen = value(`share.${name}`) as number | undefined;
+    return chosen === undefined ? standard : Math.min(Math.max(chosen, min), max);
+  };
+  const sessionTimeoutMs = within('session.timeout.ms');
+  const reset = settings.get('share.auto.offset.reset')?.trim();
+  return {
+    lockMs: within('record.lock.duration.ms'),
+    deliveryLimit: Math.min(within('delivery.count.limit'), MAX_DELIVERIES),
+    maxLocks: Math.min(within('partition.max.record.locks'), MAX_LOCKS),
+    maxWaiting: config.maxWaiting,
+    sessionTimeoutMs,
+    heartbeatIntervalMs: Math.min(within('heartbeat.interval.ms'), Math.ceil(sessionTimeoutMs / 3)),
+    start: reset === undefined || reset === 'earliest' || reset === 'latest' ? reset : durationOfReset(reset),
+    isolation: value('share.isolation.level') as QueueSettings['isolation'],
+    mayRenew: value('share.renew.acknowledge.enable') === 'true',
+    isOrdered: value('share.ordering') === 'key',
+    backoff: {
+      firstMs: value('share.retry.backoff.ms') as number,
+      multiplier: value('share.retry.backoff.multiplier') as number,
+      maxMs: value('share.retry.backoff.max.ms') as number,
+    },
+    deadLetterTopic: ((value('errors.deadletterqueue.topic.name') as string | undefined) ?? '').trim(),
+    copiesRecords: value('errors.deadletterqueue.copy.record.enable') === 'true',
+  };
+}
+
+/** How long a record waits after its delivery with this number has failed. The first wait is never cut. */
+export function backoffAfter({ backoff: { firstMs, multiplier, maxMs } }: Pick<QueueSettings, 'backoff'>, deliveries: number): number {
+  return firstMs === 0 ? 0 : Math.ceil(Math.min(firstMs * multiplier ** (deliveries - 1), Math.max(firstMs, maxMs)));
+}

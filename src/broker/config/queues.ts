@@ -1,0 +1,115 @@
+/** The settings of queues, which Kafka calls share groups. Part of the table in keys.ts. */
+import type { ConfigKey } from './value.ts';
+
+const INT32_MAX = 2_147_483_647;
+
+/** The rows of a group setting's default, and of the bounds within which a group may choose. */
+function bounded<const Name extends string>(name: Name, row: Pick<ConfigKey, 'type' | 'doc'> & { default: string; min: number }) {
+  const shared = { type: row.type, min: row.min, max: INT32_MAX, isBound: false, dynamic: true } as const;
+  return [
+    { ...shared, key: `group.share.${name}`, default: row.default, doc: row.doc },
+    { ...shared, key: `group.share.min.${name}`, default: String(row.min), doc: `The least share.${name} that a group may choose.` },
+    { ...shared, key: `group.share.max.${name}`, default: String(INT32_MAX), doc: `The most share.${name} that a group may choose.` },
+  ] as const;
+}
+
+export const queueKeys = [
+  ...bounded('record.lock.duration.ms', {
+    ...{ type: 'duration', default: '30s', min: 1000 },
+    doc: 'How long a worker holds a record of a queue, unless it renews the lock. The record is then delivered again.',
+  }),
+  ...bounded('delivery.count.limit', {
+    ...{ type: 'int', default: '5', min: 2 },
+    doc: 'How often a queue delivers a record before it is dead. More than 32,767 counts as that number.',
+  }),
+  ...bounded('partition.max.record.locks', {
+    ...{ type: 'int', default: '2000', min: 100 },
+    doc: 'How many records of a partition the workers of a queue may hold together. More than 100,000 counts as that number.',
+  }),
+  ...bounded('session.timeout.ms', {
+    ...{ type: 'duration', default: '45s', min: 1 },
+    doc: "How long a queue's worker may send no heartbeat before it is removed from its group.",
+  }),
+  ...bounded('heartbeat.interval.ms', {
+    ...{ type: 'duration', default: '5s', min: 1 },
+    doc: "How often a queue's workers send heartbeats. The interval is capped at a third of the session timeout.",
+  }),
+  {
+    key: 'group.share.partition.max.waiting.records',
+    type: 'int',
+    default: '4000000',
+    min: 1000,
+    max: 100_000_000,
+    isBound: true,
+    dynamic: true,
+    doc: 'How many delayed records and retries a queue keeps track of in one partition. At this number it reads no further. Each takes about 24 bytes of memory on every replica.',
+  },
+  {
+    key: 'group.share.max.size',
+    type: 'int',
+    default: '20000',
+    min: 1,
+    max: 20_000,
+    isBound: true,
+    dynamic: true,
+    doc: "Maximum number of workers in a queue's group.",
+  },
+  {
+    key: 'group.share.max.share.sessions',
+    type: 'int',
+    default: '20000',
+    min: 1,
+    max: INT32_MAX,
+    isBound: true,
+    dynamic: true,
+    doc: "Maximum number of Kafka's share consumers that fetch from one broker.",
+  },
+  {
+    key: 'errors.deadletterqueue.topic.name.prefix',
+    type: 'string',
+    default: 'dlq.',
+    dynamic: true,
+    doc: "The name of a queue's dead letter topic must begin with this.",
+  },
+  {
+    key: 'flotilla.log.deadletterqueue.group.enable',
+    type: 'enum',
+    default: 'false',
+    values: ['true', 'false'],
+    dynamic: true,
+    doc: 'Whether queues may write dead letters to a topic. The broker writes them with its own rights.',
+  },
+] as const satisfies readonly ConfigKey[];
+
+/** The settings that a group may choose within bounds, without their prefix `share.`. */
+export const boundedNames = [
+  'record.lock.duration.ms',
+  'delivery.count.limit',
+  'partition.max.record.locks',
+  'session.timeout.ms',
+  'heartbeat.interval.ms',
+] as const;
+export type BoundedName = (typeof boundedNames)[number];
+
+export interface QueueConfig {
+  readonly bounded: Readonly<Record<BoundedName, { readonly standard: number; readonly min: number; readonly max: number }>>;
+  readonly maxWaiting: number;
+  readonly maxMembers: number;
+  readonly maxSessions: number;
+  readonly deadLetterPrefix: string;
+}
+
+export function queueConfig(number: (key: (typeof queueKeys)[number]['key']) => number, deadLetterPrefix: string): QueueConfig {
+  const valuesOf = (name: BoundedName) => ({
+    standard: number(`group.share.${name}`),
+    min: number(`group.share.min.${name}`),
+    max: number(`group.share.max.${name}`),
+  });
+  return {
+    bounded: Object.fromEntries(boundedNames.map((name) => [name, valuesOf(name)])) as QueueConfig['bounded'],
+    maxWaiting: number('group.share.partition.max.waiting.records'),
+    maxMembers: number('group.share.max.size'),
+    maxSessions: number('group.share.max.share.sessions'),
+    deadLetterPrefix,
+  };
+}

@@ -1,0 +1,107 @@
+/** An operator's commands on a queue. Each runs at the leaders of the topic's partitions. */
+import { FlotillaError } from '../../../base/errors.ts';
+import type { BrokerId } from '../../../base/ids.ts';
+import { type DeadRecords, deadRecords, describeQueue, type QueueDescription } from '../../queues/description.ts';
+import type { QueueHost } from '../../queues/host.ts';
+import type { LedQueues } from '../../queues/led-queues.ts';
+import { type Call, type CallLimits, withCallTimeout } from '../call.ts';
+import type { BrokerContext } from '../context.ts';
+import { failureOf } from '../failures.ts';
+import { findLeader } from '../leaders.ts';
+
+export type { QueueDescription };
+
+const MAX_LISTED = 1_000;
+/** The dead records of one response may take about this many bytes. Later partitions are listed without their content. */
+const MAX_LISTED_BYTES = 2 << 20;
+
+export interface QueueCommand {
+  readonly type: 'describe' | 'reset' | 'delete' | 'listDead' | 'retryDead' | 'discardDead';
+  readonly groupId: string;
+  readonly topic: string;
+  /** proto/flotilla/v1/queue.proto says what the offsets mean for each type. Empty means all partitions. */
+  readonly partitions: readonly { readonly partition: number; readonly offsets: readonly number[] }[];
+  /** For `listDead`. */
+  readonly limit: number;
+}
+
+export interface CommandResult extends Partial<DeadRecords> {
+  readonly partition: number;
+  readonly error?: FlotillaError | undefined;
+  /** Undefined if the group has no position on the partition. */
+  readonly description?: QueueDescription | undefined;
+  /** The number of dead records that were retried or discarded. */
+  readonly count?: number;
+}
+
+export interface CommandContext {
+  readonly broker: BrokerContext;
+  readonly host: QueueHost;
+  readonly others: { queueCommand(broker: BrokerId, command: QueueCommand, limits: CallLimits): Promise<readonly CommandResult[]> };
+}
+
+/** Returns the results in the order of the partitions. It checks no rights. Errors: UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST. */
+export async function runAtLeaders({ broker, host, others }: CommandContext, command: QueueCommand, call: Call): Promise<CommandResult[]> {
+  const topicId = broker.partitions.topicIdOf(command.topic);
+  const all = broker.metadata.image.topics.get(topicId)?.partitions ?? [];
+  checkCommand(command, all.length);
+  const targets = command.partitions.length > 0 ? command.partitions : all.map(({ partition }) => ({ partition, offsets: [] }));
+  const elsewhere = new Map<BrokerId, QueueCommand['partitions'][number][]>();
+  const results: Promise<readonly CommandResult[]>[] = [];
+  const run = (partitions: QueueCommand['partitions'], work: (limits: CallLimits) => Promise<readonly CommandResult[]>) => {
+    const failed = (error: unknown) => partitions.map(({ partition }) => ({ partition, error: failureOf(broker, error) }));
+    results.push(withCallTimeout(broker, call, `a command on the queue of group ${command.groupId}`, work).catch(failed));
+  };
+  for (const target of targets) {
+    const { partition, offsets } = target;
+    try {
+      const { here, there } = findLeader(broker, { topicId, partition }, call);
+      if (here === undefined) elsewhere.set(there, [...(elsewhere.get(there) ?? []), target]);
+      else run([target], async ({ signal }) => [{ partition, ...(await runHere(host.of(here), command, offsets, signal)) }]);
+    } catch (error) {
+      results.push(Promise.resolve([{ partition, error: failureOf(broker, error) }]));
+    }
+  }
+  for (const [there, partitions] of elsewhere) run(partitions, (limits) => others.queueCommand(there, { ...command, partitions }, limits));
+  return withinSize((await Promise.all(results)).flat().sort((a, b) => a.partition - b.partition));
+}
+
+function checkCommand({ type, topic, partitions }: QueueCommand, partitionCount: number): void {
+  const invalid = (why: string) => new FlotillaError('INVALID_REQUEST', why);
+  if (partitions.length > Math.max(partitionCount, MAX_LISTED)) throw invalid(`Topic ${topic} has only ${partitionCount} partitions.`);
+  if (partitions.some(({ offsets }) => !offsets.every(Number.isSafeInteger))) throw invalid('An offset must be an integer.');
+  if (type === 'reset' && (partitions.length === 0 || partitions.some(({ offsets }) => offsets.length !== 1)))
+    throw invalid('A reset must name its partitions, each with one offset.');
+}
+
+async function runHere(
+  led: LedQueues,
+  command: QueueCommand,
+  offsets: readonly number[],
+  signal: AbortSignal,
+): Promise<Omit<CommandResult, 'partition'>> {
+  const { type, groupId, limit } = command;
+  if (type === 'reset' || type === 'delete') {
+    await (type === 'reset' ? led.reset(groupId, offsets[0] ?? 0) : led.remove(groupId));
+    return {};
+  }
+  if (type === 'retryDead' || type === 'discardDead')
+    return {
+      count: await led.clearDead(groupId, type === 'retryDead' ? 'revived' : 'discarded', offsets.length > 0 ? offsets : undefined, signal),
+    };
+  const queue = await led.existing(groupId);
+  if (queue === undefined) return {};
+  await queue.confirmed(false, signal);
+  return type === 'describe'
+    ? { description: await describeQueue(queue) }
+    : deadRecords(queue, offsets[0] ?? 0, Math.min(limit, MAX_LISTED));
+}
+
+function withinSize(results: CommandResult[]): CommandResult[] {
+  let bytes = 0;
+  return results.map((result) => {
+    if (bytes > MAX_LISTED_BYTES) return { ...result, chunks: [] };
+    for (const { length } of result.chunks ?? []) bytes += length;
+    return result;
+  });
+}

@@ -1,0 +1,63 @@
+/** The topic that gets a copy of a queue's dead records. The broker writes to it with its own rights, so the topic must allow that. */
+import { FlotillaError } from '../../../base/errors.ts';
+import type { BrokerId, TopicId } from '../../../base/ids.ts';
+import type { TopicImage } from '../../../metadata/image.ts';
+import { effectiveTopicConfig } from '../../config/dynamic-config.ts';
+import { type CallLimits, withCallTimeout } from '../call.ts';
+import type { BrokerContext } from '../context.ts';
+import { findLeader } from '../leaders.ts';
+
+export interface DeadLetterBatch {
+  readonly topicId: TopicId;
+  readonly partition: number;
+  readonly batch: Uint8Array;
+}
+
+export interface DeadLetterContext {
+  readonly broker: BrokerContext;
+  readonly others: { appendDeadLetters(broker: BrokerId, letters: DeadLetterBatch, limits: CallLimits): Promise<void> };
+}
+
+/** Errors: INVALID_CONFIG. */
+export function deadLetterTopic({ config, metadata }: Pick<BrokerContext, 'config' | 'metadata'>, name: string): TopicImage {
+  const { deadLetterPrefix } = config.queues;
+  const refusal = (why: string) => new FlotillaError('INVALID_CONFIG', `${name} cannot be a dead letter topic. ${why}`);
+  if (!name.startsWith(deadLetterPrefix))
+    throw refusal(`Its name must begin with ${deadLetterPrefix} (errors.deadletterqueue.topic.name.prefix).`);
+  if (name.startsWith('_')) throw refusal('Its name must not begin with an underscore.');
+  const topicId = metadata.image.topicIds.get(name);
+  const topic = topicId && metadata.image.topics.get(topicId);
+  if (topic === undefined) throw refusal('Create it first, with errors.deadletterqueue.group.enable=true.');
+  if (!effectiveTopicConfig(topic.configs, config.topicDefaults).config.takesDeadLetters)
+    throw refusal('Set errors.deadletterqueue.group.enable=true on it.');
+  return topic;
+}
+
+/** `source` is the partition of the dead records. Errors: INVALID_CONFIG, those of findLeader and Partition.produce. */
+export async function writeDeadLetters(
+  { broker, others }: DeadLetterContext,
+  name: string,
+  source: number,
+  batch: Uint8Array,
+  signal: AbortSignal,
+): Promise<void> {
+  const { topicId, partitions } = deadLetterTopic(broker, name);
+  const letters = { topicId, partition: source % partitions.length, batch };
+  const { there } = findLeader(broker, letters, { forwarded: false });
+  if (there === undefined) return appendDeadLetters(broker, letters);
+  await withCallTimeout(broker, { signal, timeoutMs: 0 }, `writing dead letters to ${name}`, (limits) =>
+    others.appendDeadLetters(there, letters, limits),
+  );
+}
+
+/** Appends to a partition that this broker leads. The partition keeps the bytes. */
+export async function appendDeadLetters(broker: BrokerContext, { topicId, partition, batch }: DeadLetterBatch): Promise<void> {
+  const { partitions, validator, environment, config } = broker;
+  const found = partitions.find(topicId, partition);
+  deadLetterTopic(broker, found.topic);
+  await validator.produce(found, batch, {
+    acks: 'quorum',
+    leaderEpoch: 0,
+    deadlineMs: environment.monotonicMs() + config.requestTimeoutMs,
+  });
+}

@@ -1,0 +1,155 @@
+/** Hands out the records of queues and takes their acknowledgements, on the partitions that this broker leads. */
+import { onAbort } from '../../../base/abort.ts';
+import { FlotillaError } from '../../../base/errors.ts';
+import type { TopicId } from '../../../base/ids.ts';
+import type { Caller } from '../../access/caller.ts';
+import type { QueueHost } from '../../queues/host.ts';
+import type { DefaultStart, LedQueues } from '../../queues/led-queues.ts';
+import type { HeldLock } from '../../queues/locks.ts';
+import type { Outcome, Queue } from '../../queues/queue.ts';
+import type { AcquireRequest, Delivery } from '../../queues/selection.ts';
+import type { BrokerContext } from '../context.ts';
+import { failureOf } from '../failures.ts';
+import { checkNamedGroup } from '../group-input.ts';
+import { checkQueuesLevel } from './level.ts';
+
+export type { AcquireRequest, Delivery, Outcome, Queue };
+
+export const MAX_HOLDER_LENGTH = 255;
+const MAX_MESSAGE_LENGTH = 1_000;
+
+export interface QueuePartition {
+  readonly topicId: TopicId;
+  readonly partition: number;
+}
+
+/** A worker's request for one group. */
+export interface Worker {
+  readonly groupId: string;
+  readonly caller: Caller;
+  readonly start: DefaultStart;
+}
+
+export class Deliveries {
+  readonly #context: BrokerContext;
+  readonly #host: QueueHost;
+
+  constructor(context: BrokerContext, host: QueueHost) {
+    this.#context = context;
+    this.#host = host;
+  }
+
+  /** Call it first for each request. Errors: GROUP_AUTHORIZATION_FAILED, INVALID_GROUP_ID, UNSUPPORTED_VERSION. */
+  admit({ groupId, caller }: Worker): void {
+    this.#context.authorizer.require(caller, 'work-in-queue', groupId);
+    checkNamedGroup(groupId);
+    checkQueuesLevel(this.#context);
+  }
+
+  lockMs(groupId: string): number {
+    return this.#host.context.settingsOf(groupId).lockMs;
+  }
+
+  /**
+   * Finds the group's queue on each partition, and gives it a position where it has none. Errors for each: TOPIC_AUTHORIZATION_FAILED,
+   * those of Partitions.find, QueueHost.of and LedQueues.queueOf.
+   */
+  async queuesOf(worker: Worker, partitions: readonly QueuePartition[]): Promise<(Queue | FlotillaError)[]> {
+    const { groupId, start } = worker;
+    const found = partitions.map((partition) => {
+      try {
+        const led = this.#led(worker, partition);
+        return led.current(groupId) ?? led.queueOf(groupId, start).catch(this.failure);
+      } catch (error) {
+        return this.failure(error);
+      }
+    });
+    return Promise.all(found);
+  }
+
+  /** Returns the queue to acknowledge records of, or undefined if the group has no position. Errors: as for {@link queuesOf}. */
+  queueOf(worker: Worker, partition: QueuePartition): Queue | undefined {
+    return this.#led(worker, partition).current(worker.groupId);
+  }
+
+  /**
+   * Takes records from the queues in order, up to the request's limits for all of them together. The locks of all partitions commit at the
+   * same time. A result is undefined if its queue had no records or was not needed.
+   */
+  async acquire(queues: readonly (Queue | FlotillaError)[], request: AcquireRequest): Promise<(Delivery | FlotillaError | undefined)[]> {
+    let { maxRecords, maxBytes } = request;
+    const results: (Promise<Delivery | FlotillaError> | FlotillaError | undefined)[] = [];
+    for (const queue of queues) {
+      if (queue instanceof FlotillaError || maxRecords <= 0 || maxBytes <= 0) {
+        results.push(queue instanceof FlotillaError ? queue : undefined);
+        continue;
+      }
+      const selection = await queue.select({ ...request, maxRecords, maxBytes }).catch(this.failure);
+      if (selection instanceof FlotillaError) results.push(selection);
+      else {
+        results.push(selection.count === 0 ? undefined : queue.deliver(selection).catch(this.failure));
+        maxRecords = selection.room === 0 && selection.count > 0 ? 0 : maxRecords - selection.count;
+        maxBytes -= selection.bytes;
+      }
+    }
+    return Promise.all(results);
+  }
+
+  /** Resolves with true once one of the queues may have records or has closed, and with false when the time is up or the signal aborts. */
+  untilAvailable(queues: readonly Queue[], wants: number, waitMs: number, signal: AbortSignal): Promise<boolean> {
+    if (signal.aborted) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      const end = (isReady: boolean) => {
+        timer.cancel();
+        for (const remove of removals) remove();
+        resolve(isReady);
+      };
+      const watcher = { wants, wake: () => end(true) };
+      const timer = this.#context.environment.after(waitMs, () => end(false));
+      const removals = [onAbort(signal, () => end(false)), ...queues.map((queue) => queue.watch(watcher))];
+    });
+  }
+
+  /**
+   * Applies the outcome to those of the records that the holder has, or without offsets to all that it has. Resolves after the commit with
+   * the offsets that it was refused for. A repeated `accept` or `reject` is not refused. Errors: NOT_LEADER_OR_FOLLOWER, ABORTED, and
+   * INVALID_RECORD_STATE if the group does not allow renewals.
+   */
+  async acknowledge(
+    queue: Queue,
+    holder: string,
+    offsets: readonly number[] | undefined,
+    outcome: Outcome,
+    signal: AbortSignal,
+  ): Promise<number[]> {
+    if (outcome.type === 'renew') this.checkRenewal(queue.groupId);
+    const held: HeldLock[] = offsets === undefined ? queue.locks.of(holder) : [];
+    const others: number[] = [];
+    for (const offset of new Set(offsets)) {
+      const lock = queue.locks.get(offset);
+      if (lock?.holder === holder) held.push(lock);
+      else others.push(offset);
+    }
+    queue.settle(held, 'message' in outcome ? { ...outcome, message: outcome.message?.slice(0, MAX_MESSAGE_LENGTH) } : outcome);
+    await queue.confirmed(held.length > 0 && outcome.type !== 'renew', signal);
+    if (outcome.type === 'accept') return others.filter((offset) => !queue.isFinished(offset));
+    return outcome.type === 'reject' ? others.filter((offset) => queue.state.dead.get(offset) === undefined) : others;
+  }
+
+  /** Errors: INVALID_RECORD_STATE. */
+  checkRenewal(groupId: string): void {
+    if (this.#host.context.settingsOf(groupId).mayRenew) return;
+    throw new FlotillaError(
+      'INVALID_RECORD_STATE',
+      `Group ${groupId} has share.renew.acknowledge.enable=false, so its locks cannot be renewed.`,
+    );
+  }
+
+  readonly failure = (error: unknown): FlotillaError => failureOf(this.#context, error);
+
+  #led({ caller }: Worker, { topicId, partition }: QueuePartition): LedQueues {
+    const { authorizer, partitions } = this.#context;
+    if (authorizer.isEnforced) authorizer.require(caller, 'fetch', { topicId });
+    return this.#host.of(partitions.find(topicId, partition));
+  }
+}

@@ -1,0 +1,173 @@
+/** The groups of queues: their members, and what operators do with them. Only a group's coordinator answers for the group. */
+import { FlotillaError } from '../../../base/errors.ts';
+import type { GroupCoordinator } from '../../../coordinator/group/coordinator.ts';
+import { type AssignedTopic, assignmentOf } from '../../../coordinator/group/share/assignment.ts';
+import {
+  checkEmpty,
+  findShareGroup,
+  type ShareHeartbeat,
+  type ShareHeartbeatResult,
+} from '../../../coordinator/group/share/coordinator.ts';
+import type { ShareGroup, ShareMember } from '../../../coordinator/group/share/image.ts';
+import type { Action } from '../../access/authorization/actions.ts';
+import type { Coverage } from '../../coordinators/host.ts';
+import type { GroupCoordinators } from '../../groups/coordinators.ts';
+import { type Call, withCallTimeout } from '../call.ts';
+import { checkedSubscription, checkNamedGroup, MAX_NAME_LENGTH } from '../group-input.ts';
+import { type CommandContext, type CommandResult, type QueueCommand, runAtLeaders } from './commands.ts';
+import { MAX_HOLDER_LENGTH } from './deliveries.ts';
+import { checkQueuesLevel } from './level.ts';
+
+export type { AssignedTopic, ShareGroup, ShareMember };
+
+/** The epoch with which a member leaves. */
+export const LEAVES = -1;
+
+export interface DescribedShareGroup {
+  readonly group: ShareGroup;
+  readonly members: readonly { readonly member: ShareMember; readonly assigned: readonly AssignedTopic[] }[];
+}
+
+/** The rights that each command needs on the group and on the topic. */
+const rights: Readonly<Record<QueueCommand['type'], readonly [Action, Action]>> = {
+  describe: ['fetch-offsets', 'see-topic-offsets'],
+  reset: ['reset-offsets', 'change-topic-offsets'],
+  delete: ['delete-offsets', 'change-topic-offsets'],
+  listDead: ['fetch-offsets', 'fetch'],
+  retryDead: ['change-dead-letters', 'change-topic-offsets'],
+  discardDead: ['change-dead-letters', 'change-topic-offsets'],
+};
+
+/**
+ * Every method can fail with GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, INVALID_GROUP_ID, UNSUPPORTED_VERSION,
+ * NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, REQUEST_TIMED_OUT or ABORTED.
+ */
+export class ShareGroupOperations {
+  readonly #context: CommandContext;
+  readonly #coordinators: GroupCoordinators;
+
+  constructor(context: CommandContext, coordinators: GroupCoordinators) {
+    this.#context = context;
+    this.#coordinators = coordinators;
+  }
+
+  /** Resolves with undefined if the member has left. Errors: INVALID_REQUEST, those of ShareCoordinator.heartbeat. */
+  async heartbeat(given: Omit<ShareHeartbeat, 'clientId' | 'host'>, call: Call): Promise<ShareHeartbeatResult | undefined> {
+    const { groupId, memberId, epoch } = given;
+    const { clientId, host } = call.caller;
+    const topics = this.#admit(groupId, given.topics, call);
+    const invalid = (why: string) => new FlotillaError('INVALID_REQUEST', why);
+    if (memberId === '' || memberId.length > MAX_HOLDER_LENGTH)
+      throw invalid(`member_id must have 1 to ${MAX_HOLDER_LENGTH} characters, such as a UUID.`);
+    if (Math.max(clientId.length, given.rack?.length ?? 0) > MAX_NAME_LENGTH)
+      throw invalid(`A client id and a rack can have at most ${MAX_NAME_LENGTH} characters.`);
+    if (epoch < LEAVES) throw invalid(`member_epoch ${epoch} is not valid. It must be -1 or more.`);
+    if (epoch === 0 && !topics?.length) throw invalid('A joining member must subscribe to a topic.');
+    return this.#atCoordinator(groupId, call, async ({ share }) =>
+      epoch === LEAVES ? void (await share.leave(groupId, memberId)) : share.heartbeat({ ...given, topics, clientId, host }),
+    );
+  }
+
+  heartbeatIntervalMs(groupId: string): number {
+    return this.#context.host.context.settingsOf(groupId).heartbeatIntervalMs;
+  }
+
+  /** Makes a queue known whose workers are no members. Errors: GROUP_ID_NOT_FOUND, UNKNOWN_TOPIC_OR_PARTITION. */
+  async register(groupId: string, topic: string, call: Call): Promise<void> {
+    this.#admit(groupId, [topic], call);
+    this.#context.broker.partitions.topicIdOf(topic);
+    await this.#atCoordinator(groupId, call, ({ share }) => share.register(groupId, [topic], false));
+  }
+
+  /** Lists the groups that this broker coordinates and the caller may describe. */
+  async list(call: Call): Promise<{ readonly groups: readonly ShareGroup[]; readonly coverage: Coverage }> {
+    const { broker } = this.#context;
+    const read = (coordinator: GroupCoordinator) => coordinator.read(({ shareGroups }) => [...(shareGroups?.values() ?? [])]);
+    const { answers, coverage } = await withCallTimeout(broker, call, 'listing queues', () => this.#coordinators.readLed(read));
+    return { groups: answers.flat().filter(({ groupId }) => broker.authorizer.allows(call.caller, 'list-groups', groupId)), coverage };
+  }
+
+  /** The group's topics that exist and that the caller may describe. */
+  visibleTopics({ topics }: ShareGroup, { caller }: Call): string[] {
+    const { metadata, authorizer } = this.#context.broker;
+    return topics.filter((topic) => metadata.image.topicIds.has(topic) && authorizer.allows(caller, 'see-topic-offsets', topic));
+  }
+
+  /** Errors: GROUP_ID_NOT_FOUND. */
+  async describe(groupId: string, call: Call): Promise<DescribedShareGroup> {
+    const { authorizer, metadata } = this.#context.broker;
+    authorizer.require(call.caller, 'describe-group', groupId);
+    const group = await this.#find(groupId, call);
+    return {
+      group,
+      members: Array.from(group.members.values(), (member) => ({ member, assigned: assignmentOf(group, member, metadata.image) })),
+    };
+  }
+
+  /**
+   * Runs the command at the partitions' leaders. A reset creates the group if needed. With `removesGroup`, a delete also removes a group
+   * that has no other topic. Errors: GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP, those of runAtLeaders.
+   */
+  async run(
+    command: QueueCommand,
+    call: Call,
+    removesGroup = false,
+  ): Promise<{ readonly group?: ShareGroup; readonly results: readonly CommandResult[] }> {
+    const { type, groupId, topic } = command;
+    const { broker } = this.#context;
+    broker.authorizer.require(call.caller, rights[type][0], groupId);
+    broker.authorizer.require(call.caller, rights[type][1], topic);
+    checkNamedGroup(groupId);
+    checkQueuesLevel(broker);
+    if (call.forwarded) return { results: await runAtLeaders(this.#context, command, call) };
+    broker.partitions.topicIdOf(topic);
+    if (type === 'reset') await this.#atCoordinator(groupId, call, ({ share }) => share.register(groupId, [topic], true));
+    const group = await this.#find(groupId, call);
+    if (type === 'delete') checkEmpty(group);
+    const results = await runAtLeaders(this.#context, command, call);
+    if (type === 'delete' && command.partitions.length === 0 && results.every(({ error }) => error === undefined))
+      await this.#atCoordinator(groupId, call, ({ share }) => share.forget(groupId, [topic], removesGroup));
+    return { group, results };
+  }
+
+  /**
+   * Deletes the group with its positions. Resolves with false if there is no such share group. It checks no rights. Errors:
+   * NON_EMPTY_GROUP, and those of a partition's leader.
+   */
+  async deleteGroup(groupId: string, call: Call): Promise<boolean> {
+    const group = await this.#atCoordinator(groupId, call, (coordinator) =>
+      coordinator.read(({ shareGroups }) => shareGroups?.get(groupId)),
+    );
+    if (group === undefined) return false;
+    checkEmpty(group);
+    for (const topic of group.topics.filter((name) => this.#context.broker.metadata.image.topicIds.has(name))) {
+      const results = await runAtLeaders(this.#context, { type: 'delete', groupId, topic, partitions: [], limit: 0 }, call);
+      for (const { error } of results) if (error !== undefined) throw error;
+    }
+    await this.#atCoordinator(groupId, call, ({ share }) => share.forget(groupId, group.topics, true));
+    return true;
+  }
+
+  /** Returns the topics, checked and sorted. */
+  #admit(groupId: string, topics: readonly string[] | undefined, { caller }: Call): readonly string[] | undefined {
+    const { broker } = this.#context;
+    broker.authorizer.require(caller, 'work-in-queue', groupId);
+    for (const topic of topics ?? []) broker.authorizer.check(caller, 'subscribe', topic);
+    checkNamedGroup(groupId);
+    checkQueuesLevel(broker);
+    return topics && checkedSubscription({ topics, pattern: '', assignor: '', userData: new Uint8Array() }).topics;
+  }
+
+  #find(groupId: string, call: Call): Promise<ShareGroup> {
+    checkNamedGroup(groupId);
+    return this.#atCoordinator(groupId, call, (coordinator) => coordinator.read((image) => findShareGroup(image, groupId)));
+  }
+
+  async #atCoordinator<T>(groupId: string, call: Call, work: (coordinator: GroupCoordinator) => Promise<T>): Promise<T> {
+    try {
+      return await withCallTimeout(this.#context.broker, call, `a request of group ${groupId}`, () => work(this.#coordinators.of(groupId)));
+    } catch (error) {
+      throw this.#coordinators.redirected(groupId, error);
+    }
+  }
+}

@@ -1,0 +1,206 @@
+/** The batches that queues have read lately. Workers take a few records at a time, and each would otherwise cost a read of its batch. */
+import { copyOf } from '../../base/bytes.ts';
+import type { Compute } from '../../base/compute.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { payloadOf, readBatchHeader, splitBatches } from '../../record/batch.ts';
+import type { CompressionTable } from '../../record/compression.ts';
+import { OpenedBatch } from '../../record/opened-batch.ts';
+import type { BatchHeader } from '../../record/types.ts';
+import type { Isolation, Partition } from '../partition/partition.ts';
+
+/** For all partitions of a broker. */
+const CACHE_BYTES = 16 << 20;
+const READ_BYTES = 128 << 10;
+const READS_PER_PARTITION = 128;
+/** About the memory of an opened record, and of a batch besides its bytes. */
+const RECORD_BYTES = 96;
+const BATCH_BYTES = 400;
+/** The event loop decompresses a batch up to these sizes. */
+const INLINE_COMPRESSED_BYTES = 32 << 10;
+const INLINE_DECOMPRESSED_BYTES = 512 << 10;
+
+/** The offsets from a reader's position to `nextOffset`. */
+export interface Stretch {
+  readonly nextOffset: number;
+  /** Undefined if the reader has no records there: markers, aborted records, or a gap that compaction left. */
+  readonly batch: OpenedBatch | undefined;
+  /** Set if the records cannot be decoded. */
+  readonly problem?: FlotillaError | undefined;
+}
+
+interface CachedBatch {
+  readonly header: BatchHeader;
+  readonly bytes: Uint8Array;
+  readonly nextOffset: number;
+  readonly isAborted: boolean;
+  opened: OpenedBatch | FlotillaError | undefined;
+}
+
+/** The result of one read of the log. */
+interface CachedRead {
+  readonly from: number;
+  readonly nextOffset: number;
+  readonly isolation: Isolation;
+  readonly batches: readonly CachedBatch[];
+  /** The reads of its partition. */
+  readonly siblings: Set<CachedRead>;
+  bytes: number;
+}
+
+/** Bounds the memory of all partitions' batches. The oldest read leaves first. */
+export class BatchCache {
+  readonly compute: Pick<Compute, 'decompress'>;
+  readonly #reads = new Set<CachedRead>();
+  #bytes = 0;
+
+  constructor(compute: Pick<Compute, 'decompress'>) {
+    this.compute = compute;
+  }
+
+  /** Adds the read if it is new, and counts more bytes for it. */
+  keep(read: CachedRead, moreBytes: number): void {
+    this.drop(read);
+    read.bytes += moreBytes;
+    for (const oldest of this.#reads) {
+      if (this.#bytes + read.bytes <= CACHE_BYTES) break;
+      this.drop(oldest);
+    }
+    for (const oldest of read.siblings) if (read.siblings.size >= READS_PER_PARTITION) this.drop(oldest);
+    this.#reads.add(read);
+    read.siblings.add(read);
+    this.#bytes += read.bytes;
+  }
+
+  drop(read: CachedRead): void {
+    read.siblings.delete(read);
+    if (this.#reads.delete(read)) this.#bytes -= read.bytes;
+  }
+}
+
+/** The cached batches of one partition. */
+export class PartitionBatches {
+  readonly #partition: Partition;
+  readonly #cache: BatchCache;
+  readonly #reads = new Set<CachedRead>();
+  /** By isolation and offset. Workers that wait for the same batch share the work. */
+  readonly #loading = new Map<string, Promise<Stretch>>();
+  #newest: CachedRead | undefined;
+
+  constructor(partition: Partition, cache: BatchCache) {
+    this.#partition = partition;
+    this.#cache = cache;
+  }
+
+  /** Returns undefined if {@link load} is needed. */
+  cached(offset: number, isolation: Isolation): Stretch | undefined {
+    const read = this.#readOf(offset, isolation);
+    return read && this.#stretchIn(read, offset);
+  }
+
+  /** The offset must be readable with that isolation. Errors: those of Partition.read and Compute.decompress. */
+  load(offset: number, isolation: Isolation): Promise<Stretch> {
+    const key = `${isolation} ${offset}`;
+    const loading = this.#loading.get(key) ?? this.#load(offset, isolation).finally(() => this.#loading.delete(key));
+    this.#loading.set(key, loading);
+    return loading;
+  }
+
+  clear(): void {
+    for (const read of this.#reads) this.#cache.drop(read);
+    this.#newest = undefined;
+  }
+
+  #readOf(offset: number, isolation: Isolation): CachedRead | undefined {
+    const covers = (read: CachedRead) => read.from <= offset && offset < read.nextOffset && read.isolation === isolation;
+    if (this.#newest === undefined || !this.#reads.has(this.#newest) || !covers(this.#newest))
+      this.#newest = [...this.#reads].findLast(covers);
+    return this.#newest;
+  }
+
+  async #load(offset: number, isolation: Isolation): Promise<Stretch> {
+    const read = this.#readOf(offset, isolation) ?? (await this.#read(offset, isolation));
+    const known = this.#stretchIn(read, offset);
+    if (known !== undefined) return known;
+    const batch = batchAt(read, offset) as CachedBatch;
+    const payload = await this.#cache.compute.decompress(copyOf(batch.bytes)).catch(asProblem);
+    if (batch.opened === undefined) this.#open(read, batch, payload);
+    return this.#stretchIn(read, offset) as Stretch;
+  }
+
+  async #read(offset: number, isolation: Isolation): Promise<CachedRead> {
+    const { chunks, bytes, nextOffset, aborted = [], release } = await this.#partition.read(offset, READ_BYTES, isolation);
+    const batches = chunks
+      .flatMap((chunk) => splitBatches(copyOf(chunk)))
+      .map((stored): CachedBatch => {
+        const header = readBatchHeader(stored);
+        const { baseOffset, lastOffsetDelta, producerId, isTransactional } = header;
+        const isOwn = (each: (typeof aborted)[number]) =>
+          each.producerId === producerId && each.firstOffset <= baseOffset && baseOffset < each.lastOffset;
+        return {
+          header,
+          bytes: stored,
+          nextOffset: baseOffset + lastOffsetDelta + 1,
+          isAborted: isTransactional && aborted.some(isOwn),
+          opened: undefined,
+        };
+      });
+    release?.();
+    const from = Math.min(offset, batches[0]?.header.baseOffset ?? offset);
+    const read = { from, nextOffset, isolation, batches, siblings: this.#reads, bytes: 0 };
+    this.#cache.keep(read, bytes + (batches.length + 1) * BATCH_BYTES);
+    return read;
+  }
+
+  /** Returns undefined if another thread must decompress the batch. */
+  #stretchIn(read: CachedRead, offset: number): Stretch | undefined {
+    const batch = batchAt(read, offset);
+    if (batch === undefined) return { nextOffset: read.nextOffset, batch: undefined };
+    const { header, nextOffset } = batch;
+    if (offset < header.baseOffset) return { nextOffset: header.baseOffset, batch: undefined };
+    if (header.isControl || batch.isAborted) return { nextOffset, batch: undefined };
+    if (batch.opened === undefined) {
+      const payload = inlinePayload(batch, this.#partition.compression);
+      if (payload === undefined) return undefined;
+      this.#open(read, batch, payload);
+    }
+    return batch.opened instanceof OpenedBatch
+      ? { nextOffset, batch: batch.opened }
+      : { nextOffset, batch: undefined, problem: batch.opened };
+  }
+
+  #open(read: CachedRead, batch: CachedBatch, payload: Uint8Array | FlotillaError): void {
+    try {
+      if (payload instanceof FlotillaError) throw payload;
+      batch.opened = new OpenedBatch(batch.bytes, payload);
+      this.#cache.keep(read, batch.opened.records.length * RECORD_BYTES + (batch.header.compression === 'none' ? 0 : payload.length));
+    } catch (error) {
+      batch.opened = asProblem(error);
+    }
+  }
+}
+
+/** The first batch that ends after the offset. */
+function batchAt({ batches }: CachedRead, offset: number): CachedBatch | undefined {
+  let low = 0;
+  for (let high = batches.length; low < high; ) {
+    const middle = (low + high) >>> 1;
+    if ((batches[middle] as CachedBatch).nextOffset <= offset) low = middle + 1;
+    else high = middle;
+  }
+  return batches[low];
+}
+
+function inlinePayload({ header, bytes }: CachedBatch, compression: CompressionTable): Uint8Array | FlotillaError | undefined {
+  if (header.compression !== 'none' && bytes.length > INLINE_COMPRESSED_BYTES) return undefined;
+  try {
+    return payloadOf(bytes, header, { compression, maxBytes: INLINE_DECOMPRESSED_BYTES });
+  } catch (error) {
+    return error instanceof FlotillaError && error.code === 'MESSAGE_TOO_LARGE' ? undefined : asProblem(error);
+  }
+}
+
+/** Releases that did not inspect batches may have stored one that nobody can decode. Any other failure is passed on. */
+function asProblem(error: unknown): FlotillaError {
+  if (error instanceof FlotillaError && error.code !== 'REQUEST_TIMED_OUT') return error;
+  throw error;
+}

@@ -1,0 +1,118 @@
+/** Writes the changes of a partition's queues to its log. The changes of one turn share an entry, whichever group or worker made them. */
+import type { Scheduler } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { QueueChange } from '../../queue/changes.ts';
+import { proposeChanges } from '../partition/delayed-records.ts';
+import type { Partition } from '../partition/partition.ts';
+
+/** An entry is closed at this many records. A record takes at most about 20 bytes. */
+const ENTRY_RECORDS = 10_000;
+/** No more records are read while this many are not committed. */
+const MAX_UNCOMMITTED_RECORDS = 20_000;
+/** The texts of a change count as one record for this many characters. */
+const RECORD_CHARACTERS = 8;
+const RETRY_MS = 10;
+
+interface Draft {
+  readonly changes: QueueChange[];
+  records: number;
+  readonly commit: PromiseWithResolvers<void>;
+}
+
+export class ChangeWriter {
+  readonly #partition: Partition;
+  readonly #scheduler: Scheduler;
+  readonly #term: number;
+  /** The entries that are not proposed yet, in order. */
+  readonly #drafts: Draft[] = [];
+  #last: Promise<void> = Promise.resolve();
+  #uncommitted = 0;
+  #closed: FlotillaError | undefined;
+
+  /** It writes only in the partition's current term. */
+  constructor(partition: Partition, scheduler: Scheduler) {
+    this.#partition = partition;
+    this.#scheduler = scheduler;
+    this.#term = partition.leaderEpoch;
+  }
+
+  /** The number of further records that may be read before a commit. */
+  get room(): number {
+    return MAX_UNCOMMITTED_RECORDS - this.#uncommitted;
+  }
+
+  /**
+   * Resolves once the change is applied here. It rejects only if the leadership ends, and the change may then still commit. The caller
+   * need not handle that.
+   */
+  write(change: QueueChange): Promise<void> {
+    if (this.#closed !== undefined) return this.#last;
+    const last = this.#drafts.at(-1);
+    const draft = last !== undefined && last.records < ENTRY_RECORDS ? last : this.#newDraft();
+    const records = sizeOf(change);
+    draft.changes.push(change);
+    draft.records += records;
+    this.#uncommitted += records;
+    return draft.commit.promise;
+  }
+
+  /** Resolves once all changes so far are applied. */
+  committed(): Promise<void> {
+    return this.#last;
+  }
+
+  close(error: FlotillaError): void {
+    this.#closed = error;
+    this.#last = Promise.reject(error);
+    this.#last.catch(() => undefined);
+    for (const { commit } of this.#drafts.splice(0)) commit.reject(error);
+  }
+
+  #newDraft(): Draft {
+    const draft = { changes: [], records: 0, commit: Promise.withResolvers<void>() };
+    this.#last = draft.commit.promise;
+    this.#last.catch(() => undefined);
+    if (this.#drafts.push(draft) === 1) this.#scheduler.nextTurn(() => this.#propose());
+    return draft;
+  }
+
+  #propose(): void {
+    const { replica, state } = this.#partition;
+    for (let draft = this.#drafts[0]; draft !== undefined; draft = this.#drafts[0]) {
+      const index = this.#leads ? this.#tried(() => proposeChanges(replica, (draft as Draft).changes)) : undefined;
+      if (index === undefined) {
+        // Later changes build on these. So they wait until the log takes them, or until the leadership ends and closes this writer.
+        this.#scheduler.after(RETRY_MS, () => this.#propose());
+        return;
+      }
+      this.#drafts.shift();
+      const { records, commit } = draft;
+      state.untilApplied(index, Number.POSITIVE_INFINITY).then(() => {
+        this.#uncommitted -= records;
+        // The entry that was applied at this index may be a newer leader's.
+        if (this.#leads) commit.resolve();
+        else commit.reject(state.notLeader('the leader changed before the change was committed'));
+      }, commit.reject);
+    }
+  }
+
+  get #leads(): boolean {
+    return this.#partition.isLeader && this.#partition.leaderEpoch === this.#term;
+  }
+
+  /** The log refuses entries while its leadership is being transferred, and while too many are uncommitted. */
+  #tried(propose: () => number): number | undefined {
+    try {
+      return propose();
+    } catch (error) {
+      if (error instanceof FlotillaError) return undefined;
+      throw error;
+    }
+  }
+}
+
+function sizeOf(change: QueueChange): number {
+  const texts = ('groupId' in change ? change.groupId.length : 0) + ('message' in change ? change.message.length : 0);
+  const records = 'offsets' in change ? change.offsets.length : 'records' in change ? change.records.length : 0;
+  return 1 + records + Math.floor(texts / RECORD_CHARACTERS);
+}

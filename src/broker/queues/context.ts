@@ -1,0 +1,36 @@
+/** What the queues of a partition's leader share. */
+import type { Environment, Logger } from '../../base/environment.ts';
+import type { Crc32c } from '../../record/types.ts';
+import type { QueueSettings } from '../config/queue-settings.ts';
+import type { Partition } from '../partition/partition.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
+import type { PartitionBatches } from './batch-cache.ts';
+import type { ChangeWriter } from './change-writer.ts';
+
+/** Records, over all queues that this broker has led since it started. The names are those of the metric's label. */
+export class QueueCounts {
+  delivered = 0;
+  accepted = 0;
+  released = 0;
+  timed_out = 0;
+  died = 0;
+}
+
+/** What all queues of a broker share. */
+export interface BrokerQueueContext {
+  readonly environment: Environment;
+  readonly clock: SteadyClock;
+  readonly crc32c: Crc32c;
+  readonly log: Logger;
+  readonly counts: QueueCounts;
+  /** The settings that apply now. */
+  readonly settingsOf: (groupId: string) => QueueSettings;
+  /** Appends a batch to a dead letter topic. `partition` is that of the dead records. Resolves once it is committed. */
+  readonly appendDeadLetters: (topic: string, partition: number, batch: Uint8Array, signal: AbortSignal) => Promise<void>;
+}
+
+export interface QueueContext extends BrokerQueueContext {
+  readonly partition: Partition;
+  readonly writer: ChangeWriter;
+  readonly batches: PartitionBatches;
+}

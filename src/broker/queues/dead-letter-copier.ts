@@ -1,0 +1,119 @@
+/** Writes a queue's dead records to its dead letter topic, with Kafka's headers. After a failover, one may be written twice. */
+import { backoffMs } from '../../base/backoff.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { pause } from '../../base/pause.ts';
+import { Cause } from '../../queue/changes.ts';
+import type { QueueState, UncopiedRecord } from '../../queue/queue-state.ts';
+import { decodeBatch } from '../../record/batch.ts';
+import { BatchBuilder } from '../../record/builder.ts';
+import { MAX_DECOMPRESSED_BYTES } from '../../record/compression.ts';
+import { DELIVER_AT_HEADER, EXPIRES_AT_HEADER } from '../../record/schedule.ts';
+import type { Record } from '../../record/types.ts';
+import type { QueueContext } from './context.ts';
+import { storedRecord } from './stored-record.ts';
+
+const BATCH_BYTES = 256 << 10;
+const PREFIX = '__dlq.errors.';
+
+const messages: Readonly<globalThis.Record<Cause, string>> = {
+  [Cause.rejected]: 'A worker rejected the record.',
+  [Cause.exhausted]: 'The record has reached share.delivery.count.limit.',
+  [Cause.expired]: 'The record expired.',
+  [Cause.unreadable]: 'The record batch cannot be decoded.',
+};
+
+const encoder = new TextEncoder();
+
+export class DeadLetterCopier {
+  /** Why the last write failed. Undefined if it succeeded. */
+  problem: string | undefined;
+  readonly #context: QueueContext;
+  readonly #groupId: string;
+  readonly #state: QueueState;
+  readonly #closing = new AbortController();
+  #isRunning = false;
+
+  constructor(context: QueueContext, groupId: string, state: QueueState) {
+    this.#context = context;
+    this.#groupId = groupId;
+    this.#state = state;
+  }
+
+  /** Call it when there may be new dead records. */
+  check(): void {
+    if (this.#isRunning || this.#state.uncopied.size === 0) return;
+    this.#isRunning = true;
+    void this.#run();
+  }
+
+  close(): void {
+    this.#closing.abort();
+  }
+
+  async #run(): Promise<void> {
+    const { environment, log, partition } = this.#context;
+    const { signal } = this.#closing;
+    for (let failures = 0; this.#state.uncopied.size > 0 && !signal.aborted; ) {
+      try {
+        await this.#copySome();
+        [failures, this.problem] = [0, undefined];
+      } catch (error) {
+        if (!(error instanceof FlotillaError)) throw error;
+        if (this.problem === undefined && !signal.aborted)
+          log.warn('queue.dead-letters-failed', {
+            group: this.#groupId,
+            topic: partition.topic,
+            partition: partition.partition,
+            reason: error.message,
+          });
+        this.problem = error.message;
+        await pause(environment, backoffMs(failures++, environment), signal);
+      }
+    }
+    this.#isRunning = false;
+  }
+
+  async #copySome(): Promise<void> {
+    const { settingsOf, writer } = this.#context;
+    const { deadLetterTopic, copiesRecords } = settingsOf(this.#groupId);
+    const all = [...this.#state.uncopied];
+    const count = deadLetterTopic === '' ? all.length : await this.#append(deadLetterTopic, all, copiesRecords);
+    if (this.#closing.signal.aborted) return;
+    const offsets = all.slice(0, count).map(([offset]) => offset);
+    await writer.write({ type: 'copied', groupId: this.#groupId, offsets: offsets.sort((a, b) => a - b) });
+  }
+
+  /** Appends the first of the records, and returns their number. One that is too large for the topic goes there without its content. */
+  async #append(topic: string, dead: readonly (readonly [number, UncopiedRecord])[], copiesRecords: boolean): Promise<number> {
+    const { crc32c, environment, partition, appendDeadLetters } = this.#context;
+    const builder = new BatchBuilder({ crc32c });
+    for (const [offset, details] of dead) {
+      const record = copiesRecords ? await this.#recordAt(offset) : undefined;
+      const own = record?.headers.filter(({ key }) => !key.startsWith(PREFIX) && key !== DELIVER_AT_HEADER && key !== EXPIRES_AT_HEADER);
+      builder.append(record?.key ?? null, record?.value ?? null, [...(own ?? []), ...this.#headers(offset, details)], environment.wallMs());
+      if (builder.sizeBytes >= BATCH_BYTES) break;
+    }
+    const { count } = builder;
+    try {
+      await appendDeadLetters(topic, partition.partition, builder.build(), this.#closing.signal);
+      return count;
+    } catch (error) {
+      if (!(error instanceof FlotillaError) || error.code !== 'MESSAGE_TOO_LARGE' || (count === 1 && !copiesRecords)) throw error;
+      return this.#append(topic, dead.slice(0, Math.ceil(count / 2)), copiesRecords && count > 1);
+    }
+  }
+
+  async #recordAt(offset: number): Promise<Record | undefined> {
+    const { crc32c, partition } = this.#context;
+    const found = await storedRecord(this.#context, offset);
+    const options = { compression: partition.compression, maxBytes: MAX_DECOMPRESSED_BYTES };
+    return found && decodeBatch(found.batch.slice([found.record], crc32c), options)[0];
+  }
+
+  #headers(offset: number, { deliveries, cause, message }: UncopiedRecord) {
+    const { topic, partition } = this.#context.partition;
+    const text = `${messages[cause]} ${message}`.trim();
+    const values = { topic, partition, offset, group: this.#groupId, 'delivery.count': deliveries, message: text };
+    return Object.entries(values).map(([name, value]) => ({ key: PREFIX + name, value: encoder.encode(String(value)) }));
+  }
+}

@@ -1,0 +1,125 @@
+/** What operators see of a queue on one partition. */
+
+import type { Cause } from '../../queue/changes.ts';
+import { NEVER } from '../../queue/queue-state.ts';
+import type { Row } from '../../queue/record-table.ts';
+import type { Queue } from './queue.ts';
+import { type BatchRecord, slicesOf } from './selection.ts';
+import { freeLocks, MAX_BLOCKED } from './selection-pass.ts';
+import { storedRecord } from './stored-record.ts';
+
+/** Only this many of the unread records are looked at. The others count as waiting, even if they are delayed. */
+const MAX_INSPECTED = 20_000;
+const MAX_INSPECTED_BATCHES = 2_000;
+const MAX_LISTED_BYTES = 1 << 20;
+
+/** Times are in milliseconds since the epoch. The counts are records. */
+export interface QueueDescription {
+  /** All records before it are accepted or dead. */
+  readonly startOffset: number;
+  readonly endOffset: number;
+  readonly leaderEpoch: number;
+  /** Due, and held by no worker. */
+  readonly waiting: number;
+  /** Not due yet, including retries. */
+  readonly delayed: number;
+  readonly inWork: number;
+  readonly dead: number;
+  /** Removed by retention before they were done. */
+  readonly lost: number;
+  /** Since when the first waiting record has been due. Undefined if none waits. */
+  readonly waitingSinceMs: number | undefined;
+  readonly nextDueMs: number | undefined;
+  /** Why records are held up. Empty if they are not. */
+  readonly problem: string;
+}
+
+export interface DeadRecord {
+  readonly offset: number;
+  readonly deliveries: number;
+  readonly cause: Cause;
+  /** Milliseconds since the epoch. */
+  readonly diedAtMs: number;
+}
+
+export interface DeadRecords {
+  readonly dead: readonly DeadRecord[];
+  /** Record batches with those of the records that the log still has. */
+  readonly chunks: readonly Uint8Array[];
+}
+
+export async function describeQueue(queue: Queue): Promise<QueueDescription> {
+  const { partition, clock, settingsOf } = queue.context;
+  const { state } = queue;
+  const nowMs = clock.earliestMs();
+  const { startOffset, nextOffset, lost, open, dead, locks } = state;
+  const endOffset = Math.max(nextOffset, partition.readableTo(settingsOf(queue.groupId).isolation));
+  const later = open.after(nowMs);
+  const counts = { inWork: locks.size, dead: dead.size, lost };
+  const waiting = open.size - locks.size - later.count + endOffset - nextOffset;
+  const waits = ({ offset, timeMs }: Row) => !locks.has(offset) && (timeMs <= nowMs || timeMs === NEVER);
+  const [first] = waiting > endOffset - nextOffset ? open.list(0, 1, waits) : [];
+  const unread = await inspectUnread(queue, nextOffset, endOffset, nowMs);
+  const stored = first && (await storedRecord(queue.context, first.offset));
+  const firstSinceMs = first && stored && Math.max(sinceOf(stored.record), first.timeMs <= nowMs ? first.timeMs : 0);
+  const nextDueMs = Math.min(later.earliestMs, unread.nextDueMs);
+  return {
+    ...{ startOffset, endOffset, leaderEpoch: partition.leaderEpoch, ...counts },
+    ...{ waiting: waiting - unread.delayed - unread.skipped, delayed: later.count + unread.delayed },
+    waitingSinceMs: firstSinceMs ?? unread.waitingSinceMs,
+    nextDueMs: nextDueMs === Number.POSITIVE_INFINITY ? undefined : nextDueMs,
+    problem: problemOf(queue),
+  };
+}
+
+function sinceOf({ timestamp, schedule }: BatchRecord['record']): number {
+  return Math.max(timestamp, schedule?.deliverAtMs ?? 0);
+}
+
+/** A delayed record has a hold. Without one, the first batch of records is enough. */
+async function inspectUnread({ context, groupId }: Queue, from: number, endOffset: number, nowMs: number) {
+  const { partition, batches, settingsOf } = context;
+  const { isolation } = settingsOf(groupId);
+  const mayBeDelayed = (partition.state.queues?.heldFrom(nowMs) ?? endOffset) < endOffset;
+  const found = { delayed: 0, skipped: 0, nextDueMs: Number.POSITIVE_INFINITY, waitingSinceMs: undefined as number | undefined };
+  let offset = Math.max(from, partition.logStartOffset);
+  for (let reads = 0; offset < endOffset && offset - from < MAX_INSPECTED && reads < MAX_INSPECTED_BATCHES; reads++) {
+    if (!mayBeDelayed && found.waitingSinceMs !== undefined) break;
+    const { batch, nextOffset } = batches.cached(offset, isolation) ?? (await batches.load(offset, isolation));
+    const records = batch?.records.slice(batch.search(offset)) ?? [];
+    found.skipped += Math.min(nextOffset, endOffset) - offset - records.length;
+    for (const record of records) {
+      const dueMs = record.schedule?.deliverAtMs ?? 0;
+      if (dueMs <= nowMs) found.waitingSinceMs ??= sinceOf(record);
+      else [found.delayed, found.nextDueMs] = [found.delayed + 1, Math.min(found.nextDueMs, dueMs)];
+    }
+    offset = nextOffset;
+  }
+  return found;
+}
+
+function problemOf(queue: Queue): string {
+  const { state, copier, context, groupId } = queue;
+  const settings = context.settingsOf(groupId);
+  if (copier.problem !== undefined && state.uncopied.size > 0) return `Dead letters cannot be written to their topic. ${copier.problem}`;
+  if (state.open.size >= settings.maxWaiting)
+    return `${state.open.size} records are delayed or in work, so no more are read. Raise group.share.partition.max.waiting.records.`;
+  if (state.lines.blocked >= MAX_BLOCKED) return `${state.lines.blocked} records wait for others with their key, so no more are read.`;
+  return freeLocks(queue, settings) > 0 ? '' : `The workers hold ${settings.maxLocks} records. Raise share.partition.max.record.locks.`;
+}
+
+/** Returns at least one record from the offset on if there is one, and at most `limit`. */
+export async function deadRecords({ context, state }: Queue, fromOffset: number, limit: number): Promise<DeadRecords> {
+  const dead: DeadRecord[] = [];
+  const found: BatchRecord[] = [];
+  let bytes = 0;
+  for (const { offset, deliveries, cause, timeMs } of state.dead.list(fromOffset, limit)) {
+    if (bytes >= MAX_LISTED_BYTES) break;
+    dead.push({ offset, deliveries, cause: cause as Cause, diedAtMs: timeMs });
+    const stored = await storedRecord(context, offset);
+    if (stored === undefined) continue;
+    found.push(stored);
+    bytes += stored.record.end - stored.record.start;
+  }
+  return { dead, chunks: slicesOf(found, context.crc32c) };
+}

@@ -1,0 +1,169 @@
+/** The queues of a partition, for one term in which this broker leads it. */
+import { FlotillaError } from '../../base/errors.ts';
+import type { QueueChange } from '../../queue/changes.ts';
+import type { Partition } from '../partition/partition.ts';
+import { recordAt } from '../partition/record-times.ts';
+import { type BatchCache, PartitionBatches } from './batch-cache.ts';
+import { ChangeWriter } from './change-writer.ts';
+import type { BrokerQueueContext, QueueContext } from './context.ts';
+import { Queue } from './queue.ts';
+
+export const MAX_GROUPS_PER_PARTITION = 1_000;
+const CHANGED_TOGETHER = 10_000;
+
+/** Where a group begins if it has no position and its settings name none. */
+export type DefaultStart = 'earliest' | 'latest';
+
+export class LedQueues {
+  readonly #context: QueueContext;
+  readonly #queues = new Map<string, Queue>();
+  /** The groups whose state is being created, replaced or removed. */
+  readonly #changing = new Map<string, Promise<void>>();
+  readonly #unsubscribe: () => void;
+  readonly #onClosed: () => void;
+  #trimmedTo = 0;
+  #closed: FlotillaError | undefined;
+
+  /** The partition's state must be current. */
+  constructor(shared: BrokerQueueContext, partition: Partition, cache: BatchCache, onClosed: () => void) {
+    const { leaderEpoch, state } = partition;
+    const [writer, batches] = [new ChangeWriter(partition, shared.environment), new PartitionBatches(partition, cache)];
+    this.#context = { ...shared, partition, writer, batches };
+    this.#onClosed = onClosed;
+    this.#unsubscribe = partition.subscribe({
+      advanced: () => {
+        if (partition.isLeader && partition.leaderEpoch === leaderEpoch) this.advanced();
+        else this.close(state.notLeader(`this broker no longer leads ${partition.topic}-${partition.partition}`));
+      },
+      closed: (error) => this.close(error),
+    });
+    for (const groupId of state.queues?.groups.keys() ?? []) this.#open(groupId);
+    this.advanced();
+  }
+
+  get queues(): Iterable<Queue> {
+    return this.#queues.values();
+  }
+
+  /** Returns undefined if the group has no position on this partition, or if that is being changed. */
+  current(groupId: string): Queue | undefined {
+    return this.#queues.get(groupId);
+  }
+
+  /** Resolves with undefined if the group has no position on this partition. Errors: NOT_LEADER_OR_FOLLOWER. */
+  async existing(groupId: string): Promise<Queue | undefined> {
+    while (this.#changing.has(groupId)) await this.#changing.get(groupId);
+    if (this.#closed !== undefined) throw this.#closed;
+    return this.#queues.get(groupId);
+  }
+
+  /** Gives the group a position if it has none. Errors: NOT_LEADER_OR_FOLLOWER, GROUP_MAX_SIZE_REACHED, those of Partition.read. */
+  async queueOf(groupId: string, start: DefaultStart): Promise<Queue> {
+    for (;;) {
+      const queue = await this.existing(groupId);
+      if (queue !== undefined) return queue;
+      if (this.#changing.has(groupId) || this.#queues.has(groupId)) continue;
+      await this.#replace(groupId, async () => ({ type: 'started', groupId, offset: await this.#startOf(groupId, start) }));
+    }
+  }
+
+  /** Forgets all that the group has done, and lets it begin at the offset, or at the nearest one in the log. */
+  async reset(groupId: string, wanted: number): Promise<void> {
+    const { partition } = this.#context;
+    const offset = Math.min(Math.max(wanted, partition.logStartOffset), partition.highWatermark);
+    await this.#replace(groupId, async () => ({ type: 'started', groupId, offset }));
+  }
+
+  async remove(groupId: string): Promise<void> {
+    await this.#replace(groupId, async () => ({ type: 'removed', groupId }));
+  }
+
+  /** Sends dead records back to the queue, or forgets them. Without offsets, it takes all. Resolves with their number. */
+  async clearDead(
+    groupId: string,
+    type: 'revived' | 'discarded',
+    only: readonly number[] | undefined,
+    signal: AbortSignal,
+  ): Promise<number> {
+    const queue = await this.existing(groupId);
+    if (queue === undefined) return 0;
+    const { state, uncommitted } = queue;
+    const named = only === undefined ? Array.from(state.dead.rows(), ({ offset }) => offset) : [...new Set(only)].sort((a, b) => a - b);
+    const offsets = named.filter((offset) => state.dead.get(offset) !== undefined && !uncommitted.has(offset));
+    for (let at = 0; at < offsets.length; at += CHANGED_TOGETHER)
+      uncommitted.write({ type, groupId, offsets: offsets.slice(at, at + CHANGED_TOGETHER) });
+    await queue.confirmed(offsets.length > 0, signal);
+    return offsets.length;
+  }
+
+  /** Call it after each commit of the partition, and when settings have changed. */
+  advanced(): void {
+    this.#trim();
+    for (const queue of this.#queues.values()) queue.advanced();
+  }
+
+  close(error: FlotillaError): void {
+    if (this.#closed !== undefined) return;
+    this.#closed = error;
+    this.#unsubscribe();
+    this.#onClosed();
+    this.#context.writer.close(error);
+    for (const queue of this.#queues.values()) queue.close(error);
+    this.#queues.clear();
+    this.#context.batches.clear();
+  }
+
+  #open(groupId: string): void {
+    const state = this.#context.partition.state.queues?.groups.get(groupId);
+    if (state !== undefined && this.#closed === undefined) this.#queues.set(groupId, new Queue(this.#context, groupId, state));
+  }
+
+  async #replace(groupId: string, decide: () => Promise<Extract<QueueChange, { readonly type: 'started' | 'removed' }>>): Promise<void> {
+    while (this.#changing.has(groupId)) await this.#changing.get(groupId);
+    const { partition, writer } = this.#context;
+    const done = Promise.withResolvers<void>();
+    this.#changing.set(groupId, done.promise);
+    try {
+      const change = await decide();
+      if (change.type === 'started' && !this.#queues.has(groupId) && this.#queues.size + this.#changing.size > MAX_GROUPS_PER_PARTITION) {
+        const full = `${partition.topic}-${partition.partition} has ${MAX_GROUPS_PER_PARTITION} queues, which is the limit.`;
+        throw new FlotillaError('GROUP_MAX_SIZE_REACHED', `${full} Delete those that are not used any more.`);
+      }
+      this.#queues.get(groupId)?.close(partition.state.notLeader(`the position of group ${groupId} was reset or deleted`));
+      this.#queues.delete(groupId);
+      await writer.write(change);
+      this.#open(groupId);
+      this.#trimmedTo = 0;
+      this.#trim();
+    } finally {
+      this.#changing.delete(groupId);
+      done.resolve();
+    }
+  }
+
+  async #startOf(groupId: string, standard: DefaultStart): Promise<number> {
+    const { partition, settingsOf, clock } = this.#context;
+    const { start = standard, isolation } = settingsOf(groupId);
+    const end = partition.readableTo(isolation);
+    if (start === 'earliest') return partition.logStartOffset;
+    return start === 'latest' ? end : ((await recordAt(partition, Math.max(0, clock.earliestMs() - start), end))?.offset ?? end);
+  }
+
+  /** A locked record outlasts a trim, so it is looked at again until it has ended. */
+  #trim(): void {
+    const { partition, writer, log } = this.#context;
+    const { logStartOffset: offset, topic } = partition;
+    if (offset <= this.#trimmedTo) return;
+    const states = Array.from(this.#queues.values(), ({ groupId, state }) => ({ groupId, state, lost: state.lost }));
+    const hasWork = states.some(({ state }) => state.hasRecordsBelow(offset));
+    if (hasWork || states.every(({ state }) => state.startOffset >= offset)) this.#trimmedTo = offset;
+    if (!hasWork) return;
+    const trimmed = () => {
+      for (const { groupId, state, lost } of states)
+        if (state.lost > lost)
+          log.warn('queue.records-lost', { group: groupId, topic, partition: partition.partition, records: state.lost - lost });
+      this.#trimmedTo = 0;
+    };
+    writer.write({ type: 'trimmed', offset }).then(trimmed, () => undefined);
+  }
+}

@@ -1,0 +1,207 @@
+/**
+ * Chooses the next records for a worker, without waiting: first the open records that are due, then unread ones. On its way it passes the
+ * records that are delayed, blocked, expired or gone. It stops at a batch that is not in memory.
+ */
+import { Cause, type ReadRecord } from '../../queue/changes.ts';
+import type { QueueState } from '../../queue/queue-state.ts';
+import type { Row } from '../../queue/record-table.ts';
+import type { OpenedBatch } from '../../record/opened-batch.ts';
+import type { QueueSettings } from '../config/queue-settings.ts';
+import type { QueueContext } from './context.ts';
+import type { Locks } from './locks.ts';
+import type { BatchRecord, Selection } from './selection.ts';
+import type { Uncommitted } from './uncommitted.ts';
+
+/** While this many records wait behind others with their key, the queue reads no further. */
+export const MAX_BLOCKED = 100_000;
+/** The number of due records that are looked up together. */
+const DUE_ROWS = 128;
+
+/** The parts of a queue that a pass works on. */
+export interface PassedQueue {
+  readonly context: QueueContext;
+  readonly groupId: string;
+  readonly state: QueueState;
+  readonly locks: Locks;
+  readonly uncommitted: Uncommitted;
+}
+
+/** The number of further locks. A dead record counts until it is in the dead letter topic. */
+export function freeLocks({ locks, state }: PassedQueue, { maxLocks }: QueueSettings): number {
+  return maxLocks - locks.size - state.uncopied.size;
+}
+
+export function readsOn({ state }: PassedQueue, { maxWaiting }: QueueSettings): boolean {
+  return state.open.size < maxWaiting && state.lines.blocked < MAX_BLOCKED;
+}
+
+/** Whether a record that is due by the replicated state cannot be taken. */
+export function isTaken({ context, locks, uncommitted }: PassedQueue, offset: number): boolean {
+  return locks.get(offset) !== undefined || uncommitted.has(offset) || offset < context.partition.logStartOffset;
+}
+
+export class SelectionPass {
+  readonly #queue: PassedQueue;
+  readonly #selection: Selection;
+  readonly #settings: QueueSettings;
+  readonly #nowMs: number;
+  readonly #deadlineMs: number;
+  readonly #read: ReadRecord[] = [];
+  readonly #locked: number[] = [];
+  readonly #blocked: number[] = [];
+  readonly #gone: number[] = [];
+  readonly #expired: number[] = [];
+  readonly #unreadable: number[] = [];
+  readonly #joined: number[] = [];
+  /** The pass has decided on the due records up to this offset. */
+  #passedTo = -1;
+  #steps: number;
+
+  constructor(queue: PassedQueue, selection: Selection, settings: QueueSettings) {
+    const { clock, environment, writer } = queue.context;
+    this.#queue = queue;
+    this.#selection = selection;
+    this.#settings = settings;
+    this.#nowMs = clock.earliestMs();
+    this.#deadlineMs = environment.monotonicMs() + settings.lockMs;
+    this.#steps = writer.room;
+  }
+
+  /** Returns the offset that must be loaded before the next pass, `commit` if that pass must wait for one, or else `done`. */
+  run(): number | 'commit' | 'done' {
+    const from = this.#queue.uncommitted.nextOffset;
+    const stop = this.#passDue() ?? this.#passUnread();
+    this.#write(from);
+    return stop;
+  }
+
+  #stop(): 'commit' | 'done' | undefined {
+    if (this.#selection.room === 0 || freeLocks(this.#queue, this.#settings) <= 0) return 'done';
+    return this.#steps-- <= 0 ? 'commit' : undefined;
+  }
+
+  /** Returns undefined if no due record is left. */
+  #passDue(): number | 'commit' | 'done' | undefined {
+    const { state, context } = this.#queue;
+    const skips = (offset: number) => offset <= this.#passedTo || isTaken(this.#queue, offset);
+    for (;;) {
+      const limit = Math.max(1, Math.min(DUE_ROWS, this.#selection.room));
+      const rows = state.open.due(this.#nowMs, limit, skips);
+      for (const row of rows) {
+        const stop = this.#stop();
+        if (stop !== undefined) return stop;
+        if (!this.#blocks(row)) {
+          // Whether its transaction was aborted was decided when the record was read.
+          const stretch = context.batches.cached(row.offset, 'read_uncommitted');
+          if (stretch === undefined) return row.offset;
+          const record = stretch.batch?.find(row.offset);
+          if (stretch.batch === undefined || record === undefined) (stretch.problem ? this.#unreadable : this.#gone).push(row.offset);
+          else if (!this.#offer({ batch: stretch.batch, record }, row, false)) return 'done';
+        }
+        this.#passedTo = row.offset;
+      }
+      if (rows.length < limit) return undefined;
+    }
+  }
+
+  #passUnread(): number | 'commit' | 'done' {
+    const { uncommitted, context } = this.#queue;
+    const { partition, batches, log } = context;
+    const { isolation } = this.#settings;
+    // The `trimmed` change counts the skipped records as lost.
+    uncommitted.nextOffset = Math.max(uncommitted.nextOffset, partition.logStartOffset);
+    while (uncommitted.nextOffset < partition.readableTo(isolation) && readsOn(this.#queue, this.#settings)) {
+      const offset = uncommitted.nextOffset;
+      const stop = this.#stop();
+      if (stop !== undefined) return stop;
+      const stretch = batches.cached(offset, isolation);
+      if (stretch === undefined) return offset;
+      if (stretch.problem !== undefined) {
+        const { topic, partition: number } = partition;
+        log.error('queue.batch-unreadable', {
+          topic,
+          partition: number,
+          offset,
+          group: this.#queue.groupId,
+          reason: stretch.problem.message,
+        });
+        this.#read.push({ offset, dueMs: 0, key: 0 });
+        this.#unreadable.push(offset);
+      }
+      if (stretch.batch !== undefined && !this.#passBatch(stretch.batch)) return this.#stop() ?? 'done';
+      uncommitted.nextOffset = stretch.nextOffset;
+    }
+    return 'done';
+  }
+
+  /** Returns false if it stopped before the end of the batch. */
+  #passBatch(batch: OpenedBatch): boolean {
+    const { uncommitted } = this.#queue;
+    for (let at = batch.search(uncommitted.nextOffset); at < batch.records.length; at++) {
+      const record = batch.records[at] as BatchRecord['record'];
+      const { offset, schedule } = record;
+      if (this.#steps-- <= 0 || freeLocks(this.#queue, this.#settings) <= 0) return false;
+      const key = this.#settings.isOrdered ? batch.keyHash(record) : 0;
+      const dueMs = schedule !== undefined && schedule.deliverAtMs > this.#nowMs ? schedule.deliverAtMs : 0;
+      const row = { offset, key, deliveries: 0, cause: 0 };
+      if (dueMs === 0 && !this.#blocks(row) && !this.#offer({ batch, record }, row, true)) return false;
+      this.#read.push({ offset, dueMs, key });
+      uncommitted.nextOffset = offset + 1;
+    }
+    return true;
+  }
+
+  /** Puts the record into its key's line if another is before it. */
+  #blocks({ offset, key }: Pick<Row, 'offset' | 'key'>): boolean {
+    if (key === 0) return false;
+    const first = this.#queue.state.lines.firstOf(key);
+    if (first === offset || (first === undefined && !this.#queue.uncommitted.isJoining(key))) return false;
+    this.#blocked.push(offset);
+    this.#join(key);
+    return true;
+  }
+
+  /** Returns false if the worker does not take the record. */
+  #offer(found: BatchRecord, { offset, key, deliveries, cause }: Omit<Row, 'timeMs'>, isUnread: boolean): boolean {
+    // A record that an operator has sent back does not expire again.
+    if (cause === 0 && (found.record.schedule?.expiresAtMs ?? Number.POSITIVE_INFINITY) <= this.#nowMs) {
+      this.#expired.push(offset);
+      return true;
+    }
+    if (!this.#selection.admits(found, deliveries, isUnread)) return false;
+    const { holder } = this.#selection.request;
+    const lock = {
+      offset,
+      holder,
+      lockMs: this.#settings.lockMs,
+      deliveries: deliveries + 1,
+      deadlineMs: this.#deadlineMs,
+      isInherited: false,
+    };
+    this.#queue.locks.add(lock);
+    this.#selection.add(found, lock);
+    this.#locked.push(offset);
+    if (key !== 0) this.#join(key);
+    return true;
+  }
+
+  #join(key: number): void {
+    this.#queue.uncommitted.join(key);
+    this.#joined.push(key);
+  }
+
+  /** A record must be read before anything else happens to it, and the first of a key must be locked before others line up behind it. */
+  #write(from: number): void {
+    const { context, groupId, uncommitted } = this.#queue;
+    const { nextOffset } = uncommitted;
+    const { holder } = this.#selection.request;
+    if (nextOffset > from) void context.writer.write({ type: 'read', groupId, nextOffset, records: this.#read });
+    if (this.#locked.length > 0)
+      void context.writer.write({ type: 'locked', groupId, offsets: this.#locked, holder, lockMs: this.#settings.lockMs });
+    uncommitted.write({ type: 'blocked', groupId, offsets: this.#blocked });
+    uncommitted.write({ type: 'finished', groupId, offsets: this.#gone });
+    uncommitted.bury(this.#expired, Cause.expired);
+    uncommitted.bury(this.#unreadable, Cause.unreadable);
+    uncommitted.joined(this.#joined);
+  }
+}

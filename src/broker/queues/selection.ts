@@ -1,0 +1,122 @@
+/** The records that one request takes from one partition. */
+import { lengthOf } from '../../base/bytes.ts';
+import type { OpenedBatch, OpenedRecord } from '../../record/opened-batch.ts';
+import type { Crc32c } from '../../record/types.ts';
+import type { QueueSettings } from '../config/queue-settings.ts';
+import type { HeldLock } from './locks.ts';
+
+export interface AcquireRequest {
+  /** Only this name can acknowledge the records. */
+  readonly holder: string;
+  readonly maxRecords: number;
+  /** The first record is taken even if it is larger. */
+  readonly maxBytes: number;
+  /** If true, `maxRecords` may be exceeded up to the end of an unread batch. */
+  readonly completesBatch: boolean;
+  /**
+   * If true, records that have failed often come in smaller numbers, and alone for their last delivery. This is for workers that fail or
+   * succeed with all records of a response.
+   */
+  readonly isolatesFailures: boolean;
+}
+
+/** Consecutive offsets with the same number of deliveries, which includes this one. */
+export interface AcquiredRange {
+  readonly firstOffset: number;
+  lastOffset: number;
+  readonly deliveries: number;
+}
+
+export interface Delivery {
+  /** Record batches that hold exactly the acquired records. */
+  readonly chunks: readonly Uint8Array[];
+  readonly ranges: readonly AcquiredRange[];
+  readonly locks: readonly HeldLock[];
+  readonly bytes: number;
+  readonly lockMs: number;
+}
+
+export interface BatchRecord {
+  readonly batch: OpenedBatch;
+  readonly record: OpenedRecord;
+}
+
+export class Selection {
+  readonly request: AcquireRequest;
+  readonly #settings: Pick<QueueSettings, 'deliveryLimit' | 'lockMs'>;
+  readonly #picks: (BatchRecord & { readonly lock: HeldLock })[] = [];
+  #maxRecords: number;
+  #bytes = 0;
+  #isClosed = false;
+
+  constructor(request: AcquireRequest, settings: Pick<QueueSettings, 'deliveryLimit' | 'lockMs'>) {
+    this.request = request;
+    this.#settings = settings;
+    this.#maxRecords = request.maxRecords;
+  }
+
+  get count(): number {
+    return this.#picks.length;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** The number of further records that the worker wants. */
+  get room(): number {
+    return this.#isClosed || this.#bytes >= this.request.maxBytes ? 0 : Math.max(0, this.#maxRecords - this.count);
+  }
+
+  /** Whether the record may be added. After a refusal, no other may be, because it would overtake this one. */
+  admits({ batch, record }: BatchRecord, deliveries: number, isUnread: boolean): boolean {
+    if (this.#isClosed) return false;
+    const { completesBatch, maxBytes } = this.request;
+    const maxRecords = Math.min(this.#maxRecords, this.#mostWith(deliveries));
+    const completes = completesBatch && isUnread && maxRecords === this.request.maxRecords && this.#picks.at(-1)?.batch === batch;
+    const fits = this.count < maxRecords && (this.count === 0 || this.#bytes + record.end - record.start <= maxBytes);
+    if (fits) this.#maxRecords = maxRecords;
+    else this.#isClosed = !completes;
+    return !this.#isClosed;
+  }
+
+  add({ batch, record }: BatchRecord, lock: HeldLock): void {
+    this.#picks.push({ batch, record, lock });
+    this.#bytes += record.end - record.start;
+  }
+
+  /** Leaves out the records whose locks have ended already. */
+  delivery(isHeld: (lock: HeldLock) => boolean, crc32c: Crc32c): Delivery {
+    const picks = this.#picks.filter(({ lock }) => isHeld(lock)).sort((a, b) => a.record.offset - b.record.offset);
+    const ranges: AcquiredRange[] = [];
+    for (const { lock } of picks) {
+      const { offset, deliveries } = lock;
+      const last = ranges.at(-1);
+      if (last?.lastOffset === offset - 1 && last.deliveries === deliveries) last.lastOffset = offset;
+      else ranges.push({ firstOffset: offset, lastOffset: offset, deliveries });
+    }
+    const chunks = slicesOf(picks, crc32c);
+    return { chunks, ranges, locks: picks.map(({ lock }) => lock), bytes: lengthOf(chunks), lockMs: this.#settings.lockMs };
+  }
+
+  /** From half of the limit on, each further failure halves the number of records. */
+  #mostWith(deliveries: number): number {
+    const threshold = Math.max(2, Math.ceil(this.#settings.deliveryLimit / 2));
+    if (!this.request.isolatesFailures || deliveries < threshold) return Number.POSITIVE_INFINITY;
+    if (deliveries + 1 >= this.#settings.deliveryLimit) return 1;
+    return Math.max(1, Math.floor(this.request.maxRecords / 2 ** (deliveries - threshold + 1)));
+  }
+}
+
+/** Returns batches that hold exactly these records, which must be in order. */
+export function slicesOf(picks: readonly BatchRecord[], crc32c: Crc32c): Uint8Array[] {
+  const chunks: Uint8Array[] = [];
+  let records: OpenedRecord[] = [];
+  for (const [at, { batch, record }] of picks.entries()) {
+    records.push(record);
+    if (picks[at + 1]?.batch === batch) continue;
+    chunks.push(batch.slice(records, crc32c));
+    records = [];
+  }
+  return chunks;
+}

@@ -1,0 +1,87 @@
+/**
+ * The leader's decisions about one queue that are not committed yet. The replicated state shows only committed ones, so the leader looks at
+ * both before it decides more. A record with an uncommitted change gets no other until that one has committed.
+ */
+import type { Cause, RecordsChange } from '../../queue/changes.ts';
+import type { QueueState } from '../../queue/queue-state.ts';
+import type { QueueContext } from './context.ts';
+
+export class Uncommitted {
+  /** The first offset that the leader has not read for this group. */
+  nextOffset: number;
+  readonly #context: QueueContext;
+  readonly #groupId: string;
+  readonly #committed: () => void;
+  readonly #offsets = new Set<number>();
+  /** The number of records that are about to join each key's line. */
+  readonly #joining = new Map<number, number>();
+
+  /** `committed` is called after each commit that may have made records available. */
+  constructor(context: QueueContext, groupId: string, state: QueueState, committed: () => void) {
+    this.#context = context;
+    this.#groupId = groupId;
+    this.#committed = committed;
+    this.nextOffset = state.nextOffset;
+  }
+
+  has(offset: number): boolean {
+    return this.#offsets.has(offset);
+  }
+
+  isJoining(key: number): boolean {
+    return this.#joining.has(key);
+  }
+
+  /** Notes that a record joins its key's line. Pass the key to {@link joined} once the change is written. */
+  join(key: number): void {
+    this.#joining.set(key, (this.#joining.get(key) ?? 0) + 1);
+  }
+
+  joined(keys: readonly number[]): void {
+    if (keys.length === 0) return;
+    this.#afterCommit(() => {
+      for (const key of keys) {
+        const left = (this.#joining.get(key) ?? 0) - 1;
+        if (left > 0) this.#joining.set(key, left);
+        else this.#joining.delete(key);
+      }
+    });
+  }
+
+  /** Writes a change of records that are not locked after it. The offsets must be ascending. */
+  write(change: Extract<RecordsChange, { readonly offsets: unknown }>): void {
+    const { offsets } = change;
+    if (offsets.length === 0) return;
+    for (const offset of offsets) this.#offsets.add(offset);
+    void this.#context.writer.write(change);
+    this.#afterCommit(() => {
+      for (const offset of offsets) this.#offsets.delete(offset);
+    });
+  }
+
+  bury(offsets: readonly number[], cause: Cause, message = ''): void {
+    if (offsets.length === 0) return;
+    const { clock, counts, settingsOf } = this.#context;
+    const groupId = this.#groupId;
+    const isCopied = settingsOf(groupId).deadLetterTopic !== '';
+    counts.died += offsets.length;
+    this.write({
+      type: 'died',
+      groupId,
+      offsets,
+      cause,
+      atMs: Math.max(0, clock.earliestMs()),
+      isCopied,
+      message: isCopied ? message : '',
+    });
+  }
+
+  /** Without a commit the leadership has ended, and this object with it. */
+  #afterCommit(forget: () => void): void {
+    const committed = () => {
+      forget();
+      this.#committed();
+    };
+    this.#context.writer.committed().then(committed, () => undefined);
+  }
+}

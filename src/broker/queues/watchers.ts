@@ -1,0 +1,89 @@
+/** The workers that wait for a queue's records. It wakes only as many as there are records for, the longest waiting first. */
+import type { Scheduler, Timer } from '../../base/environment.ts';
+
+/** If the woken workers have not taken the records after this time, more are woken. They may have died, or found work elsewhere. */
+const REWAKE_MS = 20;
+/** A due time is looked at again after this time at the latest, because the wall clock may have been set meanwhile. */
+const MAX_SLEEP_MS = 5_000;
+
+export interface Watcher {
+  /** The number of records that the worker would take. */
+  readonly wants: number;
+  /** Called once, when there may be records, or when the queue has closed here. */
+  wake(): void;
+}
+
+export interface Supply {
+  /** About how many records could be taken now. It need not count beyond `limit`. */
+  available(limit: number): number;
+  /** The time until the next record is due, or Infinity. */
+  untilDueMs(): number;
+}
+
+export class Watchers {
+  readonly #scheduler: Scheduler;
+  readonly #supply: Supply;
+  readonly #waiting = new Set<Watcher>();
+  /** The records that woken workers are about to take. */
+  #promised = 0;
+  #rewake: Timer | undefined;
+  #due: Timer | undefined;
+  #isScheduled = false;
+
+  constructor(scheduler: Scheduler, supply: Supply) {
+    this.#scheduler = scheduler;
+    this.#supply = supply;
+  }
+
+  /** Returns a function that removes the watcher. */
+  add(watcher: Watcher): () => void {
+    this.#waiting.add(watcher);
+    this.check();
+    return () => void this.#waiting.delete(watcher);
+  }
+
+  /** Call it when a worker has come for this many records. */
+  served(wanted: number): void {
+    this.#promised = Math.max(0, this.#promised - wanted);
+    this.check();
+  }
+
+  /** Call it when there may be more records. */
+  check(): void {
+    if (this.#isScheduled || this.#waiting.size === 0) return;
+    this.#isScheduled = true;
+    this.#scheduler.soon(() => this.#wakeSome());
+  }
+
+  close(): void {
+    this.#rewake?.cancel();
+    this.#due?.cancel();
+    for (const watcher of this.#waiting) this.#wake(watcher);
+  }
+
+  #wakeSome(): void {
+    this.#isScheduled = false;
+    this.#due?.cancel();
+    if (this.#waiting.size === 0) return;
+    const available = this.#supply.available(this.#promised + this.#waiting.size);
+    for (const watcher of this.#waiting) {
+      if (this.#promised >= available) break;
+      this.#promised += watcher.wants;
+      this.#wake(watcher);
+    }
+    if (this.#promised > 0) {
+      this.#rewake ??= this.#scheduler.after(REWAKE_MS, () => {
+        [this.#rewake, this.#promised] = [undefined, 0];
+        this.check();
+      });
+    }
+    const dueMs = this.#supply.untilDueMs();
+    // A record that is due and not available is being changed, and the commit leads to another check.
+    if (dueMs > 0 && dueMs < Number.POSITIVE_INFINITY) this.#due = this.#scheduler.after(Math.min(dueMs, MAX_SLEEP_MS), () => this.check());
+  }
+
+  #wake(watcher: Watcher): void {
+    this.#waiting.delete(watcher);
+    watcher.wake();
+  }
+}

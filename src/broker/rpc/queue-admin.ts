@@ -1,0 +1,74 @@
+/** The calls of the Queues service that operators make, and the QueuePeers service. */
+
+import { copyOf } from '../../base/bytes.ts';
+import { topicIdFromBytes } from '../../base/ids.ts';
+import { QueuePeers, Queues } from '../../gen/flotilla/v1/queue_pb.ts';
+import type { UnaryHandler } from '../../rpc/types.ts';
+import type { BrokerOperations } from '../operations/broker-operations.ts';
+import { alterResources, describeResources } from '../operations/config-resources.ts';
+import { awaitMetadata } from '../operations/decisions.ts';
+import type { QueueCommand } from '../operations/queues/commands.ts';
+import { appendDeadLetters } from '../operations/queues/dead-letter-topic.ts';
+import type { ShareGroup } from '../operations/queues/share-groups.ts';
+import { settingToWire } from './describe-configs.ts';
+import { operationHandler } from './operation-handler.ts';
+import { commandMethods, resultToWire } from './queue-wire.ts';
+import { errorForClient } from './wire.ts';
+
+/** The settings of a group that concern queues. */
+const QUEUE_SETTING = /^(?:share|errors)\./;
+
+export function queueAdminHandlers(operations: BrokerOperations): [string, UnaryHandler][] {
+  const { broker, shareGroups } = operations;
+  return [
+    operationHandler(broker, Queues.method.listQueues, async (_request, call) => {
+      const { groups, coverage } = await shareGroups.list(call);
+      const topicsOf = (group: ShareGroup) =>
+        shareGroups.visibleTopics(group, call).map((topic) => ({ topic, workers: workersOf(group, topic).length }));
+      return {
+        groups: groups.map((group) => ({ groupId: group.groupId, topics: topicsOf(group) })),
+        coverage: { ...coverage, partitions: [...coverage.partitions] },
+      };
+    }),
+    ...(Object.keys(commandMethods) as QueueCommand['type'][]).map((type) =>
+      operationHandler(broker, commandMethods[type], async ({ groupId, topic, partitions, limit }, call) => {
+        const { group, results } = await shareGroups.run({ type, groupId, topic, partitions, limit }, call, true);
+        return {
+          partitions: results.map((result) => resultToWire(result, (error) => errorForClient(broker, call.caller.listener, error))),
+          workers: group === undefined || type !== 'describe' ? [] : workersOf(group, topic),
+        };
+      }),
+    ),
+    configureHandler(operations),
+    operationHandler(broker, QueuePeers.method.appendDeadLetters, async ({ topicId, partition, batch }) => {
+      await appendDeadLetters(broker, { topicId: topicIdFromBytes(topicId), partition, batch: copyOf(batch) });
+      return {};
+    }),
+  ];
+}
+
+function configureHandler(operations: BrokerOperations): [string, UnaryHandler] {
+  return operationHandler(operations.broker, Queues.method.configureQueue, async ({ groupId, set, remove, metadataIndex }, call) => {
+    await awaitMetadata(operations.broker, Number(metadataIndex), call.signal ?? operations.stopping);
+    const resource = { type: 'group', name: groupId } as const;
+    const changes = [
+      ...set.map(({ key, value }) => ({ key, value, operation: 'set' as const })),
+      ...remove.map((key) => ({ key, value: null, operation: 'delete' as const })),
+    ];
+    const [altered] =
+      changes.length === 0 ? [] : await alterResources(operations, call, [{ ...resource, changes }], { validateOnly: false });
+    if (altered?.error !== undefined) throw altered.error;
+    const [described] = await describeResources(operations, call, [{ ...resource, keys: null }]);
+    if (described === undefined || described.error !== undefined) throw described?.error;
+    const configs = described.configs.filter(({ key, noEffect }) => QUEUE_SETTING.test(key) && noEffect === undefined);
+    return {
+      configs: configs.map(settingToWire),
+      metadataIndex: BigInt(altered === undefined ? 0 : operations.broker.metadata.image.index),
+    };
+  });
+}
+
+function workersOf({ members }: ShareGroup, topic: string) {
+  const workers = [...members.values()].filter(({ topics }) => topics.includes(topic)).sort((a, b) => a.joinEpoch - b.joinEpoch);
+  return workers.map(({ memberId, clientId, host }) => ({ memberId, clientId, host }));
+}

@@ -1,0 +1,47 @@
+/** Converts the commands on queues and their results, in both directions, because the coordinator forwards them to other brokers. */
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import type { FlotillaError } from '../../base/errors.ts';
+import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
+import {
+  type DeadLetterCause,
+  type QueuePartitionResult,
+  type QueuePartitionResultSchema,
+  type QueueRequestSchema,
+  Queues,
+} from '../../gen/flotilla/v1/queue_pb.ts';
+import type { Cause } from '../../queue/changes.ts';
+import type { CommandResult, QueueCommand } from '../operations/queues/commands.ts';
+import { fromWireError } from './wire.ts';
+
+const { method } = Queues;
+
+export const commandMethods = {
+  describe: method.describeQueue,
+  reset: method.resetQueue,
+  delete: method.deleteQueue,
+  listDead: method.listDeadLetters,
+  retryDead: method.retryDeadLetters,
+  discardDead: method.discardDeadLetters,
+} as const satisfies Record<QueueCommand['type'], unknown>;
+
+export function commandToWire({ groupId, topic, partitions, limit }: QueueCommand): MessageInitShape<typeof QueueRequestSchema> {
+  return { groupId, topic, limit, partitions: partitions.map(({ partition, offsets }) => ({ partition, offsets: [...offsets] })) };
+}
+
+export function resultToWire(
+  { partition, error, description, count = 0, dead = [], chunks = [] }: CommandResult,
+  errorToWire: (error: FlotillaError) => WireError,
+): MessageInitShape<typeof QueuePartitionResultSchema> {
+  return {
+    ...{ partition, count, chunks: [...chunks], ...(error && { error: errorToWire(error) }), ...(description && { description }) },
+    dead: dead.map((letter) => ({ ...letter, cause: letter.cause as DeadLetterCause })),
+  };
+}
+
+export function resultFromWire({ partition, error, description, count, dead, chunks }: QueuePartitionResult): CommandResult {
+  return {
+    ...{ partition, count, chunks, error: error && fromWireError(error) },
+    description: description && { ...description, waitingSinceMs: description.waitingSinceMs, nextDueMs: description.nextDueMs },
+    dead: dead.map(({ offset, deliveries, cause, diedAtMs }) => ({ offset, deliveries, cause: cause as Cause, diedAtMs })),
+  };
+}

@@ -1,0 +1,111 @@
+/** The calls of the Queues service that workers make. */
+
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import { FlotillaError } from '../../base/errors.ts';
+import { topicIdFromBytes } from '../../base/ids.ts';
+import {
+  type Acknowledgement,
+  AcknowledgementType,
+  type AwaitRecordsRequest,
+  Queues,
+  type ReceiveRequest,
+  type ReceiveResponseSchema,
+} from '../../gen/flotilla/v1/queue_pb.ts';
+import type { UnaryHandler } from '../../rpc/types.ts';
+import { readableBytes, Throttle } from '../access/quotas/throttle.ts';
+import { type Call, withCallTimeout } from '../operations/call.ts';
+import type { BrokerContext } from '../operations/context.ts';
+import { awaitMetadata } from '../operations/decisions.ts';
+import { type Deliveries, MAX_HOLDER_LENGTH, type Outcome, type Queue, type Worker } from '../operations/queues/deliveries.ts';
+import { LEAVES, type ShareGroupOperations } from '../operations/queues/share-groups.ts';
+import { operationHandler } from './operation-handler.ts';
+import { errorForClient } from './wire.ts';
+
+const MAX_RECORDS = 10_000;
+const MAX_BYTES = 2 << 20;
+const MAX_WAIT_MS = 60_000;
+/** For the partitions and for the acknowledgements of one request. */
+const MAX_ITEMS = 100_000;
+
+export function workerHandlers(context: BrokerContext, deliveries: Deliveries, groups: ShareGroupOperations): [string, UnaryHandler][] {
+  const { method } = Queues;
+  return [
+    operationHandler(context, method.queueHeartbeat, async ({ groupId, memberId, topic, leave }, call) => {
+      if (memberId === '') await groups.register(groupId, topic, call);
+      else await groups.heartbeat({ groupId, memberId, epoch: leave ? LEAVES : 0, rack: undefined, topics: [topic], takesAll: true }, call);
+      return { heartbeatIntervalMs: groups.heartbeatIntervalMs(groupId) };
+    }),
+    operationHandler(context, method.receive, (request, call) =>
+      withCallTimeout(context, call, 'receiving from a queue', ({ signal }) => receive(context, deliveries, request, { ...call, signal })),
+    ),
+    operationHandler(context, method.awaitRecords, async (request, call) => {
+      const { worker, partitions } = admitted(deliveries, request, call);
+      const queues = await deliveries.queuesOf(worker, partitions);
+      const failure = queues.find((queue) => queue instanceof FlotillaError);
+      if (failure?.code === 'TOPIC_AUTHORIZATION_FAILED') throw failure;
+      // The next Receive names the partitions that have failed.
+      if (failure !== undefined) return { ready: true };
+      const [wants, waitMs] = [Math.max(1, request.maxRecords), Math.min(request.maxWaitMs, MAX_WAIT_MS)];
+      return { ready: await deliveries.untilAvailable(queues as Queue[], wants, waitMs, call.signal ?? new AbortController().signal) };
+    }),
+  ];
+}
+
+function admitted(deliveries: Deliveries, request: ReceiveRequest | AwaitRecordsRequest, { caller }: Call) {
+  const worker: Worker = { groupId: request.groupId, caller, start: request.fromEnd ? 'latest' : 'earliest' };
+  deliveries.admit(worker);
+  if (request.partitions.length > MAX_ITEMS) throw invalid(`A request can name at most ${MAX_ITEMS} partitions.`);
+  const topicId = topicIdFromBytes(request.topicId);
+  return { worker, topicId, partitions: [...new Set(request.partitions)].map((partition) => ({ topicId, partition })) };
+}
+
+async function receive(
+  context: BrokerContext,
+  deliveries: Deliveries,
+  request: ReceiveRequest,
+  call: Call & { readonly signal: AbortSignal },
+): Promise<MessageInitShape<typeof ReceiveResponseSchema>> {
+  const { caller, signal } = call;
+  const { holder, acknowledgements } = request;
+  if (request.metadataIndex > context.metadata.image.index) await awaitMetadata(context, Number(request.metadataIndex), signal);
+  const { worker, topicId, partitions } = admitted(deliveries, request, call);
+  if (holder.length > MAX_HOLDER_LENGTH || (holder === '' && request.maxRecords > 0))
+    throw invalid(`holder must have 1 to ${MAX_HOLDER_LENGTH} characters.`);
+  if (acknowledgements.length > MAX_ITEMS) throw invalid(`A request can have at most ${MAX_ITEMS} acknowledgements.`);
+  const failed = (error: unknown) => ({ error: errorForClient(context, caller.listener, error) });
+  const results = acknowledgements.map(async (given) => {
+    const [outcome, queue] = [outcomeOf(given), deliveries.queueOf(worker, { topicId, partition: given.partition })];
+    const offsets = outcome.type === 'return' && given.offsets.length === 0 ? undefined : given.offsets;
+    return { refused: queue === undefined ? given.offsets : await deliveries.acknowledge(queue, given.holder, offsets, outcome, signal) };
+  });
+  const acknowledged = Promise.all(results.map((result) => result.catch(failed)));
+  const throttle = new Throttle(context);
+  throttle.join(caller, 'consumer_byte_rate');
+  const throttleMs = throttle.waitMs;
+  const maxRecords = throttleMs > 0 ? 0 : Math.min(request.maxRecords, MAX_RECORDS);
+  const maxBytes = Math.max(1, readableBytes(context.quotas, caller, Math.min(request.maxBytes || MAX_BYTES, MAX_BYTES)));
+  const queues = await deliveries.queuesOf(worker, partitions);
+  const acquired = await deliveries.acquire(queues, { holder, maxRecords, maxBytes, completesBatch: false, isolatesFailures: false });
+  const sent = partitions.flatMap(({ partition }, at) => {
+    const delivery = acquired[at];
+    if (delivery === undefined) return [];
+    if (delivery instanceof FlotillaError) return { partition, ...failed(delivery) };
+    throttle.take(caller, 'consumer_byte_rate', delivery.bytes);
+    return { partition, chunks: [...delivery.chunks], ranges: [...delivery.ranges], lockMs: delivery.lockMs };
+  });
+  return { results: await acknowledged, deliveries: sent, throttleMs };
+}
+
+function outcomeOf({ type, delayMs, message, offsets }: Acknowledgement): Outcome {
+  if (!offsets.every((offset) => Number.isSafeInteger(offset) && offset >= 0)) throw invalid('An offset must be an integer from 0 on.');
+  if (type === AcknowledgementType.ACCEPT) return { type: 'accept' };
+  if (type === AcknowledgementType.RELEASE) return { type: 'release', delayMs, message };
+  if (type === AcknowledgementType.REJECT) return { type: 'reject', message };
+  if (type === AcknowledgementType.RENEW) return { type: 'renew' };
+  if (type === AcknowledgementType.RETURN) return { type: 'return' };
+  throw invalid(`The acknowledgement type ${type} is not known.`);
+}
+
+function invalid(why: string): FlotillaError {
+  return new FlotillaError('INVALID_REQUEST', why);
+}

@@ -1,0 +1,121 @@
+/** `flotilla queue list | describe | config | dead | retry | discard | reset | delete`. */
+import { describeQueues } from '../../admin/queues.ts';
+import {
+  type DeadLettersOptions,
+  escapeKey,
+  type NormalizedOffsetSpec,
+  type QueueCounts,
+  type QueueName,
+  type RecordPlace,
+} from '../../client/index.ts';
+import { momentShown } from '../arguments/times.ts';
+import { UsageError } from '../failures.ts';
+import { count, duration, integerText, shortDuration } from '../output/format.ts';
+import { table } from '../output/table.ts';
+import type { Session } from '../session.ts';
+
+const COUNTS = ['WAITING', 'DELAYED', 'IN WORK', 'DEAD', 'OLDEST'];
+const SHOWN_BYTES = 60;
+
+const titleOf = ({ topic, group }: QueueName) => `${topic} for ${group}`;
+const since = (timeMs: number) => Math.max(0, Date.now() - timeMs);
+
+function countsOf({ waiting, delayed, inWork, dead, waitingSince }: QueueCounts): string[] {
+  return [...[waiting, delayed, inWork, dead].map(integerText), waitingSince === undefined ? '-' : shortDuration(since(waitingSince))];
+}
+
+export async function listQueues(session: Session): Promise<void> {
+  await using client = await session.connect();
+  const queues = await describeQueues(client.admin, await client.admin.queues.list(session.call), session.call);
+  if (session.json)
+    return void (await session.out.json(queues.map(({ partitions, workers, ...queue }) => ({ ...queue, workers: workers.length }))));
+  if (queues.length === 0) return session.note('There are no queues.');
+  const rows = queues.map((queue) => [queue.topic, queue.group, queue.workers.length, ...countsOf(queue)]);
+  await session.out.line(table(['TOPIC', 'GROUP', 'WORKERS', ...COUNTS], rows, session.colour));
+  for (const queue of queues)
+    if (queue.partitions.some(({ error, problem }) => error ?? problem))
+      session.note(`${titleOf(queue)} has a problem. \`flotilla queue describe\` shows it.`);
+}
+
+export async function describeQueue(session: Session, name: QueueName): Promise<void> {
+  await using client = await session.connect();
+  const queue = await client.admin.queues.describe(name, session.call);
+  const { partitions, workers, nextDueAt, lost } = queue;
+  if (session.json)
+    return void (await session.out.json({ ...queue, partitions: partitions.map((each) => ({ ...each, error: each.error?.message })) }));
+  const due = nextDueAt === undefined ? '' : `, the next delayed record is due in ${shortDuration(Math.max(0, nextDueAt - Date.now()))}`;
+  await session.out.line(`${titleOf(name)}: ${count(workers.length, 'worker')}${due}`);
+  const rows = partitions.map((each) => [each.partition, ...(each.startOffset === undefined ? COUNTS.map(() => '-') : countsOf(each))]);
+  await session.out.line(
+    `\n${table(['PARTITION', ...COUNTS], rows.length > 1 ? [...rows, ['all', ...countsOf(queue)]] : rows, session.colour)}`,
+  );
+  const members = workers.map(({ memberId, clientId, host }) => [memberId, clientId || '-', host]);
+  if (members.length > 0) await session.out.line(`\n${table(['WORKER', 'CLIENT', 'HOST'], members, session.colour)}`);
+  for (const { partition, problem, error } of partitions)
+    if (error ?? problem) session.note(`${name.topic}/${partition}: ${error?.message ?? problem}`);
+  if (lost > 0)
+    session.note(
+      `Retention has removed ${count(lost, 'record')} before the group was done with them. Raise the topic's retention, or add workers.`,
+    );
+}
+
+export async function configureQueue(
+  session: Session,
+  group: string,
+  given: Readonly<Record<string, string>> | readonly never[],
+  { unset = [] }: { readonly unset?: readonly string[] },
+): Promise<void> {
+  await using client = await session.connect();
+  const settings = await client.admin.queues.configure(group, { set: { ...given } as Record<string, string>, remove: unset }, session.call);
+  if (session.json) return void (await session.out.json(settings.map(({ key, value, isSet }) => ({ key, value, isSet }))));
+  const rows = settings.map(({ key, value, isSet }) => [key, value || '-', isSet ? 'group' : 'default']);
+  await session.out.line(table(['KEY', 'VALUE', 'SOURCE'], rows, session.colour));
+}
+
+export async function listDeadLetters(session: Session, name: QueueName, options: Omit<DeadLettersOptions, 'signal'>): Promise<void> {
+  await using client = await session.connect();
+  const letters = await client.admin.queues.deadLetters(name, { ...options, ...session.call });
+  const textOf = (bytes: Uint8Array | null | undefined) => (bytes ? new TextDecoder().decode(bytes) : bytes);
+  if (session.json)
+    return void (await session.out.json(
+      letters.map(({ record, ...letter }) => ({ ...letter, key: textOf(record?.key), value: textOf(record?.value) })),
+    ));
+  if (letters.length === 0) return session.note(`${titleOf(name)} has no dead letters.`);
+  const shown = (bytes: Uint8Array | null | undefined) =>
+    bytes ? escapeKey(bytes.subarray(0, SHOWN_BYTES)) + (bytes.length > SHOWN_BYTES ? '…' : '') : '-';
+  const rows = letters.map(({ partition, offset, cause, deliveries, diedAt, record }) => [
+    ...[`${partition}:${offset}`, cause, deliveries, `${duration(since(diedAt))} ago`],
+    ...[shown(record?.key), shown(record?.value)],
+  ]);
+  await session.out.line(table(['RECORD', 'CAUSE', 'DELIVERIES', 'DIED', 'KEY', 'VALUE'], rows, session.colour));
+}
+
+export async function clearDeadLetters(
+  session: Session,
+  action: 'retry' | 'discard',
+  name: QueueName,
+  { records, all = false }: { readonly records: readonly RecordPlace[]; readonly all?: boolean },
+): Promise<void> {
+  if (all === records.length > 0) throw new UsageError('Name dead letters as PARTITION:OFFSET, or give --all.');
+  await using client = await session.connect();
+  const cleared = await client.admin.queues[`${action}DeadLetters`](name, all ? 'all' : records, session.call);
+  if (session.json) return void (await session.out.json({ ...name, count: cleared }));
+  await session.out.line(`${titleOf(name)}: ${action === 'retry' ? 'sent back' : 'discarded'} ${count(cleared, 'dead letter')}`);
+  if (cleared < records.length) session.note(`${count(records.length - cleared, 'record')} of those named were not dead letters.`);
+}
+
+export async function resetQueue(session: Session, name: QueueName, to: NormalizedOffsetSpec): Promise<void> {
+  await using client = await session.connect();
+  const moment = momentShown(to);
+  if (moment !== undefined && !session.json) session.note(`The target is the first record at or after ${moment}.`);
+  await client.admin.queues.reset(name, to, session.call);
+  const { waiting, delayed } = await client.admin.queues.describe(name, session.call);
+  if (session.json) return void (await session.out.json({ ...name, waiting, delayed }));
+  await session.out.line(`${titleOf(name)}: reset, with ${count(waiting + delayed, 'record')} to do`);
+}
+
+export async function deleteQueue(session: Session, name: QueueName): Promise<void> {
+  await using client = await session.connect();
+  await client.admin.queues.delete(name, session.call);
+  await (session.json ? session.out.json({ deleted: name }) : session.out.line(`deleted ${titleOf(name)}`));
+}

@@ -1,0 +1,294 @@
+/** Administers queues. */
+
+import { create, type MessageInitShape } from '@bufbuild/protobuf';
+import type { FlotillaError } from '../../base/errors.ts';
+import { groupBy } from '../../base/lists.ts';
+import { ConfigSource } from '../../gen/flotilla/v1/admin_pb.ts';
+import {
+  ConfigureQueueRequestSchema,
+  ListQueuesRequestSchema,
+  type ListQueuesResponse,
+  type QueuePartitionResult,
+  QueueRequestSchema,
+  type QueueResponse,
+  Queues,
+} from '../../gen/flotilla/v1/queue_pb.ts';
+import { readBatchHeader, splitBatches } from '../../record/batch.ts';
+import type { Record } from '../../record/types.ts';
+import { type CallOptions, callAny, callReads, clock, fromWire } from '../cluster/calls.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { GroupCoordinator } from '../cluster/coordinator.ts';
+import { BatchDecoder } from '../consumer/batch-decoder.ts';
+import { findOffsets } from '../consumer/offsets.ts';
+import { readGroup } from '../group/subscribe-options.ts';
+import { type OffsetSpec, readPlace } from '../options/place.ts';
+import { integer, type OptionReaders, partitionNumber, topicName } from '../options/values.ts';
+import type { TopicConfigChange } from './configs.ts';
+import { queryAllCoordinators } from './every-coordinator.ts';
+import { throwIfFinal } from './final-error.ts';
+import { readCall, readChange, readEach, readStrictly } from './input.ts';
+
+/** A queue is what one group does with one topic. */
+export interface QueueName {
+  readonly topic: string;
+  readonly group: string;
+}
+
+export interface QueueSummary extends QueueName {
+  readonly workers: number;
+}
+
+/** Numbers of records. Times are in milliseconds since the epoch. */
+export interface QueueCounts {
+  /** Due, and held by no worker. Beyond the first 20,000 unread records of a partition, delayed ones count here too. */
+  readonly waiting: number;
+  /** Not due yet, including retries. */
+  readonly delayed: number;
+  readonly inWork: number;
+  /** A partition keeps up to 100,000, as long as the topic keeps their records. */
+  readonly dead: number;
+  /** Removed by retention before they were done. */
+  readonly lost: number;
+  /** Since when the oldest waiting record has been due. Undefined if none waits. */
+  readonly waitingSince: number | undefined;
+  /** When the next delayed record is due. */
+  readonly nextDueAt: number | undefined;
+}
+
+export interface QueuePartition extends QueueCounts {
+  readonly partition: number;
+  /** All records before it are accepted or dead. Undefined if no worker has asked this partition yet, or if there is an `error`. */
+  readonly startOffset: number | undefined;
+  readonly endOffset: number | undefined;
+  /** Why records are held up. */
+  readonly problem: string | undefined;
+  /** Set if the partition's leader did not answer. The counts are 0 then. */
+  readonly error: FlotillaError | undefined;
+}
+
+export interface QueueDescription extends QueueName, QueueCounts {
+  readonly workers: readonly { readonly memberId: string; readonly clientId: string; readonly host: string }[];
+  readonly partitions: readonly QueuePartition[];
+}
+
+export interface RecordPlace {
+  readonly partition: number;
+  readonly offset: number;
+}
+
+/** `exhausted`: it reached `share.delivery.count.limit`. `unreadable`: its batch cannot be decoded. */
+export type DeadLetterCause = 'rejected' | 'exhausted' | 'expired' | 'unreadable';
+
+export interface DeadLetter extends RecordPlace {
+  readonly cause: DeadLetterCause;
+  readonly deliveries: number;
+  /** Milliseconds since the epoch. */
+  readonly diedAt: number;
+  /** Undefined if compaction has removed it, or if the response had no room for it. */
+  readonly record: Record | undefined;
+}
+
+export interface DeadLettersOptions extends CallOptions {
+  /** Default: all partitions. */
+  readonly partition?: number | undefined;
+  /** The offset at which the list of each partition begins. Default: 0. */
+  readonly fromOffset?: number | undefined;
+  /** For each partition. Default: 100. At most 1,000. Fewer are listed if the records are large. */
+  readonly limit?: number | undefined;
+}
+
+export interface QueueSetting {
+  readonly key: string;
+  readonly value: string | undefined;
+  /** False if the value is a default or comes from the brokers. */
+  readonly isSet: boolean;
+  readonly doc: string;
+}
+
+type Command = (typeof Queues.method)['describeQueue'];
+type Fields = Omit<MessageInitShape<typeof QueueRequestSchema>, '$typeName'>;
+
+const causes: readonly DeadLetterCause[] = ['rejected', 'exhausted', 'expired', 'unreadable'];
+const offset = integer(0, Number.MAX_SAFE_INTEGER);
+const nameReads: OptionReaders<QueueName> = { topic: topicName, group: readGroup };
+const placeReads: OptionReaders<RecordPlace> = { partition: partitionNumber, offset };
+const deadReads: OptionReaders<DeadLettersOptions> = {
+  ...callReads,
+  partition: partitionNumber,
+  fromOffset: offset,
+  limit: integer(1, 1_000),
+};
+
+/** Every call on one queue can throw FlotillaError GROUP_ID_NOT_FOUND, UNKNOWN_TOPIC_OR_PARTITION or UNSUPPORTED_VERSION. */
+export class QueueAdmin {
+  readonly #cluster: Cluster;
+
+  /** @internal use `client.admin.queues` */
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  /** Lists all queues, sorted by topic and group. They include the share groups of Kafka's clients. */
+  async list(options?: CallOptions): Promise<QueueSummary[]> {
+    const call = readCall(this.#cluster.observer, 'queues.list', options, callReads);
+    const query = { coordinated: 'queues', method: Queues.method.listQueues, request: create(ListQueuesRequestSchema) };
+    const responses = await queryAllCoordinators(this.#cluster, { ...query, errorOf: ({ error }: ListQueuesResponse) => error }, call);
+    // A group whose coordinator moved during the call may be listed by both brokers.
+    const groups = new Map(responses.flatMap((response) => response.groups).map(({ groupId, topics }) => [groupId, topics]));
+    const queues = [...groups].flatMap(([group, topics]) => topics.map(({ topic, workers }) => ({ topic, group, workers })));
+    return queues.sort((a, b) => (a.topic === b.topic ? (a.group < b.group ? -1 : 1) : a.topic < b.topic ? -1 : 1));
+  }
+
+  async describe(queue: QueueName, options?: CallOptions): Promise<QueueDescription> {
+    const name = nameOf(queue);
+    const call = readCall(this.#cluster.observer, 'queues.describe', options, callReads);
+    const response = await this.#run(Queues.method.describeQueue, name, {}, call, true);
+    const partitions = response.partitions.map(partitionOf);
+    const sum = (field: 'waiting' | 'delayed' | 'inWork' | 'dead' | 'lost') => partitions.reduce((total, each) => total + each[field], 0);
+    const first = (field: 'waitingSince' | 'nextDueAt') => partitions.flatMap((each) => each[field] ?? []).sort((a, b) => a - b)[0];
+    return {
+      ...{ ...name, waiting: sum('waiting'), delayed: sum('delayed'), inWork: sum('inWork'), dead: sum('dead'), lost: sum('lost') },
+      ...{ waitingSince: first('waitingSince'), nextDueAt: first('nextDueAt'), partitions },
+      workers: response.workers.map(({ memberId, clientId, host }) => ({ memberId, clientId, host })),
+    };
+  }
+
+  /** Lists dead letters by partition and offset. */
+  async deadLetters(queue: QueueName, options?: DeadLettersOptions): Promise<DeadLetter[]> {
+    const name = nameOf(queue);
+    const { partition, fromOffset = 0, limit = 100, ...call } = readCall(this.#cluster.observer, 'queues.deadLetters', options, deadReads);
+    const numbers = partition === undefined ? await this.#partitionsOf(name, call) : [partition];
+    const partitions = numbers.map((each) => ({ partition: each, offsets: [fromOffset] }));
+    const response = await this.#run(Queues.method.listDeadLetters, name, { partitions, limit }, call);
+    const decoder = new BatchDecoder(this.#cluster.codecs, {}, this.#cluster.observer);
+    return response.partitions.flatMap(({ partition: number, dead, chunks }) => {
+      const place = { topic: name.topic, partition: number };
+      const decoded = chunks.flatMap(splitBatches).flatMap((batch) => decoder.recordsFrom(0, place, batch, readBatchHeader(batch)));
+      const records = new Map(decoded.map((record) => [record.offset, record]));
+      return dead.map(({ offset: at, cause, deliveries, diedAtMs }) => ({
+        ...{ partition: number, offset: at, cause: causes[cause - 1] ?? 'rejected', deliveries },
+        ...{ diedAt: diedAtMs, record: records.get(at) },
+      }));
+    });
+  }
+
+  /**
+   * Sends dead letters back to this group's workers, with a new count of deliveries. Other groups and consumers see nothing of it.
+   * Resolves with their number, which is too low if a broker failed during the call.
+   */
+  retryDeadLetters(queue: QueueName, which: 'all' | readonly RecordPlace[], options?: CallOptions): Promise<number> {
+    return this.#clear('retryDeadLetters', queue, which, options);
+  }
+
+  /** Forgets dead letters. Their records stay in the topic. Resolves like {@link retryDeadLetters}. */
+  discardDeadLetters(queue: QueueName, which: 'all' | readonly RecordPlace[], options?: CallOptions): Promise<number> {
+    return this.#clear('discardDeadLetters', queue, which, options);
+  }
+
+  /**
+   * Lets the group begin anew at this place in every partition. It forgets its acknowledgements, retries and dead letters. It creates the
+   * queue if needed.
+   * @throws FlotillaError NON_EMPTY_GROUP if the group has workers
+   */
+  async reset(queue: QueueName, to: OffsetSpec, options?: CallOptions): Promise<void> {
+    const [name, where] = [nameOf(queue), readPlace(to, 'to')];
+    const left = clock(this.#cluster, readCall(this.#cluster.observer, 'queues.reset', options, callReads));
+    const places = (await this.#partitionsOf(name, left())).map((partition) => ({ topic: name.topic, partition, where }));
+    const offsets = await findOffsets(this.#cluster, places, left());
+    const partitions = places.map(({ partition }, at) => ({ partition, offsets: [offsets[at] ?? 0] }));
+    await this.#run(Queues.method.resetQueue, name, { partitions }, left());
+  }
+
+  /**
+   * Forgets all that the group has done with the topic. The records and the group's settings stay.
+   * @throws FlotillaError NON_EMPTY_GROUP if the group has workers
+   */
+  async delete(queue: QueueName, options?: CallOptions): Promise<void> {
+    await this.#run(Queues.method.deleteQueue, nameOf(queue), {}, readCall(this.#cluster.observer, 'queues.delete', options, callReads));
+  }
+
+  /** Returns the settings that apply to the group's queues. The group need not exist. */
+  settings(group: string, options?: CallOptions): Promise<QueueSetting[]> {
+    return this.configure(group, {}, options);
+  }
+
+  /**
+   * Changes the settings of a group's queues, and returns all of them. They apply to running workers too. The group need not exist.
+   *
+   * ```ts
+   * await client.admin.queues.configure('mailers', { set: { 'share.retry.backoff.ms': '1s', 'share.delivery.count.limit': '10' } });
+   * ```
+   * @throws FlotillaError INVALID_CONFIG
+   */
+  async configure(group: string, change: Omit<TopicConfigChange, 'validateOnly'>, options?: CallOptions): Promise<QueueSetting[]> {
+    const { observer } = this.#cluster;
+    const { set = {}, remove = [], validateOnly = false } = readChange(observer, 'queues.configure', change);
+    const call = readCall(observer, 'queues.configure', validateOnly ? { ...options, validateOnly } : options, callReads);
+    const entries = Object.entries(set).map(([key, value]) => ({ key, value }));
+    const request = create(ConfigureQueueRequestSchema, {
+      groupId: readGroup(group, 'group'),
+      set: entries,
+      remove: [...remove],
+      metadataIndex: this.#cluster.metadata.changedAt,
+    });
+    const { configs } = await callAny(
+      this.#cluster,
+      Queues.method.configureQueue,
+      () => request,
+      ({ error }) => error,
+      call,
+    );
+    return configs.map(({ key, value, source, doc }) => ({ key, value, isSet: source === ConfigSource.GROUP, doc }));
+  }
+
+  async #clear(method: 'retryDeadLetters' | 'discardDeadLetters', queue: QueueName, which: unknown, options: unknown): Promise<number> {
+    const name = nameOf(queue);
+    const call = readCall(this.#cluster.observer, `queues.${method}`, options, callReads);
+    const places = which === 'all' ? undefined : readEach(`queues.${method}`, which, 'which', placeReads, ['partition', 'offset']);
+    if (places?.length === 0) return 0;
+    const byPartition = groupBy(places ?? [], ({ partition }) => partition);
+    const partitions = Array.from(byPartition, ([partition, own]) => ({ partition, offsets: own.map((each) => each.offset) }));
+    const response = await this.#run(Queues.method[method], name, { partitions }, call);
+    return response.partitions.reduce((sum, { count }) => sum + count, 0);
+  }
+
+  async #partitionsOf({ topic }: QueueName, { signal }: CallOptions): Promise<number[]> {
+    return Array.from((await this.#cluster.metadata.freshTopic(topic, signal)).partitions, (_, partition) => partition);
+  }
+
+  /** Repeats the command until every partition has answered, or with `isPartial` only a few times. */
+  #run(method: Command, { topic, group }: QueueName, fields: Fields, call: CallOptions, isPartial = false): Promise<QueueResponse> {
+    const request = create(QueueRequestSchema, { ...fields, groupId: group, topic });
+    let tries = 0;
+    const errorOf = ({ error, partitions }: QueueResponse) =>
+      throwIfFinal(error ?? (isPartial && ++tries > PARTIAL_AFTER ? undefined : partitions.find((each) => each.error)?.error));
+    return new GroupCoordinator(this.#cluster, group).call(method, request, errorOf, call);
+  }
+}
+
+/** These attempts take about a second, which is enough for an election. */
+const PARTIAL_AFTER = 6;
+
+function nameOf(queue: QueueName): QueueName {
+  const given = typeof queue === 'object' && queue !== null ? { topic: queue.topic, group: queue.group } : queue;
+  return readStrictly('queue', given, nameReads, ['topic', 'group']);
+}
+
+function partitionOf({ partition, description, error }: QueuePartitionResult): QueuePartition {
+  const {
+    waiting = 0,
+    delayed = 0,
+    inWork = 0,
+    dead = 0,
+    lost = 0,
+    startOffset,
+    endOffset,
+    waitingSinceMs,
+    nextDueMs,
+    problem,
+  } = description ?? {};
+  return {
+    ...{ partition, waiting, delayed, inWork, dead, lost, waitingSince: waitingSinceMs, nextDueAt: nextDueMs },
+    ...{ startOffset, endOffset, problem: problem || undefined, error: error && fromWire(error) },
+  };
+}

@@ -1,0 +1,106 @@
+/** The acknowledgements of a queue's worker, until a partition's leader has answered them. */
+
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import { groupBy } from '../../base/lists.ts';
+import { type AcknowledgementSchema, AcknowledgementType } from '../../gen/flotilla/v1/queue_pb.ts';
+
+/** An acknowledgement that no leader has answered for this long is given up. */
+const GIVE_UP_MS = 60_000;
+/** For one request. */
+const MAX_TAKEN = 20_000;
+const MAX_REASON_LENGTH = 1_000;
+
+/** `return` gives a record back without counting its delivery. */
+export interface Outcome {
+  readonly type: 'accept' | 'release' | 'reject' | 'renew' | 'return';
+  readonly delayMs?: number | undefined;
+  readonly reason?: string | undefined;
+}
+
+/** Names one delivery of a record. */
+export interface LockName {
+  readonly partition: number;
+  readonly holder: string;
+  readonly offset: number;
+}
+
+export interface PendingAcknowledgement {
+  /** An offset of -1 stands for all records of the holder. */
+  readonly lock: LockName;
+  readonly outcome: Outcome;
+  /** Monotonic milliseconds. */
+  readonly sinceMs: number;
+  /** `sentMs` is when the request that succeeded was sent. It is undefined if the lock was lost, or if no leader has answered. */
+  readonly done: ((sentMs: number | undefined) => void) | undefined;
+}
+
+const wireTypes = {
+  accept: AcknowledgementType.ACCEPT,
+  release: AcknowledgementType.RELEASE,
+  reject: AcknowledgementType.REJECT,
+  renew: AcknowledgementType.RENEW,
+  return: AcknowledgementType.RETURN,
+} as const;
+
+export class Acknowledgements {
+  #waiting: PendingAcknowledgement[] = [];
+  /** Includes those in flight. */
+  #open = 0;
+
+  get isEmpty(): boolean {
+    return this.#open === 0;
+  }
+
+  add(pending: PendingAcknowledgement): void {
+    this.#open++;
+    this.#waiting.push(pending);
+  }
+
+  /** Takes those whose partition has a route, by route. Those that are too old are given up. */
+  take<Route>(routeOf: (partition: number) => Route | undefined, nowMs: number): Map<Route, PendingAcknowledgement[]> {
+    const taken = new Map<Route, PendingAcknowledgement[]>();
+    for (const pending of this.#waiting.splice(0)) {
+      const route = routeOf(pending.lock.partition);
+      if (nowMs - pending.sinceMs > GIVE_UP_MS) this.end(pending, undefined);
+      else if (route === undefined || (taken.get(route)?.length ?? 0) >= MAX_TAKEN) this.#waiting.push(pending);
+      else if (taken.get(route)?.push(pending) === undefined) taken.set(route, [pending]);
+    }
+    return taken;
+  }
+
+  retry(group: readonly PendingAcknowledgement[]): void {
+    for (const pending of group) this.#waiting.push(pending);
+  }
+
+  end(pending: PendingAcknowledgement, sentMs: number | undefined): void {
+    this.#open--;
+    pending.done?.(sentMs);
+  }
+
+  /** Gives up those that are not in flight. */
+  abandon(): void {
+    for (const pending of this.#waiting.splice(0)) this.end(pending, undefined);
+  }
+}
+
+/** Joins the acknowledgements that differ only in their offset. */
+export function grouped(all: readonly PendingAcknowledgement[]): PendingAcknowledgement[][] {
+  const keyOf = ({ lock, outcome }: PendingAcknowledgement) =>
+    `${lock.partition} ${lock.holder} ${lock.offset < 0} ${outcome.type} ${outcome.delayMs} ${outcome.reason}`;
+  return [...groupBy(all, keyOf).values()];
+}
+
+export function groupToWire(group: readonly PendingAcknowledgement[]): MessageInitShape<typeof AcknowledgementSchema> {
+  const { lock, outcome } = group[0] as PendingAcknowledgement;
+  const { type, delayMs, reason = '' } = outcome;
+  return {
+    ...{
+      partition: lock.partition,
+      holder: lock.holder,
+      type: wireTypes[type],
+      message: reason.slice(0, MAX_REASON_LENGTH).toWellFormed(),
+    },
+    offsets: lock.offset < 0 ? [] : group.map((pending) => pending.lock.offset),
+    ...(delayMs !== undefined && { delayMs }),
+  };
+}

@@ -1,0 +1,166 @@
+/** The records that a worker holds. Their locks are renewed until they are settled. */
+import type { Environment, Timer } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { LockName, Outcome, PendingAcknowledgement } from './acknowledgements.ts';
+
+/** A lock is looked at this many times in its duration, and renewed after a third of it. */
+const CHECKS_PER_LOCK = 10;
+const RENEW_AFTER = 1 / 3;
+const RENEW: Outcome = { type: 'renew' };
+
+export type Acknowledge = (lock: LockName, outcome: Outcome, done?: PendingAcknowledgement['done']) => void;
+
+export class HeldRecord implements LockName {
+  readonly partition: number;
+  readonly holder: string;
+  readonly offset: number;
+  /** Includes this delivery. */
+  readonly deliveries: number;
+  readonly lockMs: number;
+  /** Both are monotonic milliseconds. The lock lasts at least `lockMs` from `lockedMs` on. */
+  readonly takenMs: number;
+  lockedMs: number;
+  isRenewing = false;
+  /** Set by the first acknowledgement. It resolves with whether that was stored. */
+  settled: Promise<boolean> | undefined;
+  #lost: FlotillaError | undefined;
+  #controller: AbortController | undefined;
+
+  constructor({ partition, holder, offset }: LockName, deliveries: number, lockMs: number, sentMs: number) {
+    this.partition = partition;
+    this.holder = holder;
+    this.offset = offset;
+    this.deliveries = deliveries;
+    this.lockMs = lockMs;
+    this.takenMs = sentMs;
+    this.lockedMs = sentMs;
+  }
+
+  get isLost(): boolean {
+    return this.#lost !== undefined;
+  }
+
+  /** Few handlers use it, so it is created on demand. */
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.#lost !== undefined) this.#controller.abort(this.#lost);
+    return this.#controller.signal;
+  }
+
+  lose(reason: FlotillaError): void {
+    this.#lost ??= reason;
+    this.#controller?.abort(this.#lost);
+  }
+}
+
+export interface HeldRecordsOptions {
+  readonly environment: Environment;
+  readonly maxWorkMs: number;
+  readonly acknowledge: Acknowledge;
+  /** Called for a record that another worker may get, although this one has not given it up. */
+  readonly lost: (record: LockName, why: string) => void;
+}
+
+export class HeldRecords {
+  readonly #options: HeldRecordsOptions;
+  readonly #held = new Set<HeldRecord>();
+  #timer: Timer | undefined;
+  #checkMs = Number.POSITIVE_INFINITY;
+
+  constructor(options: HeldRecordsOptions) {
+    this.#options = options;
+  }
+
+  get size(): number {
+    return this.#held.size;
+  }
+
+  /** Returns false if the record took so long to arrive that its lock may have ended. It is then given back. */
+  add(record: HeldRecord): boolean {
+    if (this.#isExpiring(record)) {
+      this.#options.acknowledge(record, { type: 'return' });
+      return false;
+    }
+    this.#held.add(record);
+    if (record.lockMs / CHECKS_PER_LOCK < this.#checkMs) this.#checkIn(record.lockMs / CHECKS_PER_LOCK);
+    return true;
+  }
+
+  /** Only the first outcome of a record counts. A lost one is sent too, because a new leader may have kept its lock. */
+  settle(record: HeldRecord, outcome: Outcome): Promise<boolean> {
+    this.#held.delete(record);
+    record.settled ??= new Promise((resolve) => {
+      this.#options.acknowledge(record, outcome, (sentMs) => {
+        if (sentMs === undefined && outcome.type !== 'return' && !record.isLost)
+          this.#options.lost(record, 'its acknowledgement was not stored');
+        resolve(sentMs !== undefined);
+      });
+    });
+    return record.settled;
+  }
+
+  /** Gives all records back, or with `keepsLocks` only stops renewing them. */
+  close(keepsLocks: boolean): void {
+    this.#timer?.cancel();
+    this.#checkMs = Number.POSITIVE_INFINITY;
+    for (const record of keepsLocks ? [] : [...this.#held])
+      this.#giveUp(record, { type: 'return' }, new FlotillaError('CLOSED', 'The queue is closed.'));
+    this.#held.clear();
+  }
+
+  #checkIn(ms: number): void {
+    this.#timer?.cancel();
+    this.#checkMs = ms;
+    this.#timer = this.#options.environment.after(ms, () => this.#check());
+  }
+
+  /** Whether the lock may end before the check after the next. */
+  #isExpiring({ lockedMs, lockMs }: HeldRecord): boolean {
+    return this.#options.environment.monotonicMs() >= lockedMs + lockMs * (1 - 2 / CHECKS_PER_LOCK);
+  }
+
+  #check(): void {
+    const { environment, maxWorkMs, lost } = this.#options;
+    const nowMs = environment.monotonicMs();
+    this.#checkMs = Number.POSITIVE_INFINITY;
+    let lockMs = Number.POSITIVE_INFINITY;
+    for (const record of this.#held) {
+      if (this.#isExpiring(record)) this.#lose(record, 'its lock could not be renewed in time');
+      else if (nowMs - record.takenMs >= maxWorkMs) {
+        const why = `it was not done within maxWorkMs, ${maxWorkMs} ms`;
+        lost(record, why);
+        this.#giveUp(record, { type: 'release', reason: `The work took more than ${maxWorkMs} ms.` }, lockLost(why));
+      } else {
+        if (!record.isRenewing && nowMs - record.lockedMs >= record.lockMs * RENEW_AFTER) this.#renew(record);
+        lockMs = Math.min(lockMs, record.lockMs);
+      }
+    }
+    if (lockMs < Number.POSITIVE_INFINITY) this.#checkIn(lockMs / CHECKS_PER_LOCK);
+  }
+
+  #renew(record: HeldRecord): void {
+    record.isRenewing = true;
+    this.#options.acknowledge(record, RENEW, (sentMs) => {
+      // After a refusal there is no other attempt. The lock still holds for its time, for example if the group allows no renewals.
+      if (sentMs === undefined) return;
+      [record.lockedMs, record.isRenewing] = [sentMs, false];
+    });
+  }
+
+  #lose(record: HeldRecord, why: string): void {
+    this.#held.delete(record);
+    this.#options.lost(record, why);
+    record.lose(lockLost(why));
+  }
+
+  /** The outcome is fixed first, so that a handler that fails because of the signal does not replace it. */
+  #giveUp(record: HeldRecord, outcome: Outcome, reason: FlotillaError): void {
+    void this.settle(record, outcome);
+    record.settled = Promise.resolve(false);
+    record.lose(reason);
+  }
+}
+
+function lockLost(why: string): FlotillaError {
+  return new FlotillaError('INVALID_RECORD_STATE', `Another worker may get this record, because ${why}.`);
+}

@@ -1,0 +1,69 @@
+/** Tells the group's coordinator that a worker exists. Operators see it, and cannot reset or delete the queue meanwhile. */
+import { create } from '@bufbuild/protobuf';
+import { FlotillaError } from '../../base/errors.ts';
+import { pause } from '../../base/pause.ts';
+import { QueueHeartbeatRequestSchema, Queues } from '../../gen/flotilla/v1/queue_pb.ts';
+import type { CallOptions } from '../cluster/calls.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { GroupCoordinator } from '../cluster/coordinator.ts';
+import { LongWaits } from '../telemetry/long-waits.ts';
+
+const HEARTBEAT_TIMEOUT_MS = 3_000;
+const RETRY_MS = 200;
+
+export class QueueMembership {
+  readonly #cluster: Cluster;
+  readonly #coordinator: GroupCoordinator;
+  readonly #fields: { readonly groupId: string; readonly topic: string; readonly memberId: string };
+  readonly #closing = new AbortController();
+  #hasJoined = false;
+  #isStarted = false;
+
+  /** With an empty `memberId`, it only registers the queue. */
+  constructor(cluster: Cluster, fields: { readonly groupId: string; readonly topic: string; readonly memberId: string }) {
+    this.#cluster = cluster;
+    this.#coordinator = new GroupCoordinator(cluster, fields.groupId);
+    this.#fields = fields;
+  }
+
+  get hasJoined(): boolean {
+    return this.#hasJoined;
+  }
+
+  /** Sends heartbeats until {@link leave}. It rejects only with an error that a retry would not mend. */
+  async run(joined: () => void): Promise<void> {
+    const { environment, observer, metadata } = this.#cluster;
+    const { signal } = this.#closing;
+    const waits = new LongWaits<string>(environment, observer.log, (group) => `joining the queue's group ${group}`);
+    while (!signal.aborted) {
+      try {
+        // A misspelled topic should leave no group behind.
+        if (!this.#isStarted) await metadata.topic(this.#fields.topic, signal);
+        this.#isStarted = true;
+        const { heartbeatIntervalMs } = await this.#send(false, { signal, timeoutMs: HEARTBEAT_TIMEOUT_MS });
+        waits.over(this.#fields.groupId);
+        this.#hasJoined = true;
+        joined();
+        if (this.#fields.memberId === '') return;
+        await pause(environment, heartbeatIntervalMs, signal);
+      } catch (error) {
+        if (signal.aborted) return;
+        if (!(error instanceof FlotillaError && error.retriable) || error.code === 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
+        waits.failed(this.#fields.groupId, error);
+        await pause(environment, RETRY_MS, signal);
+      }
+    }
+  }
+
+  /** If the coordinator does not answer in time, it removes the worker after the session timeout. */
+  async leave(timeoutMs: number): Promise<void> {
+    this.#closing.abort();
+    if (!this.#isStarted || this.#fields.memberId === '' || timeoutMs <= 0) return;
+    await this.#send(true, { timeoutMs: Math.min(timeoutMs, HEARTBEAT_TIMEOUT_MS) }).catch(() => undefined);
+  }
+
+  #send(leave: boolean, call: CallOptions) {
+    const request = create(QueueHeartbeatRequestSchema, { ...this.#fields, leave });
+    return this.#coordinator.call(Queues.method.queueHeartbeat, request, ({ error }) => error, call);
+  }
+}

@@ -1,0 +1,315 @@
+/**
+ * Exchanges a worker's acknowledgements for records. It asks the brokers for exactly as many records as the worker can begin, so none waits
+ * behind a slow one. At a broker that has run out, it waits with a call that takes nothing.
+ */
+
+import { create } from '@bufbuild/protobuf';
+import { lengthOf } from '../../base/bytes.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { pause } from '../../base/pause.ts';
+import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
+import {
+  AwaitRecordsRequestSchema,
+  type QueueDelivery,
+  Queues,
+  ReceiveRequestSchema,
+  type ReceiveResponse,
+} from '../../gen/flotilla/v1/queue_pb.ts';
+import { fromWire, isInDoubt, isRetriable } from '../cluster/calls.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { isHandshakeFailure } from '../cluster/refusals.ts';
+import { Acknowledgements, grouped, groupToWire, type LockName, type Outcome, type PendingAcknowledgement } from './acknowledgements.ts';
+import { MAX_RECEIVED } from './options.ts';
+import { type Route, Routes } from './routes.ts';
+
+/** More would only make the calls smaller. */
+const CALLS_PER_BROKER = 2;
+const RECEIVE_TIMEOUT_MS = 5_000;
+/** A broker that has stopped answering is noticed after about twice this time. */
+const WAIT_MS = 2_000;
+
+export interface ReceiverOwner {
+  /** The number of records that the worker could begin now. */
+  wanted(): number;
+  /** `sentMs` is the monotonic time at which the request was sent. */
+  delivered(delivery: QueueDelivery, holder: string, sentMs: number): void;
+  /** Called after each round of requests, and so after each response. */
+  progressed(): void;
+  fail(error: unknown): void;
+}
+
+export interface ReceiverSettings {
+  readonly topic: string;
+  readonly group: string;
+  readonly memberId: string;
+  readonly fromEnd: boolean;
+}
+
+/** One Receive call. */
+interface Exchange {
+  readonly route: Route;
+  readonly holder: string;
+  readonly partitions: readonly number[];
+  readonly maxRecords: number;
+  readonly groups: readonly (readonly PendingAcknowledgement[])[];
+  readonly sentMs: number;
+}
+
+export class Receiver {
+  readonly #cluster: Cluster;
+  readonly #settings: ReceiverSettings;
+  readonly #owner: ReceiverOwner;
+  readonly #routes: Routes;
+  readonly #acknowledgements = new Acknowledgements();
+  readonly #closing = new AbortController();
+  /** The number of records that the calls in flight ask for. */
+  #asked = 0;
+  #calls = 0;
+  #turn = 0;
+  #isScheduled = false;
+  #isFindingTopic = false;
+
+  constructor(cluster: Cluster, settings: ReceiverSettings, owner: ReceiverOwner) {
+    this.#cluster = cluster;
+    this.#settings = settings;
+    this.#owner = owner;
+    this.#routes = new Routes(cluster, settings.topic, { changed: () => this.wake(), fail: (error) => owner.fail(error) });
+    this.#turn = cluster.environment.uint32() >>> 16;
+  }
+
+  /** True if no records are on their way. */
+  get isQuiet(): boolean {
+    return this.#asked === 0;
+  }
+
+  /** True if every broker that can be reached has said that it has no more records. */
+  get isDrained(): boolean {
+    const routes = this.#routes.topic === undefined ? [] : this.#routes.all;
+    return routes.length > 0 && routes.every(({ isDrained }) => isDrained);
+  }
+
+  get isClosed(): boolean {
+    return this.#closing.signal.aborted;
+  }
+
+  get hasFailures(): boolean {
+    return this.#routes.hasFailures;
+  }
+
+  get isAcknowledged(): boolean {
+    return this.#acknowledgements.isEmpty;
+  }
+
+  acknowledge(lock: LockName, outcome: Outcome, done?: PendingAcknowledgement['done']): void {
+    this.#acknowledgements.add({ lock, outcome, done, sinceMs: this.#cluster.environment.monotonicMs() });
+    if (this.#closing.signal.aborted) this.#acknowledgements.abandon();
+    this.wake();
+  }
+
+  /** Asks every broker again, without waiting for its word that it has records. */
+  askAgain(): void {
+    for (const route of this.#routes.all) route.isDrained = false;
+    this.wake();
+  }
+
+  /** Call it when the worker wants more. The acknowledgements and the free places of one turn share a request. */
+  wake(): void {
+    if (this.#isScheduled || this.#closing.signal.aborted) return;
+    this.#isScheduled = true;
+    this.#cluster.environment.nextTurn(() => {
+      this.#isScheduled = false;
+      if (this.#closing.signal.aborted) return;
+      this.#request();
+      this.#owner.progressed();
+    });
+  }
+
+  close(): void {
+    this.#closing.abort();
+    this.#routes.close();
+    this.#acknowledgements.abandon();
+  }
+
+  #request(): void {
+    const { environment, metadata } = this.#cluster;
+    const { topic } = this.#routes;
+    if (topic === undefined) {
+      void this.#findTopic();
+      return;
+    }
+    metadata.keepFresh();
+    const nowMs = environment.monotonicMs();
+    const isFree = (route: Route | undefined) => (route !== undefined && route.calls < CALLS_PER_BROKER ? route : undefined);
+    const acknowledgements = this.#acknowledgements.take((partition) => isFree(this.#routes.of(partition)), nowMs);
+    const routes = rotated(this.#routes.all, this.#turn);
+    const ready = routes.filter((route) => isFree(route) && !route.isDrained && route.throttledUntilMs <= nowMs);
+    const wanted = this.#owner.wanted();
+    let free = Math.max(0, wanted - this.#asked);
+    if (free > 0 && ready.length > 0) this.#turn++;
+    for (const route of routes) {
+      const maxRecords = ready.includes(route) ? Math.min(Math.ceil(free / (ready.length - ready.indexOf(route))), MAX_RECEIVED) : 0;
+      free -= maxRecords;
+      const pending = acknowledgements.get(route) ?? [];
+      if (maxRecords > 0 || pending.length > 0) void this.#receive(topic.topicId, this.#exchangeOf(route, maxRecords, pending));
+      if (route.isDrained && route.wait === undefined && wanted > 0) void this.#awaitRecords(topic.topicId, route, wanted);
+    }
+  }
+
+  #exchangeOf(route: Route, maxRecords: number, pending: readonly PendingAcknowledgement[]): Exchange {
+    const holder = `${this.#settings.memberId}.${(this.#calls++).toString(36)}`;
+    // Each call begins with another partition, so that none starves.
+    const partitions = maxRecords === 0 ? [] : rotated(route.partitions, this.#cluster.environment.uint32());
+    return { route, holder, partitions, maxRecords, groups: grouped(pending), sentMs: this.#cluster.environment.monotonicMs() };
+  }
+
+  async #receive(topicId: Uint8Array, exchange: Exchange): Promise<void> {
+    const { channels, reach, metadata } = this.#cluster;
+    const { route, holder, partitions, maxRecords, groups } = exchange;
+    const { group: groupId, fromEnd } = this.#settings;
+    const fields = {
+      groupId,
+      topicId,
+      holder,
+      maxRecords,
+      fromEnd,
+      partitions: [...partitions],
+      acknowledgements: groups.map(groupToWire),
+    };
+    const call = { timeoutMs: RECEIVE_TIMEOUT_MS, signal: this.#closing.signal };
+    route.calls++;
+    this.#asked += maxRecords;
+    const response = await reach
+      .watch(
+        route.address,
+        channels
+          .get(route.address)
+          .unary(Queues.method.receive, create(ReceiveRequestSchema, { ...fields, metadataIndex: metadata.changedAt }), call),
+      )
+      .then((answer) => (answer.error === undefined ? answer : fromWire(answer.error)), asError);
+    route.calls--;
+    this.#asked -= maxRecords;
+    if (response instanceof Error) this.#unanswered(exchange, response);
+    else this.#answered(exchange, response);
+    if (this.#closing.signal.aborted) this.#acknowledgements.abandon();
+    this.wake();
+  }
+
+  #unanswered({ holder, partitions, groups }: Exchange, error: Error): void {
+    for (const group of groups) this.#acknowledgements.retry(group);
+    if (this.#failed([...partitions, ...groups.map(partitionOf)], error) && isInDoubt(error as FlotillaError))
+      this.#giveBack(partitions, holder);
+  }
+
+  #answered(
+    { route, holder, partitions, maxRecords, groups, sentMs }: Exchange,
+    { results, deliveries, throttleMs }: ReceiveResponse,
+  ): void {
+    for (const [at, group] of groups.entries()) {
+      const { error, refused = [] } = results[at] ?? {};
+      if (error !== undefined && isRetriable(error)) this.#acknowledgements.retry(group);
+      else {
+        const lost = new Set(refused);
+        for (const pending of group)
+          this.#acknowledgements.end(pending, error === undefined && !lost.has(pending.lock.offset) ? sentMs : undefined);
+      }
+      if (error !== undefined && fromWire(error).code !== 'INVALID_RECORD_STATE') this.#refused(partitionOf(group), error);
+    }
+    let received = 0;
+    for (const delivery of deliveries) {
+      if (delivery.error !== undefined) {
+        // The locks may have committed before the leader changed.
+        if (this.#refused(delivery.partition, delivery.error)) this.#giveBack([delivery.partition], holder);
+        continue;
+      }
+      for (const { firstOffset, lastOffset } of delivery.ranges) received += lastOffset - firstOffset + 1;
+      this.#cluster.observer.fetched(
+        { topic: this.#settings.topic, partition: delivery.partition },
+        lengthOf(delivery.chunks),
+        route.address,
+      );
+      this.#owner.delivered(delivery, holder, sentMs);
+    }
+    this.#routes.answered([...partitions, ...groups.map(partitionOf)]);
+    if (throttleMs > 0 && maxRecords > 0) void this.#throttle(route, throttleMs);
+    else if (received < maxRecords) route.isDrained = true;
+  }
+
+  async #throttle(route: Route, durationMs: number): Promise<void> {
+    const { environment, observer } = this.#cluster;
+    const nowMs = environment.monotonicMs();
+    observer.throttled('fetch', route.address, durationMs, nowMs);
+    route.throttledUntilMs = nowMs + durationMs;
+    await pause(environment, durationMs + 1, this.#closing.signal);
+    this.wake();
+  }
+
+  async #awaitRecords(topicId: Uint8Array, route: Route, wanted: number): Promise<void> {
+    const { group: groupId, fromEnd } = this.#settings;
+    const { address, partitions } = route;
+    const request = create(AwaitRecordsRequestSchema, {
+      groupId,
+      topicId,
+      partitions,
+      fromEnd,
+      maxRecords: Math.min(wanted, MAX_RECEIVED),
+      maxWaitMs: WAIT_MS,
+    });
+    const wait = new AbortController();
+    route.wait = wait;
+    const call = { timeoutMs: 2 * WAIT_MS, signal: wait.signal };
+    const answer = await this.#cluster.channels.get(address).unary(Queues.method.awaitRecords, request, call).catch(asError);
+    if (wait.signal.aborted) return;
+    route.wait = undefined;
+    if (answer instanceof Error) this.#failed(partitions, answer);
+    // The next Receive gets the error too.
+    if (answer instanceof Error || answer.ready || answer.error !== undefined) route.isDrained = false;
+    this.wake();
+  }
+
+  /** The worker never saw these records, so their locks need not wait to expire. */
+  #giveBack(partitions: readonly number[], holder: string): void {
+    for (const partition of partitions) this.acknowledge({ partition, holder, offset: -1 }, { type: 'return' });
+  }
+
+  #refused(partition: number, error: WireError): boolean {
+    return this.#failed([partition], fromWire(error), error);
+  }
+
+  /** Returns true if the error may pass. */
+  #failed(partitions: readonly number[], error: Error, wire?: WireError): boolean {
+    if (this.#closing.signal.aborted) return false;
+    const mayPass = error instanceof FlotillaError && (error.retriable || wire?.retriable === true || isHandshakeFailure(error));
+    if (mayPass) this.#routes.failed(new Set(partitions), error, wire?.leader);
+    else this.#owner.fail(error);
+    return mayPass;
+  }
+
+  async #findTopic(): Promise<void> {
+    if (this.#isFindingTopic) return;
+    const { metadata, environment } = this.#cluster;
+    const { signal } = this.#closing;
+    this.#isFindingTopic = true;
+    try {
+      await metadata.topic(this.#settings.topic, signal);
+    } catch (error) {
+      if (error instanceof FlotillaError && error.retriable && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION')
+        await pause(environment, WAIT_MS / 4, signal);
+      else if (!signal.aborted) return this.#owner.fail(error);
+    }
+    this.#isFindingTopic = false;
+    this.wake();
+  }
+}
+
+function partitionOf(group: readonly PendingAcknowledgement[]): number {
+  return (group[0] as PendingAcknowledgement).lock.partition;
+}
+
+function rotated<T>(items: readonly T[], turn: number): T[] {
+  const first = turn % Math.max(1, items.length);
+  return [...items.slice(first), ...items.slice(0, first)];
+}
+
+function asError(error: unknown): Error {
+  return error instanceof Error ? error : new Error(String(error));
+}

@@ -1,0 +1,53 @@
+/**
+ * Spreads a share group's members evenly over the partitions. Members hold nothing that must be handed over, so the assignment is not
+ * stored. It is a function of the group and the topics.
+ */
+import { must } from '../../../base/assert.ts';
+import type { TopicId } from '../../../base/ids.ts';
+import type { MetadataImage } from '../../../metadata/image.ts';
+import type { ShareGroup, ShareMember } from './image.ts';
+
+export interface AssignedTopic {
+  readonly topicId: TopicId;
+  readonly topic: string;
+  readonly partitions: readonly number[];
+}
+
+interface Subscribers {
+  /** Each member's position among those of the topic, in the order in which they joined. */
+  readonly positions: Map<string, number>;
+  /** Lets the topics begin with different members. */
+  readonly shift: number;
+}
+
+const subscribersOf = new WeakMap<ShareGroup['members'], ReadonlyMap<string, Subscribers>>();
+
+/** Each partition has a member, and each member has a partition of each of its topics. */
+export function assignmentOf(group: ShareGroup, member: ShareMember, { topicIds, topics }: MetadataImage): AssignedTopic[] {
+  return member.topics.flatMap((topic) => {
+    const topicId = topicIds.get(topic);
+    if (topicId === undefined) return [];
+    const all = Array.from(topics.get(topicId)?.partitions ?? [], (_, partition) => partition);
+    if (member.takesAll) return [{ topicId, topic, partitions: all }];
+    const { positions, shift } = must(subscribers(group).get(topic), 'a subscribed topic', topic);
+    const position = (must(positions.get(member.memberId), 'a subscriber', member.memberId) + shift) % positions.size;
+    const partitions = positions.size >= all.length ? [position % all.length] : all.filter((each) => each % positions.size === position);
+    return [{ topicId, topic, partitions }];
+  });
+}
+
+function subscribers({ members }: ShareGroup): ReadonlyMap<string, Subscribers> {
+  const known = subscribersOf.get(members);
+  if (known !== undefined) return known;
+  const byTopic = new Map<string, Subscribers>();
+  const assigned = [...members.values()].filter(({ takesAll }) => !takesAll).sort((a, b) => a.joinEpoch - b.joinEpoch);
+  for (const { memberId, topics } of assigned) {
+    for (const topic of topics) {
+      const ofTopic = byTopic.get(topic) ?? { positions: new Map(), shift: byTopic.size };
+      byTopic.set(topic, ofTopic);
+      ofTopic.positions.set(memberId, ofTopic.positions.size);
+    }
+  }
+  subscribersOf.set(members, byTopic);
+  return byTopic;
+}

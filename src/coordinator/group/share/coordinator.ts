@@ -1,0 +1,246 @@
+/** Coordinates the share groups of one partition of __consumer_offsets. Heartbeat times are soft state that each leader rebuilds. */
+import type { Environment, Logger, Timer } from '../../../base/environment.ts';
+import { type ErrorCode, FlotillaError, messageOf } from '../../../base/errors.ts';
+import type { MetadataImage } from '../../../metadata/image.ts';
+import type { Operation } from '../../../rsm/types.ts';
+import type { GroupsImage } from '../state/image.ts';
+import { type AssignedTopic, assignmentOf } from './assignment.ts';
+import type { ShareGroup, ShareMember, ShareRecord } from './image.ts';
+
+const RETRY_MS = 1_000;
+
+export interface ShareLimits {
+  readonly sessionTimeoutMs: number;
+  readonly maxMembers: number;
+}
+
+export interface ShareCoordinatorOptions {
+  readonly environment: Environment;
+  readonly log: Logger;
+  readonly metadata: () => MetadataImage;
+  readonly limitsOf: (groupId: string) => ShareLimits;
+  /** The committed image. */
+  readonly image: () => GroupsImage;
+  readonly run: <Response>(operation: Operation<GroupsImage, ShareRecord, Response>) => Promise<Response>;
+  /** Whether a consumer group has this id. */
+  readonly isTaken: (image: GroupsImage, groupId: string) => boolean;
+}
+
+/** An undefined field is unchanged. */
+export interface ShareHeartbeat extends Pick<ShareMember, 'memberId' | 'clientId' | 'host' | 'takesAll'> {
+  readonly groupId: string;
+  /** 0 to join. Otherwise the last epoch that the member received. */
+  readonly epoch: number;
+  readonly rack: string | undefined;
+  /** Sorted. */
+  readonly topics: readonly string[] | undefined;
+}
+
+export interface ShareHeartbeatResult {
+  readonly epoch: number;
+  /** Undefined if it is unchanged. */
+  readonly assigned: readonly AssignedTopic[] | undefined;
+}
+
+interface Session {
+  heardMs: number;
+  timer: Timer | undefined;
+  /** The last assignment that the member was sent. */
+  sent: string | undefined;
+}
+
+export class ShareCoordinator {
+  readonly #options: ShareCoordinatorOptions;
+  /** By group id and member id. Undefined while this replica is not the coordinator. */
+  #sessions: Map<string, Session> | undefined;
+
+  constructor(options: ShareCoordinatorOptions) {
+    this.#options = options;
+  }
+
+  /** Gives every member a whole session timeout. */
+  begin(): void {
+    this.#sessions = new Map();
+    for (const { groupId, members } of this.#options.image().shareGroups?.values() ?? [])
+      for (const memberId of members.keys()) this.#heard(groupId, memberId);
+  }
+
+  end(): void {
+    for (const { timer } of this.#sessions?.values() ?? []) timer?.cancel();
+    this.#sessions = undefined;
+  }
+
+  /** Errors: GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, GROUP_MAX_SIZE_REACHED, those of GroupCoordinator.run. */
+  async heartbeat(heartbeat: ShareHeartbeat): Promise<ShareHeartbeatResult> {
+    const { groupId, memberId, epoch, topics } = heartbeat;
+    const { image, run, metadata } = this.#options;
+    const before = image().shareGroups?.get(groupId);
+    // No record depends on who is a member, so a heartbeat that changes nothing needs no majority.
+    if (before === undefined || epoch > before.epoch || !isUnchanged(before.members.get(memberId), heartbeat)) {
+      try {
+        await run((newest) => ({ records: this.#joinRecords(newest, heartbeat), response: undefined }));
+      } finally {
+        if (image().shareGroups?.get(groupId)?.members.has(memberId)) this.#heard(groupId, memberId);
+      }
+    }
+    const group = findShareGroup(image(), groupId);
+    const member = group.members.get(memberId);
+    if (member === undefined) throw unknownMember(groupId, memberId);
+    const session = this.#heard(groupId, memberId);
+    if (member.takesAll) return { epoch: group.epoch, assigned: undefined };
+    const assigned = assignmentOf(group, member, metadata());
+    const text = JSON.stringify(assigned);
+    // A member that may have missed a response sends all its fields again.
+    const isNew = epoch === 0 || topics !== undefined || session?.sent !== text;
+    if (session !== undefined) session.sent = text;
+    return { epoch: group.epoch, assigned: isNew ? assigned : undefined };
+  }
+
+  /** Errors: GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID. */
+  async leave(groupId: string, memberId: string): Promise<void> {
+    await this.#options.run((image) => {
+      const { epoch, topics, members } = findShareGroup(image, groupId);
+      if (!members.has(memberId)) throw unknownMember(groupId, memberId);
+      const records: ShareRecord[] = [
+        { type: 'shareMemberRemoved', groupId, memberId },
+        { type: 'shareGroup', groupId, epoch: epoch + 1, topics },
+      ];
+      return { records, response: undefined };
+    });
+  }
+
+  /** Creates the group if needed, and notes these topics. Errors: GROUP_ID_NOT_FOUND, and with `mustBeEmpty` NON_EMPTY_GROUP. */
+  async register(groupId: string, added: readonly string[], mustBeEmpty: boolean): Promise<void> {
+    await this.#options.run((image) => {
+      const group = this.#groupToChange(image, groupId);
+      if (mustBeEmpty && group !== undefined) checkEmpty(group);
+      const isKnown = group !== undefined && added.every((topic) => group.topics.includes(topic));
+      const topics = this.#topicsWith(group, added);
+      return { records: isKnown ? [] : [{ type: 'shareGroup', groupId, epoch: group?.epoch ?? 0, topics }], response: undefined };
+    });
+  }
+
+  /**
+   * Call it once the group's positions on these topics are removed. With `removesGroup`, the group goes with its last topic. Errors:
+   * NON_EMPTY_GROUP.
+   */
+  async forget(groupId: string, removed: readonly string[], removesGroup: boolean): Promise<void> {
+    await this.#options.run((image) => {
+      const group = image.shareGroups?.get(groupId);
+      if (group === undefined) return { records: [], response: undefined };
+      checkEmpty(group);
+      const topics = this.#topicsWith(group, []).filter((topic) => !removed.includes(topic));
+      const isGone = removesGroup && topics.length === 0;
+      return {
+        records: [isGone ? { type: 'shareGroupRemoved', groupId } : { type: 'shareGroup', groupId, epoch: group.epoch, topics }],
+        response: undefined,
+      };
+    });
+  }
+
+  #joinRecords(image: GroupsImage, heartbeat: ShareHeartbeat): ShareRecord[] {
+    const { groupId, memberId, clientId, host, takesAll } = heartbeat;
+    const group = heartbeat.epoch === 0 ? this.#groupToChange(image, groupId) : findShareGroup(image, groupId);
+    const known = group?.members.get(memberId);
+    const epoch = (group?.epoch ?? 0) + 1;
+    if (heartbeat.epoch > 0 && known === undefined) throw unknownMember(groupId, memberId);
+    if (heartbeat.epoch >= epoch)
+      throw new FlotillaError(
+        'FENCED_MEMBER_EPOCH',
+        `Member ${memberId} sent epoch ${heartbeat.epoch}, but group ${groupId} is at ${epoch - 1}. Join again.`,
+      );
+    if (isUnchanged(known, heartbeat)) return [];
+    const { maxMembers } = this.#options.limitsOf(groupId);
+    if (known === undefined && (group?.members.size ?? 0) >= maxMembers) {
+      const full = `Group ${groupId} has ${group?.members.size} members, and group.share.max.size=${maxMembers}.`;
+      throw new FlotillaError('GROUP_MAX_SIZE_REACHED', `${full} Raise the limit, or use fewer members.`);
+    }
+    const { rack = known?.rack ?? '', topics = known?.topics ?? [] } = heartbeat;
+    const member = { memberId, clientId, host, rack, topics, takesAll, joinEpoch: known?.joinEpoch ?? epoch };
+    return [
+      { type: 'shareGroup', groupId, epoch, topics: this.#topicsWith(group, topics) },
+      { type: 'shareMember', groupId, member },
+    ];
+  }
+
+  #groupToChange(image: GroupsImage, groupId: string): ShareGroup | undefined {
+    const group = image.shareGroups?.get(groupId);
+    if (group !== undefined || !this.#options.isTaken(image, groupId)) return group;
+    throw new FlotillaError(
+      'GROUP_ID_NOT_FOUND',
+      `Group ${groupId} is not a share group. It is a consumer group, so a queue needs another name.`,
+    );
+  }
+
+  /** Leaves out the deleted topics that no member waits for. */
+  #topicsWith(group: ShareGroup | undefined, added: readonly string[]): string[] {
+    const { topicIds } = this.#options.metadata();
+    const missing = new Set(group?.topics.filter((topic) => !topicIds.has(topic)));
+    if (missing.size > 0) for (const { topics } of group?.members.values() ?? []) for (const topic of topics) missing.delete(topic);
+    return [...new Set([...(group?.topics ?? []).filter((topic) => !missing.has(topic)), ...added])].sort();
+  }
+
+  #heard(groupId: string, memberId: string): Session | undefined {
+    const key = `${memberId.length}/${memberId}/${groupId}`;
+    const known = this.#sessions?.get(key);
+    const heardMs = this.#options.environment.monotonicMs();
+    if (known !== undefined) known.heardMs = heardMs;
+    if (known !== undefined || this.#sessions === undefined) return known;
+    const session = { heardMs, timer: undefined, sent: undefined };
+    this.#sessions.set(key, session);
+    this.#watch(key, session, groupId, memberId);
+    return session;
+  }
+
+  #watch(key: string, session: Session, groupId: string, memberId: string): void {
+    const { environment, image, limitsOf, log } = this.#options;
+    const member = image().shareGroups?.get(groupId)?.members.get(memberId);
+    if (member === undefined) {
+      this.#sessions?.delete(key);
+      return;
+    }
+    const { sessionTimeoutMs } = limitsOf(groupId);
+    const leftMs = session.heardMs + sessionTimeoutMs - environment.monotonicMs();
+    session.timer = environment.after(leftMs > 0 ? leftMs : RETRY_MS, () => this.#watch(key, session, groupId, memberId));
+    if (leftMs > 0) return;
+    log.info('group.member-removed', {
+      group: groupId,
+      member: memberId,
+      client: member.clientId,
+      why: `no heartbeat for ${sessionTimeoutMs} ms`,
+    });
+    this.leave(groupId, memberId).catch((error: unknown) =>
+      log.info('group.member-removal-failed', { group: groupId, reason: messageOf(error) }),
+    );
+  }
+}
+
+/** Errors: GROUP_ID_NOT_FOUND. */
+export function findShareGroup({ shareGroups, groups }: GroupsImage, groupId: string): ShareGroup {
+  const group = shareGroups?.get(groupId);
+  if (group !== undefined) return group;
+  const message = groups.has(groupId)
+    ? `Group ${groupId} is not a share group. It is a consumer group.`
+    : `There is no queue with the group ${groupId}.`;
+  throw new FlotillaError('GROUP_ID_NOT_FOUND', message);
+}
+
+/** Refuses a consumer or a commit for the id of a share group. */
+export function checkNoShareGroup({ shareGroups }: GroupsImage, groupId: string, code: ErrorCode = 'GROUP_ID_NOT_FOUND'): void {
+  if (shareGroups?.has(groupId))
+    throw new FlotillaError(code, `Group ${groupId} is not a consumer group. It belongs to a queue, so use another name.`);
+}
+
+/** Errors: NON_EMPTY_GROUP. */
+export function checkEmpty({ groupId, members }: ShareGroup): void {
+  if (members.size > 0) throw new FlotillaError('NON_EMPTY_GROUP', `Group ${groupId} has ${members.size} members. Stop them first.`);
+}
+
+function isUnchanged(known: ShareMember | undefined, { rack, topics }: ShareHeartbeat): boolean {
+  if (known === undefined || (rack !== undefined && rack !== known.rack)) return false;
+  return topics === undefined || (topics.length === known.topics.length && topics.every((topic, at) => topic === known.topics[at]));
+}
+
+function unknownMember(groupId: string, memberId: string): FlotillaError {
+  return new FlotillaError('UNKNOWN_MEMBER_ID', `Group ${groupId} has no member ${memberId}. It left or was removed. Join again.`);
+}

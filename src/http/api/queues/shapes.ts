@@ -1,0 +1,108 @@
+/** Request and response shapes of the queue endpoints. */
+import * as v from 'valibot';
+import * as s from '../admin/shapes.ts';
+import { decodingInput, partitionNumber, shownRecord } from '../records/shapes.ts';
+
+export const MAX_RECEIVED = 500;
+const MAX_WAIT_MS = 60_000;
+const MAX_REASON_LENGTH = 10_000;
+
+export const queueInput = { topic: v.string(), group: v.string() };
+
+export const receiveInput = {
+  ...queueInput,
+  limit: s.noted(v.optional(s.integer(1, MAX_RECEIVED), 10), 'The maximum number of records.'),
+  waitMs: s.noted(v.optional(s.integer(0, MAX_WAIT_MS), 0), 'How long to wait for the first record.'),
+  from: s.noted(v.optional(v.picklist(['beginning', 'end']), 'beginning'), 'Where a new group starts.'),
+  ...decodingInput,
+};
+
+export const receiveResponse = v.object({
+  records: v.array(
+    v.object({
+      ...shownRecord.entries,
+      receipt: s.noted(v.string(), 'Names this delivery in an acknowledgement.'),
+      attempt: s.noted(v.number(), 'The number of this delivery, starting at 1.'),
+      lockMs: s.noted(v.number(), 'The record is delivered again unless it is acknowledged or renewed within this time.'),
+    }),
+  ),
+});
+
+const acknowledgement = v.object({
+  receipt: v.string(),
+  outcome: s.noted(
+    v.optional(v.picklist(['accept', 'release', 'reject', 'renew']), 'accept'),
+    '`release` retries the record, and `reject` makes it a dead letter.',
+  ),
+  delay: s.noted(
+    v.optional(s.integer(0, 2 ** 32 - 1)),
+    "For `release`: milliseconds until the next delivery. Default: the group's back-off.",
+  ),
+  reason: s.noted(v.optional(v.pipe(v.string(), v.maxLength(MAX_REASON_LENGTH))), 'What failed, for the dead letter topic.'),
+});
+export const ackBody = v.strictObject({ records: s.noted(s.listOf(acknowledgement), 'A received record matches this shape too.') });
+
+export const ackResponse = v.object({
+  acknowledged: v.number(),
+  refused: s.noted(s.strings, 'The receipts whose locks have ended. Those records may be delivered again.'),
+});
+
+const counts = {
+  waiting: s.noted(v.number(), 'Due, and held by no worker.'),
+  delayed: s.noted(v.number(), 'Not due yet, including retries.'),
+  inWork: v.number(),
+  dead: v.number(),
+  lost: s.noted(v.number(), 'Removed by retention before they were done.'),
+  waitingSince: s.noted(s.maybeNumber, 'Since when the oldest waiting record has been due, in milliseconds since the epoch.'),
+  nextDueAt: s.maybeNumber,
+};
+
+const queueSummary = v.object({ ...queueInput, workers: v.number(), ...counts });
+export const queueList = v.object({ queues: v.array(queueSummary), total: s.total });
+
+const partition = v.object({
+  partition: v.number(),
+  ...counts,
+  startOffset: s.noted(s.maybeNumber, 'All records before it are accepted or dead. Not set if no worker has asked this partition yet.'),
+  endOffset: s.maybeNumber,
+  problem: s.noted(s.maybeString, 'Why records are held up.'),
+  error: v.optional(s.failure),
+});
+
+export const queueDescription = v.object({
+  ...queueInput,
+  ...counts,
+  workers: v.array(v.object({ memberId: v.string(), clientId: v.string(), host: v.string() })),
+  partitions: v.array(partition),
+});
+
+export const deadInput = {
+  ...queueInput,
+  partition: s.noted(v.optional(partitionNumber), 'Default: all.'),
+  fromOffset: v.optional(s.offset, 0),
+  limit: s.noted(v.optional(s.integer(1, 1_000), 100), 'For each partition.'),
+  ...decodingInput,
+};
+
+const deadLetter = v.object({
+  partition: v.number(),
+  offset: v.number(),
+  cause: v.picklist(['rejected', 'exhausted', 'expired', 'unreadable']),
+  deliveries: v.number(),
+  diedAt: s.noted(v.number(), 'Milliseconds since the epoch.'),
+  record: s.noted(v.optional(shownRecord), 'Not set if compaction has removed it, or if the response has no room for it.'),
+});
+export const deadList = v.object({ deadLetters: v.array(deadLetter) });
+
+export const chosenDead = v.strictObject({
+  records: s.noted(v.union([v.literal('all'), s.listOf(v.object({ partition: partitionNumber, offset: s.offset }))]), '`all`, or a list.'),
+});
+
+export const settingList = v.object({
+  settings: v.array(v.object({ key: v.string(), value: s.maybeString, isSet: v.boolean(), doc: v.string() })),
+});
+
+export type QueueSummary = v.InferOutput<typeof queueSummary>;
+export type QueueDescription = v.InferOutput<typeof queueDescription>;
+export type DeadLetter = v.InferOutput<typeof deadLetter>;
+export type SettingList = v.InferOutput<typeof settingList>;

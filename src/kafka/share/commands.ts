@@ -1,0 +1,33 @@
+/** What the three APIs for the offsets of share groups have in common. */
+import { FlotillaError } from '../../base/errors.ts';
+import type { CommandResult, QueueCommand } from '../../broker/operations/queues/commands.ts';
+import type { KafkaCall } from '../api.ts';
+import { NO_UUID } from '../wire/primitives.ts';
+
+const TOPIC_ERRORS: ReadonlySet<string> = new Set(['UNKNOWN_TOPIC_OR_PARTITION', 'TOPIC_AUTHORIZATION_FAILED']);
+
+export interface TopicOutcome {
+  readonly topicName: string;
+  readonly topicId: string;
+  /** Set if the topic does not exist or the caller has no right to it. There are no results then. */
+  readonly error: FlotillaError | undefined;
+  readonly results: readonly CommandResult[];
+}
+
+/**
+ * Rejects with the errors of the group, and with a passing error of a partition's leader. Admin clients retry only a whole request, and
+ * each of these commands can be repeated.
+ */
+export async function runOnTopic(command: Omit<QueueCommand, 'limit'>, call: KafkaCall): Promise<TopicOutcome> {
+  const { shareGroups, broker } = call.operations;
+  const topicName = command.topic;
+  try {
+    const { results } = await shareGroups.run({ ...command, limit: 0 }, call);
+    const passing = results.find(({ error }) => error?.retriable && !TOPIC_ERRORS.has(error.code));
+    if (passing !== undefined) throw passing.error;
+    return { topicName, topicId: broker.metadata.image.topicIds.get(topicName) ?? NO_UUID, error: undefined, results };
+  } catch (error) {
+    if (error instanceof FlotillaError && TOPIC_ERRORS.has(error.code)) return { topicName, topicId: NO_UUID, error, results: [] };
+    throw error;
+  }
+}

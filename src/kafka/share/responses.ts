@@ -1,0 +1,24 @@
+/** The parts that the responses of ShareFetch and ShareAcknowledge share. */
+import { ErrorCodes, type FlotillaError } from '../../base/errors.ts';
+import type { QueuePartition } from '../../broker/operations/queues/deliveries.ts';
+import type { KafkaCall } from '../api.ts';
+import { kafkaError, NO_ERROR } from '../errors.ts';
+import type { NamedLeaders } from '../leaders.ts';
+
+/** Kafka's brokers send zeros if they name no leader. Clients look at the field only after NOT_LEADER_OR_FOLLOWER. */
+export const NO_LEADER = { leaderId: 0, leaderEpoch: 0 } as const;
+const UNKNOWN_LEADER = { leaderId: -1, leaderEpoch: -1 } as const;
+
+export function partitionError({ operations }: KafkaCall, leaders: NamedLeaders, error: FlotillaError | undefined) {
+  if (error === undefined) return { errorCode: NO_ERROR, errorMessage: null, currentLeader: NO_LEADER };
+  const known = kafkaError(operations.broker, error);
+  // Java's share consumer throws on the other retriable codes.
+  const isKept = !error.retriable || error.code.startsWith('UNKNOWN_TOPIC') || error.code === 'STORAGE_ERROR';
+  const errorCode = isKept && error.code !== 'ABORTED' ? known.errorCode : ErrorCodes.NOT_LEADER_OR_FOLLOWER.code;
+  return { errorCode, errorMessage: known.errorMessage, currentLeader: leaders.of(known) ?? UNKNOWN_LEADER };
+}
+
+export function byTopicId<P extends QueuePartition, View>(partitions: Iterable<P>, viewOf: (partition: P) => View) {
+  const topics = Map.groupBy(partitions, ({ topicId }) => topicId);
+  return Array.from(topics, ([topicId, own]) => ({ topicId, partitions: own.map(viewOf) }));
+}

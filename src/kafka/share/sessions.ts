@@ -1,0 +1,134 @@
+/**
+ * Share sessions (KIP-932): the partitions that a member fetches from this broker. A session ends with its connection, and its records are
+ * then released.
+ */
+import { onAbort } from '../../base/abort.ts';
+import { byIdentity } from '../../base/cache.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { BrokerOperations } from '../../broker/operations/broker-operations.ts';
+import { MAX_HOLDER_LENGTH, type Outcome, type Queue, type QueuePartition } from '../../broker/operations/queues/deliveries.ts';
+import type { KafkaCall } from '../api.ts';
+import type { SessionSlots } from '../fetch-session.ts';
+
+export const OPENS = 0;
+export const CLOSES = -1;
+const MAX_EPOCH = 2 ** 31 - 1;
+
+/** A member that has died may have been killed by one of its records, so the delivery counts. */
+/** As in Kafka 4.3, the deliveries of the records that a member holds when it closes still count. */
+export const CLOSED: Outcome = { type: 'release', message: 'The worker closed.' };
+const LOST: Outcome = { type: 'release', message: 'The connection to the worker was lost.' };
+
+export interface SessionName {
+  readonly groupId: string;
+  readonly memberId: string;
+}
+
+export class ShareSession {
+  /** The epoch of the next request. */
+  epoch = 1;
+  readonly #memberId: string;
+  readonly #slots: SessionSlots | undefined;
+  readonly #partitions = new Map<string, QueuePartition>();
+  /** The queues in which the member may have locks, by partition. */
+  readonly #queues = new Map<object, Queue>();
+  readonly #onEnd: () => void;
+  #turn = 0;
+  #isEnded = false;
+
+  constructor(memberId: string, slots: SessionSlots | undefined, onEnd: () => void) {
+    this.#memberId = memberId;
+    this.#slots = slots;
+    this.#onEnd = onEnd;
+  }
+
+  get isEnded(): boolean {
+    return this.#isEnded;
+  }
+
+  /** Errors: SHARE_SESSION_LIMIT_REACHED, which ends the session. */
+  update(added: readonly QueuePartition[], forgotten: readonly QueuePartition[]): void {
+    const before = this.#partitions.size;
+    for (const { topicId, partition } of added) this.#partitions.set(`${topicId}${partition}`, { topicId, partition });
+    for (const { topicId, partition } of forgotten) this.#partitions.delete(`${topicId}${partition}`);
+    if (this.#slots === undefined) return;
+    this.#slots.used += this.#partitions.size - before;
+    if (this.#partitions.size <= Math.max(before, 1) || this.#slots.used <= this.#slots.max()) return;
+    this.end({ type: 'return' });
+    throw new FlotillaError('SHARE_SESSION_LIMIT_REACHED', "This broker's sessions have too many partitions. Try again later.");
+  }
+
+  /** Each call begins with another partition, so that none starves. */
+  nextPartitions(): QueuePartition[] {
+    const all = [...this.#partitions.values()];
+    const first = this.#turn++ % Math.max(1, all.length);
+    return [...all.slice(first), ...all.slice(0, first)];
+  }
+
+  /**
+   * Call it before the member takes records. Kafka's clients do not send an acknowledgement to another leader, and fetch only when they are
+   * done. So the locks that the member got from an earlier leader end here, instead of expiring.
+   */
+  attach(queue: Queue): void {
+    const { partition } = queue.context;
+    if (this.#queues.get(partition) === queue) return;
+    this.#queues.set(partition, queue);
+    const inherited = queue.locks.of(this.#memberId).filter(({ isInherited }) => isInherited);
+    queue.settle(inherited, { type: 'return' });
+  }
+
+  /** Ends the member's locks with that outcome. */
+  end(outcome: Outcome): void {
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    if (this.#slots !== undefined) this.#slots.used -= this.#partitions.size;
+    this.#onEnd();
+    for (const queue of this.#queues.values()) queue.settle(queue.locks.of(this.#memberId), outcome);
+  }
+}
+
+/** All sessions of a broker. A member's requests may arrive on a new connection. */
+const sessionsOf = byIdentity((_: BrokerOperations) => new Map<string, ShareSession>());
+
+/** Errors: INVALID_REQUEST. */
+export function sessionNameOf({ groupId, memberId }: { readonly groupId: string | null; readonly memberId: string | null }): SessionName {
+  if (groupId !== null && memberId !== null && memberId !== '' && memberId.length <= MAX_HOLDER_LENGTH) return { groupId, memberId };
+  throw new FlotillaError('INVALID_REQUEST', `The request needs a group id, and a member id of 1 to ${MAX_HOLDER_LENGTH} characters.`);
+}
+
+/** Replaces the member's session, if it has one. Errors: SHARE_SESSION_LIMIT_REACHED. */
+export function openSession({ operations, session: connection }: KafkaCall, name: SessionName): ShareSession {
+  const [sessions, key] = [sessionsOf(operations), keyOf(name)];
+  sessions.get(key)?.end(LOST);
+  const { maxSessions } = operations.broker.config.queues;
+  if (sessions.size >= maxSessions)
+    throw new FlotillaError(
+      'SHARE_SESSION_LIMIT_REACHED',
+      `This broker has group.share.max.share.sessions=${maxSessions} sessions. Try again later.`,
+    );
+  const session = new ShareSession(name.memberId, connection.sessionSlots, () => {
+    sessions.delete(key);
+    release();
+  });
+  // A broker that stops closes the connections of members that are alive. The next leader takes their locks over.
+  const release = onAbort(connection.signal, () => session.end(operations.stopping.aborted ? { type: 'renew' } : LOST));
+  sessions.set(key, session);
+  return session;
+}
+
+/** Checks the epoch of a request, and counts it. Errors: SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH. */
+export function continueSession({ operations }: KafkaCall, name: SessionName, epoch: number): ShareSession {
+  const session = sessionsOf(operations).get(keyOf(name));
+  const outOfStep = () =>
+    new FlotillaError('INVALID_SHARE_SESSION_EPOCH', `The share session epoch ${epoch} is not the next one. Open a new session.`);
+  if (epoch === OPENS) throw outOfStep();
+  if (session === undefined)
+    throw new FlotillaError('SHARE_SESSION_NOT_FOUND', `Member ${name.memberId} has no share session here. Open a new one.`);
+  if (epoch !== CLOSES && epoch !== session.epoch) throw outOfStep();
+  session.epoch = session.epoch === MAX_EPOCH ? 1 : session.epoch + 1;
+  return session;
+}
+
+function keyOf({ groupId, memberId }: SessionName): string {
+  return `${memberId.length}/${memberId}/${groupId}`;
+}

@@ -1,0 +1,167 @@
+/**
+ * The changes of a partition's queues. They are the records of its entries of the kind `queue`, since feature level 12. The frame is in
+ * src/rsm/codec.ts. The bodies (version 0) have these fields, in order:
+ *
+ *    1 started   string groupId, varint offset
+ *    2 removed   string groupId
+ *    3 read      string groupId, varint nextOffset, offsets, u8 flags, and for each offset: varint dueMs if flag 1 is set,
+ *                u32 key if flag 2 is set. Without its flag, a field is 0.
+ *    4 locked    string groupId, offsets, string holder, varint lockMs
+ *    5 blocked   string groupId, offsets
+ *    6 finished  string groupId, offsets
+ *    7 released  string groupId, offsets, varint dueMs, u8 isCounted
+ *    8 died      string groupId, offsets, varint atMs, u8 cause, u8 isCopied, string message
+ *    9 copied    string groupId, offsets
+ *   10 revived   string groupId, offsets
+ *   11 discarded string groupId, offsets
+ *   12 trimmed   varint offset
+ *   13 held      varint offset, varint untilMs, varint nowMs
+ *
+ * Offsets are ascending: varint runs, and for each: varint offsets skipped since the previous run (or since 0), varint length.
+ * Times are milliseconds since the epoch.
+ */
+import { type BodyCodecs, type ByteReader, type ByteWriter, recordCodec } from '../rsm/codec.ts';
+
+/** Why a record is dead. */
+export const Cause = { rejected: 1, exhausted: 2, expired: 3, unreadable: 4 } as const;
+export type Cause = (typeof Cause)[keyof typeof Cause];
+
+export interface ReadRecord {
+  readonly offset: number;
+  /** 0 if it is due at once. */
+  readonly dueMs: number;
+  /** The hash of its key, or 0 if it keeps no order. */
+  readonly key: number;
+}
+
+interface OfRecords {
+  readonly groupId: string;
+  readonly offsets: readonly number[];
+}
+
+export type RecordsChange =
+  /** The group has read the log up to `nextOffset`. The records that are not listed are not for it, such as markers. */
+  | { readonly type: 'read'; readonly groupId: string; readonly nextOffset: number; readonly records: readonly ReadRecord[] }
+  | (OfRecords & { readonly type: 'locked'; readonly holder: string; readonly lockMs: number })
+  /** The records wait for earlier ones with the same key. */
+  | (OfRecords & { readonly type: 'blocked' })
+  | (OfRecords & { readonly type: 'finished' })
+  /** Unless `isCounted`, the delivery is taken back. */
+  | (OfRecords & { readonly type: 'released'; readonly dueMs: number; readonly isCounted: boolean })
+  /** With `isCopied`, the leader must write the records to the dead letter topic. */
+  | (OfRecords & {
+      readonly type: 'died';
+      readonly atMs: number;
+      readonly cause: Cause;
+      readonly isCopied: boolean;
+      readonly message: string;
+    })
+  | (OfRecords & { readonly type: 'copied' })
+  /** Dead records get new deliveries. */
+  | (OfRecords & { readonly type: 'revived' })
+  /** Dead records are forgotten. */
+  | (OfRecords & { readonly type: 'discarded' });
+
+export type QueueChange =
+  | RecordsChange
+  /** The group begins at the offset, and forgets all earlier state. */
+  | { readonly type: 'started'; readonly groupId: string; readonly offset: number }
+  | { readonly type: 'removed'; readonly groupId: string }
+  /** The log begins at the offset. */
+  | { readonly type: 'trimmed'; readonly offset: number }
+  /** Retention keeps the records from the offset on until that time. */
+  | { readonly type: 'held'; readonly offset: number; readonly untilMs: number; readonly nowMs: number };
+
+const [HAS_TIMES, HAS_KEYS] = [1, 2];
+
+const writeRecords = (w: ByteWriter, { groupId, offsets }: OfRecords) => writeOffsets(w.string(groupId), offsets);
+const readRecords = (r: ByteReader): OfRecords => ({ groupId: r.string(), offsets: readOffsets(r) });
+const plain = <T>(type: T, number: number) => ({ number, write: writeRecords, read: (r: ByteReader) => ({ type, ...readRecords(r) }) });
+
+const bodies: BodyCodecs<QueueChange> = {
+  started: {
+    number: 1,
+    write: (w, c) => w.string(c.groupId).varint(c.offset),
+    read: (r) => ({ type: 'started', groupId: r.string(), offset: r.varint() }),
+  },
+  removed: { number: 2, write: (w, c) => w.string(c.groupId), read: (r) => ({ type: 'removed', groupId: r.string() }) },
+  read: {
+    number: 3,
+    write: (w, c) => writeRead(w.string(c.groupId).varint(c.nextOffset), c.records),
+    read: (r) => ({ type: 'read', groupId: r.string(), nextOffset: r.varint(), records: readRead(r) }),
+  },
+  locked: {
+    number: 4,
+    write: (w, c) => writeRecords(w, c).string(c.holder).varint(c.lockMs),
+    read: (r) => ({ type: 'locked', ...readRecords(r), holder: r.string(), lockMs: r.varint() }),
+  },
+  blocked: plain('blocked' as const, 5),
+  finished: plain('finished' as const, 6),
+  released: {
+    number: 7,
+    write: (w, c) => writeRecords(w, c).varint(c.dueMs).u8(Number(c.isCounted)),
+    read: (r) => ({ type: 'released', ...readRecords(r), dueMs: r.varint(), isCounted: r.u8() !== 0 }),
+  },
+  died: {
+    number: 8,
+    write: (w, c) => writeRecords(w, c).varint(c.atMs).u8(c.cause).u8(Number(c.isCopied)).string(c.message),
+    read: (r) => ({
+      type: 'died',
+      ...readRecords(r),
+      atMs: r.varint(),
+      cause: r.u8() as Cause,
+      isCopied: r.u8() !== 0,
+      message: r.string(),
+    }),
+  },
+  copied: plain('copied' as const, 9),
+  revived: plain('revived' as const, 10),
+  discarded: plain('discarded' as const, 11),
+  trimmed: { number: 12, write: (w, c) => w.varint(c.offset), read: (r) => ({ type: 'trimmed', offset: r.varint() }) },
+  held: {
+    number: 13,
+    write: (w, c) => w.varint(c.offset).varint(c.untilMs).varint(c.nowMs),
+    read: (r) => ({ type: 'held', offset: r.varint(), untilMs: r.varint(), nowMs: r.varint() }),
+  },
+};
+
+export const changeCodec = recordCodec(bodies, 0);
+
+function writeOffsets(w: ByteWriter, offsets: readonly number[]): ByteWriter {
+  const fields: number[] = [];
+  let next = 0;
+  for (const offset of offsets) {
+    if (offset === next && fields.length > 0) (fields[fields.length - 1] as number)++;
+    else fields.push(offset - next, 1);
+    next = offset + 1;
+  }
+  w.varint(fields.length / 2);
+  for (const field of fields) w.varint(field);
+  return w;
+}
+
+function readOffsets(r: ByteReader): number[] {
+  const offsets: number[] = [];
+  let next = 0;
+  for (let runs = r.count(2); runs > 0; runs--) {
+    next += r.varint();
+    for (let left = r.varint(); left > 0; left--) offsets.push(next++);
+  }
+  return offsets;
+}
+
+function writeRead(w: ByteWriter, records: readonly ReadRecord[]): void {
+  const hasTimes = records.some(({ dueMs }) => dueMs > 0);
+  const hasKeys = records.some(({ key }) => key > 0);
+  const offsets = records.map(({ offset }) => offset);
+  writeOffsets(w, offsets).u8((hasTimes ? HAS_TIMES : 0) | (hasKeys ? HAS_KEYS : 0));
+  for (const { dueMs, key } of records) {
+    if (hasTimes) w.varint(dueMs);
+    if (hasKeys) w.u32(key);
+  }
+}
+
+function readRead(r: ByteReader): ReadRecord[] {
+  const [offsets, flags] = [readOffsets(r), r.u8()];
+  return offsets.map((offset) => ({ offset, dueMs: flags & HAS_TIMES ? r.varint() : 0, key: flags & HAS_KEYS ? r.u32() : 0 }));
+}

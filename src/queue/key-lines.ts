@@ -1,0 +1,62 @@
+/** The order of records with the same key. The first record of a line may be delivered, and the others wait behind it. */
+
+interface Line {
+  offsets: number[];
+  /** The position of the first record. `shift` would move a long array each time. */
+  first: number;
+}
+
+export class KeyLines {
+  readonly #lines = new Map<number, Line>();
+  #blocked = 0;
+
+  /** The number of records that are not first in their line. */
+  get blocked(): number {
+    return this.#blocked;
+  }
+
+  firstOf(key: number): number | undefined {
+    const line = this.#lines.get(key);
+    return line?.offsets[line.first];
+  }
+
+  /** Puts the record at the end of its line. Returns true if it is first. */
+  join(key: number, offset: number): boolean {
+    const line = this.#lines.get(key);
+    if (line === undefined) this.#lines.set(key, { offsets: [offset], first: 0 });
+    else {
+      line.offsets.push(offset);
+      this.#blocked++;
+    }
+    return line === undefined;
+  }
+
+  /** Removes the record if it is first. Returns the record that is first because of that. */
+  leave(key: number, offset: number): number | undefined {
+    const line = this.#lines.get(key);
+    if (line === undefined || line.offsets[line.first] !== offset) return undefined;
+    const next = line.offsets[++line.first];
+    if (next === undefined) {
+      this.#lines.delete(key);
+      return undefined;
+    }
+    this.#blocked--;
+    if (2 * line.first >= line.offsets.length) [line.offsets, line.first] = [line.offsets.slice(line.first), 0];
+    return next;
+  }
+
+  /** Removes the records that are gone. Returns the records that are first because of that. */
+  remove(isGone: (offset: number) => boolean): number[] {
+    const before = [...this.entries()];
+    this.#lines.clear();
+    this.#blocked = 0;
+    const promoted: number[] = [];
+    for (const [key, offsets] of before)
+      for (const offset of offsets) if (!isGone(offset) && this.join(key, offset) && offset !== offsets[0]) promoted.push(offset);
+    return promoted;
+  }
+
+  *entries(): Generator<readonly [key: number, offsets: readonly number[]]> {
+    for (const [key, { offsets, first }] of this.#lines) yield [key, offsets.slice(first)];
+  }
+}

@@ -1,0 +1,45 @@
+/** The replicated state of all queues on one partition, and of the holds that keep its delayed records from retention. */
+import { decodeRecords } from '../rsm/codec.ts';
+import { changeCodec, type QueueChange } from './changes.ts';
+import { QueueState } from './queue-state.ts';
+
+/** Retention keeps the records from `offset` on until `untilMs`, in milliseconds since the epoch. */
+export interface Hold {
+  readonly offset: number;
+  readonly untilMs: number;
+}
+
+export class PartitionQueues {
+  /** By group id. */
+  readonly groups = new Map<string, QueueState>();
+  /** In the order of their offsets. */
+  holds: readonly Hold[] = [];
+
+  get isEmpty(): boolean {
+    return this.groups.size === 0 && this.holds.length === 0;
+  }
+
+  /** The first offset that retention must keep, or Infinity. */
+  heldFrom(nowMs: number): number {
+    return this.holds.find(({ untilMs }) => untilMs > nowMs)?.offset ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Applies the payload of an entry. It keeps none of the bytes. */
+  applyEntry(payload: Uint8Array): void {
+    for (const change of decodeRecords(changeCodec, payload)) this.apply(change);
+  }
+
+  apply(change: QueueChange): void {
+    if (change.type === 'started') this.groups.set(change.groupId, new QueueState(change.offset));
+    else if (change.type === 'removed') this.groups.delete(change.groupId);
+    else if (change.type === 'trimmed') for (const state of this.groups.values()) state.trim(change.offset);
+    else if (change.type === 'held') {
+      // A leader whose clock is far ahead would otherwise end the holds for good.
+      const kept = this.holds.filter(({ untilMs }, at) => untilMs > change.nowMs || at >= this.holds.length - KEPT_HOLDS);
+      this.holds = [...kept, { offset: change.offset, untilMs: change.untilMs }];
+    } else this.groups.get(change.groupId)?.apply(change);
+  }
+}
+
+/** This many of the newest holds stay, even if they have ended. */
+const KEPT_HOLDS = 64;

@@ -1,0 +1,153 @@
+/**
+ * What one group has done with the records of one partition. Every replica builds it from the partition's log.
+ *
+ * The records from `nextOffset` on are unread. One below it is open, dead, or else finished. An open record is locked, or blocked behind
+ * its key, or waits for its time. A change skips the records that are not in the state that it expects, because a `trimmed` change may
+ * have removed them.
+ */
+import { unreachable } from '../base/assert.ts';
+import type { Cause, RecordsChange } from './changes.ts';
+import { KeyLines } from './key-lines.ts';
+import { MAX_DELIVERIES, RecordTable, type Row } from './record-table.ts';
+
+/** Beyond this number, the dead records with the lowest offsets are forgotten. All replicas must use the same number. */
+export const MAX_DEAD = 100_000;
+/** The time of a locked or blocked record. */
+export const NEVER = Number.POSITIVE_INFINITY;
+
+export interface Lock {
+  readonly holder: string;
+  readonly lockMs: number;
+}
+
+/** A dead record that is not in the dead letter topic yet. */
+export interface UncopiedRecord {
+  readonly deliveries: number;
+  readonly cause: Cause;
+  readonly message: string;
+}
+
+type Change<T> = Extract<RecordsChange, { readonly type: T }>;
+
+export class QueueState {
+  nextOffset: number;
+  /** The number of records that left the log before the group had finished them. */
+  lost = 0;
+  /** A row's time is when it is due. Its cause is 0 unless it was dead before. */
+  readonly open = new RecordTable();
+  /** A row's time is when it died. */
+  readonly dead = new RecordTable();
+  readonly locks = new Map<number, Lock>();
+  readonly uncopied = new Map<number, UncopiedRecord>();
+  readonly lines = new KeyLines();
+
+  constructor(nextOffset: number) {
+    this.nextOffset = nextOffset;
+  }
+
+  /** All records before it are finished or dead. Kafka calls it the share-partition start offset. */
+  get startOffset(): number {
+    return this.open.firstOffset ?? this.nextOffset;
+  }
+
+  apply(change: RecordsChange): void {
+    switch (change.type) {
+      case 'read':
+        for (const { offset, dueMs, key } of change.records) this.open.set({ offset, timeMs: dueMs, deliveries: 0, key, cause: 0 });
+        this.nextOffset = Math.max(this.nextOffset, change.nextOffset);
+        break;
+      case 'locked':
+        this.#lock(change);
+        break;
+      case 'blocked':
+        for (const row of this.#openRows(change)) this.#update(row, this.lines.join(row.key, row.offset) ? 0 : NEVER);
+        break;
+      case 'finished':
+        for (const offset of change.offsets) this.#close(offset);
+        break;
+      case 'released':
+        for (const row of this.#openRows(change))
+          if (this.locks.delete(row.offset)) this.#update(row, change.dueMs, row.deliveries - Number(!change.isCounted));
+        break;
+      case 'died':
+        this.#bury(change);
+        break;
+      case 'copied':
+        for (const offset of change.offsets) this.uncopied.delete(offset);
+        break;
+      case 'revived':
+        for (const row of change.offsets.flatMap((offset) => this.dead.delete(offset) ?? [])) this.#update(row, 0, 0);
+        break;
+      case 'discarded':
+        for (const offset of change.offsets) this.dead.delete(offset);
+        break;
+      default:
+        unreachable(change);
+    }
+  }
+
+  /** Whether {@link trim} would change something. */
+  hasRecordsBelow(logStartOffset: number): boolean {
+    return (
+      Math.min(this.nextOffset, this.dead.firstOffset ?? NEVER, this.#unlockedBelow(logStartOffset).next().value ?? NEVER) < logStartOffset
+    );
+  }
+
+  /** Forgets the records that have left the log. A locked one stays, so that its worker can finish it. */
+  trim(logStartOffset: number): void {
+    const gone = [...this.#unlockedBelow(logStartOffset)];
+    for (const offset of gone) this.open.delete(offset);
+    this.lost += gone.length + Math.max(0, logStartOffset - this.nextOffset);
+    this.nextOffset = Math.max(this.nextOffset, logStartOffset);
+    while ((this.dead.firstOffset ?? NEVER) < logStartOffset) this.dead.delete(this.dead.firstOffset as number);
+    if (gone.length > 0)
+      for (const offset of this.lines.remove((each) => each < logStartOffset && !this.locks.has(each))) this.#unblock(offset);
+  }
+
+  *#unlockedBelow(end: number): Generator<number, undefined> {
+    for (const { offset } of this.open.rows()) {
+      if (offset >= end) return;
+      if (!this.locks.has(offset)) yield offset;
+    }
+  }
+
+  #openRows({ offsets }: { readonly offsets: readonly number[] }): Row[] {
+    return offsets.map((offset) => this.open.get(offset)).filter((row) => row !== undefined);
+  }
+
+  #update({ offset, key, cause, deliveries: before }: Row, timeMs: number, deliveries = before): void {
+    this.open.set({ offset, timeMs, deliveries, key, cause });
+  }
+
+  #lock(change: Change<'locked'>): void {
+    const lock = { holder: change.holder, lockMs: change.lockMs };
+    for (const row of this.#openRows(change)) {
+      this.#update(row, NEVER, Math.min(row.deliveries + 1, MAX_DELIVERIES));
+      this.locks.set(row.offset, lock);
+      if (row.key !== 0 && this.lines.firstOf(row.key) === undefined) this.lines.join(row.key, row.offset);
+    }
+  }
+
+  #bury({ offsets, atMs, cause, isCopied, message }: Change<'died'>): void {
+    for (const offset of offsets) {
+      const row = this.#close(offset);
+      if (row === undefined) continue;
+      this.dead.set({ offset, timeMs: atMs, deliveries: row.deliveries, key: row.key, cause });
+      if (isCopied) this.uncopied.set(offset, { deliveries: row.deliveries, cause, message });
+      if (this.dead.size > MAX_DEAD) this.dead.delete(this.dead.firstOffset as number);
+    }
+  }
+
+  #close(offset: number): Row | undefined {
+    const row = this.open.delete(offset);
+    this.locks.delete(offset);
+    const next = row === undefined || row.key === 0 ? undefined : this.lines.leave(row.key, offset);
+    if (next !== undefined) this.#unblock(next);
+    return row;
+  }
+
+  #unblock(offset: number): void {
+    const row = this.open.get(offset);
+    if (row !== undefined) this.#update(row, 0);
+  }
+}

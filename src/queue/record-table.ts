@@ -1,0 +1,227 @@
+/**
+ * A table of records by offset, at 24 bytes a row. It is a list of sorted pages. Each page knows a lower bound of its times, so a search
+ * for due records skips most pages, and a new leader has no index to build.
+ */
+
+export interface Row {
+  readonly offset: number;
+  /** Milliseconds since the epoch, or Infinity. */
+  readonly timeMs: number;
+  /** Up to {@link MAX_DELIVERIES}. */
+  readonly deliveries: number;
+  /** A 32-bit hash of the key, or 0. */
+  readonly key: number;
+  /** A number below 16. */
+  readonly cause: number;
+}
+
+/** Kafka's delivery count is an int16. */
+export const MAX_DELIVERIES = 32_767;
+
+const PAGE_ROWS = 512;
+const FIRST_PAGE_ROWS = 8;
+/** The offset, the time, and one number that holds the other fields. */
+const FIELDS = 3;
+const CAUSE_SCALE = 2 ** 16;
+const KEY_SCALE = 2 ** 20;
+
+class Page {
+  values: Float64Array;
+  length = 0;
+  /** No row is earlier. */
+  earliestMs = Number.POSITIVE_INFINITY;
+
+  constructor(rows: number) {
+    this.values = new Float64Array(rows * FIELDS);
+  }
+
+  offsetAt(at: number): number {
+    return this.values[at * FIELDS] as number;
+  }
+
+  timeAt(at: number): number {
+    return this.values[at * FIELDS + 1] as number;
+  }
+
+  rowAt(at: number): Row {
+    const packed = this.values[at * FIELDS + 2] as number;
+    const key = Math.floor(packed / KEY_SCALE);
+    const rest = packed - key * KEY_SCALE;
+    return { offset: this.offsetAt(at), timeMs: this.timeAt(at), deliveries: rest & (CAUSE_SCALE - 1), key, cause: rest >>> 16 };
+  }
+
+  /** The position of the first row at or after the offset. */
+  search(offset: number): number {
+    let low = 0;
+    for (let high = this.length; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (this.offsetAt(middle) < offset) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  write(at: number, { offset, timeMs, deliveries, key, cause }: Row): void {
+    this.values[at * FIELDS] = offset;
+    this.values[at * FIELDS + 1] = timeMs;
+    this.values[at * FIELDS + 2] = key * KEY_SCALE + cause * CAUSE_SCALE + deliveries;
+    if (timeMs < this.earliestMs) this.earliestMs = timeMs;
+  }
+
+  insert(at: number, row: Row): void {
+    this.#reserve(this.length + 1);
+    if (at < this.length) this.values.copyWithin((at + 1) * FIELDS, at * FIELDS, this.length * FIELDS);
+    this.length++;
+    this.write(at, row);
+  }
+
+  remove(at: number): void {
+    this.values.copyWithin(at * FIELDS, (at + 1) * FIELDS, this.length * FIELDS);
+    this.length--;
+  }
+
+  /** Moves the other page's rows from position `from` on to the end of this page. */
+  takeFrom(other: Page, from: number): void {
+    this.#reserve(this.length + other.length - from);
+    this.values.set(other.values.subarray(from * FIELDS, other.length * FIELDS), this.length * FIELDS);
+    this.length += other.length - from;
+    this.earliestMs = Math.min(this.earliestMs, other.earliestMs);
+    other.length = from;
+  }
+
+  #reserve(rows: number): void {
+    if (rows * FIELDS <= this.values.length) return;
+    const larger = new Float64Array(Math.min(PAGE_ROWS, 2 * rows) * FIELDS);
+    larger.set(this.values);
+    this.values = larger;
+  }
+}
+
+export class RecordTable {
+  /** Only a single page may be empty. */
+  readonly #pages: Page[] = [];
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get firstOffset(): number | undefined {
+    return this.#size === 0 ? undefined : this.#pages[0]?.offsetAt(0);
+  }
+
+  /** No row is earlier. It is exact after {@link due} has found less than its limit. */
+  get earliestMs(): number {
+    let earliestMs = Number.POSITIVE_INFINITY;
+    for (const page of this.#pages) if (page.earliestMs < earliestMs) earliestMs = page.earliestMs;
+    return earliestMs;
+  }
+
+  get(offset: number): Row | undefined {
+    const page = this.#pages[this.#pageOf(offset)];
+    const at = page?.search(offset) ?? 0;
+    return page !== undefined && at < page.length && page.offsetAt(at) === offset ? page.rowAt(at) : undefined;
+  }
+
+  /** Adds the row, or replaces the one with its offset. */
+  set(row: Row): void {
+    if (this.#pages.length === 0) this.#pages.push(new Page(FIRST_PAGE_ROWS));
+    const place = this.#pageOf(row.offset);
+    const page = this.#pages[place] as Page;
+    const at = page.search(row.offset);
+    if (at < page.length && page.offsetAt(at) === row.offset) {
+      page.write(at, row);
+      return;
+    }
+    this.#size++;
+    if (page.length < PAGE_ROWS) {
+      page.insert(at, row);
+      return;
+    }
+    // Most rows go to the end of the table, and then leave full pages behind.
+    const kept = at === PAGE_ROWS && place === this.#pages.length - 1 ? PAGE_ROWS : PAGE_ROWS / 2;
+    const next = new Page(PAGE_ROWS);
+    next.takeFrom(page, kept);
+    this.#pages.splice(place + 1, 0, next);
+    if (at < kept) page.insert(at, row);
+    else next.insert(at - kept, row);
+  }
+
+  /** Returns the row that was removed. */
+  delete(offset: number): Row | undefined {
+    const place = this.#pageOf(offset);
+    const page = this.#pages[place];
+    const at = page?.search(offset) ?? 0;
+    if (page === undefined || at === page.length || page.offsetAt(at) !== offset) return undefined;
+    const row = page.rowAt(at);
+    page.remove(at);
+    this.#size--;
+    if (!this.#merge(place)) this.#merge(place - 1);
+    return row;
+  }
+
+  /** Yields the rows from the offset on, in order. The table must not change meanwhile. */
+  *rows(from = 0): Generator<Row> {
+    for (const page of this.#pages.slice(this.#pageOf(from))) for (let at = page.search(from); at < page.length; at++) yield page.rowAt(at);
+  }
+
+  /** Returns the first `limit` rows from the offset on that `accepts` is true for. */
+  list(from: number, limit: number, accepts: (row: Row) => boolean = () => true): Row[] {
+    const found: Row[] = [];
+    for (const row of this.rows(from)) {
+      if (found.length >= limit) break;
+      if (accepts(row)) found.push(row);
+    }
+    return found;
+  }
+
+  /** Returns the first `limit` rows whose time has come, in the order of their offsets. */
+  due(nowMs: number, limit: number, skips: (offset: number) => boolean): Row[] {
+    const found: Row[] = [];
+    for (const page of this.#pages) {
+      if (page.earliestMs > nowMs) continue;
+      let earliestMs = Number.POSITIVE_INFINITY;
+      for (let at = 0; at < page.length; at++) {
+        const timeMs = page.timeAt(at);
+        if (timeMs < earliestMs) earliestMs = timeMs;
+        if (timeMs <= nowMs && !skips(page.offsetAt(at)) && found.push(page.rowAt(at)) === limit) return found;
+      }
+      page.earliestMs = earliestMs;
+    }
+    return found;
+  }
+
+  /** Counts the rows with a finite time after `nowMs`, and finds the earliest of those times. */
+  after(nowMs: number): { readonly count: number; readonly earliestMs: number } {
+    let [count, earliestMs] = [0, Number.POSITIVE_INFINITY];
+    for (const page of this.#pages) {
+      for (let at = 0; at < page.length; at++) {
+        const timeMs = page.timeAt(at);
+        if (timeMs <= nowMs || timeMs === Number.POSITIVE_INFINITY) continue;
+        count++;
+        earliestMs = Math.min(earliestMs, timeMs);
+      }
+    }
+    return { count, earliestMs };
+  }
+
+  /** The last page that begins at or before the offset, or else the first. */
+  #pageOf(offset: number): number {
+    let low = 0;
+    for (let high = this.#pages.length - 1; low < high; ) {
+      const middle = (low + high + 1) >>> 1;
+      if ((this.#pages[middle] as Page).offsetAt(0) <= offset) low = middle;
+      else high = middle - 1;
+    }
+    return low;
+  }
+
+  /** Joins the page with the next one if both fit into one. The pages therefore stay about half full or more. */
+  #merge(place: number): boolean {
+    const [page, next] = [this.#pages[place], this.#pages[place + 1]];
+    if (page === undefined || next === undefined || page.length + next.length > PAGE_ROWS) return false;
+    page.takeFrom(next, 0);
+    this.#pages.splice(place + 1, 1);
+    return true;
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * The queues of a partition in its log's snapshots, since feature level 12. A partition without queues and holds stores only its producer
+ * state, which begins with the byte 1 or 2. The types are those of src/rsm/codec.ts:
+ *
+ *   u8 3
+ *   varint holds, for each: varint offset, varint untilMs
+ *   varint groups, for each by id:
+ *     string groupId, varint nextOffset, varint lost
+ *     the open records, then the dead ones: varint rows, for each: varint offset - previous offset, varint timeMs + 1 (0: never),
+ *       varint deliveries, varint key, u8 cause
+ *     varint locks, for each by offset: varint offset, string holder, varint lockMs
+ *     varint uncopied records, for each by offset: varint offset, varint deliveries, u8 cause, string message
+ *     varint lines, for each by key: varint key, varint records, for each: varint offset
+ *   the producer state
+ */
+import { ByteReader, ByteWriter } from '../rsm/codec.ts';
+import type { Cause } from './changes.ts';
+import { PartitionQueues } from './partition-queues.ts';
+import { NEVER, QueueState } from './queue-state.ts';
+import type { RecordTable } from './record-table.ts';
+
+const VERSION = 3;
+
+/** Puts the queues in front of the producer state. */
+export function withQueues(producers: Uint8Array, queues: PartitionQueues | undefined): Uint8Array {
+  if (queues === undefined || queues.isEmpty) return producers;
+  const w = new ByteWriter().u8(VERSION).varint(queues.holds.length);
+  for (const { offset, untilMs } of queues.holds) w.varint(offset).varint(untilMs);
+  w.varint(queues.groups.size);
+  for (const [groupId, state] of sorted(queues.groups)) writeQueue(w.string(groupId), state);
+  return w.bytes(producers).finish();
+}
+
+/** Splits what {@link withQueues} has joined. */
+export function splitSnapshot(bytes: Uint8Array): { readonly producers: Uint8Array; readonly queues: PartitionQueues | undefined } {
+  if (bytes[0] !== VERSION) return { producers: bytes, queues: undefined };
+  const r = new ByteReader(bytes.subarray(1));
+  const queues = new PartitionQueues();
+  queues.holds = Array.from({ length: r.count(2) }, () => ({ offset: r.varint(), untilMs: r.varint() }));
+  for (let left = r.count(8); left > 0; left--) queues.groups.set(r.string(), readQueue(r));
+  return { producers: r.bytes(r.remaining), queues };
+}
+
+function writeQueue(w: ByteWriter, { nextOffset, lost, open, dead, locks, uncopied, lines }: QueueState): void {
+  w.varint(nextOffset).varint(lost);
+  writeTable(w, open);
+  writeTable(w, dead);
+  w.varint(locks.size);
+  for (const [offset, { holder, lockMs }] of sorted(locks)) w.varint(offset).string(holder).varint(lockMs);
+  w.varint(uncopied.size);
+  for (const [offset, { deliveries, cause, message }] of sorted(uncopied)) w.varint(offset).varint(deliveries).u8(cause).string(message);
+  const byKey = sorted(lines.entries());
+  w.varint(byKey.length);
+  for (const [key, offsets] of byKey) {
+    w.varint(key).varint(offsets.length);
+    for (const offset of offsets) w.varint(offset);
+  }
+}
+
+function readQueue(r: ByteReader): QueueState {
+  const state = new QueueState(r.varint());
+  state.lost = r.varint();
+  readTable(r, state.open);
+  readTable(r, state.dead);
+  for (let left = r.count(3); left > 0; left--) state.locks.set(r.varint(), { holder: r.string(), lockMs: r.varint() });
+  for (let left = r.count(4); left > 0; left--)
+    state.uncopied.set(r.varint(), { deliveries: r.varint(), cause: r.u8() as Cause, message: r.string() });
+  for (let lines = r.count(3); lines > 0; lines--) {
+    const key = r.varint();
+    for (let left = r.count(1); left > 0; left--) state.lines.join(key, r.varint());
+  }
+  return state;
+}
+
+function writeTable(w: ByteWriter, table: RecordTable): void {
+  w.varint(table.size);
+  let previous = 0;
+  for (const { offset, timeMs, deliveries, key, cause } of table.rows()) {
+    w.varint(offset - previous).varint(timeMs === NEVER ? 0 : timeMs + 1);
+    w.varint(deliveries).varint(key).u8(cause);
+    previous = offset;
+  }
+}
+
+function readTable(r: ByteReader, table: RecordTable): void {
+  let offset = 0;
+  for (let left = r.count(5); left > 0; left--) {
+    offset += r.varint();
+    const time = r.varint();
+    table.set({ offset, timeMs: time === 0 ? NEVER : time - 1, deliveries: r.varint(), key: r.varint(), cause: r.u8() });
+  }
+}
+
+function sorted<K, V>(entries: Iterable<readonly [K, V]>): (readonly [K, V])[] {
+  return [...entries].sort(([a], [b]) => (a < b ? -1 : 1));
+}

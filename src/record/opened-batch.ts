@@ -1,0 +1,100 @@
+/** A stored batch whose records can be handed out one by one. */
+import { writeInt32 } from '../base/big-endian.ts';
+import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchAttribute, BatchField, invalidBatch, readBatchHeader, stampCrc } from './batch.ts';
+import { murmur3 } from './murmur3.ts';
+import { readSchedule, type Schedule } from './schedule.ts';
+import type { Crc32c } from './types.ts';
+import { VarintReader } from './varint.ts';
+
+export interface OpenedRecord {
+  readonly offset: number;
+  /** Milliseconds since the epoch. A record without a time of its own has that of its batch. */
+  readonly timestamp: number;
+  readonly schedule: Schedule | undefined;
+  /** Positions in the decompressed records. */
+  readonly start: number;
+  readonly end: number;
+  readonly keyStart: number;
+  /** -1 if there is no key. */
+  readonly keyLength: number;
+}
+
+const hash = new Uint32Array(4);
+
+export class OpenedBatch {
+  /** In the order of their offsets. Compaction leaves gaps. */
+  readonly records: readonly OpenedRecord[];
+  readonly #stored: Uint8Array;
+  readonly #payload: Uint8Array;
+
+  /** `payload` holds the batch's records, decompressed. Both are kept. @throws FlotillaError INVALID_RECORD */
+  constructor(stored: Uint8Array, payload: Uint8Array) {
+    this.#stored = stored;
+    this.#payload = payload;
+    this.records = walk(stored, payload);
+  }
+
+  /** The position of the first record at or after the offset. */
+  search(offset: number): number {
+    let low = 0;
+    for (let high = this.records.length; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if ((this.records[middle] as OpenedRecord).offset < offset) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  find(offset: number): OpenedRecord | undefined {
+    const record = this.records[this.search(offset)];
+    return record?.offset === offset ? record : undefined;
+  }
+
+  /** A 32-bit hash of the record's key. It is 0 only if there is no key. Queues store it, so it must never change. */
+  keyHash({ keyStart, keyLength }: OpenedRecord): number {
+    if (keyLength < 0) return 0;
+    murmur3(this.#payload.subarray(keyStart, keyStart + keyLength), hash);
+    return hash[0] || 1;
+  }
+
+  /** Returns a batch with only these records, which must be in order. It looks like one that compaction has left, but is not compressed. */
+  slice(records: readonly OpenedRecord[], crc32c: Crc32c): Uint8Array {
+    if (records.length === this.records.length) return this.#stored;
+    const batch = new Uint8Array(records.reduce((bytes, { start, end }) => bytes + end - start, BATCH_HEADER_BYTES));
+    batch.set(this.#stored.subarray(0, BATCH_HEADER_BYTES));
+    let at = BATCH_HEADER_BYTES;
+    for (const { start, end } of records) {
+      batch.set(this.#payload.subarray(start, end), at);
+      at += end - start;
+    }
+    (batch[BatchField.attributes + 1] as number) &= ~BatchAttribute.compressionMask;
+    writeInt32(batch, BatchField.batchLength, batch.length - BATCH_OVERHEAD_BYTES);
+    writeInt32(batch, BatchField.recordCount, records.length);
+    stampCrc(batch, crc32c);
+    return batch;
+  }
+}
+
+function walk(stored: Uint8Array, payload: Uint8Array): OpenedRecord[] {
+  const { baseOffset, lastOffsetDelta, baseTimestamp, maxTimestamp, timestampType, recordCount } = readBatchHeader(stored);
+  const reader = new VarintReader(payload, 0, payload.length);
+  const records: OpenedRecord[] = [];
+  for (let previous = -1; records.length < recordCount; ) {
+    const start = reader.position;
+    const end = reader.varint() + reader.position;
+    reader.byte();
+    const own = baseTimestamp + reader.varlong();
+    const delta = reader.varint();
+    if (delta <= previous || delta > lastOffsetDelta) throw invalidBatch('the offsets of its records are not in order');
+    previous = delta;
+    const keyLength = reader.varint();
+    const keyStart = reader.position;
+    reader.advance(Math.max(0, keyLength));
+    reader.advance(Math.max(0, reader.varint()));
+    const schedule = readSchedule(reader, reader.varint());
+    if (reader.position !== end) throw invalidBatch('a record does not have the length that it states');
+    const timestamp = timestampType === 'LogAppendTime' || own < 0 ? maxTimestamp : own;
+    records.push({ offset: baseOffset + delta, timestamp, schedule, start, end, keyStart, keyLength });
+  }
+  return records;
+}

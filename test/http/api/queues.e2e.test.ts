@@ -1,0 +1,81 @@
+/** Queues over REST and on the command line. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { run } from '../../processes.ts';
+import { startWebCluster, type WebCluster } from '../web-cluster.ts';
+import { ApiClient } from './api-client.ts';
+
+interface Received {
+  readonly records: readonly { readonly value: unknown; readonly receipt: string; readonly attempt: number }[];
+}
+
+let cluster: WebCluster;
+let api: ApiClient;
+beforeAll(async () => {
+  cluster = await startWebCluster();
+  api = new ApiClient(cluster.url);
+});
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+/** Creates a topic with these records, and returns the calls of its queue for the group `workers`. */
+async function queueWith(topic: string, records: readonly object[]) {
+  await api.post('/api/topics', { name: topic, partitions: 1 });
+  await api.post(`/api/topics/${topic}/records`, { records });
+  const path = `/api/queues/${topic}/workers`;
+  return {
+    path,
+    receive: async (query = '') => (await api.post<Received>(`${path}/receive${query}`)).records,
+    ack: (...given: object[]) => api.post(`${path}/ack`, { records: given }),
+  };
+}
+
+test('a program receives with one request, and acknowledges with another', async () => {
+  const { path, receive, ack } = await queueWith('mails', [{ value: 'a' }, { value: 'b' }, { value: 'c' }, { value: 'd', delay: 600_000 }]);
+  const [a, b, c, ...more] = await receive();
+  expect([a?.value, b?.value, c?.value, more, await receive()]).toEqual(['a', 'b', 'c', [], []]);
+  expect(await api.get(path)).toMatchObject({ waiting: 0, delayed: 1, inWork: 3 });
+  const outcomes = [a!, { receipt: b!.receipt, outcome: 'release' }, { receipt: c!.receipt, outcome: 'reject' }];
+  expect(await ack(...outcomes)).toEqual({ acknowledged: 3, refused: [] });
+  expect(await receive('?waitMs=10000')).toMatchObject([{ value: 'b', attempt: 2 }]);
+  expect(await ack(a!, b!)).toEqual({ acknowledged: 1, refused: [b!.receipt] });
+  expect(await api.get(`${path}/dead-letters`)).toMatchObject({ deadLetters: [{ offset: 2, cause: 'rejected', record: { value: 'c' } }] });
+  expect(await api.get('/api/queues')).toMatchObject({ queues: [{ topic: 'mails', group: 'workers', workers: 0, inWork: 1, dead: 1 }] });
+  expect(await api.post(`${path}/dead-letters/retry`, { records: 'all' })).toEqual({ count: 1 });
+  expect(await receive()).toMatchObject([{ value: 'c', attempt: 1 }]);
+  await api.post(`${path}/reset`, { to: 'end' });
+  expect(await api.get(path)).toMatchObject({ waiting: 0, delayed: 0, inWork: 0 });
+  await api.delete(path);
+  expect((await api.call('GET', path)).status).toBe(404);
+});
+
+test('mistakes are named', async () => {
+  const { path } = await queueWith('mistakes', [{ value: 'a' }]);
+  const refused = async (method: string, to: string, body?: object) => JSON.stringify((await api.call(method, to, body)).body);
+  expect(await refused('POST', `${path}/ack`, { records: [{ receipt: '7' }] })).toContain('is not a receipt');
+  expect(await refused('POST', '/api/queues/nothing/workers/receive')).toContain('UNKNOWN_TOPIC_OR_PARTITION');
+  expect(await refused('PATCH', '/api/groups/workers/queue-settings', { set: { 'share.ordering': 'size' } })).toContain('share.ordering');
+  const soon = { value: 'a', headers: { 'flotilla-deliver-at': 'soon' } };
+  expect(await refused('POST', '/api/topics/mistakes/records', { records: [soon] })).toContain('is not a time');
+});
+
+test('flotilla queue shows a queue, and sends its dead letters back', async () => {
+  const { receive, ack } = await queueWith('prints', [{ value: 'torn' }, { value: 'fine' }]);
+  const queue = async (...args: string[]) => {
+    const { code, out, err } = await run(['queue', ...args], { bootstrap: new URL(cluster.url).host });
+    expect(code, err).toBe(0);
+    return out;
+  };
+  await ack({ receipt: (await receive('?limit=1'))[0]!.receipt, outcome: 'reject' });
+  const [list, described, dead, settings] = await Promise.all([
+    queue('list'),
+    queue('describe', 'prints', 'workers', '--json'),
+    queue('dead', 'prints', 'workers'),
+    queue('config', 'workers', 'share.retry.backoff.ms=1s'),
+  ]);
+  expect(list).toMatch(/prints +workers +0 +1 +0 +0 +1 +\d/);
+  expect(JSON.parse(described)).toMatchObject({ waiting: 1, dead: 1 });
+  expect(dead).toMatch(/0:0 +rejected +1 .* torn/);
+  expect(settings).toMatch(/share\.retry\.backoff\.ms +\S+ +group/);
+  expect(await queue('retry', 'prints', 'workers', '0:0')).toBe('prints for workers: sent back 1 dead letter\n');
+  expect(await queue('reset', 'prints', 'workers', '--to', '1')).toBe('prints for workers: reset, with 1 record to do\n');
+  expect(await queue('delete', 'prints', 'workers')).toBe('deleted prints for workers\n');
+});

@@ -1,0 +1,136 @@
+/** The promises of queues, while brokers and workers fail and the brokers' clocks jump. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { type Client, defineTopic, json, type QueueRecordOf, string } from 'flotilla/client';
+import { type SeededRandom, simulate, type TestCluster } from 'flotilla/testing';
+import { expect, test } from 'vitest';
+import { seeds } from '../seeds.ts';
+
+const jobs = defineTopic('jobs', { key: string(), value: json<{ id: number; dueMs: number }>() });
+const name = { topic: 'jobs', group: 'workers' };
+const [JOBS, WORKERS, KEYS] = [150, 3, 10];
+type Job = QueueRecordOf<typeof jobs>;
+
+/** What all workers have seen. It notes each broken promise. */
+class History {
+  readonly broken: string[] = [];
+  /** The jobs that a worker tried to accept, whether or not that was confirmed. */
+  readonly accepting = new Set<number>();
+  readonly #accepted = new Map<number, number>();
+  readonly #attempts = new Map<number, number>();
+  readonly #retryAtMs = new Map<number, number>();
+  readonly #held = new Set<Job>();
+  readonly #isOrdered: boolean;
+  readonly #lastOfKey = new Map<string, number>();
+
+  constructor(isOrdered: boolean) {
+    this.#isOrdered = isOrdered;
+  }
+
+  delivered(job: Job): void {
+    const { id, dueMs } = job.value;
+    if (Date.now() < Math.max(dueMs, this.#retryAtMs.get(id) ?? 0)) this.broken.push(`job ${id} came early`);
+    if (this.#accepted.has(id)) this.broken.push(`job ${id} came after its acknowledgement`);
+    for (const other of this.#held) {
+      const conflicts = other.value.id === id || (this.#isOrdered && other.key === job.key);
+      if (conflicts && !other.signal.aborted) this.broken.push(`job ${id} came while job ${other.value.id} was held`);
+    }
+    if (this.#isOrdered && dueMs === 0) {
+      if (id < (this.#lastOfKey.get(job.key) ?? 0)) this.broken.push(`job ${id} was overtaken`);
+      this.#lastOfKey.set(job.key, id);
+    }
+    this.#attempts.set(id, job.attempt);
+    this.#held.add(job);
+  }
+
+  async end(job: Job, random: SeededRandom): Promise<void> {
+    const [{ id }, draw, nowMs] = [job.value, random.below(20), Date.now()];
+    this.#held.delete(job);
+    if (draw === 0) await job.reject();
+    else if (draw < 3) await job.release();
+    else if (draw < 5) {
+      if ((await job.release({ delay: 3_000 })) && this.#attempts.get(id) === job.attempt) this.#retryAtMs.set(id, nowMs + 3_000);
+    } else {
+      this.accepting.add(id);
+      if (await job.ack()) this.#accepted.set(id, job.attempt);
+    }
+  }
+
+  get accepted(): number[] {
+    return [...this.#accepted.keys()];
+  }
+}
+
+/** Runs one worker after another. Some are cut off from the brokers for a while, and each ends without time to clean up. */
+async function work(cluster: TestCluster, history: History, random: SeededRandom, hosts: string[], isOver: () => boolean): Promise<void> {
+  while (!isOver()) {
+    const host = `client-${hosts.length + 1}`;
+    hosts.push(host);
+    const client = await cluster.client();
+    const running = client.queue(jobs, { group: name.group }).run(async (job) => {
+      history.delivered(job);
+      await delay(random.chance(0.1) ? random.below(8_000) : random.below(100));
+      await history.end(job, random);
+    });
+    await delay(random.between(2_000, 15_000));
+    const rejoin = random.chance(0.5) ? cluster.world.network.isolate(host) : undefined;
+    await delay(random.below(8_000));
+    if (random.chance(0.5)) rejoin?.();
+    await delay(random.below(3_000));
+    await client.close({ deadlineMs: 0 }).catch(() => {});
+    await running;
+    rejoin?.();
+  }
+}
+
+async function jumpClocks({ world }: TestCluster, random: SeededRandom, isOver: () => boolean): Promise<void> {
+  while (!isOver()) {
+    const { environment, broker } = random.pick(world.machines);
+    if (environment !== undefined && broker?.readiness.ready)
+      environment.wallSkewMs = random.pick([-1, 1]) * random.between(1_000, 3_600_000);
+    await delay(random.between(500, 10_000));
+    if (environment !== undefined) environment.wallSkewMs = 0;
+    await delay(random.below(3_000));
+  }
+}
+
+async function send(client: Client, random: SeededRandom): Promise<void> {
+  const producer = client.producer();
+  for (let id = 0; id < JOBS; id++) {
+    const dueMs = random.chance(0.3) ? Date.now() + random.below(20_000) : 0;
+    await producer.send(jobs, { key: `k${random.below(KEYS)}`, value: { id, dueMs }, ...(dueMs > 0 && { deliverAt: dueMs }) });
+    await delay(random.below(400));
+  }
+}
+
+test.each(seeds([1, 2], 2))('seed %i: no job is lost, early, held twice, or repeated after its acknowledgement', async (seed) => {
+  // Small segments make a restarted broker begin from a snapshot of the queues.
+  const topics = [{ name: 'jobs', partitions: 2, configs: { 'segment.ms': '5000' } }];
+  const { faults } = await simulate({ seeds: [seed], topics }, async (cluster, random) => {
+    const [client, history, hosts] = [await cluster.client(), new History(seed % 2 === 0), ['client-1', 'client-2']];
+    const set = {
+      'share.record.lock.duration.ms': '3s',
+      'share.retry.backoff.ms': '200',
+      'share.ordering': seed % 2 === 0 ? 'key' : 'none',
+    };
+    await client.admin.queues.configure(name.group, { set });
+    await client.admin.queues.reset(name, 'beginning');
+    let isOver = false;
+    const others = [jumpClocks(cluster, random.fork(), () => isOver)];
+    for (let left = WORKERS; left > 0; left--) others.push(work(cluster, history, random.fork(), hosts, () => isOver));
+    await send(client, random.fork());
+    const isDrained = async () => {
+      const { partitions } = await client.admin.queues.describe(name);
+      return partitions.every(({ error, startOffset, endOffset }) => error === undefined && startOffset === endOffset);
+    };
+    while (!(await isDrained())) await delay(2_000);
+    isOver = true;
+    await Promise.all(others);
+    const letters = await client.admin.queues.deadLetters(name, { limit: JOBS });
+    const dead = letters.map(({ record }) => JSON.parse(new TextDecoder().decode(record!.value!)).id);
+    expect(history.broken).toEqual([]);
+    expect(history.accepted.filter((id) => dead.includes(id))).toEqual([]);
+    expect(new Set([...history.accepting, ...dead]).size).toBe(JOBS);
+    expect(history.accepted.length).toBeGreaterThan(JOBS / 2);
+  });
+  expect(faults).toBeGreaterThan(5);
+});

@@ -1,0 +1,304 @@
+/** Queues through the SDK, on three simulated brokers. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { type Client, defineTopic, json, string } from 'flotilla/client';
+import { simulate, type TestCluster, type TestClusterOptions } from 'flotilla/testing';
+import { describe, expect, test } from 'vitest';
+
+const jobs = defineTopic('jobs', { key: string(), value: string() });
+const name = { topic: 'jobs', group: 'workers' };
+const valuesOf = (records: readonly { readonly value: string }[]) => records.map(({ value }) => value);
+
+interface Setting {
+  readonly cluster: TestCluster;
+  readonly client: Client;
+  send(...values: string[]): Promise<unknown>;
+  configure(set: Record<string, string>): Promise<unknown>;
+  worker(group?: string): ReturnType<typeof workerOf>;
+}
+
+const workerOf = (client: Client, group = name.group) => client.queue(jobs, { group });
+
+function scenario(title: string, run: (setting: Setting) => Promise<void>, options: TestClusterOptions = {}): void {
+  test(title, async () => {
+    await simulate({ seeds: 1, faults: [], within: '3h', topics: [{ name: 'jobs', partitions: 1 }], ...options }, async (cluster) => {
+      const client = await cluster.client();
+      const send = (...values: string[]) =>
+        client.producer().sendBatch(
+          jobs,
+          values.map((value) => ({ key: value.slice(0, 1), value })),
+        );
+      const configure = (set: Record<string, string>) => client.admin.queues.configure(name.group, { set });
+      await run({ cluster, client, send, configure, worker: (group) => workerOf(client, group) });
+    });
+  });
+}
+
+async function leaderOf(client: Client): Promise<number> {
+  return (await client.admin.describeTopic('jobs')).partitions[0]!.leader!;
+}
+
+describe('workers', () => {
+  scenario('share one partition, and each group gets all records', async ({ send, worker, client }) => {
+    await send('a', 'b', 'c');
+    const [first, second] = [await worker().receive({ maxRecords: 2 }), await worker().receive()];
+    expect([valuesOf(first), valuesOf(second)]).toEqual([['a', 'b'], ['c']]);
+    expect(await second[0]!.ack()).toBe(true);
+    expect(await client.admin.queues.describe(name)).toMatchObject({ waiting: 0, inWork: 2, partitions: [{ startOffset: 0 }] });
+    expect(valuesOf(await worker('others').receive())).toEqual(['a', 'b', 'c']);
+    expect(await client.admin.queues.list()).toEqual([
+      { topic: 'jobs', group: 'others', workers: 1 },
+      { ...name, workers: 2 },
+    ]);
+  });
+
+  scenario('get past a slow record, whose lock is renewed', async ({ send, worker, configure }) => {
+    await configure({ 'share.record.lock.duration.ms': '2s', 'share.partition.max.record.locks': '100' });
+    await send('slow', ...Array.from({ length: 500 }, (_, at) => `${at}`));
+    const done: string[] = [];
+    const queue = worker();
+    await queue.run(async ({ value }) => {
+      if (value === 'slow') await delay(60_000);
+      if (done.push(value) === 501) void queue.close();
+    });
+    expect(new Set(done).size).toBe(501);
+    expect(done.at(-1)).toBe('slow');
+    expect(await worker().receive()).toEqual([]);
+  });
+
+  scenario('finish their handlers when they close, and give the other records back uncounted', async ({ send, worker }) => {
+    await send('a', 'b');
+    const queue = worker();
+    const running = queue.run(({ value, signal }) => delay(value === 'a' ? 1_000 : 100_000, undefined, { signal }));
+    await delay(500);
+    await Promise.all([queue.close(), running]);
+    expect((await worker().receive()).map(({ value, attempt }) => [value, attempt])).toEqual([['b', 1]]);
+  });
+
+  scenario('lose a record that they hold beyond maxWorkMs', async ({ send, worker, client }) => {
+    await send('a');
+    const [stuck] = await client.queue(jobs, { group: name.group, maxWorkMs: 5_000 }).receive();
+    const [again] = await worker().receive({ waitMs: 60_000 });
+    expect([stuck!.signal.aborted, again!.attempt, await stuck!.ack(), await again!.ack()]).toEqual([true, 2, false, true]);
+  });
+
+  scenario('read in a loop', async ({ send, worker }) => {
+    await send('a', 'b', 'c');
+    for await (const job of worker()) {
+      await job.ack();
+      if (job.value === 'b') break;
+    }
+    expect((await worker().receive()).map(({ value, attempt }) => [value, attempt])).toEqual([['c', 1]]);
+  });
+
+  scenario('are refused the name of a consumer group, and the reverse', async ({ send, worker, client }) => {
+    await send('a');
+    await client.admin.groups.resetOffsets('readers', [{ topic: 'jobs', partition: 0, offset: 0 }]);
+    await expect(worker('readers').receive()).rejects.toMatchObject({ code: 'GROUP_ID_NOT_FOUND' });
+    await worker().receive();
+    await expect(client.subscribe(jobs, { group: name.group }).run(() => {})).rejects.toThrow(/queue/);
+    await expect(client.queue('nothing', { group: 'g' }).receive()).rejects.toMatchObject({ code: 'UNKNOWN_TOPIC_OR_PARTITION' });
+  });
+});
+
+describe('times', () => {
+  scenario('a delayed record comes when it is due, and blocks no other', async ({ client, send, worker }) => {
+    const dueMs = Date.now() + 90_000;
+    await client.producer().send(jobs, { key: 'k', value: 'later', deliverAt: dueMs });
+    await send('now');
+    const queue = worker();
+    expect(valuesOf(await queue.receive())).toEqual(['now']);
+    expect(await client.admin.queues.describe(name)).toMatchObject({ waiting: 0, delayed: 1, inWork: 1, nextDueAt: dueMs });
+    expect(valuesOf(await queue.receive({ waitMs: 200_000 }))).toEqual(['later']);
+    expect(Date.now() - dueMs).toSatisfy((lateMs: number) => lateMs >= 0 && lateMs < 200);
+  });
+
+  scenario('a consumer sees a delayed record at once', async ({ client, cluster }) => {
+    await client.producer().send(jobs, { key: 'k', value: 'later', delay: 3_600_000 });
+    expect(await cluster.records('jobs')).toMatchObject([{ value: 'later' }]);
+  });
+
+  scenario('failures back off, and end as a dead letter that can be sent back', async ({ client, send, worker, configure }) => {
+    await configure({ 'share.retry.backoff.ms': '10s', 'share.delivery.count.limit': '4', 'share.retry.backoff.max.ms': '30s' });
+    await send('a');
+    const [queue, times] = [worker(), [] as number[]];
+    const running = queue.run(() => {
+      if (times.push(Date.now()) <= 4) throw new Error('no');
+    });
+    await delay(200_000);
+    expect(times.slice(1).map((timeMs, at) => Math.floor((timeMs - times[at]!) / 1_000))).toEqual([10, 20, 30]);
+    expect(await client.admin.queues.deadLetters(name)).toMatchObject([{ offset: 0, cause: 'exhausted', deliveries: 4 }]);
+    expect(await client.admin.queues.retryDeadLetters(name, 'all')).toBe(1);
+    await delay(1_000);
+    await Promise.all([queue.close(), running]);
+    expect(times).toHaveLength(5);
+    expect(await client.admin.queues.describe(name)).toMatchObject({ waiting: 0, delayed: 0, inWork: 0, dead: 0 });
+  });
+
+  scenario("a handler's own delay replaces the back-off", async ({ send, worker }) => {
+    await send('a');
+    const queue = worker();
+    await (await queue.receive())[0]!.release({ delay: 50_000 });
+    expect(await queue.receive({ waitMs: 49_000 })).toEqual([]);
+    expect(await queue.receive({ waitMs: 2_000 })).toHaveLength(1);
+  });
+
+  scenario('a record expires unread', async ({ client, worker }) => {
+    await client.producer().send(jobs, { key: 'k', value: 'stale', expiresAt: Date.now() + 1_000 });
+    await delay(2_000);
+    expect(await worker().receive()).toEqual([]);
+    expect(await client.admin.queues.deadLetters(name)).toMatchObject([{ cause: 'expired', deliveries: 0 }]);
+    expect(await client.admin.queues.discardDeadLetters(name, [{ partition: 0, offset: 0 }])).toBe(1);
+  });
+
+  scenario(
+    'retention keeps a record until it is due, or the send is refused',
+    async ({ client, send, worker }) => {
+      const producer = client.producer();
+      await expect(producer.send(jobs, { key: 'k', value: 'far', delay: 86_400_000 })).rejects.toThrow(/retention\.ms=1000/);
+      await send('old');
+      await delay(5_000);
+      await producer.send(jobs, { key: 'k', value: 'later', delay: 300_000 });
+      await delay(200_000);
+      await send('new');
+      await delay(101_000);
+      expect(valuesOf(await worker().receive())).toEqual(['later', 'new']);
+    },
+    {
+      topics: [{ name: 'jobs', partitions: 1, configs: { 'retention.ms': '1000', 'segment.ms': '1000' } }],
+      settings: { 'log.retention.check.interval.ms': 1_000 },
+    },
+  );
+});
+
+describe('records', () => {
+  scenario('with the same key come one at a time, in order, also through a retry', async ({ send, worker, configure }) => {
+    await configure({ 'share.ordering': 'key' });
+    await send('a1', 'a2', 'b1', 'a3');
+    const [one, other] = [worker(), worker()];
+    const first = await one.receive();
+    expect([valuesOf(first), await other.receive()]).toEqual([['a1', 'b1'], []]);
+    await first[0]!.release();
+    const seen: string[] = [];
+    for (let held = await other.receive(); held.length > 0; held = await other.receive()) {
+      seen.push(valuesOf(held).join());
+      await held[0]!.ack();
+    }
+    expect(seen).toEqual(['a1', 'a2', 'a3']);
+  });
+
+  scenario('of the wrong type are rejected, and copied to the dead letter topic', async ({ client, cluster, send, configure }) => {
+    await client.admin.createTopic({ name: 'dlq.jobs', configs: { 'errors.deadletterqueue.group.enable': 'true' } });
+    await configure({ 'errors.deadletterqueue.topic.name': 'dlq.jobs', 'errors.deadletterqueue.copy.record.enable': 'true' });
+    await send('{no', '7');
+    const queue = client.queue(defineTopic('jobs', { value: json<number>() }), { group: name.group });
+    const values: number[] = [];
+    const running = queue.run(({ value }) => void values.push(value));
+    const [letter] = await cluster.records('dlq.jobs', { count: 1 });
+    await Promise.all([queue.close(), running]);
+    expect(values).toEqual([7]);
+    expect(letter).toMatchObject({ value: '{no', headers: { '__dlq.errors.offset': '0', '__dlq.errors.group': name.group } });
+  });
+
+  scenario('of aborted transactions are skipped under read_committed', async ({ client, worker, configure }) => {
+    await configure({ 'share.isolation.level': 'read_committed' });
+    const producer = client.producer({ transactionalId: 't' });
+    const aborted = producer.transaction(async (tx) => {
+      await tx.send(jobs, { key: 'k', value: 'aborted' });
+      throw new Error('no');
+    });
+    await expect(aborted).rejects.toThrow('no');
+    await producer.transaction((tx) => tx.send(jobs, { key: 'k', value: 'committed' }));
+    expect(valuesOf(await worker().receive({ waitMs: 5_000 }))).toEqual(['committed']);
+  });
+
+  scenario('come again after a reset, which needs a group without workers', async ({ client, send, worker }) => {
+    await send('a', 'b');
+    const queue = worker();
+    await Promise.all((await queue.receive()).map((job) => job.ack()));
+    await expect(client.admin.queues.reset(name, { offset: 1 })).rejects.toMatchObject({ code: 'NON_EMPTY_GROUP' });
+    await queue.close();
+    await client.admin.queues.reset(name, { offset: 1 });
+    const again = worker();
+    expect(valuesOf(await again.receive())).toEqual(['b']);
+    await again.close();
+    await client.admin.queues.delete(name);
+    expect(await client.admin.queues.list()).toEqual([]);
+  });
+});
+
+describe('failures', () => {
+  scenario(
+    'a replica that missed the start of the log gets the state in a snapshot',
+    async ({ client, cluster, send, worker }) => {
+      const behind = ((await leaderOf(client)) % 3) + 1;
+      cluster.kill(behind);
+      await send('gone', 'lost');
+      await delay(2_000);
+      await send('done', 'retried');
+      const queue = worker();
+      const [gone, lost, done, retried] = await queue.receive();
+      await Promise.all([gone!.ack(), lost!.release({ delay: 600_000 }), done!.ack(), retried!.release({ delay: 60_000 })]);
+      await client.admin.deleteRecords([{ topic: 'jobs', partition: 0, before: 2 }]);
+      await delay(5_000);
+      await cluster.restart(behind);
+      await delay(5_000);
+      await client.admin.transferLeader('jobs', 0, behind);
+      expect(await client.admin.queues.describe(name)).toMatchObject({ waiting: 0, delayed: 1, lost: 1 });
+      expect((await queue.receive({ waitMs: 60_000 })).map(({ value, attempt }) => [value, attempt])).toEqual([['retried', 2]]);
+    },
+    {
+      topics: [{ name: 'jobs', partitions: 1, configs: { 'segment.ms': '1000' } }],
+      settings: { 'log.retention.check.interval.ms': 1_000 },
+    },
+  );
+
+  scenario(
+    'compaction keeps the state, and the queue skips the records that it removed',
+    async ({ client, cluster, send, worker }) => {
+      await send('a1', 'b1', 'c1');
+      const queue = worker();
+      const [a, b, c] = await queue.receive();
+      await Promise.all([a!.release({ delay: 200_000 }), b!.ack(), c!.release({ delay: 200_000 }), queue.close()]);
+      for (const value of ['a2', 'd1', 'e1']) await delay(20_000).then(() => send(value));
+      await delay(60_000);
+      expect((await cluster.records('jobs')).map(({ value }) => value)).not.toContain('a1');
+      cluster.powerCut(1, 2, 3);
+      await cluster.restart(1, 2, 3);
+      await delay(100_000);
+      expect(valuesOf(await worker().receive())).toEqual(['c1', 'a2', 'd1', 'e1']);
+      expect(await client.admin.queues.describe(name)).toMatchObject({ waiting: 0, delayed: 0, inWork: 4, dead: 0 });
+    },
+    {
+      topics: [
+        {
+          name: 'jobs',
+          partitions: 1,
+          configs: { 'cleanup.policy': 'compact', 'segment.ms': '1000', 'min.cleanable.dirty.ratio': '0.01' },
+        },
+      ],
+    },
+  );
+
+  scenario('a new leader keeps the locks, the acknowledgements and the due times', async ({ client, cluster, send, worker }) => {
+    await send('done', 'held', 'retried');
+    const [done, held, retried] = await worker().receive();
+    const dueMs = Date.now() + 20_000;
+    await Promise.all([done!.ack(), retried!.release({ delay: 20_000 })]);
+    cluster.kill(await leaderOf(client));
+    const [again, ...more] = await worker().receive({ waitMs: 60_000 });
+    expect([again!.value, again!.attempt, more, Date.now() >= dueMs]).toEqual(['retried', 2, [], true]);
+    expect([held!.signal.aborted, await held!.ack()]).toEqual([false, true]);
+  });
+
+  scenario('a power cut of all brokers keeps them too', async ({ client, cluster, send, worker }) => {
+    await send('done', 'dead', 'open');
+    const queue = worker();
+    const [done, dead] = await queue.receive();
+    await Promise.all([done!.ack(), dead!.reject()]);
+    await queue.close();
+    cluster.powerCut(1, 2, 3);
+    await cluster.restart(1, 2, 3);
+    expect(valuesOf(await worker().receive({ waitMs: 10_000 }))).toEqual(['open']);
+    expect(await client.admin.queues.deadLetters(name)).toMatchObject([{ offset: 1, cause: 'rejected' }]);
+  });
+});
