@@ -90,7 +90,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       commands: [
         // Only five brokers can form a ring, and lose two of their number.
         ...['ring --seconds 15', 'all --seconds 60'].map((faults) => `${JEPSEN} --brokers 5 --nemesis ${faults} --seed ${SEED}`),
-        ...['connect', 'streams'].map((workload) => `${JEPSEN} --workload ${workload} --nemesis all --seconds 70 --seed ${SEED}`),
+        ...['connect', 'streams', 'queue'].map((workload) => `${JEPSEN} --workload ${workload} --nemesis all --seconds 70 --seed ${SEED}`),
       ],
       needs: [cc, namespaces],
       shows: /^left out: /,
@@ -147,6 +147,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         'node bench/mirror.ts --records 200000 --rounds 1 --warm-up 0',
         'node bench/streams.ts --smoke',
         'node bench/sql.ts --smoke',
+        'node bench/queues.ts --systems flotilla --jobs 2000 --waiting 2000 --rounds 1 --warm-up 0',
       ],
       needs: [chromium, java, postgresql, redis, mosquitto, rabbitmq, mongodb, mysql, seaweedfs],
       reads: ['bench'],

@@ -290,6 +290,20 @@ describe('failures', () => {
     expect([held!.signal.aborted, await held!.ack()]).toEqual([false, true]);
   });
 
+  scenario(
+    'a leader without a majority hands out no record, and confirms no acknowledgement',
+    async ({ client, cluster, send, worker }) => {
+      await send('held', 'next');
+      const queue = worker();
+      const [held] = await queue.receive({ maxRecords: 1 });
+      const leader = await leaderOf(client);
+      for (const broker of [1, 2, 3]) if (broker !== leader) cluster.pause(broker, '5s');
+      const [acknowledged, received] = [held!.ack(), queue.receive({ waitMs: 60_000 })];
+      expect(await Promise.race([acknowledged, received, delay(4_000, 'nothing')])).toBe('nothing');
+      expect([await acknowledged, valuesOf(await received)]).toEqual([true, ['next']]);
+    },
+  );
+
   scenario('a power cut of all brokers keeps them too', async ({ client, cluster, send, worker }) => {
     await send('done', 'dead', 'open');
     const queue = worker();

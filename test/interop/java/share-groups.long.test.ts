@@ -1,7 +1,9 @@
 /** Kafka's share consumer and `kafka-share-groups`, with a real Kafka as the oracle. */
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { brokers, endCluster, startCluster } from '../cluster.ts';
+import { allReady, brokers, endCluster, kill, start, startCluster } from '../cluster.ts';
 import { Running } from '../running.ts';
 import { javaCommand, KAFKA_VERSION } from './jvm.ts';
 import { RealKafka } from './real-kafka.ts';
@@ -46,4 +48,21 @@ test('kafka-share-groups prints the same as on Kafka', async () => {
   const [ours, theirs] = await Promise.all([printed(brokers()), printed([kafka.bootstrap])]);
   expect(ours).toEqual(theirs);
   expect(ours[1]).toBe('true');
+});
+
+test('share consumers go on while each broker is killed, and get no record again after its acknowledgement', async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'flotilla-share-'));
+  const [source, stop] = [join(import.meta.dirname, 'ShareFailover.java'), join(directory.path, 'stop')];
+  const [java = '', ...args] = await javaCommand(KAFKA_VERSION, 'client', source, brokers().join(','), stop);
+  await using workers = new Running(java, args);
+  const goOn = (lines = workers.out.split('\n').length) => workers.until(() => workers.out.split('\n').length > lines + 20);
+  for (const broker of [1, 2, 3]) {
+    await goOn();
+    await kill(broker);
+    await goOn();
+    await start(broker);
+    await allReady();
+  }
+  writeFileSync(stop, '');
+  expect((await workers.finished).out).toContain('> all seen, repeated after their acknowledgement: []');
 });

@@ -9,6 +9,7 @@ import { LogWorkload } from './log.ts';
 import { flotillaLog } from './log-client.ts';
 import { MetadataWorkload } from './metadata.ts';
 import { ProcessWorkload } from './process.ts';
+import { QueueWorkload } from './queue.ts';
 import { StreamsWorkload } from './streams.ts';
 import { TxnWorkload } from './txn.ts';
 import type { StartWorkload, Workload, WorkloadContext } from './workload.ts';
@@ -26,6 +27,7 @@ const workloads: Readonly<Record<string, StartWorkload>> = {
   compaction: (setting) => CompactionWorkload.start(setting),
   metadata: (setting) => MetadataWorkload.start(setting),
   groups: (setting) => GroupsWorkload.start(setting),
+  queue: (setting) => QueueWorkload.start(setting),
   idempotence: (setting) =>
     LogWorkload.start(setting, {
       open: (bootstrap, { login }) =>

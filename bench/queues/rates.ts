@@ -1,0 +1,77 @@
+/** The systems whose rates of jobs are compared. Each keeps its workers, so that they stay warm. */
+import { join } from 'node:path';
+import { Queue, Worker } from 'bullmq';
+import type { Client } from '../../src/client/index.ts';
+import { ServerProcess } from '../../test/connectors/server-process.ts';
+import { KAFKA_VERSION, kafkaJars } from '../../test/interop/java/jvm.ts';
+import { freePorts } from '../../test/processes.ts';
+import { makeTopic } from '../measures.ts';
+import { JavaProgram } from '../peers/java-program.ts';
+
+export const JOB_BYTES = 200;
+const WORKERS = 64;
+const RECORDS_PER_POLL = 10;
+/** The number of jobs that Node's producers send together. */
+const BULK = 1_000;
+
+/** Sends that many jobs, and resolves with the seconds until the acknowledgements of all are confirmed. */
+export type RunJobs = (jobs: number) => Promise<number>;
+
+export async function javaWorkers(bootstrap: string, opened: AsyncDisposableStack): Promise<RunJobs> {
+  const java = ['java', '-Xmx1g', '-cp', join(await kafkaJars(KAFKA_VERSION, 'client'), '*'), join(import.meta.dirname, 'Workers.java')];
+  const program = opened.use(new JavaProgram([...java, bootstrap, ...[WORKERS, RECORDS_PER_POLL, JOB_BYTES].map(String)]));
+  await program.response();
+  return async (jobs) => (await program.request(jobs))[0] ?? Number.NaN;
+}
+
+export async function sdkWorkers(client: Client, opened: AsyncDisposableStack): Promise<RunJobs> {
+  const [topic, value, timer] = ['sdk-jobs', JSON.stringify({ text: 'x'.repeat(JOB_BYTES) }), new JobTimer()];
+  await makeTopic(client, topic, 1);
+  const producer = opened.use(client.producer());
+  const queue = opened.use(client.queue(topic, { group: topic }));
+  const decoder = new TextDecoder();
+  void queue.run(
+    async (job) => {
+      JSON.parse(decoder.decode(job.value ?? undefined));
+      if (await job.ack()) timer.accepted();
+    },
+    { concurrency: WORKERS },
+  );
+  return (jobs) =>
+    timer.time(jobs, (count) => {
+      for (let left = count; left > 0; left--) producer.enqueue(topic, { value });
+      return producer.flush();
+    });
+}
+
+/** BullMQ, on one Redis that syncs every write. It removes finished jobs, which is its fastest setting. */
+export async function bullWorkers(opened: AsyncDisposableStack): Promise<RunJobs> {
+  const connection = { host: '127.0.0.1', port: await freePorts(1) };
+  const synced = ['--save', '', '--appendonly', 'yes', '--appendfsync', 'always'];
+  await opened
+    .use(new ServerProcess())
+    .start(['redis-server', '--bind', connection.host, '--port', `${connection.port}`, ...synced], /Ready to/);
+  const timer = new JobTimer();
+  const queue = opened.adopt(new Queue('jobs', { connection }), (made) => made.close());
+  const worker = opened.adopt(new Worker('jobs', async () => {}, { connection, concurrency: WORKERS }), (made) => made.close());
+  worker.on('completed', () => timer.accepted());
+  const job = { name: 'job', data: { text: 'x'.repeat(JOB_BYTES) }, opts: { removeOnComplete: true } };
+  return (jobs) => timer.time(jobs, (count) => queue.addBulk(new Array(count).fill(job)));
+}
+
+class JobTimer {
+  #left = 0;
+  #done = Promise.withResolvers<void>();
+
+  accepted(): void {
+    if (--this.#left === 0) this.#done.resolve();
+  }
+
+  async time(jobs: number, send: (count: number) => Promise<unknown>): Promise<number> {
+    [this.#left, this.#done] = [jobs, Promise.withResolvers()];
+    const sinceMs = performance.now();
+    for (let sent = 0; sent < jobs; sent += BULK) await send(Math.min(BULK, jobs - sent));
+    await this.#done.promise;
+    return (performance.now() - sinceMs) / 1_000;
+  }
+}
