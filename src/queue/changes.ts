@@ -2,7 +2,7 @@
  * The changes of a partition's queues. They are the records of its entries of the kind `queue`, since feature level 12. The frame is in
  * src/rsm/codec.ts. The bodies (version 0) have these fields, in order:
  *
- *    1 started   string groupId, varint offset
+ *    1 started   string groupId, varint offset, varint partitionCount
  *    2 removed   string groupId
  *    3 read      string groupId, varint nextOffset, offsets, u8 flags, and for each offset: varint dueMs if flag 1 is set,
  *                u32 key if flag 2 is set. Without its flag, a field is 0.
@@ -65,7 +65,7 @@ export type RecordsChange =
 export type QueueChange =
   | RecordsChange
   /** The group begins at the offset, and forgets all earlier state. */
-  | { readonly type: 'started'; readonly groupId: string; readonly offset: number }
+  | { readonly type: 'started'; readonly groupId: string; readonly offset: number; readonly partitionCount: number }
   | { readonly type: 'removed'; readonly groupId: string }
   /** The log begins at the offset. */
   | { readonly type: 'trimmed'; readonly offset: number }
@@ -81,8 +81,8 @@ const plain = <T>(type: T, number: number) => ({ number, write: writeRecords, re
 const bodies: BodyCodecs<QueueChange> = {
   started: {
     number: 1,
-    write: (w, c) => w.string(c.groupId).varint(c.offset),
-    read: (r) => ({ type: 'started', groupId: r.string(), offset: r.varint() }),
+    write: (w, c) => w.string(c.groupId).varint(c.offset).varint(c.partitionCount),
+    read: (r) => ({ type: 'started', groupId: r.string(), offset: r.varint(), partitionCount: r.varint() }),
   },
   removed: { number: 2, write: (w, c) => w.string(c.groupId), read: (r) => ({ type: 'removed', groupId: r.string() }) },
   read: {

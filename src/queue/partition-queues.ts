@@ -30,7 +30,7 @@ export class PartitionQueues {
   }
 
   apply(change: QueueChange): void {
-    if (change.type === 'started') this.groups.set(change.groupId, new QueueState(change.offset));
+    if (change.type === 'started') this.groups.set(change.groupId, new QueueState(change.offset, change.partitionCount));
     else if (change.type === 'removed') this.groups.delete(change.groupId);
     else if (change.type === 'trimmed') for (const state of this.groups.values()) state.trim(change.offset);
     else if (change.type === 'held') {

@@ -31,6 +31,8 @@ type Change<T> = Extract<RecordsChange, { readonly type: T }>;
 
 export class QueueState {
   nextOffset: number;
+  /** The number of partitions that the topic had when the group began here. */
+  readonly partitionCount: number;
   /** The number of records that left the log before the group had finished them. */
   lost = 0;
   /** A row's time is when it is due. Its cause is 0 unless it was dead before. */
@@ -41,8 +43,9 @@ export class QueueState {
   readonly uncopied = new Map<number, UncopiedRecord>();
   readonly lines = new KeyLines();
 
-  constructor(nextOffset: number) {
+  constructor(nextOffset: number, partitionCount: number) {
     this.nextOffset = nextOffset;
+    this.partitionCount = partitionCount;
   }
 
   /** All records before it are finished or dead. Kafka calls it the share-partition start offset. */

@@ -5,7 +5,7 @@
  *   u8 3
  *   varint holds, for each: varint offset, varint untilMs
  *   varint groups, for each by id:
- *     string groupId, varint nextOffset, varint lost
+ *     string groupId, varint nextOffset, varint partitionCount, varint lost
  *     the open records, then the dead ones: varint rows, for each: varint offset - previous offset, varint timeMs + 1 (0: never),
  *       varint deliveries, varint key, u8 cause
  *     varint locks, for each by offset: varint offset, string holder, varint lockMs
@@ -41,8 +41,8 @@ export function splitSnapshot(bytes: Uint8Array): { readonly producers: Uint8Arr
   return { producers: r.bytes(r.remaining), queues };
 }
 
-function writeQueue(w: ByteWriter, { nextOffset, lost, open, dead, locks, uncopied, lines }: QueueState): void {
-  w.varint(nextOffset).varint(lost);
+function writeQueue(w: ByteWriter, { nextOffset, partitionCount, lost, open, dead, locks, uncopied, lines }: QueueState): void {
+  w.varint(nextOffset).varint(partitionCount).varint(lost);
   writeTable(w, open);
   writeTable(w, dead);
   w.varint(locks.size);
@@ -58,7 +58,7 @@ function writeQueue(w: ByteWriter, { nextOffset, lost, open, dead, locks, uncopi
 }
 
 function readQueue(r: ByteReader): QueueState {
-  const state = new QueueState(r.varint());
+  const state = new QueueState(r.varint(), r.varint());
   state.lost = r.varint();
   readTable(r, state.open);
   readTable(r, state.dead);

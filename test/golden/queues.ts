@@ -19,9 +19,9 @@ const read = [10, 11, 12, 13, 14, 15, 16, 17, 20].map((offset) => ({
 }));
 const changes: readonly QueueChange[] = [
   { type: 'held', offset: 20, untilMs: NOW_MS + 600_000, nowMs: NOW_MS - 5 },
-  { type: 'started', groupId: 'gone', offset: 0 },
+  { type: 'started', groupId: 'gone', offset: 0, partitionCount: 1 },
   { type: 'removed', groupId: 'gone' },
-  { type: 'started', groupId, offset: 9 },
+  { type: 'started', groupId, offset: 9, partitionCount: 3 },
   { type: 'read', groupId, nextOffset: 21, records: read },
   { type: 'trimmed', offset: 11 },
   { type: 'locked', groupId, offsets: [11, 12, 13, 14, 15, 16], holder: 'w', lockMs: 30_000 },
@@ -39,8 +39,8 @@ const producers = Uint8Array.of(2, 0);
 
 const queuesText = (all: PartitionQueues | undefined) => ({
   holds: all?.holds,
-  groups: Array.from(all?.groups ?? [], ([id, { nextOffset, lost, open, dead, locks, uncopied, lines }]) => ({
-    ...{ id, nextOffset, lost, locks, uncopied },
+  groups: Array.from(all?.groups ?? [], ([id, { nextOffset, partitionCount, lost, open, dead, locks, uncopied, lines }]) => ({
+    ...{ id, nextOffset, partitionCount, lost, locks, uncopied },
     ...{ open: [...open.rows()], dead: [...dead.rows()], lines: [...lines.entries()] },
   })),
 });

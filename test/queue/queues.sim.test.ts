@@ -81,6 +81,37 @@ describe('workers', () => {
     expect([stuck!.signal.aborted, again!.attempt, await stuck!.ack(), await again!.ack()]).toEqual([true, 2, false, true]);
   });
 
+  scenario('that started at the end get all records of a partition that is added later', async ({ client }) => {
+    const sendTo = (partition: number, value: string) => client.producer().send(jobs, { key: 'k', value, partition });
+    const fromEnd = () => client.queue(jobs, { group: name.group, from: 'end' });
+    await client.admin.createPartitions('jobs', 3);
+    for (const partition of [0, 1, 2]) await sendTo(partition, 'old');
+    const first = fromEnd();
+    expect(await first.receive({ waitMs: 5_000 })).toEqual([]);
+    await first.close();
+    await client.admin.createPartitions('jobs', 6);
+    for (const partition of [3, 4, 5]) await sendTo(partition, 'new');
+    expect(valuesOf(await fromEnd().receive({ waitMs: 5_000 }))).toEqual(['new', 'new', 'new']);
+  });
+
+  scenario('that a record crashes lose only that record', async ({ cluster, client, send }) => {
+    await send('poison', ...Array.from({ length: 30 }, (_, at) => `${at}`));
+    for (let starts = 0; starts < 6; starts++) {
+      const crashing = await cluster.client();
+      const crashed = Promise.withResolvers<void>();
+      void workerOf(crashing).run(async ({ value, signal }) => {
+        await delay(value === 'poison' ? 5 : 100, undefined, { signal });
+        if (value !== 'poison') return;
+        crashed.resolve();
+        await delay(1_000);
+      });
+      await Promise.race([crashed.promise, delay(120_000)]);
+      await crashing.close({ deadlineMs: 0 }).catch(() => {});
+    }
+    expect(await client.admin.queues.deadLetters(name)).toMatchObject([{ offset: 0, cause: 'exhausted' }]);
+    expect(await client.admin.queues.describe(name)).toMatchObject({ waiting: 0, delayed: 0, inWork: 0 });
+  });
+
   scenario('read in a loop', async ({ send, worker }) => {
     await send('a', 'b', 'c');
     for await (const job of worker()) {

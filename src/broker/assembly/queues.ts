@@ -15,6 +15,10 @@ export function assembleQueues(
   const { environment, crc32c, log, compute } = options;
   const context: BrokerQueueContext = {
     ...{ environment, crc32c, log, settingsOf, clock: new SteadyClock(environment), counts: new QueueCounts() },
+    partitionCountOf: (topic) => {
+      const { metadata, partitions } = cluster.broker;
+      return metadata.image.topics.get(partitions.topicIdOf(topic))?.partitions.length ?? 0;
+    },
     appendDeadLetters: (...letters) => writeDeadLetters(cluster, ...letters),
   };
   return new QueueHost(context, cluster.broker.partitions, new BatchCache(compute));

@@ -81,7 +81,7 @@ export function serveClients(all: BrokerComponents, logins: Logins, stopping: Ab
   const { dynamic } = assemblyContext;
   logins.follow(assemblyContext.metadata);
   const { broker: context, coordinators } = hosted;
-  const shareGroups = new ShareGroupOperations({ broker: context, host: hosted.queues, others: hosted.others }, coordinators);
+  const queues = { broker: context, host: hosted.queues, others: hosted.others };
   const groupOptions = { context, coordinators, topic: membership.offsetsTopic };
   const groups = new GroupOperations(groupOptions);
   const { controller, local, hint } = quorum;
@@ -101,8 +101,8 @@ export function serveClients(all: BrokerComponents, logins: Logins, stopping: Ab
     dynamic,
     logins,
     groups,
-    shareGroups,
-    deliveries: new Deliveries(context, hosted.queues),
+    shareGroups: new ShareGroupOperations(queues, coordinators),
+    deliveries: new Deliveries(queues),
     classicGroups: new ClassicGroupOperations(groupOptions),
     heartbeatMembers: new HeartbeatMembers(groupOptions),
     disk: hosted.diskMonitor,

@@ -32,6 +32,8 @@ export interface QueueDescription {
   readonly nextDueMs: number | undefined;
   /** Why records are held up. Empty if they are not. */
   readonly problem: string;
+  /** See QueueState.partitionCount. */
+  readonly partitionCount: number;
 }
 
 export interface DeadRecord {
@@ -69,6 +71,7 @@ export async function describeQueue(queue: Queue): Promise<QueueDescription> {
     waitingSinceMs: firstSinceMs ?? unread.waitingSinceMs,
     nextDueMs: nextDueMs === Number.POSITIVE_INFINITY ? undefined : nextDueMs,
     problem: problemOf(queue),
+    partitionCount: state.partitionCount,
   };
 }
 

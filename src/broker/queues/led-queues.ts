@@ -57,13 +57,19 @@ export class LedQueues {
     return this.#queues.get(groupId);
   }
 
-  /** Gives the group a position if it has none. Errors: NOT_LEADER_OR_FOLLOWER, GROUP_MAX_SIZE_REACHED, those of Partition.read. */
-  async queueOf(groupId: string, start: DefaultStart): Promise<Queue> {
+  /**
+   * Gives the group a position if it has none. If `isAdded` finds the partition younger than the group, that is its beginning. Errors:
+   * NOT_LEADER_OR_FOLLOWER, GROUP_MAX_SIZE_REACHED, those of Partition.read.
+   */
+  async queueOf(groupId: string, start: DefaultStart, isAdded: () => Promise<boolean>): Promise<Queue> {
     for (;;) {
       const queue = await this.existing(groupId);
       if (queue !== undefined) return queue;
       if (this.#changing.has(groupId) || this.#queues.has(groupId)) continue;
-      await this.#replace(groupId, async () => ({ type: 'started', groupId, offset: await this.#startOf(groupId, start) }));
+      await this.#replace(groupId, async () => {
+        const [offset, { partition }] = [await this.#startOf(groupId, start), this.#context];
+        return this.#started(groupId, offset > partition.logStartOffset && (await isAdded()) ? partition.logStartOffset : offset);
+      });
     }
   }
 
@@ -71,7 +77,7 @@ export class LedQueues {
   async reset(groupId: string, wanted: number): Promise<void> {
     const { partition } = this.#context;
     const offset = Math.min(Math.max(wanted, partition.logStartOffset), partition.highWatermark);
-    await this.#replace(groupId, async () => ({ type: 'started', groupId, offset }));
+    await this.#replace(groupId, async () => this.#started(groupId, offset));
   }
 
   async remove(groupId: string): Promise<void> {
@@ -139,6 +145,12 @@ export class LedQueues {
       this.#changing.delete(groupId);
       done.resolve();
     }
+  }
+
+  #started(groupId: string, offset: number): Extract<QueueChange, { readonly type: 'started' }> {
+    const { partition, partitionCountOf } = this.#context;
+    const partitionCount = this.#queues.get(groupId)?.state.partitionCount ?? partitionCountOf(partition.topic);
+    return { type: 'started', groupId, offset, partitionCount };
   }
 
   async #startOf(groupId: string, standard: DefaultStart): Promise<number> {

@@ -18,6 +18,8 @@ import { type Watcher, Watchers } from './watchers.ts';
 /** A request that has records reads no more batches after this time. One that has none gives up after the longer time. */
 const READ_MS = 20;
 const SEARCH_MS = 1_000;
+/** Records whose locks expire together for a second time come back at up to this many different times. */
+const SPREAD_STEPS = 64;
 
 /** What a worker does with a record. `return` gives it back without counting the delivery. */
 export type Outcome =
@@ -36,7 +38,7 @@ export class Queue implements PassedQueue {
   #closed: FlotillaError | undefined;
 
   constructor(context: QueueContext, groupId: string, state: QueueState) {
-    const { environment, counts, clock } = context;
+    const { environment, clock } = context;
     this.context = context;
     this.groupId = groupId;
     this.state = state;
@@ -46,10 +48,7 @@ export class Queue implements PassedQueue {
       available: (limit) => this.#available(limit),
       untilDueMs: () => state.open.earliestMs - clock.earliestMs(),
     });
-    this.locks = new Locks(environment, (expired) => {
-      counts.timed_out += expired.length;
-      this.settle(expired, { type: 'release', message: 'The lock expired.' });
-    });
+    this.locks = new Locks(environment, (expired) => this.#expire(expired));
     for (const [offset, { holder, lockMs }] of state.locks) {
       const { deliveries } = must(state.open.get(offset), 'a locked record is open', offset);
       this.locks.add({ offset, holder, lockMs, deliveries, deadlineMs: environment.monotonicMs() + lockMs, isInherited: true });
@@ -159,6 +158,23 @@ export class Queue implements PassedQueue {
       // Retention has removed the record meanwhile, and the next pass skips it.
       if (!(error instanceof FlotillaError) || offset >= this.context.partition.logStartOffset) throw error;
     }
+  }
+
+  /**
+   * A record that crashes its worker takes the worker's other locks with it. If they all came back together, they would all reach the
+   * delivery limit. So retries are spread over the time of one lock.
+   */
+  #expire(expired: readonly HeldLock[]): void {
+    const { counts, settingsOf } = this.context;
+    counts.timed_out += expired.length;
+    const retried = expired.filter(({ deliveries }) => deliveries > 1);
+    const steps = Math.min(retried.length, SPREAD_STEPS);
+    const outcome = { type: 'release', message: 'The lock expired.' } as const;
+    for (const [at, lock] of retried.entries()) {
+      const spreadMs = Math.floor((lock.lockMs * (at % steps)) / steps);
+      this.settle([lock], { ...outcome, delayMs: backoffAfter(settingsOf(this.groupId), lock.deliveries) + spreadMs });
+    }
+    this.settle(expired, outcome);
   }
 
   #release(held: readonly HeldLock[], { delayMs, message }: Extract<Outcome, { readonly type: 'release' | 'reject' }>): void {

@@ -30,7 +30,7 @@ export function withSchedule(
   const [deliverAt, delay, expiresAt] = [schedule.deliverAt ?? undefined, schedule.delay ?? undefined, schedule.expiresAt ?? undefined];
   if (deliverAt !== undefined && delay !== undefined) throw invalid('A record cannot have both deliverAt and delay. Remove one of them.');
   if (delay !== undefined && !(typeof delay === 'number' && delay >= 0 && clock.wallMs() + delay <= MAX_SCHEDULED_MS))
-    throw invalid(`delay must be a number of milliseconds, not ${formatValue(delay)}.`);
+    throw invalid(`delay must be 0 or more milliseconds, and end before the year 2286. It is ${formatValue(delay)}.`);
   const dueMs = delay === undefined ? timeOf(deliverAt, 'deliverAt') : clock.wallMs() + delay;
   const expiryMs = timeOf(expiresAt, 'expiresAt');
   if (dueMs !== undefined && expiryMs !== undefined && expiryMs <= dueMs)

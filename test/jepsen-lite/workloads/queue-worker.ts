@@ -24,8 +24,12 @@ export const LOCK_MS = 3_000;
 const LATE_MS = 500;
 let deliveries = 0;
 
+export function jobOf(value: Uint8Array | null | undefined): Job {
+  return JSON.parse(new TextDecoder().decode(value ?? undefined)) as Job;
+}
+
 async function handle(record: QueueRecord): Promise<void> {
-  const [delivery, job] = [++deliveries, JSON.parse(new TextDecoder().decode(record.value ?? undefined)) as Job];
+  const [delivery, job] = [++deliveries, jobOf(record.value)];
   say({ type: 'delivered', delivery, at: monotonicMs(), job, attempt: record.attempt, earlyMs: job.dueMs - Date.now() });
   // A few jobs outlast their lock, so that it must be renewed.
   const workMs = Math.random() < 0.01 ? LOCK_MS * 1.5 : Math.random() * 20;

@@ -12,7 +12,7 @@ import { type Client, connect } from '../../../src/client/index.ts';
 import { checkJobs, type JobDelivery } from '../checker/jobs.ts';
 import { monotonicMs } from './group-member.ts';
 import { leaderOf } from './leader.ts';
-import { type Job, LOCK_MS, type WorkerLine } from './queue-worker.ts';
+import { type Job, jobOf, LOCK_MS, type WorkerLine } from './queue-worker.ts';
 import { RECOVER_WITHIN_MS, recovers, throughputRecovers } from './recovery.ts';
 import { Tally } from './tally.ts';
 import type { Findings, Workload, WorkloadContext } from './workload.ts';
@@ -74,9 +74,8 @@ export class QueueWorkload implements Workload {
     const behind = await recovers('a queue that is not drained', () => this.#unfinished(), RECOVER_WITHIN_MS + MAX_DELAY_MS);
     for (const worker of this.#workers) this.#end(worker, 'SIGKILL');
     await Promise.all(this.#workers.map(({ ended }) => ended));
-    const letters = await this.#client.admin.queues.deadLetters(this.#name, { limit: 10_000 });
+    const dead = await this.#dead();
     await this.#client.close();
-    const dead = new Set(letters.map(({ record }) => (JSON.parse(new TextDecoder().decode(record?.value ?? undefined)) as Job).id));
     const deliveries = this.#workers.flatMap(({ deliveries, killedAt }) =>
       Array.from(deliveries.values(), (delivery) => ({ ...delivery, ended: Math.min(delivery.ended, killedAt) })),
     );
@@ -86,6 +85,18 @@ export class QueueWorkload implements Workload {
       anomalies: checkJobs({ sent: this.#sent, deliveries, dead }),
       failures: [...this.#failures, ...throughput.failures, ...behind],
     };
+  }
+
+  async #dead(): Promise<Set<number>> {
+    const ids = new Set<number>();
+    for (let partition = 0; partition < PARTITIONS; partition++) {
+      for (let fromOffset = 0, hasMore = true; hasMore; ) {
+        const letters = await this.#client.admin.queues.deadLetters(this.#name, { partition, fromOffset });
+        for (const { record } of letters) ids.add(jobOf(record?.value).id);
+        [fromOffset, hasMore] = [(letters.at(-1)?.offset ?? 0) + 1, letters.length > 0];
+      }
+    }
+    return ids;
   }
 
   async #unfinished(): Promise<string[]> {

@@ -11,12 +11,14 @@ import type { AcquireRequest, Delivery } from '../../queues/selection.ts';
 import type { BrokerContext } from '../context.ts';
 import { failureOf } from '../failures.ts';
 import { checkNamedGroup } from '../group-input.ts';
+import { type CommandContext, runAtLeaders } from './commands.ts';
 import { checkQueuesLevel } from './level.ts';
 
 export type { AcquireRequest, Delivery, Outcome, Queue };
 
 export const MAX_HOLDER_LENGTH = 255;
 const MAX_MESSAGE_LENGTH = 1_000;
+const FIRST_PARTITION_TIMEOUT_MS = 2_000;
 
 export interface QueuePartition {
   readonly topicId: TopicId;
@@ -33,10 +35,12 @@ export interface Worker {
 export class Deliveries {
   readonly #context: BrokerContext;
   readonly #host: QueueHost;
+  readonly #commands: CommandContext;
 
-  constructor(context: BrokerContext, host: QueueHost) {
-    this.#context = context;
-    this.#host = host;
+  constructor(commands: CommandContext) {
+    this.#context = commands.broker;
+    this.#host = commands.host;
+    this.#commands = commands;
   }
 
   /** Call it first for each request. Errors: GROUP_AUTHORIZATION_FAILED, INVALID_GROUP_ID, UNSUPPORTED_VERSION. */
@@ -56,10 +60,16 @@ export class Deliveries {
    */
   async queuesOf(worker: Worker, partitions: readonly QueuePartition[]): Promise<(Queue | FlotillaError)[]> {
     const { groupId, start } = worker;
+    const counts = new Map<TopicId, Promise<number>>();
+    const isAdded = async ({ topicId, partition }: QueuePartition) => {
+      if (partition === 0) return false;
+      if (!counts.has(topicId)) counts.set(topicId, this.#firstPartitionCount(worker, topicId));
+      return partition >= (await (counts.get(topicId) as Promise<number>));
+    };
     const found = partitions.map((partition) => {
       try {
         const led = this.#led(worker, partition);
-        return led.current(groupId) ?? led.queueOf(groupId, start).catch(this.failure);
+        return led.current(groupId) ?? led.queueOf(groupId, start, () => isAdded(partition)).catch(this.failure);
       } catch (error) {
         return this.failure(error);
       }
@@ -146,6 +156,17 @@ export class Deliveries {
   }
 
   readonly failure = (error: unknown): FlotillaError => failureOf(this.#context, error);
+
+  /** Asks partition 0 how many partitions the topic had when the group began. Resolves with Infinity if it has not begun. */
+  async #firstPartitionCount({ groupId, caller }: Worker, topicId: TopicId): Promise<number> {
+    const topic = this.#context.metadata.image.topics.get(topicId)?.name ?? '';
+    const command = { type: 'describe', groupId, topic, partitions: [{ partition: 0, offsets: [] }], limit: 0 } as const;
+    const call = { caller, signal: undefined, timeoutMs: FIRST_PARTITION_TIMEOUT_MS, forwarded: false };
+    const [first] = await runAtLeaders(this.#commands, command, call);
+    if (first?.error === undefined) return first?.description?.partitionCount ?? Number.POSITIVE_INFINITY;
+    // Kafka's clients retry after this code, but not after a timeout.
+    throw new FlotillaError('NOT_LEADER_OR_FOLLOWER', `The queue cannot begin until ${topic}-0 answers: ${first.error.message}`);
+  }
 
   #led({ caller }: Worker, { topicId, partition }: QueuePartition): LedQueues {
     const { authorizer, partitions } = this.#context;
