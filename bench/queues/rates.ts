@@ -31,9 +31,10 @@ export async function sdkWorkers(client: Client, opened: AsyncDisposableStack): 
   const queue = opened.use(client.queue(topic, { group: topic }));
   const decoder = new TextDecoder();
   void queue.run(
-    async (job) => {
+    (job) => {
       JSON.parse(decoder.decode(job.value ?? undefined));
-      if (await job.ack()) timer.accepted();
+      // This is what `run` does when the handler returns, but it shows when the acknowledgement is confirmed.
+      void job.ack().then((isStored) => isStored && timer.accepted());
     },
     { concurrency: WORKERS },
   );
