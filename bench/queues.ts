@@ -8,7 +8,7 @@
  *                     waiting   the memory and the failover with many delayed records
  *   --systems A,B   for `java`: flotilla, kafka (default both)
  *   --peers DIR     as for `npx node bench/peers.ts` (default $FLOTILLA_PEERS); only `kafka/kafka` is needed
- *   --jobs N        the jobs of a round (default 40,000)
+ *   --jobs N        the jobs of a round (default 40,000); `lateness` measures a quarter as many
  *   --waiting N     the delayed records of `waiting` (default 1,000,000)
  *   --rounds N      number of rounds (default 5)
  *   --warm-up N     the longest warm-up of each system, in seconds (default 360)
@@ -48,7 +48,7 @@ async function measure(part: (typeof PARTS)[number]): Promise<void> {
   await using opened = new AsyncDisposableStack();
   const cluster = opened.use(await startFlotilla());
   const client = opened.use(await connect({ bootstrap: cluster.bootstrap }));
-  if (part === 'lateness') return await measureLateness(client, Math.ceil(numberFlag('jobs', values.jobs, 1) / 10), figures);
+  if (part === 'lateness') return await measureLateness(client, Math.ceil(numberFlag('jobs', values.jobs, 1) / 4), figures);
   if (part === 'waiting') return await measureWaiting(cluster, client, numberFlag('waiting', values.waiting, 1), figures);
   if (part === 'sdk')
     return await compare({ SDK: await sdkWorkers(client, opened), BullMQ: await bullWorkers(opened) }, 3, NODE_WINDOW_SECONDS);

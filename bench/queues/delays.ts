@@ -34,6 +34,7 @@ export async function measureLateness(client: Client, records: number, figures: 
   figures.note('lateness of a delayed record, least, ms', percentile(lateMs, 0), { atLeast: 0 });
   figures.note('lateness of a delayed record, p50 ms', percentile(lateMs.slice(records), 0.5));
   figures.note('lateness of a delayed record, p99 ms', percentile(lateMs.slice(records), 0.99), { atMost: 50 });
+  figures.note('lateness of a delayed record, most, ms', percentile(lateMs.slice(records), 1));
 }
 
 /** The memory is compared with that after as many jobs without a delay. The cluster loses a broker. */

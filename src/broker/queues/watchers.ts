@@ -65,6 +65,8 @@ export class Watchers {
     this.#isScheduled = false;
     this.#due?.cancel();
     if (this.#waiting.size === 0) return;
+    // In the other order, a record could become due between the two calls, and both would miss it.
+    const dueMs = this.#supply.untilDueMs();
     const available = this.#supply.available(this.#promised + this.#waiting.size);
     for (const watcher of this.#waiting) {
       if (this.#promised >= available) break;
@@ -77,7 +79,6 @@ export class Watchers {
         this.check();
       });
     }
-    const dueMs = this.#supply.untilDueMs();
     // A record that is due and not available is being changed, and the commit leads to another check.
     if (dueMs > 0 && dueMs < Number.POSITIVE_INFINITY) this.#due = this.#scheduler.after(Math.min(dueMs, MAX_SLEEP_MS), () => this.check());
   }
