@@ -168,6 +168,7 @@ describe('a retention check', () => {
     const partition = {
       topic: 'orders',
       partition: 0,
+      state: { isCurrent: true, queues: undefined },
       get logStartOffset() {
         return log.logStartOffset;
       },
