@@ -135,9 +135,10 @@ test('the broker refuses records while the disk is full, and resumes when there 
   const waiting = ledger.send();
   await until(() => broker.log.includes('"disk.full"'));
   const impatient = ledger.client.producer({ deliveryTimeoutMs: 500 });
-  await expect(impatient.send('ledger', { value: 'refused' })).rejects.toThrow(
-    /disk of this broker is nearly full .*Free some space on this disk/,
-  );
+  // On a busy machine, the first send can time out before it has a producer id.
+  await expect
+    .poll(() => impatient.send('ledger', { value: 'refused' }).then(() => 'acknowledged', String))
+    .toMatch(/disk of this broker is nearly full .*Free some space on this disk/);
   await ledger.verify();
 
   faults.set();

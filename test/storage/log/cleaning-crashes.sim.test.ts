@@ -16,7 +16,7 @@ const cleanedTo = (log: SegmentedLog) => log.cleanable().findLast(({ cleaned }) 
 const segmentFiles = (fixture: Fixture) => fixture.disk.files().filter((name) => /\.(log|entries|control|aside)$/.test(name));
 
 describe('cleaning', () => {
-  it('leaves each segment either unchanged or fully cleaned after any power cut (B22, B26)', { timeout: 60_000 }, async () => {
+  it('leaves each segment either unchanged or fully cleaned after any power cut (B22, B26)', async () => {
     const { fixture, log, all } = await filled(new Fixture(3), 60);
     const outcomes = new Map<number, number>();
     const left: { disk: Fixture['disk']; before: string }[] = [];
@@ -62,7 +62,7 @@ describe('cleaning', () => {
     expect(done.slice(0, named).join()).toMatch(/sync,sync,syncDirectory(,syncDirectory)*$/);
   });
 
-  it('keeps the old files if the disk fails, and succeeds at the next attempt', { timeout: 60_000 }, async () => {
+  it('keeps the old files if the disk fails, and succeeds at the next attempt', async () => {
     let failures = 0;
     for (let at = 0; ; at++) {
       const { fixture, log, all, storage } = await filled(new Fixture(at), 40);
