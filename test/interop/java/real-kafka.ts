@@ -33,11 +33,11 @@ export class RealKafka implements AsyncDisposable {
       `log.dirs=${files.join('data')}`,
     ];
     // One broker cannot hold three replicas.
-    const replicas = ['offsets.topic', 'transaction.state.log'].flatMap((each) => [
+    const replicas = ['offsets.topic', 'transaction.state.log', 'share.coordinator.state.topic'].flatMap((each) => [
       `${each}.replication.factor=1`,
       `${each}.num.partitions=1`,
     ]);
-    const rest = ['transaction.state.log.min.isr=1', 'group.initial.rebalance.delay.ms=0'];
+    const rest = ['transaction.state.log.min.isr=1', 'share.coordinator.state.topic.min.isr=1', 'group.initial.rebalance.delay.ms=0'];
     const settings = files.join('server.properties');
     await writeFile(settings, [...addresses, ...roles, ...replicas, ...rest, ...more].join('\n'));
     const [file = '', ...args] = await javaCommand(KAFKA_VERSION, 'tools');

@@ -11,8 +11,7 @@ import { Shell } from './shell.ts';
 
 let kafka: RealKafka;
 beforeAll(async () => {
-  const single = ['replication.factor', 'min.isr', 'num.partitions'].map((key) => `share.coordinator.state.topic.${key}=1`);
-  [kafka] = await Promise.all([RealKafka.start([...single, 'group.share.min.record.lock.duration.ms=1000']), startCluster()]);
+  [kafka] = await Promise.all([RealKafka.start(['group.share.min.record.lock.duration.ms=1000']), startCluster()]);
 });
 afterAll(async () => {
   await kafka?.[Symbol.asyncDispose]();

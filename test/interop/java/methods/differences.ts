@@ -29,6 +29,12 @@ export const differences: readonly Difference[] = [
     cases: [['describeStreamsGroups', '*', '*', UNSUPPORTED]],
   },
   {
+    methods: '`listTopics`, `listConfigResources`',
+    what: 'There is no internal topic `__share_group_state`.',
+    why: "A queue's state is in the log of its partition, so a failover has nothing to load.",
+    cases: ['listTopics: internal', 'listConfigResources'].map((step) => [step, '*__share_group_state]', OBJECT, ABSENT]),
+  },
+  {
     methods: '`createTopics`, `describeConfigs`',
     what: "A topic also has Flotilla's own settings, and those of Kafka releases after 4.3.",
     why: 'Tools can show and copy them.',
