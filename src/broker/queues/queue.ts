@@ -167,13 +167,13 @@ export class Queue implements PassedQueue {
   #expire(expired: readonly HeldLock[]): void {
     const { counts, settingsOf } = this.context;
     counts.timed_out += expired.length;
+    const settings = settingsOf(this.groupId);
     const retried = expired.filter(({ deliveries }) => deliveries > 1);
     const steps = Math.min(retried.length, SPREAD_STEPS);
+    const delayOf = ({ deliveries, lockMs }: HeldLock, at: number) =>
+      backoffAfter(settings, deliveries) + Math.floor((lockMs * (at % steps)) / steps);
     const outcome = { type: 'release', message: 'The lock expired.' } as const;
-    for (const [at, lock] of retried.entries()) {
-      const spreadMs = Math.floor((lock.lockMs * (at % steps)) / steps);
-      this.settle([lock], { ...outcome, delayMs: backoffAfter(settingsOf(this.groupId), lock.deliveries) + spreadMs });
-    }
+    for (const [delayMs, locks] of Map.groupBy(retried, delayOf)) this.settle(locks, { ...outcome, delayMs });
     this.settle(expired, outcome);
   }
 

@@ -3,12 +3,10 @@ import { onAbort } from '../../../base/abort.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import type { TopicId } from '../../../base/ids.ts';
 import type { Caller } from '../../access/caller.ts';
-import type { QueueHost } from '../../queues/host.ts';
 import type { DefaultStart, LedQueues } from '../../queues/led-queues.ts';
 import type { HeldLock } from '../../queues/locks.ts';
 import type { Outcome, Queue } from '../../queues/queue.ts';
 import type { AcquireRequest, Delivery } from '../../queues/selection.ts';
-import type { BrokerContext } from '../context.ts';
 import { failureOf } from '../failures.ts';
 import { checkNamedGroup } from '../group-input.ts';
 import { type CommandContext, runAtLeaders } from './commands.ts';
@@ -33,25 +31,22 @@ export interface Worker {
 }
 
 export class Deliveries {
-  readonly #context: BrokerContext;
-  readonly #host: QueueHost;
-  readonly #commands: CommandContext;
+  readonly #context: CommandContext;
 
-  constructor(commands: CommandContext) {
-    this.#context = commands.broker;
-    this.#host = commands.host;
-    this.#commands = commands;
+  constructor(context: CommandContext) {
+    this.#context = context;
   }
 
   /** Call it first for each request. Errors: GROUP_AUTHORIZATION_FAILED, INVALID_GROUP_ID, UNSUPPORTED_VERSION. */
   admit({ groupId, caller }: Worker): void {
-    this.#context.authorizer.require(caller, 'work-in-queue', groupId);
+    const { broker } = this.#context;
+    broker.authorizer.require(caller, 'work-in-queue', groupId);
     checkNamedGroup(groupId);
-    checkQueuesLevel(this.#context);
+    checkQueuesLevel(broker);
   }
 
   lockMs(groupId: string): number {
-    return this.#host.context.settingsOf(groupId).lockMs;
+    return this.#context.host.context.settingsOf(groupId).lockMs;
   }
 
   /**
@@ -115,7 +110,7 @@ export class Deliveries {
         resolve(isReady);
       };
       const watcher = { wants, wake: () => end(true) };
-      const timer = this.#context.environment.after(waitMs, () => end(false));
+      const timer = this.#context.broker.environment.after(waitMs, () => end(false));
       const removals = [onAbort(signal, () => end(false)), ...queues.map((queue) => queue.watch(watcher))];
     });
   }
@@ -148,29 +143,29 @@ export class Deliveries {
 
   /** Errors: INVALID_RECORD_STATE. */
   checkRenewal(groupId: string): void {
-    if (this.#host.context.settingsOf(groupId).mayRenew) return;
+    if (this.#context.host.context.settingsOf(groupId).mayRenew) return;
     throw new FlotillaError(
       'INVALID_RECORD_STATE',
       `Group ${groupId} has share.renew.acknowledge.enable=false, so its locks cannot be renewed.`,
     );
   }
 
-  readonly failure = (error: unknown): FlotillaError => failureOf(this.#context, error);
+  readonly failure = (error: unknown): FlotillaError => failureOf(this.#context.broker, error);
 
   /** Asks partition 0 how many partitions the topic had when the group began. Resolves with Infinity if it has not begun. */
   async #firstPartitionCount({ groupId, caller }: Worker, topicId: TopicId): Promise<number> {
-    const topic = this.#context.metadata.image.topics.get(topicId)?.name ?? '';
+    const topic = this.#context.broker.metadata.image.topics.get(topicId)?.name ?? '';
     const command = { type: 'describe', groupId, topic, partitions: [{ partition: 0, offsets: [] }], limit: 0 } as const;
     const call = { caller, signal: undefined, timeoutMs: FIRST_PARTITION_TIMEOUT_MS, forwarded: false };
-    const [first] = await runAtLeaders(this.#commands, command, call);
+    const [first] = await runAtLeaders(this.#context, command, call);
     if (first?.error === undefined) return first?.description?.partitionCount ?? Number.POSITIVE_INFINITY;
     // Kafka's clients retry after this code, but not after a timeout.
     throw new FlotillaError('NOT_LEADER_OR_FOLLOWER', `The queue cannot begin until ${topic}-0 answers: ${first.error.message}`);
   }
 
   #led({ caller }: Worker, { topicId, partition }: QueuePartition): LedQueues {
-    const { authorizer, partitions } = this.#context;
+    const { authorizer, partitions } = this.#context.broker;
     if (authorizer.isEnforced) authorizer.require(caller, 'fetch', { topicId });
-    return this.#host.of(partitions.find(topicId, partition));
+    return this.#context.host.of(partitions.find(topicId, partition));
   }
 }
