@@ -204,7 +204,14 @@ final class ConsumerSteps extends Methods {
     }
     perform("commitSync: without membership", () -> consumer.commitSync(Map.of(first, new OffsetAndMetadata(2))));
     note("committed: an unknown partition", () -> consumer.committed(Set.of(first, partition(topic, 99))));
-    perform("commitSync: an unknown topic", () -> consumer.commitSync(Map.of(TopicSteps.MISSING, new OffsetAndMetadata(1)), BRIEFLY));
+    perform("commitSync: an unknown topic", () -> {
+      try {
+        consumer.commitSync(Map.of(TopicSteps.MISSING, new OffsetAndMetadata(1)), BRIEFLY);
+      } catch (org.apache.kafka.common.errors.TimeoutException error) {
+        // Two threads of the client wait for the same deadline. The exception has a cause only if the caller's thread wakes first.
+        throw new org.apache.kafka.common.errors.TimeoutException(error.getMessage());
+      }
+    });
     note("partitionsFor: an unknown topic", () -> consumer.partitionsFor("missing"));
     perform("close: with options", () -> consumer.close(CloseOptions.timeout(WAIT)));
     try (var successor = member("assigned")) {
