@@ -131,9 +131,12 @@ export class QueueWorkload implements Workload {
     for (;;) {
       await setTimeout(random.between(4_000, 10_000), undefined, { signal }).catch(() => {});
       if (signal.aborted) return;
+      const oldest = this.#workers.at(-WORKERS) as Worker;
+      // On a busy machine, every worker could otherwise end before it has loaded its code.
+      if (oldest.deliveries.size === 0) continue;
       const how = random.chance(0.7) ? 'SIGKILL' : 'SIGTERM';
       this.#tally.add(how === 'SIGKILL' ? 'workers killed' : 'workers stopped');
-      this.#end(this.#workers.at(-WORKERS) as Worker, how);
+      this.#end(oldest, how);
       this.#add();
     }
   }
