@@ -7,6 +7,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { connect, FlotillaError, type RebalanceEvent } from '../../../src/client/index.ts';
 import type { ClientLogin } from '../security.ts';
+import { loggerExpecting } from './warnings.ts';
 
 /** Times are milliseconds of the system's monotonic clock, which all processes share. */
 export type MemberLine =
@@ -51,7 +52,7 @@ async function member(bootstrap: string, group: string, topic: string): Promise<
   let tenures = 0;
   let isOver = false;
   const login = JSON.parse(process.env['JEPSEN_LOGIN'] ?? '{}') as Partial<ClientLogin>;
-  const client = await connect({ bootstrap, ...login });
+  const client = await connect({ bootstrap, logger: loggerExpecting(), ...login });
   const subscription = client.subscribe(topic, { group, sessionTimeoutMs: SESSION_MS, onRebalance });
   process.once('SIGTERM', () => subscription.stop());
   const committing = setInterval(() => void commit(), COMMIT_EVERY_MS);

@@ -4,6 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { connect, type QueueRecord } from '../../../src/client/index.ts';
 import type { ClientLogin } from '../security.ts';
 import { monotonicMs } from './group-member.ts';
+import { loggerExpecting } from './warnings.ts';
 
 /** `dueMs` is wall-clock time. */
 export interface Job {
@@ -49,7 +50,8 @@ function say(line: WorkerLine): void {
 if (import.meta.main) {
   const [bootstrap = '', group = '', topic = ''] = process.argv.slice(2);
   const login = JSON.parse(process.env['JEPSEN_LOGIN'] ?? '{}') as Partial<ClientLogin>;
-  await using client = await connect({ bootstrap, ...login });
+  // An outage may last longer than a lock, and a start may fall into one.
+  await using client = await connect({ bootstrap, logger: loggerExpecting('queue.lock-lost'), connectTimeoutMs: 600_000, ...login });
   const queue = client.queue(topic, { group });
   process.once('SIGTERM', () => void queue.close());
   await queue.run(handle);
