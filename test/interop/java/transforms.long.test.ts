@@ -27,7 +27,11 @@ const classes = transforms.map((each) => each.classes?.[0] ?? '');
 const records = new RandomRecords(random.fork());
 const cases = classes.flatMap((name) => times(/Cast|Converter|State/.test(name) ? 2_000 : 400, () => records.case(name)));
 const matches = times(5_000, () => randomMatch(random)).flat();
-const formats = times(10_000, () => ({ pattern: randomDatePattern(random), ms: randomTime(random) }));
+const formats = [
+  ...times(10_000, () => ({ pattern: randomDatePattern(random), ms: randomTime(random) })),
+  // 27 December 818 BC.
+  { pattern: 'YYYY-MM-dd', ms: -87_918_748_403_900 },
+];
 const centuryStartMs = new Date(NOW_MS).setUTCFullYear(new Date(NOW_MS).getUTCFullYear() - 80);
 const ZONES = ['EST', 'EDT', 'CST', 'CDT', 'MST', 'MDT', 'PST', 'PDT', 'CET', 'CEST', 'EET', 'EEST', 'JST'];
 const written = formats
@@ -127,7 +131,11 @@ test('regular expressions match and replace as in Java', () => {
 });
 
 test('dates are written as in Java', () => {
-  compare(formats, answers.formats, ({ pattern, ms }) => attempt(SyntaxError, () => formatDate(compileDatePattern(pattern), ms)));
+  const format = (pattern: string, ms: number) => formatDate(compileDatePattern(pattern), ms);
+  // The manual lists this.
+  const hasWrongWeekYear = ({ pattern, ms }: (typeof formats)[number]) =>
+    pattern.includes('Y') && /^BC 12-(2[6-9]|3.)$/.test(format('G MM-dd', ms));
+  compare(formats, answers.formats, ({ pattern, ms }) => attempt(SyntaxError, () => format(pattern, ms)), hasWrongWeekYear);
 });
 
 test('dates are read as in Java', () => {
