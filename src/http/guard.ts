@@ -2,6 +2,7 @@
 import { FlotillaError } from '../base/errors.ts';
 import type { BrokerAuthorizer } from '../broker/access/authorization/broker-authorizer.ts';
 import type { Login, Logins } from '../broker/access/logins/logins.ts';
+import type { BrokerConfig } from '../broker/config/config.ts';
 import { requiresLogin, type SecurityConfig } from '../broker/config/security.ts';
 import { ANONYMOUS } from '../security/principal.ts';
 import { type HttpReply, type HttpRequest, type HttpRoute, refusal } from './routes.ts';
@@ -9,19 +10,19 @@ import { type HttpReply, type HttpRequest, type HttpRoute, refusal } from './rou
 /** The listener name that is used for `flotilla.http.listener`. */
 export const HTTP_LISTENER = 'flotilla.http.listener';
 
-/** Half of the lowest limit on a listener's HTTP connections. Waiting logins must leave room for probes. */
-export const MAX_WAITING_LOGINS = 32;
-
 export class HttpGuard {
   /** Undefined until the listeners are open. */
   logins: Logins | undefined;
   /** Undefined until the broker serves clients. */
   authorizer: BrokerAuthorizer | undefined;
   readonly #security: SecurityConfig;
+  /** Half of a listener's HTTP connections. Waiting logins must leave room for probes. */
+  readonly #maxWaiting: number;
   #waiting = 0;
 
-  constructor(security: SecurityConfig) {
+  constructor({ security, http }: Pick<BrokerConfig, 'security' | 'http'>) {
     this.#security = security;
+    this.#maxWaiting = Math.floor(http.maxConnections / 2);
   }
 
   /** A probe answers every caller. If a login is required, a caller without one gets only the status. */
@@ -62,7 +63,7 @@ export class HttpGuard {
     const login = this.logins?.byHeader({ ...caller, listener }, authorization, signal);
     if (login === undefined) throw unavailable('The broker is starting.');
     if (!(login instanceof Promise)) return login;
-    if (this.#waiting >= MAX_WAITING_LOGINS) {
+    if (this.#waiting >= this.#maxWaiting) {
       // The check continues, so a valid password is already cached when the caller retries.
       login.catch(() => undefined);
       throw unavailable('Too many logins are waiting to be checked.');

@@ -38,7 +38,7 @@ export async function composeBroker(
   config: BrokerConfig,
   log: ProcessLogger,
   fatal: (error: Error) => void,
-  guard = new HttpGuard(config.security),
+  guard = new HttpGuard(config),
   probes = new Probes(config, guard),
   needsWorker?: () => void,
 ): Promise<Broker> {

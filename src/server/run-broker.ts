@@ -39,7 +39,7 @@ export async function runBroker(run: BrokerRun): Promise<void> {
   process.on('uncaughtException', fatal);
   process.on('unhandledRejection', fatal);
   try {
-    const guard = new HttpGuard(config.security);
+    const guard = new HttpGuard(config);
     const probes = await Probes.open(config, guard, supervision?.others);
     const broker = await composeBroker(config, log, fatal, guard, probes, run.needsWorker);
     supervision?.started(broker);

@@ -160,7 +160,7 @@ it.each([
   const rig = new LoginRig(['connections.max.reauth.ms=5000']);
   const { config, environment, logins } = rig;
   await rig.setUser('alice', 'secret');
-  const guard = Object.assign(new HttpGuard(config.security), { logins });
+  const guard = Object.assign(new HttpGuard(config), { logins });
   const served = () => ({ logins, broker: { environment } }) as unknown as BrokerOperations;
   const { exchange } = await requested(`GET / HTTP/1.1\r\nHost: a\r\nAuthorization: ${basic('alice', 'secret')}\r\n\r\n`);
   using _visitor = await authenticate(exchange, { listener: ORIGIN.listener, config, guard, served, fatal() {} });

@@ -2,7 +2,7 @@
 import { get, type RequestOptions } from 'node:https';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { BrokerAuthorizer } from '../../src/broker/access/authorization/broker-authorizer.ts';
-import { HttpGuard, MAX_WAITING_LOGINS } from '../../src/http/guard.ts';
+import { HttpGuard } from '../../src/http/guard.ts';
 import { Probes } from '../../src/http/probes.ts';
 import type { HttpReply } from '../../src/http/routes.ts';
 import { basic, LoginRig, ORIGIN } from '../broker/access/login-rig.ts';
@@ -82,7 +82,7 @@ describe('a broker with TLS, logins and ACLs', () => {
 
 async function probesOf(rig: LoginRig, isServing = true) {
   const { config, metadata, environment, logins } = rig;
-  const guard = new HttpGuard(config.security);
+  const guard = new HttpGuard(config);
   const probes = await Probes.open(config, guard);
   guard.logins = logins;
   if (isServing) guard.authorizer = new BrokerAuthorizer({ ...contextOf([], environment), security: config.security, metadata });
@@ -126,14 +126,14 @@ describe('flotilla.http.listener is no side door', () => {
 });
 
 it('failing logins leave connections for probes, and a good password gets in at its second try', async () => {
-  const rig = new LoginRig();
+  const rig = new LoginRig(['flotilla.http.max.connections=64']);
   await rig.setUser('alice', 'secret');
   await using served = await probesOf(rig);
   const route = served.probes.routesOf(ORIGIN.listener)['/debug/heap']!;
   const request = { query: new URLSearchParams(), host: '', caller: { host: ORIGIN.host, certificate: undefined } };
   const ask = async (authorization: string): Promise<HttpReply> =>
     route({ ...request, authorization, signal: new AbortController().signal });
-  const failing = Array.from({ length: MAX_WAITING_LOGINS }, () => ask(basic('alice', 'guess')));
+  const failing = Array.from({ length: 32 }, () => ask(basic('alice', 'guess')));
   expect(await ask(basic('alice', 'secret'))).toMatchObject({ status: 503 });
   await settled();
   expect(await ask(basic('alice', 'secret'))).toMatchObject({ status: 403 });

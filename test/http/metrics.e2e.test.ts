@@ -32,7 +32,7 @@ beforeAll(async () => {
     'offsets.topic.num.partitions=1',
   ];
   const config = loadConfig({ set: [...settings, `log.dirs=${directory.join('data')}`] });
-  probes = await Probes.open(config, new HttpGuard(config.security));
+  probes = await Probes.open(config, new HttpGuard(config));
   // Before the broker exists, only process metrics are reported.
   expect((await scrape()).valueOf('process_resident_memory_bytes')).toBeGreaterThan(0);
   broker = await composeBroker(config, openLogger({ format: 'json', write: (line) => void logged.push(line) }), (error) => {

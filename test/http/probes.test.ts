@@ -7,7 +7,7 @@ import { Probes } from '../../src/http/probes.ts';
 
 const HERE = loadConfig({ set: ['node.id=7', 'flotilla.http.listener=127.0.0.1:0'] });
 
-const openProbes = (config: BrokerConfig) => Probes.open(config, new HttpGuard(config.security));
+const openProbes = (config: BrokerConfig) => Probes.open(config, new HttpGuard(config));
 
 let probes: Probes | undefined;
 afterEach(() => probes?.close());

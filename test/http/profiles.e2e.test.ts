@@ -5,7 +5,7 @@ import { type BrokerConfig, loadConfig } from '../../src/broker/config/config.ts
 import { HttpGuard } from '../../src/http/guard.ts';
 import { Probes } from '../../src/http/probes.ts';
 
-const openProbes = (config: BrokerConfig) => Probes.open(config, new HttpGuard(config.security));
+const openProbes = (config: BrokerConfig) => Probes.open(config, new HttpGuard(config));
 
 let probes: Probes | undefined;
 afterEach(() => probes?.close());

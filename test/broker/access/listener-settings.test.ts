@@ -68,7 +68,7 @@ describe.each(ORDERS)('SASL listeners, used in the order %j', (order) => {
       'listener.name.a.sasl.enabled.mechanisms=PLAIN',
       'listener.name.b.sasl.enabled.mechanisms=OAUTHBEARER',
     );
-    const guard = new HttpGuard(rig.config.security);
+    const guard = new HttpGuard(rig.config);
     guard.logins = rig.logins;
     const offers = await twiceOn(order, (listener) => [rig.logins.mechanismsOf(listener), guard.challengesOf(listener)]);
     const [A, B] = [
@@ -98,7 +98,7 @@ describe.each(ORDERS)('TLS listeners, used in the order %j', (order) => {
 
   it('each decide whether a caller needs a certificate, and how much a probe tells it', async () => {
     const { logins, config } = open('listener.name.b.ssl.client.auth=requested');
-    const guard = new HttpGuard(config.security);
+    const guard = new HttpGuard(config);
     guard.logins = logins;
     const caller = { host: ORIGIN.host, certificate: undefined };
     const request = { query: new URLSearchParams(), host: '', caller, authorization: undefined, signal: call.signal };

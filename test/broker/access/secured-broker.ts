@@ -25,7 +25,7 @@ export async function startInProcess(settings: readonly string[]) {
   const directory = new TemporaryDirectory();
   const config = loadConfig({ set: ['node.id=1', `log.dirs=${directory.join('data')}`, 'offsets.topic.num.partitions=1', ...settings] });
   const logged: string[] = [];
-  const guard = new HttpGuard(config.security);
+  const guard = new HttpGuard(config);
   const probes = await Probes.open(config, guard);
   const log = openLogger({ format: 'json', write: (line) => void logged.push(line) });
   const fatal = (error: Error) => {

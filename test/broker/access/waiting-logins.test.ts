@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { FailedLogins, FREE_FAILURES, MAX_WAITING } from '../../../src/broker/access/logins/failed-logins.ts';
 import { MAX_QUEUED, PasswordQueue } from '../../../src/broker/access/logins/password-queue.ts';
-import { HttpGuard, MAX_WAITING_LOGINS } from '../../../src/http/guard.ts';
+import { HttpGuard } from '../../../src/http/guard.ts';
 import { ManualEnvironment } from '../manual-environment.ts';
 import { basic, LoginRig, ORIGIN } from './login-rig.ts';
 
@@ -46,20 +46,29 @@ it('the password queue takes the same number in every flood, from one address or
     expect(await admitted(MAX_QUEUED + 20, (at) => queue.run(`host-${at % hosts}`, () => work(at)))).toBe(MAX_QUEUED + 1);
 });
 
-it('HTTP lets the same number of logins wait after a flood of right, wrong or abandoned ones', async () => {
+it('HTTP admits hundreds of requests that bring one new password at once', async () => {
   const rig = new LoginRig();
-  const guard = new HttpGuard(rig.config.security);
+  await rig.setUser('alice', 'secret');
+  const guard = Object.assign(new HttpGuard(rig.config), { logins: rig.logins });
+  const caller = { host: ORIGIN.host, certificate: undefined };
+  const request = { authorization: basic('alice', 'secret'), signal: new AbortController().signal, caller };
+  expect(await rig.settle(admitted(500, () => guard.loginOf(ORIGIN.listener, request)))).toBe(500);
+});
+
+it('HTTP lets the same number of logins wait after a flood of right, wrong or abandoned ones', async () => {
+  const rig = new LoginRig(['flotilla.http.max.connections=64']);
+  const guard = new HttpGuard(rig.config);
   guard.logins = rig.logins;
   let hosts = 0;
   const flood = async (password: string, isAbandoned = false) => {
     const abort = new AbortController();
     const request = { authorization: basic('carol', password), signal: abort.signal };
-    const count = admitted(MAX_WAITING_LOGINS + 3, () =>
+    const count = admitted(35, () =>
       guard.loginOf(ORIGIN.listener, { ...request, caller: { host: `host-${hosts++}`, certificate: undefined } }),
     );
     if (isAbandoned) abort.abort();
     return rig.settle(count);
   };
   const counts = [await flood('from the file'), await flood('guess'), await flood('guess', true), await flood('from the file')];
-  expect(counts).toEqual(Array(4).fill(MAX_WAITING_LOGINS));
+  expect(counts).toEqual(Array(4).fill(32));
 });
