@@ -1,7 +1,7 @@
 /** Uses deploy/docker-compose.yaml from the host and from a container, through broker failures, an upgrade and added brokers. */
 import { text } from 'node:stream/consumers';
 import { GenericContainer, Wait } from 'testcontainers';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type Client, connect } from '../../src/client/index.ts';
 import { ComposeCluster } from './cluster.ts';
 import { buildImages, IMAGE, NEXT_IMAGE } from './images.ts';
@@ -73,6 +73,19 @@ class Numbers {
   }
 }
 
+/** Each partition's in-sync brokers. A partition has none while its leadership moves back to the preferred leader, so ask until all answer. */
+async function inSyncOf(topic: string): Promise<number[][]> {
+  const { partitions } = await vi.waitFor(
+    async () => {
+      const description = await client.admin.describeTopic(topic);
+      for (const { error } of description.partitions) if (error !== undefined) throw error;
+      return description;
+    },
+    { timeout: 30_000 },
+  );
+  return partitions.map(({ inSync }) => [...inSync].sort());
+}
+
 test('clients reach all brokers, on the host and in a container', async () => {
   const { brokers } = JSON.parse(await cluster.flotilla('cluster', 'describe', '--json')) as {
     brokers: { alive: boolean; address: string }[];
@@ -108,8 +121,7 @@ test('a broker that lost its volume rejoins and gets its replicas back', async (
   await letters.send(1_000);
   await cluster.lose(2);
   await letters.sendDuring(cluster.up(['flotilla-2']).then(() => cluster.healthy()));
-  const { partitions } = await client.admin.describeTopic('letters');
-  expect(partitions.map(({ inSync }) => [...inSync].sort())).toEqual([
+  expect(await inSyncOf('letters')).toEqual([
     [1, 2, 3],
     [1, 2, 3],
     [1, 2, 3],
@@ -139,8 +151,8 @@ test('two new brokers join and take over from a permanently lost one', async () 
   await cluster.flotilla('controller', 'remove', '3', '5', '--wait');
   await cluster.flotilla('broker', 'decommission', '3', '--wait');
   await cluster.healthy();
+  expect((await inSyncOf('heirlooms')).map((brokers) => brokers.length)).toEqual([3, 3, 3]);
   const { partitions } = await client.admin.describeTopic('heirlooms');
-  expect(partitions.map(({ inSync }) => inSync.length)).toEqual([3, 3, 3]);
   expect(partitions.flatMap(({ replicas }) => replicas)).not.toContain(3);
   await heirlooms.expectAll();
 });
