@@ -201,12 +201,11 @@ public class ShareGroups {
     return consumer;
   }
 
+  /** One long poll. With many short ones, the client fetches ahead if an answer comes just as one of them ends. */
   static ConsumerRecords<String, String> poll(KafkaShareConsumer<String, String> consumer) throws TimeoutException {
-    for (int turn = 0; turn < 400; turn++) {
-      var records = consumer.poll(Duration.ofMillis(100));
-      if (!records.isEmpty()) return records;
-    }
-    throw new TimeoutException();
+    var records = consumer.poll(Duration.ofSeconds(40));
+    if (records.isEmpty()) throw new TimeoutException();
+    return records;
   }
 
   static String settled(KafkaShareConsumer<String, String> consumer, ConsumerRecords<String, String> records, AcknowledgeType type) {

@@ -22,9 +22,7 @@ async function calls(bootstrap: string): Promise<string[]> {
   const [java = '', ...args] = await javaCommand(KAFKA_VERSION, 'client', join(import.meta.dirname, 'ShareGroups.java'), bootstrap);
   const { code, out, err } = await new Running(java, args).finished;
   expect(code, err).toBe(0);
-  // If the answer to a fetch comes just as a poll ends, Java's client fetches again. The first consumer then also holds c and d.
-  const settled = out.replace('> record-limit: [(a@0#1 b@1#1), (e@4#1)]', '> record-limit: [(a@0#1 b@1#1), (c@2#1 d@3#1 e@4#1)]');
-  return settled.split('\n').filter((line) => line.startsWith('> '));
+  return out.split('\n').filter((line) => line.startsWith('> '));
 }
 
 test('the same calls give the same results as on Kafka', async () => {
