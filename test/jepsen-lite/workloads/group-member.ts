@@ -52,7 +52,8 @@ async function member(bootstrap: string, group: string, topic: string): Promise<
   let tenures = 0;
   let isOver = false;
   const login = JSON.parse(process.env['JEPSEN_LOGIN'] ?? '{}') as Partial<ClientLogin>;
-  const client = await connect({ bootstrap, logger: loggerExpecting(), ...login });
+  // A start may fall into an outage.
+  const client = await connect({ bootstrap, logger: loggerExpecting(), connectTimeoutMs: 600_000, ...login });
   const subscription = client.subscribe(topic, { group, sessionTimeoutMs: SESSION_MS, onRebalance });
   process.once('SIGTERM', () => subscription.stop());
   const committing = setInterval(() => void commit(), COMMIT_EVERY_MS);
