@@ -43,7 +43,7 @@ console.log(`${count} jobs sent`);
 let done = 0;
 let attempts = 0;
 
-/** Every tenth job fails on its first attempt, and one job always fails. */
+/** Every tenth job fails on its first attempt, and one job always fails. The SDK prints a warning for each failure. */
 async function makeThumbnail({ value: { id, image }, attempt }: QueueRecordOf<typeof jobs>): Promise<void> {
   attempts++;
   await delay(5);
