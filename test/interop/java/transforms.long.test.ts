@@ -26,7 +26,11 @@ const times = <Item>(count: number, make: () => Item) => Array.from({ length: co
 const classes = transforms.map((each) => each.classes?.[0] ?? '');
 const records = new RandomRecords(random.fork());
 const cases = classes.flatMap((name) => times(/Cast|Converter|State/.test(name) ? 2_000 : 400, () => records.case(name)));
-const matches = times(5_000, () => randomMatch(random)).flat();
+const matches = [
+  ...times(5_000, () => randomMatch(random)).flat(),
+  { pattern: String.raw`.*(?<=\x{1F600})`, replacement: '<$0>', text: 'a😀' },
+  { pattern: '.*(?<=a.{0,2})', replacement: '<$0>', text: 'a😀😀' },
+];
 const formats = [
   ...times(10_000, () => ({ pattern: randomDatePattern(random), ms: randomTime(random) })),
   // 27 December 818 BC.
@@ -121,12 +125,15 @@ test('the manual lists each difference that this test accepts', () => {
 });
 
 test('regular expressions match and replace as in Java', () => {
+  // The manual lists this.
+  const looksBehindTooLittle = ({ pattern, text }: (typeof matches)[number]) =>
+    text.includes('😀') && /\(\?<[=!](\\x\{1F600\}|[^)]*\.\{0,2\}\))/.test(pattern);
   compare(
     matches,
     answers.matches,
     ({ pattern, text, replacement }) =>
       attempt(SyntaxError, () => (compilePattern(pattern).matches(text) ? compileRenaming(pattern, replacement)(text) : null)),
-    (_, __, ours) => /backreference that ignores/.test(ours.failed ?? ''),
+    (given, _, ours) => /backreference that ignores/.test(ours.failed ?? '') || looksBehindTooLittle(given),
   );
 });
 
