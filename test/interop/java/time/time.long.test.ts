@@ -93,7 +93,10 @@ const questions: Record<string, Question[]> = {
   dates: times(3_000, () => ['date', randomPattern(), Math.floor(randomMs() / DAY_MS)]),
   times: times(3_000, () => ['time', randomPattern(), random.below(DAY_MS)]),
   texts: written.map(([pattern, text]) => ['parse', pattern, text]),
-  'damaged texts': written.filter(([pattern]) => !pattern.includes('z')).map(([pattern, text]) => ['parse', pattern, damaged(text)]),
+  'damaged texts': [
+    ...written.filter(([pattern]) => !pattern.includes('z')).map(([pattern, text]): Question => ['parse', pattern, damaged(text)]),
+    ['parse', 'ceeee', '3Monday'],
+  ],
   'local times': [
     ...[...FIXED, ...NO_ZONES].map((id): Question => ['local', id, 0]),
     ...REGIONS.flatMap((id) => [2011, 1970 + random.below(60)].flatMap((year) => aroundChanges(id, year))),
@@ -108,7 +111,7 @@ const DIFFERENCES = [
   // Java takes these names for other regions, such as Acre and Bougainville.
   /^parse \| z+ \| (?:ACST|BST|British)/,
   // If a weekday's number contradicts its name, Java ignores the name. We refuse the text.
-  /^parse \| (?=[^|]*(?:E|[ec]{3}))[^|]*(?<![ec])[ec]{1,2}(?![ec])[^|]* \|/,
+  /^parse \| (?=[^|]*(?:E|eee|ccc))[^|]*(?:(?<!e)ee?(?!e)|(?<!c)c(?!c))[^|]* \|/,
   // Java has a zone GMT0.
   /^parse .*GMT0/,
 ];
