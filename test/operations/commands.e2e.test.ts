@@ -102,7 +102,7 @@ describe('a cluster of three broker processes', () => {
     } finally {
       await demo.close();
     }
-  }, 60_000);
+  });
 
   it('runs `flotilla demo` against the running cluster, and verifies the records', async () => {
     const { code, out } = await flotilla(['demo', '--rate', '200', '--seconds', '1', '--json']);
@@ -143,7 +143,7 @@ describe('a cluster of three broker processes', () => {
       err: expect.stringContaining('topic list'),
     });
     expect(await flotilla(['raft', 'describe', 'unknown'])).toMatchObject({ code: 2, err: expect.stringContaining('TOPIC/PARTITION') });
-  }, 60_000);
+  });
 
   it('restarts a killed broker before its exit event has arrived', async () => {
     const broker = cluster.broker(2)!;
@@ -210,7 +210,7 @@ describe('flotilla dev', () => {
     } finally {
       rmSync(data, { recursive: true, force: true });
     }
-  }, 60_000);
+  });
 
   it('leaves no broker running when it is killed', async () => {
     const port = await freePorts(1);

@@ -10,7 +10,7 @@ describe('three broker processes', () => {
 
   beforeAll(async () => {
     cluster = await DevCluster.start({ brokers: 3, port: await freePorts(3), set: ['queued.max.request.bytes=32MiB'] });
-  }, 60_000);
+  });
   afterAll(() => cluster.end());
 
   it('apply a cluster setting at once, and keep it after a restart', async () => {
@@ -35,7 +35,7 @@ describe('three broker processes', () => {
 
     await flotilla(['config', 'unset', 'cluster', 'message.max.bytes', 'num.partitions']);
     expect(await flotilla(['produce', 'orders'], large)).toMatchObject({ code: 0 });
-  }, 60_000);
+  });
 
   it('report their own settings through any broker', async () => {
     await flotilla(['config', 'set', 'broker/2', 'queued.max.request.bytes=8MiB'], '', addressOf(3));
@@ -52,5 +52,5 @@ describe('three broker processes', () => {
       code: 1,
       err: expect.stringContaining('needs a restart'),
     });
-  }, 60_000);
+  });
 });

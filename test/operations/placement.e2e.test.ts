@@ -39,7 +39,7 @@ describe('four broker processes', () => {
   beforeAll(async () => {
     // A broker that is paused for a while must not be considered dead.
     cluster = await DevCluster.start({ brokers: 4, port: await freePorts(4), set: ['broker.session.timeout.ms=60s'] });
-  }, 60_000);
+  });
   afterAll(async () => {
     await cluster.end();
     directory[Symbol.dispose]();
@@ -65,7 +65,7 @@ describe('four broker processes', () => {
       code: 1,
       err: expect.stringContaining('3 partitions'),
     });
-  }, 60_000);
+  });
 
   it('a reassignment can be cancelled or completed, and no record is lost', async () => {
     await flotilla(['topic', 'create', 'moves', '--partitions', '1', '--replicas', '3']);

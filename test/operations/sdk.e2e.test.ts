@@ -13,12 +13,12 @@ let topics = 0;
 beforeAll(async () => {
   cluster = await DevCluster.start();
   client = await connect({ bootstrap: cluster.bootstrap, codecs: nativeCompressions });
-}, 60_000);
+});
 
 afterAll(async () => {
   await client?.close({ deadlineMs: 1_000 });
   await cluster?.[Symbol.asyncDispose]();
-}, 60_000);
+});
 
 async function createTopic(partitions = 1): Promise<string> {
   const name = `sdk-${++topics}`;
