@@ -46,6 +46,8 @@ function kafka(listener: string, options: Partial<kafkajs.KafkaConfig>) {
     brokers,
     ssl: { ca: certificates.ca },
     logLevel: kafkajs.logLevel.NOTHING,
+    // The default is one second, which is too short for a TLS handshake on a busy machine.
+    connectionTimeout: 10_000,
     retry: { retries: 0 },
     ...options,
   });
