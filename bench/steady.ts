@@ -6,6 +6,7 @@
  *                     flotilla, kafka  three brokers of each
  *                     sdk              Flotilla with its SDK
  *                     bare             the floor: steady/bare-broker.ts
+ *                     minimal          the same, but it also checks each batch and writes it to a file of its partition
  *                     beside           Flotilla from the checkout of --beside
  *   --only A,B      the loads (default all)
  *   --peers DIR     as for `npx node bench/peers.ts` (default $FLOTILLA_PEERS); only `kafka/kafka` is needed
@@ -139,7 +140,7 @@ function report(load: LoadName, results: ReadonlyMap<SystemName, readonly Round[
     const [pauses, brokerMs] = [rounds.flatMap((round) => round.pauses), sum(rounds.map((round) => round.brokerMs))];
     for (const line of describePauses(pauses, brokerMs)) console.log(`  ${' '.repeat(9)}${line}`);
   }
-  for (const other of (['kafka', 'bare', 'beside'] as const).filter((name) => results.has(name) && results.has('flotilla'))) {
+  for (const other of (['kafka', 'bare', 'minimal', 'beside'] as const).filter((name) => results.has(name) && results.has('flotilla'))) {
     const ratio = (figure: string) => rounded(of('flotilla', figure) / of(other, figure));
     const { rate, goal } = LOADS[load];
     const speed = rate === 0 ? 'records/s' : 'p99 ms';

@@ -4,6 +4,7 @@
  * It decodes the request, sends its batches to two peers, writes them with the same system call as the write-ahead log, and answers once
  * two of the three have synced. Each turn of the event loop makes one write to each socket, and one sync is in flight. It has no
  * checksums, offsets, terms, segments or limits, and nothing can be read back. A topic's name ends in its number of partitions.
+ * With `minimal` as its second argument, it also checks the batches and writes them to their partitions' files (partition-files.ts).
  *
  * A frame between peers is a u32 length of the batches that follow, the u32 number of the sender's last request in them, and the u32 number
  * of the last request of the receiver that the sender has synced.
@@ -20,6 +21,7 @@ import { encodeResponse, type Request, readRequest } from '../../src/kafka/frame
 import type { Read } from '../../src/kafka/wire/codec.ts';
 import { NodeDisk } from '../../src/platform/disk/disk.ts';
 import { borrowReads } from '../../src/port/borrowed-reads.ts';
+import { PartitionFiles } from './partition-files.ts';
 
 const PAGE_BYTES = 4_096;
 const FILE_BYTES = 256 << 20;
@@ -72,6 +74,7 @@ function readFrames(socket: Socket, headerBytes: number, receive: (frame: Buffer
 class BareBroker {
   readonly #file: DiskFile;
   readonly #ports: readonly number[];
+  readonly #partitions: PartitionFiles | undefined;
   readonly #peers: Peer[] = [];
   /** One is filled while the other is written. */
   #frames = [pageAligned(FRAME_BYTES), pageAligned(FRAME_BYTES)] as const;
@@ -85,8 +88,9 @@ class BareBroker {
   #synced = 0;
   #answered = 0;
 
-  constructor(file: DiskFile, ports: readonly number[]) {
+  constructor(file: DiskFile, ports: readonly number[], partitions: PartitionFiles | undefined) {
     this.#file = file;
+    this.#partitions = partitions;
     this.#ports = ports;
   }
 
@@ -94,7 +98,9 @@ class BareBroker {
     const peer: Peer = { socket, received: 0, synced: 0, reported: 0, matched: 0 };
     this.#peers.push(peer);
     readFrames(socket, PEER_HEADER_BYTES, (frame) => {
-      this.#append(frame.subarray(PEER_HEADER_BYTES));
+      const batches = frame.subarray(PEER_HEADER_BYTES);
+      this.#partitions?.follow(batches);
+      this.#append(batches);
       [peer.received, peer.matched] = [frame.readUInt32BE(4), frame.readUInt32BE(8)];
       this.#scheduleTurn();
     });
@@ -114,7 +120,11 @@ class BareBroker {
   #answerTo({ api, message }: Request): unknown {
     if (api === produce) {
       const responses = (message as Read<typeof produce.request>).topicData.map(({ name, partitionData }) => {
-        for (const { records } of partitionData) this.#unsent.push(this.#append(records?.[0] as Uint8Array));
+        for (const { index, records } of partitionData) {
+          const batch = this.#append(records?.[0] as Uint8Array);
+          this.#partitions?.lead(index, batch);
+          this.#unsent.push(batch);
+        }
         return { name, partitionResponses: partitionData.map(({ index }) => ({ index, errorCode: 0, baseOffset: 0 })) };
       });
       return { responses };
@@ -173,7 +183,7 @@ class BareBroker {
 }
 
 /** Sends its two ports to its parent, gets those of all brokers, and says when it is connected. It dials the brokers after itself. */
-async function main(path: string): Promise<void> {
+async function main(path: string, isMinimal: boolean): Promise<void> {
   const file = await new NodeDisk().open(path, { create: true, synced: true });
   for (let at = 0, zeros = pageAligned(4 << 20); at < FILE_BYTES; at += zeros.length) await file.writeSynced(at, [zeros]);
   const listen = () => createServer({ noDelay: true }).listen(0, '127.0.0.1');
@@ -192,10 +202,11 @@ async function main(path: string): Promise<void> {
   const broker = new BareBroker(
     file,
     all.map(([port]) => port),
+    isMinimal ? new PartitionFiles(path) : undefined,
   );
   for (const socket of [...sockets, ...dialed]) broker.addPeer(socket);
   clients.on('connection', (socket) => broker.addClient(socket));
   process.send?.([]);
 }
 
-await main(process.argv[2] as string);
+await main(process.argv[2] as string, process.argv[3] === 'minimal');

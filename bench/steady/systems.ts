@@ -14,7 +14,7 @@ import { PeerError } from '../peers/system.ts';
 import type { LoadClient } from './loads.ts';
 import { SdkClient } from './sdk.ts';
 
-export const SYSTEMS = ['flotilla', 'kafka', 'sdk', 'bare', 'beside'] as const;
+export const SYSTEMS = ['flotilla', 'kafka', 'sdk', 'bare', 'minimal', 'beside'] as const;
 export type SystemName = (typeof SYSTEMS)[number];
 
 export interface System {
@@ -22,7 +22,7 @@ export interface System {
   /** False for Kafka, which has a JVM. */
   readonly isNode: boolean;
   readonly client: LoadClient;
-  /** Undefined if the brokers have only a write-ahead log. Their topics need not be created, and cannot be read. */
+  /** Undefined for the bare and the minimal brokers. Their topics need not be created, and cannot be read. */
   readonly topics:
     | { createTopic(topic: string, partitions: number): Promise<unknown>; deleteTopic(topic: string): Promise<unknown> }
     | undefined;
@@ -39,7 +39,7 @@ export interface Places {
 
 /** The system stops when `opened` is disposed. @throws PeerError */
 export async function openSystem(name: SystemName, { peers, beside, env }: Places, opened: AsyncDisposableStack): Promise<System> {
-  if (name === 'bare') return openBare(env, opened);
+  if (name === 'bare' || name === 'minimal') return openBare(name, env, opened);
   if (name === 'kafka') return openKafka(peers, opened);
   if (name === 'beside' && beside === undefined) throw new PeerError('Name the other checkout with --beside.');
   const cluster = opened.use(await startFlotilla({ env, ...(name === 'beside' && { root: beside as string }) }));
@@ -62,10 +62,10 @@ async function openKafka(directory: string | undefined, opened: AsyncDisposableS
   return { pids: kafka.pids(), isNode: false, client, topics: client };
 }
 
-async function openBare(env: NodeJS.ProcessEnv, opened: AsyncDisposableStack): Promise<System> {
+async function openBare(system: 'bare' | 'minimal', env: NodeJS.ProcessEnv, opened: AsyncDisposableStack): Promise<System> {
   const directory = opened.adopt(mkdtempSync(join(tmpdir(), 'flotilla-bare-')), (path) => rmSync(path, { recursive: true, force: true }));
   const start = (name: string) =>
-    fork(join(import.meta.dirname, 'bare-broker.ts'), [join(directory, name)], {
+    fork(join(import.meta.dirname, 'bare-broker.ts'), [join(directory, name), system], {
       env: { ...process.env, ...brokerMallocSettings, ...env },
     });
   const brokers = ['1', '2', '3'].map((name) => opened.adopt(start(name), (broker) => void broker.kill('SIGKILL')));
