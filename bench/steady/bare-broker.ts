@@ -26,6 +26,8 @@ import { PartitionFiles } from './partition-files.ts';
 const PAGE_BYTES = 4_096;
 const FILE_BYTES = 256 << 20;
 const FRAME_BYTES = 32 << 20;
+/** A majority commits without a broker whose disk lags, so that broker must stop reading before its frame is full. */
+const PAUSE_AT_BYTES = FRAME_BYTES / 2;
 const PEER_HEADER_BYTES = 12;
 const REPLICAS = [0, 1, 2];
 /** Later versions name topics by their ids. */
@@ -79,6 +81,7 @@ class BareBroker {
   /** One is filled while the other is written. */
   #frames = [pageAligned(FRAME_BYTES), pageAligned(FRAME_BYTES)] as const;
   #filled = 0;
+  readonly #paused: Socket[] = [];
   #position = 0;
   #isWriting = false;
   #isTurnDue = false;
@@ -102,6 +105,7 @@ class BareBroker {
       this.#partitions?.follow(batches);
       this.#append(batches);
       [peer.received, peer.matched] = [frame.readUInt32BE(4), frame.readUInt32BE(8)];
+      this.#pauseIfFull(socket);
       this.#scheduleTurn();
     });
   }
@@ -113,6 +117,7 @@ class BareBroker {
       if (request.api !== produce) return void socket.write(response);
       this.#requests++;
       this.#waiting.push({ socket, response });
+      this.#pauseIfFull(socket);
       this.#scheduleTurn();
     });
   }
@@ -146,6 +151,10 @@ class BareBroker {
     return this.#frames[0].subarray(this.#filled - bytes.length, this.#filled);
   }
 
+  #pauseIfFull(socket: Socket): void {
+    if (this.#filled >= PAUSE_AT_BYTES) this.#paused.push(socket.pause());
+  }
+
   #scheduleTurn(): void {
     if (!this.#isTurnDue) setImmediate(() => this.#turn());
     this.#isTurnDue = true;
@@ -175,6 +184,7 @@ class BareBroker {
     const [requests, received] = [this.#requests, this.#peers.map(({ received }) => received)];
     const position = this.#position + length > FILE_BYTES ? 0 : this.#position;
     [this.#frames, this.#filled, this.#position, this.#isWriting] = [[other, frame], 0, position + length, true];
+    for (const socket of this.#paused.splice(0)) socket.resume();
     await this.#file.writeSynced(position, [frame.subarray(0, length)]);
     [this.#synced, this.#isWriting] = [requests, false];
     for (const [at, peer] of this.#peers.entries()) peer.synced = received[at] ?? 0;
