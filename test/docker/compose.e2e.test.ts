@@ -73,7 +73,7 @@ class Numbers {
   }
 }
 
-/** Each partition's in-sync brokers. A partition has none while its leadership moves back to the preferred leader, so ask until all answer. */
+/** Each partition's in-sync brokers. It asks until all partitions answer, because one has none during a leader transfer. */
 async function inSyncOf(topic: string): Promise<number[][]> {
   const { partitions } = await vi.waitFor(
     async () => {
