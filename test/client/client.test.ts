@@ -165,6 +165,14 @@ describe('client', () => {
     expect(cluster.topics.has('u')).toBe(true);
   });
 
+  it('reports a timeout, and not that the topic exists, if a topic that may exist gets no leaders in time', async () => {
+    const cluster = new FakeCluster();
+    const { admin } = await cluster.client();
+    for (const partition of cluster.createTopic('t', 2)) partition.leader = 0;
+    const late = await cluster.settle(admin.createTopic({ name: 't', ifNotExists: true }, { timeoutMs: 10_000 }).catch((error) => error));
+    expect(late).toMatchObject({ code: 'REQUEST_TIMED_OUT', retriable: true, message: expect.stringContaining("Topic 't' exists") });
+  });
+
   it('never moves the start of a partition back because a replica lags', async () => {
     const cluster = new FakeCluster();
     const { admin } = await cluster.client();

@@ -1,6 +1,6 @@
 /** Creates a topic, and recognizes it if the response to an earlier attempt was lost. */
 import { create } from '@bufbuild/protobuf';
-import type { FlotillaError } from '../../base/errors.ts';
+import { FlotillaError } from '../../base/errors.ts';
 import { Admin, CreateTopicRequestSchema, MetadataRequestSchema, type TopicMetadata } from '../../gen/flotilla/v1/admin_pb.ts';
 import { type CallOptions, callAny, DEFAULT_CALL_TIMEOUT_MS, fromWire } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -51,9 +51,15 @@ export async function createTopic(cluster: Cluster, spec: TopicSpec, options: Ca
     left(),
   );
   if (error === undefined) return topic ? topicInfo(topic) : { name, topicId: '', partitions: [], configs: spec.configs ?? {} };
-  const found = await waitForLeaders(cluster, name, deadline, fromWire(error), options?.signal);
+  const found = await waitForLeaders(cluster, name, deadline, lateError(name, fromWire(error)), options?.signal);
   if (topic?.topicId.length || ifNotExists || matchesSpec(found, spec)) return found;
   throw fromWire(error);
+}
+
+/** Returns the error for a topic that gets no leaders in time. That it exists is no error to this call, or is not known to be one yet. */
+function lateError(name: string, error: FlotillaError): FlotillaError {
+  if (error.code !== 'TOPIC_ALREADY_EXISTS') return error;
+  return new FlotillaError('REQUEST_TIMED_OUT', `Topic '${name}' exists, but not all of its partitions got a leader in time. Try again.`);
 }
 
 function matchesSpec({ partitions, configs }: TopicInfo, spec: TopicSpec): boolean {
