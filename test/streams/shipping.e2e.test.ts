@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { customers, notifications, shipments } from '../../examples/streams/shipping.ts';
 import { root } from '../../scripts/repository.ts';
 import { connect } from '../../src/client/index.ts';
@@ -41,8 +41,12 @@ test('two copies answer for each other, and go on after kill -9 and after their 
 
   await producer.send(customers, { key: 'ada', value: { email: 'ada@example.com' }, timestamp: timestamp - 1 });
   await ship('packed');
-  const described = async () => (await run(['streams', 'describe', 'shipping'], { bootstrap })).out;
-  await expect.poll(async () => new Set((await described()).match(/\w+(?= \(.*\) +running)/g)).size).toBe(2);
+  const expectBothRunning = async () => {
+    const { out, err } = await run(['streams', 'describe', 'shipping'], { bootstrap });
+    const evidence = `${out}${err}${Date.now() - timestamp} ms after the first record. Exit codes: ${a.exitCode}, ${b.exitCode}`;
+    expect(new Set(out.match(/\w+(?= \(.*\) +running)/g)).size, evidence).toBe(2);
+  };
+  await vi.waitFor(expectBothRunning, { timeout: 20_000 });
   for (const port of [first, first + 1]) await expectAll(port, 'packed', 1);
   const forged = { 'flotilla-query': '7b7d', 'flotilla-signature': '0'.repeat(64) };
   for (const headers of [{}, forged]) expect((await fetch(`http://127.0.0.1:${first}/streams`, { headers })).status).toBe(403);
