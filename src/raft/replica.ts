@@ -449,7 +449,7 @@ export class RaftReplica implements Replica {
   /** The second half of a turn. */
   deliver(ready: Ready | undefined): void {
     this.#calls?.closeRound();
-    this.#notifyLeadership();
+    if (this.#hasOtherLeadership) this.#notifyLeadership();
     this.#watchDamage();
     this.#watchProbation();
     const persist = ready?.persist;
@@ -523,11 +523,15 @@ export class RaftReplica implements Replica {
     this.#owner.appended(fresh);
   }
 
+  get #hasOtherLeadership(): boolean {
+    const { role, term, leader } = this.core;
+    return role !== this.#leadership.role || term !== this.#leadership.term || leader !== this.#announcedLeader;
+  }
+
   /** Announces a change of role, term or leader. A new leader is not ready. {@link #notifyReady} follows once its no-op has committed. */
   #notifyLeadership(): void {
     const { role, term, leader: leaderId } = this.core;
     const before = this.#leadership;
-    if (role === before.role && term === before.term && leaderId === this.#announcedLeader) return;
     this.#announcedLeader = leaderId;
     const brokerId = leaderId === 0 ? undefined : this.brokerOf(leaderId);
     const leader = leaderId === 0 || brokerId === undefined ? undefined : { replicaId: leaderId, brokerId };

@@ -240,18 +240,23 @@ export class RaftLog {
       this.#windowBytes -= entrySize(entry);
       dropped.push(entry);
     }
-    if (dropped.length > 0) this.#moveBase(dropped);
     if (keepBytes === 0) this.#earlier = undefined;
+    else if (dropped.length > 0) this.#keepPositions(dropped);
+    if (dropped.length > 0) this.#moveBase(dropped.at(-1) as Entry);
     return dropped;
   }
 
-  #moveBase(dropped: readonly Entry[]): void {
+  /** Keeps the positions from the base up to the one before the last of these entries, which is the next base. */
+  #keepPositions(dropped: readonly Entry[]): void {
     this.#earlier ??= new EarlierPositions(this.#base.index);
-    let base = this.#base;
+    let position = this.#base;
     for (const entry of dropped) {
-      this.#earlier.push(base);
-      base = entry;
+      this.#earlier.push(position);
+      position = entry;
     }
+  }
+
+  #moveBase(base: LogPosition): void {
     this.#base = positionOf(base);
     if (this.#last.index === this.#base.index) {
       this.#last = this.#base;

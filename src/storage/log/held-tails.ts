@@ -12,8 +12,6 @@ export const MAX_SHARED_BYTES = 1 << 30;
 export const SMALL_TAIL_BYTES = 128 << 10;
 /** Damage in the write-ahead log cannot be repaired, as it can in a segment. So no tail stays there for good. */
 export const MAX_HELD_MS = 10 * 60_000;
-/** The objects that describe an entry, beside its bytes. */
-const ENTRY_MEMORY = 640;
 /** Once the memory is full, tails are written until this share is in use, so that they are not sorted for each append. */
 const SHARE_AFTER_WRITES = 7 / 8;
 
@@ -21,13 +19,13 @@ const SHARE_AFTER_WRITES = 7 / 8;
 const FREED_BY_SHARING = 32 << 20;
 
 export interface TailSize {
+  /** Of the entries. */
   readonly bytes: number;
-  readonly entries: number;
+  /** The same with the objects and the spare room that they need. */
+  readonly memory: number;
 }
 
-interface Held {
-  readonly bytes: number;
-  readonly memory: number;
+interface Held extends TailSize {
   readonly sinceMs: number;
 }
 
@@ -54,9 +52,8 @@ export class HeldTails<Log> {
   }
 
   /** Records the new size of the log's tail. Its age counts from the first call. */
-  set(log: Log, { bytes, entries }: TailSize, nowMs: number): void {
+  set(log: Log, { bytes, memory }: TailSize, nowMs: number): void {
     const before = this.#held.get(log);
-    const memory = bytes + entries * ENTRY_MEMORY;
     this.#held.set(log, { bytes, memory, sinceMs: before?.sinceMs ?? nowMs });
     this.#bytes += bytes - (before?.bytes ?? 0);
     this.#memory += memory - (before?.memory ?? 0);

@@ -376,7 +376,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     if (this.#writer.isBusy || !this.#context.isLogged(must(tail.last, 'entries are pending'))) return undefined;
     this.#context.held(tail.copy());
     this.onReleasable?.();
-    return { bytes: tail.bytes, entries: tail.length };
+    return { bytes: tail.bytes, memory: tail.memory };
   }
 
   runToShare(): NewRun {

@@ -4,11 +4,20 @@ import { must } from '../../base/assert.ts';
 import { assertNotFreed, countReferences, pin, release, retain } from '../../base/counted-buffers.ts';
 import type { FlotillaError } from '../../base/errors.ts';
 import { ENTRY_HEADER_BYTES, type Entry } from '../../raft/core/entry.ts';
-import { decodeEntry, entrySize } from '../../raft/core/entry-codec.ts';
+import { entrySize } from '../../raft/core/entry-codec.ts';
 import { scannedPartOf } from '../../record/marker.ts';
+import { HeldEntry } from '../held-entry.ts';
 import { areFewNoops, isRecordBatch, maxTimestampOf } from '../payload.ts';
 import type { HeaderVisitor } from '../segment/segment.ts';
 import type { BatchRun } from '../types.ts';
+
+/** A block is larger than this only if the entries that it is made for are. */
+const MAX_SPARE_BYTES = 4096;
+/** The memory of a held entry beside its bytes, with its places in the tail and in the write-ahead log. */
+export const ENTRY_MEMORY = 96;
+/** The same for a block. */
+export const BLOCK_MEMORY = 400;
+const NO_BLOCK = new Uint8Array(0);
 
 /** The oldest entries of the tail, as many as go into one write. */
 export interface Run {
@@ -21,6 +30,11 @@ export class LogTail {
   #entries: Entry[] = [];
   #bytes = 0;
   #copiedIndex = 0;
+  /** Takes the next copies, from `#filled` on. The tail has one reference to it, and each entry in it has its own. */
+  #block = NO_BLOCK;
+  #filled = 0;
+  /** The memory of all blocks, without the bytes of their entries. */
+  #blockOverhead = 0;
   #retired: FlotillaError | undefined;
 
   get bytes(): number {
@@ -29,6 +43,11 @@ export class LogTail {
 
   get payloadBytes(): number {
     return this.#bytes - this.#entries.length * ENTRY_HEADER_BYTES;
+  }
+
+  /** The memory that the tail takes after a {@link copy}. */
+  get memory(): number {
+    return this.#bytes + this.#entries.length * ENTRY_MEMORY + this.#blockOverhead;
   }
 
   get length(): number {
@@ -77,33 +96,51 @@ export class LogTail {
   copy(): readonly Entry[] {
     const from = Math.max(0, this.#copiedIndex + 1 - this.firstIndex);
     const originals = this.#entries.slice(from);
-    const bytes = new Uint8Array(originals.reduce((sum, entry) => sum + entrySize(entry), 0));
-    countReferences(bytes);
-    let at = 0;
+    this.#reserve(originals.reduce((sum, entry) => sum + (isEmpty(entry) ? 0 : entrySize(entry)), 0));
     for (const [place, original] of originals.entries()) {
-      assertNotFreed(original.payload);
-      bytes.set(original.header, at);
-      bytes.set(original.payload, at + original.header.length);
-      const copy = decodeEntry(bytes, at);
-      retain(copy.payload);
-      this.#entries[from + place] = copy;
-      this.#copiedIndex = copy.index;
-      at += entrySize(copy);
+      this.#entries[from + place] = this.#copyOf(original);
+      this.#copiedIndex = original.index;
     }
-    release(bytes);
     return this.#entries.slice(from);
+  }
+
+  /** The tail has a reference to the result's payload. */
+  #copyOf(original: Entry): Entry {
+    assertNotFreed(original.payload);
+    retain(isEmpty(original) ? original.payload : this.#block);
+    if (isEmpty(original)) return original;
+    const copy = new HeldEntry(original, this.#block, this.#filled);
+    this.#filled += entrySize(original);
+    this.#blockOverhead -= entrySize(original);
+    return copy;
+  }
+
+  /** Makes room in the block. Blocks grow with the tail, so a busy log needs few and a quiet one wastes little. */
+  #reserve(bytes: number): void {
+    if (this.#filled + bytes <= this.#block.length) return;
+    this.#closeBlock();
+    this.#block = new Uint8Array(Math.max(bytes, Math.min(this.#bytes >> 1, MAX_SPARE_BYTES)));
+    this.#blockOverhead += BLOCK_MEMORY + this.#block.length;
+    countReferences(this.#block);
+  }
+
+  /** The block is freed once its entries are. */
+  #closeBlock(): void {
+    release(this.#block);
+    this.#block = NO_BLOCK;
+    this.#filled = 0;
   }
 
   /** Returns about `maxBytes` of the oldest entries, none above `untilIndex`. There must be at least one such entry. */
   run(untilIndex: number, maxBytes: number): Run {
-    let count = 0;
+    const entries: Entry[] = [];
     let bytes = 0;
-    for (const entry of this.#entries) {
-      if (entry.index > untilIndex || (count > 0 && bytes >= maxBytes)) break;
+    for (const held of this.#entries) {
+      if (held.index > untilIndex || (entries.length > 0 && bytes >= maxBytes)) break;
+      const entry = HeldEntry.decoded(held);
+      entries.push(entry);
       bytes += entrySize(entry);
-      count++;
     }
-    const entries = this.#entries.slice(0, count);
     return { entries, bytes, last: must(entries.at(-1), 'entries are pending') };
   }
 
@@ -112,12 +149,16 @@ export class LogTail {
     this.#entries = this.#entries.slice(entries.length);
     this.#bytes -= bytes;
     for (const { index, payload } of entries) if (index <= this.#copiedIndex) release(payload);
+    if (this.firstIndex <= this.#copiedIndex) return;
+    this.#closeBlock();
+    this.#blockOverhead = 0;
   }
 
   /** Discards the tail. Later reads throw the error, because an empty result would wrongly suggest that there were no records. */
   retire(error: FlotillaError): void {
     this.#entries = [];
     this.#bytes = 0;
+    this.#closeBlock();
     this.#retired = error;
   }
 
@@ -131,10 +172,11 @@ export class LogTail {
       const entry = this.#entries[i];
       if (entry === undefined || entry.nextOffset > untilOffset) break;
       if (!isRecordBatch(entry)) continue;
-      if (bytes > 0 && bytes + entry.payload.length > maxBytes) break;
-      retain(entry.payload);
-      chunks.push(entry.payload);
-      bytes += entry.payload.length;
+      const { payload } = entry;
+      if (bytes > 0 && bytes + payload.length > maxBytes) break;
+      retain(payload);
+      chunks.push(payload);
+      bytes += payload.length;
       nextOffset = entry.nextOffset;
     }
     return { chunks, bytes, nextOffset, release: releaseOnce(chunks) };
@@ -159,7 +201,7 @@ export class LogTail {
       const entry = this.#entries[i];
       if (entry === undefined || (bytes > 0 && bytes + entrySize(entry) > maxBytes)) break;
       pin(entry.payload);
-      entries.push(entry);
+      entries.push(HeldEntry.decoded(entry));
       bytes += entrySize(entry);
     }
     return entries;
@@ -192,4 +234,9 @@ function releaseOnce(chunks: readonly Uint8Array[]): () => void {
   return () => {
     for (const chunk of held.splice(0)) release(chunk);
   };
+}
+
+/** Such an entry has a header of its own, and keeps no message in memory. */
+function isEmpty({ payload }: Entry): boolean {
+  return payload.length === 0;
 }

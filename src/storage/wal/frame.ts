@@ -121,7 +121,9 @@ export function frameBytes(rowCount: number, bodyLength: number): number {
  */
 export class FrameBuffer {
   #bytes = new Uint8Array(16 * PAGE_BYTES);
-  #view = new DataView(this.#bytes.buffer);
+  /** The header and the directory are encoded here. V8 does not optimize single stores into memory that is aligned to pages. */
+  #head = new Uint8Array(PAGE_BYTES);
+  #view = new DataView(this.#head.buffer);
   readonly #crc32: Crc32;
 
   constructor(crc32: Crc32) {
@@ -133,38 +135,42 @@ export class FrameBuffer {
     let bodyLength = 0;
     for (const row of rows) bodyLength += bytesOf(row.entries);
     const length = frameBytes(rows.length, bodyLength);
-    this.#reserve(length);
     const bodyStart = FRAME_HEADER_BYTES + rows.length * ROW_BYTES;
+    this.#reserve(length, bodyStart);
+    const bytes = this.#bytes;
+    const head = this.#head;
     let at = bodyStart;
     for (let i = 0; i < rows.length; i++) {
-      const row = rows[i];
-      if (row === undefined) continue;
-      const end = copyEntries(row.entries, this.#bytes, at);
+      const row = rows[i] as NewRow;
+      const end = copyEntries(row.entries, bytes, at);
       this.#putRow(FRAME_HEADER_BYTES + i * ROW_BYTES, row, at, end - at);
       at = end;
     }
-    const bytes = this.#bytes;
-    const directory = bytes.subarray(FRAME_HEADER_BYTES, bodyStart);
+    const directory = head.subarray(FRAME_HEADER_BYTES, bodyStart);
     this.#putHeader(frame, length, rows.length, bodyLength, this.#crc32(directory));
-    const checksum = this.#crc32(bytes.subarray(FRAME_HEADER_BYTES, at), this.#crc32(bytes.subarray(0, 56)));
+    bytes.set(directory, FRAME_HEADER_BYTES);
+    const checksum = this.#crc32(bytes.subarray(FRAME_HEADER_BYTES, at), this.#crc32(head.subarray(0, 56)));
     this.#view.setUint32(56, checksum);
-    this.#view.setUint32(60, this.#crc32(bytes.subarray(0, 60)));
+    this.#view.setUint32(60, this.#crc32(head.subarray(0, 60)));
+    const header = head.subarray(0, FRAME_HEADER_BYTES);
     const trailer = length - FRAME_HEADER_BYTES;
+    bytes.set(header, 0);
     bytes.fill(0, at, trailer - directory.length);
-    bytes.copyWithin(trailer - directory.length, FRAME_HEADER_BYTES, bodyStart);
-    bytes.copyWithin(trailer, 0, FRAME_HEADER_BYTES);
+    bytes.set(directory, trailer - directory.length);
+    bytes.set(header, trailer);
     return { bytes: bytes.subarray(0, length), checksum };
   }
 
-  #reserve(length: number): void {
-    if (this.#bytes.length >= length) return;
-    this.#bytes = pageAligned(Math.max(length, 2 * this.#bytes.length));
-    this.#view = new DataView(this.#bytes.buffer, 0, this.#bytes.length);
+  #reserve(length: number, headLength: number): void {
+    if (this.#bytes.length < length) this.#bytes = pageAligned(Math.max(length, 2 * this.#bytes.length));
+    if (this.#head.length >= headLength) return;
+    this.#head = new Uint8Array(2 * headLength);
+    this.#view = new DataView(this.#head.buffer);
   }
 
   #putRow(at: number, row: NewRow, position: number, bytes: number): void {
     const view = this.#view;
-    writeGroupKey(this.#bytes, at, row.group);
+    writeGroupKey(this.#head, at, row.group);
     view.setUint32(at + 24, (row.kind << 24) | ((row.damaged ? 1 : 0) << 16));
     view.setUint32(at + 28, row.term);
     putUint53(view, at + 32, row.index);

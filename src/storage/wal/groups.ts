@@ -6,6 +6,7 @@ import type { GroupKey } from '../../base/ids.ts';
 import type { Entry } from '../../raft/core/entry.ts';
 import { entrySize } from '../../raft/core/entry-codec.ts';
 import type { HardState } from '../../raft/core/types.ts';
+import { HeldEntry } from '../held-entry.ts';
 import { areFewNoops } from '../payload.ts';
 import { type NewRow, RowKind } from './frame.ts';
 
@@ -144,11 +145,11 @@ export class WalGroup {
     const runs: Entry[][] = [];
     let run: Entry[] | undefined;
     for (let i = 0; i < this.#entries.length; i++) {
-      const entry = this.#entries[i];
-      if (entry === undefined || this.#generations[i] !== generation) {
+      if (this.#generations[i] !== generation) {
         run = undefined;
         continue;
       }
+      const entry = HeldEntry.decoded(this.#entries[i] as Entry);
       if (run === undefined) {
         run = [];
         runs.push(run);

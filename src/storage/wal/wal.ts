@@ -9,6 +9,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { GroupKey } from '../../base/ids.ts';
 import type { Entry } from '../../raft/core/entry.ts';
 import type { HardState } from '../../raft/core/types.ts';
+import { HeldEntry } from '../held-entry.ts';
 import type { RecoveredGroup, WalStatistics, WalWrite, WriteAheadLog } from '../types.ts';
 import type { WalFiles } from './files.ts';
 import { RowKind } from './frame.ts';
@@ -145,7 +146,7 @@ export class Wal implements WriteAheadLog {
   stateOf(key: GroupKey): RecoveredGroup | undefined {
     const group = this.#groups.get(key);
     for (const { payload } of group?.liveEntries ?? []) pin(payload);
-    return group && { hardState: group.hardState, entries: [...group.liveEntries], whole: !group.damaged };
+    return group && { hardState: group.hardState, entries: group.liveEntries.map(HeldEntry.decoded), whole: !group.damaged };
   }
 
   markDamaged(key: GroupKey): Promise<void> {

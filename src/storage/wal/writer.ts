@@ -256,14 +256,9 @@ export class WalWriter {
     if (this.queue.empty) return;
     if (this.#grantedBytes() <= 0) await this.#stall.waitFor(() => this.#awaitGrant());
     const { records, bytes } = this.queue.take(this.#grantedBytes());
-    let rowCount = 0;
-    for (const record of records) if (record.group !== undefined) rowCount++;
-    if (frameBytes(rowCount, bytes - rowCount * ROW_BYTES) > this.#remainingBytes(true)) await this.#rotate();
-    const rows: NewRow[] = [];
-    for (const record of records) this.#apply(record, rows);
-    await this.#writeFrame(rows, false);
-    for (const { group, kind, index, extra } of records)
-      if (kind === RowKind.synced && group !== undefined) group.syncedDurably = Math.max(group.syncedDurably, index - extra);
+    if (frameBytesOf(records, bytes) > this.#remainingBytes(true)) await this.#rotate();
+    await this.#writeFrame(this.#applyAll(records), false);
+    noteDurable(records);
     this.queue.completed(bytes);
     this.#prepare();
   }
@@ -284,6 +279,12 @@ export class WalWriter {
     const { files, fileBytes } = this.#options.settings;
     const moreFiles = Math.max(this.#files.freeCount, 2 * files - this.#files.usedCount);
     return Math.max(0, this.#remainingBytes(true)) + moreFiles * Math.max(0, fileBytes - this.#headBytes - this.#reserveIn(fileBytes));
+  }
+
+  #applyAll(records: readonly WalRecord[]): NewRow[] {
+    const rows: NewRow[] = [];
+    for (const record of records) this.#apply(record, rows);
+    return rows;
   }
 
   /** Applies a record to the group's state and adds its row to the frame. It becomes durable with that frame. */
@@ -444,9 +445,8 @@ export class WalWriter {
     do {
       const { records, bytes } = moves.take();
       moved += bytes;
-      if (frameBytes(records.length, bytes - records.length * ROW_BYTES) > this.#remainingBytes(false)) return false;
-      const rows: NewRow[] = [];
-      for (const record of records) this.#apply(record, rows);
+      if (frameBytesOf(records, bytes) > this.#remainingBytes(false)) return false;
+      const rows = this.#applyAll(records);
       // Declare the file void in the frame with its last moved entries. Then either all of them are durable, or the old file is still
       // valid.
       // The new oldest generation is not simply the next number, because a crash during a switch uses up a generation that has no file.
@@ -505,6 +505,18 @@ export class WalWriter {
     this.queue.failAll(this.#failure);
     this.#options.failed(this.#failure);
   }
+}
+
+/** `bytes` is the size of the records, with one row each. */
+function frameBytesOf(records: readonly WalRecord[], bytes: number): number {
+  let rowCount = 0;
+  for (const { group } of records) if (group !== undefined) rowCount++;
+  return frameBytes(rowCount, bytes - rowCount * ROW_BYTES);
+}
+
+function noteDurable(records: readonly WalRecord[]): void {
+  for (const { group, kind, index, extra } of records)
+    if (kind === RowKind.synced && group !== undefined) group.syncedDurably = Math.max(group.syncedDurably, index - extra);
 }
 
 function rowOf(group: WalGroup, record: Pick<NewRow, 'kind' | 'term' | 'index' | 'extra' | 'entries'>): NewRow {

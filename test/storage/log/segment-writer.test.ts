@@ -30,7 +30,7 @@ class FakeLog implements WritableLog {
   }
   hold() {
     this.#done.push(`${this.name} ${this.isReady ? 'holds' : 'cannot hold'}`);
-    return this.isReady ? { bytes: this.pendingBytes, entries: 0 } : undefined;
+    return this.isReady ? { bytes: this.pendingBytes, memory: this.pendingBytes } : undefined;
   }
   write = () => this.#does('writes');
   flush = () => this.#does('flushes');

@@ -1,0 +1,62 @@
+import { readUint32, readUint64 } from '../base/big-endian.ts';
+import { ENTRY_HEADER_BYTES, type Entry, type EntryKind } from '../raft/core/entry.ts';
+import { decodeEntry } from '../raft/core/entry-codec.ts';
+
+/**
+ * A copy of an entry in a block of a held tail. It reads its fields from there, as raft/core/entry.ts lays them out. A decoded entry with
+ * its two views takes several times the memory, and a broker holds a hundred thousand.
+ */
+export class HeldEntry implements Entry {
+  readonly index: number;
+  readonly term: number;
+  readonly #block: Uint8Array;
+  readonly #at: number;
+
+  /** Copies the entry to that position. */
+  constructor({ index, term, header, payload }: Entry, block: Uint8Array, at: number) {
+    block.set(header, at);
+    block.set(payload, at + ENTRY_HEADER_BYTES);
+    this.index = index;
+    this.term = term;
+    this.#block = block;
+    this.#at = at;
+  }
+
+  get kind(): EntryKind {
+    return this.#block[this.#at + 20] as EntryKind;
+  }
+
+  get nextOffset(): number {
+    return readUint64(this.#block, this.#at + 24);
+  }
+
+  get payloadChecksum(): number {
+    return readUint32(this.#block, this.#at + 32);
+  }
+
+  get recordCount(): number {
+    return readUint32(this.#block, this.#at + 36);
+  }
+
+  get chainHigh(): number {
+    return readUint32(this.#block, this.#at + 40);
+  }
+
+  get chainLow(): number {
+    return readUint32(this.#block, this.#at + 44);
+  }
+
+  get header(): Uint8Array {
+    return this.#block.subarray(this.#at, this.#at + ENTRY_HEADER_BYTES);
+  }
+
+  get payload(): Uint8Array {
+    const start = this.#at + ENTRY_HEADER_BYTES;
+    return this.#block.subarray(start, start + readUint32(this.#block, this.#at + 4));
+  }
+
+  /** Returns the entry with plain fields, for code that reads them often or passes them on. */
+  static decoded(entry: Entry): Entry {
+    return entry instanceof HeldEntry ? decodeEntry(entry.#block, entry.#at) : entry;
+  }
+}
