@@ -523,6 +523,7 @@ export class RaftReplica implements Replica {
     this.#owner.appended(fresh);
   }
 
+  /** Every turn asks this. It stands apart because each call of `#notifyLeadership` allocates a closure's context. */
   get #hasOtherLeadership(): boolean {
     const { role, term, leader } = this.core;
     return role !== this.#leadership.role || term !== this.#leadership.term || leader !== this.#announcedLeader;
