@@ -4,7 +4,7 @@
  */
 import { BrokerAuthorizer } from '../src/broker/access/authorization/broker-authorizer.ts';
 import { applyRecords } from '../src/metadata/apply.ts';
-import { SECURITY_LEVEL } from '../src/metadata/records.ts';
+import { SECURITY_LEVEL } from '../src/metadata/feature-levels.ts';
 import { MetadataStore } from '../src/metadata/view.ts';
 import { nodeEnvironment } from '../src/platform/environment.ts';
 import type { AccessRequest, Acl } from '../src/security/acl.ts';

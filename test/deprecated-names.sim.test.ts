@@ -9,7 +9,8 @@ import type { ReplicaPlan } from '../src/http/api/admin/replicas.ts';
 import { reasonsOf } from '../src/http/api/live/reasons.ts';
 import { RateLimitedLog } from '../src/port/rate-limited-log.ts';
 import { TestCluster } from '../src/testing/index.ts';
-import { FakeCluster, flotilla } from './cli/fake.ts';
+import { flotilla } from './cli/command-line.ts';
+import { FakeCluster } from './cli/fake.ts';
 import { ApiClient } from './http/api/api-client.ts';
 import { startWebCluster, type WebCluster } from './http/web-cluster.ts';
 

@@ -21,9 +21,10 @@ import {
   Controller as Service,
 } from '../gen/flotilla/v1/controller_pb.ts';
 import { encodeImage } from '../metadata/checkpoint.ts';
+import { MOVING_REPLICAS_LEVEL } from '../metadata/feature-levels.ts';
 import { ALL_ROLES, type MetadataView } from '../metadata/image.ts';
 import { metadataMachine } from '../metadata/machine.ts';
-import { MOVING_REPLICAS_LEVEL, metadataCodec } from '../metadata/records.ts';
+import { metadataCodec } from '../metadata/records.ts';
 import { type Entry, EntryKind } from '../raft/core/entry.ts';
 import { type RpcService, type RpcStream, type StreamReceiver, streamHandler, unaryHandler } from '../rpc/types.ts';
 import { encodeRecords } from '../rsm/codec.ts';

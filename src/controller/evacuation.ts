@@ -10,6 +10,7 @@
 import { compareBySharedDomains, type Domains, domainsOf, mayHold } from '../base/failure-domains.ts';
 import type { BrokerId } from '../base/ids.ts';
 import { isInternal } from '../base/internal-topics.ts';
+import { MOVING_REPLICAS_LEVEL } from '../metadata/feature-levels.ts';
 import {
   acceptsReplicas,
   type BrokerRegistration,
@@ -19,7 +20,7 @@ import {
   type PartitionImage,
   type TopicImage,
 } from '../metadata/image.ts';
-import { type MetadataRecord, MOVING_REPLICAS_LEVEL } from '../metadata/records.ts';
+import type { MetadataRecord } from '../metadata/records.ts';
 import { heldOn, ReplicaIds, targetRecord, wantedReplicas } from './reassignment.ts';
 import { hasHealthyMajority, isHealthy } from './repair.ts';
 

@@ -1,8 +1,8 @@
 /** Records the lagging replicas that partition leaders report. See metadata/lagging.ts. */
 import type { TopicId } from '../base/ids.ts';
+import { KAFKA_PARITY_LEVEL } from '../metadata/feature-levels.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import { type LaggingList, type LaggingRecord, withLagging } from '../metadata/lagging.ts';
-import { KAFKA_PARITY_LEVEL } from '../metadata/records.ts';
 import type { ReplicaReport } from './types.ts';
 
 /** Ignores what a former leader reports. A fenced broker keeps lagging, because it may be behind when it returns. */

@@ -12,8 +12,9 @@
  * draining cause no changes.
  */
 import type { BrokerId, TopicId } from '../base/ids.ts';
+import { MOVING_REPLICAS_LEVEL } from '../metadata/feature-levels.ts';
 import type { MetadataImage } from '../metadata/image.ts';
-import { type MetadataRecord, MOVING_REPLICAS_LEVEL } from '../metadata/records.ts';
+import type { MetadataRecord } from '../metadata/records.ts';
 import { isLost, targetRecord } from './reassignment.ts';
 import { type BalanceMove, type BalancePartition, LOAD_BEGIN, planLeaders } from './replica-balance.ts';
 import type { LeaderLoad } from './types.ts';

@@ -8,16 +8,16 @@ import { unreachable } from '../base/assert.ts';
 import { FlotillaError } from '../base/errors.ts';
 import type { BrokerId } from '../base/ids.ts';
 import { SCHEMAS_TOPIC, TRANSACTIONS_TOPIC } from '../base/internal-topics.ts';
-import type { MetadataImage } from '../metadata/image.ts';
 import {
   FEATURE_LEVEL,
   KAFKA_PARITY_LEVEL,
-  type MetadataRecord,
   OPERATIONS_LEVEL,
   SECURITY_LEVEL,
   TRANSACTIONS_LEVEL,
   WORKERS_LEVEL,
-} from '../metadata/records.ts';
+} from '../metadata/feature-levels.ts';
+import type { MetadataImage } from '../metadata/image.ts';
+import type { MetadataRecord } from '../metadata/records.ts';
 import { hasSchemaId, type SchemaIdsRecord } from '../metadata/schema-ids.ts';
 import type { Configuration } from '../raft/core/types.ts';
 import type { Acl } from '../security/acl.ts';

@@ -3,8 +3,9 @@
  * functions of the newest image, which the runtime runs on the leading controller. For the survivor's side, see broker/succession.ts.
  */
 import { FlotillaError } from '../base/errors.ts';
+import { OPERATIONS_LEVEL } from '../metadata/feature-levels.ts';
 import { type MetadataImage, namedReplicas, type PartitionImage, type TopicImage } from '../metadata/image.ts';
-import { type MetadataRecord, OPERATIONS_LEVEL } from '../metadata/records.ts';
+import type { MetadataRecord } from '../metadata/records.ts';
 import { TargetBrokers } from './evacuation.ts';
 import { heldOn, isLost, ReplicaIds, targetRecord, wantedReplicas } from './reassignment.ts';
 import { hasHealthyMajority, isHealthy, REPAIRS_PER_ENTRY, type Repairs } from './repair.ts';

@@ -12,9 +12,10 @@
  */
 import { FlotillaError } from '../base/errors.ts';
 import type { BrokerId, ReplicaId } from '../base/ids.ts';
+import { MOVING_REPLICAS_LEVEL } from '../metadata/feature-levels.ts';
 import { type MetadataImage, namedReplicas, type PartitionImage, type ReplicaAssignment, type TopicImage } from '../metadata/image.ts';
 import { leavingOf } from '../metadata/partition-replicas.ts';
-import { type MetadataRecord, MOVING_REPLICAS_LEVEL, type SetTargetRecord } from '../metadata/records.ts';
+import type { MetadataRecord, SetTargetRecord } from '../metadata/records.ts';
 import { findTopic } from './topics.ts';
 import type { CommittedConfiguration, Reassignment, ReplicaReport } from './types.ts';
 

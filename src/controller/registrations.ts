@@ -5,8 +5,9 @@
 
 import { FlotillaError } from '../base/errors.ts';
 import type { BrokerId } from '../base/ids.ts';
+import { MACHINES_LEVEL, OPERATIONS_LEVEL } from '../metadata/feature-levels.ts';
 import type { BrokerRegistration, MetadataImage } from '../metadata/image.ts';
-import { MACHINES_LEVEL, type MetadataRecord, OPERATIONS_LEVEL } from '../metadata/records.ts';
+import type { MetadataRecord } from '../metadata/records.ts';
 import type { DirectoryIdentity } from './formation.ts';
 import { checkLevel } from './operations.ts';
 import type { RegisterBroker } from './types.ts';

@@ -5,8 +5,10 @@
  * A repair never exceeds what the group can tolerate. A voter is replaced only while a majority of the voters is intact and on live
  * brokers. With fewer, the group could not change its members anyway, and the other replicas may hold the only copy of the data.
  */
+
+import { MOVING_REPLICAS_LEVEL } from '../metadata/feature-levels.ts';
 import type { MetadataImage, PartitionImage, ReplicaAssignment } from '../metadata/image.ts';
-import { type MetadataRecord, MOVING_REPLICAS_LEVEL } from '../metadata/records.ts';
+import type { MetadataRecord } from '../metadata/records.ts';
 import { heldOn, isLost, ReplicaIds, targetRecord, wantedReplicas } from './reassignment.ts';
 
 /** The maximum number of partitions that one entry repairs. The rest follow in the next entry. */

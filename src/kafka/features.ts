@@ -1,6 +1,7 @@
 /** The cluster's features and their levels, as Kafka clients and tools know them. */
+
+import { FEATURE_LEVEL, MIN_FEATURE_LEVEL, QUEUES_LEVEL, TRANSACTIONS_LEVEL } from '../metadata/feature-levels.ts';
 import type { MetadataImage } from '../metadata/image.ts';
-import { FEATURE_LEVEL, MIN_FEATURE_LEVEL, QUEUES_LEVEL, TRANSACTIONS_LEVEL } from '../metadata/records.ts';
 
 /** Determines which records and requests brokers write. It is raised once all brokers are upgraded. */
 export const CLUSTER_FEATURE = 'flotilla.version';

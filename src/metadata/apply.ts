@@ -4,6 +4,7 @@
  */
 import { assert, must, unreachable } from '../base/assert.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
+import { KAFKA_PARITY_LEVEL } from './feature-levels.ts';
 import { type GroupConfigsRecord, noGroupConfigs, withGroupConfigs } from './group-configs.ts';
 import {
   ALL_ROLES,
@@ -18,16 +19,15 @@ import {
 import { withLagging, withoutBroker } from './lagging.ts';
 import { asCreated, committed, failed, leavingOf, recovered, targeted, withoutTarget } from './partition-replicas.ts';
 import { PersistentMap } from './persistent-map.ts';
-import {
-  type AddPartitionsRecord,
-  type BrokerConfigRecord,
-  type CreateTopicRecord,
-  KAFKA_PARITY_LEVEL,
-  type MetadataRecord,
-  type PartitionLeaderRecord,
-  type RegisterBrokerRecord,
-  type SetTargetRecord,
-  type SetTargetsRecord,
+import type {
+  AddPartitionsRecord,
+  BrokerConfigRecord,
+  CreateTopicRecord,
+  MetadataRecord,
+  PartitionLeaderRecord,
+  RegisterBrokerRecord,
+  SetTargetRecord,
+  SetTargetsRecord,
 } from './records.ts';
 import { type SchemaIdsRecord, withSchemaId } from './schema-ids.ts';
 import { emptySecurity } from './security.ts';

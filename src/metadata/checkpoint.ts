@@ -32,6 +32,14 @@
 import { must } from '../base/assert.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
 import { ByteReader, ByteWriter, MalformedRecordError } from '../rsm/codec.ts';
+import {
+  KAFKA_PARITY_LEVEL,
+  MACHINES_LEVEL,
+  MOVING_REPLICAS_LEVEL,
+  OPERATIONS_LEVEL,
+  SECURITY_LEVEL,
+  WORKERS_LEVEL,
+} from './feature-levels.ts';
 import { noGroupConfigs, readGroupConfigs, writeGroupConfigs } from './group-configs.ts';
 import {
   ALL_ROLES,
@@ -48,18 +56,12 @@ import { readLagging, writeLagging } from './lagging.ts';
 import { asCreated } from './partition-replicas.ts';
 import { PersistentMap } from './persistent-map.ts';
 import {
-  KAFKA_PARITY_LEVEL,
-  MACHINES_LEVEL,
-  MOVING_REPLICAS_LEVEL,
-  OPERATIONS_LEVEL,
   readBrokerState,
   readOptional,
   readRecovery,
   readRegistrationInfo,
   readReplicas as readReplicasWithDisks,
   readRoles,
-  SECURITY_LEVEL,
-  WORKERS_LEVEL,
   writeOptional,
   writeRecovery,
   writeRegistrationInfo,

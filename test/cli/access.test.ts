@@ -7,7 +7,8 @@ import type { Command } from 'commander';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
 import { defineProgram } from '../../src/cli/program.ts';
-import { FakeCluster, flotilla, type Setting } from './fake.ts';
+import { flotilla, type Setting } from './command-line.ts';
+import { FakeCluster } from './fake.ts';
 
 const PEM = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n';
 let home: string;

@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
 import { defineProgram } from '../../src/cli/program.ts';
 import { UnreachableBrokerError } from '../../src/client/cluster/reachability.ts';
-import { FakeCluster, flotilla, ordersWith } from './fake.ts';
+import { flotilla } from './command-line.ts';
+import { FakeCluster, ordersWith } from './fake.ts';
 import { useVirtualClock } from './virtual-clock.ts';
 
 describe('exit codes', () => {

@@ -4,7 +4,7 @@ import { PASSIVE_HEADER } from '../../src/base/connect-http.ts';
 import { connectCluster } from '../../src/cli/connect.ts';
 import { freePorts, TemporaryDirectory } from '../processes.ts';
 import { Running } from '../worker/processes.ts';
-import { flotilla } from './fake.ts';
+import { flotilla } from './command-line.ts';
 
 test('under `flotilla dev`, connectors from two files copy lines through a topic', async () => {
   using directory = new TemporaryDirectory();

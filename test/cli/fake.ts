@@ -1,11 +1,7 @@
-/** An in-memory cluster with the interface of the SDK's client, and streams that capture their output. */
+/** An in-memory cluster with the interface of the SDK's client. */
 
-import { Readable, Writable } from 'node:stream';
 import { FlotillaError } from '../../src/base/errors.ts';
-import type { Streams } from '../../src/cli/io.ts';
-import { execute } from '../../src/cli/main.ts';
 import type { LineRecord } from '../../src/cli/records/json.ts';
-import type { Connect } from '../../src/cli/session.ts';
 import { featuresOf } from '../../src/client/admin/features.ts';
 import { lagOf } from '../../src/client/admin/group-lag.ts';
 import type {
@@ -527,59 +523,6 @@ function offsetOf(log: readonly ConsumerRecord[], at: OffsetSpec): number {
 function startOf(log: readonly ConsumerRecord[], from: OffsetSpec): number {
   const offset = offsetOf(log, from);
   return offset === -1 ? log.length : offset;
-}
-
-export interface Outcome {
-  readonly code: number;
-  readonly out: string;
-  readonly bytes: Buffer;
-  readonly err: string;
-  /** Stdout, parsed as one JSON document. */
-  readonly json: unknown;
-}
-
-export interface Setting {
-  readonly cluster?: FakeCluster;
-  /** Used instead of `cluster`. */
-  readonly connect?: Connect;
-  readonly stdin?: string | Uint8Array | Readable;
-  readonly env?: Readonly<Record<string, string>>;
-  /** Receives each line of stdout, and may close the stream. */
-  readonly stdout?: Writable;
-  readonly interrupt?: (interrupt: () => void) => void;
-}
-
-/** Runs a command line against a fake cluster. */
-export async function flotilla(argv: readonly string[], setting: Setting = {}): Promise<Outcome> {
-  const out: Buffer[] = [];
-  const err: Buffer[] = [];
-  const { stdin = '', cluster = new FakeCluster() } = setting;
-  const streams: Streams = {
-    stdin: stdin instanceof Readable ? stdin : Readable.from([Buffer.from(stdin)]),
-    stdout: setting.stdout ?? collect(out),
-    stderr: collect(err),
-    env: setting.env ?? {},
-  };
-  const code = await execute(argv, streams, setting.connect ?? (() => cluster.connect()), setting.interrupt);
-  const bytes = Buffer.concat(out);
-  return {
-    code,
-    out: bytes.toString(),
-    bytes,
-    err: Buffer.concat(err).toString(),
-    get json() {
-      return JSON.parse(bytes.toString());
-    },
-  };
-}
-
-function collect(chunks: Buffer[]): Writable {
-  return new Writable({
-    write(chunk: Buffer, _encoding, done) {
-      chunks.push(Buffer.from(chunk));
-      done();
-    },
-  });
 }
 
 /** Creates a cluster whose topic `orders` has three partitions. The values are distributed over them round-robin. */

@@ -7,7 +7,7 @@ import { shellWord } from '../../src/base/format-value.ts';
 import { connectCluster } from '../../src/cli/connect.ts';
 import { freePorts, TemporaryDirectory } from '../processes.ts';
 import { Running } from '../worker/processes.ts';
-import { flotilla } from './fake.ts';
+import { flotilla } from './command-line.ts';
 import { screenOf } from './sql/mock.ts';
 
 const directory = new TemporaryDirectory();

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { must } from '../../src/base/assert.ts';
 import { type Client, normalizeAcl, normalizeOffsetSpec, normalizeQuotaEntity, type ReceivedBatch } from '../../src/client/index.ts';
-import { FEATURE_LEVEL } from '../../src/metadata/records.ts';
+import { FEATURE_LEVEL } from '../../src/metadata/feature-levels.ts';
 import { TestCluster } from '../../src/testing/index.ts';
 
 const NOON = Date.parse('2026-03-01T12:00:00Z');

@@ -7,8 +7,8 @@ import { wantedReplicas } from '../../src/controller/reassignment.ts';
 import { BUSY_TIMEOUTS } from '../../src/controller/sessions.ts';
 import type { CreateTopic } from '../../src/controller/types.ts';
 import { encodeImage } from '../../src/metadata/checkpoint.ts';
+import { FEATURE_LEVEL } from '../../src/metadata/feature-levels.ts';
 import type { BrokerState } from '../../src/metadata/image.ts';
-import { FEATURE_LEVEL } from '../../src/metadata/records.ts';
 import { FakeGroup, ManualEnvironment, neverAborted, outcome, settled } from '../rsm/fakes.ts';
 import { cluster, clusterId, directory, Node } from './nodes.ts';
 

@@ -10,7 +10,7 @@ import { wantedReplicas } from '../../src/controller/reassignment.ts';
 import { REPAIRS_PER_ENTRY } from '../../src/controller/repair.ts';
 import type { Operation } from '../../src/controller/types.ts';
 import { encodeImage } from '../../src/metadata/checkpoint.ts';
-import { FEATURE_LEVEL } from '../../src/metadata/records.ts';
+import { FEATURE_LEVEL } from '../../src/metadata/feature-levels.ts';
 import { FakeGroup, neverAborted, outcome, settled } from '../rsm/fakes.ts';
 import { cluster, directory, Node } from './nodes.ts';
 

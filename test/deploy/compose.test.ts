@@ -9,7 +9,7 @@ import { loadConfig } from '../../src/broker/config/config.ts';
 import { exposedListeners } from '../../src/broker/config/protection.ts';
 import { readSources } from '../../src/cli/files/config.ts';
 import { readWorkerConfig } from '../../src/cli/worker/config.ts';
-import { flotilla } from '../cli/fake.ts';
+import { flotilla } from '../cli/command-line.ts';
 import { TemporaryDirectory } from '../processes.ts';
 import { STATE_DIRECTORY } from './queries.ts';
 

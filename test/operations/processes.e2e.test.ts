@@ -5,7 +5,7 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterEach, expect, test } from 'vitest';
 import { connect } from '../../src/client/index.ts';
 import { isAlive } from '../../src/platform/process/alive.ts';
-import { flotilla } from '../cli/fake.ts';
+import { flotilla } from '../cli/command-line.ts';
 import { BrokerUnderTest, freePorts, run, TemporaryDirectory, until } from '../processes.ts';
 
 const SMALL = ['flotilla.wal.file.bytes=1MiB', 'flotilla.disk.reserve.bytes=0', 'offsets.topic.num.partitions=1'];

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { expect, test } from 'vitest';
 import { connect } from '../../src/client/index.ts';
-import { flotilla } from '../cli/fake.ts';
+import { flotilla } from '../cli/command-line.ts';
 import { BrokerUnderTest, freePorts, run, start, TemporaryDirectory } from '../processes.ts';
 
 test('a cluster starts from the files of `security init` and `security issue`, and the profile can log in', async () => {

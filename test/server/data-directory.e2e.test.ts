@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { explainDirectory } from '../../src/server/data-directory.ts';
-import { flotilla } from '../cli/fake.ts';
+import { flotilla } from '../cli/command-line.ts';
 import { run, TemporaryDirectory } from '../processes.ts';
 
 const isRoot = process.getuid?.() === 0;

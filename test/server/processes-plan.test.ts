@@ -5,7 +5,7 @@ import { loadConfig } from '../../src/broker/config/config.ts';
 import { type Found, findProcesses, noteRemoved } from '../../src/server/processes/directories.ts';
 import { automaticCount, planProcesses, type Resources } from '../../src/server/processes/plan.ts';
 import { configOf } from '../../src/server/processes/this-machine.ts';
-import { flotilla } from '../cli/fake.ts';
+import { flotilla } from '../cli/command-line.ts';
 import { TemporaryDirectory } from '../processes.ts';
 
 const GIB = 2 ** 30;

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { connect, FlotillaError } from '../../src/client/index.ts';
-import { FEATURE_LEVEL } from '../../src/metadata/records.ts';
+import { FEATURE_LEVEL } from '../../src/metadata/feature-levels.ts';
 import { frame } from '../../src/schema/framing.ts';
 import { Gaps } from '../jepsen-lite/gaps.ts';
 import { report } from '../jepsen-lite/report.ts';

@@ -5,7 +5,7 @@ import { type FlotillaError, messageOf } from '../../base/errors.ts';
 import type { BrokerId, GroupKey, ReplicaId } from '../../base/ids.ts';
 import type { FormedCluster } from '../../controller/formation.ts';
 import type { Identify } from '../../controller/registrations.ts';
-import { SHARED_FILES_LEVEL } from '../../metadata/records.ts';
+import { SHARED_FILES_LEVEL } from '../../metadata/feature-levels.ts';
 import type { MetadataStore } from '../../metadata/view.ts';
 import { createRaftHost } from '../../raft/raft-host.ts';
 import type { RaftHostSettings } from '../../raft/settings.ts';

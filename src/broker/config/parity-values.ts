@@ -3,7 +3,7 @@
  * `cleanup.policy=`, which keeps every record, it would delete records after a week.
  */
 import { FlotillaError } from '../../base/errors.ts';
-import { KAFKA_PARITY_LEVEL } from '../../metadata/records.ts';
+import { KAFKA_PARITY_LEVEL } from '../../metadata/feature-levels.ts';
 import { topicRows } from './config.ts';
 import { noEffectTopicKey } from './no-effect-topic-keys.ts';
 import { rowOf } from './sources.ts';

@@ -3,8 +3,8 @@
  * `operations/topic-guard.ts` refuses what would break the topic, and health reports what already has.
  */
 import { OFFSETS_TOPIC, SCHEMAS_TOPIC, TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
+import { SCHEMAS_LEVEL, TRANSACTIONS_LEVEL } from '../../metadata/feature-levels.ts';
 import type { MetadataImage, TopicImage } from '../../metadata/image.ts';
-import { SCHEMAS_LEVEL, TRANSACTIONS_LEVEL } from '../../metadata/records.ts';
 import type { BrokerConfig, TopicConfig } from './config.ts';
 import { effectiveTopicConfig } from './dynamic-config.ts';
 import type { TopicKey } from './topic-keys.ts';

@@ -1,7 +1,7 @@
 /** The topic __consumer_offsets, which holds the logs of the group coordinators. */
 import { FlotillaError } from '../../base/errors.ts';
 import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
-import { OPERATIONS_LEVEL } from '../../metadata/records.ts';
+import { OPERATIONS_LEVEL } from '../../metadata/feature-levels.ts';
 import type { GroupConfig } from '../config/groups.ts';
 import { CoordinatorTopic, type CoordinatorTopicContext } from '../coordinators/topic.ts';
 

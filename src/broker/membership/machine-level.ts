@@ -1,7 +1,7 @@
 /**
  * A broker with `broker.machine` registers only when the metadata can store its machine. Otherwise it would count as a separate machine.
  */
-import { MACHINES_LEVEL } from '../../metadata/records.ts';
+import { MACHINES_LEVEL } from '../../metadata/feature-levels.ts';
 
 /**
  * Returns the reason that a broker on this machine cannot register, without a final full stop. Returns undefined if it can, or if the level

@@ -4,7 +4,7 @@ import { release, retain } from '../../base/counted-buffers.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { partitionKey } from '../../coordinator/group/state/partition-key.ts';
-import { QUEUES_LEVEL } from '../../metadata/records.ts';
+import { QUEUES_LEVEL } from '../../metadata/feature-levels.ts';
 import { topicTarget } from '../access/authorization/broker-authorizer.ts';
 import type { Caller } from '../access/caller.ts';
 import { Throttle } from '../access/quotas/throttle.ts';

@@ -14,7 +14,7 @@ import type {
   SyncGroupResult,
 } from '../../coordinator/group/classic/requests.ts';
 import type { CommitOutcome } from '../../coordinator/group/offsets/offsets.ts';
-import { KAFKA_CLIENTS_LEVEL, KAFKA_PARITY_LEVEL } from '../../metadata/records.ts';
+import { KAFKA_CLIENTS_LEVEL, KAFKA_PARITY_LEVEL } from '../../metadata/feature-levels.ts';
 import { type Call, withCallTimeout } from './call.ts';
 import { checkedAssignments, checkedJoin } from './classic-input.ts';
 import { checkNamedGroup, type OffsetInput } from './group-input.ts';

@@ -24,8 +24,8 @@ import {
   TopicReplicasSchema,
   UnlistedTroublesSchema,
 } from '../../gen/flotilla/v1/health_pb.ts';
+import { FEATURE_LEVEL, MIN_FEATURE_LEVEL } from '../../metadata/feature-levels.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
-import { FEATURE_LEVEL, MIN_FEATURE_LEVEL } from '../../metadata/records.ts';
 import type { DiskSpaceLevel, RaftHost } from '../../raft/types.ts';
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { Caller } from '../access/caller.ts';

@@ -1,6 +1,6 @@
 import { FlotillaError } from '../../base/errors.ts';
+import { SCHEMAS_LEVEL } from '../../metadata/feature-levels.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
-import { SCHEMAS_LEVEL } from '../../metadata/records.ts';
 
 /** `what` begins the message. Errors: UNSUPPORTED_VERSION. */
 export function checkSchemasLevel({ featureLevel }: Pick<MetadataImage, 'featureLevel'>, what: string): void {

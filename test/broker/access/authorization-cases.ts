@@ -13,7 +13,7 @@ import { Groups } from '../../../src/gen/flotilla/v1/group_pb.ts';
 import { Security } from '../../../src/gen/flotilla/v1/security_pb.ts';
 import { Transactions } from '../../../src/gen/flotilla/v1/transaction_pb.ts';
 import { apis } from '../../../src/kafka/apis.ts';
-import { FEATURE_LEVEL } from '../../../src/metadata/records.ts';
+import { FEATURE_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import { transactionalBatch } from '../../kafka/transaction-caller.ts';
 import { batch } from '../batches.ts';
 import type { GuardedCluster } from './guarded-cluster.ts';

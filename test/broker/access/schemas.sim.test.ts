@@ -8,7 +8,7 @@ import { Logins, RenewRequestSchema } from '../../../src/gen/flotilla/v1/login_p
 import { Schemas } from '../../../src/gen/flotilla/v1/schema_pb.ts';
 import { ReadSchemasRequestSchema, SchemaPeers } from '../../../src/gen/flotilla/v1/schema_peers_pb.ts';
 import { Clients } from '../../../src/http/api/clients.ts';
-import { SCHEMAS_LEVEL } from '../../../src/metadata/records.ts';
+import { SCHEMAS_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import type { RpcChannel } from '../../../src/rpc/types.ts';
 import { topicOfSubject } from '../../../src/schema/framing.ts';
 import { recordSchema, requestRegistry } from '../schemas/schema-world.ts';

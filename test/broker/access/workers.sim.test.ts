@@ -8,7 +8,7 @@ import { deleteAcls } from '../../../src/kafka/api/delete-acls.ts';
 import { describeAcls } from '../../../src/kafka/api/describe-acls.ts';
 import { describeGroups } from '../../../src/kafka/api/describe-groups.ts';
 import { metadata } from '../../../src/kafka/api/metadata.ts';
-import { WORKERS_LEVEL } from '../../../src/metadata/records.ts';
+import { WORKERS_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import type { MetadataStore } from '../../../src/metadata/view.ts';
 import { asBob, BOB, GuardedCluster, textOfResponse } from './guarded-cluster.ts';
 

@@ -4,7 +4,7 @@ import { FlotillaError } from '../../../src/base/errors.ts';
 import { RELEASE } from '../../../src/base/release.ts';
 import { Client } from '../../../src/client/client.ts';
 import type { ClusterHealth } from '../../../src/client/index.ts';
-import { FEATURE_LEVEL } from '../../../src/metadata/records.ts';
+import { FEATURE_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import type { Connect } from '../../../src/rpc/types.ts';
 import { SimWorld } from '../sim-world.ts';
 

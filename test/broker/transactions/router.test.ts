@@ -8,8 +8,8 @@ import { SEARCH_AFTER_MS } from '../../../src/broker/transactions/leader-search.
 import type { TransactionPeer } from '../../../src/broker/transactions/peer.ts';
 import { TransactionRouter } from '../../../src/broker/transactions/router.ts';
 import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
+import { TRANSACTIONS_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import type { MetadataView } from '../../../src/metadata/image.ts';
-import { TRANSACTIONS_LEVEL } from '../../../src/metadata/records.ts';
 import { ManualEnvironment, settled } from '../manual-environment.ts';
 
 const [orders, states] = ['a', 'b'].map((digit) => digit.repeat(32) as TopicId) as [TopicId, TopicId];

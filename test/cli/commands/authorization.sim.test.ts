@@ -6,7 +6,7 @@ import type { Admin } from '../../../src/client/index.ts';
 import { TestCluster } from '../../../src/testing/test-cluster.ts';
 import { hostOf } from '../../../src/testing/world/cluster.ts';
 import { ALICE, CLOSED, ClosedCluster } from '../../broker/access/closed-cluster.ts';
-import { flotilla, type Setting } from '../fake.ts';
+import { flotilla, type Setting } from '../command-line.ts';
 
 const REAUTH_MS = 2_000;
 let world: ClosedCluster;

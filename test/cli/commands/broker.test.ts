@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { FakeCluster, flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
+import { FakeCluster } from '../fake.ts';
 
 function cluster(): FakeCluster {
   const fake = new FakeCluster();

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { FakeCluster, flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
+import { FakeCluster } from '../fake.ts';
 
 describe('config', () => {
   it('shows each key with its source', async () => {

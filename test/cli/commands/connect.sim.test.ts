@@ -11,7 +11,7 @@ import { answer } from '../../../src/connect/rest/api.ts';
 import { inspectorOf } from '../../../src/connect/task/inspector.ts';
 import { nodeSystem } from '../../../src/worker/system/system.ts';
 import { MockSystem } from '../../connect/mock-system.ts';
-import { flotilla, type Setting } from '../fake.ts';
+import { flotilla, type Setting } from '../command-line.ts';
 import { mockWorker } from '../mock-worker.ts';
 import { useVirtualClock } from '../virtual-clock.ts';
 

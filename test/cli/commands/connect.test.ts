@@ -5,7 +5,7 @@ import { ConnectApi } from '../../../src/cli/connectors/api.ts';
 import type { Session } from '../../../src/cli/session.ts';
 import { TemporaryDirectory } from '../../processes.ts';
 import { testCertificates } from '../../security/certificates.ts';
-import { flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
 import { mockWorker } from '../mock-worker.ts';
 import { useVirtualClock } from '../virtual-clock.ts';
 

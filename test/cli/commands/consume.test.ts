@@ -1,6 +1,7 @@
 import { Writable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { flotilla, ordersWith } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
+import { ordersWith } from '../fake.ts';
 
 describe('consume', () => {
   it('passes --rack to the consumer, and warns if no broker is in that rack', async () => {

@@ -2,7 +2,7 @@
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { TemporaryDirectory } from '../../processes.ts';
-import { flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
 
 const original = 'a'.repeat(32);
 const copy = 'b'.repeat(32);

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { localTime } from '../../../src/base/parse-time.ts';
 import type { GroupMember, GroupOffset } from '../../../src/client/index.ts';
-import { consumerGroup, FakeCluster, flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
+import { consumerGroup, FakeCluster } from '../fake.ts';
 
 const offset = (partition: number, committed: number, more: Partial<GroupOffset> = {}): GroupOffset => {
   return { topic: 'orders', topicId: 'a', partition, offset: committed, metadata: '', acknowledged: [], committedAt: 0, ...more };

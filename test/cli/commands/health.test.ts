@@ -6,7 +6,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { UnreachableBrokerError } from '../../../src/client/cluster/reachability.ts';
 import type { BrokerAnswer, BrokerReport, ClusterHealth, HealthFinding } from '../../../src/client/index.ts';
-import { FakeCluster, flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
+import { FakeCluster } from '../fake.ts';
 import { useVirtualClock } from '../virtual-clock.ts';
 
 const down: HealthFinding = {

@@ -14,7 +14,7 @@ import { initDirectory } from '../../../src/storage/directory/identity.ts';
 import { openStorage } from '../../../src/storage/storage.ts';
 import { TransactionalLog } from '../../record/transactional-log.ts';
 import { A, chainOf, checksums, cleanBy, groupKey, REPLICA, write } from '../../storage/fixture.ts';
-import { flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
 
 const topicId = 'a'.repeat(32);
 let directory: string;

@@ -5,7 +5,8 @@ import { waitLogger } from '../../../src/cli/connect.ts';
 import type { Connect } from '../../../src/cli/session.ts';
 import { LongWaits } from '../../../src/client/telemetry/long-waits.ts';
 import { Deferred } from '../../../src/client/wait.ts';
-import { flotilla, ordersWith } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
+import { ordersWith } from '../fake.ts';
 
 afterEach(() => void vi.useRealTimers());
 

@@ -1,6 +1,7 @@
 /** `flotilla broker` on a cluster whose brokers 1 and 3 share a machine. */
 import { beforeEach, expect, it } from 'vitest';
-import { FakeCluster, flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
+import { FakeCluster } from '../fake.ts';
 
 let cluster: FakeCluster;
 beforeEach(() => {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { RecoveryPlan } from '../../../src/client/index.ts';
-import { FakeCluster, flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
+import { FakeCluster } from '../fake.ts';
 
 function planOf(partition: number, change: Partial<RecoveryPlan> = {}): RecoveryPlan {
   const survivor = { brokerId: 1, replicaId: 7, endOffset: 1204, lastIndex: 1300, lastTerm: 4, log: 'whole', reason: undefined } as const;

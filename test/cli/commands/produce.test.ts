@@ -1,7 +1,8 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
-import { FakeCluster, flotilla, ordersWith } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
+import { FakeCluster, ordersWith } from '../fake.ts';
 
 const text = (value: string) => Buffer.from(value);
 

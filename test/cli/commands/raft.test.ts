@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { duration } from '../../../src/cli/output/format.ts';
 import { table } from '../../../src/cli/output/table.ts';
 import { configuration, group, leading, member, replica, silent } from '../../client/raft/fixtures.ts';
-import { FakeCluster, flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
+import { FakeCluster } from '../fake.ts';
 
 function clusterWith(...groups: ReturnType<typeof group>[]): FakeCluster {
   const cluster = new FakeCluster();

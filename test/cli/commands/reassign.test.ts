@@ -3,7 +3,8 @@ import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { RaftGroupDescription } from '../../../src/client/index.ts';
 import { TemporaryDirectory } from '../../processes.ts';
-import { FakeCluster, flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
+import { FakeCluster } from '../fake.ts';
 import { useVirtualClock } from '../virtual-clock.ts';
 
 const directory = new TemporaryDirectory();

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { StoppedController } from '../../../src/broker/membership/quorum-recovery.ts';
 import { TemporaryDirectory } from '../../processes.ts';
-import { flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
 
 test.each([
   { intact: true, recovered: false },

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { SchemaAdmin } from '../../../src/client/index.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
 import { TemporaryDirectory } from '../../processes.ts';
-import { flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
 
 const directory = new TemporaryDirectory();
 let cluster: TestCluster;

@@ -6,7 +6,7 @@ import { lineDiff } from '../../../src/base/line-diff.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
 import { broken, order, v1, v2 } from '../../client/schemas/shop.ts';
 import { TemporaryDirectory } from '../../processes.ts';
-import { flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
 
 const directory = new TemporaryDirectory();
 let cluster: TestCluster;

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { BrokerScrub } from '../../../src/client/index.ts';
-import { FakeCluster, flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
+import { FakeCluster } from '../fake.ts';
 
 const scrub = (brokerId: number, change: Partial<BrokerScrub> = {}): BrokerScrub => ({
   brokerId,

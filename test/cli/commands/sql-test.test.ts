@@ -4,7 +4,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { root } from '../../../scripts/repository.ts';
 import { MemoryTopics } from '../../../src/sql/cases/memory-topics.ts';
 import { TemporaryDirectory } from '../../processes.ts';
-import { flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
 
 const EXAMPLE = join(root, 'examples/sql/orders.json');
 const STATEMENTS = JSON.stringify([

@@ -5,7 +5,7 @@ import { Writable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { explained, SqlError } from '../../../src/sql/errors.ts';
 import { TemporaryDirectory, until } from '../../processes.ts';
-import { flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
 import { header, mockSql, type Sent, status, terminal } from '../sql/mock.ts';
 
 /** Refuses the word `wrong`, as a worker would. */

@@ -4,7 +4,7 @@ import { defineTopic, json, string } from '../../../src/client/index.ts';
 import { defineStreams, tumbling } from '../../../src/streams/index.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
 import { Instances } from '../../streams/instances.ts';
-import { flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
 
 const [words, names, out] = ['words', 'names', 'out'].map((name) => defineTopic(name, { key: string(), value: json() }));
 const application = defineStreams('app', (from) => {

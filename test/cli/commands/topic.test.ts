@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { localTime } from '../../../src/base/parse-time.ts';
-import { FakeCluster, flotilla, ordersWith } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
+import { FakeCluster, ordersWith } from '../fake.ts';
 
 describe('topic', () => {
   it('creates a topic with the given options', async () => {

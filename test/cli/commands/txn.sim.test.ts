@@ -4,7 +4,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { metrics } from '../../../src/broker/metrics/metrics.ts';
 import { Client } from '../../../src/client/client.ts';
 import { ALICE, CLOSED, ClosedCluster } from '../../broker/access/closed-cluster.ts';
-import { flotilla, ordersWith, type Setting } from '../fake.ts';
+import { flotilla, type Setting } from '../command-line.ts';
+import { ordersWith } from '../fake.ts';
 
 const BOB = { FLOTILLA_USER: 'bob', FLOTILLA_PASSWORD: 'builder' };
 let world: ClosedCluster;

@@ -13,7 +13,7 @@ import { nodeCryptography } from '../../../src/platform/cryptography.ts';
 import { createAuthority, validFor } from '../../../src/platform/tls/certificate-authority.ts';
 import { credentialOf, formatCredential, scramHashes } from '../../../src/security/credential.ts';
 import { TemporaryDirectory } from '../../processes.ts';
-import { flotilla } from '../fake.ts';
+import { flotilla } from '../command-line.ts';
 
 const DAY_MS = 86_400_000;
 const REMOTE = ['--hosts', 'a.example.com,b.example.com,c.example.com'];

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { MAX_ASSIGNMENT_DATA_BYTES } from '../../../src/base/group-limits.ts';
 import { NEXT_MEMBER_MS } from '../../../src/coordinator/group/assignors/client-assignment.ts';
-import { WORKERS_LEVEL } from '../../../src/metadata/records.ts';
+import { WORKERS_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import { type Stream, World } from './coordinator-world.ts';
 import { subscription, Topics } from './fixtures.ts';
 

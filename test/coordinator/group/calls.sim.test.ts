@@ -3,7 +3,7 @@ import { FlotillaError } from '../../../src/base/errors.ts';
 import type { MemberDetails } from '../../../src/coordinator/group/state/image.ts';
 import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import { MAX_DECISION_BYTES } from '../../../src/coordinator/group/state/records.ts';
-import { KAFKA_PARITY_LEVEL } from '../../../src/metadata/records.ts';
+import { KAFKA_PARITY_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import { outcome, settled } from '../../rsm/fakes.ts';
 import { Stream, World } from './coordinator-world.ts';
 import { details, subscription, Topics } from './fixtures.ts';

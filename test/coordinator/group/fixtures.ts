@@ -1,7 +1,8 @@
 import type { TopicId } from '../../../src/base/ids.ts';
 import type { MemberDetails, Subscription } from '../../../src/coordinator/group/state/image.ts';
+import { KAFKA_PARITY_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import { metadataMachine } from '../../../src/metadata/machine.ts';
-import { KAFKA_PARITY_LEVEL, type MetadataRecord } from '../../../src/metadata/records.ts';
+import type { MetadataRecord } from '../../../src/metadata/records.ts';
 import { MetadataStore } from '../../../src/metadata/view.ts';
 import { formed, topicRecord } from '../../metadata/arbitrary.ts';
 

@@ -1,6 +1,6 @@
 /** The feature level that queues need. */
 import { FlotillaError } from '../../../base/errors.ts';
-import { QUEUES_LEVEL } from '../../../metadata/records.ts';
+import { QUEUES_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { BrokerContext } from '../context.ts';
 
 /** Errors: UNSUPPORTED_VERSION. */

@@ -8,7 +8,7 @@ import { checkLevel } from '../../../controller/operations.ts';
 import { checkChangeCount, securityRecords } from '../../../controller/security.ts';
 import { checkSecurityRecord } from '../../../controller/security-policy.ts';
 import type { ChangeSecurity, Controller } from '../../../controller/types.ts';
-import { SECURITY_LEVEL } from '../../../metadata/records.ts';
+import { SECURITY_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { SecurityImage } from '../../../metadata/security.ts';
 import { type SecurityRecord, withoutSecrets } from '../../../metadata/security-records.ts';
 import type { Call } from '../call.ts';

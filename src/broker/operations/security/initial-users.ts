@@ -1,8 +1,8 @@
 /** `flotilla.initial.users`: the first users of a cluster. They are added once, so a restart never brings back a user or a password. */
 import { FlotillaError, messageOf } from '../../../base/errors.ts';
 import { checkSecurityRecord } from '../../../controller/security-policy.ts';
+import { SECURITY_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
-import { SECURITY_LEVEL } from '../../../metadata/records.ts';
 import type { SecurityRecord } from '../../../metadata/security-records.ts';
 import type { SecurityConfig } from '../../config/security.ts';
 import { until } from '../../time/image-wait.ts';

@@ -1,7 +1,7 @@
 /** The records that give the offsets log (log.ts) what only a leader knows: the feature level, topic names and the time. */
 import type { TopicId } from '../../../base/ids.ts';
+import { KAFKA_PARITY_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
-import { KAFKA_PARITY_LEVEL } from '../../../metadata/records.ts';
 import type { GroupsImage } from '../state/image.ts';
 import { topicOf } from '../state/partition-key.ts';
 import type { GroupRecord } from '../state/records.ts';

@@ -13,8 +13,8 @@ import { applyGroupRecords, noGroups } from '../../../../src/coordinator/group/s
 import { decodeGroups, encodeGroups } from '../../../../src/coordinator/group/state/checkpoint.ts';
 import { numberOf, partitionKey, topicOf } from '../../../../src/coordinator/group/state/partition-key.ts';
 import { type GroupRecord, groupCodec } from '../../../../src/coordinator/group/state/records.ts';
+import { KAFKA_PARITY_LEVEL } from '../../../../src/metadata/feature-levels.ts';
 import type { MetadataImage } from '../../../../src/metadata/image.ts';
-import { KAFKA_PARITY_LEVEL } from '../../../../src/metadata/records.ts';
 import { decodeRecords, encodeRecords } from '../../../../src/rsm/codec.ts';
 import { history, topics as topicsOfHistories } from '../arbitrary.ts';
 import { Topics } from '../fixtures.ts';

@@ -1,0 +1,34 @@
+/** What each feature level adds. A record's number is its type in the metadata log (records.ts), unless it is called a group record. */
+
+/** From this level on, replicas can move. Adds records 12 to 15 and image format 2. */
+export const MOVING_REPLICAS_LEVEL = 2;
+/** From this level on, brokers can be drained, removed and reconfigured, and topics can grow. Adds records 16 to 25 and image format 3. */
+export const OPERATIONS_LEVEL = 3;
+/** From this level on, Kafka-protocol clients cause coordinator records that earlier releases cannot read: group records 9 to 11. */
+export const KAFKA_CLIENTS_LEVEL = 4;
+/** From this level on, the metadata holds users, ACLs, quotas and delegation tokens. Adds records 27 to 34 and image format 4. */
+export const SECURITY_LEVEL = 5;
+/** From this level on, transactions work. Adds __transaction_state, markers in partitions, and pending offsets in group logs. */
+export const TRANSACTIONS_LEVEL = 6;
+/**
+ * From this level on, every broker serves the registry's log, checks records against schemas, and accepts calls on behalf of an HTTP
+ * caller. No file format changes.
+ */
+export const SCHEMAS_LEVEL = 7;
+/** From this level on, the metadata records each broker's machine. Adds record 35 and image format 5. */
+export const MACHINES_LEVEL = 8;
+/** From this level on, brokers take what Kafka takes and earlier releases refused. docs/operations/upgrades.md lists what that is. */
+export const KAFKA_PARITY_LEVEL = 9;
+/**
+ * From this level on, a group's members have assignment data and may share tasks, and ACLs may name connectors. Adds group record 17,
+ * groups format 5 and image format 7.
+ */
+export const WORKERS_LEVEL = 10;
+/** From this level on, a broker with many replicas keeps their owners and their small tails in shared files (docs/adr/0032). */
+export const SHARED_FILES_LEVEL = 11;
+/** From this level on, queues work. Adds entries of the kind `queue`, partition state 3, group records 18 to 21 and groups format 6. */
+export const QUEUES_LEVEL = 12;
+/** The feature level that a new cluster starts at, and the highest that this build supports. */
+export const FEATURE_LEVEL = QUEUES_LEVEL;
+/** The lowest feature level that this build supports. */
+export const MIN_FEATURE_LEVEL = 1;
