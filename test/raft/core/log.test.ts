@@ -23,6 +23,8 @@ const STEPS = [
   'sync',
   'surface',
   'release',
+  'drain',
+  'drain',
   'restart',
 ];
 const steps = fc.array(fc.record({ what: fc.constantFrom(...STEPS), n: fc.nat(12) }), { minLength: 10, maxLength: 40, size: 'max' });
@@ -74,6 +76,7 @@ class TwoLogs {
       expect(log.takeCommitted()).toEqual(entries.slice(this.surfaced, this.commit));
       this.surfaced = this.commit;
     } else if (what === 'release') this.#release(n);
+    else if (what === 'drain') this.#drain(n);
     else this.#restart(n);
   }
 
@@ -88,13 +91,21 @@ class TwoLogs {
     this.entries.push(entry);
   }
 
+  /** An entry can leave memory only after these steps, which chance seldom puts in a row. */
+  #drain(n: number): void {
+    this.do('commit', this.entries.length);
+    for (const what of ['hand', 'sync', 'surface']) this.do(what, 0);
+    this.#release(n);
+  }
+
   /** Checks that no more entries leave memory than necessary, and only applied and durable ones. */
   #release(n: number): void {
     const { log, entries } = this;
     const keep = n * 60;
     const may = Math.min(this.commit, this.surfaced, this.durable, entries.length - n);
-    log.release(entries.length - n, keep);
+    const released = log.release(entries.length - n, 1, keep);
     const dropped = log.firstWindowIndex - 1;
+    expect(released).toEqual(entries.slice(this.dropped, dropped));
     this.#allowed = Math.max(this.#allowed, may);
     if (dropped > this.dropped) {
       expect(dropped).toBeLessThanOrEqual(this.#allowed);
@@ -183,5 +194,13 @@ describe('the log', () => {
       }),
       { numRuns: 60, seed: 1 },
     );
+  });
+
+  test('keeps the position of its last entry, but not the payload, once all entries are released', () => {
+    const logs = new TwoLogs();
+    logs.do('append', 2);
+    logs.do('drain', 0);
+    expect([logs.log.last.index, logs.log.firstWindowIndex]).toEqual([3, 4]);
+    expect(logs.log.last).not.toHaveProperty('payload');
   });
 });
