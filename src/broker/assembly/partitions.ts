@@ -88,14 +88,16 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
   return { broker, others, clock, coordinators, diskMonitor, queues, ...transactions };
 }
 
-function admissionOf({ options, dynamic, host, raft }: AssemblyContext): Admission {
-  return new Admission({
+function admissionOf({ options, dynamic, host, raft, parts }: AssemblyContext): Admission {
+  const admission = new Admission({
     environment: options.environment,
     limits: () => dynamic.now.connections,
     // Clients of a stalled disk must get their refusals, which send them to the new leaders.
     isDiskBehind: () => host.pendingDiskBytes > raft.maxPendingDiskBytes * DISK_SHARE && !host.diskStalls,
     isDiskSlow: () => !host.isDiskFresh(options.config.nodeId),
   });
+  parts.add('admission', admission);
+  return admission;
 }
 
 function watchDisk({ options, dynamic, storage, host, moduleListeners }: AssemblyContext): DiskMonitor {

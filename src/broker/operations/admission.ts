@@ -99,6 +99,7 @@ export class Admission {
   #diskWaitMs = 0;
   #msSinceStart = 0;
   #check: Timer | undefined;
+  #isStopped = false;
 
   constructor({ environment, limits, isDiskBehind, isDiskSlow = () => false }: AdmissionOptions) {
     this.#environment = environment;
@@ -133,6 +134,12 @@ export class Admission {
       ended: (bytes) => this.#ended(sender, bytes),
       close: () => this.#close(sender),
     };
+  }
+
+  /** Ends the checks for good. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#check?.cancel();
   }
 
   #mayStart(sender: Sender, bytes: number): boolean {
@@ -262,7 +269,7 @@ export class Admission {
 
   /** Runs while any client waits. */
   #watch(): void {
-    if (this.#check !== undefined) return;
+    if (this.#check !== undefined || this.#isStopped) return;
     const sinceMs = this.#environment.monotonicMs();
     this.#check = this.#environment.after(CHECK_MS, () => {
       this.#check = undefined;
