@@ -1,5 +1,5 @@
 /**
- * `node bench/steady.ts --peers DIR` runs six loads against warm clusters in turn, and prints medians and ratios. Flotilla syncs on a
+ * `node bench/steady.ts --peers DIR` runs seven loads against warm clusters in turn, and prints medians and ratios. Flotilla syncs on a
  * majority, and Kafka writes to the page cache. steady/loads.ts has the loads.
  *
  *   --systems A,B   default flotilla,kafka,sdk. All but `sdk` use Kafka's Java client:
@@ -91,7 +91,7 @@ async function main(): Promise<void> {
 
 /** A thousand partitions run the same code as a hundred, and take long to create. */
 function warm(name: SystemName, system: System, loads: readonly LoadName[], maxSeconds: number): Promise<void> {
-  const quick = new Set(loads.map((load) => (load === 'keyed-1000' ? 'keyed-100' : load)));
+  const quick = new Set(loads.map((load) => (LOADS[load].partitions === 1_000 ? 'keyed-100' : load)));
   const run = async () => {
     const rates: number[] = [];
     for (const load of quick) rates.push((await measure(system, load, WARM_UP_RUN_SECONDS)).figures['records/s'] ?? 0);

@@ -36,7 +36,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  *   produce TOPIC RECORDS FILE KEY=VALUE...  seconds, and bytes sent; FILE has one value per line, or is "-" for random bytes
  *   consume TOPIC RECORDS                    seconds
  *   latency TOPIC RECORDS PER_SECOND         p50, p99 and maximum in milliseconds; a rate of 0 keeps one record in flight
- *   start TOPIC PARTITIONS BYTES KEYED BATCH_BYTES PRODUCERS PER_SECOND UNREAD    starts a load of bench/steady/loads.ts
+ *   start TOPIC PARTITIONS BYTES KEYED BATCH_BYTES PRODUCERS PER_SECOND UNREAD BUFFER_BYTES    starts a load of bench/steady/loads.ts
  *   window                                   its records since the last window, and their p50 and p99 in milliseconds
  *   stop
  */
@@ -169,7 +169,7 @@ public class Loads {
     /** Times are counted in steps, up to a minute. */
     static final int STEPS = 600_000;
     final String topic;
-    final int partitions, bytes, batchBytes, producers, rate;
+    final int partitions, bytes, batchBytes, bufferBytes, producers, rate;
     final boolean isKeyed, isRead;
     final List<Thread> threads = new ArrayList<>();
     volatile AtomicLongArray times = new AtomicLongArray(STEPS);
@@ -184,6 +184,7 @@ public class Loads {
       producers = numbers[4];
       rate = numbers[5];
       isRead = rate > 0 && numbers[6] == 0;
+      bufferBytes = numbers[7];
       try (var first = open()) {
         for (int at = 0; at < partitions; at++) first.send(new ProducerRecord<>(topic, at, null, null), (metadata, error) -> fail(error));
       }
@@ -201,7 +202,8 @@ public class Loads {
 
     KafkaProducer<byte[], byte[]> open() {
       int lingerMs = producers > 1 || rate > 0 ? 0 : 5;
-      Map<String, Object> config = Map.of("bootstrap.servers", bootstrap, "batch.size", batchBytes, "linger.ms", lingerMs);
+      Map<String, Object> config =
+          Map.of("bootstrap.servers", bootstrap, "batch.size", batchBytes, "buffer.memory", bufferBytes, "linger.ms", lingerMs);
       return new KafkaProducer<>(config, new ByteArraySerializer(), new ByteArraySerializer());
     }
 

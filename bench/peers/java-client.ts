@@ -54,8 +54,10 @@ export class JavaClient implements Topics, LoadClient, Disposable {
     return { p50Ms, p99Ms, maxMs };
   }
 
-  async startLoad(topic: string, { partitions, bytes, isKeyed, batchBytes, producers, rate, isUnread = false }: Load): Promise<void> {
-    await this.#program.request('start', topic, partitions, bytes, Number(isKeyed), batchBytes, producers, rate, Number(isUnread));
+  async startLoad(topic: string, load: Load): Promise<void> {
+    const { partitions, bytes, isKeyed, batchBytes, bufferBytes, producers, rate, isUnread = false } = load;
+    const numbers = [partitions, bytes, Number(isKeyed), batchBytes, producers, rate, Number(isUnread), bufferBytes];
+    await this.#program.request('start', topic, ...numbers);
   }
 
   async takeWindow(): Promise<Window> {

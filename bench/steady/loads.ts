@@ -8,6 +8,8 @@ export interface Load {
   readonly isKeyed: boolean;
   /** `batch.size` of Java's client. The SDK keeps its default. */
   readonly batchBytes: number;
+  /** `buffer.memory` of Java's client. The SDK keeps its default. */
+  readonly bufferBytes: number;
   /** Each has its own connections. With more than one, each waits for a record before it sends the next. */
   readonly producers: number;
   /** Records a second, which a consumer then reads and times. 0 means as fast as possible, timed by their acknowledgements. */
@@ -18,7 +20,7 @@ export interface Load {
   readonly goal: number;
 }
 
-const USUAL = { partitions: 24, bytes: 200, isKeyed: true, batchBytes: 16_384, producers: 1, rate: 0 };
+const USUAL = { partitions: 24, bytes: 200, isKeyed: true, batchBytes: 16_384, bufferBytes: 32 << 20, producers: 1, rate: 0 };
 const LARGE = { ...USUAL, partitions: 3, bytes: 1_024, isKeyed: false };
 
 export const LOADS = {
@@ -28,6 +30,7 @@ export const LOADS = {
   services: { ...USUAL, producers: 32, goal: 1.5 },
   'end-to-end': { ...USUAL, rate: 2_000, goal: 1 },
   'keyed-1000': { ...USUAL, partitions: 1_000, goal: 5 },
+  'buffered-1000': { ...USUAL, partitions: 1_000, bufferBytes: 128 << 20, goal: 1 },
 } as const satisfies Record<string, Load>;
 
 export type LoadName = keyof typeof LOADS;
