@@ -3,12 +3,14 @@ import type { Throttle } from '../broker/access/quotas/throttle.ts';
 import type { Appends } from '../broker/operations/append.ts';
 import type { FetchMemory } from '../broker/operations/fetch.ts';
 import type { SessionSlots } from './fetch-session.ts';
+import type { ProducePacing } from './produce-pacing.ts';
 import type { SessionLogin } from './session-login.ts';
 
 export interface SessionState {
   readonly login: SessionLogin;
   /** The connection's appends. */
   readonly appends: Appends;
+  readonly pacing: ProducePacing;
   /** No request starts while the connection is throttled. */
   readonly throttle: Throttle;
   /** Undefined if these are not limited. */

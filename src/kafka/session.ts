@@ -16,6 +16,7 @@ import { type Api, type KafkaCall, UnansweredRequestError } from './api.ts';
 import { apis } from './apis.ts';
 import { kafkaError } from './errors.ts';
 import { checkSupported, encodeResponse, type Request, readBareToken, readRequest } from './frame.ts';
+import { ProducePacing } from './produce-pacing.ts';
 import { byteQuotaOf, changesTopics, isLenient } from './quotas.ts';
 import { type RequestTurns, takesTurns } from './request-turns.ts';
 import { SASL_AUTHENTICATE, SASL_HANDSHAKE, SessionLogin } from './session-login.ts';
@@ -62,6 +63,7 @@ interface InFlightRequest {
 export class KafkaSession implements SessionState {
   readonly login: SessionLogin;
   readonly throttle: Throttle;
+  readonly pacing = new ProducePacing();
   readonly #options: SessionOptions;
   readonly #host: string;
   /** Frames that arrived before the login completed. Each is read once the earlier ones are answered. */
@@ -312,7 +314,7 @@ export class KafkaSession implements SessionState {
     this.#respondInOrder();
   }
 
-  /** The response states how long the connection is now throttled (KIP-219). */
+  /** The response states how long the connection is now throttled (KIP-219). That replaces a pause from {@link pacing}. */
   #encode(request: Request, { caller }: KafkaCall, body: unknown): readonly Uint8Array[] {
     const { throttle } = this;
     if (changesTopics(request.api)) throttle.take(caller, 'controller_mutation_rate', 0);

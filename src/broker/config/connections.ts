@@ -61,6 +61,15 @@ export const connectionKeys = [
     dynamic: true,
     doc: 'Number of produced batches, from all clients together, that may wait to be committed. Beyond it, connections take turns and are not read meanwhile. Raise it if the brokers are far apart.',
   },
+  {
+    key: 'flotilla.produce.max.pause.ms',
+    type: 'duration',
+    default: '500ms',
+    min: 0,
+    max: 10_000,
+    dynamic: true,
+    doc: "The longest pause that the broker asks of a Java producer with hundreds of small batches in flight, so that its next batches grow. The producer's metrics show it as throttle time. 0 turns the pauses off.",
+  },
 ] as const satisfies readonly ConfigKey[];
 
 export interface ConnectionConfig {
@@ -72,6 +81,7 @@ export interface ConnectionConfig {
   readonly maxByHost: ReadonlyMap<string, number>;
   readonly memoryBytes: number;
   readonly maxBatchesInFlight: number;
+  readonly maxPauseMs: number;
 }
 
 type Key = (typeof connectionKeys)[number]['key'];
@@ -89,5 +99,6 @@ export function connectionConfig(number: (key: Key) => number, list: (key: Key) 
     maxByHost: new Map(overrides),
     memoryBytes: number('flotilla.kafka.memory.bytes'),
     maxBatchesInFlight: number('flotilla.produce.max.batches.in.flight'),
+    maxPauseMs: number('flotilla.produce.max.pause.ms'),
   };
 }

@@ -169,6 +169,13 @@ export const metrics: readonly Metric[] = [
     },
   },
   {
+    name: 'flotilla_produce_pauses_total',
+    type: 'counter',
+    help: 'Responses that asked a Java producer to pause, because it had hundreds of small batches in flight.',
+    labels: [],
+    read: whenJoined(({ context }) => context.requests.producePauses),
+  },
+  {
     name: 'flotilla_request_memory_bytes',
     type: 'gauge',
     help: 'Memory that pending requests hold or have reserved. Its limit is flotilla.kafka.memory.bytes.',

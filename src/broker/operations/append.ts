@@ -86,6 +86,11 @@ export class Appends {
     return this.#queue.isHeld();
   }
 
+  /** The number of batches that are in flight or wait for admission. */
+  get pending(): number {
+    return this.#batches + this.#queue.length();
+  }
+
   /** Call this when the connection closes. Batches that are still waiting for admission or their partition are not appended. */
   close(): void {
     this.#aborted ??= new FlotillaError('ABORTED', 'The client disconnected before its batch could be appended.');
@@ -95,7 +100,7 @@ export class Appends {
 
   /** @throws THROTTLING_QUOTA_EXCEEDED if the client keeps sending without reading responses. The caller must disconnect it. */
   checkReads(): void {
-    if (this.#batches + this.#queue.length() + this.#unread() < MAX_BATCHES_HELD) return;
+    if (this.pending + this.#unread() < MAX_BATCHES_HELD) return;
     throw new FlotillaError(
       'THROTTLING_QUOTA_EXCEEDED',
       `This client has not read the results of ${MAX_BATCHES_HELD} batches. Read them before sending more.`,

@@ -21,6 +21,8 @@ export class RequestCounts {
   readonly methods = new Map<string, MethodCounts>();
   /** The time from arrival to commit, for batches with acks=quorum. */
   readonly commits = new LatencyHistogram();
+  /** The responses that asked a producer to pause. */
+  producePauses = 0;
   /** The same counts as {@link methods}. To build and hash a key for each request would cost more than counting it. */
   readonly #byService = new Map<string, Map<string, MethodCounts>>();
 

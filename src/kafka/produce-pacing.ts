@@ -1,0 +1,43 @@
+/**
+ * Asks a Java producer to pause when its small batches pile up, so that its next ones grow (docs/adr/0034).
+ *
+ * That producer reserves `batch.size` for each batch, however empty, so its default buffer holds 2,048. With many partitions they are soon
+ * all in flight. Each freed one then leaves again with a record or two, and the producer never recovers by itself.
+ */
+
+/** The name in its ApiVersions request (KIP-511). Other clients do not have this fault, and a pause would only slow some of them. */
+const JAVA_CLIENT = 'apache-kafka-java';
+/** A connection has a backlog from this many unanswered batches on, until it has fewer than {@link DRAINED_BATCHES}. */
+export const BACKLOG_BATCHES = 384;
+export const DRAINED_BATCHES = 64;
+/** A quarter of the default `batch.size`. */
+export const SMALL_BATCH_BYTES = 4096;
+/** The backlog drains in about the time that a request took. Only then has the producer free buffers, so it gets as long again. */
+const PAUSE_FACTOR = 2;
+
+/** A Produce request whose batches are done. */
+export interface AnsweredProduce {
+  readonly batches: number;
+  readonly bytes: number;
+  readonly tookMs: number;
+  /** The connection's other batches that have no result yet. */
+  readonly pending: number;
+}
+
+/** The state of one connection. */
+export class ProducePacing {
+  clientSoftware = '';
+  #hasBacklog = false;
+
+  /** Call it when a request's batches have been added, with the number of all that have no result yet. */
+  added(pending: number): void {
+    this.#hasBacklog ||= pending >= BACKLOG_BATCHES && this.clientSoftware === JAVA_CLIENT;
+  }
+
+  /** Returns the response's `throttle_time_ms`. The broker does not enforce it. */
+  answered({ batches, bytes, tookMs, pending }: AnsweredProduce, maxPauseMs: number): number {
+    this.#hasBacklog &&= pending >= DRAINED_BATCHES;
+    if (!this.#hasBacklog || bytes >= batches * SMALL_BATCH_BYTES) return 0;
+    return Math.min(maxPauseMs, Math.ceil(PAUSE_FACTOR * tookMs));
+  }
+}
