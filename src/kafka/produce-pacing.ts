@@ -10,16 +10,25 @@ const JAVA_CLIENT = 'apache-kafka-java';
 /** A connection has a backlog from this many unanswered batches on, until it has fewer than {@link DRAINED_BATCHES}. */
 export const BACKLOG_BATCHES = 384;
 export const DRAINED_BATCHES = 64;
+/**
+ * The batches in the default buffer. Pauses begin once a connection has sent so many without being idle. Fewer are a burst, whose
+ * producer may be waiting in `flush`, with no records to add during a pause.
+ */
+export const BUFFER_BATCHES = 2048;
 /** A quarter of the default `batch.size`. */
 export const SMALL_BATCH_BYTES = 4096;
 /** The backlog drains in about the time that a request took. Only then has the producer free buffers, so it gets as long again. */
 const PAUSE_FACTOR = 2;
+/** Records expire in the producer's buffer after `delivery.timeout.ms`, which may be as short as the request's timeout. */
+const PAUSES_PER_TIMEOUT = 20;
 
 /** A Produce request whose batches are done. */
 export interface AnsweredProduce {
   readonly batches: number;
   readonly bytes: number;
   readonly tookMs: number;
+  /** The producer's `request.timeout.ms`. */
+  readonly timeoutMs: number;
   /** The connection's other batches that have no result yet. */
   readonly pending: number;
 }
@@ -28,16 +37,27 @@ export interface AnsweredProduce {
 export class ProducePacing {
   clientSoftware = '';
   #hasBacklog = false;
+  #batchesSinceIdle = 0;
+  /** Stays set, because each pause leaves the connection idle. */
+  #wasStuck = false;
 
-  /** Call it when a request's batches have been added, with the number of all that have no result yet. */
-  added(pending: number): void {
-    this.#hasBacklog ||= pending >= BACKLOG_BATCHES && this.clientSoftware === JAVA_CLIENT;
+  /** Without a backlog, {@link answered} need not be called. */
+  get hasBacklog(): boolean {
+    return this.#hasBacklog;
   }
 
-  /** Returns the response's `throttle_time_ms`. The broker does not enforce it. */
-  answered({ batches, bytes, tookMs, pending }: AnsweredProduce, maxPauseMs: number): number {
+  /** Call it when a request's batches have been added, with the number of all that have no result yet. */
+  added(batches: number, pending: number): void {
+    this.#batchesSinceIdle = pending > batches ? this.#batchesSinceIdle + batches : batches;
+    if (pending < BACKLOG_BATCHES || this.clientSoftware !== JAVA_CLIENT) return;
+    this.#wasStuck ||= this.#batchesSinceIdle >= BUFFER_BATCHES;
+    this.#hasBacklog = this.#wasStuck;
+  }
+
+  /** Returns the pause in milliseconds. The broker does not enforce it. */
+  answered({ batches, bytes, tookMs, timeoutMs, pending }: AnsweredProduce, maxPauseMs: number): number {
     this.#hasBacklog &&= pending >= DRAINED_BATCHES;
-    if (!this.#hasBacklog || bytes >= batches * SMALL_BATCH_BYTES) return 0;
-    return Math.min(maxPauseMs, Math.ceil(PAUSE_FACTOR * tookMs));
+    if (!this.#hasBacklog || bytes >= batches * SMALL_BATCH_BYTES || timeoutMs <= 0) return 0;
+    return Math.min(maxPauseMs, Math.floor(timeoutMs / PAUSES_PER_TIMEOUT), Math.ceil(PAUSE_FACTOR * tookMs));
   }
 }

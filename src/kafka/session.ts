@@ -11,7 +11,7 @@ import type { BrokerOperations } from '../broker/operations/broker-operations.ts
 import { plainAddress } from '../security/address.ts';
 import { ANONYMOUS } from '../security/principal.ts';
 import { apiVersions } from './api/api-versions.ts';
-import { produce } from './api/produce.ts';
+import { type ProduceRequest, produce } from './api/produce.ts';
 import { type Api, type KafkaCall, UnansweredRequestError } from './api.ts';
 import { apis } from './apis.ts';
 import { kafkaError } from './errors.ts';
@@ -304,7 +304,7 @@ export class KafkaSession implements SessionState {
       const call = this.#callOf(inFlight);
       const { body, error } = await this.#handle(request, call);
       counts.completed(error);
-      inFlight.response = body === undefined ? [] : this.#encode(request, call, body);
+      inFlight.response = body === undefined ? [] : this.#encode(request, call, body, sinceMs);
     } catch (error) {
       // End the connection. With this response missing, the client could not match later responses to their requests.
       inFlight.response = error instanceof Error ? error : new Error(messageOf(error));
@@ -314,14 +314,26 @@ export class KafkaSession implements SessionState {
     this.#respondInOrder();
   }
 
-  /** The response states how long the connection is now throttled (KIP-219). That replaces a pause from {@link pacing}. */
-  #encode(request: Request, { caller }: KafkaCall, body: unknown): readonly Uint8Array[] {
-    const { throttle } = this;
-    if (changesTopics(request.api)) throttle.take(caller, 'controller_mutation_rate', 0);
-    const throttleTimeMs = throttle.waitMs;
+  /** The response states how long the connection is now throttled (KIP-219). */
+  #encode(request: Request, { caller }: KafkaCall, body: unknown, sinceMs: number): readonly Uint8Array[] {
+    if (changesTopics(request.api)) this.throttle.take(caller, 'controller_mutation_rate', 0);
+    const throttleTimeMs = this.#throttleTimeMs(request, sinceMs);
     return this.#timed(request.api, caller, 0, () =>
       encodeResponse(request, throttleTimeMs === 0 ? body : { ...(body as object), throttleTimeMs }),
     );
+  }
+
+  /** The longer of a quota's delay and the pause from {@link pacing}. */
+  #throttleTimeMs({ api, message, bytes }: Request, sinceMs: number): number {
+    const delayMs = this.throttle.waitMs;
+    if (!this.pacing.hasBacklog || api.key !== produce.key) return delayMs;
+    const { environment, config, requests } = this.#options.operations.broker;
+    const { topicData, timeoutMs } = message as ProduceRequest;
+    const batches = topicData.reduce((count, { partitionData }) => count + partitionData.length, 0);
+    const answered = { batches, bytes, tookMs: environment.monotonicMs() - sinceMs, timeoutMs, pending: this.appends.pending };
+    const pauseMs = this.pacing.answered(answered, config.connections.maxPauseMs);
+    if (pauseMs > delayMs) requests.producePauses++;
+    return Math.max(pauseMs, delayMs);
   }
 
   async #handle(request: Request, call: KafkaCall): Promise<{ readonly body: unknown; readonly error?: { readonly code: number } }> {
@@ -393,5 +405,5 @@ export class KafkaSession implements SessionState {
 }
 
 function expectsNoResponse({ api, message }: Request): boolean {
-  return api.key === produce.key && (message as { readonly acks: number }).acks === 0;
+  return api.key === produce.key && (message as ProduceRequest).acks === 0;
 }

@@ -1,10 +1,8 @@
 /** Produce: appends record batches as they are. */
 
-import { lengthOf } from '../../base/bytes.ts';
 import { release } from '../../base/counted-buffers.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
-import { NONE } from '../../base/lists.ts';
 import { topicTarget } from '../../broker/access/authorization/broker-authorizer.ts';
 import type { AppendRequest } from '../../broker/operations/append.ts';
 import type { Acks } from '../../broker/partition/partition.ts';
@@ -63,26 +61,18 @@ export const produce = defineApi({
   }),
   handle: async ({ acks, timeoutMs, transactionalId, topicData }, call) => {
     const leaders = new NamedLeaders(call);
-    const sinceMs = call.operations.broker.environment.monotonicMs();
-    let bytes = 0;
     // Start all appends, in request order, before awaiting any.
     const appending: Promise<PartitionResponse>[] = [];
     for (const { name, topicId, partitionData: all } of topicData) {
       const params = { acks, timeoutMs, transactionalId, topic: topicId === NO_UUID ? { name } : (topicId as TopicId) };
-      for (const data of all) {
-        bytes += lengthOf(data.records ?? NONE);
-        appending.push(appended(data, params, leaders, call));
-      }
+      for (const data of all) appending.push(appended(data, params, leaders, call));
     }
-    call.session.pacing.added(call.session.appends.pending);
+    call.session.pacing.added(appending.length, call.session.appends.pending);
     // Each append has taken its own reference to the request's buffer.
     const first = topicData[0]?.partitionData[0]?.records?.[0];
     if (first !== undefined) release(first);
     const results = appending.length === 1 ? [await (appending[0] as Promise<PartitionResponse>)] : await Promise.all(appending);
-    if (acks !== 0) {
-      const throttleTimeMs = pauseAfter(results.length, bytes, sinceMs, call);
-      return { responses: byTopic(topicData, results), throttleTimeMs, nodeEndpoints: leaders.endpoints };
-    }
+    if (acks !== 0) return { responses: byTopic(topicData, results), nodeEndpoints: leaders.endpoints };
     const refused = results.find(({ errorCode }) => errorCode !== NO_ERROR);
     if (refused !== undefined) throw new UnansweredRequestError(`A batch with acks=0 was refused: ${refused.errorMessage}`);
     return undefined;
@@ -95,18 +85,11 @@ export const produce = defineApi({
   }),
 });
 
-type ProduceParams = Pick<Read<typeof request>, 'acks' | 'timeoutMs' | 'transactionalId'> & Pick<AppendRequest, 'topic'>;
+export type ProduceRequest = Read<typeof request>;
+type ProduceParams = Pick<ProduceRequest, 'acks' | 'timeoutMs' | 'transactionalId'> & Pick<AppendRequest, 'topic'>;
 type PartitionResponse = Written<typeof partitionResponse>;
 
-function pauseAfter(batches: number, bytes: number, sinceMs: number, { session, operations }: KafkaCall): number {
-  const { environment, config, requests } = operations.broker;
-  const answered = { batches, bytes, tookMs: environment.monotonicMs() - sinceMs, pending: session.appends.pending };
-  const pauseMs = session.pacing.answered(answered, config.connections.maxPauseMs);
-  if (pauseMs > 0) requests.producePauses++;
-  return pauseMs;
-}
-
-function byTopic(topicData: Read<typeof request>['topicData'], results: readonly PartitionResponse[]) {
+function byTopic(topicData: ProduceRequest['topicData'], results: readonly PartitionResponse[]) {
   let end = 0;
   return topicData.map(({ name, topicId, partitionData: all }) => {
     end += all.length;
