@@ -1,10 +1,11 @@
 /**
- * `node bench/steady.ts --peers DIR` runs seven loads against warm clusters in turn, and prints medians and ratios. Flotilla syncs on a
+ * `node bench/steady.ts --peers DIR` runs eight loads against warm clusters in turn, and prints medians and ratios. Flotilla syncs on a
  * majority, and Kafka writes to the page cache. steady/loads.ts has the loads.
  *
  *   --systems A,B   default flotilla,kafka,sdk. All but `sdk` use Kafka's Java client:
  *                     flotilla, kafka  three brokers of each
  *                     sdk              Flotilla with its SDK
+ *                     unpaced          Flotilla with flotilla.produce.max.pause.ms=0
  *                     bare             the floor: steady/bare-broker.ts
  *                     minimal          the same, but it also checks each batch and writes it to a file of its partition
  *                     beside           Flotilla from the checkout of --beside
@@ -23,7 +24,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { chosen, judged, median, sum } from './figures.ts';
-import { largestResident, numberFlag, PeerError, pause, runBenchmark } from './peers/system.ts';
+import { cpuSecondsOf, largestResident, numberFlag, PeerError, pause, runBenchmark } from './peers/system.ts';
 import { COSTS, costsOf } from './steady/costs.ts';
 import { LOADS, type LoadClient, type LoadName } from './steady/loads.ts';
 import { describePauses, type Pause, pausesOf } from './steady/pauses.ts';
@@ -108,10 +109,11 @@ async function measure({ pids, isNode, client, topics }: System, name: LoadName,
   await untilRecordsArrive(client);
   await pause(seconds * 500);
   await client.takeWindow();
-  const [sinceMs, before] = [performance.now(), costsOf(pids, counts)];
+  const [sinceMs, before, clientBefore] = [performance.now(), costsOf(pids, counts), cpuSecondsOf([client.pid])];
   await pause(seconds * 1_000);
   const { records, p50Ms, p99Ms } = await client.takeWindow();
   const [elapsedMs, after, resident] = [performance.now() - sinceMs, costsOf(pids, counts), largestResident(pids)];
+  const clientCost = ((cpuSecondsOf([client.pid]) - clientBefore) * 1e6) / records;
   const pauses = counts === undefined ? [] : pausesOf(pids, counts, Date.now() - elapsedMs);
   const profile = values.profile && isNode && counts !== undefined ? await profileOf(pids, seconds / 2, counts) : {};
   await client.stopLoad();
@@ -119,7 +121,7 @@ async function measure({ pids, isNode, client, topics }: System, name: LoadName,
   if (topics !== undefined) await pause(cleanUpMs(load.partitions));
   const costs = Object.fromEntries(COSTS.map((cost) => [cost, (after[cost] - before[cost]) / records]));
   const figures = { 'records/s': (records * 1_000) / elapsedMs, 'p50 ms': p50Ms, 'p99 ms': p99Ms, 'resident MB': resident };
-  return { figures: { ...figures, ...costs, ...profile }, pauses, brokerMs: elapsedMs * pids.length };
+  return { figures: { ...figures, ...costs, "client's CPU µs": clientCost, ...profile }, pauses, brokerMs: elapsedMs * pids.length };
 }
 
 /** A cold client can take seconds to connect. */
@@ -140,7 +142,8 @@ function report(load: LoadName, results: ReadonlyMap<SystemName, readonly Round[
     const [pauses, brokerMs] = [rounds.flatMap((round) => round.pauses), sum(rounds.map((round) => round.brokerMs))];
     for (const line of describePauses(pauses, brokerMs)) console.log(`  ${' '.repeat(9)}${line}`);
   }
-  for (const other of (['kafka', 'bare', 'minimal', 'beside'] as const).filter((name) => results.has(name) && results.has('flotilla'))) {
+  if (!results.has('flotilla')) return;
+  for (const other of [...results.keys()].filter((name) => name !== 'flotilla' && name !== 'sdk')) {
     const ratio = (figure: string) => rounded(of('flotilla', figure) / of(other, figure));
     const { rate, goal } = LOADS[load];
     const speed = rate === 0 ? 'records/s' : 'p99 ms';

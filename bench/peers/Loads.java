@@ -36,7 +36,8 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  *   produce TOPIC RECORDS FILE KEY=VALUE...  seconds, and bytes sent; FILE has one value per line, or is "-" for random bytes
  *   consume TOPIC RECORDS                    seconds
  *   latency TOPIC RECORDS PER_SECOND         p50, p99 and maximum in milliseconds; a rate of 0 keeps one record in flight
- *   start TOPIC PARTITIONS BYTES KEYED BATCH_BYTES PRODUCERS PER_SECOND UNREAD BUFFER_BYTES    starts a load of bench/steady/loads.ts
+ *   start TOPIC PARTITIONS BYTES KEYED BATCH_BYTES PRODUCERS PER_SECOND UNREAD BUFFER_BYTES FLUSH_RECORDS
+ *                                            starts a load of bench/steady/loads.ts
  *   window                                   its records since the last window, and their p50 and p99 in milliseconds
  *   stop
  */
@@ -169,7 +170,7 @@ public class Loads {
     /** Times are counted in steps, up to a minute. */
     static final int STEPS = 600_000;
     final String topic;
-    final int partitions, bytes, batchBytes, bufferBytes, producers, rate;
+    final int partitions, bytes, batchBytes, bufferBytes, flushRecords, producers, rate;
     final boolean isKeyed, isRead;
     final List<Thread> threads = new ArrayList<>();
     volatile AtomicLongArray times = new AtomicLongArray(STEPS);
@@ -185,6 +186,7 @@ public class Loads {
       rate = numbers[5];
       isRead = rate > 0 && numbers[6] == 0;
       bufferBytes = numbers[7];
+      flushRecords = numbers[8];
       try (var first = open()) {
         for (int at = 0; at < partitions; at++) first.send(new ProducerRecord<>(topic, at, null, null), (metadata, error) -> fail(error));
       }
@@ -223,6 +225,7 @@ public class Loads {
             if (!isRead) arrived(due);
           });
           if (producers > 1) sent.get();
+          if (flushRecords > 0 && (n + 1) % flushRecords == 0) producer.flush();
         }
       } catch (Exception error) {
         fail(error);

@@ -18,6 +18,10 @@ export class JavaClient implements Topics, LoadClient, Disposable {
     return new JavaClient(new JavaProgram([...java, join(import.meta.dirname, 'Loads.java'), bootstrap, String(RECORD_BYTES)]));
   }
 
+  get pid(): number {
+    return this.#program.pid;
+  }
+
   async createTopic(topic: string, partitions = PARTITIONS): Promise<void> {
     await this.#program.request('create', topic, partitions);
   }
@@ -55,8 +59,8 @@ export class JavaClient implements Topics, LoadClient, Disposable {
   }
 
   async startLoad(topic: string, load: Load): Promise<void> {
-    const { partitions, bytes, isKeyed, batchBytes, bufferBytes, producers, rate, isUnread = false } = load;
-    const numbers = [partitions, bytes, Number(isKeyed), batchBytes, producers, rate, Number(isUnread), bufferBytes];
+    const { partitions, bytes, isKeyed, batchBytes, bufferBytes, producers, rate, isUnread = false, flushRecords = 0 } = load;
+    const numbers = [partitions, bytes, Number(isKeyed), batchBytes, producers, rate, Number(isUnread), bufferBytes, flushRecords];
     await this.#program.request('start', topic, ...numbers);
   }
 

@@ -14,6 +14,8 @@ export interface Load {
   readonly producers: number;
   /** Records a second, which a consumer then reads and times. 0 means as fast as possible, timed by their acknowledgements. */
   readonly rate: number;
+  /** Set to flush the producer after each so many records. */
+  readonly flushRecords?: number;
   /** Set to time a load with a rate by its acknowledgements, without a consumer. */
   readonly isUnread?: boolean;
   /** The goal for Flotilla's rate, as a multiple of Kafka's. A load with a fixed rate is judged by its p99. */
@@ -31,6 +33,7 @@ export const LOADS = {
   'end-to-end': { ...USUAL, rate: 2_000, goal: 1 },
   'keyed-1000': { ...USUAL, partitions: 1_000, goal: 5 },
   'buffered-1000': { ...USUAL, partitions: 1_000, bufferBytes: 128 << 20, goal: 1 },
+  'flushed-1000': { ...USUAL, partitions: 1_000, flushRecords: 2_048, goal: 1 },
 } as const satisfies Record<string, Load>;
 
 export type LoadName = keyof typeof LOADS;
@@ -44,6 +47,8 @@ export interface Window {
 
 /** A client that runs one load at a time. A failed send makes its next call reject. */
 export interface LoadClient {
+  /** The process that it runs in. */
+  readonly pid: number;
   /** Resolves once every partition has taken a record, and the load runs. */
   startLoad(topic: string, load: Load): Promise<void>;
   /** Returns what has arrived since the last call. */

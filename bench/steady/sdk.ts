@@ -9,6 +9,7 @@ import type { Load, LoadClient, Window } from './loads.ts';
 const BURST = 256;
 
 export class SdkClient implements LoadClient {
+  readonly pid = process.pid;
   readonly #bootstrap: string;
   /** In microseconds. */
   readonly #times = build();
@@ -63,13 +64,19 @@ export class SdkClient implements LoadClient {
     this.#times.recordValue(Math.round((performance.now() - sinceMs) * 1_000));
   }
 
-  async #sendAll(producer: Producer, topic: string, { isKeyed }: Load, value: Uint8Array): Promise<void> {
+  async #sendAll(producer: Producer, topic: string, { isKeyed, flushRecords = Infinity }: Load, value: Uint8Array): Promise<void> {
     const next = () => (isKeyed ? { key: String(this.#keys++), value } : { value });
+    let unflushed = 0;
     while (!this.#stop.signal.aborted) {
       const sinceMs = performance.now();
       let taken = 1;
       while (taken < BURST && producer.enqueue(topic, next())) taken++;
       producer.send(topic, next()).then(() => this.#arrived(taken, sinceMs), this.#fail);
+      unflushed += taken;
+      if (unflushed >= flushRecords) {
+        await producer.flush();
+        unflushed = 0;
+      }
       await producer.ready();
       await nextTurn();
     }

@@ -14,7 +14,7 @@ import { PeerError } from '../peers/system.ts';
 import type { LoadClient } from './loads.ts';
 import { SdkClient } from './sdk.ts';
 
-export const SYSTEMS = ['flotilla', 'kafka', 'sdk', 'bare', 'minimal', 'beside'] as const;
+export const SYSTEMS = ['flotilla', 'kafka', 'sdk', 'unpaced', 'bare', 'minimal', 'beside'] as const;
 export type SystemName = (typeof SYSTEMS)[number];
 
 export interface System {
@@ -42,7 +42,8 @@ export async function openSystem(name: SystemName, { peers, beside, env }: Place
   if (name === 'bare' || name === 'minimal') return openBare(name, env, opened);
   if (name === 'kafka') return openKafka(peers, opened);
   if (name === 'beside' && beside === undefined) throw new PeerError('Name the other checkout with --beside.');
-  const cluster = opened.use(await startFlotilla({ env, ...(name === 'beside' && { root: beside as string }) }));
+  const settings = name === 'unpaced' ? { FLOTILLA_PRODUCE_MAX_PAUSE_MS: '0' } : {};
+  const cluster = opened.use(await startFlotilla({ env: { ...env, ...settings }, ...(name === 'beside' && { root: beside as string }) }));
   const admin = opened.use(await connect({ bootstrap: cluster.bootstrap }));
   return {
     pids: [1, 2, 3].map((broker) => cluster.pid(broker)),
