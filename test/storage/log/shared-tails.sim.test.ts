@@ -128,6 +128,18 @@ describe('busy logs with small tails', { timeout: 60_000 }, () => {
     expect([damage, replicas.map(({ wal }) => bytesOf(wal?.entries ?? []))]).toEqual([[], broker.entries.map(bytesOf)]);
   });
 
+  it('are not shared behind entries that are written but not synced (B25)', async () => {
+    const broker = await started(2, 0);
+    await broker.produce(broker.all);
+    await broker.log(0).flush();
+    await (broker.log(1) as SegmentedLog).write();
+    await produce(broker, broker.all);
+    const areShared = broker.logs.map((log) => (log as SegmentedLog).hasSharedRuns);
+    await broker.turnFiles(3);
+    await broker.cutPower();
+    expect(areShared).toEqual([true, false]);
+  });
+
   it('lose nothing wherever the power is cut', async () => {
     for (let at = 1, isCut = true; isCut; at++) {
       const broker = await started(3, 1, { sharedTailsBytes: 1_000 }, at);
