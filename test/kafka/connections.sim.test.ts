@@ -277,7 +277,7 @@ it('answers the batches of a client that has closed its sending side, and then c
 });
 
 /** A client that sends 60 fetches of 900 kB each, and reads no response. */
-async function stalledConsumer(): Promise<Caller> {
+async function stalledConsumer(clientId = 'test'): Promise<Caller> {
   const replica = new FakeReplica();
   const partition = await openPartition(replica, new ManualEnvironment());
   partitions.push(partition);
@@ -285,7 +285,7 @@ async function stalledConsumer(): Promise<Caller> {
   replica.commitTo(replica.lastIndex);
   const topics = [{ topic: 'orders', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 }] }];
   const asked = { maxWaitMs: 0, minBytes: 1, maxBytes: 1, isolationLevel: 0, topics };
-  const caller = new Caller(port, framed(frameOf(fetch, 4, { correlationId: 1, clientId: 'test' }, asked)).repeat(60));
+  const caller = new Caller(port, framed(frameOf(fetch, 4, { correlationId: 1, clientId }, asked)).repeat(60));
   caller.socket.removeAllListeners('data').pause();
   onTestFinished(() => void caller.socket.destroy());
   await vi.waitUntil(() => fetches.size > 0, 20_000);
@@ -306,25 +306,28 @@ it('a client that reads no responses counts as idle', async () => {
   await vi.waitUntil(() => fetches.size === 0, 20_000);
 });
 
-it('is short of memory while clients leave too many responses unread, and recovers when they leave', async () => {
+/**
+ * Stalls two consumers on a broker that has memory for one response.
+ * @param clientId identifies their sessions. A closed connection of an earlier test may still pass requests to its own session.
+ */
+async function exhaustResponseMemory(clientId: string) {
   await ports.close(0);
   await open('flotilla.kafka.memory.bytes=1MiB');
-  const received = vi.spyOn(KafkaSession.prototype, 'receive');
-  onTestFinished(() => received.mockRestore());
-  const consumers = [await stalledConsumer(), await stalledConsumer()];
-  const session = received.mock.contexts[0] as KafkaSession;
+  using received = vi.spyOn(KafkaSession.prototype, 'receive');
+  const consumers = [await stalledConsumer(clientId), await stalledConsumer(clientId)];
+  const call = received.mock.calls.findIndex(([frame]) => frame.includes(clientId));
+  return { consumers, session: received.mock.contexts[call] as KafkaSession };
+}
+
+it('is short of memory while clients leave too many responses unread, and recovers when they leave', async () => {
+  const { consumers, session } = await exhaustResponseMemory('leaving');
   await vi.waitUntil(() => session.responseMemory?.room !== 'ample', 20_000);
   for (const { socket } of consumers) socket.destroy();
   await vi.waitUntil(() => session.responseMemory?.room === 'ample', 20_000);
 });
 
 it('closes clients that leave responses unread while others get no records for lack of memory', async () => {
-  await ports.close(0);
-  await open('flotilla.kafka.memory.bytes=1MiB');
-  const received = vi.spyOn(KafkaSession.prototype, 'receive');
-  onTestFinished(() => received.mockRestore());
-  for (let consumers = 0; consumers < 2; consumers++) await stalledConsumer();
-  const session = received.mock.contexts[0] as KafkaSession;
+  const { session } = await exhaustResponseMemory('evicted');
   await vi.waitUntil(() => {
     environment.advance(STALLED_MS);
     return log.lines.length > 0;
