@@ -70,6 +70,12 @@ export class Running implements AsyncDisposable {
     return this.until(() => pattern.test(this.said));
   }
 
+  /** Waits until the standard output has grown by more than this many lines. Rejects if the process exits first. */
+  printsMoreThan(lines: number): Promise<void> {
+    const before = this.#out.split('\n').length;
+    return this.until(() => this.#out.split('\n').length > before + lines);
+  }
+
   /** Waits until the condition holds. Rejects if the process exits first. */
   async until(condition: () => boolean | Promise<boolean>): Promise<void> {
     await until(async () => this.hasEnded || (await condition()));

@@ -15,13 +15,12 @@ test('a paused producer on 1,000 partitions outlives a killed broker, and each r
   const [source, stop] = [join(import.meta.dirname, 'WideProducer.java'), join(directory.path, 'stop')];
   const [java = '', ...args] = await javaCommand(KAFKA_VERSION, 'client', source, brokers().join(','), fresh('wide'), stop);
   await using producer = new Running(java, args);
-  const goOn = (lines = producer.out.split('\n').length) => producer.until(() => producer.out.split('\n').length > lines + 20);
   await producer.says(/longest pause: [1-9]/);
-  await goOn();
+  await producer.printsMoreThan(20);
   await kill(2);
-  await goOn();
+  await producer.printsMoreThan(20);
   await start(2);
-  await goOn();
+  await producer.printsMoreThan(20);
   writeFileSync(stop, '');
   const { out, err } = await producer.finished;
   expect(out, err.slice(-2_000)).toContain('lost 0, repeated 0, reordered 0, changed 0');

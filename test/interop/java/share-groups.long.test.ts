@@ -54,11 +54,10 @@ test('share consumers go on while each broker is killed, and get no record again
   const [source, stop] = [join(import.meta.dirname, 'ShareFailover.java'), join(directory.path, 'stop')];
   const [java = '', ...args] = await javaCommand(KAFKA_VERSION, 'client', source, brokers().join(','), stop);
   await using workers = new Running(java, args);
-  const goOn = (lines = workers.out.split('\n').length) => workers.until(() => workers.out.split('\n').length > lines + 20);
   for (const broker of [1, 2, 3]) {
-    await goOn();
+    await workers.printsMoreThan(20);
     await kill(broker);
-    await goOn();
+    await workers.printsMoreThan(20);
     await start(broker);
     await allReady();
   }
