@@ -62,6 +62,14 @@ it('while a broker is down, the others report under-replicated partitions and th
   expect(await read('flotilla_replicas_leaderless')).toEqual([0, 0, 0]);
 });
 
+it('a listener has one expiry time, which is that of the broker’s own certificate', async () => {
+  const now = await world.settle(world.cluster.machines[0]!.broker!.observe());
+  const own = { listener: 'SSL', subject: 'CN=broker', notAfterMs: 5_000, isAuthority: false, problem: undefined };
+  const authority = { ...own, subject: 'CN=authority', notAfterMs: 9_000, isAuthority: true };
+  const metric = metrics.find(({ name }) => name === 'flotilla_certificate_expiry_timestamp_seconds');
+  expect(metric?.read({ ...now, certificates: [own, authority] })).toEqual([{ labels: { listener: 'SSL' }, value: 5 }]);
+});
+
 it('topics have their own totals up to a limit, the rest share one, and deleted topics free their slots', () => {
   const deleted = new Set<string>();
   const totals = new TotalsByTopic((topic) => !deleted.has(topic));
