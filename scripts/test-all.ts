@@ -1,12 +1,11 @@
 /** `npm run test:all` runs every step that is due for the last commit, in a fresh clone, and records the results. See USAGE. */
-import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { onAbort } from '../src/base/abort.ts';
 import { INTERRUPTED, interruption } from './checks/interruption.ts';
+import { runNode } from './checks/process-group.ts';
 import { readResults, type Status, statusOf } from './checks/results.ts';
 import { STEPS, type Step, stepsNamed } from './checks/steps.ts';
 import { root } from './repository.ts';
@@ -40,15 +39,6 @@ function parse(): readonly Step[] {
   }
 }
 
-/** Runs a Node program, and resolves with whether it succeeded. */
-async function run(cwd: string, args: readonly string[], signal: AbortSignal, killWith: NodeJS.Signals): Promise<boolean> {
-  if (signal.aborted) return false;
-  const child = spawn(process.execPath, args, { cwd, stdio: 'inherit' });
-  const release = onAbort(signal, () => child.kill(killWith));
-  const [code] = await once(child, 'exit').finally(release);
-  return code === 0;
-}
-
 async function runInClone(steps: readonly Step[], signal: AbortSignal): Promise<void> {
   const npm = process.env['npm_execpath'];
   if (npm === undefined) throw new Error('Start this script with npm run test:all.');
@@ -60,8 +50,8 @@ async function runInClone(steps: readonly Step[], signal: AbortSignal): Promise<
     git(root, 'clone', '--quiet', '--no-checkout', '.', clone);
     git(clone, 'checkout', '--quiet', '--detach', commit);
     // On any other signal, npm first spends a minute undoing its work.
-    const isInstalled = await run(clone, [npm, 'ci', '--no-audit', '--no-fund', '--loglevel=error'], signal, 'SIGKILL');
-    if (isInstalled) await run(clone, ['scripts/check.ts', '--record', RESULTS, ...steps.map(({ name }) => name)], signal, 'SIGTERM');
+    const isInstalled = await runNode(clone, [npm, 'ci', '--no-audit', '--no-fund', '--loglevel=error'], signal, 'SIGKILL');
+    if (isInstalled) await runNode(clone, ['scripts/check.ts', '--record', RESULTS, ...steps.map(({ name }) => name)], signal, 'SIGTERM');
   } finally {
     console.log('Deleting the clone.');
     rmSync(clone, { recursive: true, force: true, maxRetries: 3 });
