@@ -1,4 +1,5 @@
 /** The messages between compute.ts and its worker threads (compute-worker.ts). */
+import { copyOf } from '../../base/bytes.ts';
 import type { CleaningOptions, Inspection, InspectionOptions, OffsetMapResult } from '../../base/compute.ts';
 
 export type ComputeRequest =
@@ -22,5 +23,5 @@ export interface ComputeResponse {
  */
 export function transferable(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   const { buffer } = bytes;
-  return buffer instanceof ArrayBuffer && bytes.length * 2 > buffer.byteLength ? (bytes as Uint8Array<ArrayBuffer>) : bytes.slice();
+  return buffer instanceof ArrayBuffer && bytes.length * 2 > buffer.byteLength ? (bytes as Uint8Array<ArrayBuffer>) : copyOf(bytes);
 }

@@ -1,13 +1,16 @@
+import { compressSync as rawSnappy } from 'snappy';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import type { Compute } from '../../../src/base/compute.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
+import { nodeCompressions } from '../../../src/platform/compression/codecs.ts';
+import { nativeCompressions } from '../../../src/platform/compression/native.ts';
 import { nativeCrc32c as crc32c } from '../../../src/platform/crc32c.ts';
 import { WorkerCompute } from '../../../src/platform/threads/compute.ts';
 import { transferable } from '../../../src/platform/threads/compute-messages.ts';
 import { packAborted } from '../../../src/record/aborted-ranges.ts';
-import { splitBatches, stampBatch, validateBatch } from '../../../src/record/batch.ts';
-import { BatchBuilder } from '../../../src/record/builder.ts';
+import { BATCH_HEADER_BYTES, splitBatches, stampBatch, validateBatch } from '../../../src/record/batch.ts';
+import { BatchBuilder, compressedBatch } from '../../../src/record/builder.ts';
 import { oddBatches } from '../../record/odd-batches.ts';
 import { TransactionalLog } from '../../record/transactional-log.ts';
 
@@ -36,6 +39,19 @@ describe('compute in a worker thread', () => {
     await compute.close();
     await expect(inspect('zstd: two frames')).rejects.toMatchObject({ code: 'REQUEST_TIMED_OUT', retriable: true });
   });
+
+  it.each([...nodeCompressions, ...nativeCompressions, { name: 'snappy', compress: rawSnappy } as const])(
+    'decompresses $name, whatever kind of buffer its library returns',
+    async ({ name, compress }) => {
+      compute = new WorkerCompute();
+      for (const length of [1, 5_000, 20_000, 40_000, 1 << 20]) {
+        const plain = batch('k'.repeat(length), 0);
+        const records = plain.subarray(BATCH_HEADER_BYTES);
+        const decompressed = await compute.decompress(compressedBatch(plain, name, compress(records)));
+        expect(Buffer.compare(decompressed, records)).toBe(0);
+      }
+    },
+  );
 
   it('notes and cleans like inline compute, and transfers the buffers', async () => {
     compute = new WorkerCompute();
@@ -128,5 +144,6 @@ describe('compute in a worker thread', () => {
     const part = whole.subarray(10, 20);
     expect(transferable(part)).not.toBe(part);
     expect(transferable(part).buffer.byteLength).toBe(10);
+    expect(transferable(Buffer.from('pooled')).buffer.byteLength).toBe(6);
   });
 });
