@@ -1,4 +1,6 @@
 /** The structure of an lz4 frame (https://github.com/lz4/lz4/blob/dev/doc/lz4_Frame_format.md). Its numbers are little-endian. */
+import { copyOf } from '../base/bytes.ts';
+
 const MAGIC = 0x184d2204;
 const DESCRIPTOR_AT = 4;
 const Flag = { independent: 0x20, blockChecksums: 0x10, contentSize: 0x08, contentChecksum: 0x04, dictionary: 0x01 } as const;
@@ -61,7 +63,7 @@ function descriptorEnd(flags: number): number {
 export function withHeaderChecksum(frame: Uint8Array): Uint8Array {
   const end = descriptorEnd(frame[DESCRIPTOR_AT] ?? 0);
   if (frame.length <= end) return frame;
-  const right = frame.slice();
+  const right = copyOf(frame);
   right[end] = (shortXxHash32(frame.subarray(DESCRIPTOR_AT, end)) >>> 8) & 0xff;
   return right;
 }

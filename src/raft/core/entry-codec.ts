@@ -1,6 +1,7 @@
 /** Creates and decodes entries. The layout is specified in entry.ts. */
 import { assert } from '../../base/assert.ts';
 import { readUint32, readUint64, writeInt32, writeInt64 } from '../../base/big-endian.ts';
+import { copyOf } from '../../base/bytes.ts';
 import { crc32 } from '../../base/crc32.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { type Chain, type ChainResult, chainAfter } from './chain.ts';
@@ -91,7 +92,7 @@ export function decodeEntry(bytes: Uint8Array, at: number): Entry {
     chainHigh: readUint32(bytes, at + 40),
     chainLow: readUint32(bytes, at + 44),
     // Copy the header of an empty entry. Thousands of groups keep one as their last entry, and a view would retain the whole buffer.
-    header: end === payloadAt ? bytes.slice(at, payloadAt) : bytes.subarray(at, payloadAt),
+    header: end === payloadAt ? copyOf(bytes.subarray(at, payloadAt)) : bytes.subarray(at, payloadAt),
     payload: end === payloadAt ? NOTHING : bytes.subarray(payloadAt, end),
   };
 }

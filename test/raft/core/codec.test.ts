@@ -42,6 +42,14 @@ describe('entry codec', () => {
     );
   });
 
+  test('an empty entry outlives a Node Buffer that it was decoded from', () => {
+    const entry = makeEntry({ ...GOLDEN, payload: new Uint8Array(0), previous: CHAIN_START });
+    const frame = Buffer.from(stored(entry));
+    const decoded = decodeEntry(frame, 0);
+    frame.fill(0);
+    expect(hex(decoded.header)).toBe(hex(entry.header));
+  });
+
   test('a flipped header bit and a truncated entry are detected', () => {
     const bytes = stored(makeEntry({ ...GOLDEN, previous: CHAIN_START }));
     for (let bit = 0; bit < ENTRY_HEADER_BYTES * 8; bit++) {
