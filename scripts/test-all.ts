@@ -1,11 +1,11 @@
 /** `npm run test:all` runs every step that is due for the last commit, in a fresh clone, and records the results. See USAGE. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { INTERRUPTED, interruption } from './checks/interruption.ts';
-import { runNode } from './checks/process-group.ts';
+import { failureOf } from './checks/process-tree.ts';
 import { readResults, type Status, statusOf } from './checks/results.ts';
 import { STEPS, type Step, stepsNamed } from './checks/steps.ts';
 import { root } from './repository.ts';
@@ -37,6 +37,12 @@ function parse(): readonly Step[] {
     console.error(`${(error as Error).message}\nRun npm run test:all -- --help to see the options.`);
     process.exit(2);
   }
+}
+
+/** Resolves with whether the program succeeded. */
+async function runNode(cwd: string, args: readonly string[], signal: AbortSignal, killWith: NodeJS.Signals): Promise<boolean> {
+  if (signal.aborted) return false;
+  return (await failureOf(spawn(process.execPath, args, { cwd, stdio: 'inherit' }), signal, killWith)) === undefined;
 }
 
 async function runInClone(steps: readonly Step[], signal: AbortSignal): Promise<void> {

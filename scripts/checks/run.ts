@@ -1,11 +1,10 @@
 /** Runs steps, and prints one line for each. A failed step shows its output, and the other steps go on. */
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { getPriority, setPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { onAbort } from '../../src/base/abort.ts';
 import { root, tool } from '../repository.ts';
+import { failureOf } from './process-tree.ts';
 import { type Step, stepOf } from './steps.ts';
 import { testFiles } from './tiers.ts';
 
@@ -71,7 +70,7 @@ async function run(
   [name = '', ...args]: readonly string[],
   isLowPriority: boolean,
   signal: AbortSignal,
-): Promise<{ error?: string; output: string }> {
+): Promise<{ error: string | undefined; output: string }> {
   const [file = '', ...first] = name === 'node' ? [process.execPath] : tool(PACKAGES[name] ?? name, name);
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-step-'));
   // A file, because a pipe would stay open for as long as any process that the command left behind.
@@ -79,18 +78,12 @@ async function run(
   const descriptor = openSync(log, 'a');
   try {
     const env = { ...process.env, NO_COLOR: '1' };
-    const child = spawn(file, [...first, ...args], {
-      cwd: root,
-      env,
-      stdio: ['ignore', descriptor, descriptor],
-      timeout: COMMAND_TIMEOUT_MS,
-    });
+    const child = spawn(file, [...first, ...args], { cwd: root, env, stdio: ['ignore', descriptor, descriptor] });
     if (isLowPriority && child.pid !== undefined) setPriority(child.pid, Math.max(getPriority(), LOW_PRIORITY));
-    const release = onAbort(signal, () => child.kill());
-    const [code, killedBy] = (await once(child, 'exit').finally(release)) as [number | null, string | null];
-    const output = readFileSync(log, 'utf8');
-    if (child.killed) return { error: `did not end within ${COMMAND_TIMEOUT_MS / 60_000} minutes`, output };
-    return code === 0 ? { output } : { error: killedBy ?? `exit ${code}`, output };
+    const timeout = AbortSignal.timeout(COMMAND_TIMEOUT_MS);
+    const failure = await failureOf(child, AbortSignal.any([signal, timeout]), 'SIGTERM');
+    const error = timeout.aborted ? `did not end within ${COMMAND_TIMEOUT_MS / 60_000} minutes` : failure;
+    return { error, output: readFileSync(log, 'utf8') };
   } finally {
     closeSync(descriptor);
     rmSync(directory, { recursive: true });

@@ -1,4 +1,6 @@
-import { afterEach, expect, test, vi } from 'vitest';
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { runSteps } from '../../scripts/checks/run.ts';
 import type { Step } from '../../scripts/checks/steps.ts';
 
@@ -44,4 +46,21 @@ test('an interruption ends the running command, and reports neither its step nor
   interruption.abort();
   await running;
   expect(report).not.toHaveBeenCalled();
+});
+
+test.each([false, true])('an interruption also ends the processes that the command started (detached: %s)', async (detached) => {
+  const server = createServer().listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  // The broker's connection stays open for as long as it lives.
+  const broker = `net.connect(${(server.address() as AddressInfo).port},'127.0.0.1')`;
+  const parentOf = (code: string) => `child_process.spawn(process.execPath,['-e',${JSON.stringify(code)}],{detached:${detached}})`;
+  const interruption = new AbortController();
+  const running = runSteps([{ name: 'a', stage: 'ci', commands: [`node -e ${parentOf(parentOf(broker))}`] }], vi.fn(), interruption.signal);
+  const [socket] = (await once(server, 'connection')) as [Socket];
+  onTestFinished(() => void socket.destroy());
+  const closed = once(socket, 'close');
+  interruption.abort();
+  await running;
+  await expect(closed).resolves.toEqual([false]);
 });
