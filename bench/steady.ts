@@ -8,6 +8,7 @@
  *                     unpaced          Flotilla with flotilla.produce.max.pause.ms=0
  *                     bare             the floor: steady/bare-broker.ts
  *                     minimal          the same, but it also checks each batch and writes it to a file of its partition
+ *                     raft             only Flotilla's Raft host and storage: steady/raft-broker.ts
  *                     beside           Flotilla from the checkout of --beside
  *   --only A,B      the loads (default all)
  *   --peers DIR     as for `npx node bench/peers.ts` (default $FLOTILLA_PEERS); only `kafka/kafka` is needed
@@ -101,11 +102,16 @@ function warm(name: SystemName, system: System, loads: readonly LoadName[], maxS
   return warmUp(name, run, { maxSeconds, windowSeconds: name === 'sdk' ? SDK_WINDOW_SECONDS : undefined, print: console.log });
 }
 
-async function measure({ pids, isNode, client, topics }: System, name: LoadName, seconds: number, counts?: string): Promise<Round> {
+async function measure(
+  { pids, isNode, isUnread = false, client, topics }: System,
+  name: LoadName,
+  seconds: number,
+  counts?: string,
+): Promise<Round> {
   const load = LOADS[name];
   const topic = `steady-${++topicCount}-${load.partitions}`;
   await topics?.createTopic(topic, load.partitions);
-  await client.startLoad(topic, { ...load, isUnread: topics === undefined });
+  await client.startLoad(topic, { ...load, isUnread });
   await untilRecordsArrive(client);
   await pause(seconds * 500);
   await client.takeWindow();

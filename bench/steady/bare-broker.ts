@@ -3,24 +3,24 @@
  *
  * It decodes the request, sends its batches to two peers, writes them with the same system call as the write-ahead log, and answers once
  * two of the three have synced. Each turn of the event loop makes one write to each socket, and one sync is in flight. It has no
- * checksums, offsets, terms, segments or limits, and nothing can be read back. A topic's name ends in its number of partitions.
+ * checksums, offsets, terms, segments or limits, and nothing can be read back.
  * With `minimal` as its second argument, it also checks the batches and writes them to their partitions' files (partition-files.ts).
  *
  * A frame between peers is a u32 length of the batches that follow, the u32 number of the sender's last request in them, and the u32 number
  * of the last request of the receiver that the sender has synced.
  */
-import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { pageAligned } from '../../src/base/bytes.ts';
 import type { DiskFile } from '../../src/base/environment.ts';
-import { apiVersions } from '../../src/kafka/api/api-versions.ts';
-import { initProducerId } from '../../src/kafka/api/init-producer-id.ts';
-import { metadata } from '../../src/kafka/api/metadata.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
 import { encodeResponse, type Request, readRequest } from '../../src/kafka/frame.ts';
 import type { Read } from '../../src/kafka/wire/codec.ts';
 import { NodeDisk } from '../../src/platform/disk/disk.ts';
+import { tuneHeap } from '../../src/platform/process/heap.ts';
 import { borrowReads } from '../../src/port/borrowed-reads.ts';
+import { sendParts } from '../../src/port/direct-sends.ts';
+import { answerSetup } from './bare-protocol.ts';
+import { joinMesh } from './mesh.ts';
 import { PartitionFiles } from './partition-files.ts';
 
 const PAGE_BYTES = 4_096;
@@ -29,14 +29,6 @@ const FRAME_BYTES = 32 << 20;
 /** A majority commits without a broker whose disk lags, so that broker must stop reading before its frame is full. */
 const PAUSE_AT_BYTES = FRAME_BYTES / 2;
 const PEER_HEADER_BYTES = 12;
-const REPLICAS = [0, 1, 2];
-/** Later versions name topics by their ids. */
-const SERVED = [
-  [produce, 12],
-  [metadata, 9],
-  [apiVersions, 4],
-  [initProducerId, 5],
-] as const;
 
 interface Peer {
   readonly socket: Socket;
@@ -122,27 +114,17 @@ class BareBroker {
     });
   }
 
-  #answerTo({ api, message }: Request): unknown {
-    if (api === produce) {
-      const responses = (message as Read<typeof produce.request>).topicData.map(({ name, partitionData }) => {
-        for (const { index, records } of partitionData) {
-          const batch = this.#append(records?.[0] as Uint8Array);
-          this.#partitions?.lead(index, batch);
-          this.#unsent.push(batch);
-        }
-        return { name, partitionResponses: partitionData.map(({ index }) => ({ index, errorCode: 0, baseOffset: 0 })) };
-      });
-      return { responses };
-    }
-    if (api === initProducerId) return { errorCode: 0, producerId: 1, producerEpoch: 0 };
-    if (api === apiVersions)
-      return { errorCode: 0, apiKeys: SERVED.map(([{ key }, maxVersion]) => ({ apiKey: key, minVersion: 0, maxVersion })) };
-    const replicas = { errorCode: 0, replicaNodes: REPLICAS, isrNodes: REPLICAS };
-    const topics = ((message as Read<typeof metadata.request>).topics ?? []).map(({ name }) => {
-      const length = Number(name?.split('-').at(-1));
-      return { errorCode: 0, name, partitions: Array.from({ length }, (_, at) => ({ ...replicas, partitionIndex: at, leaderId: at % 3 })) };
+  #answerTo(request: Request): unknown {
+    if (request.api !== produce) return answerSetup(request, this.#ports);
+    const responses = (request.message as Read<typeof produce.request>).topicData.map(({ name, partitionData }) => {
+      for (const { index, records } of partitionData) {
+        const batch = this.#append(records?.[0] as Uint8Array);
+        this.#partitions?.lead(index, batch);
+        this.#unsent.push(batch);
+      }
+      return { name, partitionResponses: partitionData.map(({ index }) => ({ index, errorCode: 0, baseOffset: 0 })) };
     });
-    return { topics, brokers: this.#ports.map((port, nodeId) => ({ nodeId, host: '127.0.0.1', port })), controllerId: 0 };
+    return { responses };
   }
 
   #append(bytes: Uint8Array): Uint8Array {
@@ -169,12 +151,12 @@ class BareBroker {
       frame.writeUInt32BE(this.#requests, 4);
       frame.writeUInt32BE(peer.synced, 8);
       peer.reported = peer.synced;
-      peer.socket.write(frame);
+      sendParts(peer.socket, [frame]);
     }
     this.#unsent = [];
     if (this.#filled > 0 && !this.#isWriting) void this.#write();
     const committed = [this.#synced, ...this.#peers.map(({ matched }) => matched)].sort((a, b) => a - b)[1] ?? 0;
-    for (const { socket, response } of this.#waiting.splice(0, committed - this.#answered)) socket.write(response);
+    for (const { socket, response } of this.#waiting.splice(0, committed - this.#answered)) sendParts(socket, [response]);
     this.#answered = committed;
   }
 
@@ -192,29 +174,14 @@ class BareBroker {
   }
 }
 
-/** Sends its two ports to its parent, gets those of all brokers, and says when it is connected. It dials the brokers after itself. */
+/** Tells its parent when it is connected. */
 async function main(path: string, isMinimal: boolean): Promise<void> {
+  tuneHeap();
   const file = await new NodeDisk().open(path, { create: true, synced: true });
   for (let at = 0, zeros = pageAligned(4 << 20); at < FILE_BYTES; at += zeros.length) await file.writeSynced(at, [zeros]);
-  const listen = () => createServer({ noDelay: true }).listen(0, '127.0.0.1');
-  const [clients, peers] = [listen(), listen()];
-  await Promise.all([once(clients, 'listening'), once(peers, 'listening')]);
-  const own = [clients, peers].map((server) => (server.address() as AddressInfo).port);
-  const dialed: Socket[] = [];
-  peers.on('connection', (socket) => dialed.push(socket));
-  process.on('disconnect', () => process.exit());
-  process.send?.(own);
-  const [all] = (await once(process, 'message')) as [[number, number][]];
-  const later = all.slice(all.findIndex(([port]) => port === own[0]) + 1);
-  const sockets = later.map(([, port]) => connect({ port, host: '127.0.0.1', noDelay: true }));
-  await Promise.all(sockets.map((socket) => once(socket, 'connect')));
-  while (dialed.length + sockets.length < all.length - 1) await once(peers, 'connection');
-  const broker = new BareBroker(
-    file,
-    all.map(([port]) => port),
-    isMinimal ? new PartitionFiles(path) : undefined,
-  );
-  for (const socket of [...sockets, ...dialed]) broker.addPeer(socket);
+  const { ports, peers, clients } = await joinMesh();
+  const broker = new BareBroker(file, ports, isMinimal ? new PartitionFiles(path) : undefined);
+  for (const socket of peers.values()) broker.addPeer(socket);
   clients.on('connection', (socket) => broker.addClient(socket));
   process.send?.([]);
 }

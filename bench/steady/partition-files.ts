@@ -12,6 +12,7 @@ import { NodeDisk } from '../../src/platform/disk/disk.ts';
 import { BatchField, batchSize, stampBatch, validateBatch } from '../../src/record/batch.ts';
 import { CompressionTable, MAX_DECOMPRESSED_BYTES } from '../../src/record/compression.ts';
 import { inspectBatch } from '../../src/record/inspection.ts';
+import type { BatchHeader } from '../../src/record/types.ts';
 import { SYNC_AT_BYTES } from '../../src/storage/log/segment-writer.ts';
 
 const WRITE_AFTER_MS = 200;
@@ -20,6 +21,13 @@ const WRITE_AT_BYTES = 384 << 10;
 const RETENTION_BYTES = 1 << 30;
 const CHECKS = { maxBytes: Number.POSITIVE_INFINITY, crc32c: nativeCrc32c, compression: new CompressionTable() };
 const INSPECTION = { maxBytes: MAX_DECOMPRESSED_BYTES, needsKeys: false };
+
+/** Checks the checksum of a producer's batch, and walks its records. */
+export function checkProduced(batch: Uint8Array): BatchHeader {
+  const header = validateBatch(batch, CHECKS);
+  inspectBatch(batch, header, CHECKS, INSPECTION);
+  return header;
+}
 
 class PartitionFile {
   nextOffset = 0;
@@ -83,8 +91,7 @@ export class PartitionFiles {
 
   /** Takes a producer's batch, and stamps it in place. */
   lead(partition: number, batch: Uint8Array): void {
-    const header = validateBatch(batch, CHECKS);
-    inspectBatch(batch, header, CHECKS, INSPECTION);
+    const header = checkProduced(batch);
     const file = this.#fileOf(partition);
     stampBatch(batch, file.nextOffset, partition);
     file.nextOffset += header.recordCount;

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from '../../src/client/index.ts';
-import { brokerMallocSettings } from '../../src/platform/process/heap.ts';
+import { brokerHeapFlags, brokerMallocSettings } from '../../src/platform/process/heap.ts';
 import { makeTopic } from '../measures.ts';
 import { startFlotilla } from '../peers/flotilla.ts';
 import { JavaClient } from '../peers/java-client.ts';
@@ -14,7 +14,7 @@ import { PeerError } from '../peers/system.ts';
 import type { LoadClient } from './loads.ts';
 import { SdkClient } from './sdk.ts';
 
-export const SYSTEMS = ['flotilla', 'kafka', 'sdk', 'unpaced', 'bare', 'minimal', 'beside'] as const;
+export const SYSTEMS = ['flotilla', 'kafka', 'sdk', 'unpaced', 'bare', 'minimal', 'raft', 'beside'] as const;
 export type SystemName = (typeof SYSTEMS)[number];
 
 export interface System {
@@ -22,7 +22,9 @@ export interface System {
   /** False for Kafka, which has a JVM. */
   readonly isNode: boolean;
   readonly client: LoadClient;
-  /** Undefined for the bare and the minimal brokers. Their topics need not be created, and cannot be read. */
+  /** True for the floors, which serve no consumers. */
+  readonly isUnread?: boolean;
+  /** Undefined for the bare and the minimal brokers, whose topics need not be created. */
   readonly topics:
     | { createTopic(topic: string, partitions: number): Promise<unknown>; deleteTopic(topic: string): Promise<unknown> }
     | undefined;
@@ -39,7 +41,7 @@ export interface Places {
 
 /** The system stops when `opened` is disposed. @throws PeerError */
 export async function openSystem(name: SystemName, { peers, beside, env }: Places, opened: AsyncDisposableStack): Promise<System> {
-  if (name === 'bare' || name === 'minimal') return openBare(name, env, opened);
+  if (name === 'bare' || name === 'minimal' || name === 'raft') return openFloor(name, env, opened);
   if (name === 'kafka') return openKafka(peers, opened);
   if (name === 'beside' && beside === undefined) throw new PeerError('Name the other checkout with --beside.');
   const settings = name === 'unpaced' ? { FLOTILLA_PRODUCE_MAX_PAUSE_MS: '0' } : {};
@@ -63,17 +65,25 @@ async function openKafka(directory: string | undefined, opened: AsyncDisposableS
   return { pids: kafka.pids(), isNode: false, client, topics: client };
 }
 
-async function openBare(system: 'bare' | 'minimal', env: NodeJS.ProcessEnv, opened: AsyncDisposableStack): Promise<System> {
+async function openFloor(system: 'bare' | 'minimal' | 'raft', env: NodeJS.ProcessEnv, opened: AsyncDisposableStack): Promise<System> {
   const directory = opened.adopt(mkdtempSync(join(tmpdir(), 'flotilla-bare-')), (path) => rmSync(path, { recursive: true, force: true }));
   const start = (name: string) =>
-    fork(join(import.meta.dirname, 'bare-broker.ts'), [join(directory, name), system], {
+    fork(join(import.meta.dirname, system === 'raft' ? 'raft-broker.ts' : 'bare-broker.ts'), [join(directory, name), system], {
+      // Linux divides the CPU between sessions first. Flotilla's and Kafka's brokers each have their own, so these must too.
+      detached: true,
+      execArgv: [...brokerHeapFlags(0)],
       env: { ...process.env, ...brokerMallocSettings, ...env },
     });
   const brokers = ['1', '2', '3'].map((name) => opened.adopt(start(name), (broker) => void broker.kill('SIGKILL')));
   const answer = async (broker: ChildProcess) => (await once(broker, 'message', { signal: AbortSignal.timeout(120_000) }))[0] as number[];
   const ports = await Promise.all(brokers.map(answer));
-  for (const broker of brokers) broker.send(ports);
-  await Promise.all(brokers.map(answer));
+  const ask = (message: number | number[][]) => {
+    for (const broker of brokers) broker.send(message);
+    return Promise.all(brokers.map(answer));
+  };
+  await ask(ports);
+  const topics =
+    system === 'raft' ? { createTopic: (_: string, partitions: number) => ask(partitions), deleteTopic: () => ask(0) } : undefined;
   const client = opened.use(await JavaClient.start(`127.0.0.1:${ports[0]?.[0]}`));
-  return { pids: brokers.map(({ pid }) => pid as number), isNode: true, client, topics: undefined };
+  return { pids: brokers.map(({ pid }) => pid as number), isNode: true, isUnread: true, client, topics };
 }

@@ -137,6 +137,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         'node bench/load.ts --rounds 1 --seconds 0.3 --partitions 20 --idle 20 --segments 300',
         'node bench/flood.ts --smoke',
         'node bench/steady.ts --systems flotilla,sdk,minimal --only bulk,end-to-end --count --pauses --rounds 1 --seconds 1 --warm-up 0',
+        'node bench/steady.ts --systems raft --only defaults,services --rounds 1 --seconds 1 --warm-up 0',
         'node bench/compression.ts --rounds 1 --seconds 0.2 --only random',
         'node bench/values.ts --rounds 1 --seconds 0.02',
         'node bench/pauses.ts',
