@@ -1,4 +1,5 @@
 /** The messages between compute.ts and its worker threads (compute-worker.ts). */
+import { isMarkedAsUntransferable } from 'node:worker_threads';
 import { copyOf } from '../../base/bytes.ts';
 import type { CleaningOptions, Inspection, InspectionOptions, OffsetMapResult } from '../../base/compute.ts';
 
@@ -19,9 +20,10 @@ export interface ComputeResponse {
 
 /**
  * Returns bytes whose entire buffer can be transferred to another thread. A small view is copied, because Node cuts small reads from a
- * shared buffer.
+ * shared buffer. So is memory that Node refuses to transfer, such as a native codec's output.
  */
 export function transferable(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   const { buffer } = bytes;
-  return buffer instanceof ArrayBuffer && bytes.length * 2 > buffer.byteLength ? (bytes as Uint8Array<ArrayBuffer>) : copyOf(bytes);
+  const canMove = buffer instanceof ArrayBuffer && !isMarkedAsUntransferable(buffer);
+  return canMove && bytes.length * 2 > buffer.byteLength ? (bytes as Uint8Array<ArrayBuffer>) : copyOf(bytes);
 }

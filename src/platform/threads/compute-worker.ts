@@ -1,7 +1,6 @@
 /** A worker thread of compute.ts. */
 import { parentPort } from 'node:worker_threads';
 import { must } from '../../base/assert.ts';
-import { copyOf } from '../../base/bytes.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { payloadOf, readBatchHeader } from '../../record/batch.ts';
 import { BatchCleaner } from '../../record/cleaning.ts';
@@ -22,8 +21,9 @@ function response(request: ComputeRequest): ComputeResponse {
     case 'inspect':
       return { inspection: inspectBatch(request.bytes, readBatchHeader(request.bytes), codecs, request.options) };
     case 'decompress':
-      // A codec may return memory that Node cannot transfer: a native library's own, or a part of Node's pool.
-      return { bytes: copyOf(payloadOf(request.bytes, readBatchHeader(request.bytes), { ...codecs, maxBytes: MAX_DECOMPRESSED_BYTES })) };
+      return {
+        bytes: transferable(payloadOf(request.bytes, readBatchHeader(request.bytes), { ...codecs, maxBytes: MAX_DECOMPRESSED_BYTES })),
+      };
     case 'begin':
       // Producers wait for inspections, but nobody waits for the thread that cleans.
       lowerThreadPriority();

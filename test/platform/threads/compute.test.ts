@@ -146,4 +146,10 @@ describe('compute in a worker thread', () => {
     expect(transferable(part).buffer.byteLength).toBe(10);
     expect(transferable(Buffer.from('pooled')).buffer.byteLength).toBe(6);
   });
+
+  it("copies a native codec's output, which Node refuses to transfer", () => {
+    const native = rawSnappy('x'.repeat(100_000));
+    const bytes = transferable(native);
+    expect(structuredClone(bytes, { transfer: [bytes.buffer] })).toEqual(new Uint8Array(native));
+  });
 });
