@@ -2,7 +2,7 @@
  * Flotilla's Raft host and storage, with nothing else of a broker: the floor for any change that leaves replication and storage alone.
  *
  * It checks each batch, proposes it to the group of its partition, and answers when it has committed. It has no producer state, admission,
- * quotas, timeouts, metrics, metadata or consumers, and its request path makes no promise. Leaders must not change.
+ * quotas, timeouts, metrics, metadata or consumers. Leaders must not change.
  *
  * Peers use one plain socket instead of gRPC. A frame between them is a u32 length, a u8 index into LANES, and the host's frame.
  */
