@@ -32,6 +32,8 @@ export interface Bounds {
   /** The nemeses to use. */
   readonly jepsen: readonly string[];
   readonly seconds: number;
+  /** No mutant is planted. A failed test then needs tracing, so `what` also gives its duration and error. */
+  readonly isBaseline?: boolean;
 }
 
 /** Matches errors that show a broken patch. A hunter that fails with one of them has not killed the mutant. */
@@ -74,12 +76,13 @@ interface TestReport {
     readonly assertionResults: readonly {
       readonly status: string;
       readonly fullName: string;
+      readonly duration?: number;
       readonly failureMessages: readonly string[];
     }[];
   }[];
 }
 
-async function runTests(path: string, { tests, related, seconds }: Bounds): Promise<Pick<Hunt, 'killed' | 'what'>> {
+async function runTests(path: string, { tests, related, seconds, isBaseline }: Bounds): Promise<Pick<Hunt, 'killed' | 'what'>> {
   const missing = tests.filter((file) => !existsSync(join(root, file)));
   if (missing.length > 0) throw new Error(`These test files do not exist: ${missing.join(', ')}.`);
   const file = join(path, 'report.json');
@@ -98,7 +101,8 @@ async function runTests(path: string, { tests, related, seconds }: Bounds): Prom
     const test = relative(path, name);
     if (failed !== undefined) {
       checkFailure(failed.failureMessages[0] ?? '');
-      return { killed: true, what: `${test}: ${failed.fullName}` };
+      const details = `\nIt failed after ${Math.round(failed.duration ?? 0)} ms: ${failed.failureMessages.join('\n')}`;
+      return { killed: true, what: `${test}: ${failed.fullName}${isBaseline ? details : ''}` };
     }
     // An error outside any test. An import error means a broken patch, and any other error counts as a kill.
     if (ofFile === 'failed' && message !== '') {

@@ -103,7 +103,7 @@ async function baseline(tree: Tree, mutants: readonly Mutant[]): Promise<void> {
   const usual = boundsOf(mutants);
   for (const hunter of huntersFor(usual)) {
     // Real brokers run for as long as they are allowed. The other hunters get enough time to finish.
-    const bounds = hunter === 'jepsen' ? usual : { ...usual, seconds: 600 };
+    const bounds = hunter === 'jepsen' ? usual : { ...usual, seconds: 600, isBaseline: true };
     const { killed, what, seconds } = await hunt(hunter, tree.path, bounds);
     if (killed) throw new Error(`The hunter '${hunter}' fails without any mutant: ${what}`);
     say(`without any mutant: ${hunter} pass (${seconds} s)`);

@@ -47,7 +47,8 @@ async function noticed(tree: Tree, mutant: Mutant, seeds: number, seconds: numbe
 /** Checks that the unmutated code passes. Otherwise a failure would prove nothing. */
 async function baseline(tree: Tree, mutants: readonly Mutant[]): Promise<void> {
   const tests = testsNear(mutants.flatMap(({ edits }) => edits.map(({ file }) => file)));
-  const { killed, what } = await hunt('tests', tree.path, { tests, core: 0, broker: 0, transactions: 0, jepsen: [], seconds: 1_200 });
+  const bounds = { tests, core: 0, broker: 0, transactions: 0, jepsen: [], seconds: 1_200, isBaseline: true };
+  const { killed, what } = await hunt('tests', tree.path, bounds);
   if (killed) throw new Error(`The tests fail without any planted bug: ${what}`);
 }
 
