@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { getPriority, setPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { root, tool } from '../repository.ts';
 import { failureOf } from './process-tree.ts';
 import { type Step, stepOf } from './steps.ts';
@@ -38,6 +39,8 @@ async function runStep(step: Step, signal: AbortSignal): Promise<Outcome | undef
   const started = performance.now();
   const shown: string[] = [];
   let failure = missingTools(step);
+  // An interruption also kills the blocking search for a tool, which then looks missing.
+  if (failure !== undefined) await pendingSignals();
   for (const command of commandsOf(step)) {
     if (failure !== undefined || signal.aborted) break;
     const { error, output } = await run(command, step.isCpuBound ?? false, signal);
@@ -54,6 +57,12 @@ async function runStep(step: Step, signal: AbortSignal): Promise<Outcome | undef
 function missingTools({ needs = [] }: Step): string | undefined {
   const missing = needs.filter(({ isPresent }) => !isPresent());
   return missing.length === 0 ? undefined : missing.map(({ remedy }) => `A tool is missing. ${remedy}`).join('\n');
+}
+
+/** Lets Node run its signal handlers. It does so when it polls for I/O, which always happens between two immediates. */
+async function pendingSignals(): Promise<void> {
+  await setImmediate();
+  await setImmediate();
 }
 
 function commandsOf(step: Step): string[][] {

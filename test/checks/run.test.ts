@@ -48,6 +48,23 @@ test('an interruption ends the running command, and reports neither its step nor
   expect(report).not.toHaveBeenCalled();
 });
 
+test('an interruption during the search for a tool does not report the tool as missing', async () => {
+  const interruption = new AbortController();
+  process.once('SIGUSR2', () => interruption.abort());
+  const isPresent = () => {
+    process.kill(process.pid, 'SIGUSR2');
+    return false;
+  };
+  const steps: Step[] = [
+    { name: 'a', stage: 'ci', commands: ['node -p 1'] },
+    { name: 'b', stage: 'ci', needs: [{ isPresent, remedy: 'Install x.' }] },
+  ];
+  const reported: string[] = [];
+  vi.spyOn(console, 'log').mockReturnValue();
+  await runSteps(steps, ({ step }) => reported.push(step), interruption.signal);
+  expect(reported).toEqual(['a']);
+});
+
 test.each([false, true])('an interruption also ends the processes that the command started (detached: %s)', async (detached) => {
   const server = createServer().listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
