@@ -8,7 +8,11 @@ import { type Mutant, mutate } from './mutant.ts';
 
 /** Tests also read the manual, the connectors and the files of deployments, so the copy has all but hidden files and installed packages. */
 const COPIED = readdirSync(root).filter((name) => !name.startsWith('.') && name !== 'node_modules');
-const TYPES = { extends: './tsconfig.json', include: ['src'], compilerOptions: { noUnusedLocals: false, noUnusedParameters: false } };
+const TYPES = {
+  extends: './tsconfig.json',
+  include: ['src'],
+  compilerOptions: { incremental: true, noUnusedLocals: false, noUnusedParameters: false },
+};
 
 export class Tree {
   readonly path: string;
