@@ -16,36 +16,38 @@ const cleanedTo = (log: SegmentedLog) => log.cleanable().findLast(({ cleaned }) 
 const segmentFiles = (fixture: Fixture) => fixture.disk.files().filter((name) => /\.(log|entries|control|aside)$/.test(name));
 
 describe('cleaning', () => {
-  it('leaves each segment either unchanged or fully cleaned after any power cut (B22, B26)', async () => {
-    const { fixture, log, all } = await filled(new Fixture(3), 60);
-    const outcomes = new Map<number, number>();
-    const left: { disk: Fixture['disk']; before: string }[] = [];
-    let operation = 0;
-    fixture.disk.intercept = ({ kind, path }) => {
-      operation++;
-      if (!['read', 'size', 'exists', 'list', 'open', 'close'].includes(kind))
-        for (const seed of seeds([0, 1, 2], 3))
+  it.each(seeds([0, 1, 2], 3))(
+    'leaves each segment either unchanged or fully cleaned after any power cut (B22, B26), seed %i',
+    async (seed) => {
+      const { fixture, log, all } = await filled(new Fixture(3), 60);
+      const outcomes = new Map<number, number>();
+      const left: { disk: Fixture['disk']; before: string }[] = [];
+      let operation = 0;
+      fixture.disk.intercept = ({ kind, path }) => {
+        operation++;
+        if (!['read', 'size', 'exists', 'list', 'open', 'close'].includes(kind))
           left.push({
             disk: fixture.disk.afterPowerCut(new TestEnvironment(1), seeded(100 * operation + seed)),
-            before: `${kind} of ${path}, ${seed}`,
+            before: `${kind} of ${path}`,
           });
-      return undefined;
-    };
-    await log.clean(ALL, cleanBy(fateOf), SIGNAL);
-    for (const { disk, before } of left) {
-      const found = new Fixture(1, fixture.settings, disk);
-      const { log: opened, storage } = await open(found);
-      const cleaned = cleanedTo(opened);
-      outcomes.set(cleaned, (outcomes.get(cleaned) ?? 0) + 1);
-      await check(opened, all, cleaned).catch((error: Error) => {
-        throw new Error(`before the ${before}: ${error.message}`, { cause: error });
-      });
-      await storage.close();
-      const entries = segmentFiles(found).filter((name) => name.endsWith('.entries'));
-      expect(entries.length, before).toBe(opened.segments().filter(({ base }) => base.index <= opened.lastIndex).length);
-    }
-    expect(outcomes.size).toBeGreaterThan(2);
-  });
+        return undefined;
+      };
+      await log.clean(ALL, cleanBy(fateOf), SIGNAL);
+      for (const { disk, before } of left) {
+        const found = new Fixture(1, fixture.settings, disk);
+        const { log: opened, storage } = await open(found);
+        const cleaned = cleanedTo(opened);
+        outcomes.set(cleaned, (outcomes.get(cleaned) ?? 0) + 1);
+        await check(opened, all, cleaned).catch((error: Error) => {
+          throw new Error(`before the ${before}: ${error.message}`, { cause: error });
+        });
+        await storage.close();
+        const entries = segmentFiles(found).filter((name) => name.endsWith('.entries'));
+        expect(entries.length, before).toBe(opened.segments().filter(({ base }) => base.index <= opened.lastIndex).length);
+      }
+      expect(outcomes.size).toBeGreaterThan(2);
+    },
+  );
 
   it('removes no old file before the name of its replacement is durable (B26)', async () => {
     const { fixture, log } = await filled();
