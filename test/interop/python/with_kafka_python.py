@@ -134,6 +134,8 @@ class Member(threading.Thread, ConsumerRebalanceListener):
     def run(self):
         try:
             self.consumer.subscribe([TOPIC], listener=self)
+            # Without the metadata, a short poll can lose the assignment. See the known problems in docs/kafka-compatibility.md.
+            self.consumer.partitions_for_topic(TOPIC)
             while not self.is_stopped:
                 polled = self.consumer.poll(100)
                 for record in (each for records in polled.values() for each in records):

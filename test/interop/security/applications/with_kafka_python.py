@@ -40,7 +40,8 @@ def produce():
 def consume():
     consumer = KafkaConsumer(given["topic"], group_id=given["group"], auto_offset_reset="earliest", **SETTINGS)
     while len(read) < RECORDS:
-        for records in consumer.poll(1000).values():
+        # A poll that times out can lose the assignment. See the known problems in docs/kafka-compatibility.md.
+        for records in consumer.poll(120_000).values():
             for record in records:
                 got(record.value)
     consumer.close()
