@@ -4,7 +4,7 @@ import { SimWorld } from './sim-world.ts';
 
 const settings = { 'flotilla.log.tails.min.replicas': 0, 'log.retention.check.interval.ms': 1_000, 'flotilla.wal.file.bytes': '1MiB' };
 
-test('records without a segment reach a broker that was down, survive a power cut, and expire', { timeout: 60_000 }, async () => {
+test('records without a segment reach a broker that was down, survive a power cut, and expire', async () => {
   await using world = await SimWorld.start({ settings });
   const { cluster } = world;
   const topic = await world.createTopic('t', { 'retention.ms': '30000' });
@@ -31,7 +31,7 @@ test('records without a segment reach a broker that was down, survive a power cu
   expect(await world.readAll(topic, 1)).toEqual(['d']);
 });
 
-test('a leader whose run in a shared file has rotted is replaced, and its broker stays up', { timeout: 60_000 }, async () => {
+test('a leader whose run in a shared file has rotted is replaced, and its broker stays up', async () => {
   await using world = await SimWorld.start({ settings: { ...settings, 'flotilla.log.tails.memory.bytes': 0 } });
   const { cluster } = world;
   const topic = await world.createTopic('t');

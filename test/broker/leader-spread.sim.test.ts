@@ -45,4 +45,4 @@ it('leaders of hot partitions on one broker are spread out without producer erro
   expect(failures).toEqual([]);
   world.assertAllUp();
   await world[Symbol.asyncDispose]();
-}, 120_000);
+});

@@ -76,7 +76,7 @@ describe('MetadataFollower', () => {
     const late = follow(cut);
     await settled();
     expect(late.metadata.image.index).toBe(CHECKPOINT_LAG + 2);
-  }, 30_000);
+  });
 
   test('receives nothing on a full stream until the stream has drained', async () => {
     const world = new World('a');

@@ -254,12 +254,12 @@ const SHORT_FILE_OPERATIONS = 120;
 
 describe('crash at every operation', () => {
   // Acknowledged entries are intact after the crash. An unacknowledged suffix may or may not be there, but is never a mix.
-  it.each(seeds([11], 1))('keeps all acknowledged entries (B01-B03, B06-B08, B22, B26), seed %i', { timeout: 60_000 }, async (seed) => {
+  it.each(seeds([11], 1))('keeps all acknowledged entries (B01-B03, B06-B08, B22, B26), seed %i', async (seed) => {
     let crashed = true;
     for (let at = 1; crashed; at++) crashed = await crashAt(seed, at);
   });
 
-  it('keeps all acknowledged entries while a short first file is used and removed', { timeout: 60_000 }, async () => {
+  it('keeps all acknowledged entries while a short first file is used and removed', async () => {
     const seed = 11;
     for (let at = 1; at <= SHORT_FILE_OPERATIONS; at++) await crashAt(seed, at, SHORT_FIRST_FILE);
     const fixture = new Fixture(seed, SHORT_FIRST_FILE);
@@ -276,7 +276,7 @@ describe('power cuts in a row', () => {
     ['only power cuts', 0, 200],
     ['kills between them', 2, 200],
     ['kills between them, and entries that fill frames', 2, 2_500],
-  ])('lose no acknowledged entries, even if they occur during recovery: %s', { timeout: 60_000 }, async (_how, kills, bytes) => {
+  ])('lose no acknowledged entries, even if they occur during recovery: %s', async (_how, kills, bytes) => {
     // Each fixed seed from 153 on found a bug: a row with holes, entries released before they were synced, a generation without a file, and
     // files reused based only on the page cache (also 22, 65, 174 and 209) or on an unfinished start (144).
     for (const seed of seeds([1, 2, 3, 4, 153, 34, 209, 22, 65, 174, 144], 4)) {
@@ -293,7 +293,7 @@ describe('power cuts in a row', () => {
   });
 
   // Smaller frames make the rewrite long. Larger files make it remove the old ones that it recycles.
-  it('lose nothing of the oldest file if a startup is killed while it rewrites the last frame (B25)', { timeout: 60_000 }, async () => {
+  it('lose nothing of the oldest file if a startup is killed while it rewrites the last frame (B25)', async () => {
     const entries = chainOf(13, { bytes: 1_000 });
     for (let at = 1, isCut = true; isCut; at++) {
       const first = new Fixture(at);

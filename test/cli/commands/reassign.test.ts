@@ -297,7 +297,7 @@ describe('cluster balance', () => {
     expect((await flotilla(['cluster', 'balance', '--at-a-time', '2'], { cluster: fake })).code).toBe(0);
     expect(Math.max(...fake.reassigned)).toBe(2);
     expect((await flotilla(['cluster', 'balance'], { cluster: fake })).out).toContain('balanced: nothing to move');
-  }, 20_000);
+  });
 
   it('excludes dead, draining and unlisted brokers, and continues after a refused partition', async () => {
     const fake = cluster();
@@ -322,7 +322,7 @@ describe('cluster balance', () => {
       err: expect.stringContaining('is on its way elsewhere'),
     });
     expect(fake.placed.size).toBeGreaterThan(0);
-  }, 20_000);
+  });
 
   it('reports the moves in progress and not started when it is interrupted', async () => {
     const fake = cluster();

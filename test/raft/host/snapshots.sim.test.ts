@@ -138,7 +138,7 @@ describe('a follower below the log’s start', () => {
     expect(cluster.fatal).toEqual([]);
   });
 
-  test('catches up despite power cuts, lost frames, partitions and leader changes', { timeout: 60_000 }, async () => {
+  test('catches up despite power cuts, lost frames, partitions and leader changes', async () => {
     let installs = 0;
     for (const seed of seeds(upTo(4), 4)) installs += await disturbed(seed);
     expect(installs).toBeGreaterThan(5);

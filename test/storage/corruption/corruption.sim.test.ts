@@ -5,4 +5,4 @@ test('damaged files on one of three replicas are repaired automatically, and no 
   const { total, failures } = await runTrials(60, 1);
   expect(failures).toEqual([]);
   expect(total).toEqual({ trials: 60, repaired: 60, lost: 0 });
-}, 120_000);
+});

@@ -25,9 +25,7 @@ async function work(fixture: Fixture, acknowledged: Entry[], random: Random): Pr
   }
 }
 
-it('a log that recycles files with more than a frame of pending writes keeps all acknowledged entries (B08)', {
-  timeout: 60_000,
-}, async () => {
+it('a log that recycles files with more than a frame of pending writes keeps all acknowledged entries (B08)', async () => {
   for (let seed = 1; seed <= 40; seed++) {
     const random = seeded(seed);
     const fixture = new Fixture(seed, { walFileBytes: 32 * 1024, walFiles: 2, walMaxFrameBytes: 8 * 1024 });

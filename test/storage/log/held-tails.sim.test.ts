@@ -13,7 +13,7 @@ import { ManyLogs, SETTINGS } from './many-logs.ts';
 
 const FEW: StorageSettings = { walFileBytes: 64 * 1024, walFiles: 2, manyLogs: 0 };
 
-describe('logs with a few records each', { timeout: 60_000 }, () => {
+describe('logs with a few records each', () => {
   it('cost no open, write or sync of their own, across recycling and power cuts', async () => {
     const broker = await new ManyLogs(MANY_LOGS + 1, { walFileBytes: 1 << 20, walFiles: 2 }).start();
     for (let life = 0; life < 2; life++) {

@@ -187,9 +187,7 @@ class Model {
 
 const timeOf = (payload: Uint8Array) => Number(new DataView(payload.buffer, payload.byteOffset).getBigInt64(35));
 
-it('behaves like an array of entries with a deleted or cleaned prefix, after any sequence of operations (B31, B36)', {
-  timeout: 60_000,
-}, async () => {
+it('behaves like an array of entries with a deleted or cleaned prefix, after any sequence of operations (B31, B36)', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 3, maxLength: 25 }), fc.nat(1_000), async (steps, seed) => {
       const model = new Model(seed);

@@ -185,7 +185,7 @@ describe('an entry that moves the start of the log', () => {
   it.each([
     ['some segments', 51],
     ['all', 80],
-  ])('survives a power cut at any point of freeing %s', { timeout: 60_000 }, async (_what, offset) => {
+  ])('survives a power cut at any point of freeing %s', async (_what, offset) => {
     let cuts = 0;
     for (let at = 1; ; at++) {
       const fixture = new Fixture(at);

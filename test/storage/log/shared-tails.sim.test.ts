@@ -31,7 +31,7 @@ async function produce(broker: ManyLogs, ...given: Parameters<ManyLogs['produce'
 const filesOf = ({ fixture }: ManyLogs) => fixture.disk.list('data/tails');
 const versionOf = async ({ fixture: { disk } }: ManyLogs) => (await readDirectory({ disk, path: 'data', ...checksums }))?.version;
 
-describe('busy logs with small tails', { timeout: 60_000 }, () => {
+describe('busy logs with small tails', () => {
   it('share one file for each round, and need none of their own, across recycling and power cuts', async () => {
     const broker = await started(100, 3);
     await broker.turnFiles(3);
@@ -151,7 +151,7 @@ describe('busy logs with small tails', { timeout: 60_000 }, () => {
   });
 });
 
-describe('shared files are removed', { timeout: 60_000 }, () => {
+describe('shared files are removed', () => {
   it('when a log has enough in them for a write', async () => {
     const broker = await started(2, 0);
     const rounds = Math.floor(MAX_RUNS_BYTES / 30_000);

@@ -158,7 +158,7 @@ describe('the start of a log', () => {
   it.each([
     ['some segments', 25],
     ['all', 1000],
-  ])('is either the old or the new one after a power cut at any point of dropping %s', { timeout: 60_000 }, async (_what, index) => {
+  ])('is either the old or the new one after a power cut at any point of dropping %s', async (_what, index) => {
     let cuts = 0;
     for (let at = 1; ; at++) {
       const fixture = new Fixture(at);
