@@ -7,6 +7,7 @@
  * Peers use one plain socket instead of gRPC. A frame between them is a u32 length, a u8 index into LANES, and the host's frame.
  */
 import type { Socket } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import { must } from '../../src/base/assert.ts';
 import { lengthOf } from '../../src/base/bytes.ts';
 import { release, retain } from '../../src/base/counted-buffers.ts';
@@ -89,9 +90,11 @@ class BarePartition implements ReplicaOwner {
   /** Resolves when this replica is ready to lead. */
   readonly elected = Promise.withResolvers<void>();
   readonly #waiting: (() => void)[] = [];
+  readonly #isChosenLeader: boolean;
 
-  constructor(replica: Replica) {
+  constructor(replica: Replica, isChosenLeader: boolean) {
     this.replica = replica;
+    this.#isChosenLeader = isChosenLeader;
   }
 
   /** Returns the batch's offset. */
@@ -110,7 +113,9 @@ class BarePartition implements ReplicaOwner {
   }
 
   leadershipChanged({ ready }: Leadership): void {
-    if (ready) this.elected.resolve();
+    if (!ready) return;
+    if (!this.#isChosenLeader) fatal("A Raft broker won another broker's partition, and its clients cannot follow a new leader.");
+    this.elected.resolve();
   }
 
   appended(): void {}
@@ -155,7 +160,7 @@ class RaftBroker {
       campaign: leads,
       firstLeader: leads ? undefined : brokerIdOf(leaderOf(partition)),
       owner: (replica) => {
-        opened = new BarePartition(replica);
+        opened = new BarePartition(replica, leads);
         return opened;
       },
     });
@@ -204,6 +209,11 @@ function fatal(error: unknown): never {
   process.exit(1);
 }
 
+/** A replica leaves the first election to the chosen leader only if it has had a heartbeat from that broker. */
+async function untilPeersAreAlive(host: RaftHost, { peers }: Mesh, signal: AbortSignal): Promise<void> {
+  for (const node of peers.keys()) while (!host.isAlive(brokerIdOf(node))) await pause(10, undefined, { signal });
+}
+
 /** The parent sends the number of partitions for each new topic. It gets a message after the start, and when a topic is ready. */
 async function main(path: string): Promise<void> {
   tuneHeap();
@@ -220,6 +230,7 @@ async function main(path: string): Promise<void> {
   const settings = { ...raftSettings(new DynamicConfig(CONFIG, new MetadataStore(), silentLogger)), ...FIXED_LEADERS };
   const host = createRaftHost({ ...common, ...identity, storage, transport: transportOver(mesh), settings, fatal });
   host.setPeers(NODES.map((node) => ({ brokerId: brokerIdOf(node), directoryId: directoryIdOf(node), address: '' })));
+  await untilPeersAreAlive(host, mesh, AbortSignal.timeout(60_000));
   const broker = new RaftBroker(host, mesh);
   mesh.clients.on('connection', (socket) => broker.addClient(socket));
   process.on('message', (partitions: number) => void broker.replaceTopic(partitions).then(() => process.send?.([])));
