@@ -1,4 +1,5 @@
 /** Patterns that RE2 cannot run. JavaScript's own engine says what is right. */
+import { createContext, runInContext } from 'node:vm';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Automaton } from '../../../src/schema/json/pattern-automaton.ts';
@@ -49,6 +50,19 @@ const { choice } = fc.letrec<{ choice: string; term: string }>((tie) => ({
   ),
 }));
 
+const oracle = createContext();
+
+/** JavaScript's engine backtracks, and a rare pattern takes it minutes on five characters. Returns undefined for such a pattern. */
+function matchesInJavaScript(source: string, texts: readonly string[]): boolean[] | undefined {
+  Object.assign(oracle, { regex: new RegExp(source), texts });
+  try {
+    return runInContext('texts.map((text) => regex.test(text))', oracle, { timeout: 2_000 });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return undefined;
+    throw error;
+  }
+}
+
 test("any pattern matches what JavaScript's engine matches", () => {
   const texts = fc.array(fc.string({ unit: fc.constantFrom('a', 'b', ' ', '-', '\n', 'é'), maxLength: 5 }), { minLength: 8 });
   fc.assert(
@@ -56,8 +70,12 @@ test("any pattern matches what JavaScript's engine matches", () => {
       for (const whole of [source, `^(?:${source})$`]) {
         const parsed = parsePattern(whole);
         if (typeof parsed === 'string') throw new Error(parsed);
-        const [automaton, regex] = [new Automaton(parsed), new RegExp(whole)];
-        expect(all.map((text) => automaton.test(text))).toEqual(all.map((text) => regex.test(text)));
+        const automaton = new Automaton(parsed);
+        const matches = all.map((text) => automaton.test(text));
+        const expected = matchesInJavaScript(whole, all);
+        // Another pattern is drawn instead, so as many are compared.
+        fc.pre(expected !== undefined);
+        expect(matches).toEqual(expected);
       }
     }),
     { numRuns: 500 },
