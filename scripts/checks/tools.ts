@@ -1,6 +1,7 @@
 /** The programs that steps need besides Node. A step whose tool is missing fails, and says how to get it. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, globSync } from 'node:fs';
+import { POSTGRESQL_18_HOME } from '../../test/connectors/postgresql-server.ts';
 import { missingCompiler } from '../../test/faults/preload.ts';
 import { SmallFileSystem } from '../../test/faults/small-file-system.ts';
 import { Namespaces } from '../../test/jepsen-lite/namespaces.ts';
@@ -40,6 +41,10 @@ export const TOOLS = {
   haproxy: debian('haproxy', () => serverWorks('haproxy')),
   caddy: debian('caddy', () => works('caddy', 'version')),
   postgresql: debian('postgresql', () => works('initdb', '--version') || globSync('/usr/lib/postgresql/*/bin/initdb').length > 0),
+  postgresql18: {
+    isPresent: () => existsSync(`${POSTGRESQL_18_HOME}/bin/initdb`),
+    remedy: 'Run .ci/install --all, or install PostgreSQL 18 and name the folder that has its bin in POSTGRESQL_18_HOME.',
+  },
   redis: installed('Redis', 'redis-server'),
   mosquitto: installed('Mosquitto 2', 'mosquitto', 'mosquitto_passwd'),
   rabbitmq: installed('RabbitMQ 4', 'rabbitmq-server', 'epmd'),
