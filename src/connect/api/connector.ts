@@ -17,6 +17,11 @@ export interface Context<Config> extends System {
   readonly signal: AbortSignal;
   /** It hides the configuration's secrets. */
   readonly log: Logger;
+  /**
+   * Shows a warning in the status, and logs it once. It stands until a call with the same `id` replaces it or clears it with undefined, or
+   * until the task is restarted. An outage does not clear it. It has no effect in a preview or in `validate`, which returns its warnings.
+   */
+  warn(id: string, message: string | undefined): void;
   readonly clock: Clock;
   /** Waits for this many milliseconds. @throws when {@link signal} fires. Let that error pass. */
   sleep(ms: number): Promise<void>;

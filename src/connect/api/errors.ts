@@ -23,6 +23,12 @@ export class ConnectorError extends FlotillaError {
   }
 }
 
+/**
+ * The other system has refused the login, at the start or later. If the configuration has placeholders, the worker waits up to two minutes
+ * for one of them to get a new value, and starts the task again. Otherwise the task fails.
+ */
+export class LoginError extends ConnectorError {}
+
 /** A transform, a converter or a sink cannot handle one record. `errors.tolerance` decides whether the task fails. */
 export class DataError extends FlotillaError {
   constructor(message: string, options?: { readonly cause?: unknown }) {

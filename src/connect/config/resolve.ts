@@ -55,6 +55,10 @@ export interface Resolution {
   readonly problems: readonly Problem[];
   readonly warnings: readonly Problem[];
   readonly secretKeys: ReadonlySet<string>;
+  /** The values of the placeholders. */
+  readonly provided: readonly string[];
+  /** All that `redact` hides. */
+  readonly secrets: readonly string[];
   readonly redact: Redact;
 }
 
@@ -68,7 +72,8 @@ export async function resolveConfig(given: RawConfig, sources: ConfigSources): P
   const resolver = new Resolver(config, sources.plugins);
   const resolved = await resolver.resolve();
   const { reader, plugin } = resolver;
-  const redact = redactor([...provided, ...secretsOf(config, reader.secretKeys)]);
+  const secrets = [...provided, ...secretsOf(config, reader.secretKeys)];
+  const redact = redactor(secrets);
   const shown = (problems: readonly Problem[]) => problems.map(({ key, message }) => ({ key, message: redact(message) }));
   const problems = [...failures, ...shown(reader.problems).filter(({ key }) => !failures.some((each) => each.key === key))];
   const { declared, secretKeys } = reader;
@@ -79,6 +84,8 @@ export async function resolveConfig(given: RawConfig, sources: ConfigSources): P
     problems,
     warnings: shown(reader.warnings),
     secretKeys,
+    provided,
+    secrets,
     redact,
   };
 }

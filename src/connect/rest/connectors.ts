@@ -107,12 +107,16 @@ function statusOf({ name, connector, tasks, type }: ConnectorView, asked: Asked)
   return { name, connector: jobOf(connector, asked), tasks: tasks.map((task) => ({ id: task.id, ...jobOf(task, asked) })), type };
 }
 
-/** An outage is also the trace, because that is the only text that Kafka's tools show. */
+/** An outage or a warning is also the trace, because that is the only text that Kafka's tools show. */
 function jobOf(job: JobView, { hasDetails }: Asked) {
-  const { state, worker, waiting, records, skipped, lag } = job;
-  const trace = job.trace ?? (waiting && `Waiting: ${waiting}`);
+  const { state, worker, waiting, warnings, records, skipped, lag } = job;
+  const trace = job.trace ?? (waiting && `Waiting: ${waiting}`) ?? warnings?.map((each) => `Warning: ${each}`).join('\n');
   const details = {
-    ...{ waiting, records, skipped, lag },
+    waiting,
+    warnings,
+    records,
+    skipped,
+    lag,
     dead_letters: job.deadLetters,
     lag_ms: job.lagMs,
     records_per_second: job.recordsPerSecond,

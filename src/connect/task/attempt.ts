@@ -19,6 +19,8 @@ import { within } from './waits.ts';
 export interface Attempt extends Access {
   readonly job: Job;
   readonly resolved: Resolved;
+  /** Reads the placeholders again. Returns `resolved` itself unless a value has changed. */
+  reread(): Promise<Resolved>;
   readonly system: System;
   readonly redact: Redact;
   /** The owner's. */
@@ -34,6 +36,9 @@ export interface Attempt extends Access {
   end(): void;
 }
 
+/** What a job has between its attempts. */
+export type JobParts = Omit<Attempt, 'signal' | 'end'>;
+
 const FIRST_BACKOFF_MS = 250;
 const MAX_RETRY_AFTER_MS = 3_600_000;
 /** How long a connector may take to release its resources. */
@@ -46,7 +51,11 @@ export function contextOf(parts: Pick<Attempt, 'resolved' | 'system' | 'environm
   const { resolved, system, environment, log, signal } = parts;
   return {
     ...systemOf(system, signal),
-    ...{ name: resolved.common.name, config: resolved.config, signal, log },
+    name: resolved.common.name,
+    config: resolved.config,
+    signal,
+    log,
+    warn: () => {},
     topics: (resolved.common.transforms.length === 0 && resolved.sink?.topics) || [],
     clock: { monotonicMs: () => environment.monotonicMs(), wallMs: () => environment.wallMs() },
     sleep: (ms) => pause(environment, ms, signal, abortError),
@@ -57,6 +66,16 @@ export function contextOf(parts: Pick<Attempt, 'resolved' | 'system' | 'environm
       return abortable(Promise.race([answer, late.promise]), signal).finally(() => timer.cancel());
     },
   };
+}
+
+/** The context of a job, which has a status to show warnings in. */
+export function jobContextOf(attempt: Attempt): Context<Config> {
+  const { progress, redact, log } = attempt;
+  const warn = (id: string, message: string | undefined) => {
+    const warning = message && redact(message).slice(0, MAX_REASON);
+    if (progress.warn(id, warning)) log.warn('connect.warning', { warning });
+  };
+  return { ...contextOf(attempt), warn };
 }
 
 /** Its functions work without `this`, and a request ends with the attempt. */
@@ -81,25 +100,30 @@ export function taskContextOf(attempt: Attempt, isStale = () => false): TaskCont
       } catch (error) {
         if (!isOutage(error) || attempt.signal.aborted) throw error;
         await waitOut(attempt, error, failures, options?.backoffMs);
-        if (isStale() || attempt.signal.aborted) throw error;
+        if ((await isOutdated(attempt)) || isStale() || attempt.signal.aborted) throw error;
       }
     }
   };
-  return { ...contextOf(attempt), task: attempt.job.task?.number ?? 0, share: attempt.job.task?.share ?? {}, retry };
+  return { ...jobContextOf(attempt), task: attempt.job.task?.number ?? 0, share: attempt.job.task?.share ?? {}, retry };
+}
+
+/** Whether a placeholder has a new value, which only a new attempt can use. */
+export async function isOutdated({ reread, resolved }: JobParts): Promise<boolean> {
+  return (await reread()) !== resolved;
+}
+
+export function showWaiting({ progress, log, redact }: JobParts, why: string): void {
+  const reason = redact(why).slice(0, MAX_REASON);
+  if (reason !== progress.waiting) log.warn('connect.waiting', { reason });
+  progress.waiting = reason;
 }
 
 /** Shows the outage in the status, and waits until the next try is due. @throws FlotillaError ABORTED if the job is to stop */
-export async function waitOut(
-  { progress, log, redact, environment, resolved, stopping }: Omit<Attempt, 'signal' | 'end'>,
-  error: unknown,
-  failures: number,
-  firstMs = FIRST_BACKOFF_MS,
-): Promise<void> {
+export async function waitOut(parts: JobParts, error: unknown, failures: number, firstMs = FIRST_BACKOFF_MS): Promise<void> {
+  const { environment, resolved, stopping } = parts;
   // Node reports a refused connection to a name with several addresses without a message.
   const cause = error instanceof AggregateError && error.message === '' ? error.errors[0] : error;
-  const reason = redact(sentenceOf(cause)).slice(0, MAX_REASON);
-  if (reason !== progress.waiting) log.warn('connect.waiting', { reason });
-  progress.waiting = reason;
+  showWaiting(parts, sentenceOf(cause));
   const maxMs = Math.min(
     MAX_RETRY_AFTER_MS,
     Math.max(firstMs === FIRST_BACKOFF_MS ? 0 : firstMs, resolved.common['errors.retry.delay.max.ms']),

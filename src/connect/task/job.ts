@@ -25,6 +25,8 @@ export interface Report {
   readonly lagMs?: number | undefined;
   /** The outage that the job is waiting out. */
   readonly waiting?: string | undefined;
+  /** What the user must know although the job runs. Undefined if there is nothing. */
+  readonly warnings?: readonly string[] | undefined;
   /** The topics that it has used since the last report. */
   readonly topics: readonly string[];
 }

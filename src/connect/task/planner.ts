@@ -3,7 +3,7 @@ import { abortable } from '../../base/abort.ts';
 import { pause } from '../../base/pause.ts';
 import { ConnectorError } from '../api/errors.ts';
 import type { RawConfig } from '../api/settings.ts';
-import { type Attempt, contextOf } from './attempt.ts';
+import { type Attempt, jobContextOf } from './attempt.ts';
 
 const MIN_INTERVAL_MS = 100;
 /** The job's previous holder may have withdrawn the tasks in its last moment, so an unchanged plan is confirmed this often. */
@@ -27,7 +27,7 @@ export async function planTasks(attempt: Attempt): Promise<void> {
 async function sharesOf(attempt: Attempt): Promise<readonly RawConfig[]> {
   const { plugin, common } = attempt.resolved;
   const maxTasks = common['tasks.max'];
-  const tasks = (await plugin.tasks?.(contextOf(attempt), maxTasks)) ?? Array(plugin.kind === 'sink' ? maxTasks : 1).fill({});
+  const tasks = (await plugin.tasks?.(jobContextOf(attempt), maxTasks)) ?? Array(plugin.kind === 'sink' ? maxTasks : 1).fill({});
   if (tasks.length > maxTasks) throw new ConnectorError(`The plugin asked for ${tasks.length} tasks, but tasks.max is ${maxTasks}.`);
   if (!tasks.every((share) => Object.values(share).every((value) => typeof value === 'string')))
     throw new ConnectorError("The plugin gave a task a share whose values are not all strings. That is a bug in the plugin's `tasks`.");

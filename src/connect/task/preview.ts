@@ -98,7 +98,16 @@ export async function preview(platform: PreviewPlatform, request: PreviewRequest
   if (own.steps.length > MAX_TRANSFORMS) throw new FlotillaError('INVALID_REQUEST', `A preview has at most ${MAX_TRANSFORMS} transforms.`);
   const converters = request.record === undefined ? own.converters : await jsonConverters(config, platform);
   const attempt: Attempt = {
-    ...{ client, environment, system, redact, signal, stopping: signal, end() {}, sessionTimeoutMs: 0, supervisor: NO_SUPERVISOR },
+    client,
+    environment,
+    system,
+    redact,
+    signal,
+    stopping: signal,
+    end() {},
+    sessionTimeoutMs: 0,
+    supervisor: NO_SUPERVISOR,
+    reread: async () => attempt.resolved,
     resolved: { ...own, converters, common: { ...own.common, 'errors.retry.timeout': 0 } },
     job: { connector: config.name, config, owner: request.caller, task: undefined },
     log: redacting(platform.log, redact),

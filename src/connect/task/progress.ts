@@ -3,6 +3,9 @@ import type { Environment, Timer } from '../../base/environment.ts';
 import type { Supervisor } from './job.ts';
 
 const REPORT_MS = 1_000;
+/** A status is written every few seconds, so it must stay small. */
+const MAX_SHOWN_WARNINGS = 20;
+const MAX_WARNINGS = 10_000;
 
 export class Progress {
   records = 0;
@@ -14,6 +17,7 @@ export class Progress {
   /** The failed attempts since the last success. */
   failures = 0;
   #waiting: string | undefined;
+  readonly #warnings = new Map<string, string>();
   #timer: Timer | undefined;
   readonly #environment: Environment;
   readonly #supervisor: Supervisor;
@@ -35,6 +39,14 @@ export class Progress {
     this.#report();
   }
 
+  /** Sets or clears a warning. Returns whether the id had none before, and has one now. */
+  warn(id: string, message: string | undefined): boolean {
+    const before = this.#warnings.size;
+    if (message === undefined) this.#warnings.delete(id);
+    else if (before < MAX_WARNINGS || this.#warnings.has(id)) this.#warnings.set(id, message);
+    return this.#warnings.size > before;
+  }
+
   succeeded(records: number): void {
     this.records += records;
     this.failures = 0;
@@ -51,9 +63,17 @@ export class Progress {
     this.#timer = this.#environment.after(REPORT_MS, () => this.#tick());
   }
 
+  #shownWarnings(): string[] | undefined {
+    if (this.#warnings.size === 0) return undefined;
+    const shown = [...this.#warnings.values()].slice(0, MAX_SHOWN_WARNINGS);
+    const more = this.#warnings.size - shown.length;
+    return more === 0 ? shown : [...shown, `The worker's log has ${more} more.`];
+  }
+
   #report(): void {
-    const { records, skipped, deadLetters, lagMs } = this;
-    this.#supervisor.report({ records, skipped, deadLetters, lag: this.lag?.(), lagMs, waiting: this.#waiting, topics: [...this.topics] });
+    const { records, skipped, deadLetters, lagMs, waiting } = this;
+    const warnings = this.#shownWarnings();
+    this.#supervisor.report({ records, skipped, deadLetters, lag: this.lag?.(), lagMs, waiting, warnings, topics: [...this.topics] });
     this.topics.clear();
   }
 }

@@ -3,15 +3,17 @@
 import type { Access } from '../../admin/compacted-log.ts';
 import { isTransactionLost } from '../../admin/log-writer.ts';
 import { Rights } from '../../admin/rights.ts';
-import { onAbort } from '../../base/abort.ts';
+import { abortError, onAbort } from '../../base/abort.ts';
 import type { Timer } from '../../base/environment.ts';
-import { FlotillaError, messageOf } from '../../base/errors.ts';
-import { isOutage } from '../api/errors.ts';
+import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
+import { pause } from '../../base/pause.ts';
+import { causesOf, isOutage, LoginError } from '../api/errors.ts';
 import type { System } from '../api/system.ts';
-import { type ConfigSources, invalidConfig, resolveConfig } from '../config/resolve.ts';
+import type { ConfigSources } from '../config/resolve.ts';
 import { type Redact, redacting } from '../config/secrets.ts';
-import { type Attempt, waitOut } from './attempt.ts';
+import { isOutdated, type JobParts, showWaiting, waitOut } from './attempt.ts';
 import type { Job, Supervisor } from './job.ts';
+import { readJobConfig } from './job-config.ts';
 import { planTasks } from './planner.ts';
 import { Progress } from './progress.ts';
 import { runSink } from './sink.ts';
@@ -31,25 +33,32 @@ export interface JobPlatform extends Access, ConfigSources {
 const GRACE_MS = 5_000;
 /** A quiet source shows no other sign that its outage is over than an attempt that lasts. */
 const RECOVERED_MS = 5_000;
+/** How long a refused job waits for a new secret. Kubernetes takes over a minute to update a mounted one. */
+const SECRET_WAIT_MS = 120_000;
+const SECRET_POLL_MS = 1_000;
 const MAX_TRACE = 8_000;
 
 /** Implements `JobHost.run`. */
 export async function runJob(platform: JobPlatform, job: Job, supervisor: Supervisor, stopping: AbortSignal): Promise<void> {
   const { client, environment, system, sessionTimeoutMs } = platform;
-  const { resolved, problems, redact } = await resolveConfig(job.config, platform);
-  if (resolved === undefined) throw invalidConfig(problems);
+  const { first, hasPlaceholders, redact, reread } = await readJobConfig(job.config, platform);
   const log = redacting(platform.log.child({ connector: job.connector, task: job.task?.number }), redact);
   const progress = new Progress(environment, supervisor);
   const rights = new Rights(platform, job.owner);
-  const parts = { client, environment, log, system, sessionTimeoutMs, job, resolved, redact, rights, supervisor, progress, stopping };
+  const lasting = { client, environment, log, system, sessionTimeoutMs, job, reread, redact, rights, supervisor, progress, stopping };
+  // A wait in vain is followed by one more try, because the other system may have got the secret later than the worker.
+  let noWaitUntilMs = hasPlaceholders ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
   try {
-    while (!stopping.aborted) {
+    for (let resolved = first; !stopping.aborted; resolved = await reread()) {
+      const parts = { ...lasting, resolved };
       try {
         await attempt(parts, platform.killed);
-        await aborted(stopping);
+        return await aborted(stopping);
       } catch (error) {
-        if (stopping.aborted || !(isOutage(error) || isTransactionLost(error))) throw error;
-        await waitOut(parts, error, progress.failures++);
+        if (stopping.aborted) return;
+        if (isOutage(error) || isTransactionLost(error) || (await isOutdated(parts))) await waitOut(parts, error, progress.failures++);
+        else if (!isRefusedLogin(error) || environment.monotonicMs() < noWaitUntilMs) throw error;
+        else if (!(await waitForSecret(parts, error))) noWaitUntilMs = environment.monotonicMs() + SECRET_WAIT_MS;
       }
     }
   } catch (error) {
@@ -59,7 +68,21 @@ export async function runJob(platform: JobPlatform, job: Job, supervisor: Superv
   }
 }
 
-async function attempt(parts: Omit<Attempt, 'signal' | 'end'>, killed: AbortSignal | undefined): Promise<void> {
+function isRefusedLogin(error: unknown): boolean {
+  return causesOf(error).some((each) => each instanceof LoginError);
+}
+
+/** Returns whether a placeholder got a new value in time. It does not try the old one meanwhile, which could lock the account. */
+async function waitForSecret(parts: JobParts, refusal: unknown): Promise<boolean> {
+  showWaiting(parts, `${sentenceOf(refusal)} The worker waits up to ${SECRET_WAIT_MS / 1_000} s for a new secret.`);
+  for (let waitedMs = 0; waitedMs < SECRET_WAIT_MS; waitedMs += SECRET_POLL_MS) {
+    await pause(parts.environment, SECRET_POLL_MS, parts.stopping, abortError);
+    if (await isOutdated(parts)) return true;
+  }
+  return false;
+}
+
+async function attempt(parts: JobParts, killed: AbortSignal | undefined): Promise<void> {
   const { environment, stopping, progress, job, resolved } = parts;
   const over = new AbortController();
   const end = () => over.abort();
