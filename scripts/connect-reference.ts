@@ -1,5 +1,5 @@
 /** Generates the tables of Connect's keys from the plugins' declarations. */
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { COMMON, SINK, SOURCE, STEP, TOPIC_RULE } from '../src/connect/config/common.ts';
@@ -10,8 +10,8 @@ import { KAFKA_WORKER_KEYS, WORKER_KEYS } from '../src/worker/config/keys.ts';
 import { prose, table } from './markdown.ts';
 import { root } from './repository.ts';
 
-const folders = readdirSync(join(root, 'connectors'), { withFileTypes: true }).filter((entry) => entry.isDirectory());
-const modules = await Promise.all(folders.map(({ name }) => import(pathToFileURL(join(root, 'connectors', name, 'index.ts')).href)));
+const folders = readdirSync(join(root, 'connectors')).filter((name) => existsSync(join(root, 'connectors', name, 'connector.json')));
+const modules = await Promise.all(folders.map((name) => import(pathToFileURL(join(root, 'connectors', name, 'index.ts')).href)));
 const connectors = modules.flatMap((module) => Object.values<Plugin>(module)).filter((each) => each?.kind !== undefined);
 
 const code = (text: string) => `\`${text}\``;

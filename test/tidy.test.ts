@@ -270,18 +270,22 @@ describe('the house is in order', () => {
     expect(Object.keys(allowed).filter((folder) => allowed[folder]?.includes('testing'))).toEqual([]);
   });
 
-  test("a connector imports only Connect's API, Node, its own files and the libraries that it pins", () => {
+  test("a connector imports only Connect's API, Node, its own and the common files, and the libraries that it pins", () => {
     const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8'));
+    const common = join(root, 'connectors', 'common');
     const wrong = readdirSync(join(root, 'connectors')).flatMap((name) => {
       const folder = join(root, 'connectors', name);
-      const { dependencies = {} } = JSON.parse(readFileSync(join(folder, 'connector.json'), 'utf8'));
+      const { dependencies = {} } = folder === common ? {} : JSON.parse(readFileSync(join(folder, 'connector.json'), 'utf8'));
       const isPinned = (target: string) => {
         const [library = ''] = /^(?:@[^/]+\/)?[^/]+/.exec(target) ?? [];
         return library in dependencies && dependencies[library] === packages[`node_modules/${library}`]?.version;
       };
       return files(folder).flatMap((path) => {
-        const targets = [...readFileSync(path, 'utf8').matchAll(/(?:\bfrom |\bimport\()'([^' ]+)'[;)]/g)].map(([, target = '']) => target);
-        const isOwn = (target: string) => target.startsWith('.') && resolve(dirname(path), target).startsWith(folder);
+        const text = readFileSync(path, 'utf8');
+        // No library is installed for the common folder, so it may name only their types.
+        const code = folder === common ? text.replaceAll(/^import type [^;]+ from '[^.][^']*';|typeof import\('[^.][^']*'\)/gm, '') : text;
+        const targets = [...code.matchAll(/(?:\bfrom |\bimport\()'([^' ]+)'[;)]/g)].map(([, target = '']) => target);
+        const isOwn = (target: string) => target.startsWith('.') && [folder, common].some((each) => resolve(dirname(path), target).startsWith(each));
         const foreign = targets.filter((target) => !(/^(?:flotilla\/connect$|node:)/.test(target) || isOwn(target) || isPinned(target)));
         return foreign.map((target) => `${relative(root, path)} imports ${target}`);
       });
