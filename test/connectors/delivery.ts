@@ -9,7 +9,7 @@ import { idsOf, type Row, rowsFrom, type SinkSubject, type SourceSubject } from 
 /** This many rows go in before the crash, and as many during it. */
 const ROWS = 20;
 
-export function testSinkDelivery({ sink, port, prepare, badRecords }: Omit<SinkSubject, 'place' | 'wrongLogin'>): void {
+export function testSinkDelivery({ sink, port, prepare, badRecords }: Omit<SinkSubject, 'place' | 'wrongLogin' | 'questions'>): void {
   it(`${sink.name} writes every good record over a crash, and makes a dead letter of each bad one`, async () => {
     const { config, written } = await prepare(await port());
     await checkSink({ sink, config, badRecords, records: ROWS, crashes: 1, written: async () => (await written()).map(({ id }) => id) });
@@ -18,7 +18,7 @@ export function testSinkDelivery({ sink, port, prepare, badRecords }: Omit<SinkS
   });
 }
 
-export function testSourceDelivery({ source, port, prepare, rowOf = JSON.parse }: SourceSubject): void {
+export function testSourceDelivery({ source, port, prepare, rowOf = JSON.parse }: Omit<SourceSubject, 'questions'>): void {
   it(`${source.name} reads every row over a crash`, async () => {
     const { config, topic, add } = await prepare(await port());
     const arrived: Row[] = [];

@@ -7,15 +7,23 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { CLIENTS, type LinkFault, TcpProxy } from '../jepsen-lite/proxy.ts';
 import { until as untilReally } from '../processes.ts';
 import { startConnect } from './kit.ts';
+import {
+  describeSinkQuestions,
+  describeSourceQuestions,
+  QUICK,
+  type SinkPlace,
+  type SinkQuestions,
+  type SourcePlace,
+  type SourceQuestions,
+} from './questions.ts';
+import { idsOf, type Row, rowsFrom } from './rows.ts';
 
-export interface Row {
-  readonly id: number;
-  readonly more?: string | undefined;
-}
+export * from './rows.ts';
 
 interface Subject {
   /** The port of the real server on 127.0.0.1. */
   readonly port: () => number | Promise<number>;
+  prepare(port: number): Promise<{ readonly config: GivenConfig }>;
   /** What the status calls the server. */
   readonly place: string;
   /** Keys that spoil the login, and the key at which validation must say so. */
@@ -24,17 +32,19 @@ interface Subject {
   readonly rows?: number;
 }
 
-export interface SinkSubject extends Subject {
+export interface SinkSubject<Place extends SinkPlace = SinkPlace> extends Subject {
   readonly sink: SinkDefinition;
   /** Makes an empty place on the server. The sink is to reach it by `port`, and reads the topic `records`. */
-  prepare(port: number): Promise<{ readonly config: GivenConfig; written(): Promise<readonly Row[]> }>;
+  prepare(port: number): Promise<Place>;
+  readonly questions: SinkQuestions<Place>;
   readonly badRecords: SinkCheck['badRecords'];
 }
 
-export interface SourceSubject extends Subject {
+export interface SourceSubject<Place extends SourcePlace = SourcePlace> extends Subject {
   readonly source: SourceDefinition;
   /** Makes an empty place on the server. The source is to reach it by `port`. */
-  prepare(port: number): Promise<{ readonly config: GivenConfig; readonly topic: string; add(rows: readonly Row[]): Promise<unknown> }>;
+  prepare(port: number): Promise<Place>;
+  readonly questions: SourceQuestions<Place>;
   /** Default: the value is the row's JSON. */
   rowOf?(value: string): Row;
   /** Whether the source sleeps between its reads, by the cluster's clock. Default: false. */
@@ -45,13 +55,6 @@ export interface SourceSubject extends Subject {
 
 export const WRONG_PASSWORD = 'not-the-password';
 const SERVER = 1;
-const QUICK = { 'errors.retry.delay.max.ms': 300, 'key.converter': 'JsonConverter', 'key.converter.schemas.enable': false };
-
-export const rowsFrom = (first: number, length: number, more?: string): Row[] =>
-  Array.from({ length }, (_, at) => ({ id: first + at, more }));
-export const jsonLines = (rows: readonly Row[]) => rows.map((row) => `${JSON.stringify(row)}\n`).join('');
-export const rowsIn = (lines: Buffer): Row[] => JSON.parse(`[${String(lines).trim().replaceAll('\n', ',')}]`);
-export const idsOf = (rows: readonly Row[]) => [...new Set(rows.map(({ id }) => id))].sort((a, b) => a - b);
 
 async function linkTo(serverPort: number) {
   const proxy = new TcpProxy();
@@ -85,7 +88,7 @@ async function startWorker(plugin: SinkDefinition | SourceDefinition, place: str
   return { ...worker, until, create, waits, waitsForAMinute, recovers };
 }
 
-function testWrongLogin(subject: SinkSubject | SourceSubject, plugin: SinkDefinition | SourceDefinition, more: GivenConfig): void {
+function testWrongLogin(subject: Subject, plugin: SinkDefinition | SourceDefinition, more: GivenConfig): void {
   it('wrong credentials are refused by validation, and fail the task if the server was down then', async () => {
     const link = await linkTo(await subject.port());
     const config = { ...(await subject.prepare(link.port)).config, ...more, ...subject.wrongLogin.config(link.port) };
@@ -102,7 +105,17 @@ function testWrongLogin(subject: SinkSubject | SourceSubject, plugin: SinkDefini
   });
 }
 
-export function describeSinkFaults(subject: SinkSubject): void {
+export function describeSinkFaults<Place extends SinkPlace>(subject: SinkSubject<Place>): void {
+  describeSinkOutages(subject);
+  describeSinkQuestions({ ...subject, prepare: async () => subject.prepare(await subject.port()) });
+}
+
+export function describeSourceFaults<Place extends SourcePlace>(subject: SourceSubject<Place>): void {
+  describeSourceOutages(subject);
+  describeSourceQuestions({ ...subject, prepare: async () => subject.prepare(await subject.port()) });
+}
+
+function describeSinkOutages(subject: Omit<SinkSubject, 'questions'>): void {
   const { sink, rows: count = 200 } = subject;
   const start = async (plugin = sink) => {
     const link = await linkTo(await subject.port());
@@ -174,7 +187,7 @@ export function describeSinkFaults(subject: SinkSubject): void {
   });
 }
 
-export function describeSourceFaults(subject: SourceSubject): void {
+function describeSourceOutages(subject: Omit<SourceSubject, 'questions'>): void {
   const { source, rows: count = 200, rowOf = JSON.parse, backlog = { rows: 4_000, bytes: 8_000 } } = subject;
   const start = async ({ maxMessageBytes = 1 << 20, more = {} } = {}) => {
     const link = await linkTo(await subject.port());
