@@ -1,5 +1,6 @@
 /** The keys of Debezium's PostgreSQL connector. */
 import { type ConfigOf, type Problem, patternProblem, type Settings } from 'flotilla/connect';
+import { SSL_MODES } from '../common/postgresql/tls.ts';
 import { keyRulesOf, splitPatterns } from './filters.ts';
 
 export type Config = ConfigOf<typeof SETTINGS>;
@@ -44,8 +45,8 @@ const DATABASE = grouped('Database', {
   'database.password': { type: 'password', default: null, importance: 'high', doc: "The user's password." },
   'database.dbname': { type: 'string', check: notEmpty, doc: 'The database whose changes are captured.' },
   'database.sslmode': choice(
-    ['prefer', 'disable', 'allow', 'require', 'verify-ca', 'verify-full'],
-    "Whether to use TLS. Only verify-ca checks the server's certificate, and only verify-full also checks its name.",
+    SSL_MODES,
+    "Whether to use TLS. verify-full checks the server's certificate and name. verify-ca skips the name if database.sslrootcert is set.",
   ),
   'database.sslrootcert': text("The file with the certificate authorities. If it is empty, Node's are used."),
   'database.sslcert': text("The file with the client's certificate."),

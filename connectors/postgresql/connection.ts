@@ -1,31 +1,29 @@
 /** A connection to PostgreSQL. Its errors say whether waiting can help. */
-import type { ConnectionOptions } from 'node:tls';
-import { ConnectorError, type Context, Inbox, isOutage, OutageError } from 'flotilla/connect';
-import type { Client, ClientConfig, QueryConfig, Submittable } from 'pg';
+import { ConnectorError, type Context, Inbox, OutageError } from 'flotilla/connect';
+import type { Client, QueryConfig, Submittable } from 'pg';
+import { type Login, PgConnection } from '../common/postgresql/connection.ts';
+import { mayPass, sentenceOf, sqlStateOf } from '../common/postgresql/errors.ts';
 import type { Config } from './config.ts';
 import type { TableName } from './filters.ts';
-import { tlsChoices } from './tls.ts';
 
 export type Row = readonly (string | null)[];
 
 const CONNECT_TIMEOUT_MS = 30_000;
-/** The first five fix the text of values, whatever the server's defaults are. The others let a snapshot take its time. */
 const SESSION = [
-  ...['DateStyle=ISO', 'IntervalStyle=postgres', 'TimeZone=UTC', 'bytea_output=hex', 'extra_float_digits=3'],
-  ...['standard_conforming_strings=on', 'statement_timeout=0', 'idle_in_transaction_session_timeout=0'],
+  // These fix the text of values, whatever the server's defaults are.
+  'DateStyle=ISO',
+  'IntervalStyle=postgres',
+  'TimeZone=UTC',
+  'bytea_output=hex',
+  'extra_float_digits=3',
+  'standard_conforming_strings=on',
+  // These let a snapshot take its time.
+  'statement_timeout=0',
+  'idle_in_transaction_session_timeout=0',
 ];
 /** Older servers lack these two, and would refuse a login that names them. */
 const NO_TIMEOUTS = `SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('idle_session_timeout', 'transaction_timeout')`;
-/** Lost connections, lack of resources, shutdowns, conflicts, and objects that are in use. */
-const PASSING_STATE = /^(?:080|53[0-3]|57|40|55006|55P03)/;
-/** pg's own errors have no codes. */
-const PASSING_MESSAGE = /^(?:Connection terminated|timeout expired|Query read timeout|Client .* not queryable)/;
-const NO_TLS = 'The server does not support SSL connections';
-const NO_HBA_ENTRY = '28000';
 const ADVICE: Readonly<Record<string, string>> = {
-  '28P01': 'Check database.user and database.password.',
-  [NO_HBA_ENTRY]: "Check database.user, database.sslmode and the server's pg_hba.conf.",
-  '3D000': 'Check database.dbname.',
   '42501': 'Grant that right to database.user.',
   '53400': 'Drop a slot that is not used, or raise max_replication_slots. A snapshot may need a second slot for a moment.',
 };
@@ -36,54 +34,40 @@ export const qualified = ({ schema, name }: TableName) => `${quoted(schema)}.${q
 
 /** Returns the SQLSTATE of an error that a connection threw. */
 export function stateOf(error: unknown): string | undefined {
-  const { severity, code } = ((error as Error).cause ?? {}) as { severity?: string; code?: string };
-  return severity === undefined ? undefined : code;
+  return sqlStateOf((error as Error).cause);
 }
 
-function explained(cause: unknown, action: string): Error {
-  const { message, detail } = cause as Error & { detail?: string };
-  const state = stateOf({ cause });
-  const text = `Cannot ${action}: ${message}${message.endsWith('.') ? '' : '.'}${detail ? ` ${detail}` : ''}`;
-  const isPassing = state === undefined ? isOutage(cause) || PASSING_MESSAGE.test(message) : PASSING_STATE.test(state);
-  if (isPassing) return new OutageError(text, { cause });
-  const advice = state === undefined ? 'Check database.password, database.sslmode and database.sslrootcert.' : ADVICE[state];
-  return new ConnectorError(advice === undefined ? text : `${text} ${advice}`, { cause });
+function explained(error: unknown, action: string): Error {
+  const cause = error as Error & { detail?: string };
+  const state = sqlStateOf(cause);
+  const text = `Cannot ${action}: ${sentenceOf(cause)}${cause.detail ? ` ${cause.detail}` : ''}`;
+  if (state === undefined || mayPass(cause)) return new OutageError(text, { cause });
+  return new ConnectorError(`${text} ${ADVICE[state] ?? ''}`.trimEnd(), { cause });
 }
 
 export class Connection implements Disposable {
+  /** A statement that runs fails with an outage. */
+  readonly close: () => void;
   readonly #client: Client;
   readonly #context: Context<Config>;
-  readonly #close = () => this.close();
 
-  private constructor(client: Client, context: Context<Config>) {
+  private constructor({ client, close }: PgConnection, context: Context<Config>) {
+    this.close = close;
     this.#client = client;
     this.#context = context;
-    // The next statement reports the error.
-    client.on('error', () => {});
-    context.signal.addEventListener('abort', this.#close);
   }
 
   /** A connection for `replication` also takes the commands of that protocol, but no parameters. */
   static async open(context: Context<Config>, purpose: 'sql' | 'replication' = 'sql'): Promise<Connection> {
     const { default: pg } = await import('pg');
-    const { 'database.hostname': name, 'database.port': port } = context.config;
-    const host = await context.address(name, port);
-    let failure: Error | undefined;
-    for (const tls of await tlsChoices(context)) {
-      context.signal.throwIfAborted();
-      const connection = new Connection(new pg.Client(optionsOf(context.config, host, tls, purpose)), context);
-      try {
-        await connection.#client.connect();
-        await connection.#client.query({ text: NO_TIMEOUTS, query_timeout: CONNECT_TIMEOUT_MS } as QueryConfig);
-        return connection;
-      } catch (error) {
-        connection.close();
-        const hasNoTls = (error as Error).message === NO_TLS;
-        if (failure === undefined || !hasNoTls) failure = explained(error, `connect to PostgreSQL at ${name}:${port}`);
-        if (!hasNoTls && stateOf(failure) !== NO_HBA_ENTRY) break;
-      }
+    const opened = await PgConnection.open(pg, context, loginOf(context, purpose));
+    try {
+      await opened.client.query({ text: NO_TIMEOUTS, query_timeout: CONNECT_TIMEOUT_MS } as QueryConfig);
+      return new Connection(opened, context);
+    } catch (error) {
+      opened.close();
+      throw explained(error, `connect to ${opened.place}`);
     }
-    throw failure;
   }
 
   /** @param action Completes the error message "Cannot …". */
@@ -128,15 +112,6 @@ export class Connection implements Disposable {
     (this.#client.connection as unknown as { sendCopyFromChunk(data: Buffer): void }).sendCopyFromChunk(data);
   }
 
-  /** A statement that runs fails with an outage. */
-  close(): void {
-    this.#context.signal.removeEventListener('abort', this.#close);
-    const { connection } = this.#client;
-    // Saying goodbye keeps the server's log clean. pg's `end` would wait for an answer, and never settle a pending `connect`.
-    if (!connection.stream.destroyed) connection.end();
-    connection.stream.destroy();
-  }
-
   [Symbol.dispose](): void {
     this.close();
   }
@@ -161,18 +136,28 @@ export class Connection implements Disposable {
   }
 }
 
-/** pg fills what is missing from the worker's environment and ~/.pgpass, which are not the connector's. So nothing is missing. */
-function optionsOf(config: Config, host: string, ssl: ConnectionOptions | false, purpose: 'sql' | 'replication'): ClientConfig {
+/** pg fills what is missing from the worker's environment, which is not the connector's. So nothing is missing. */
+function loginOf({ config }: Context<Config>, purpose: 'sql' | 'replication'): Login {
   return {
-    ...{ host, port: config['database.port'], database: config['database.dbname'], user: config['database.user'] },
-    password: async () => config['database.password']?.reveal() || Promise.reject(noPassword()),
-    ...{ ssl, sslnegotiation: 'postgres', client_encoding: 'utf8', replication: purpose === 'sql' ? 'false' : 'database' },
-    ...{ application_name: 'Flotilla Connect', options: SESSION.map((setting) => `-c ${setting}`).join(' ') },
-    ...{ connectionTimeoutMillis: CONNECT_TIMEOUT_MS, keepAlive: config['database.tcpKeepAlive'], keepAliveInitialDelayMillis: 30_000 },
+    host: { name: config['database.hostname'], port: config['database.port'] },
+    database: config['database.dbname'],
+    user: config['database.user'],
+    password: config['database.password']?.reveal(),
+    tls: {
+      prefix: 'database.',
+      sslmode: config['database.sslmode'],
+      sslrootcert: config['database.sslrootcert'],
+      sslcert: config['database.sslcert'],
+      sslkey: config['database.sslkey'],
+      sslpassword: config['database.sslpassword']?.reveal(),
+    },
+    keys: { host: 'database.hostname', database: 'database.dbname', user: 'database.user', password: 'database.password' },
+    options: {
+      replication: purpose === 'sql' ? 'false' : 'database',
+      application_name: 'Flotilla Connect',
+      options: SESSION.map((setting) => `-c ${setting}`).join(' '),
+      connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
+      keepAlive: config['database.tcpKeepAlive'],
+    },
   };
-}
-
-/** The error looks like the server's answer to a wrong password. */
-function noPassword(): Error {
-  return Object.assign(new Error('The server asks for a password.'), { severity: 'FATAL', code: '28P01' });
 }

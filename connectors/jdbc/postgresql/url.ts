@@ -1,5 +1,6 @@
 /** Reads a `jdbc:postgresql:` URL as PostgreSQL's JDBC driver does. No message quotes the URL, which may hold a password. */
 import { ConnectorError, type Host } from 'flotilla/connect';
+import { SSL_MODES } from '../../common/postgresql/tls.ts';
 import { choice, decoded, hostsOf, parametersOf } from '../url.ts';
 
 export interface Target {
@@ -15,7 +16,6 @@ export interface Target {
   readonly parameters: ReadonlyMap<string, string>;
 }
 
-const SSL_MODES = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify-full'] as const;
 const SERVER_TYPES = ['any', 'primary', 'secondary', 'preferPrimary', 'preferSecondary'] as const;
 const FORM = 'Write it as jdbc:postgresql://HOST:5432/DATABASE.';
 const NO_CHECKS = 'org.postgresql.ssl.NonValidatingFactory';

@@ -4,6 +4,7 @@ import { createPrivateKey } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import type { GivenConfig } from 'flotilla/connect/testing';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { testCertificates } from '../../security/certificates.ts';
@@ -306,7 +307,7 @@ describe('validation', () => {
       [{ 'database.dbname': 'missing' }, /^database.dbname: .*does not exist/],
       [{ 'database.user': 'bob', 'database.password': 'of-bob' }, /^database.user: .*ALTER ROLE … REPLICATION/],
       [{ 'database.sslmode': 'require' }, /does not support SSL/],
-      [{ 'database.sslrootcert': join(import.meta.dirname, 'pom.xml') }, /flotilla.connect.file.roots/],
+      [{ 'database.sslmode': 'verify-ca', 'database.sslrootcert': join(import.meta.dirname, 'pom.xml') }, /flotilla.connect.file.roots/],
       [{ 'table.include.list': 'a', 'table.exclude.list': 'b' }, /^table.exclude.list: Set either/],
       [{ 'table.include.list': 'a(' }, /^table.include.list: This is not a regular expression/],
       [{ 'message.key.columns': 'public.t' }, /^message.key.columns: Expected/],
@@ -369,6 +370,10 @@ describe('validation', () => {
       [{ ...alice, 'database.sslkey': file('key.pem', client.key) }, /^$/],
     ];
     for (const [config, problem] of cases) expect.soft(await problemsOf(capture, config), JSON.stringify(config)).toMatch(problem);
+    const authorities = getCACertificates();
+    onTestFinished(() => setDefaultCACertificates(authorities));
+    setDefaultCACertificates([ca]);
+    expect(await problemsOf(capture, { 'database.hostname': own.host, 'database.sslmode': 'verify-ca' })).toMatch(/does not match/);
     await capture.create({
       ...alice,
       'database.sslpassword': 'of-the-key',

@@ -1,0 +1,110 @@
+/** Opens and closes a connection of `pg`. */
+import type { ConnectionOptions } from 'node:tls';
+import { ConnectorError, type Context, type Host, LoginError, OutageError } from 'flotilla/connect';
+import type { Client, ClientConfig } from 'pg';
+import { mayPass, NOT_AUTHORIZED, sentenceOf, sqlStateOf, WRONG_PASSWORD } from './errors.ts';
+import { type Tls, tlsChoices } from './tls.ts';
+
+export interface Login {
+  readonly host: Host;
+  readonly database: string;
+  readonly user: string;
+  readonly password: string | undefined;
+  readonly tls: Tls;
+  /** The connector's keys, for errors to name. */
+  readonly keys: Readonly<Record<'host' | 'database' | 'user' | 'password', string>>;
+  /** Further options of `pg`. */
+  readonly options: ClientConfig & { readonly replication?: string };
+}
+
+const NO_TLS = 'The server does not support SSL connections';
+const NO_DATABASE = '3D000';
+const KEEP_ALIVE_MS = 30_000;
+
+export class PgConnection {
+  readonly client: Client;
+  /** Names the server in messages. */
+  readonly place: string;
+  isOpen = true;
+  readonly #signal: AbortSignal;
+
+  private constructor(client: Client, place: string, signal: AbortSignal) {
+    this.client = client;
+    this.place = place;
+    this.#signal = signal;
+    // The next statement reports the error.
+    client.on('error', this.close);
+    signal.addEventListener('abort', this.close);
+  }
+
+  /** The connection closes when the context's signal fires. @throws OutageError; LoginError; ConnectorError */
+  static async open(pg: { readonly Client: typeof Client }, context: Context<unknown>, login: Login): Promise<PgConnection> {
+    const { name, port } = login.host;
+    const place = `PostgreSQL at ${name}:${port}`;
+    const address = await context.address(name, port);
+    let failure: unknown;
+    for (const ssl of await tlsChoices(context, name, login.tls)) {
+      context.signal.throwIfAborted();
+      const connection = new PgConnection(new pg.Client(optionsOf(login, address, ssl)), place, context.signal);
+      try {
+        await connection.client.connect();
+        return connection;
+      } catch (error) {
+        connection.close();
+        const hasNoTls = (error as Error).message === NO_TLS;
+        if (failure === undefined || !hasNoTls) failure = error;
+        if (!hasNoTls && sqlStateOf(error) !== NOT_AUTHORIZED) break;
+      }
+    }
+    throw explained(failure as Error, place, login);
+  }
+
+  /** A statement that runs fails with an error that may pass. */
+  readonly close = (): void => {
+    this.isOpen = false;
+    this.#signal.removeEventListener('abort', this.close);
+    const { connection } = this.client;
+    // Saying goodbye keeps the server's log clean. pg's `end` would wait for an answer, and never settle a pending `connect`.
+    if (!connection.stream.destroyed) connection.end();
+    connection.stream.destroy();
+  };
+}
+
+function optionsOf({ host, database, user, password, options }: Login, address: string, ssl: ConnectionOptions | false) {
+  return {
+    host: address,
+    port: host.port,
+    database,
+    user,
+    // Given no password or an empty one, pg would send the worker's own, from PGPASSWORD or ~/.pgpass.
+    password: async () => password || Promise.reject(noPassword()),
+    ssl,
+    sslnegotiation: 'postgres' as const,
+    client_encoding: 'utf8',
+    keepAlive: true,
+    keepAliveInitialDelayMillis: KEEP_ALIVE_MS,
+    ...options,
+  };
+}
+
+/** The error looks like the server's answer to a wrong password. */
+function noPassword(): Error {
+  return Object.assign(new Error('The server asks for a password.'), { severity: 'FATAL', code: WRONG_PASSWORD });
+}
+
+function explained(cause: Error, place: string, { keys, tls: { prefix } }: Login): Error {
+  const text = `Cannot connect to ${place}: ${sentenceOf(cause)}`;
+  if (mayPass(cause)) return new OutageError(text, { cause });
+  switch (sqlStateOf(cause)) {
+    case WRONG_PASSWORD:
+      return new LoginError(`${text} Check ${keys.password} and ${keys.user}.`, { cause, key: keys.password });
+    case NOT_AUTHORIZED:
+      return new LoginError(`${text} Check ${keys.user}, ${prefix}sslmode and the server's pg_hba.conf.`, { cause, key: keys.user });
+    case NO_DATABASE:
+      return new ConnectorError(`${text} Check ${keys.database}.`, { cause, key: keys.database });
+    case undefined:
+      return new ConnectorError(`${text} Check ${prefix}sslmode and ${prefix}sslrootcert.`, { cause, key: keys.host });
+    default:
+      return new ConnectorError(text, { cause, key: keys.host });
+  }
+}

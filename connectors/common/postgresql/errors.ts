@@ -1,0 +1,49 @@
+/** Sorts the errors of `pg`. */
+import { isOutage } from 'flotilla/connect';
+
+export const WRONG_PASSWORD = '28P01';
+/** pg_hba.conf has no line for the login, or the role may not log in. */
+export const NOT_AUTHORIZED = '28000';
+/** PostgreSQL means a mistake of the client. PgBouncer uses it for all its errors, most of which pass. */
+const PROTOCOL_VIOLATION = '08P01';
+
+/** The SQLSTATEs, or their first characters, of the errors that can pass by themselves. */
+const PASSING_STATES = [
+  '08', // The connection is lost.
+  '25006', // The server is read-only, as after a failover.
+  '25P03', // A transaction was idle for too long.
+  '25P04', // A transaction took too long.
+  '40', // A deadlock or a conflict.
+  '53000', // A lack of resources. 53400 is a limit in the configuration, which stays.
+  '53100',
+  '53200',
+  '53300',
+  '55006', // An object is in use.
+  '55P03', // A lock is taken.
+  '57', // A shutdown, a start or a cancelled statement.
+  '58000', // An error of the system or the disk. 58P01 is a missing file, such as WAL that is gone.
+  '58030',
+];
+const LASTING_VIOLATION = /^(?:unsupported startup parameter|bind message)/;
+/** pg's own errors have no codes. */
+const PASSING_MESSAGE = /^(?:Connection terminated|timeout expired|Query read timeout|Client .* not queryable|There was an error establishing)/;
+
+/** Returns undefined if the error is not an answer of the server. */
+export function sqlStateOf(error: unknown): string | undefined {
+  const { severity, code, message = '' } = (error ?? {}) as { severity?: string; code?: string; message?: string };
+  if (severity === undefined) return undefined;
+  return code === PROTOCOL_VIOLATION && message.includes('authentication failed') ? WRONG_PASSWORD : code;
+}
+
+/** Whether waiting can help. */
+export function mayPass(error: Error): boolean {
+  const state = sqlStateOf(error);
+  if (state === undefined) return isOutage(error) || PASSING_MESSAGE.test(error.message);
+  if (state === PROTOCOL_VIOLATION && LASTING_VIOLATION.test(error.message)) return false;
+  return PASSING_STATES.some((start) => state.startsWith(start));
+}
+
+/** Returns the message with a full stop. */
+export function sentenceOf({ message }: Error): string {
+  return message.endsWith('.') ? message : `${message}.`;
+}

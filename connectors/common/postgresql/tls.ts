@@ -1,0 +1,69 @@
+/** TLS as PostgreSQL's JDBC driver does it. */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { readFile, stat } from 'node:fs/promises';
+import { isIP } from 'node:net';
+import { type ConnectionOptions, checkServerIdentity, createSecureContext } from 'node:tls';
+import { ConnectorError, type Context } from 'flotilla/connect';
+
+/** The first is the default. */
+export const SSL_MODES = ['prefer', 'disable', 'allow', 'require', 'verify-ca', 'verify-full'] as const;
+
+/** The driver's parameters. An empty path is no file. */
+export interface Tls {
+  /** What a message puts before a parameter's name, such as `database.`. */
+  readonly prefix: string;
+  readonly sslmode: (typeof SSL_MODES)[number];
+  /** Empty or `system` for Node's authorities. */
+  readonly sslrootcert: string;
+  readonly sslcert: string;
+  readonly sslkey: string;
+  readonly sslpassword: string | undefined;
+}
+
+const MAX_FILE_BYTES = 4 << 20;
+
+const hasOwnRoots = ({ sslrootcert }: Tls) => sslrootcert !== '' && sslrootcert !== 'system';
+const isPem = (bytes: Buffer) => bytes.includes('-----BEGIN');
+const certificatesOf = (bytes: Buffer | undefined) => (bytes === undefined || isPem(bytes) ? bytes : new X509Certificate(bytes).toString());
+
+/** Returns the ways to connect, in the order in which they are tried. False is without TLS. @throws ConnectorError */
+export async function tlsChoices(context: Context<unknown>, host: string, tls: Tls): Promise<(ConnectionOptions | false)[]> {
+  const { sslmode } = tls;
+  if (sslmode === 'disable') return [false];
+  // Anybody can get a certificate from a public authority, so without the name it would prove nothing.
+  const skipsName = sslmode === 'verify-ca' && hasOwnRoots(tls);
+  const options: ConnectionOptions = {
+    secureContext: await secureContextOf(context, tls),
+    rejectUnauthorized: sslmode.startsWith('verify'),
+    // The socket connects to an address, so Node does not know the name.
+    checkServerIdentity: (_, certificate) => (skipsName ? undefined : checkServerIdentity(host, certificate)),
+    ...(isIP(host) === 0 && { servername: host }),
+  };
+  if (sslmode === 'allow') return [false, options];
+  return sslmode === 'prefer' ? [options, false] : [options];
+}
+
+async function secureContextOf({ realPath }: Context<unknown>, tls: Tls) {
+  const { prefix, sslpassword: passphrase } = tls;
+  const read = async (name: 'sslrootcert' | 'sslcert' | 'sslkey') => {
+    if (tls[name] === '') return undefined;
+    const path = await realPath(tls[name]);
+    const file = await stat(path);
+    if (!file.isFile() || file.size > MAX_FILE_BYTES) throw new Error(`${prefix}${name} must be a file of at most 4 MiB`);
+    return readFile(path);
+  };
+  try {
+    const ca = tls.sslmode.startsWith('verify') && hasOwnRoots(tls) ? certificatesOf(await read('sslrootcert')) : undefined;
+    const key = await read('sslkey');
+    if (/\.(?:p12|pfx)$/.test(tls.sslkey)) return createSecureContext({ ca, passphrase, pfx: key });
+    const pem =
+      key === undefined || isPem(key)
+        ? key
+        : createPrivateKey({ key, format: 'der', type: 'pkcs8', passphrase }).export({ format: 'pem', type: 'pkcs8' });
+    return createSecureContext({ ca, passphrase, cert: certificatesOf(await read('sslcert')), key: pem });
+  } catch (cause) {
+    if (cause instanceof ConnectorError) throw cause;
+    const advice = `Check ${prefix}sslrootcert, ${prefix}sslcert, ${prefix}sslkey and ${prefix}sslpassword.`;
+    throw new ConnectorError(`The files for TLS cannot be used: ${(cause as Error).message}. ${advice}`, { cause });
+  }
+}
