@@ -1,20 +1,24 @@
 /** One run of the task: decides where to start, takes a snapshot if one is due, and then streams. */
 import { ConnectorError, type SourceBatch, type SourceContext } from 'flotilla/connect';
-import { describeServer, listTables, walLevelProblem, withoutOverlap } from './catalog.ts';
-import type { Config } from './config.ts';
+import { describeServer, walLevelProblem } from './catalog.ts';
+import { type Config, takesSnapshots } from './config.ts';
 import { Connection } from './connection.ts';
 import { Events } from './events.ts';
+import { failoverWarning } from './failover.ts';
 import { filtersOf } from './filters.ts';
-import { formatLsn, type Position, parseLsn, positionOf } from './position.ts';
-import { preparePublication, warnAboutPublication } from './publication.ts';
-import type { Session } from './session.ts';
-import { CURRENT_LSN, createSlot, dropSlot, findSlot, gapOf, inUse, type Slot, START_OVER } from './slot.ts';
+import { readHistory } from './history.ts';
+import { type Position, positionOf } from './position.ts';
+import { preparePublication } from './publication/prepare.ts';
+import { newestEntryOf } from './publication/publication.ts';
+import { resumePosition } from './resume.ts';
+import type { Session, SlotSession, StreamSession } from './session.ts';
+import { claimSlot, createSlot, currentLsn, dropSlot, enableFailover, type Slot, START_OVER } from './slot.ts';
 import { readSnapshot } from './snapshot.ts';
 import { streamChanges } from './stream.ts';
+import { Watch } from './watch.ts';
 
 export async function* capture(context: SourceContext<Config>): AsyncGenerator<SourceBatch> {
-  const { config, log } = context;
-  const mode = config['snapshot.mode'];
+  const { config, log, warn } = context;
   const partition = { server: config['topic.prefix'] };
   const offset = context.offset(partition);
   const stored = offset && positionOf(offset);
@@ -22,58 +26,62 @@ export async function* capture(context: SourceContext<Config>): AsyncGenerator<S
   using sql = await Connection.open(context);
   const server = await describeServer(sql);
   const [filters, events] = [filtersOf(config), new Events(context)];
-  const session: Session = { context, config, log, sql, server, partition, filters, events, moneyScale: server.moneyScale };
-  if (mode === 'initial_only') {
+  const session: Session = { context, config, log, warn, sql, server, partition, filters, events, moneyScale: server.moneyScale };
+  if (config['snapshot.mode'] === 'initial_only') {
     if (stored === undefined || stored.snapshotFrom !== undefined) yield* snapshotOnly(session);
     return;
   }
   const problem = walLevelProblem(server);
   if (problem !== undefined) throw new ConnectorError(problem);
-  const { slot, position } = await checkSlot(session, stored);
-  const tables = await listTables(sql, filters);
-  const isViaRoot = await preparePublication(context, sql, tables, position !== undefined);
-  await warnAboutPublication(context, sql, withoutOverlap(tables, isViaRoot));
-  if (mode === 'no_data' || mode === 'never') {
-    yield* streamChanges(session, {
-      commit: position?.commit ?? slot?.confirmed ?? (await createSlot(context)),
-      partial: position?.partial,
-    });
-  } else if (mode === 'always' || position === undefined || position.snapshotFrom !== undefined) {
-    yield* streamChanges(session, yield* snapshot(session, slot, position, isViaRoot));
+  yield* captureFromSlot({ ...session, history: await readHistory(context) }, stored);
+}
+
+async function* captureFromSlot(start: SlotSession, stored: Position | undefined): AsyncGenerator<SourceBatch> {
+  const { sql, config } = start;
+  const found = await claimSlot(start, stored !== undefined);
+  // The next step may read the slot, which waits for absent standbys.
+  start.warn('failover', await failoverWarning(start, found));
+  const position = stored && (await resumePosition(start, found, stored));
+  if (found?.isInvalid) await dropSlot(sql, config);
+  const slot = found?.isInvalid ? undefined : found;
+  if (slot !== undefined) await enableFailover(start, slot);
+  const session = await withPublication(start, position);
+  await session.watch.check();
+  if (!takesSnapshots(config)) {
+    const from = position ?? { commit: slot?.confirmed ?? (await createSlot(session)) };
+    yield* streamChanges(session, { ...from, snapshotFrom: undefined });
+  } else if (config['snapshot.mode'] === 'always' || position === undefined || position.snapshotFrom !== undefined) {
+    yield* streamChanges(session, yield* snapshot(session, slot, position));
   } else yield* streamChanges(session, position);
 }
 
-/** Returns the slot and the position if they can be used. @throws ConnectorError if changes are lost, unless that is allowed */
-async function checkSlot(
-  { sql, config, log }: Session,
-  stored: Position | undefined,
-): Promise<{ slot?: Slot | undefined; position?: Position }> {
-  const slot = await findSlot(sql, config);
-  if (slot?.isActive) throw inUse(config);
-  const gap = stored && (await gapOf(sql, config, slot, stored));
-  if (gap !== undefined && config['snapshot.mode'] !== 'when_needed') throw new ConnectorError(`${gap} ${START_OVER}`);
-  if (gap !== undefined)
-    log.warn('postgresql.changes-lost', { reason: gap, advice: 'A new snapshot follows. It does not report deletes.' });
-  if (slot === undefined || slot.isInvalid) {
-    if (slot !== undefined) await dropSlot(sql, config);
-    return {};
-  }
-  if (stored === undefined || gap !== undefined) return { slot };
-  if (slot.confirmed <= stored.commit) return { slot, position: stored };
-  log.warn('postgresql.changes-skipped', { from: formatLsn(stored.commit), to: formatLsn(slot.confirmed) });
-  return { slot, position: { ...stored, commit: slot.confirmed } };
+async function withPublication(session: SlotSession, position: Position | undefined): Promise<StreamSession> {
+  const { context, config, history } = session;
+  const publication = config['publication.name'];
+  const { before, after } = await preparePublication(session, position !== undefined);
+  const isFresh = position === undefined || (config['snapshot.mode'] === 'always' && position.snapshotFrom === undefined);
+  const earlier = position?.origin?.publication === publication ? position.origin.newestEntry : newestEntryOf(before);
+  const covered = isFresh ? newestEntryOf(after) : earlier;
+  // Without snapshots, nothing else would ever end the warning about a table that came later.
+  const newestEntry = takesSnapshots(config) ? covered : newestEntryOf(after);
+  return {
+    ...session,
+    isViaRoot: after.isViaRoot,
+    origin: { timeline: history.current, publication, newestEntry },
+    watch: new Watch(context, session, covered),
+  };
 }
 
 /** Returns the position at which the snapshot was taken. */
-async function* snapshot(session: Session, slot: Slot | undefined, earlier: Position | undefined, isViaRoot: boolean) {
-  const { context, config } = session;
+async function* snapshot(session: StreamSession, slot: Slot | undefined, earlier: Position | undefined) {
+  const { context, config, isViaRoot, origin } = session;
   const from = earlier?.snapshotFrom ?? 0;
   await context.sleep(config['snapshot.delay.ms']);
   using reader = await Connection.open(context);
-  const lsn = await createSlot(context, reader, slot !== undefined);
+  const lsn = await createSlot(session, reader, slot !== undefined);
   // The topics have rows of an earlier state. The changes up to the new state come first, or a deleted row would stay there.
   if (earlier !== undefined) yield* streamChanges(session, { ...earlier, snapshotFrom: from }, lsn);
-  yield* readSnapshot(session, { reader, lsn, from, isViaRoot });
+  yield* readSnapshot(session, { reader, lsn, from, isViaRoot, origin });
   reader.close();
   await context.sleep(config['streaming.delay.ms']);
   return { commit: lsn };
@@ -84,6 +92,5 @@ async function* snapshotOnly(session: Session): AsyncGenerator<SourceBatch> {
   const { context, config, sql: reader } = session;
   await context.sleep(config['snapshot.delay.ms']);
   await reader.query('begin the snapshot', 'BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY');
-  const [now] = await reader.query<{ lsn: string }>('begin the snapshot', `SELECT ${CURRENT_LSN} AS lsn`);
-  yield* readSnapshot(session, { reader, lsn: parseLsn(now?.lsn ?? '0/0'), from: 0, isViaRoot: config['publish.via.partition.root'] });
+  yield* readSnapshot(session, { reader, lsn: await currentLsn(reader), from: 0, isViaRoot: config['publish.via.partition.root'] });
 }

@@ -1,5 +1,6 @@
 /** What the system catalogs say about the server, its tables and their types. */
 import { ConnectorError } from 'flotilla/connect';
+import type { Config } from './config.ts';
 import type { Connection } from './connection.ts';
 import type { Filters, TableName } from './filters.ts';
 import type { Relation } from './pgoutput.ts';
@@ -7,14 +8,25 @@ import type { Relation } from './pgoutput.ts';
 export interface Server {
   /** The major version. */
   readonly version: number;
+  readonly isStandby: boolean;
   readonly walLevel: string;
   readonly senderTimeoutMs: number;
   /** The fraction digits of money, which depend on lc_monetary. */
   readonly moneyScale: number;
 }
 
+/** The database as a configuration sees it. */
+export interface Database {
+  /** For the catalogs as they are now. It is in no transaction. */
+  readonly sql: Connection;
+  readonly server: Server;
+  readonly config: Config;
+  readonly filters: Filters;
+}
+
 export interface ListedTable extends TableName {
   readonly oid: number;
+  readonly schemaOid: number;
   readonly isPartitioned: boolean;
   /** Whether it has partitions, or tables that inherit from it. */
   readonly hasChildren: boolean;
@@ -22,8 +34,16 @@ export interface ListedTable extends TableName {
   /** Whether policies choose the rows that this user can read. */
   readonly hasRowSecurity: boolean;
   readonly isLogged: boolean;
-  /** The OIDs of the partitioned tables that it is a part of. */
-  readonly ancestors: readonly number[];
+  /** Whether the server's statistics have counted an update or a delete. */
+  readonly isUpdated: boolean;
+  readonly hasFullIdentity: boolean;
+  /** The columns of the index that is the replica identity. */
+  readonly identityColumns: readonly string[];
+  /** The two kinds of generated columns. */
+  readonly storedColumns: readonly string[];
+  readonly virtualColumns: readonly string[];
+  /** The partitioned tables that it is a part of, with the root last. */
+  readonly ancestors: readonly ListedTable[];
 }
 
 /** A domain is described as its base type. */
@@ -55,6 +75,9 @@ export interface TableDescription extends TableName {
 }
 
 interface Attribute {
+  readonly tableOid: number;
+  /** As the column was declared. PostgreSQL does not enforce them. */
+  readonly dimensions: number;
   readonly name: string;
   readonly type: number;
   readonly modifier: number;
@@ -72,12 +95,14 @@ interface TypeRow {
 }
 
 const MIN_VERSION = 13;
+const FIRST_USER_OID = 16_384;
 
 export async function describeServer(sql: Connection): Promise<Server> {
   const [server] = await sql.query<Server>(
     "read the server's settings",
     `SELECT current_setting('server_version_num')::int / 10000 AS version, current_setting('wal_level') AS "walLevel",
-       setting::int AS "senderTimeoutMs", scale(0::money::numeric) AS "moneyScale" FROM pg_settings WHERE name = 'wal_sender_timeout'`,
+       pg_is_in_recovery() AS "isStandby", setting::int AS "senderTimeoutMs", scale(0::money::numeric) AS "moneyScale"
+     FROM pg_settings WHERE name = 'wal_sender_timeout'`,
   );
   if (server === undefined || server.version < MIN_VERSION) throw new ConnectorError(`This needs PostgreSQL ${MIN_VERSION} or later.`);
   return server;
@@ -88,23 +113,49 @@ export function walLevelProblem({ walLevel }: Server): string | undefined {
   return `The server's wal_level is ${walLevel}. Run ALTER SYSTEM SET wal_level = logical, and restart the server.`;
 }
 
-/** Returns the captured tables, in the order of their OIDs. */
-export async function listTables(sql: Connection, filters: Filters): Promise<ListedTable[]> {
-  const tables = await sql.query<ListedTable>(
+/** Returns the tables in the order of their OIDs, without temporary ones and the server's own. It locks none of them. */
+export async function listTables(sql: Connection): Promise<ListedTable[]> {
+  const columns = 'SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped';
+  const rows = await sql.query<Omit<ListedTable, 'ancestors'> & { above: number[] }>(
     'list the tables',
-    `SELECT c.oid, n.nspname AS schema, c.relname AS name, c.relkind = 'p' AS "isPartitioned", c.relpersistence = 'p' AS "isLogged",
+    `SELECT c.oid, n.oid AS "schemaOid", n.nspname AS schema, c.relname AS name, c.relkind = 'p' AS "isPartitioned",
+       c.relpersistence = 'p' AS "isLogged", c.relhassubclass AS "hasChildren", row_security_active(c.oid) AS "hasRowSecurity",
        EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND NOT indimmediate) AS "hasDeferrableKey",
-       row_security_active(c.oid) AS "hasRowSecurity",
-       c.relhassubclass AS "hasChildren", ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid) AS ancestors
-     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.relkind IN ('r', 'p') ORDER BY c.oid`,
+       pg_stat_get_tuples_updated(c.oid) + pg_stat_get_tuples_deleted(c.oid) > 0 AS "isUpdated", c.relreplident = 'f' AS "hasFullIdentity",
+       ARRAY(${columns} AND attnum = ANY (i.indkey[0:i.indnkeyatts - 1])) AS "identityColumns",
+       ARRAY(${columns} AND attgenerated = 's') AS "storedColumns", ARRAY(${columns} AND attgenerated = 'v') AS "virtualColumns",
+       ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid) AS above
+     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indimmediate
+       AND i.indisvalid AND CASE c.relreplident WHEN 'd' THEN i.indisprimary WHEN 'i' THEN i.indisreplident END
+     WHERE c.relkind IN ('r', 'p') AND c.relpersistence <> 't' AND c.oid >= ${FIRST_USER_OID} ORDER BY c.oid`,
   );
-  return tables.filter(filters.table);
+  const tables = new Map(rows.map((row) => [row.oid, { ...row, ancestors: [] as ListedTable[] }]));
+  for (const table of tables.values()) table.ancestors = table.above.flatMap((oid) => tables.get(oid) ?? []);
+  return [...tables.values()];
 }
 
 /** Of a partitioned table and its partitions, keeps those under whose names the changes arrive. */
 export function withoutOverlap(tables: readonly ListedTable[], isViaRoot: boolean): ListedTable[] {
-  const [all, parents] = [new Set(tables.map(({ oid }) => oid)), new Set(tables.flatMap(({ ancestors }) => ancestors))];
-  return tables.filter(({ oid, ancestors }) => (isViaRoot ? !ancestors.some((each) => all.has(each)) : !parents.has(oid)));
+  const [all, parents] = [new Set(tables), new Set(tables.flatMap(({ ancestors }) => ancestors))];
+  return tables.filter((table) => (isViaRoot ? !table.ancestors.some((each) => all.has(each)) : !parents.has(table)));
+}
+
+/** Describes the columns of many tables at once. */
+export async function listColumns(sql: Connection, tables: readonly ListedTable[]) {
+  const attributes = await readAttributes(sql, tables);
+  const types = await readTypes(sql, attributes);
+  const byTable = Map.groupBy(attributes, ({ tableOid }) => tableOid);
+  return tables.flatMap((table) =>
+    (byTable.get(table.oid) ?? []).map(({ name, type, modifier, isRequired, expression, dimensions }) => ({
+      table,
+      name,
+      type: resolve(types, type, modifier),
+      isOptional: !isRequired,
+      isIdentity: table.hasFullIdentity || table.identityColumns.includes(name),
+      expression,
+      dimensions,
+    })),
+  );
 }
 
 /**
@@ -112,14 +163,7 @@ export function withoutOverlap(tables: readonly ListedTable[], isViaRoot: boolea
  * which may have changed since, only add what it lacks.
  */
 export async function describeTable(sql: Connection, table: ListedTable | Relation): Promise<TableDescription> {
-  const attributes = await sql.query<Attribute>(
-    'read the columns of a table',
-    `SELECT attname AS name, atttypid AS type, atttypmod AS modifier, attnotnull OR t.typnotnull AS "isRequired",
-       CASE WHEN attgenerated = '' THEN pg_get_expr(adbin, adrelid) END AS expression
-     FROM pg_attribute JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
-     WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum`,
-    [table.oid],
-  );
+  const attributes = await readAttributes(sql, [table]);
   const byName = new Map(attributes.map((attribute) => [attribute.name, attribute]));
   const given = 'columns' in table ? table.columns : attributes.map((attribute) => ({ ...attribute, isIdentity: true }));
   const types = await readTypes(sql, given);
@@ -135,6 +179,17 @@ export async function describeTable(sql: Connection, table: ListedTable | Relati
       ? key.length !== sentKey.length || key.some((name) => !sentKey.includes(name))
       : key.length === 0 || key.some((name) => !columns.some((column) => column.name === name));
   return { schema: table.schema, name: table.name, columns, key: isOutdated ? sentKey : key };
+}
+
+function readAttributes(sql: Connection, tables: readonly { readonly oid: number }[]): Promise<Attribute[]> {
+  return sql.query(
+    'read the columns of a table',
+    `SELECT attrelid AS "tableOid", attname AS name, atttypid AS type, atttypmod AS modifier, attndims AS dimensions,
+       attnotnull OR t.typnotnull AS "isRequired", CASE WHEN attgenerated = '' THEN pg_get_expr(adbin, adrelid) END AS expression
+     FROM pg_attribute JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
+     WHERE attrelid = ANY ($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum`,
+    [tables.map(({ oid }) => oid)],
+  );
 }
 
 async function readKey(sql: Connection, oid: number): Promise<string[]> {

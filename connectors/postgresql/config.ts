@@ -54,7 +54,9 @@ const DATABASE = grouped('Database', {
   'database.sslpassword': { type: 'password', default: null, doc: "The password of the client's key." },
   'database.tcpKeepAlive': flag(true, 'Whether TCP probes idle connections.'),
   'database.query.timeout.ms': {
-    ...{ type: 'int', default: 600_000, min: 0 },
+    type: 'int',
+    default: 600_000,
+    min: 0,
     doc: 'Milliseconds that a statement may take, or 0 for no limit. It does not limit reading a table.',
   },
 });
@@ -62,25 +64,31 @@ const DATABASE = grouped('Database', {
 const REPLICATION = grouped('Replication', {
   'plugin.name': choice(['pgoutput', 'decoderbufs'], 'Both values mean pgoutput, which is part of PostgreSQL.'),
   'slot.name': {
-    ...{ type: 'string', default: 'debezium', importance: 'medium' },
+    type: 'string',
+    default: 'debezium',
+    importance: 'medium',
     check: (name: string) => (/^[a-z0-9_]{1,63}$/.test(name) ? undefined : 'Use at most 63 small letters, digits and underscores.'),
     doc: 'The replication slot. It is created if it is missing. Each connector needs its own.',
   },
+  'slot.failover': flag(false, 'Whether standbys get a copy of the slot, also of one that exists. It needs PostgreSQL 17.'),
   'publication.name': { type: 'string', default: 'dbz_publication', check: notEmpty, doc: 'The publication that is read.' },
   'publication.autocreate.mode': {
     ...choice(
       ['all_tables', 'filtered', 'no_tables', 'disabled'],
-      'How a missing publication is created. With filtered, it is also set to the captured tables at each start.',
+      'How a missing publication is created. With filtered, it also gets the captured tables at each start.',
     ),
     importance: 'medium',
   },
   'publish.via.partition.root': flag(false, "Whether a new publication reports a partition's changes as those of its partitioned table."),
   'offset.mismatch.strategy': choice(
     ['trust_offset', 'trust_slot', 'trust_greater_lsn', 'no_validation'],
-    'If the slot is ahead of the stored offset, trust_offset fails. The others go on from the slot, without the changes in between.',
+    'If the slot is ahead of the stored offset, trust_offset fails. The others go on from the slot, without the changes in between. ' +
+      "trust_slot also goes on if the server's history has changed.",
   ),
   'status.update.interval.ms': {
-    ...{ type: 'int', default: 10_000, min: 1 },
+    type: 'int',
+    default: 10_000,
+    min: 1,
     doc: 'Milliseconds between reports to the server. While no captured table changes, the slot moves on this often.',
   },
   'max.batch.size': { type: 'int', default: 2_048, min: 1, doc: 'The most changes in one batch. The connector never waits to fill one.' },
@@ -119,18 +127,24 @@ const SNAPSHOT = grouped('Snapshot', {
 
 const RECORDS = grouped('Records', {
   'topic.prefix': {
-    ...{ type: 'string', aliases: ['database.server.name'], check: topicPart },
+    type: 'string',
+    aliases: ['database.server.name'],
+    check: topicPart,
     doc: "A table's topic is PREFIX.schema.table. The offset is stored under this name too.",
   },
   'topic.delimiter': { type: 'string', default: '.', check: topicPart, doc: "The text between the parts of a topic's name." },
   'topic.heartbeat.prefix': {
-    ...{ type: 'string', default: '__debezium-heartbeat', aliases: ['heartbeat.topics.prefix'], check: topicPart },
+    type: 'string',
+    default: '__debezium-heartbeat',
+    aliases: ['heartbeat.topics.prefix'],
+    check: topicPart,
     doc: 'The topic of heartbeats is this, followed by topic.prefix.',
   },
   'topic.heartbeat.name': text('The whole name of the topic of heartbeats.'),
   'tombstones.on.delete': flag(true, 'Whether a tombstone follows each delete.'),
   'skipped.operations': {
-    ...{ type: 'list', default: ['t'] },
+    type: 'list',
+    default: ['t'],
     check: (list: readonly string[]) => (list.every((each) => /^(?:[cudt]|none)$/.test(each)) ? undefined : 'Use c, u, d, t or none.'),
     doc: 'The operations to leave out: c (insert), u (update), d (delete), t (truncate), or none.',
   },
@@ -151,8 +165,19 @@ const TYPES = grouped('Types', {
   'hstore.handling.mode': choice(['json', 'map'], 'The form of hstore.'),
   'money.fraction.digits': { type: 'int', default: 2, min: 0, max: 100, doc: 'The scale of money as a precise decimal.' },
   'include.unknown.datatypes': flag(false, 'Whether a column of an unknown type is captured, as the bytes of its text.'),
+  'text.types': {
+    type: 'list',
+    default: [],
+    doc: "The types whose values are PostgreSQL's own text, by their names in pg_type, such as varbit,timetz,_int4. Debezium lacks this key.",
+  },
+  'nullable.defaults.enabled': flag(
+    true,
+    "Whether a nullable column's schema has its default, which converters, transforms and sinks put in place of NULL. Debezium lacks this key.",
+  ),
   'unavailable.value.placeholder': {
-    ...{ type: 'string', default: '__debezium_unavailable_value', aliases: ['toasted.value.placeholder'] },
+    type: 'string',
+    default: '__debezium_unavailable_value',
+    aliases: ['toasted.value.placeholder'],
     doc: 'Stands for a large value that an update did not change, which PostgreSQL does not send. After hex: come bytes.',
   },
   'event.converting.failure.handling.mode': choice(
@@ -166,7 +191,6 @@ const NO_SIGNALS = 'There are no signals or incremental snapshots. To read the t
 
 const OTHERS = grouped('Other keys of Debezium', {
   'slot.drop.on.stop': unsupported('Each restart would lose changes. Call pg_drop_replication_slot when you are done.', 'false'),
-  'slot.failover': unsupported('Create the slot yourself, with failover, before the connector starts.', 'false'),
   'slot.stream.params': unsupported('The connector chooses the options of pgoutput.'),
   'replica.identity.autoset.values': unsupported('Run ALTER TABLE … REPLICA IDENTITY yourself.'),
   'database.initial.statements': unsupported('Use ALTER ROLE … SET.'),
@@ -225,6 +249,10 @@ const OTHERS = grouped('Other keys of Debezium', {
 });
 
 export const SETTINGS = { ...DATABASE, ...RECORDS, ...TABLES, ...SNAPSHOT, ...REPLICATION, ...TYPES, ...OTHERS };
+
+export function takesSnapshots(config: Config): boolean {
+  return config['snapshot.mode'] !== 'no_data' && config['snapshot.mode'] !== 'never';
+}
 
 export function checkConfig(config: Config): Problem[] {
   const both = (['schema', 'table', 'column', 'message.prefix'] as const)

@@ -8,6 +8,9 @@ import type { TableName } from './filters.ts';
 
 export type Row = readonly (string | null)[];
 
+/** The connector's name follows it, so that a connector can tell who reads its slot. */
+export const APPLICATION = 'Flotilla Connect';
+export const UNDEFINED_OBJECT = '42704';
 const CONNECT_TIMEOUT_MS = 30_000;
 const SESSION = [
   // These fix the text of values, whatever the server's defaults are.
@@ -20,9 +23,12 @@ const SESSION = [
   // These let a snapshot take its time.
   'statement_timeout=0',
   'idle_in_transaction_session_timeout=0',
+  // A missing publication may be only a warning.
+  'client_min_messages=warning',
 ];
 /** Older servers lack these two, and would refuse a login that names them. */
 const NO_TIMEOUTS = `SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('idle_session_timeout', 'transaction_timeout')`;
+const AS_TEXT = { getTypeParser: () => (text: string) => text };
 const ADVICE: Readonly<Record<string, string>> = {
   '42501': 'Grant that right to database.user.',
   '53400': 'Drop a slot that is not used, or raise max_replication_slots. A snapshot may need a second slot for a moment.',
@@ -71,13 +77,8 @@ export class Connection implements Disposable {
   }
 
   /** @param action Completes the error message "Cannot …". */
-  async query<Result>(action: string, text: string, values: readonly unknown[] = []): Promise<Result[]> {
-    const query = { text, values: [...values], query_timeout: this.#context.config['database.query.timeout.ms'] };
-    try {
-      return (await this.#client.query(query)).rows;
-    } catch (error) {
-      throw explained(error, action);
-    }
+  query<Result>(action: string, text: string, values: readonly unknown[] = []): Promise<Result[]> {
+    return this.#run(action, { text, values: [...values] });
   }
 
   /** Runs a SELECT. Its rows arrive as text, and only as fast as they are taken. */
@@ -85,6 +86,11 @@ export class Connection implements Disposable {
     return this.#receive<Row>(action, text, (inbox) => ({
       handleDataRow: ({ fields, length }: { fields: Row; length: number }) => inbox.add(fields, length),
     }));
+  }
+
+  /** Runs a statement that returns at most one row, and returns that as text. */
+  async firstRow(action: string, text: string): Promise<Row | undefined> {
+    return (await this.#run<Row>(action, { text, rowMode: 'array', types: AS_TEXT }))[0];
   }
 
   /** Starts replication. pg reuses its buffer, so `parse` must copy what it keeps. */
@@ -103,6 +109,10 @@ export class Connection implements Disposable {
       },
     });
     const inbox = this.#receive(action, text, handlersOf, started.reject);
+    // Where older servers fail, PostgreSQL 18 warns and skips the changes.
+    this.#client.on('notice', ({ routine, severity, message }) => {
+      if (routine === 'LoadPublications') inbox.end(explained({ severity, message, code: UNDEFINED_OBJECT }, action));
+    });
     await started.promise;
     return inbox;
   }
@@ -114,6 +124,14 @@ export class Connection implements Disposable {
 
   [Symbol.dispose](): void {
     this.close();
+  }
+
+  async #run<Result>(action: string, query: QueryConfig & { readonly rowMode?: 'array' }): Promise<Result[]> {
+    try {
+      return (await this.#client.query({ ...query, query_timeout: this.#context.config['database.query.timeout.ms'] } as QueryConfig)).rows;
+    } catch (error) {
+      throw explained(error, action);
+    }
   }
 
   #receive<Item>(action: string, text: string, handlersOf: (inbox: Inbox<Item>) => object, onError?: (error: Error) => void): Inbox<Item> {
@@ -137,7 +155,7 @@ export class Connection implements Disposable {
 }
 
 /** pg fills what is missing from the worker's environment, which is not the connector's. So nothing is missing. */
-function loginOf({ config }: Context<Config>, purpose: 'sql' | 'replication'): Login {
+function loginOf({ config, name }: Context<Config>, purpose: 'sql' | 'replication'): Login {
   return {
     host: { name: config['database.hostname'], port: config['database.port'] },
     database: config['database.dbname'],
@@ -154,7 +172,7 @@ function loginOf({ config }: Context<Config>, purpose: 'sql' | 'replication'): L
     keys: { host: 'database.hostname', database: 'database.dbname', user: 'database.user', password: 'database.password' },
     options: {
       replication: purpose === 'sql' ? 'false' : 'database',
-      application_name: 'Flotilla Connect',
+      application_name: `${APPLICATION} ${name}`,
       options: SESSION.map((setting) => `-c ${setting}`).join(' '),
       connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
       keepAlive: config['database.tcpKeepAlive'],

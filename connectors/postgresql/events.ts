@@ -3,10 +3,11 @@ import { randomUUID } from 'node:crypto';
 import type { Context, Header, Schema, SourceRecord, Struct, Value } from 'flotilla/connect';
 import type { Config } from './config.ts';
 import { HEARTBEAT, HEARTBEAT_KEY, MESSAGE_KEY, messageSchema } from './envelope.ts';
-import type { TableName } from './filters.ts';
+import { dotted, type TableName } from './filters.ts';
+import { TRUNCATE_ADVICE } from './losses.ts';
 import type { RowChange, Tuple } from './pgoutput.ts';
 import type { Int64 } from './position.ts';
-import type { Table } from './table.ts';
+import { filledFrom, type Table } from './table.ts';
 import { binaryForm } from './types/index.ts';
 
 /** The release of Debezium whose records these are. Consumers choose how to read a record by it. */
@@ -97,8 +98,7 @@ export class Events {
       if (before !== undefined) this.#delete(records, table, table.hasOldKey ? table.key(before) : null, before, source, this.#headers);
       return;
     }
-    const after =
-      before !== undefined && sent.includes(undefined) ? sent.map((text, at) => (text === undefined ? (before[at] ?? text) : text)) : sent;
+    const after = filledFrom(before, sent);
     if (before !== undefined && this.#config['skip.messages.without.change'] && table.isSameRow(before, after)) return;
     const key = table.key(after);
     if (before === undefined || !table.hasOldKey || table.isSameKey(before, after)) {
@@ -113,13 +113,18 @@ export class Events {
   }
 
   truncate(records: SourceRecord[], table: Table, lsn: Int64, transaction: Transaction): void {
-    if (!this.#skipped.has('t')) records.push(this.#record(table, null, 't', null, null, this.source(table.description, transaction, lsn)));
+    const name = dotted(table.description);
+    if (this.#skipped.has('t')) this.#context.warn(`truncate ${name}`, `A TRUNCATE of ${name} gave no record. ${TRUNCATE_ADVICE}`);
+    else records.push(this.#record(table, null, 't', null, null, this.source(table.description, transaction, lsn)));
   }
 
   message(prefix: string, content: Buffer, lsn: Int64, transaction: Transaction): SourceRecord {
     const message = { prefix, content: this.#binary.encode(content) };
     return {
-      ...{ topic: `${this.#config['topic.prefix']}.message`, keySchema: MESSAGE_KEY, key: { prefix }, valueSchema: this.#messageSchema },
+      topic: `${this.#config['topic.prefix']}.message`,
+      keySchema: MESSAGE_KEY,
+      key: { prefix },
+      valueSchema: this.#messageSchema,
       value: { op: 'm', ts_ms: this.#now.ms, source: this.source(NO_TABLE, transaction, lsn), transaction: null, message },
     };
   }

@@ -9,6 +9,8 @@ export interface TableName {
 
 export interface Filters {
   table(table: TableName): boolean;
+  /** Returns the patterns of `table.include.list` that match none of these tables. */
+  unmatched(tables: readonly TableName[]): string[];
   snapshot(table: TableName): boolean;
   column(table: TableName, column: string): boolean;
   message(prefix: string): boolean;
@@ -17,6 +19,13 @@ export interface Filters {
 }
 
 export const dotted = ({ schema, name }: TableName) => `${schema}.${name}`;
+
+/** The header that carries a warning is short, and the advice must fit too. */
+const MAX_NAMED = 3;
+
+export function named(names: readonly string[]): string {
+  return names.slice(0, MAX_NAMED).join(', ') + (names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '');
+}
 
 /** Splits at the commas that are not escaped and not in brackets, as in `a{1,2}`. */
 export function splitPatterns(list: string): string[] {
@@ -48,8 +57,10 @@ export function filtersOf(config: Config): Filters {
   const [schemas, tables, columns] = [listsOf('schema'), listsOf('table'), listsOf('column')];
   const snapshots = filterOf(config['snapshot.include.collection.list'], '');
   const keys = (keyRulesOf(config['message.key.columns']) ?? []).map(compile);
+  const included = splitPatterns(config['table.include.list']).map((text) => ({ text, pattern: compile(text) }));
   return {
     table: (table) => !isBuiltIn(table) && schemas(table.schema) && tables(dotted(table)),
+    unmatched: (all) => included.filter(({ pattern }) => !all.some((table) => pattern.matches(dotted(table)))).map(({ text }) => text),
     snapshot: (table) => snapshots(dotted(table)),
     column: (table, column) => columns(`${dotted(table)}.${column}`),
     message: listsOf('message.prefix'),

@@ -4,6 +4,28 @@ import { JsonNumber, type Struct, type Value } from 'flotilla/connect';
 /** A number if it is a safe integer, and otherwise a bigint. So `===` and `<` both work. */
 export type Int64 = number | bigint;
 
+export interface Timeline {
+  /** The system identifier, which all copies of a server share. */
+  readonly system: string;
+  readonly id: number;
+  /** The LSN at which it began, if that is known. Two standbys that are promoted can take the same id. */
+  readonly start: Int64 | undefined;
+}
+
+/** What a position was read from. */
+export interface Origin {
+  readonly timeline: Timeline;
+  readonly publication: string;
+  /** The id of the publication's newest entry at the time of the last snapshot. */
+  readonly newestEntry: number;
+}
+
+/** The start and the time of a commit record. Without a time, it is only an LSN before which the commits start. */
+export interface Commit {
+  readonly lsn: Int64;
+  readonly timeUs?: number | undefined;
+}
+
 export interface Position {
   /** Each transaction whose commit record starts before this LSN is done. The slot may move up to here. */
   readonly commit: Int64;
@@ -11,6 +33,10 @@ export interface Position {
   readonly partial?: { readonly txId: number; readonly lsn: Int64; readonly count: number; readonly kind: string } | undefined;
   /** Set while a snapshot is unfinished. It has read the tables whose OIDs are below this one. */
   readonly snapshotFrom?: number | undefined;
+  /** The last transaction that gave a record. */
+  readonly last?: Commit | undefined;
+  /** Offsets of Debezium, of earlier versions and of users lack it. */
+  readonly origin?: Origin | undefined;
 }
 
 export function int64(value: bigint): Int64 {
@@ -28,12 +54,25 @@ export function formatLsn(lsn: Int64): string {
   return `${(BigInt(lsn) >> 32n).toString(16)}/${BigInt.asUintN(32, BigInt(lsn)).toString(16)}`.toUpperCase();
 }
 
-export function offsetOf({ commit, partial, snapshotFrom }: Position): Struct {
+export function offsetOf({ commit, partial, snapshotFrom, last, origin }: Position): Struct {
   const lsn = partial?.lsn ?? commit;
   return {
-    ...{ lsn, lsn_proc: lsn, lsn_commit: commit, messageType: partial?.kind ?? 'COMMIT' },
+    lsn,
+    lsn_proc: lsn,
+    lsn_commit: commit,
+    messageType: partial?.kind ?? 'COMMIT',
     ...(partial && { txId: partial.txId, lsn_events_processed: partial.count }),
     ...(snapshotFrom !== undefined && { snapshot: 'INITIAL', snapshot_completed: false, snapshot_table: snapshotFrom }),
+    ...(origin && {
+      origin_for: `${commit}:${lsn}`,
+      system_id: origin.timeline.system,
+      timeline: origin.timeline.id,
+      ...(origin.timeline.start !== undefined && { timeline_start: origin.timeline.start }),
+      publication: origin.publication,
+      publication_entry: origin.newestEntry,
+      ...(last && { last_record_lsn: last.lsn }),
+      ...(last?.timeUs !== undefined && { last_record_usec: last.timeUs }),
+    }),
   };
 }
 
@@ -51,6 +90,19 @@ export function positionOf(offset: Struct): Position | undefined {
     commit,
     partial: kind === 'COMMIT' || kind === 'BEGIN' ? undefined : { txId: Number(id), lsn, count: Number(count), kind },
     snapshotFrom: isUnfinished ? Number(table) : undefined,
+    // A user who edits the LSNs of an offset means them as they are.
+    ...(offset['origin_for'] === `${commit}:${lsn}` && originOf(offset)),
+  };
+}
+
+function originOf(offset: Struct): Pick<Position, 'origin' | 'last'> {
+  const { system_id: system, publication } = offset;
+  const [id, entry] = [wholeOf(offset['timeline']), wholeOf(offset['publication_entry'])];
+  if (typeof system !== 'string' || typeof publication !== 'string' || id === undefined || entry === undefined) return {};
+  const [lsn, time] = [wholeOf(offset['last_record_lsn']), wholeOf(offset['last_record_usec'])];
+  return {
+    origin: { timeline: { system, id: Number(id), start: wholeOf(offset['timeline_start']) }, publication, newestEntry: Number(entry) },
+    last: lsn === undefined ? undefined : { lsn, timeUs: time === undefined ? undefined : Number(time) },
   };
 }
 

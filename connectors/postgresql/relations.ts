@@ -2,15 +2,20 @@
 import { isDeepStrictEqual } from 'node:util';
 import { describeTable } from './catalog.ts';
 import { dotted } from './filters.ts';
-import type { Relation, Tuple } from './pgoutput.ts';
+import type { Relation, RowChange, Tuple } from './pgoutput.ts';
+import { reselect } from './reselect.ts';
 import type { Session } from './session.ts';
-import { Table, widened } from './table.ts';
+import { filledFrom, Table, widened } from './table.ts';
 
 const VISIBILITY = { tries: 250, pauseMs: 20 };
 
 export class Relations {
+  /** How many rows it has read from their tables. */
+  reselected = 0;
   readonly #session: Session;
   readonly #known = new Map<number, { readonly relation: Relation; readonly table: Table }>();
+  /** The transaction that was last waited for. */
+  #visible: number | null = null;
 
   constructor(session: Session) {
     this.#session = session;
@@ -23,7 +28,7 @@ export class Relations {
 
   /** The server describes a table before its first change, and again whenever it may have been altered. */
   async learn(relation: Relation, txId: number | null, row?: Tuple): Promise<void> {
-    const { sql, filters, log } = this.#session;
+    const { sql, filters, log, warn } = this.#session;
     if (!filters.table(relation)) return void this.#known.delete(relation.oid);
     await this.#untilVisible(txId);
     const current = await describeTable(sql, relation);
@@ -35,16 +40,35 @@ export class Relations {
     if (table === old || table.hasOldKey) return;
     const advice = 'Its deletes have no key and no tombstone. Set REPLICA IDENTITY FULL, or change message.key.columns.';
     log.warn('postgresql.key-outside-replica-identity', { table: dotted(relation), advice });
+    warn(`old-key ${relation.oid}`, `The replica identity of ${dotted(relation)} lacks a column of the key. ${advice}`);
   }
 
-  /** Describes a table anew, so that a row fits. The server does not say when an enum or a NOT NULL constraint has changed. */
-  async adapt(oid: number, txId: number | null, row: Tuple): Promise<void> {
-    const known = this.#known.get(oid);
-    if (known !== undefined) await this.learn(known.relation, txId, row);
+  /** Whether a change can become records without `prepare`. */
+  isReady({ oid, before, after }: RowChange): boolean {
+    const table = this.get(oid);
+    return table === undefined || after === undefined || (table.fits(after) && table.lostValues(before, after).length === 0);
+  }
+
+  /** Reads the values that a change must not lack, and makes its table's description fit. */
+  async prepare(change: RowChange, txId: number | null): Promise<RowChange> {
+    const known = this.#known.get(change.oid);
+    if (known === undefined || change.after === undefined) return change;
+    let after = filledFrom(change.before, change.after);
+    const lost = known.table.lostValues(change.before, after);
+    if (lost.length > 0) {
+      await this.#untilVisible(txId);
+      after = await reselect(this.#session, known.relation, after, lost);
+      this.reselected++;
+    }
+    // The server does not say when an enum or a NOT NULL constraint has changed.
+    if (!known.table.fits(after)) await this.learn(known.relation, txId, after);
+    return { ...change, after };
   }
 
   /** A commit is in the WAL before other sessions see the tables and types that it made. With a synchronous standby that takes a while. */
   async #untilVisible(txId: number | null): Promise<void> {
+    if (txId === this.#visible) return;
+    this.#visible = txId;
     const { sql, context } = this.#session;
     const query = `SELECT FROM pg_locks WHERE locktype = 'transactionid' AND granted AND transactionid::text = $1`;
     for (let tries = 0; tries < VISIBILITY.tries && (await sql.query('wait for a commit', query, [txId])).length > 0; tries++)

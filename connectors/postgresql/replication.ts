@@ -2,9 +2,11 @@
 import { ConnectorError, type Context, type Inbox, OutageError } from 'flotilla/connect';
 import type { Server } from './catalog.ts';
 import type { Config } from './config.ts';
-import { Connection, literal, quoted, stateOf } from './connection.ts';
+import { type Connection, literal, quoted, stateOf, UNDEFINED_OBJECT } from './connection.ts';
+import { openReplication } from './history.ts';
 import { type Message, parseMessage, statusUpdate } from './pgoutput.ts';
 import { formatLsn, type Int64 } from './position.ts';
+import type { SlotSession } from './session.ts';
 import { inUse, START_OVER } from './slot.ts';
 
 const MIN_SILENCE_MS = 10_000;
@@ -25,8 +27,8 @@ export class Replication implements Disposable {
   }
 
   /** Receives the transactions whose commit records start at or after `from`. */
-  static async start(context: Context<Config>, server: Server, from: Int64): Promise<Replication> {
-    const replication = new Replication(context, await Connection.open(context, 'replication'));
+  static async start({ context, server, history }: SlotSession, from: Int64): Promise<Replication> {
+    const replication = new Replication(context, await openReplication(context, history));
     try {
       await replication.#start(server, from);
       return replication;
@@ -41,7 +43,7 @@ export class Replication implements Disposable {
     try {
       yield* this.#inbox?.batches(this.#context.config['max.batch.size']) ?? [];
     } catch (cause) {
-      if (stateOf(cause) !== '42704' && stateOf(cause) !== '58P01') throw cause;
+      if (stateOf(cause) !== UNDEFINED_OBJECT && stateOf(cause) !== '58P01') throw cause;
       const reason = 'The slot has changes that are older than the publication, or whose WAL is gone.';
       throw new ConnectorError(`${(cause as Error).message} ${reason} ${START_OVER}`, { cause });
     }

@@ -1,17 +1,29 @@
 import type { SourceContext, Struct } from 'flotilla/connect';
-import type { Server } from './catalog.ts';
+import type { Database } from './catalog.ts';
 import type { Config } from './config.ts';
-import type { Connection } from './connection.ts';
 import type { Events } from './events.ts';
+import type { History } from './history.ts';
+import type { Origin } from './position.ts';
 import type { TableOptions } from './table.ts';
+import type { Watch } from './watch.ts';
 
 /** What the snapshot and the stream of one run share. */
-export interface Session extends TableOptions {
+export interface Session extends Database, TableOptions {
   readonly context: SourceContext<Config>;
-  /** For the catalogs as they are now. It is in no transaction. */
-  readonly sql: Connection;
-  readonly server: Server;
   readonly events: Events;
   /** The name under which the offset is stored. */
   readonly partition: Struct;
+}
+
+/** A run that uses a slot. */
+export interface SlotSession extends Session {
+  /** As it was when the run began. */
+  readonly history: History;
+}
+
+/** A run whose publication is ready. */
+export interface StreamSession extends SlotSession {
+  readonly isViaRoot: boolean;
+  readonly origin: Origin;
+  readonly watch: Watch;
 }

@@ -1,21 +1,48 @@
 /** The replication slot, by which the server keeps the changes that are not yet confirmed. */
 import { randomBytes } from 'node:crypto';
-import { ConnectorError, type Context, OutageError } from 'flotilla/connect';
+import { ConnectorError, OutageError } from 'flotilla/connect';
 import type { Config } from './config.ts';
-import { Connection, literal, quoted } from './connection.ts';
+import { APPLICATION, type Connection, literal, quoted } from './connection.ts';
+import { openReplication } from './history.ts';
 import { formatLsn, type Int64, type Position, parseLsn } from './position.ts';
+import type { Session, SlotSession } from './session.ts';
 
 export interface Slot {
   readonly confirmed: Int64;
   /** Whether the server has removed WAL or rows that the slot needs. */
   readonly isInvalid: boolean;
   readonly isActive: boolean;
+  /** The application that reads it, unless that may be this connector. */
+  readonly otherReader: string | undefined;
+  /** Whether standbys copy it. */
+  readonly isFailover: boolean;
+}
+
+interface SlotRow {
+  readonly plugin: string | null;
+  readonly here: boolean;
+  readonly active: boolean;
+  readonly lsn: string | null;
+  readonly invalid: boolean | null;
+  readonly failover: boolean;
+  readonly reader: string | null;
 }
 
 export const START_OVER =
   'To start over with a new snapshot, stop the connector, delete its offsets, drop the slot if it exists, and resume the connector.';
+export const OWN_SLOT = 'Give each connector its own slot.name.';
+/** The first version with failover slots. */
+export const FAILOVER_VERSION = 17;
+/** The first version in which a standby can decode changes. */
+const STANDBY_VERSION = 16;
+/** How long a new connector waits for one that it replaces. */
+const HANDOVER_MS = 10_000;
+const POLL_MS = 100;
 
-export const CURRENT_LSN = 'CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END';
+export async function currentLsn(sql: Connection): Promise<Int64> {
+  const query = 'SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END AS lsn';
+  return parseLsn((await sql.query<{ lsn: string }>('read the current LSN', query))[0]?.lsn ?? '0/0');
+}
 
 export function inUse(config: Config): OutageError {
   return new OutageError(
@@ -27,35 +54,65 @@ export function inUse(config: Config): OutageError {
 /** @throws ConnectorError if a slot of that name exists for something else */
 export async function findSlot(sql: Connection, config: Config): Promise<Slot | undefined> {
   const name = config['slot.name'];
-  const [row] = await sql.query<{ plugin: string | null; here: boolean; active: boolean; lsn: string | null; invalid: boolean }>(
+  const [row] = await sql.query<SlotRow>(
     'look for the replication slot',
-    // Older servers lack the columns `conflicting` and `invalidation_reason`.
+    // Older servers lack the columns `conflicting`, `failover` and `invalidation_reason`.
     `SELECT plugin, database = current_database() AS here, active, confirmed_flush_lsn AS lsn,
        wal_status = 'lost' OR restart_lsn IS NULL OR to_jsonb(s)->>'conflicting' = 'true'
-         OR to_jsonb(s)->>'invalidation_reason' IS NOT NULL AS invalid
+         OR to_jsonb(s)->>'invalidation_reason' IS NOT NULL AS invalid, to_jsonb(s) @> '{"failover": true}' AS failover,
+       (SELECT application_name FROM pg_stat_activity
+        WHERE pid = active_pid AND application_name NOT IN ($2, current_setting('application_name'))) AS reader
      FROM pg_replication_slots s WHERE slot_name = $1`,
-    [name],
+    [name, APPLICATION],
   );
   if (row === undefined) return undefined;
-  if (!row.here) throw new ConnectorError(`The replication slot ${name} does not belong to this database. Choose another slot.name.`);
-  if (row.plugin !== 'pgoutput')
-    throw new ConnectorError(`The replication slot ${name} uses ${row.plugin}, and only pgoutput can be read. Choose another slot.name.`);
-  return { confirmed: parseLsn(row.lsn ?? '0/0'), isInvalid: row.invalid === true, isActive: row.active };
+  const unusable = (why: string) =>
+    new ConnectorError(`The replication slot ${name} ${why}. Choose another slot.name.`, { key: 'slot.name' });
+  if (!row.here) throw unusable('does not belong to this database');
+  if (row.plugin !== 'pgoutput') throw unusable(`uses ${row.plugin}, and only pgoutput can be read`);
+  return {
+    confirmed: parseLsn(row.lsn ?? '0/0'),
+    isInvalid: row.invalid === true,
+    isActive: row.active,
+    otherReader: row.reader ?? undefined,
+    isFailover: row.failover,
+  };
+}
+
+/** Returns the slot, if it exists. @throws OutageError if it cannot be read for now; ConnectorError if it is another reader's */
+export async function claimSlot(session: Session, hasOffset: boolean): Promise<Slot | undefined> {
+  const { sql, server, config } = session;
+  let slot = await findSlot(sql, config);
+  if (server.isStandby && (server.version < STANDBY_VERSION || wantsFailover(session) || slot?.isFailover))
+    throw new OutageError(`PostgreSQL at ${config['database.hostname']}:${config['database.port']} is a standby, and not yet the primary.`);
+  if (!hasOffset && slot?.otherReader !== undefined) slot = await untilFree(session, HANDOVER_MS);
+  // A connector that went on waiting would take the slot, and the other's changes, at the other's next restart.
+  if (!hasOffset && slot?.otherReader !== undefined)
+    throw new ConnectorError(`The replication slot ${config['slot.name']} is in use by "${slot.otherReader}". ${OWN_SLOT}`);
+  if (slot?.isActive) throw inUse(config);
+  return slot;
+}
+
+/** Returns the slot once nobody reads it, or when the time is over. */
+export async function untilFree({ context, sql, config }: Session, timeoutMs: number): Promise<Slot | undefined> {
+  for (let waitedMs = 0; ; waitedMs += POLL_MS) {
+    const slot = await findSlot(sql, config);
+    if (!slot?.isActive || waitedMs >= timeoutMs) return slot;
+    await context.sleep(POLL_MS);
+  }
 }
 
 /** Returns why the slot cannot deliver all changes from this position on, or undefined if it can. */
-export async function gapOf(sql: Connection, config: Config, slot: Slot | undefined, { commit }: Position): Promise<string | undefined> {
+export function gapOf(config: Config, slot: Slot | undefined, { commit }: Position): string | undefined {
   const [subject, offset] = [`The replication slot ${config['slot.name']}`, `the stored offset ${formatLsn(commit)}`];
-  if (slot === undefined) return `${subject} does not exist, so the changes since ${offset} are lost.`;
+  if (slot === undefined)
+    return `${subject} does not exist, so the changes since ${offset} are lost. A slot outlasts a failover with slot.failover=true.`;
   if (slot.isInvalid) return `${subject} was invalidated, so the changes since ${offset} are lost. Check max_slot_wal_keep_size.`;
   if (slot.confirmed > commit && config['offset.mismatch.strategy'] === 'trust_offset')
     return (
       `${subject} is at ${formatLsn(slot.confirmed)}, past ${offset}. Somebody has read, advanced or replaced it, so changes may be ` +
       'lost. To go on without them, set offset.mismatch.strategy=trust_slot.'
     );
-  const [now] = await sql.query<{ lsn: string }>('read the current LSN', `SELECT ${CURRENT_LSN} AS lsn`);
-  if (now !== undefined && parseLsn(now.lsn) < commit)
-    return `The server's WAL ends at ${now.lsn}, before ${offset}. This is another server, or it was restored from a backup.`;
   return undefined;
 }
 
@@ -63,18 +120,34 @@ export async function dropSlot(sql: Connection, config: Config): Promise<void> {
   await sql.query('drop the replication slot', 'SELECT pg_drop_replication_slot($1)', [config['slot.name']]);
 }
 
+const wantsFailover = ({ config, server }: Session) => config['slot.failover'] && server.version >= FAILOVER_VERSION;
+
+/** Applies `slot.failover=true` to a slot that exists. The default leaves a failover slot as it is. */
+export async function enableFailover(session: SlotSession, slot: Slot): Promise<void> {
+  if (slot.isFailover || !wantsFailover(session)) return;
+  const name = session.config['slot.name'];
+  using replication = await openReplication(session.context, session.history);
+  await replication.query(`alter the replication slot ${name}`, `ALTER_REPLICATION_SLOT ${quoted(name)} (FAILOVER true)`);
+}
+
 /**
  * Creates a slot and returns the LSN at which it starts. The server first waits for the transactions that are writing.
  * @param reader Begins a transaction that sees exactly the commits before that LSN.
  * @param isTemporary The slot is only needed for that, since the connector has one.
  */
-export async function createSlot(context: Context<Config>, reader?: Connection, isTemporary = false): Promise<Int64> {
-  using replication = await Connection.open(context, 'replication');
+export async function createSlot(session: SlotSession, reader?: Connection, isTemporary = false): Promise<Int64> {
+  const { context, history } = session;
+  using replication = await openReplication(context, history);
   const name = isTemporary ? `flotilla_snapshot_${randomBytes(8).toString('hex')}` : context.config['slot.name'];
   context.log.info('postgresql.creating-slot', { slot: name });
+  // Servers before version 15 know only the second form.
+  const options =
+    wantsFailover(session) && !isTemporary
+      ? `(SNAPSHOT '${reader ? 'export' : 'nothing'}', FAILOVER true)`
+      : `${reader ? '' : 'NO'}EXPORT_SNAPSHOT`;
   const [created] = await replication.query<{ consistent_point: string; snapshot_name: string }>(
     `create the replication slot ${name}`,
-    `CREATE_REPLICATION_SLOT ${quoted(name)} ${isTemporary ? 'TEMPORARY' : ''} LOGICAL pgoutput ${reader ? '' : 'NO'}EXPORT_SNAPSHOT`,
+    `CREATE_REPLICATION_SLOT ${quoted(name)} ${isTemporary ? 'TEMPORARY' : ''} LOGICAL pgoutput ${options}`,
   );
   if (created === undefined) throw new OutageError('PostgreSQL did not describe the new replication slot.');
   await reader?.query(

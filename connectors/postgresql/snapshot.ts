@@ -4,7 +4,8 @@ import { describeTable, type ListedTable, listTables, withoutOverlap } from './c
 import { OVERRIDES } from './config.ts';
 import { type Connection, qualified, quoted, type Row, stateOf } from './connection.ts';
 import { dotted } from './filters.ts';
-import { type Int64, offsetOf } from './position.ts';
+import { ROW_SECURITY } from './losses.ts';
+import { type Int64, type Origin, offsetOf } from './position.ts';
 import type { Session } from './session.ts';
 import { Table } from './table.ts';
 
@@ -15,6 +16,8 @@ export interface Snapshot {
   /** The tables with lower OIDs are done. */
   readonly from: number;
   readonly isViaRoot: boolean;
+  /** A snapshot without a slot has none. */
+  readonly origin?: Origin;
 }
 
 interface Held {
@@ -25,12 +28,10 @@ interface Held {
   readonly mark: string;
 }
 
-const ROW_SECURITY = 'The snapshot has only the rows that policies show to database.user. Give it BYPASSRLS, and take a new snapshot.';
-
 /** Each batch's offset says which table is being read. The last one says that the snapshot is complete. */
-export async function* readSnapshot(session: Session, { reader, lsn, from, isViaRoot }: Snapshot): AsyncGenerator<SourceBatch> {
+export async function* readSnapshot(session: Session, { reader, lsn, from, isViaRoot, origin }: Snapshot): AsyncGenerator<SourceBatch> {
   const { config, filters, events, partition, log } = session;
-  const captured = withoutOverlap(await listTables(reader, filters), isViaRoot);
+  const captured = withoutOverlap((await listTables(reader)).filter(filters.table), isViaRoot);
   const tables = captured.filter((table) => table.oid >= from && filters.snapshot(table));
   if (config['snapshot.locking.mode'] === 'shared') for (const table of tables) await lock(reader, table);
   log.info('postgresql.snapshot-started', { tables: tables.length });
@@ -42,7 +43,10 @@ export async function* readSnapshot(session: Session, { reader, lsn, from, isVia
   let held: Held | undefined;
   for (const listed of tables) {
     await lock(reader, listed);
-    if (listed.hasRowSecurity) log.warn('postgresql.row-security', { table: dotted(listed), advice: ROW_SECURITY });
+    if (listed.hasRowSecurity) {
+      log.warn('postgresql.row-security', { table: dotted(listed), advice: ROW_SECURITY });
+      session.warn(`row-security ${listed.oid}`, `Row security applies to ${dotted(listed)}. ${ROW_SECURITY}`);
+    }
     const table = new Table(await describeTable(reader, listed), session);
     for await (const rows of reader.rows(`read ${dotted(listed)}`, selectOf(session, listed, table)).batches(config['max.batch.size'])) {
       const records: SourceRecord[] = [];
@@ -52,10 +56,10 @@ export async function* readSnapshot(session: Session, { reader, lsn, from, isVia
         if (held !== undefined) records.push(recordOf(held, isNext || held.mark === 'first' ? held.mark : 'last_in_data_collection'));
         held = { oid: listed.oid, table, row, mark: isNext ? 'true' : held === undefined ? 'first' : 'first_in_data_collection' };
       }
-      if (records.length > 0) yield { records, partition, offset: offsetOf({ commit: lsn, snapshotFrom: listed.oid }) };
+      if (records.length > 0) yield { records, partition, offset: offsetOf({ commit: lsn, snapshotFrom: listed.oid, origin }) };
     }
   }
-  yield { records: held === undefined ? [] : [recordOf(held, 'last')], partition, offset: offsetOf({ commit: lsn }) };
+  yield { records: held === undefined ? [] : [recordOf(held, 'last')], partition, offset: offsetOf({ commit: lsn, origin }) };
   log.info('postgresql.snapshot-completed', { tables: tables.length });
 }
 

@@ -4,31 +4,43 @@
  */
 import { ConnectorError, type SourceBatch, type SourceRecord } from 'flotilla/connect';
 import { type Transaction, timeOf } from './events.ts';
+import { untilStandbysHaveAll } from './failover.ts';
+import { historyOf, openReplication } from './history.ts';
 import type { Change, Message } from './pgoutput.ts';
-import { type Int64, offsetOf, type Position } from './position.ts';
+import { type Commit, type Int64, offsetOf, type Position } from './position.ts';
 import { Relations } from './relations.ts';
 import { Replication } from './replication.ts';
-import type { Session } from './session.ts';
+import type { Session, StreamSession } from './session.ts';
 import { findSlot, gapOf, START_OVER } from './slot.ts';
 
 /** Yields the changes from a position on. With `until`, it ends after the last transaction that was committed before that LSN. */
-export async function* streamChanges(session: Session, from: Position, until?: Int64): AsyncGenerator<SourceBatch> {
-  const { context, config, sql, partition, events } = session;
-  using replication = await Replication.start(context, session.server, from.commit);
+export async function* streamChanges(session: StreamSession, from: Position, until?: Int64): AsyncGenerator<SourceBatch> {
+  const { context, config, sql, partition, events, watch } = session;
+  let { history } = session;
+  // A standby changes its timeline without ending the stream.
+  using standby = session.server.isStandby ? await openReplication(context, history) : undefined;
+  using replication = await Replication.start(session, from.commit);
   // The server would silently start at the slot's position. Nobody else can move the slot now.
-  const gap = await gapOf(sql, config, await findSlot(sql, config), from);
+  const slot = await findSlot(sql, config);
+  const gap = gapOf(config, slot, from);
   if (gap !== undefined) throw new ConnectorError(`${gap} ${START_OVER}`);
-  const decoder = new Decoder(session, from, until);
+  const relations = new Relations(session);
+  const decoder = new Decoder(session, relations, from, until);
   const batchOf = (records: readonly SourceRecord[], position: Position): SourceBatch => ({
-    ...{ records, partition, offset: offsetOf(position) },
+    records,
+    partition,
+    offset: offsetOf({ ...position, origin: { ...session.origin, timeline: history.current } }),
     onStored: () => replication.confirm(position.commit),
   });
   yield batchOf([], from);
   let yielded = { commit: from.commit, atMs: context.clock.monotonicMs() };
   let heartbeatMs = -Infinity;
   for await (const messages of replication.batches()) {
+    if (watch.isDue) await watch.check();
     const [now, nowMs] = [events.readClock(), context.clock.monotonicMs()];
+    const { reselected } = relations;
     const records = await decoder.decode(messages);
+    if (slot?.isFailover && relations.reselected > reselected) await untilStandbysHaveAll(session);
     const { position, lastChangeMs } = decoder;
     context.reportLag(lastChangeMs === undefined ? 0 : now.ms - lastChangeMs);
     if (config['heartbeat.interval.ms'] > 0 && nowMs - heartbeatMs >= config['heartbeat.interval.ms']) {
@@ -40,6 +52,7 @@ export async function* streamChanges(session: Session, from: Position, until?: I
     const isDue = nowMs - yielded.atMs >= config['status.update.interval.ms'] || messages.some(wantsReply) || decoder.isDone;
     if (records.length > 0 || (isDue && position.commit > yielded.commit)) {
       yielded = { commit: position.commit, atMs: nowMs };
+      if (standby !== undefined) history = await historyOf(standby, history);
       yield batchOf(records, position);
     }
     if (decoder.isDone) return;
@@ -57,25 +70,29 @@ class Decoder {
   readonly #until: Int64;
   #commit: Int64;
   #partial: Position['partial'];
+  #last: Commit | undefined;
+  /** The commit of the open transaction. */
+  #next: Commit | undefined;
   #previous: Int64 | null;
   #transaction: Transaction | undefined;
   /** The LSN of the latest change, and how many changes have had it. */
   #lsn: Int64 = 0;
   #count = 0;
 
-  constructor(session: Session, from: Position, until: Int64 = Infinity) {
+  constructor(session: Session, relations: Relations, from: Position, until: Int64 = Infinity) {
     this.#session = session;
-    this.#relations = new Relations(session);
+    this.#relations = relations;
     this.#snapshotFrom = from.snapshotFrom;
     this.#until = until;
     this.#commit = from.commit;
     this.#partial = from.partial;
+    this.#last = from.last ?? (from.partial === undefined ? { lsn: from.commit } : undefined);
     this.#previous = from.commit;
   }
 
   /** Where to go on after the records so far. */
   get position(): Position {
-    return { commit: this.#commit, partial: this.#partial, snapshotFrom: this.#snapshotFrom };
+    return { commit: this.#commit, partial: this.#partial, snapshotFrom: this.#snapshotFrom, last: this.#last };
   }
 
   get isDone(): boolean {
@@ -92,6 +109,7 @@ class Decoder {
           if (message.commitStart >= this.#until) this.#advance(this.#until);
           this.#transaction = { id: message.txId, time: timeOf(message.timeUs), previous: this.#previous };
           this.lastChangeMs = this.#transaction.time.ms;
+          this.#next = { lsn: message.commitStart, timeUs: message.timeUs };
           this.#lsn = 0;
           break;
         case 'ORIGIN':
@@ -100,6 +118,7 @@ class Decoder {
         case 'COMMIT':
           if (this.#partial?.txId === this.#transaction?.id) this.#partial = undefined;
           this.#transaction = undefined;
+          this.#next = undefined;
           this.#previous = message.end;
           this.#advance(message.end);
           break;
@@ -110,11 +129,13 @@ class Decoder {
         case 'RELATION':
           await this.#relations.learn(message, this.#transaction?.id ?? null);
           break;
-        default:
+        default: {
           if (!this.#isNew(message)) break;
-          if ('after' in message && message.after !== undefined && this.#relations.get(message.oid)?.fits(message.after) === false)
-            await this.#relations.adapt(message.oid, this.#transaction?.id ?? null, message.after);
-          this.#add(records, message);
+          const count = records.length;
+          const isReady = !('after' in message) || this.#relations.isReady(message);
+          this.#add(records, isReady ? message : await this.#relations.prepare(message, this.#transaction?.id ?? null));
+          if (records.length > count) this.#last = this.#next ?? { lsn: message.lsn };
+        }
       }
     }
     return records;

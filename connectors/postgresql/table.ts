@@ -9,7 +9,7 @@ import { type Codec, Unfit } from './types/codec.ts';
 import { defaultOf } from './types/defaults.ts';
 import { codecOf, placeholderOf, type TypeOptions } from './types/index.ts';
 
-export interface TableOptions extends TypeOptions, Pick<Context<Config>, 'log'> {
+export interface TableOptions extends TypeOptions, Pick<Context<Config>, 'log' | 'warn'> {
   readonly filters: Filters;
 }
 
@@ -22,8 +22,11 @@ interface FieldReader {
   readonly read: Codec['read'];
   /** Stands for NULL, and for a column that an old row lacks. */
   readonly absent: Value;
-  readonly unchanged: Value;
+  /** Stands for a large value that was not sent. Undefined if the schema has no room for it. */
+  readonly placeholder: Value | undefined;
 }
+
+const NONE: readonly number[] = [];
 
 export class Table {
   readonly description: TableDescription;
@@ -67,7 +70,8 @@ export class Table {
     this.topic = topicOf(config, description);
     const nameOf = (suffix: string) => adjusted(`${this.topic}.${suffix}`, config['schema.name.adjustment.mode'], true);
     const structOf = (suffix: string, fields: readonly FieldReader[]): Schema => ({
-      ...{ type: 'struct', name: nameOf(suffix) },
+      type: 'struct',
+      name: nameOf(suffix),
       fields: fields.map(({ name, schema }) => ({ name, schema })),
     });
     this.keySchema = key.length === 0 ? undefined : structOf('Key', this.#key);
@@ -99,13 +103,22 @@ export class Table {
     return true;
   }
 
+  /** Returns the places of the unsent large values that a consumer cannot keep, because the key is new or there is no placeholder. */
+  lostValues(before: Tuple | undefined, sent: Tuple): readonly number[] {
+    if (!sent.includes(undefined)) return NONE;
+    const after = filledFrom(before, sent);
+    const isMoved = before !== undefined && this.hasOldKey && !this.isSameKey(before, after);
+    return this.#row.filter(({ at, placeholder }) => after[at] === undefined && (isMoved || placeholder === undefined)).map(({ at }) => at);
+  }
+
   #read(readers: readonly FieldReader[], empty: Struct, tuple: Tuple): Struct {
     // The copy has each field as its own, so even `__proto__` can be assigned.
     const struct: Record<string, Value> = { ...empty };
     for (const reader of readers) {
       const text = tuple[reader.at];
       try {
-        struct[reader.name] = typeof text === 'string' ? reader.read(text) : text === null ? reader.absent : reader.unchanged;
+        struct[reader.name] =
+          typeof text === 'string' ? reader.read(text) : text === null ? reader.absent : (reader.placeholder ?? reader.absent);
       } catch (error) {
         if (!(error instanceof Unfit)) throw error;
         this.#giveUp(reader, error, readers === this.#key);
@@ -119,27 +132,36 @@ export class Table {
     const mode = this.#options.config['event.converting.failure.handling.mode'];
     const reason = `The column ${dotted(this.description)}.${reader.column.name} has ${error.message}`;
     if (mode === 'fail' || isKey || !reader.schema.optional) throw new ConnectorError(reason);
-    if (mode === 'warn' && !this.#warned.has(reader)) this.#options.log.warn('postgresql.value-dropped', { reason });
+    if (mode === 'skip' || this.#warned.has(reader)) return;
+    this.#options.log.warn('postgresql.value-dropped', { reason });
+    this.#options.warn(`value ${dotted(this.description)}.${reader.column.name}`, `A value became null. ${reason}`);
     this.#warned.add(reader);
   }
 
   #readerOf(column: Column, at: number, key: readonly string[]): FieldReader[] {
-    const { config, log } = this.#options;
+    const { config, log, warn } = this.#options;
     const codec = codecOf(column.type, this.#options);
     if (codec === undefined) {
       const reason = `The column ${dotted(this.description)}.${column.name} has the unknown type ${column.type.name}.`;
-      const advice = 'Set include.unknown.datatypes=true to capture its text.';
+      const advice = 'To capture its text, name the type in text.types or set include.unknown.datatypes=true.';
       // Without it, different rows would have the same key.
       if (key.includes(column.name)) throw new ConnectorError(`${reason} It is a part of the key. ${advice}`);
       log.warn('postgresql.column-left-out', { reason, advice });
+      warn(`column ${dotted(this.description)}.${column.name}`, `${reason} Records lack it. ${advice}`);
       return [];
     }
-    const fallback = defaultOf(column, codec);
+    const fallback = defaultOf(column, codec, config);
     const schema = { ...codec.schema, ...(column.isOptional && { optional: true }), ...(fallback !== undefined && { default: fallback }) };
     const absent = column.isOptional ? null : (fallback ?? codec.absent ?? codec.read(codec.zero));
     const name = adjusted(column.name, config['field.name.adjustment.mode'], false);
-    return [{ name, schema, column, at, read: codec.read, absent, unchanged: placeholderOf(column.type, schema, config) ?? absent }];
+    return [{ name, schema, column, at, read: codec.read, absent, placeholder: placeholderOf(column.type, schema, config) }];
   }
+}
+
+/** Takes the large values that the new row lacks from the old one, as far as that has them. */
+export function filledFrom(before: Tuple | undefined, sent: Tuple): Tuple {
+  if (before === undefined || !sent.includes(undefined)) return sent;
+  return sent.map((text, at) => (text === undefined ? (before[at] ?? text) : text));
 }
 
 /** Returns the current description, changed so that a new row fits, and all rows that fit the old one. */

@@ -26,7 +26,8 @@ const PASSING_STATES = [
 ];
 const LASTING_VIOLATION = /^(?:unsupported startup parameter|bind message)/;
 /** pg's own errors have no codes. */
-const PASSING_MESSAGE = /^(?:Connection terminated|timeout expired|Query read timeout|Client .* not queryable|There was an error establishing)/;
+const PASSING_MESSAGE =
+  /^(?:Connection terminated|timeout expired|Query read timeout|Client .* not queryable|There was an error establishing)/;
 
 /** Returns undefined if the error is not an answer of the server. */
 export function sqlStateOf(error: unknown): string | undefined {

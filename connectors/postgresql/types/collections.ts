@@ -18,7 +18,7 @@ function readQuoted(text: string, start: number): [value: string, end: number] {
 export function parseArray(text: string, delimiter = ','): (string | null)[] {
   const elements: (string | null)[] = [];
   for (let at = text.indexOf('{') + 1; at < text.length - 1; at++) {
-    if (text[at] === '{') throw new Unfit('an array with more than one dimension. Leave the column out with column.exclude.list.');
+    if (text[at] === '{') throw new Unfit('an array with more than one dimension. Name its type, such as _int4, in text.types.');
     if (text[at] === '"') {
       const [value, end] = readQuoted(text, at);
       elements.push(value);

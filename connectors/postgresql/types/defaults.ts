@@ -1,7 +1,9 @@
 /** A column's default in its schema. */
 import type { Value } from 'flotilla/connect';
 import type { Column } from '../catalog.ts';
+import type { Config } from '../config.ts';
 import { type Codec, Unfit } from './codec.ts';
+import { isText } from './index.ts';
 
 const WITH_DEFAULTS = /^(?:bit|varbit|bool|bpchar|varchar|text|numeric|float\d|int\d|jsonb?|xml|uuid|date|time|timestamp(?:tz)?|interval)$/;
 const COMPUTED = /^\(?[\w.]+\(|^(?:current_(?:timestamp|time|date)|localtime|localtimestamp)$/i;
@@ -11,7 +13,8 @@ const COMPUTED_TEXTS = new Map(Object.entries({ json: '{}', jsonb: '{}', uuid: '
 const FORMS = new Map(Object.entries({ int: /^-?\d+$/, timestamp: /infinity|^\d+-\d\d-\d\d \d\d:/ }));
 
 /** As in Debezium, a default that a function computes, such as `now()` or that of a serial, is the type's zero. */
-export function defaultOf({ type, expression }: Column, codec: Codec): Value | undefined {
+export function defaultOf({ type, expression, isOptional }: Column, codec: Codec, config: Config): Value | undefined {
+  if ((isOptional && !config['nullable.defaults.enabled']) || isText(type, config)) return undefined;
   if (expression === null || type.isDomain || codec.schema.type === 'struct') return undefined;
   if (type.labels === undefined && !WITH_DEFAULTS.test(type.name)) return undefined;
   if (COMPUTED.test(expression)) return type.labels === undefined ? codec.read(COMPUTED_TEXTS.get(type.name) ?? codec.zero) : undefined;

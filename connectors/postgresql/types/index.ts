@@ -39,11 +39,21 @@ const FIXED = new Map<string, Codec>([
   ...STRINGS.split(' ').map((name) => [name, STRING] as const),
   ...Object.entries<Codec>({
     bool: { schema: { type: 'boolean' }, zero: 'f', read: (text) => text[0] === 't' },
-    ...{ int2: numeric('int16'), int4: numeric('int32'), int8: INT64, oid: INT64 },
-    ...{ float4: numeric('float', readFloat), float8: numeric('double') },
-    ...{ json: JSON_TEXT, jsonb: JSON_TEXT, xml: textual(logical('string', 'data.Xml')), uuid: textual(logical('string', 'data.Uuid')) },
-    ...{ ltree: textual(logical('string', 'data.Ltree')), tsvector: textual(logical('string', 'data.Tsvector')), timetz: ZONED_TIME },
-    ...{ vector: vector('data.DoubleVector', 'double', Number), halfvec: vector('data.FloatVector', 'float', readFloat) },
+    int2: numeric('int16'),
+    int4: numeric('int32'),
+    int8: INT64,
+    oid: INT64,
+    float4: numeric('float', readFloat),
+    float8: numeric('double'),
+    json: JSON_TEXT,
+    jsonb: JSON_TEXT,
+    xml: textual(logical('string', 'data.Xml')),
+    uuid: textual(logical('string', 'data.Uuid')),
+    ltree: textual(logical('string', 'data.Ltree')),
+    tsvector: textual(logical('string', 'data.Tsvector')),
+    timetz: ZONED_TIME,
+    vector: vector('data.DoubleVector', 'double', Number),
+    halfvec: vector('data.FloatVector', 'float', readFloat),
     sparsevec: { schema: SPARSE_VECTOR, zero: '{}/0', read: readSparseVector },
     ...GEOMETRIC,
   }),
@@ -52,10 +62,14 @@ const FIXED = new Map<string, Codec>([
 const NO_ARRAYS = new Set(['money', 'name', 'interval', 'bit', 'varbit', 'xml', 'point']);
 const DELIMITERS = new Map(Object.entries({ box: ';', geometry: ':', geography: ':' }));
 
+/** Whether the user has asked for PostgreSQL's own text. */
+export const isText = ({ name }: ColumnType, config: Config) => config['text.types'].includes(name);
+
 /** Returns undefined if columns of this type are left out. */
 export function codecOf(type: ColumnType, options: TypeOptions): Codec | undefined {
   const { element } = type;
-  const known = element === undefined ? scalarCodec(type, options) : NO_ARRAYS.has(element.name) ? undefined : arrayCodec(element, options);
+  if (isText(type, options.config)) return STRING;
+  const known = element === undefined ? scalarCodec(type, options) : arrayCodec(element, options);
   if (known !== undefined || !options.config['include.unknown.datatypes']) return known;
   return binaryCodec(options.config, (text) => Buffer.from(text));
 }
@@ -91,11 +105,12 @@ function scalarCodec({ name, modifier, labels }: ColumnType, { config, moneyScal
 
 function arrayCodec(type: ColumnType, options: TypeOptions): Codec | undefined {
   const codec = codecOf(type, options);
-  if (codec === undefined) return undefined;
+  const asText = isText(type, options.config);
+  if (codec === undefined || (NO_ARRAYS.has(type.name) && !asText)) return undefined;
   // Debezium's schema has no room for null among enums.
-  const items = { ...codec.schema, optional: type.labels === undefined };
+  const items = { ...codec.schema, optional: type.labels === undefined || asText };
   const readElement = (text: string | null) => {
-    if (text === null && !items.optional) throw new Unfit('NULL in an array of enums. Leave the column out with column.exclude.list.');
+    if (text === null && !items.optional) throw new Unfit('NULL in an array of enums. Name the type in text.types.');
     return text === null ? null : codec.read(text);
   };
   const delimiter = DELIMITERS.get(type.name);
@@ -135,7 +150,7 @@ function hstoreCodec(mode: Config['hstore.handling.mode']): Codec {
 /** Reads `{1:0.5,3:2}/5`. */
 function readSparseVector(text: string): Value {
   const dimensions = Number(text.slice(text.indexOf('/') + 1));
-  if (dimensions >= 2 ** 15) throw new Unfit('a vector with more than 32,767 dimensions. Leave the column out with column.exclude.list.');
+  if (dimensions >= 2 ** 15) throw new Unfit('a vector with more than 32,767 dimensions. Name the type in text.types.');
   return { dimensions, vector: new Map(Array.from(text.matchAll(/(\d+):([^,}]+)/g), ([, at, value]) => [Number(at), Number(value)])) };
 }
 
@@ -144,6 +159,7 @@ export function placeholderOf(type: ColumnType, schema: Schema, config: Config):
   const given = config['unavailable.value.placeholder'];
   const bytes = given.startsWith('hex:') ? Buffer.from(given.slice(4), 'hex') : Buffer.from(given);
   const text = bytes.toString();
+  if (isText(type, config)) return text;
   if (schema.items !== undefined) {
     if (/^(?:int\d+|float|double)$/.test(schema.items.type)) return [...Int8Array.from(bytes)];
     const element = type.element && placeholderOf(type.element, schema.items, config);

@@ -1,4 +1,5 @@
 /** A database of its own for each test, and a worker that captures it. */
+import type { Problem } from 'flotilla/connect';
 import { type GivenConfig, TestConnect, type TestConnectOptions } from 'flotilla/connect/testing';
 import { expect, onTestFinished } from 'vitest';
 import { postgresqlChanges } from '../../../connectors/postgresql/index.ts';
@@ -17,6 +18,7 @@ export interface Change {
 export const NAME = 'changes';
 export const TIMEOUT = '2m';
 const PLAIN = { 'key.converter.schemas.enable': false, 'value.converter.schemas.enable': false };
+const lineOf = ({ key, message }: Problem) => `${key}: ${message}`;
 let databases = 0;
 
 /** `op:id` for each change, and `tombstone` for each of those. */
@@ -39,14 +41,21 @@ export async function setUp(server: PostgresqlServer, statements: string, option
   const sql = <Result = Row>(text: string) => server.query<Result>(text, database);
   await sql(statements);
   const warnings: (LogFields & { event: string })[] = [];
-  const log: Logger = { ...silentLogger, warn: (event, fields) => void warnings.push({ ...fields, event }), child: () => log };
+  // `shows` is for the warnings of the status.
+  const warn: Logger['warn'] = (event, fields) => void (event === 'connect.warning' || warnings.push({ ...fields, event }));
+  const log: Logger = { ...silentLogger, warn, child: () => log };
   const connect = await TestConnect.start({ log, ...options, plugins: [postgresqlChanges, ...(options.plugins ?? [])] });
   onTestFinished(() => connect.close());
   const { cluster } = connect;
   const login = {
-    ...{ 'connector.class': 'io.debezium.connector.postgresql.PostgresConnector', 'topic.prefix': 'db', 'slot.name': database },
-    ...{ 'database.hostname': server.host, 'database.port': server.port, 'database.dbname': database },
-    ...{ 'database.user': server.user, 'database.password': server.password },
+    'connector.class': 'io.debezium.connector.postgresql.PostgresConnector',
+    'topic.prefix': 'db',
+    'slot.name': database,
+    'database.hostname': server.host,
+    'database.port': server.port,
+    'database.dbname': database,
+    'database.user': server.user,
+    'database.password': server.password,
   };
   const until = (condition: () => unknown) => cluster.until(condition, TIMEOUT);
   const slot = async () =>
@@ -69,7 +78,17 @@ export async function setUp(server: PostgresqlServer, statements: string, option
     return cluster.records(topic, { count, within: TIMEOUT });
   };
   return {
-    ...{ database, sql, warnings, connect, cluster, login, until, slot, create, offset, records },
+    database,
+    sql,
+    warnings,
+    connect,
+    cluster,
+    login,
+    until,
+    slot,
+    create,
+    offset,
+    records,
     /** Creates the connector, and waits until it streams. */
     async start(config: GivenConfig = {}) {
       await create(config);
@@ -81,6 +100,21 @@ export async function setUp(server: PostgresqlServer, statements: string, option
       await setState('STOPPED');
       await until(async () => (await connect.status(NAME)).tasks.length === 0 && !(await slot())?.active);
     },
+    /** Waits until the offset has reached the present end of the WAL. */
+    async catchUp() {
+      const [end] = await sql<{ lsn: string }>(`SELECT pg_current_wal_flush_lsn() - '0/0' AS lsn`);
+      await until(async () => Number((await offset())?.['lsn_commit']) >= Number(end?.lsn));
+    },
+    async validate(config: GivenConfig = {}) {
+      const found = await connect.validate({ name: NAME, ...login, ...config });
+      return { problems: found.problems.map(lineOf), warnings: found.warnings.map(lineOf) };
+    },
+    /** Waits until the task runs with exactly these warnings. */
+    shows: (...messages: RegExp[]) =>
+      until(async () => {
+        const { state, warnings: shown = [] } = (await connect.status(NAME)).tasks[0] ?? {};
+        expect([state, shown]).toEqual(['RUNNING', messages.map((each) => expect.stringMatching(each))]);
+      }),
     resume: () => setState('RUNNING'),
     failure: () => connect.failure(NAME, TIMEOUT),
     waiting: async () => (await connect.status(NAME)).tasks[0]?.waiting,

@@ -1,6 +1,5 @@
 /** Crashes, outages, and slots that have lost changes. */
 import { createServer, type Socket, connect as tcpConnect } from 'node:net';
-import { defineTransform } from 'flotilla/connect';
 import { checkSource } from 'flotilla/connect/testing';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { postgresqlChanges } from '../../../connectors/postgresql/index.ts';
@@ -8,9 +7,9 @@ import { freePorts } from '../../processes.ts';
 import { upTo } from '../../seeds.ts';
 import { PostgresqlServer } from '../postgresql-server.ts';
 import { brief, NAME, replay, setUp } from './capture.ts';
+import { GATED, Gate } from './gate.ts';
 
 const TABLE = 'CREATE TABLE t (id int PRIMARY KEY, n int DEFAULT 0);';
-const GATED = { transforms: 'gate', 'transforms.gate.type': 'gate', 'max.batch.size': 7 };
 const fill = (table: string, rows: number) => `INSERT INTO ${table} SELECT generate_series(1, ${rows});`;
 
 let server: PostgresqlServer;
@@ -18,31 +17,6 @@ beforeAll(async () => {
   server = await PostgresqlServer.start({ max_slot_wal_keep_size: '64MB', max_replication_slots: '100' });
 });
 afterAll(() => server.close());
-
-/** A transform that lets a number of records pass and then holds the next one, so that a test can strike at a known place. */
-class Gate {
-  #left = Infinity;
-  #held: (() => void)[] = [];
-  readonly plugin = defineTransform({
-    ...{ name: 'gate', doc: 'Holds records.', config: {} },
-    create: () => (record) => (this.#left-- > 0 ? record : new Promise((resolve) => this.#held.push(() => resolve(record)))),
-  });
-
-  get isHolding(): boolean {
-    return this.#held.length > 0;
-  }
-
-  /** Forgets the records of a killed worker. */
-  allow(count: number): void {
-    this.#left = count;
-    this.#held = [];
-  }
-
-  open(): void {
-    for (const release of this.#held) release();
-    this.allow(Infinity);
-  }
-}
 
 async function setUpGated(statements: string, on = server) {
   const gate = new Gate();
@@ -69,7 +43,9 @@ describe('exactly once', () => {
     await sql(`CREATE PUBLICATION dbz_publication FOR ALL TABLES`);
     await sql(`SELECT pg_create_logical_replication_slot('${login['slot.name']}', 'pgoutput')`);
     await checkSource({
-      ...{ source: postgresqlChanges, topic: 'db.public.t', config: { ...login, 'snapshot.mode': 'no_data' } },
+      source: postgresqlChanges,
+      topic: 'db.public.t',
+      config: { ...login, 'snapshot.mode': 'no_data' },
       add: (ids) => sql(ids.map((id) => `BEGIN; INSERT INTO t VALUES (${id}); COMMIT;`).join('')),
       idOf: ({ key }) => JSON.parse(key ?? '').id,
     });

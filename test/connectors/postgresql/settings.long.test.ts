@@ -142,7 +142,8 @@ describe('the publication', () => {
     );
     const found = await connect.validate({ ...login, 'publication.autocreate.mode': mode, 'table.exclude.list': 'public.other' });
     const warnings = tables === undefined ? [] : [{ message: expect.stringContaining(`identity in ${tables}. PostgreSQL refuses`) }];
-    expect(found).toMatchObject({ problems: [], warnings });
+    expect(found.problems).toEqual([]);
+    expect(found.warnings.filter(({ key }) => key === 'publication.autocreate.mode')).toMatchObject(warnings);
   });
 
   test.each([

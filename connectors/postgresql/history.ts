@@ -1,0 +1,62 @@
+/** Which history a server has. An LSN means the same on two servers only as far as they share one. */
+import { ConnectorError, type Context, OutageError } from 'flotilla/connect';
+import type { Config } from './config.ts';
+import { Connection } from './connection.ts';
+import { type Int64, parseLsn, type Timeline } from './position.ts';
+
+export interface History {
+  readonly current: Timeline;
+  /** The timelines that it branched from, oldest first. */
+  readonly ancestors: readonly (Timeline & { readonly end: Int64 })[];
+}
+
+/** Asks a replication connection. Returns `known` itself if the server is still on that timeline. */
+export async function historyOf(replication: Connection, known?: History): Promise<History> {
+  const [row] = await replication.query<{ systemid: string; timeline: number | string }>('identify the server', 'IDENTIFY_SYSTEM');
+  if (row === undefined) throw new OutageError('PostgreSQL did not identify itself.');
+  const [system, id] = [row.systemid, Number(row.timeline)];
+  if (known?.current.system === system && known.current.id === id) return known;
+  return parseHistory(system, id, id === 1 ? '' : await readHistoryFile(replication, id));
+}
+
+export async function readHistory(context: Context<Config>): Promise<History> {
+  using replication = await Connection.open(context, 'replication');
+  return await historyOf(replication);
+}
+
+/** @throws OutageError if the address has come to lead to a server with another history */
+export async function openReplication(context: Context<Config>, expected: History): Promise<Connection> {
+  const replication = await Connection.open(context, 'replication');
+  try {
+    if (sharedUntil(await historyOf(replication), expected.current) === Infinity) return replication;
+    throw new OutageError('PostgreSQL has changed its timeline while the task was starting.');
+  } catch (error) {
+    replication.close();
+    throw error;
+  }
+}
+
+async function readHistoryFile(replication: Connection, id: number): Promise<string> {
+  try {
+    return (await replication.firstRow('read the history of timelines', `TIMELINE_HISTORY ${id}`))?.[1] ?? '';
+  } catch (error) {
+    // A server can run without the file. It then proves no ancestor.
+    if (error instanceof ConnectorError) return '';
+    throw error;
+  }
+}
+
+/** A history file has a line for each ancestor: its number, the LSN at which it was left, and a reason. */
+export function parseHistory(system: string, id: number, file: string): History {
+  const ancestors: History['ancestors'][number][] = [];
+  for (const [, number, end = ''] of file.matchAll(/^\s*(\d+)\s+([\dA-F]+\/[\dA-F]+)/gim))
+    ancestors.push({ system, id: Number(number), start: ancestors.at(-1)?.end, end: parseLsn(end) });
+  return { current: { system, id, start: ancestors.at(-1)?.end }, ancestors };
+}
+
+/** Returns the LSN up to which the server shares a timeline: Infinity if it is still on it, and undefined if it never was. */
+export function sharedUntil({ current, ancestors }: History, timeline: Timeline): Int64 | undefined {
+  const isSame = ({ system, id, start }: Timeline) =>
+    system === timeline.system && id === timeline.id && (start === undefined || timeline.start === undefined || start === timeline.start);
+  return isSame(current) ? Infinity : ancestors.find(isSame)?.end;
+}

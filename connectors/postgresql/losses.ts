@@ -1,0 +1,139 @@
+/** Where Debezium's records, with the given keys, would not say all that the captured tables hold. */
+import type { Problem } from 'flotilla/connect';
+import { type Column, type ColumnType, type Database, type ListedTable, listColumns } from './catalog.ts';
+import { type Config, takesSnapshots } from './config.ts';
+import { dotted, named } from './filters.ts';
+import { defaultOf } from './types/defaults.ts';
+import { codecOf, isText, type TypeOptions } from './types/index.ts';
+
+interface Loss {
+  readonly key: keyof Config;
+  affects(column: Column & { readonly dimensions: number }, options: TypeOptions): boolean;
+  message(columns: string): string;
+}
+
+/** Applies a test to a column's type, or that of its elements, if the values get Debezium's form. */
+const converted =
+  (test: (type: ColumnType, options: TypeOptions) => boolean): Loss['affects'] =>
+  ({ type }, options) => {
+    const scalar = type.element ?? type;
+    const isConverted = type.element === undefined || codecOf(type, options)?.schema.type === 'array';
+    return isConverted && !isText(scalar, options.config) && test(scalar, options);
+  };
+
+/** The worst come first. */
+const LOSSES: readonly Loss[] = [
+  {
+    key: 'include.unknown.datatypes',
+    affects: ({ type }, options) => codecOf(type, options) === undefined,
+    message: (columns) =>
+      `Records lack ${columns}, whose type is unknown. Name the type in text.types, or set include.unknown.datatypes=true.`,
+  },
+  {
+    key: 'nullable.defaults.enabled',
+    affects(column, options) {
+      const codec = codecOf(column.type, options);
+      return column.isOptional && codec !== undefined && defaultOf(column, codec, options.config) !== undefined;
+    },
+    message: (columns) =>
+      `A NULL in ${columns} becomes the column's default, or 1970 for now(), unless each step has replace.null.with.default=false. ` +
+      'Set nullable.defaults.enabled=false.',
+  },
+  {
+    key: 'decimal.handling.mode',
+    affects: converted(({ name }, { config }) => config['decimal.handling.mode'] === 'double' && /^(?:numeric|money)$/.test(name)),
+    message: (columns) => `A double keeps only 15 digits of ${columns}. Set decimal.handling.mode=string.`,
+  },
+  {
+    key: 'money.fraction.digits',
+    affects: converted(
+      ({ name }, { config, moneyScale }) =>
+        name === 'money' && config['decimal.handling.mode'] === 'precise' && config['money.fraction.digits'] < moneyScale,
+    ),
+    message: (columns) => `The amounts in ${columns} are rounded. Raise money.fraction.digits.`,
+  },
+  {
+    key: 'time.precision.mode',
+    affects: converted(
+      ({ name, modifier }, { config }) =>
+        config['time.precision.mode'] === 'connect' && /^time(?:stamp)?$/.test(name) && (modifier < 0 || modifier > 3),
+    ),
+    message: (columns) => `The times in ${columns} lose their microseconds. Set time.precision.mode=adaptive.`,
+  },
+  {
+    key: 'time.precision.mode',
+    affects: converted(({ name }, { config }) => config['time.precision.mode'] === 'nanoseconds' && name === 'timestamp'),
+    message: (columns) => `Nanoseconds cannot hold a time before 1678 or after 2261 in ${columns}. Set time.precision.mode=adaptive.`,
+  },
+  {
+    key: 'interval.handling.mode',
+    affects: converted(({ name }, { config }) => name === 'interval' && config['interval.handling.mode'] === 'numeric'),
+    message: (columns) => `Months and days in ${columns} become microseconds, and infinity is lost. Set interval.handling.mode=string.`,
+  },
+  {
+    key: 'text.types',
+    affects: converted(({ name }) => name === 'varbit' || name === 'timetz'),
+    message: (columns) => `In ${columns}, a varbit loses its leading zeros and a timetz its offset. Name the type in text.types.`,
+  },
+  {
+    key: 'text.types',
+    affects: ({ type, dimensions }, options) => dimensions > 1 && codecOf(type, options)?.schema.type === 'array',
+    message: (columns) => `A record cannot hold the dimensions of ${columns}. Name the array's type, such as _int4, in text.types.`,
+  },
+  {
+    key: 'decimal.handling.mode',
+    affects: (column, options) =>
+      column.isOptional &&
+      options.config['decimal.handling.mode'] === 'precise' &&
+      options.config['event.converting.failure.handling.mode'] !== 'fail' &&
+      converted(({ name }) => name === 'numeric')(column, options),
+    message: (columns) =>
+      `NaN and infinity in ${columns} become null. Set decimal.handling.mode=string, or event.converting.failure.handling.mode=fail.`,
+  },
+];
+
+export const ROW_SECURITY =
+  'The snapshot has only the rows that policies show to database.user. Give it BYPASSRLS, and take a new snapshot.';
+export const TRUNCATE_ADVICE = 'Copies keep the rows. Use DELETE, or set skipped.operations=none for consumers that apply truncates.';
+
+function warningOf(key: string, names: readonly string[], message: (names: string) => string): Problem[] {
+  return names.length === 0 ? [] : [{ key, message: message(named(names)) }];
+}
+
+/** What a snapshot and the changes both lose. */
+export async function valueLosses({ sql, server, config, filters }: Database, tables: readonly ListedTable[]): Promise<Problem[]> {
+  const options = { config, moneyScale: server.moneyScale };
+  const columns = (await listColumns(sql, tables)).filter(({ table, name }) => filters.column(table, name));
+  const hidden = tables.filter((table) => table.hasRowSecurity && takesSnapshots(config) && filters.snapshot(table));
+  return [
+    ...warningOf('database.user', hidden.map(dotted), (names) => `Row security applies to ${names}. ${ROW_SECURITY}`),
+    ...LOSSES.flatMap(({ key, affects, message }) => {
+      const names = columns.filter((column) => affects(column, options)).map(({ table, name }) => `${dotted(table)}.${name}`);
+      return warningOf(key, names, message);
+    }),
+  ];
+}
+
+/** Nearly any table could be truncated or get a large value. This names those that show signs of it. */
+export async function changeLosses({ sql, config }: Database, tables: readonly ListedTable[]): Promise<Problem[]> {
+  const signs = await sql.query<{ oid: number; isRewritten: boolean; hasLargeValues: boolean }>(
+    'look at the storage of the tables',
+    `SELECT c.oid, c.relfilenode NOT IN (0, c.oid) AS "isRewritten",
+       t.relpages > 0 OR pg_stat_get_tuples_inserted(t.oid) > 0 AS "hasLargeValues"
+     FROM pg_class c LEFT JOIN pg_class t ON t.oid = c.reltoastrelid WHERE c.oid = ANY ($1)`,
+    [tables.map(({ oid }) => oid)],
+  );
+  const byOid = new Map(signs.map((each) => [each.oid, each]));
+  const truncated = tables.filter(({ oid }) => config['skipped.operations'].includes('t') && byOid.get(oid)?.isRewritten);
+  const large = tables.filter(({ oid, hasFullIdentity }) => !hasFullIdentity && byOid.get(oid)?.hasLargeValues);
+  return [
+    ...warningOf('skipped.operations', truncated.map(dotted), (names) => `A TRUNCATE of ${names} gives no record. ${TRUNCATE_ADVICE}`),
+    ...warningOf(
+      'unavailable.value.placeholder',
+      large.map(dotted),
+      (names) =>
+        `An update of ${names} has a placeholder for each large value that it left alone. The JDBC sink keeps the old value. ` +
+        'For other consumers, set REPLICA IDENTITY FULL.',
+    ),
+  ];
+}

@@ -1,0 +1,156 @@
+/** Which changes a publication does not deliver, and which statements of the application it breaks. */
+import type { Problem } from 'flotilla/connect';
+import { type Database, type ListedTable, withoutOverlap } from '../catalog.ts';
+import { dotted, named } from '../filters.ts';
+import { obstacleOf, type Publication, routeOf, unsentColumnsOf } from './publication.ts';
+
+export const NO_TABLES = 'No table matches the include and exclude lists. A table is matched as schema.table, such as public.orders.';
+export const IDENTITY_ADVICE = 'A published table needs a primary key, or REPLICA IDENTITY FULL with all its columns published.';
+const MAX_LOGGED = 20;
+const OPERATIONS = { c: 'insert', u: 'update', d: 'delete', t: 'truncate' } as const;
+
+/** Something that the user must know. Validation shows it at its key, and a task in its status. */
+interface Finding extends Problem {
+  /** The same for each finding of a kind. */
+  readonly id: string;
+  /** Set if it has a log event of its own. */
+  readonly logged?: { readonly event: string; readonly fields: Readonly<Record<string, string | number>> };
+}
+
+interface Kind {
+  readonly key: string;
+  readonly event?: string;
+  /** `names` are tables, columns, patterns or operations. */
+  fact(names: string): string;
+  readonly advice: string;
+}
+
+/** The worst come first. */
+const KINDS = {
+  'no-identity': {
+    key: 'publication.autocreate.mode',
+    event: 'postgresql.table-without-key',
+    fact: (names) => `There is no key or replica identity in ${names}.`,
+    advice:
+      'PostgreSQL refuses UPDATE and DELETE on a published table without a key. Add a primary key, set REPLICA IDENTITY FULL, ' +
+      'or take the table out of the publication.',
+  },
+  'unsent-identity': {
+    key: 'publication.name',
+    fact: (names) => `PostgreSQL refuses UPDATE and DELETE on ${names}, because the replica identity has an unpublished column.`,
+    advice: "Change the identity or the column list, or set the publication's publish_generated_columns = stored.",
+  },
+  unpublished: {
+    key: 'publication.name',
+    event: 'postgresql.table-not-published',
+    fact: (names) => `No changes of ${names} arrive.`,
+    advice: `Add the table to the publication. With publication.autocreate.mode=filtered, restart the task. ${IDENTITY_ADVICE}`,
+  },
+  'as-partitions': {
+    key: 'publish.via.partition.root',
+    event: 'postgresql.table-not-published',
+    fact: (names) => `No changes of ${names} arrive, because the publication uses the names of the partitions.`,
+    advice: 'Capture those, or use a new publication with publish.via.partition.root=true.',
+  },
+  'as-root': {
+    key: 'publish.via.partition.root',
+    event: 'postgresql.table-not-published',
+    fact: (names) => `No changes of ${names} arrive, because the publication uses the name of the partitioned table.`,
+    advice: 'Capture that, or use a new publication with publish.via.partition.root=false.',
+  },
+  unlogged: {
+    key: 'table.include.list',
+    event: 'postgresql.table-not-published',
+    fact: (names) => `No changes of ${names} arrive, because an unlogged table writes no WAL.`,
+    advice: 'Run ALTER TABLE … SET LOGGED and take a new snapshot, or leave the table out.',
+  },
+  unmatched: {
+    key: 'table.include.list',
+    fact: (names) => `No table matches ${names} in table.include.list.`,
+    advice: 'A table is matched as schema.table. Views and foreign tables have no changes.',
+  },
+  late: {
+    key: 'snapshot.mode',
+    fact: (names) => `The publication got ${names} after the capture began, so earlier rows and changes may be missing.`,
+    advice: 'Set snapshot.mode=always for one start, and name the table in snapshot.include.collection.list.',
+  },
+  operations: {
+    key: 'skipped.operations',
+    fact: (names) => `The publication leaves out each ${names}.`,
+    advice: 'Change its parameter publish and take a new snapshot, or name the operation in skipped.operations.',
+  },
+  'row-filter': {
+    key: 'publication.name',
+    fact: (names) => `The publication has a row filter for ${names}, so the other rows get a snapshot and no changes.`,
+    advice: 'Remove it, or give the same condition in snapshot.select.statement.overrides.',
+  },
+  'unsent-columns': {
+    key: 'column.exclude.list',
+    fact: (names) => `Changes lack ${names}, which the publication does not send.`,
+    advice: 'Check its column list and, from PostgreSQL 18, its publish_generated_columns. Or name the column in column.exclude.list.',
+  },
+  deferrable: {
+    key: 'message.key.columns',
+    event: 'postgresql.key-deferrable',
+    fact: (names) => `The primary key of ${names} is deferrable.`,
+    advice:
+      'If two rows share a key for a moment, a consumer that keeps the latest record of each key loses one. ' +
+      'Make the key NOT DEFERRABLE, or choose another with message.key.columns.',
+  },
+} satisfies Record<string, Kind>;
+
+/** The ids that a finding can have. */
+export const PUBLICATION_FINDINGS = ['no-tables', ...Object.keys(KINDS)];
+
+type Case = readonly [kind: keyof typeof KINDS, name: string];
+
+/**
+ * @param tables All tables of the database.
+ * @param newestEntry The publication's newest entry at the time of the last snapshot.
+ */
+export function publicationFindings(database: Database, publication: Publication, tables: readonly ListedTable[], newestEntry = Infinity) {
+  const cases = Map.groupBy(casesOf(database, publication, tables, newestEntry), ([kind]): string => kind);
+  const findings = Object.entries<Kind>(KINDS).flatMap(([id, { key, event, fact, advice }]): Finding[] => {
+    const names = cases.get(id)?.map(([, name]) => name);
+    if (names === undefined) return [];
+    const fields = { count: names.length, tables: names.slice(0, MAX_LOGGED).join(', '), advice };
+    return [{ id, key, message: `${fact(named(names))} ${advice}`, ...(event && { logged: { event, fields } }) }];
+  });
+  if (tables.some(database.filters.table)) return findings;
+  const logged = { event: 'postgresql.no-tables', fields: { reason: NO_TABLES } };
+  return [{ id: 'no-tables', key: 'table.include.list', message: NO_TABLES, logged }, ...findings];
+}
+
+function* casesOf(database: Database, publication: Publication, tables: readonly ListedTable[], newestEntry: number): Generator<Case> {
+  const { config, filters, server } = database;
+  const captured = new Set(withoutOverlap(tables.filter(filters.table), publication.isViaRoot));
+  for (const table of tables) {
+    const obstacle = obstacleOf(publication, table, server);
+    if (obstacle !== undefined) yield [obstacle, dotted(table)];
+    if (table.isLogged && captured.has(table)) yield* casesOfCaptured(database, publication, table, newestEntry);
+    if (!table.isLogged && [table, ...table.ancestors].some((each) => captured.has(each))) yield ['unlogged', dotted(table)];
+  }
+  if (captured.size > 0) for (const pattern of filters.unmatched(tables)) yield ['unmatched', pattern];
+  for (const operation of ['c', 'u', 'd', 't'] as const)
+    if (!publication.operations[operation] && !config['skipped.operations'].includes(operation))
+      yield ['operations', OPERATIONS[operation]];
+}
+
+function* casesOfCaptured(
+  { config, filters }: Database,
+  publication: Publication,
+  table: ListedTable,
+  newestEntry: number,
+): Generator<Case> {
+  const [route, name] = [routeOf(publication, table), dotted(table)];
+  if (table.hasDeferrableKey) yield ['deferrable', name];
+  if (route === undefined) yield ['unpublished', name];
+  else if (table.isPartitioned && !publication.isViaRoot) yield ['as-partitions', name];
+  else if (route.as !== table) yield ['as-root', name];
+  else {
+    if (route.since > newestEntry) yield ['late', name];
+    if (route.entry?.hasRowFilter && !config['snapshot.select.statement.overrides'].includes(name)) yield ['row-filter', name];
+    for (const column of unsentColumnsOf(publication, table, route))
+      if (filters.column(table, column)) yield ['unsent-columns', `${name}.${column}`];
+  }
+}

@@ -1,0 +1,140 @@
+/** Creates or changes the publication as `publication.autocreate.mode` says, without harm to the application or to another reader. */
+import { ConnectorError, OutageError } from 'flotilla/connect';
+import { type Database, type ListedTable, listTables } from '../catalog.ts';
+import { qualified, quoted, stateOf } from '../connection.ts';
+import { dotted, named } from '../filters.ts';
+import { START_OVER } from '../slot.ts';
+import { IDENTITY_ADVICE, NO_TABLES } from './findings.ts';
+import { GENERATED_VERSION, obstacleOf, ownEntryOf, type Publication, readPublication } from './publication.ts';
+
+export interface Plan {
+  /** All tables of the database. */
+  readonly tables: readonly ListedTable[];
+  readonly found: Publication | undefined;
+  /** The publication after the statements. */
+  readonly planned: Publication;
+  readonly statements: readonly string[];
+  /** Why a task cannot start until somebody creates a table or the publication. */
+  readonly lack?: string | undefined;
+  /** Why the statements must not run. */
+  readonly harm?: string | undefined;
+}
+
+const PLANNED = { id: 0 };
+const DUPLICATE = /^(?:42710|23505)$/;
+
+const listOf = (tables: readonly ListedTable[]) => tables.map((table) => `ONLY ${qualified(table)}`).join(', ');
+
+export function publicationGone(name: string): ConnectorError {
+  return new ConnectorError(`The publication ${name} does not exist, and a new one cannot deliver earlier changes. ${START_OVER}`);
+}
+
+/** Call it before the slot is created. Returns the publication as it was and as it is. */
+export async function preparePublication(database: Database, isResuming: boolean) {
+  const { sql, server, config } = database;
+  const { 'publication.name': name, 'publication.autocreate.mode': mode } = config;
+  const { found, statements, lack, harm } = await planPublication(database);
+  if (found === undefined && isResuming) throw publicationGone(name);
+  const refusal = lack ?? harm;
+  if (refusal !== undefined) throw new ConnectorError(refusal);
+  const hint = mode === 'all_tables' ? ' for all tables (publication.autocreate.mode=filtered needs no superuser)' : '';
+  const action = found === undefined ? `create the publication ${name}${hint}` : `set the tables of the publication ${name}`;
+  for (const statement of statements)
+    await sql.query(action, statement).catch((cause: unknown) => {
+      throw DUPLICATE.test(stateOf(cause) ?? '') ? new OutageError(`Somebody else is changing the publication ${name}.`, { cause }) : cause;
+    });
+  const after = await readPublication(sql, server, name);
+  if (after === undefined) throw publicationGone(name);
+  return { before: found ?? after, after };
+}
+
+/** It changes nothing. */
+export async function planPublication(database: Database): Promise<Plan> {
+  const { sql, server, config, filters } = database;
+  const { 'publication.name': name, 'publication.autocreate.mode': mode } = config;
+  const tables = await listTables(sql);
+  const found = await readPublication(sql, server, name);
+  const wanted = tables.filter((table) => table.isLogged && filters.table(table));
+  const unchanged = { tables, found, planned: found ?? emptyPublication(database, wanted), statements: [] };
+  if (mode === 'filtered' && wanted.length === 0) return { ...unchanged, lack: NO_TABLES };
+  if (found !== undefined) return mode === 'filtered' && found.all === undefined ? planChange(database, unchanged, wanted) : unchanged;
+  if (mode !== 'disabled') return planCreation(database, unchanged, wanted);
+  return { ...unchanged, lack: `The publication ${name} does not exist. Create it, or change publication.autocreate.mode.` };
+}
+
+function emptyPublication({ config, server }: Database, wanted: readonly ListedTable[]): Publication {
+  return {
+    all: undefined,
+    tables: new Map(),
+    schemas: new Map(),
+    // A publication of all tables may serve other connectors too, which expect the partitions' names.
+    isViaRoot: config['publish.via.partition.root'] || (config['publication.autocreate.mode'] === 'filtered' && hasOnlyRoots(wanted)),
+    hasGenerated: server.version >= GENERATED_VERSION,
+    operations: { c: true, u: true, d: true, t: true },
+  };
+}
+
+/** Whether a partitioned table is captured and no partition is. Changes under the partitions' names would all be dropped. */
+function hasOnlyRoots(tables: readonly ListedTable[]): boolean {
+  return tables.some((table) => table.isPartitioned && table.hasChildren) && tables.every(({ ancestors }) => ancestors.length === 0);
+}
+
+function planCreation(database: Database, plan: Plan, wanted: readonly ListedTable[]): Plan {
+  const { 'publication.name': name, 'publication.autocreate.mode': mode } = database.config;
+  const planned = mode === 'all_tables' ? { ...plan.planned, all: PLANNED } : changed(plan.planned, mode === 'filtered' ? wanted : []);
+  const target = mode === 'filtered' ? `FOR TABLE ${listOf(wanted)}` : mode === 'all_tables' ? 'FOR ALL TABLES' : '';
+  const options = `publish_via_partition_root = ${planned.isViaRoot}${planned.hasGenerated ? ', publish_generated_columns = stored' : ''}`;
+  const harmed = harmedBy(database, plan, planned).map(dotted);
+  const harm =
+    `A publication would make PostgreSQL refuse UPDATE and DELETE on ${named(harmed)}. ${IDENTITY_ADVICE} ` +
+    'Or leave the table out, with publication.autocreate.mode=filtered and table.include.list.';
+  const statements = [`CREATE PUBLICATION ${quoted(name)} ${target} WITH (${options})`];
+  return { ...plan, planned, statements, harm: harmed.length > 0 ? harm : undefined };
+}
+
+/** SET TABLE would also remove other readers' tables, and all row filters and column lists. */
+async function planChange(database: Database, plan: Plan, wanted: readonly ListedTable[]): Promise<Plan> {
+  const { planned: found, tables } = plan;
+  const missing = wanted.filter((table) => ownEntryOf(found, table) === undefined);
+  const others = tables.filter((table) => found.tables.has(table.oid) && !database.filters.table(table));
+  const dropped = others.length > 0 && (await isOnlyReader(database)) ? others : [];
+  // Another reader's partitions would arrive under the name of their root.
+  const renamed = found.isViaRoot && dropped.length === 0 ? others : [];
+  const spared = new Set(
+    [...harmedBy(database, plan, changed(found, missing)), ...renamed].flatMap((table) => [table, ...table.ancestors]),
+  );
+  const added = missing.filter((table) => !spared.has(table));
+  const alter = (verb: string, list: readonly ListedTable[]) =>
+    list.length === 0 ? [] : [`ALTER PUBLICATION ${quoted(database.config['publication.name'])} ${verb} TABLE ${listOf(list)}`];
+  return { ...plan, planned: changed(found, added, dropped), statements: [...alter('ADD', added), ...alter('DROP', dropped)] };
+}
+
+function changed(publication: Publication, added: readonly ListedTable[], dropped: readonly ListedTable[] = []): Publication {
+  const tables = new Map(publication.tables);
+  for (const { oid } of added) tables.set(oid, PLANNED);
+  for (const { oid } of dropped) tables.delete(oid);
+  return { ...publication, tables };
+}
+
+/** Returns the tables on which the application's statements would begin to fail. A table that only gets inserts needs no key. */
+function harmedBy({ server }: Database, { tables, planned: before }: Plan, after: Publication): ListedTable[] {
+  return tables.filter((table) => {
+    const obstacle = obstacleOf(after, table, server);
+    return obstacle !== undefined && obstacleOf(before, table, server) === undefined && (obstacle !== 'no-identity' || table.isUpdated);
+  });
+}
+
+/**
+ * A slot does not say which publication it is for. So each one counts as a reader, unless its running command shows other publications.
+ * A connector without a slot is new, and has put no table there.
+ */
+async function isOnlyReader({ sql, config }: Database): Promise<boolean> {
+  const readers = await sql.query<{ name: string }>(
+    'list the replication slots',
+    `SELECT slot_name AS name FROM pg_replication_slots LEFT JOIN pg_stat_activity ON pid = active_pid
+     WHERE database = current_database() AND plugin = 'pgoutput' AND (slot_name = $1
+       OR (query LIKE 'START_REPLICATION%)' AND strpos(lower(query), lower(replace(replace($2, '"', '""'), '''', ''''''))) = 0) IS NOT TRUE)`,
+    [config['slot.name'], config['publication.name']],
+  );
+  return readers.length === 1 && readers[0]?.name === config['slot.name'];
+}

@@ -1,0 +1,105 @@
+/** A publication says whose changes the server sends. These are PostgreSQL's rules, so that they also apply to one that is only planned. */
+import type { ListedTable, Server } from '../catalog.ts';
+import type { Connection } from '../connection.ts';
+
+/** A table, a schema or all tables, as a part of a publication. */
+export interface Entry {
+  /** Its own OID, so a later entry has a higher one. It is 0 if the entry is only planned, or as old as its table. */
+  readonly id: number;
+  readonly hasRowFilter?: boolean;
+  /** If it has a column list: the columns that are not in it. */
+  readonly omitted?: readonly string[] | null;
+}
+
+export interface Publication {
+  readonly all: Entry | undefined;
+  /** By their OIDs. */
+  readonly tables: ReadonlyMap<number, Entry>;
+  /** By their OIDs. */
+  readonly schemas: ReadonlyMap<number, Entry>;
+  /** Whether a partition's changes arrive as those of its partitioned table. */
+  readonly isViaRoot: boolean;
+  /** Whether it sends stored generated columns. */
+  readonly hasGenerated: boolean;
+  /** As in `skipped.operations`. */
+  readonly operations: Readonly<Record<'c' | 'u' | 'd' | 't', boolean>>;
+}
+
+/** From this version on, generated columns can be published, and must be if they are in the replica identity. */
+export const GENERATED_VERSION = 18;
+/** From this version on, there are row filters, column lists and published schemas. */
+const FILTER_VERSION = 15;
+const FILTERS = `, prqual IS NOT NULL AS "hasRowFilter", CASE WHEN prattrs IS NOT NULL THEN ARRAY(SELECT attname::text FROM pg_attribute
+  WHERE attrelid = prrelid AND attnum > 0 AND NOT attisdropped AND attnum <> ALL (prattrs)) END AS omitted`;
+
+export async function readPublication(sql: Connection, { version }: Server, name: string): Promise<Publication | undefined> {
+  const [found] = await sql.query<Pick<Publication, 'isViaRoot' | 'hasGenerated' | 'operations'> & { id: number; isForAll: boolean }>(
+    'look for the publication',
+    `SELECT oid AS id, puballtables AS "isForAll", pubviaroot AS "isViaRoot", to_jsonb(p) @> '{"pubgencols": "s"}' AS "hasGenerated",
+       json_build_object('c', pubinsert, 'u', pubupdate, 'd', pubdelete, 't', pubtruncate) AS operations
+     FROM pg_publication p WHERE pubname = $1`,
+    [name],
+  );
+  if (found === undefined) return undefined;
+  const { id, isForAll, ...options } = found;
+  const entries = async (query: string) => {
+    const rows = await sql.query<Entry & { member: number }>('list the published tables', query, [id]);
+    return new Map(rows.map((row) => [row.member, row]));
+  };
+  const hasFilters = version >= FILTER_VERSION;
+  // The row of a system column stays as CREATE TABLE wrote it.
+  const tables = await entries(
+    `SELECT prrelid AS member, CASE WHEN r.xmin = a.xmin THEN 0 ELSE r.oid END AS id ${hasFilters ? FILTERS : ''}
+     FROM pg_publication_rel r LEFT JOIN pg_attribute a ON a.attrelid = prrelid AND a.attnum = -1 WHERE prpubid = $1`,
+  );
+  const schemas = hasFilters ? await entries('SELECT pnnspid AS member, oid AS id FROM pg_publication_namespace WHERE pnpubid = $1') : [];
+  return { ...options, all: isForAll ? { id } : undefined, tables, schemas: new Map(schemas) };
+}
+
+export function newestEntryOf({ all, tables, schemas }: Publication): number {
+  return [...tables.values(), ...schemas.values()].reduce((newest, { id }) => Math.max(newest, id), all?.id ?? 0);
+}
+
+/** Returns the entry for the table itself, and not for a partitioned table above it. */
+export function ownEntryOf({ all, tables, schemas }: Publication, table: ListedTable): Entry | undefined {
+  return all ?? schemas.get(table.schemaOid) ?? tables.get(table.oid);
+}
+
+/** How a table's changes are sent. */
+export interface Route {
+  /** The table under whose name they arrive. */
+  readonly as: ListedTable;
+  /** The entry whose filters apply. */
+  readonly entry: Entry | undefined;
+  /** The id of the oldest entry that covers the table. */
+  readonly since: number;
+}
+
+/** Returns undefined if the table is not published. */
+export function routeOf(publication: Publication, table: ListedTable): Route | undefined {
+  const members = [table, ...table.ancestors].filter((each) => ownEntryOf(publication, each) !== undefined);
+  const top = members.at(-1);
+  if (top === undefined || !table.isLogged) return undefined;
+  const as = publication.isViaRoot ? top : table;
+  return { as, entry: ownEntryOf(publication, as), since: Math.min(...members.map((each) => ownEntryOf(publication, each)?.id ?? 0)) };
+}
+
+/** Returns the columns that a published table's changes lack. */
+export function unsentColumnsOf(publication: Publication, table: ListedTable, { entry }: Route): readonly string[] {
+  return entry?.omitted ?? [...table.virtualColumns, ...(publication.hasGenerated ? [] : table.storedColumns)];
+}
+
+/** Returns why the publication makes PostgreSQL refuse UPDATE or DELETE on a table, if it does. */
+export function obstacleOf(
+  publication: Publication,
+  table: ListedTable,
+  { version }: Server,
+): 'no-identity' | 'unsent-identity' | undefined {
+  const route = routeOf(publication, table);
+  if (route === undefined || table.isPartitioned || !(publication.operations.u || publication.operations.d)) return undefined;
+  if (!table.hasFullIdentity && table.identityColumns.length === 0) return 'no-identity';
+  const hasList = Array.isArray(route.entry?.omitted);
+  const unsent = hasList || version >= GENERATED_VERSION ? unsentColumnsOf(publication, table, route) : [];
+  const isUnsent = table.hasFullIdentity ? hasList || unsent.length > 0 : unsent.some((name) => table.identityColumns.includes(name));
+  return isUnsent ? 'unsent-identity' : undefined;
+}

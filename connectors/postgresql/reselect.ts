@@ -1,0 +1,37 @@
+/** Reads the large values that an update left alone, where no consumer could keep them from an earlier record. */
+import { ConnectorError } from 'flotilla/connect';
+import { literal, qualified, quoted } from './connection.ts';
+import { dotted } from './filters.ts';
+import type { Relation, Tuple } from './pgoutput.ts';
+import type { Session } from './session.ts';
+
+/**
+ * Fills these places of a row from the table as it is now. If the row has changed or gone since, a later change says so, and a copy ends
+ * up right.
+ */
+export async function reselect({ sql, context }: Session, relation: Relation, row: Tuple, places: readonly number[]): Promise<Tuple> {
+  const wanted = relation.columns.filter((_, at) => places.includes(at));
+  const conditions = relation.columns.flatMap(({ name, isIdentity }, at) =>
+    isIdentity ? `${quoted(name)} = ${literal(row[at] ?? '')}` : [],
+  );
+  // A table that inherits from this one may have the same key.
+  conditions.push(`(tableoid = ${relation.oid} OR pg_partition_root(tableoid) IS NOT NULL)`);
+  const hasSameTypes = wanted.map(({ name, type }) => `pg_typeof(${quoted(name)})::oid = ${type}`).join(' AND ');
+  const columns = [...wanted.map(({ name }) => quoted(name)), hasSameTypes].join(', ');
+  const query = `SELECT found.*, row_security_active(${relation.oid}::oid)
+    FROM (SELECT) one LEFT JOIN (SELECT ${columns} FROM ${qualified(relation)} WHERE ${conditions.join(' AND ')} LIMIT 1) found ON true`;
+  let reason: string;
+  try {
+    const found = (await sql.firstRow('read them again', query)) ?? [];
+    const [isUsable, mayBeHidden] = found.slice(-2);
+    if (isUsable === 't') return row.map((text, at) => (places.includes(at) ? found[places.indexOf(at)] : text));
+    if (isUsable === null && mayBeHidden !== 't') return row;
+    reason = isUsable === null ? 'Row security may hide the row.' : 'Their type has changed since.';
+  } catch (error) {
+    if (!(error instanceof ConnectorError)) throw error;
+    reason = error.message;
+  }
+  const advice = 'Set REPLICA IDENTITY FULL, and take a new snapshot.';
+  context.warn(`large-values ${relation.oid}`, `An update of ${dotted(relation)} lacks large values. ${reason} ${advice}`);
+  return row;
+}

@@ -1,0 +1,109 @@
+/** Decides whether a stored position still means the same on this server, and where to go on. */
+import { ConnectorError } from 'flotilla/connect';
+import { sharedUntil } from './history.ts';
+import { type Commit, formatLsn, type Int64, int64, type Position } from './position.ts';
+import { Replication } from './replication.ts';
+import type { SlotSession } from './session.ts';
+import { currentLsn, gapOf, type Slot, START_OVER, untilFree } from './slot.ts';
+
+/** The topics have records that this server never wrote. */
+interface Divergence {
+  readonly reason: string;
+  /** Where the histories part, if that is known. */
+  readonly fork?: Int64;
+}
+
+/** How long the server may take to notice that a connection has left the slot. */
+const RELEASE_MS = 60_000;
+const PHANTOMS = 'The topics may have changes that this server lacks.';
+const FOLLOW = "To keep them and go on with this server's changes, set offset.mismatch.strategy=trust_slot for one start.";
+
+const later = (a: Int64, b: Int64) => (a > b ? a : b);
+
+/** Returns undefined if a new snapshot is due. @throws ConnectorError if changes are lost, unless the configuration allows that */
+export async function resumePosition(session: SlotSession, slot: Slot | undefined, stored: Position): Promise<Position | undefined> {
+  const { config } = session;
+  if (slot === undefined || slot.isInvalid) return startOver(session, gapOf(config, slot, stored) as string);
+  const found = await locate(session, slot, stored);
+  if ('reason' in found) {
+    const strategy = config['offset.mismatch.strategy'];
+    const trustsSlot = strategy === 'trust_slot' || (strategy !== 'trust_offset' && slot.confirmed > stored.commit);
+    const reason = `The server's history has changed. ${found.reason} ${PHANTOMS}`;
+    if (config['snapshot.mode'] === 'when_needed') return startOver(session, reason);
+    if (!trustsSlot) throw new ConnectorError(`${reason} ${FOLLOW} ${START_OVER}`);
+    return skip(session, reason, stored, { commit: later(slot.confirmed, found.fork ?? 0), snapshotFrom: stored.snapshotFrom });
+  }
+  const gap = gapOf(config, slot, found);
+  if (gap !== undefined) return startOver(session, gap);
+  if (slot.confirmed <= found.commit) return found;
+  const reason = 'The slot was past the stored offset, so changes may be missing.';
+  return skip(session, reason, found, { ...found, commit: slot.confirmed, last: undefined });
+}
+
+function startOver({ config, context, log }: SlotSession, reason: string): undefined {
+  if (config['snapshot.mode'] !== 'when_needed') throw new ConnectorError(`${reason} ${START_OVER}`);
+  const advice = 'A new snapshot follows. It does not report deletes.';
+  log.warn('postgresql.changes-lost', { reason, advice });
+  context.warn('changes-lost', `${reason} ${advice}`);
+}
+
+function skip({ context, log }: SlotSession, reason: string, stored: Position, next: Position): Position {
+  const [from, to] = [formatLsn(stored.commit), formatLsn(next.commit)];
+  log.warn('postgresql.changes-skipped', { from, to });
+  context.warn('changes-skipped', `${reason} The task went on at ${to} and not at ${from}, as offset.mismatch.strategy allows.`);
+  return next;
+}
+
+/** Finds a position in this server's history. Only its records count: the WAL after the last one may well differ. */
+async function locate(session: SlotSession, slot: Slot, stored: Position): Promise<Position | Divergence> {
+  const { history, sql } = session;
+  const timeline = stored.origin?.timeline ?? history.current;
+  const fork = sharedUntil(history, timeline);
+  if (timeline.system !== history.current.system)
+    return {
+      reason: `Its system identifier is ${history.current.system} and not ${timeline.system}: it is another server, or was upgraded.`,
+    };
+  if (fork === undefined)
+    return { reason: `Its timeline ${history.current.id} does not continue the stored offset's timeline ${timeline.id}.` };
+  const [end, offset] = [endOfRecords(stored), `the stored offset ${formatLsn(stored.commit)}`];
+  if (fork < end) {
+    const cause = 'A standby that lagged was promoted, or a backup was restored.';
+    return { reason: `It left timeline ${timeline.id} at ${formatLsn(fork)}, before the last record of ${offset}. ${cause}`, fork };
+  }
+  const now = await currentLsn(sql);
+  if (now < end)
+    return { reason: `Its WAL ends at ${formatLsn(now)}, before ${offset}. This is another server, or it was restored from a backup.` };
+  const { last } = stored;
+  const commit = stored.commit < fork ? stored.commit : fork;
+  if (last === undefined) return { ...stored, commit };
+  const isInLast = last.timeUs !== undefined && last.lsn >= stored.commit;
+  // Another history may use the id of a transaction again.
+  const position = { ...stored, commit, partial: isInLast ? stored.partial : undefined };
+  // Another publication may be younger than the last record, or lack it.
+  if (stored.origin?.publication !== session.config['publication.name']) return { ...position, last: undefined };
+  // A copy of the server's files keeps the timeline. Its slot is behind, but so is a slot after a crash.
+  if (last.timeUs !== undefined && slot.confirmed <= last.lsn && !(await hasCommit(session, last)))
+    return { reason: `It lacks the last stored transaction, at ${formatLsn(last.lsn)}, so it was restored from a backup.` };
+  const proven = later(end, slot.confirmed);
+  return proven < commit ? { ...position, commit: proven } : position;
+}
+
+/** Returns an LSN before which the commits of all stored records start. */
+function endOfRecords({ commit, partial, last }: Position): Int64 {
+  if (last === undefined) return partial === undefined ? commit : later(commit, partial.lsn);
+  return last.timeUs === undefined ? last.lsn : int64(BigInt(last.lsn) + 1n);
+}
+
+async function hasCommit(session: SlotSession, { lsn, timeUs }: Commit): Promise<boolean> {
+  let isFound = false;
+  {
+    using replication = await Replication.start(session, lsn);
+    for await (const messages of replication.batches()) {
+      const first = messages.find((each) => each.kind === 'BEGIN' || (each.kind === 'KEEPALIVE' && each.end > lsn));
+      isFound = first?.kind === 'BEGIN' && first.commitStart === lsn && first.timeUs === timeUs;
+      if (first !== undefined) break;
+    }
+  }
+  await untilFree(session, RELEASE_MS);
+  return isFound;
+}

@@ -1,0 +1,66 @@
+/** Says before a connector is created what it would break, miss or change. It changes nothing. */
+import { ConnectorError, type Context, type Findings, type Problem } from 'flotilla/connect';
+import { type Database, describeServer, listTables, walLevelProblem, withoutOverlap } from './catalog.ts';
+import type { Config } from './config.ts';
+import { Connection } from './connection.ts';
+import { failoverWarning } from './failover.ts';
+import { filtersOf } from './filters.ts';
+import { changeLosses, valueLosses } from './losses.ts';
+import { publicationFindings } from './publication/findings.ts';
+import { planPublication } from './publication/prepare.ts';
+import { findSlot, OWN_SLOT, type Slot } from './slot.ts';
+
+const at = (key: string, message: string | undefined): Problem[] => (message === undefined ? [] : [{ key, message }]);
+
+export async function validate(context: Context<Config>): Promise<Findings> {
+  try {
+    const { config } = context;
+    using sql = await Connection.open(context);
+    const database = { sql, config, server: await describeServer(sql), filters: filtersOf(config) };
+    if (config['snapshot.mode'] !== 'initial_only') return await validateStream(context, database);
+    const captured = (await listTables(sql)).filter(database.filters.table);
+    return { warnings: await valueLosses(database, withoutOverlap(captured, config['publish.via.partition.root'])) };
+  } catch (error) {
+    if (!(error instanceof ConnectorError)) throw error;
+    return { problems: at(error.key ?? 'database.hostname', error.message) };
+  }
+}
+
+async function validateStream(context: Context<Config>, database: Database): Promise<Findings> {
+  const { sql, server, config, filters } = database;
+  const slot = await findSlot(sql, config);
+  const { tables, planned, lack, harm } = await planPublication(database);
+  const captured = withoutOverlap(tables.filter(filters.table), planned.isViaRoot);
+  return {
+    problems: [
+      ...at('database.hostname', walLevelProblem(server)),
+      ...at('database.user', await replicationProblem(context)),
+      ...at('publication.autocreate.mode', harm),
+    ],
+    warnings: [
+      ...at('slot.name', slotWarning(config, slot)),
+      ...(lack === undefined ? publicationFindings(database, planned, tables) : at('publication.autocreate.mode', lack)),
+      ...at('slot.failover', await failoverWarning(database, slot)),
+      ...(await valueLosses(database, captured)),
+      ...(await changeLosses(database, captured)),
+    ],
+  };
+}
+
+/** Hosted services grant the right in their own ways, so trying is the only sure check. */
+async function replicationProblem(context: Context<Config>): Promise<string | undefined> {
+  try {
+    (await Connection.open(context, 'replication')).close();
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof ConnectorError)) throw error;
+    return `${error.message} Replication needs ALTER ROLE … REPLICATION, or the role that your provider has for it.`;
+  }
+}
+
+/** It is no problem, because a connector may be created to take over from another. */
+function slotWarning({ 'slot.name': name }: Config, slot: Slot | undefined): string | undefined {
+  if (slot?.otherReader !== undefined) return `The replication slot ${name} is in use by "${slot.otherReader}". ${OWN_SLOT}`;
+  if (slot === undefined || slot.isActive) return undefined;
+  return `The replication slot ${name} exists already. If it belongs to another connector, this one would take its changes. ${OWN_SLOT}`;
+}

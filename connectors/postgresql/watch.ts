@@ -1,0 +1,51 @@
+/** Keeps the task's warnings up to date. The stream says nothing when a table leaves the publication, or a standby holds changes back. */
+import type { Context } from 'flotilla/connect';
+import { type Database, listTables } from './catalog.ts';
+import type { Config } from './config.ts';
+import { failoverWarning } from './failover.ts';
+import { PUBLICATION_FINDINGS, publicationFindings } from './publication/findings.ts';
+import { publicationGone } from './publication/prepare.ts';
+import { readPublication } from './publication/publication.ts';
+import { findSlot } from './slot.ts';
+
+const INTERVAL_MS = 10_000;
+/** A large catalog is read less often: the pause is this many times as long as a check, up to the limit. */
+const PAUSE = { factor: 50, maxMs: 300_000 };
+
+export class Watch {
+  readonly #context: Context<Config>;
+  readonly #database: Database;
+  readonly #newestEntry: number;
+  #shown = new Set<string>();
+  #dueMs = -Infinity;
+
+  /** @param newestEntry The publication's newest entry at the time of the last snapshot. */
+  constructor(context: Context<Config>, database: Database, newestEntry: number) {
+    this.#context = context;
+    this.#database = database;
+    this.#newestEntry = newestEntry;
+  }
+
+  get isDue(): boolean {
+    return this.#context.clock.monotonicMs() >= this.#dueMs;
+  }
+
+  /** @throws ConnectorError if the publication is gone */
+  async check(): Promise<void> {
+    const { clock, log, warn } = this.#context;
+    const { sql, server, config } = this.#database;
+    const startMs = clock.monotonicMs();
+    const tables = await listTables(sql);
+    const publication = await readPublication(sql, server, config['publication.name']);
+    if (publication === undefined) throw publicationGone(config['publication.name']);
+    const findings = publicationFindings(this.#database, publication, tables, this.#newestEntry);
+    for (const { message, logged } of findings) if (logged && !this.#shown.has(message)) log.warn(logged.event, logged.fields);
+    this.#shown = new Set(findings.map(({ message }) => message));
+    // An earlier attempt of the task may have set any of them.
+    for (const id of PUBLICATION_FINDINGS) warn(id, findings.find((each) => each.id === id)?.message);
+    warn('failover', await failoverWarning(this.#database, await findSlot(sql, config)));
+    const endMs = clock.monotonicMs();
+    const pauseMs = Math.min(PAUSE.factor * (endMs - startMs), PAUSE.maxMs);
+    this.#dueMs = endMs + Math.max(pauseMs, Math.min(INTERVAL_MS, config['status.update.interval.ms']));
+  }
+}

@@ -1,0 +1,184 @@
+/** Will changes come at all, and does the connector leave the application and other connectors alone? */
+import type { GivenConfig } from 'flotilla/connect/testing';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { PostgresqlServer } from '../postgresql-server.ts';
+import { brief, setUp } from './capture.ts';
+
+const TABLE = 'CREATE TABLE t (id int PRIMARY KEY, note text); INSERT INTO t VALUES (1);';
+const TABLES = `${TABLE} CREATE TABLE u (id int PRIMARY KEY); INSERT INTO u VALUES (1);`;
+const PARTITIONED = 'CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE part PARTITION OF t DEFAULT;';
+const PUBLISH = 'CREATE PUBLICATION dbz_publication FOR';
+const PUBLISHED = 'SELECT tablename FROM pg_publication_tables ORDER BY 1';
+const FULL = 'ALTER TABLE t REPLICA IDENTITY FULL;';
+const UPDATED = 'CREATE TABLE log AS SELECT 1 AS id; UPDATE log SET id = 2; SELECT pg_stat_force_next_flush();';
+const FILTERED = { 'publication.autocreate.mode': 'filtered', 'status.update.interval.ms': 100 };
+const only = (table: string) => ({ 'table.include.list': `public.${table}` });
+const generated = (kind: string) => `${TABLE} ALTER TABLE t ADD twice int GENERATED ALWAYS AS (id * 2) ${kind};`;
+
+let server: PostgresqlServer;
+beforeAll(async () => {
+  server = await PostgresqlServer.start({}, 18);
+});
+afterAll(() => server.close());
+
+test.each<[string, string, GivenConfig, RegExp]>([
+  ['a partitioned table', PARTITIONED, only('t'), /No changes of public.t arrive.*root=true/],
+  ['a partition', PARTITIONED, { ...only('part'), 'publish.via.partition.root': true }, /No changes of public.part arrive.*root=false/],
+  ['a missing table', `${TABLES} ${PUBLISH} TABLE t`, {}, /No changes of public.u arrive. Add/],
+  ['an unlogged table', `${TABLES} ALTER TABLE u SET UNLOGGED`, FILTERED, /public.u arrive.*SET LOGGED/],
+  [
+    'an unlogged partition',
+    `${PARTITIONED} ALTER TABLE part SET UNLOGGED`,
+    { ...FILTERED, ...only('t') },
+    /public.part arrive.*SET LOGGED/,
+  ],
+  ['a view', `${TABLE} CREATE VIEW v AS TABLE t`, only('t,public.v'), /No table matches public.v/],
+  ['a row filter', `${TABLE} ${PUBLISH} TABLE t WHERE (id > 5)`, FILTERED, /row filter for public.t/],
+  ['a column list', `${TABLE} ${PUBLISH} TABLE t (id)`, {}, /Changes lack public.t.note/],
+  ['a virtual column', generated('VIRTUAL'), {}, /Changes lack public.t.twice/],
+  ['missing operations', `${TABLE} ${PUBLISH} TABLES IN SCHEMA public WITH (publish = 'insert')`, {}, /each update, delete\./],
+  ['a table without a key', `${TABLE} CREATE TABLE log (id int)`, only('t'), /no key or replica identity in public.log/],
+])('validation and the status both tell of %s', async (_, statements, config, message) => {
+  const { validate, start, shows } = await setUp(server, statements);
+  expect((await validate(config)).warnings).toContainEqual(expect.stringMatching(message));
+  await start(config);
+  await shows(message);
+});
+
+describe("the application's UPDATE", () => {
+  test.each([
+    `${generated('STORED')} ${FULL} ${PUBLISH} ALL TABLES`,
+    `${generated('STORED')} ${FULL} ${PUBLISH} ALL TABLES WITH (publish_generated_columns = stored)`,
+    `${generated('VIRTUAL')} ${FULL} ${PUBLISH} ALL TABLES WITH (publish_generated_columns = stored)`,
+    `${generated('STORED')} ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (twice); ${PUBLISH} TABLE t`,
+    `${generated('STORED')} ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id) INCLUDE (twice); ${PUBLISH} TABLE t`,
+    `${TABLE} ${PUBLISH} TABLE t (note)`,
+    `${TABLE} ${FULL} ${PUBLISH} TABLE t (id, note)`,
+    `CREATE TABLE t (id int PRIMARY KEY DEFERRABLE); ${PUBLISH} TABLES IN SCHEMA public`,
+    `${PARTITIONED} ALTER TABLE part REPLICA IDENTITY NOTHING; ${PUBLISH} TABLE t WITH (publish_via_partition_root)`,
+  ])('is said to fail exactly if it does, in case %#', async (statements) => {
+    const { validate, sql } = await setUp(server, statements);
+    const [update] = await Promise.allSettled([sql('UPDATE t SET id = id')]);
+    expect((await validate()).warnings.join().includes('refuses UPDATE')).toBe(update.status === 'rejected');
+  });
+
+  test.each([{}, FILTERED])('works on a table with a stored generated column, whose value arrives, with %o', async (config) => {
+    const { start, sql, changes } = await setUp(server, generated('STORED') + FULL);
+    await start(config);
+    await sql(`UPDATE t SET note = 'a'`);
+    expect((await changes('t', 2))[1]?.after).toEqual({ id: 1, note: 'a', twice: 2 });
+  });
+
+  test.each([
+    ['log', TABLE + UPDATED, only('t')],
+    ['log', TABLE + UPDATED, FILTERED],
+    ['t', generated('VIRTUAL') + FULL, {}],
+  ])('is not broken by a new publication, in case %#', async (table, statements, config) => {
+    const { validate, create, failure, sql, slot } = await setUp(server, statements);
+    const reason = `refuse UPDATE and DELETE on public.${table}.`;
+    expect((await validate(config)).problems).toEqual([expect.stringContaining(reason)]);
+    // Validation cannot refuse while the server is down.
+    await server.stop();
+    await create(config);
+    await server.restart();
+    expect(await failure()).toContain(reason);
+    await sql(`UPDATE ${table} SET id = 3`);
+    expect(await slot()).toBeUndefined();
+  });
+
+  test('is not broken by a restart, on a new table that the lists match', async () => {
+    const { start, stop, resume, sql, shows, changes } = await setUp(server, TABLE);
+    await start(FILTERED);
+    await stop();
+    await sql(`${UPDATED} INSERT INTO t VALUES (2)`);
+    await resume();
+    await changes('t', 2);
+    await shows(/No changes of public.log arrive.*needs a primary key/);
+    await sql('UPDATE log SET id = 3');
+  });
+});
+
+describe('while the task runs', () => {
+  test.each([
+    ['leaves the publication', TABLES, 'ALTER PUBLICATION dbz_publication DROP TABLE u'],
+    ['is new', TABLE, 'CREATE TABLE u (id int PRIMARY KEY)'],
+  ])('a table that %s is in the status until it has had a snapshot', async (_, statements, change) => {
+    const { start, stop, resume, sql, shows, changes, until, catchUp } = await setUp(server, statements);
+    await start(FILTERED);
+    await sql(`${change}; INSERT INTO u VALUES (2)`);
+    await shows(/No changes of public.u arrive/);
+    for (let restarts = 0; restarts < 2; restarts++) {
+      await stop();
+      await resume();
+      await shows(/got public.u after the capture began/);
+      await catchUp();
+    }
+    await start({ ...FILTERED, 'snapshot.mode': 'always', 'snapshot.include.collection.list': 'public.u' });
+    await until(async () => expect(brief(await changes('u'))).toContain('r:2'));
+    await shows();
+  });
+
+  test('a table that is created and published in one transaction has missed nothing', async () => {
+    const { start, sql, shows } = await setUp(server, TABLE);
+    await start(FILTERED);
+    await sql('CREATE TABLE u (id int PRIMARY KEY); ALTER PUBLICATION dbz_publication ADD TABLE u; CREATE TABLE v (id int PRIMARY KEY)');
+    await shows(/No changes of public.v arrive/);
+  });
+
+  test('a change from a time without the publication fails it, although the server only warns', async () => {
+    const { start, sql, failure } = await setUp(server, TABLE);
+    await start();
+    await sql(`DROP PUBLICATION dbz_publication; INSERT INTO t VALUES (2); ${PUBLISH} ALL TABLES`);
+    expect(await failure()).toMatch(/older than the publication.*delete its offsets/);
+  });
+});
+
+describe('a second connector', () => {
+  test("leaves the first one's table in the publication, also while that is stopped", async () => {
+    const { start, stop, resume, sql, changes, connect, login, database, records } = await setUp(server, TABLES);
+    await start({ ...FILTERED, ...only('t') });
+    await stop();
+    const second = { ...login, ...FILTERED, ...only('u'), 'slot.name': `${database}_b`, 'topic.prefix': 'b' };
+    await connect.create('second', second);
+    await records('b.public.u', 1);
+    await connect.create('second', { ...second, 'snapshot.mode': 'always' });
+    await records('b.public.u', 2);
+    await sql('INSERT INTO t VALUES (2)');
+    await resume();
+    expect(brief(await changes('t', 2))).toEqual(['r:1', 'c:2']);
+    expect(await sql(PUBLISHED)).toEqual([{ tablename: 't' }, { tablename: 'u' }]);
+  });
+
+  test("with a publication of its own does not keep a table in the first one's", async () => {
+    const { start, sql, connect, login, database, records, until } = await setUp(server, TABLES);
+    await start(FILTERED);
+    await connect.create('second', {
+      ...login,
+      ...FILTERED,
+      ...only('t'),
+      'slot.name': `${database}_b`,
+      'topic.prefix': 'b',
+      'publication.name': 'b',
+    });
+    await records('b.public.t', 1);
+    await sql('INSERT INTO t VALUES (2)');
+    await records('b.public.t', 2);
+    await start({ ...FILTERED, ...only('t') });
+    await until(async () => expect(await sql(PUBLISHED)).toEqual([{ tablename: 't' }, { tablename: 't' }]));
+  });
+
+  test('on the same slot fails, and does not wait to take it', async () => {
+    const { start, stop, resume, sql, changes, connect, login, validate } = await setUp(server, TABLE);
+    await start();
+    const reason = /is in use by "Flotilla Connect changes". Give each connector its own slot.name/;
+    expect((await validate()).warnings).toEqual([]);
+    expect((await validate({ name: 'second' })).warnings).toEqual([expect.stringMatching(reason)]);
+    await connect.create('second', { ...login, 'topic.prefix': 'b' });
+    expect(await connect.failure('second', '2m')).toMatch(reason);
+    await stop();
+    expect((await validate({ name: 'second' })).warnings).toEqual([expect.stringMatching(/^slot.name: .*would take its changes/)]);
+    await sql('INSERT INTO t VALUES (2)');
+    await resume();
+    expect(brief(await changes('t', 2))).toEqual(['r:1', 'c:2']);
+  });
+});
