@@ -13,7 +13,7 @@ const MAX_NAMED = 10;
 const MAX_REASON = 200;
 const SEVERITIES: readonly Severity[] = ['unavailable', 'degraded', 'notice'];
 
-type Reported = Pick<JobStatus, 'state' | 'trace' | 'waiting'> & { readonly run: Run };
+type Reported = Pick<JobStatus, 'state' | 'trace' | 'waiting' | 'warnings'> & { readonly run: Run };
 type Jobs = Omit<ConnectorStatus, 'type'>;
 
 export function withFindings(health: ClusterHealth, found: readonly HealthFinding[]): ClusterHealth {
@@ -29,7 +29,13 @@ export class ConnectorHealth {
   readonly #targets = new Entries<Target>(CONFIGS_TOPIC, ({ state, revision, generation, tasks, restarts }) => {
     return { state, revision, generation, restarts, tasks: tasks?.map(() => true) ?? null };
   });
-  readonly #statuses = new Entries<Reported>(STATUS_TOPIC, ({ run, state, trace, waiting }) => ({ run, state, trace, waiting }));
+  readonly #statuses = new Entries<Reported>(STATUS_TOPIC, ({ run, state, trace, waiting, warnings }) => ({
+    run,
+    state,
+    trace,
+    waiting,
+    warnings,
+  }));
 
   constructor(client: Client) {
     this.#client = client;
@@ -117,9 +123,10 @@ async function hasWorker({ admin }: Client, signal: AbortSignal): Promise<boolea
 }
 
 export function findingsOf(statuses: readonly Jobs[]): HealthFinding[] {
-  const about = (state: ShownState, reasonOf: (job: JobStatus) => string | undefined) =>
+  const inState = (state: ShownState) => (job: JobStatus) => stateOf(job) === state;
+  const about = (isAffected: (job: JobStatus) => boolean, reasonOf: (job: JobStatus) => string | undefined) =>
     statuses.flatMap((status) => {
-      const [first, ...others] = jobsOf(status).filter((job) => stateOf(job) === state);
+      const [first, ...others] = jobsOf(status).filter(isAffected);
       if (first === undefined) return [];
       const where = `${first.id === undefined ? 'the connector' : `task ${first.id}`}${others.length > 0 ? ` and ${others.length} more` : ''}`;
       const reason = reasonOf(first)?.split('\n', 1)[0]?.slice(0, MAX_REASON).toWellFormed();
@@ -130,18 +137,24 @@ export function findingsOf(statuses: readonly Jobs[]): HealthFinding[] {
     const texts = all.map(({ text }) => text);
     return all.length === 0 ? [] : [finding(kind, severity, texts, message, remedy)];
   };
-  const failed = about('failed', ({ trace }) => trace);
-  const waiting = about('waiting', (job) => job.waiting);
-  const unassigned = about('unassigned', () => undefined);
+  const failed = about(inState('failed'), ({ trace }) => trace);
+  const waiting = about(inState('waiting'), (job) => job.waiting);
+  const unassigned = about(inState('unassigned'), () => undefined);
+  const warned = about(
+    ({ warnings }) => warnings !== undefined,
+    ({ warnings }) => warnings?.[0],
+  );
   const restart = restartCommand(failed.length === 1 ? (failed[0]?.name ?? '') : 'NAME');
   const remedies = {
     failed: `\`flotilla connect status\` shows the whole trace. Fix the cause, then run \`${restart}\`.`,
     waiting: 'The tasks keep trying, and continue once the other system is back.',
+    warned: '`flotilla connect status` shows each warning in full.',
     unassigned: "A worker takes it within seconds. If this persists, see the workers' logs.",
   };
   return [
     ...some('connector-failed', 'degraded', failed, ['has failed', 'have failed'], remedies.failed),
     ...some('connector-waiting', 'notice', waiting, ['waits out an outage', 'wait out an outage'], remedies.waiting),
+    ...some('connector-warning', 'notice', warned, ['has a warning', 'have warnings'], remedies.warned),
     ...some('connector-unassigned', 'notice', unassigned, ['has no worker yet', 'have no worker yet'], remedies.unassigned),
   ];
 }

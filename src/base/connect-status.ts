@@ -9,6 +9,7 @@ export interface JobStatus {
   readonly worker_id?: string;
   readonly trace?: string | undefined;
   readonly waiting?: string | undefined;
+  readonly warnings?: readonly string[] | undefined;
   readonly records?: number | undefined;
   readonly records_per_second?: number;
   readonly lag?: number | undefined;
@@ -41,6 +42,11 @@ export function stateOf({ state, waiting }: JobStatus): ShownState {
 export function worstState(jobs: readonly JobStatus[]): ShownState {
   const states = new Set(jobs.map(stateOf));
   return STATES.find((state) => states.has(state)) ?? 'unassigned';
+}
+
+/** Each warning once, however many tasks have it. */
+export function warningsOf(jobs: readonly JobStatus[]): string[] {
+  return [...new Set(jobs.flatMap(({ warnings = [] }) => warnings))];
 }
 
 export type Counts = ReturnType<typeof countsOf>;

@@ -25,6 +25,9 @@ export async function listConnectors(session: Session, options: ApiOptions): Pro
   await session.out.line(table(['NAME', 'TYPE', 'STATE', 'TASKS', 'WORKERS', ...COUNTS], rows, session.colour));
   if (all.some(({ state }) => state === 'failed' || state === 'waiting'))
     session.note('`flotilla connect status NAME` shows why a connector has failed, or what it waits for.');
+  const warned = all.filter(({ connector, tasks }) => [connector, ...tasks].some(({ warnings }) => warnings.length > 0));
+  if (warned.length > 0)
+    session.note(`\`flotilla connect status\` shows warnings for ${warned.map(({ name }) => printable(name)).join(', ')}.`);
 }
 
 export async function showStatus(session: Session, name: string | undefined, options: ApiOptions): Promise<void> {

@@ -7,6 +7,7 @@ import {
   restartCommand,
   type ShownState,
   stateOf,
+  warningsOf,
   worstState,
 } from '../../base/connect-status.ts';
 import { printable } from '../../base/format-value.ts';
@@ -21,15 +22,20 @@ export function summaryOf(status: ConnectorStatus) {
     // The API names the answering worker for a job that has none.
     worker: job.state === 'UNASSIGNED' || job.state === 'STOPPED' ? null : (job.worker_id ?? null),
     waiting: job.waiting ?? null,
+    warnings: job.warnings ?? [],
     trace: job.state === 'FAILED' ? (job.trace ?? '') : null,
   });
   return {
-    ...{ name, type, state: worstState(jobsOf(status)), ...countsOf(tasks), connector: shown(connector) },
+    name,
+    type,
+    state: worstState(jobsOf(status)),
+    ...countsOf(tasks),
+    connector: shown(connector),
     tasks: tasks.map((task) => ({ id: task.id ?? 0, ...shown(task), ...countsOf([task]) })),
   };
 }
 
-/** Returns the traces and the outages. Tasks with the same text share one entry. */
+/** Returns the traces, the outages and the warnings. Tasks with the same text share one entry. */
 export function troubleLines(name: string, jobs: readonly JobStatus[]): string[] {
   const lines = (state: ShownState, [one, several]: readonly [string, string], textOf: (job: JobStatus) => string | undefined) => {
     const affected = jobs.filter((job) => stateOf(job) === state);
@@ -42,5 +48,6 @@ export function troubleLines(name: string, jobs: readonly JobStatus[]): string[]
   };
   const failed = lines('failed', ['has failed', 'have failed'], ({ trace }) => trace);
   const waiting = lines('waiting', ['waits, and keeps trying', 'wait, and keep trying'], (job) => job.waiting);
-  return [...failed, ...(failed.length > 0 ? [`Fix the cause, then run \`${restartCommand(name)}\`.`] : []), ...waiting];
+  const warnings = warningsOf(jobs).map((warning) => `Warning: ${printable(warning)}`);
+  return [...failed, ...(failed.length > 0 ? [`Fix the cause, then run \`${restartCommand(name)}\`.`] : []), ...waiting, ...warnings];
 }

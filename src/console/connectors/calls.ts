@@ -33,7 +33,12 @@ export interface Key {
     readonly documentation: string;
     readonly group: string;
   };
-  readonly value: { readonly value: string | null; readonly recommended_values: readonly string[]; readonly errors: readonly string[] };
+  readonly value: {
+    readonly value: string | null;
+    readonly recommended_values: readonly string[];
+    readonly errors: readonly string[];
+    readonly visible: boolean;
+  };
 }
 
 export interface Validation {
@@ -57,8 +62,10 @@ export function lacksWorker(error: Error | undefined): boolean {
 }
 
 /** Without `connect`, the worker checks only the keys, and calls no other system. */
-export function validate(plugin: string, config: Config, connect: boolean, signal: AbortSignal): Promise<Validation> {
-  return api('PUT', path`connector-plugins/${plugin}/config/validate`, { query: { ...DETAILS, connect }, body: config, signal });
+export async function validate(plugin: string, config: Config, connect: boolean, signal: AbortSignal): Promise<Validation> {
+  const to = path`connector-plugins/${plugin}/config/validate`;
+  const validation = await api<Validation>('PUT', to, { query: { ...DETAILS, connect }, body: config, signal });
+  return { ...validation, configs: validation.configs.filter(({ value }) => value.visible) };
 }
 
 export function usePlugins(): Loading<readonly Plugin[]> {

@@ -1,6 +1,6 @@
 /** The page for one connector: its troubles, its rate and lag over time, and its tasks, configuration, offsets and dead letters. */
 import { h } from 'preact';
-import { type ConnectorStatus, countsOf, type JobStatus, jobsOf, stateOf, worstState } from '../../base/connect-status.ts';
+import { type ConnectorStatus, countsOf, type JobStatus, jobsOf, stateOf, warningsOf, worstState } from '../../base/connect-status.ts';
 import { href } from '../frame/address.ts';
 import { path } from '../frame/api.ts';
 import { useGet } from '../frame/load.ts';
@@ -99,7 +99,8 @@ function troubles(status: ConnectorStatus) {
   });
   const more =
     groups.size > MAX_TROUBLES && h(Notice, null, sentence('Other tasks have other reasons. `flotilla connect status` shows all'));
-  return [notices, more];
+  const warnings = warningsOf(jobsOf(status)).map((warning) => h(Notice, { key: warning, tone: 'warn' }, visible(warning)));
+  return [notices, more, warnings];
 }
 
 function charts({ history, status: { type } }: Sample) {

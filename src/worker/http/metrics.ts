@@ -15,6 +15,7 @@ const OF_A_TASK: readonly (readonly [name: string, help: string, read: (status: 
   ['lag_records', 'How many records a sink is behind.', ({ lag }) => lag],
   ['lag_seconds', 'How far a source is behind, if it says so.', ({ lagMs }) => lagMs && lagMs / 1_000],
   ['waiting', '1 while the task waits out an outage, and otherwise 0.', ({ waiting }) => Number(waiting !== undefined)],
+  ['warning', "1 while the task's status has a warning, and otherwise 0.", ({ warnings }) => Number(warnings !== undefined)],
 ];
 
 const OF_A_QUERY = [

@@ -91,6 +91,18 @@ it('list and status show counts, outages and traces', async () => {
   expect(out).toContain('`flotilla connect restart --only-failed out`.\nTask 1 waits, and keeps trying:\n  It is down.');
 });
 
+it('list, status and create show warnings', async () => {
+  const warned = { records: 1, warnings: ['No change will come.'] };
+  const status = statusWith(warned, warned);
+  const { address } = await mockWorker(({ method, url }) => {
+    if (method === 'POST') return json({ warnings: [{ key: 'mode', message: 'It may lose rows.' }] });
+    return json(url?.includes('expand') ? { out: { status } } : status);
+  });
+  expect((await run('list', address)).err).toContain('shows warnings for out.');
+  expect((await run('status', address)).out.match(/^Warning: .*/gm)).toEqual(['Warning: No change will come.']);
+  expect((await run('create -', address)).err).toMatch(/Warning: mode: It may lose rows\..*Warning: No change will come\./s);
+});
+
 it.each([
   ['fails soon after its start', [{}, {}, {}, { state: 'FAILED', trace: 'No table.' }], 1, /Task 0 has failed:\n {2}No table\./],
   ['waits', [{ state: 'UNASSIGNED' }, { waiting: 'It is down.' }], 0, /Task 0 waits.*\n {2}It is down\./],
