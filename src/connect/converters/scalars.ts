@@ -1,7 +1,9 @@
 /** Kafka's converters of one scalar: text, bytes, a number or a boolean. */
+import { must } from '../../base/assert.ts';
+import { quoted } from '../../base/format-value.ts';
+import { CHARSET_NAMES, charsetOf, UTF_8 } from '../../java/charsets.ts';
 import { type NumberFormatName, numberFormats } from '../../values/primitives.ts';
 import { refuse } from '../../values/refusals.ts';
-import { fromLatin1, toLatin1 } from '../../values/scalars.ts';
 import { DataError } from '../api/errors.ts';
 import { type ConverterDefinition, defineConverter } from '../api/plugin.ts';
 import type { Schema, SchemaType, Value } from '../api/record.ts';
@@ -11,8 +13,6 @@ import { jsonReader } from './json/read.ts';
 import { COMMON_KEYS } from './keys.ts';
 
 const TEXT: Schema = { type: 'string', optional: true };
-/** Like Java, it replaces bytes that are not UTF-8. */
-const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 const stringConverter = defineConverter({
   name: 'string',
@@ -20,16 +20,21 @@ const stringConverter = defineConverter({
   doc: "Text. It writes other data as Java's `toString` does.",
   config: {
     ...COMMON_KEYS,
-    'converter.encoding': { type: 'enum', values: ['UTF-8', 'UTF8', 'ISO-8859-1'], default: 'UTF-8', doc: 'The character set.' },
+    'converter.encoding': {
+      type: 'string',
+      default: 'UTF-8',
+      check: (name) => (name === '' || charsetOf(name) ? undefined : `Expected one of ${CHARSET_NAMES.join(', ')}, not ${quoted(name)}.`),
+      doc: 'The character set, by its name in Java, such as `UTF-16` or `windows-1252`.',
+    },
   },
   create(config) {
-    const isLatin1 = config['converter.encoding'] === 'ISO-8859-1';
+    const charset = must(charsetOf(config['converter.encoding'] || 'UTF-8'), 'a character set');
     return {
-      read: (_, bytes) => ({ schema: TEXT, value: bytes && (isLatin1 ? toLatin1(bytes) : decoder.decode(bytes)) }),
+      read: (_, bytes) => ({ schema: TEXT, value: bytes && charset.decode(bytes) }),
       write(_, schema, value) {
         if (value === null) return null;
         const text = javaText(schema, value);
-        return isLatin1 ? (fromLatin1(text.replace(/[\u0100-\u{10ffff}]/gu, '?')) as Uint8Array) : text;
+        return charset === UTF_8 ? text : charset.encode(text);
       },
     };
   },

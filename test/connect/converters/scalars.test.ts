@@ -56,6 +56,27 @@ describe('the converters of one scalar', () => {
     await expect((await configured('BooleanConverter')).read('1')).rejects.toThrow(DataError);
   });
 
+  it.each([
+    ['UTF-16', 'a😀', 'feff0061d83dde00'],
+    ['UTF-16', '', ''],
+    ['utf_16le', 'é', 'e900'],
+    ['UTF-32', '😀', '0001f600'],
+    ['Cp1252', '€', '80'],
+    ['ISO8859_9', '\x80ğ', '80f0'],
+    ['Shift_JIS', 'a日ｱ', '6193fab1'],
+    ['', 'é', 'c3a9'],
+  ])('convert text in %j: %j', async (encoding, text, hex) => {
+    const { write, read } = await configured('StringConverter', { 'converter.encoding': encoding });
+    expect((await write(undefined, text))?.toString('hex')).toBe(hex);
+    expect((await read(Buffer.from(hex, 'hex'))).value).toBe(text);
+  });
+
+  it('read UTF-16 in the order of its mark, and refuse an unknown encoding', async () => {
+    const { read } = await configured('StringConverter', { 'converter.encoding': 'UTF-16' });
+    expect((await read(Buffer.from('fffe6100', 'hex'))).value).toBe('a');
+    await expect(configured('StringConverter', { 'converter.encoding': 'UTF-9' })).rejects.toThrow('Expected one of UTF-8');
+  });
+
   it('convert text in ISO-8859-1', async () => {
     const { write, read } = await configured('StringConverter', { 'converter.encoding': 'iso-8859-1', 'schemas.enable': false });
     expect(await write(undefined, 'é😀')).toEqual(Buffer.of(0xe9, 0x3f));

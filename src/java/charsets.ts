@@ -1,0 +1,148 @@
+/** Java's character sets. As in Java, bytes that mean nothing are read as U+FFFD, and a character that a set lacks is written as `?`. */
+
+export interface Charset {
+  decode(bytes: Uint8Array): string;
+  encode(text: string): Uint8Array;
+}
+
+const REPLACEMENT = '\ufffd';
+const BYTE_ORDER_MARK = '\ufeff';
+const QUESTION_MARK = 0x3f;
+
+const utf8Decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+export const UTF_8: Charset = { decode: (bytes) => utf8Decoder.decode(bytes), encode: (text) => new TextEncoder().encode(text) };
+
+function utf16(order: 'be' | 'le'): Charset {
+  const decoder = new TextDecoder(`utf-16${order}`, { ignoreBOM: true });
+  return {
+    decode: (bytes) => decoder.decode(bytes),
+    encode(given) {
+      const text = given.toWellFormed();
+      const view = new DataView(new ArrayBuffer(2 * text.length));
+      for (let at = 0; at < text.length; at++) view.setUint16(2 * at, text.charCodeAt(at), order === 'le');
+      return new Uint8Array(view.buffer);
+    },
+  };
+}
+
+/** It reads either order by the mark, and writes the mark and big-endian text. */
+function markedUtf16(): Charset {
+  const [big, little] = [utf16('be'), utf16('le')];
+  return {
+    decode: (bytes) => withoutMark((hasLittleMark(bytes) ? little : big).decode(bytes)),
+    encode: (text) => big.encode(text && BYTE_ORDER_MARK + text),
+  };
+}
+
+/** Without an order, it reads either by the mark, and writes big-endian text without one. */
+function utf32(order?: 'be' | 'le'): Charset {
+  return {
+    decode(bytes) {
+      const isLittle = order === undefined ? hasLittleMark(bytes) : order === 'le';
+      const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+      let text = '';
+      for (let at = 0; at + 4 <= bytes.length; at += 4) {
+        const point = view.getUint32(at, isLittle);
+        text += point > 0x10ffff ? REPLACEMENT : String.fromCodePoint(point);
+      }
+      return withoutMark(text) + (bytes.length % 4 === 0 ? '' : REPLACEMENT);
+    },
+    encode(text) {
+      const characters = [...text.toWellFormed()];
+      const view = new DataView(new ArrayBuffer(4 * characters.length));
+      for (const [at, character] of characters.entries()) view.setUint32(4 * at, character.codePointAt(0) ?? 0, order === 'le');
+      return new Uint8Array(view.buffer);
+    },
+  };
+}
+
+function hasLittleMark(bytes: Uint8Array): boolean {
+  return bytes[0] === 0xff && bytes[1] === 0xfe;
+}
+
+function withoutMark(text: string): string {
+  return text.startsWith(BYTE_ORDER_MARK) ? text.slice(1) : text;
+}
+
+/** ASCII, and one character for each higher byte. */
+function singleByte(characterOf: (byte: number) => string): Charset {
+  const characters = Array.from({ length: 0x100 }, (_, byte) => (byte < 0x80 ? String.fromCharCode(byte) : characterOf(byte)));
+  const codes = new Map(characters.map((character, byte) => [character, byte]));
+  codes.delete(REPLACEMENT);
+  return {
+    decode: (bytes) => bytes.reduce((text, byte) => text + characters[byte], ''),
+    encode: (text) => Uint8Array.from(text, (character) => codes.get(character) ?? QUESTION_MARK),
+  };
+}
+
+/** Without `stream`, some versions of Node read windows-1252 as ISO-8859-1. */
+function webCharacter(label: string, byte: number): string {
+  return new TextDecoder(label).decode(Uint8Array.of(byte), { stream: true });
+}
+
+/** The web takes some of ISO's names for Windows' sets, which have letters in place of ISO's control characters. */
+function iso(label: string): Charset {
+  return singleByte((byte) => (byte < 0xa0 ? String.fromCharCode(byte) : webCharacter(label, byte)));
+}
+
+/** The web fills the gaps of a code page with control characters, and Java does not. */
+function codePage(label: string): Charset {
+  return singleByte((byte) => webCharacter(label, byte).replace(/[\p{Cc}\p{Co}]/u, REPLACEMENT));
+}
+
+/** ASCII, and characters of one or two bytes. JavaScript only decodes these, so the table for writing comes from decoding every code. */
+function doubleByte(label: string): Charset {
+  const decoder = new TextDecoder(label);
+  const codes = new Map<string, readonly number[]>();
+  const learn = (...code: number[]) => {
+    const character = decoder.decode(Uint8Array.from(code));
+    if (character.length === 1 && character !== REPLACEMENT && !codes.has(character)) codes.set(character, code);
+  };
+  for (let byte = 0; byte <= 0xff; byte++) learn(byte);
+  for (let lead = 0x81; lead < 0xff; lead++) for (let trail = 0x40; trail < 0xff; trail++) learn(lead, trail);
+  return {
+    decode: (bytes) => decoder.decode(bytes),
+    encode: (text) => Uint8Array.from([...text].flatMap((character) => codes.get(character) ?? QUESTION_MARK)),
+  };
+}
+
+type Entry = readonly [make: (name: string) => Charset, name: string, ...aliases: string[]];
+
+const CHARSETS: readonly Entry[] = [
+  [() => UTF_8, 'UTF-8'],
+  [markedUtf16, 'UTF-16', 'Unicode', 'UnicodeBig'],
+  [() => utf16('be'), 'UTF-16BE', 'UnicodeBigUnmarked'],
+  [() => utf16('le'), 'UTF-16LE', 'UnicodeLittleUnmarked'],
+  [() => utf32(), 'UTF-32'],
+  [() => utf32('be'), 'UTF-32BE'],
+  [() => utf32('le'), 'UTF-32LE'],
+  [() => singleByte(() => REPLACEMENT), 'US-ASCII', 'ASCII'],
+  [iso, 'ISO-8859-1', 'latin1'],
+  [iso, 'ISO-8859-2', 'latin2'],
+  [iso, 'ISO-8859-15', 'latin9'],
+  ...[3, 4, 5, 6, 7, 8, 9, 13].map((part): Entry => [iso, `ISO-8859-${part}`]),
+  ...[1250, 1251, 1252, 1253, 1254, 1255, 1256, 1257, 1258].map((page): Entry => [codePage, `windows-${page}`, `Cp${page}`]),
+  [codePage, 'KOI8-R'],
+  [codePage, 'KOI8-U'],
+  [codePage, 'IBM866', 'Cp866'],
+  [doubleByte, 'Shift_JIS', 'SJIS'],
+  [doubleByte, 'windows-31j', 'MS932'],
+  [doubleByte, 'EUC-JP'],
+  [doubleByte, 'EUC-KR'],
+  [doubleByte, 'GBK', 'Cp936'],
+  [doubleByte, 'Big5'],
+];
+
+export const CHARSET_NAMES: readonly string[] = CHARSETS.map(([, name]) => name);
+
+const made = new Map<string, Charset>();
+
+/** Ignores the letter case, hyphens and underscores. Returns undefined for a set that is not known. */
+export function charsetOf(given: string): Charset | undefined {
+  const plain = (name: string) => name.toLowerCase().replaceAll(/[-_]/g, '');
+  const entry = CHARSETS.find(([, ...names]) => names.map(plain).includes(plain(given)));
+  if (entry === undefined) return undefined;
+  const [make, name] = entry;
+  if (!made.has(name)) made.set(name, make(name));
+  return made.get(name);
+}
