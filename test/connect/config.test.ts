@@ -84,12 +84,17 @@ describe('resolving a connector', () => {
     expect((await resolve({ ...SINK, 'connector.class': name })).resolved?.plugin.name).toBe('mock-sink');
   });
 
+  it.each<RawConfig>([{ 'topics.regex': 'r.*' }, { topics: '' }])('marks both keys of the conflict in %j', async (config) => {
+    const message = 'A sink needs either `topics` or `topics.regex`.';
+    expect((await resolve({ ...SINK, ...config })).problems).toEqual(['topics', 'topics.regex'].map((key) => ({ key, message })));
+  });
+
   it.each<[RawConfig, string, string]>([
     [{ 'connector.class': 'mock-snik' }, 'connector.class', 'Did you mean mock-sink?'],
     [{ 'connector.class': 'com.example.another.long.package.mock-sink' }, 'connector.class', 'Did you mean mock-sink?'],
-    [{ 'topics.regex': 'r.*' }, 'topics', 'either `topics` or `topics.regex`'],
     [{ topics: 'a b' }, 'topics', "is not a topic's name"],
-    [{ 'errors.deadletterqueue.topic.name': 'rows' }, 'errors.deadletterqueue.topic.name', 'its own dead letters'],
+    [{ 'errors.deadletterqueue.topic.name': 'rows' }, 'topics', 'its own dead letters'],
+    [{ topics: '', 'topics.regex': 'r.*', 'errors.deadletterqueue.topic.name': 'rows' }, 'topics.regex', 'its own dead letters'],
     [{ transforms: 'x' }, 'transforms.x.type', 'required'],
     [{ 'value.converter': 'Nothing', 'value.converter.a': 'b' }, 'value.converter', "There is no converter 'Nothing'"],
     [{ 'consumer.override.sasl.jaas.config': 'x' }, 'consumer.override.sasl.jaas.config', 'the rights of its owner'],

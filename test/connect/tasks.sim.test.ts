@@ -1,33 +1,41 @@
 import { defineSource, defineTransform } from 'flotilla/connect';
-import { type GivenConfig, TestConnect, type TestConnectOptions } from 'flotilla/connect/testing';
-import { TestCluster } from 'flotilla/testing';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import type { GivenConfig } from 'flotilla/connect/testing';
+import { describe, expect, it } from 'vitest';
+import { ConnectorHealth } from '../../src/admin/connector-health.ts';
 import { type LogFields, type Logger, silentLogger } from '../../src/base/environment.ts';
-import { MockSystem } from './mock-system.ts';
+import { SINK, SOURCE, start, TOLERANT } from './scene.ts';
 
-const PLAIN = { 'key.converter.schemas.enable': false, 'value.converter.schemas.enable': false };
-const SOURCE = { 'connector.class': 'mock-source', topic: 'rows', ...PLAIN };
-const SINK = { 'connector.class': 'mock-sink', topics: 'rows' };
-const TOLERANT = { 'errors.tolerance': 'all', 'errors.deadletterqueue.topic.name': 'dead' };
 const upTo = (count: number) => Array.from({ length: count }, (_, at) => at);
 
-async function start(options: Partial<TestConnectOptions> = {}) {
-  const system = new MockSystem();
-  const cluster = await TestCluster.start({ time: 'virtual', topics: [{ name: 'rows', partitions: 1 }] });
-  const connect = await TestConnect.start({ cluster, ...options, plugins: [...system.plugins, ...(options.plugins ?? [])] });
-  onTestFinished(() => connect.close().finally(() => cluster.close()));
-  const client = await cluster.client();
-  const producer = client.producer();
-  const send = (values: readonly string[], topic = 'rows') =>
-    producer.sendBatch(
-      topic,
-      values.map((value) => ({ value })),
-    );
-  const task = async (name: string) => (await connect.status(name)).tasks[0];
-  const setState = (name: string, state: 'RUNNING' | 'PAUSED' | 'STOPPED') => connect.ask((all, call) => all.setState(name, state, call));
-  const values = async (topic: string, count?: number) => (await cluster.records(topic, { count })).map(({ value }) => value);
-  return { system, cluster, connect, client, send, task, setState, values };
-}
+it('a warning stands in the status until it is cleared, is logged once, and has no secret', async () => {
+  let isWorried = true;
+  const worried = defineSource({
+    name: 'worried',
+    doc: 'Warns.',
+    config: { login: { type: 'password', doc: 'A secret.' } },
+    tasks({ warn }) {
+      for (const table of upTo(23)) warn(`table ${table}`, `Table ${table} is left out.`);
+      return [{}];
+    },
+    async *read({ config, warn, sleep }) {
+      for (; ; await sleep(100)) {
+        warn('login', isWorried ? `${config.login.reveal()} expires.` : undefined);
+        yield { records: [] };
+      }
+    },
+  });
+  const logged: unknown[] = [];
+  const log: Logger = { ...silentLogger, warn: (_, fields) => void logged.push(fields?.['warning']), child: () => log };
+  const { cluster, connect, client, task } = await start({ plugins: [worried], log });
+  await connect.create('in', { 'connector.class': 'worried', login: 'hunter2' });
+  await cluster.until(async () => expect(await task('in')).toMatchObject({ state: 'RUNNING', warnings: ['[hidden] expires.'] }));
+  expect((await connect.status('in')).connector.warnings?.slice(19)).toEqual(['Table 19 is left out.', "The worker's log has 3 more."]);
+  const findings = await cluster.clock.waitedFor(new ConnectorHealth(client).findings(new AbortController().signal));
+  expect(findings).toMatchObject([{ kind: 'connector-warning', severity: 'notice' }]);
+  isWorried = false;
+  await cluster.until(async () => expect(await task('in')).not.toHaveProperty('warnings'));
+  expect(logged.slice(23)).toEqual(['[hidden] expires.']);
+});
 
 it("a connector's validate gives problems as a list, or problems and warnings, without secrets", async () => {
   const picky = defineSource({
@@ -46,6 +54,25 @@ it("a connector's validate gives problems as a list, or problems and warnings, w
   for (const finds of ['list', 'problems']) expect(await connect.validate(config(finds))).toMatchObject({ problems: found, warnings: [] });
   expect(await connect.validate(config('warnings'))).toMatchObject({ problems: [], warnings: found });
   expect(await connect.create('in', config('warnings'))).toMatchObject({ name: 'in' });
+});
+
+it('only one connector gets a claim, also if two ask at once', async () => {
+  const jealous = defineSource({
+    name: 'jealous',
+    doc: 'Needs its id for itself.',
+    config: { id: { type: 'string', doc: 'The id.' } },
+    claims: ({ id }) => [{ key: 'id', what: `the id ${id}` }],
+    async *read() {},
+  });
+  const { connect } = await start({ plugins: [jealous], provided: { 'env:ID': 'first' } });
+  const config = (id: string) => ({ 'connector.class': 'jealous', id });
+  await connect.create('a', config('first'));
+  await connect.create('a', config('first'));
+  const { problems } = await connect.validate(config(`\${env:ID}`));
+  expect(problems).toEqual([{ key: 'id', message: 'Another connector uses the id [hidden]. Change id.' }]);
+  await connect.create('a', config('second'));
+  const outcomes = await Promise.allSettled(['b', 'c'].map((name) => connect.create(name, config('first'))));
+  expect(outcomes.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
 });
 
 describe('a source', () => {

@@ -54,6 +54,8 @@ export interface TaskContext<Config> extends Context<Config> {
 export interface SourceContext<Config> extends TaskContext<Config> {
   /** Returns the offset that was stored for a part of the source when this task started, or undefined if there is none. */
   offset(partition: Struct): Struct | undefined;
+  /** Returns all offsets that were stored when this task started. */
+  offsets(): readonly { readonly partition: Struct; readonly offset: Struct }[];
   /** Tells the status how many milliseconds the task is behind its source. */
   reportLag(ms: number): void;
   /** Creates topics and moves groups in the worker's cluster. A preview has none. */
@@ -73,16 +75,25 @@ export interface Held extends Position {
 export interface SinkContext<Config> extends TaskContext<Config> {
   /**
    * Gives up one record. With `errors.tolerance=all` it is skipped and becomes a dead letter.
-   * @throws otherwise. Let that error pass.
+   * @throws otherwise, and if `error` is an outage or a `LoginError`. Let that error pass.
    */
   reject(record: SinkRecord, error: Error): void;
-  /** Like {@link reject} with `errors.tolerance=all`, whatever that key says. Use it where a key of the sink's own asks for that. */
+  /** Like {@link reject} with `errors.tolerance=all`, whatever that key and the error are. Use it where a key of the sink's own asks. */
   skip(record: SinkRecord, error: Error): void;
   /**
    * Returns the id of the topic that a record of this `write` was read from. A topic that is created again has another id, and its offsets
    * begin again at 0. So a sink that recognizes repeats by their offsets must store the id with them.
    */
   topicId(origin: SinkPartition): string;
+  /**
+   * Describes all that comes before the sink: the isolation level, the converters and the transforms. If the text changes, the same offsets
+   * may bring other records. It leaves out passwords, but may have the values of placeholders, so store only a hash of it.
+   */
+  readonly conversion: string;
+  /** Whether a partition of this `write` has moved to another task. Ask before you overwrite what that task may have written. */
+  isStale(): boolean;
+  /** Counts records as skipped that the other system took and then left out, without saying which. Give the reason with `warn`. */
+  countSkipped(records: number): void;
 }
 
 /** The records and the offset are stored together or not at all. A batch may have no records, and it may have no offset. */
@@ -111,6 +122,8 @@ interface ConnectorDefinition<Declared extends Settings> extends PluginDefinitio
    * A list stands for `{ problems }`, and a `ConnectorError` for one problem.
    */
   validate?(context: Context<ConfigOf<Declared>>): readonly Problem[] | Findings | Promise<readonly Problem[] | Findings>;
+  /** What this connector needs for itself alone. Its configuration is refused if another connector of the cluster has the same claim. */
+  claims?(config: ConfigOf<Declared>, name: string, maxTasks: number): readonly Claim[];
   /**
    * Divides the work into at most `maxTasks` shares, one for each task. A share is stored and shown, so keep secrets out of it.
    * Default: one task for a source, and `maxTasks` for a sink.
@@ -118,6 +131,13 @@ interface ConnectorDefinition<Declared extends Settings> extends PluginDefinitio
   tasks?(context: Context<ConfigOf<Declared>>, maxTasks: number): readonly RawConfig[] | Promise<readonly RawConfig[]>;
   /** How often to call `tasks` again, in milliseconds. If its result changes, all tasks start again. Default: never. */
   tasksIntervalMs?(config: ConfigOf<Declared>): number | undefined;
+}
+
+export interface Claim {
+  /** The key to change if it is taken. */
+  readonly key: string;
+  /** Names it in a sentence, such as `the client id orders at broker:1883`. Claims are compared by this text. */
+  readonly what: string;
 }
 
 export type Guarantee = 'exactly-once' | 'at-least-once';

@@ -5,9 +5,11 @@ import { Rights } from '../../admin/rights.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import { nearest } from '../../base/nearest.ts';
+import { RELEASE } from '../../base/release.ts';
 import { HIDDEN } from '../../base/secret.ts';
 import type { AclOperation } from '../../client/index.ts';
 import type { Problem, RawConfig } from '../api/settings.ts';
+import { claimProblems } from '../config/claims.ts';
 import { nameProblem } from '../config/common.ts';
 import { invalidConfig } from '../config/resolve.ts';
 import { masked } from '../config/secrets.ts';
@@ -61,7 +63,8 @@ export class Connectors {
   async validate(given: RawConfig, call: Call, mayConnect = true): Promise<Validation> {
     const { config, problems } = await this.#toTry(given, call);
     const validation = await this.#parts.inspector.validate(config, { mayConnect: mayConnect && problems.length === 0 }, call.signal);
-    return { ...validation, problems: [...problems, ...validation.problems] };
+    const clashes = claimProblems(config['name']?.trim(), validation.claims, this.#parts.configs.entries);
+    return { ...validation, problems: [...problems, ...validation.problems, ...clashes] };
   }
 
   /** It needs the rights of {@link validate}, and the right to read the record's topic. @throws INVALID_CONFIG, INVALID_REQUEST */
@@ -174,13 +177,20 @@ export class Connectors {
       const before = configs.entries.get(name);
       const given = make(before);
       await this.#require(before === undefined ? 'create' : 'alter', name, call);
-      const checked = await this.#checked(name, given, before, call);
+      const { claims, ...checked } = await this.#checked(name, given, before, call);
       let isOvertaken = false;
       const write = (current: Definition | undefined, stamp: number): Definition | undefined => {
         isOvertaken = current?.revision !== before?.revision;
         if (isOvertaken) return current;
+        const clashes = claimProblems(name, claims, configs.entries);
+        if (clashes.length > 0) throw invalidConfig(clashes);
         const first = { version: 1, state, generation: stamp, tasks: null, unfenced: 0, restarts: {} } as const;
-        return { ...(current === undefined ? first : withdrawn(current, stamp)), ...checked, revision: stamp };
+        return {
+          ...(current === undefined ? first : withdrawn(current, stamp)),
+          ...checked,
+          claims: claims.map(({ hash }) => hash),
+          revision: stamp,
+        };
       };
       const after = await configs.update(name, write, call.signal);
       if (!isOvertaken) return { view: this.#view(name, found(name, after)), isNew: before === undefined };
@@ -196,7 +206,7 @@ export class Connectors {
       );
     const { config, problems } = withStoredSecrets({ ...given, name }, before, caller);
     if (problems.length > 0) throw invalidConfig(problems);
-    const { plugin, secretKeys, warnings, group, ...validation } = await this.#parts.inspector.validate(
+    const { plugin, secretKeys, warnings, group, claims, ...validation } = await this.#parts.inspector.validate(
       config,
       { mayConnect: true },
       signal,
@@ -205,7 +215,7 @@ export class Connectors {
     if (validation.problems.length > 0 || (type !== 'source' && type !== 'sink')) throw invalidConfig(validation.problems);
     if (before !== undefined && before.type !== type)
       throw invalidConfig([{ key: 'connector.class', message: `A ${before.type} cannot become a ${type}. Delete the connector first.` }]);
-    return { type, config, secretKeys, warnings, group, owner: caller };
+    return { type, config, secretKeys, warnings, group, claims, owner: caller, pluginVersion: plugin?.version ?? RELEASE };
   }
 
   async #change(name: string, call: Call, change: (current: Definition, stamp: number) => Definition): Promise<Definition> {

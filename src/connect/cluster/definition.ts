@@ -16,6 +16,10 @@ export interface Definition {
   /** The keys that its plugins declare as passwords. */
   readonly secretKeys: readonly string[];
   readonly warnings: readonly Problem[];
+  /** The version of the plugin that validated it. Earlier releases did not store it. */
+  readonly pluginVersion?: string | undefined;
+  /** The hashes of what it needs for itself alone. Earlier releases did not store them. */
+  readonly claims?: readonly string[];
   /** Set for a sink. */
   readonly group?: string | undefined;
   /** Whoever set the configuration last. */

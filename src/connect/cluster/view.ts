@@ -29,18 +29,22 @@ export interface ConnectorView {
 
 /** `worker` is shown for a job that no worker holds, because Kafka's clients expect one. */
 export function viewOf(name: string, definition: Definition, statuses: ReadonlyMap<string, Status>, worker: string): ConnectorView {
-  const { type, config, secretKeys, owner, warnings, tasks } = definition;
+  const { type, config, secretKeys, owner, warnings, tasks, pluginVersion } = definition;
   const jobOf = (task: number | undefined): JobView => {
     const status = statuses.get(statusKey(name, task));
     const state = stateWithout(runOf(definition, task), status?.run);
-    if (state === 'RESTARTING') return { state, worker: status?.worker ?? worker };
-    if (state !== undefined || status === undefined) return { state: state ?? 'UNASSIGNED', worker };
+    if (state === 'RESTARTING') return { state, worker: status?.worker ?? worker, pluginVersion };
+    if (state !== undefined || status === undefined) return { state: state ?? 'UNASSIGNED', worker, pluginVersion };
     const { version: _, run: __, ...view } = status;
-    return view;
+    return { pluginVersion, ...view };
   };
   const hidden = new Set(secretKeys);
   return {
-    ...{ name, type, config: masked(config, hidden), owner: owner.principal, warnings },
+    name,
+    type,
+    config: masked(config, hidden),
+    owner: owner.principal,
+    warnings,
     connector: jobOf(undefined),
     tasks: (tasks ?? []).map((share, id) => ({ ...jobOf(id), id, share: masked(share, hidden) })),
   };

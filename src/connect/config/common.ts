@@ -10,6 +10,7 @@ export const MAX_TASKS = 1_000;
 const MAX_NAME_LENGTH = 200;
 const ERRORS = 'Error Handling';
 const OWN_CLUSTER = "A connector uses the worker's cluster, with the rights of its owner. Remove the key.";
+const PLUGIN_VERSION = { type: 'ignored', doc: 'A worker has one version of each plugin.' } as const;
 
 export function nameProblem(name: string): string | undefined {
   if (name === '' || name.length > MAX_NAME_LENGTH) return `A connector's name has 1 to ${MAX_NAME_LENGTH} characters.`;
@@ -54,7 +55,7 @@ export const COMMON = {
     default: -1,
     min: -1,
     group: ERRORS,
-    doc: 'Milliseconds for which a converter or a transform waits out an outage, before the record counts as bad. -1 is no limit.',
+    doc: 'Milliseconds for which a converter or a transform waits out an outage, before the task fails. -1 is no limit.',
   },
   'errors.retry.delay.max.ms': { type: 'long', default: 10_000, min: 1, group: ERRORS, doc: 'The longest wait between two attempts.' },
   'errors.log.enable': { type: 'boolean', default: false, group: ERRORS, doc: 'Logs each skipped record, and not only the first.' },
@@ -63,8 +64,11 @@ export const COMMON = {
     doc: "The log has a record's place and the reason, which may quote the value of one field.",
   },
   'tasks.max.enforce': { type: 'ignored', doc: '`tasks.max` is always enforced.' },
-  'config.action.reload': { type: 'ignored', doc: 'A task reads its files and variables when it starts.' },
-  'connector.plugin.version': { type: 'ignored', doc: 'A worker has one version of each plugin.' },
+  'config.action.reload': {
+    type: 'ignored',
+    doc: 'A task reads its files and variables when it starts, and after each failure or outage.',
+  },
+  'connector.plugin.version': PLUGIN_VERSION,
   ...overrides('admin'),
 } as const satisfies Settings;
 
@@ -174,6 +178,13 @@ export const STEP = {
   type: { type: 'string', doc: 'The name or Java class of the transform.' },
   predicate: { type: 'string', default: '', doc: 'The alias of a predicate. The transform then applies only to the records that match.' },
   negate: { type: 'boolean', default: false, doc: 'Applies the transform to the records that do not match.' },
+  'plugin.version': PLUGIN_VERSION,
+} as const satisfies Settings;
+
+/** The keys of one predicate, after `predicates.ALIAS.`, besides its own. */
+export const PREDICATE = {
+  type: { type: 'string', doc: 'The name or Java class of the predicate.' },
+  'plugin.version': PLUGIN_VERSION,
 } as const satisfies Settings;
 
 export type CommonConfig = ConfigOf<typeof COMMON>;

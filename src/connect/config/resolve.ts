@@ -6,7 +6,7 @@ import type { Guarantee } from '../api/connector.ts';
 import { compilePattern } from '../api/pattern.ts';
 import type { ConverterDefinition, PredicateDefinition, TransformDefinition } from '../api/plugin.ts';
 import type { ConfigOf, Problem, RawConfig, Settings } from '../api/settings.ts';
-import { COMMON, type CommonConfig, SINK, type SinkConfig, SOURCE, type SourceConfig, STEP, TOPIC_RULE } from './common.ts';
+import { COMMON, type CommonConfig, PREDICATE, SINK, type SinkConfig, SOURCE, type SourceConfig, STEP, TOPIC_RULE } from './common.ts';
 import { BUILT_IN, type Connector, findPlugin, type InstalledPlugins, namesOf, type PluginByRole, type Role, roleOf } from './plugins.ts';
 import { ConfigReader, type DeclaredKey } from './reader.ts';
 import { PLACEHOLDER, type Redact, redactor, secretsOf } from './secrets.ts';
@@ -196,9 +196,11 @@ class Resolver {
     const sink = this.reader.read(SINK, 'Common');
     if (this.reader.problems.length > before) return sink;
     const { topics, 'topics.regex': pattern, 'errors.deadletterqueue.topic.name': deadLetters } = sink;
-    if (topics.length > 0 === (pattern !== '')) this.#problem('topics', 'A sink needs either `topics` or `topics.regex`.');
-    if (deadLetters !== '' && (topics.includes(deadLetters) || this.#matches(pattern, deadLetters)))
-      this.#problem('errors.deadletterqueue.topic.name', 'The sink would read its own dead letters. Choose another topic.');
+    if (topics.length > 0 === (pattern !== ''))
+      for (const key of ['topics', 'topics.regex']) this.#problem(key, 'A sink needs either `topics` or `topics.regex`.');
+    const loop = 'The sink would read its own dead letters. Choose another errors.deadletterqueue.topic.name.';
+    if (topics.includes(deadLetters)) this.#problem('topics', loop);
+    if (deadLetters !== '' && this.#matches(pattern, deadLetters)) this.#problem('topics.regex', loop);
     if (deadLetters !== '' && common['errors.tolerance'] === 'none')
       this.reader.warnings.push({ key: 'errors.tolerance', message: 'A bad record becomes a dead letter only with errors.tolerance=all.' });
     return sink;
@@ -217,11 +219,7 @@ class Resolver {
     const predicates = new Map<string, Configured<PredicateDefinition> | undefined>();
     for (const alias of predicateAliases) {
       const [prefix, group] = [`predicates.${alias}.`, `Predicates: ${alias}`];
-      const { type } = this.reader.read(
-        { type: { type: 'string', doc: 'The name or Java class of the predicate.' } } as const,
-        group,
-        prefix,
-      );
+      const { type } = this.reader.read(PREDICATE, group, prefix);
       predicates.set(alias, await this.#configured('predicate', `${prefix}type`, type, prefix, group));
     }
     const steps: Step[] = [];

@@ -121,5 +121,5 @@ function jobOf(job: JobView, { hasDetails }: Asked) {
     lag_ms: job.lagMs,
     records_per_second: job.recordsPerSecond,
   };
-  return { state, trace, worker_id: worker, version: null, ...(hasDetails && details) };
+  return { state, trace, worker_id: worker, version: job.pluginVersion ?? null, ...(hasDetails && details) };
 }

@@ -9,11 +9,11 @@ import { type Asked, flagOf, ok, type Reply, RestError, type Routes } from './ro
 /** Kafka lists plugins in this order. */
 const KINDS: readonly PluginInfo['type'][] = ['sink', 'source', 'transformation', 'predicate', 'converter'];
 /** A form has no field for these. */
-const UNLISTED: readonly KeyInfo['type'][] = ['prefix', 'ignored', 'unsupported'];
+const INVISIBLE: readonly KeyInfo['type'][] = ['prefix', 'ignored', 'unsupported'];
 
 export const pluginRoutes: Routes = {
   '/connector-plugins': { GET: list },
-  '/connector-plugins/*/config': { GET: async (asked) => ok(definitionsOf((await described(asked)).keys.filter(isListed))) },
+  '/connector-plugins/*/config': { GET: async (asked) => ok(definitionsOf((await described(asked, 404)).keys.filter(isVisible))) },
   '/connector-plugins/*/config/validate': { PUT: validate },
   '/connector-plugins/*/preview': { POST: preview },
 };
@@ -22,21 +22,23 @@ async function list({ inspector, query, call, hasDetails }: Asked): Promise<Repl
   const all = (await inspector.plugins(call.signal)).toSorted((a, b) => (a.class < b.class ? -1 : 1));
   const kinds = flagOf(query, 'connectorsOnly', true) ? KINDS.slice(0, 2) : KINDS;
   const shown = ({ class: className, type, version = RELEASE, name, names, doc, guarantee }: PluginInfo) => ({
-    ...{ class: className, type, version },
+    class: className,
+    type,
+    version,
     ...(hasDetails && { name, names, documentation: doc, guarantee }),
   });
   return ok(kinds.flatMap((kind) => all.filter(({ type }) => type === kind)).map(shown));
 }
 
-async function described({ inspector, name, call }: Asked) {
+async function described({ inspector, name, call }: Asked, statusIfUnknown: number) {
   const plugin = await inspector.describe(name, call.signal);
   if (plugin !== undefined) return plugin;
-  throw new RestError(400, `Unknown plugin ${quoted(name)}. GET /connector-plugins?connectorsOnly=false lists them.`);
+  throw new RestError(statusIfUnknown, `Unknown plugin ${quoted(name)}. GET /connector-plugins?connectorsOnly=false lists them.`);
 }
 
 async function validate(asked: Asked): Promise<Reply> {
   const config = { 'connector.class': asked.name, ...configIn(asked.body()) };
-  const { names, type } = await described(asked);
+  const { names, type } = await described(asked, 400);
   const given = config['connector.class'].trim();
   if (!names.includes(given))
     throw new RestError(400, `Included connector type ${quoted(given)} does not match request type ${asked.name}`);
@@ -45,6 +47,7 @@ async function validate(asked: Asked): Promise<Reply> {
   const { problems, warnings, guarantee } = validation;
   const keys = keysOf(validation);
   const errors = Map.groupBy(problems, ({ key }) => key);
+  const invisible = new Set(keys.filter((info) => !isVisible(info)).map(({ key }) => key));
   const values = new Map(Object.entries(validation.config));
   const configs = definitionsOf(keys).map((definition, at) => {
     const { name, default_value: fallback } = definition;
@@ -54,7 +57,7 @@ async function validate(asked: Asked): Promise<Reply> {
       value: values.get(name) ?? fallback,
       recommended_values: keys[at]?.values ?? [],
       errors: messages,
-      visible: true,
+      visible: messages.length > 0 || !invisible.has(name),
     };
     return { definition, value };
   });
@@ -78,8 +81,13 @@ function keysOf({ keys, problems }: Validation): KeyInfo[] {
   return [...listed.values()];
 }
 
-function isListed({ type }: KeyInfo): boolean {
-  return !UNLISTED.includes(type);
+/** Kafka lists the keys that are ignored or refused here too, but not those of its clients. */
+function isListed(info: KeyInfo): boolean {
+  return isVisible(info) || !(info.key.endsWith('.') || info.key.includes('.override.'));
+}
+
+function isVisible({ type }: KeyInfo): boolean {
+  return !INVISIBLE.includes(type);
 }
 
 function definitionsOf(keys: readonly KeyInfo[]) {
@@ -89,7 +97,7 @@ function definitionsOf(keys: readonly KeyInfo[]) {
     counts.set(group, order);
     return {
       name: key,
-      type: type === 'enum' ? 'STRING' : type.toUpperCase(),
+      type: type === 'enum' || INVISIBLE.includes(type) ? 'STRING' : type.toUpperCase(),
       required: isRequired,
       default_value: fallback ?? null,
       importance: importance.toUpperCase(),

@@ -1,7 +1,8 @@
 /** A sink's bad records. Each goes to the topic of dead letters with its original bytes, and with Kafka Connect's headers. */
 import { must } from '../../base/assert.ts';
-import { messageOf } from '../../base/errors.ts';
+import { messageOf, sentenceOf } from '../../base/errors.ts';
 import type { Producer, RecordToSend, Record as StoredRecord } from '../../client/index.ts';
+import { ConnectorError, isOutage } from '../api/errors.ts';
 import type { SinkRecord } from '../api/record.ts';
 import type { SinkConfig } from '../config/common.ts';
 import type { Attempt } from './attempt.ts';
@@ -52,7 +53,8 @@ export class DeadLetters {
     const letters = this.#unsent.splice(0);
     await this.#destinations.prepare(topic);
     this.#producer ??= client.producer();
-    for (const result of await this.#producer.sendBatch(topic, letters, { signal })) if (result.status === 'rejected') throw result.reason;
+    for (const result of await this.#producer.sendBatch(topic, letters, { signal }))
+      if (result.status === 'rejected') throw unstored(topic, result.reason);
     progress.deadLetters += letters.length;
   }
 
@@ -76,4 +78,9 @@ export class DeadLetters {
     };
     return Object.entries(values).map(([name, value]) => ({ key: `__connect.errors.${name}`, value: String(value) }));
   }
+}
+
+function unstored(topic: string, error: unknown): unknown {
+  const advice = "Change the topic's settings, or errors.deadletterqueue.topic.name.";
+  return isOutage(error) ? error : new ConnectorError(`The topic ${topic} has refused a dead letter: ${sentenceOf(error)} ${advice}`);
 }

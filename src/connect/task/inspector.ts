@@ -9,6 +9,7 @@ import { ConnectorError, isOutage } from '../api/errors.ts';
 import type { Struct } from '../api/record.ts';
 import type { Findings, Problem, RawConfig, Setting } from '../api/settings.ts';
 import type { System } from '../api/system.ts';
+import { claimsOf, type HashedClaim } from '../config/claims.ts';
 import { groupOf } from '../config/common.ts';
 import { BUILT_IN, classOf, findPlugin, namesOf, type Plugin } from '../config/plugins.ts';
 import { type DeclaredKey, isRequired } from '../config/reader.ts';
@@ -55,6 +56,7 @@ export interface Validation {
   readonly secretKeys: readonly string[];
   /** Set if there is no problem. */
   readonly guarantee: Guarantee | undefined;
+  readonly claims: readonly HashedClaim[];
   /** Set for a sink if there is no problem. */
   readonly group: string | undefined;
 }
@@ -87,14 +89,14 @@ export function inspectorOf(platform: InspectorPlatform): Inspector {
       const { resolved, plugin, declared, problems, warnings, secretKeys, redact } = await resolveConfig(config, platform);
       const own: Partial<Validation> = resolved !== undefined && mayConnect ? await askPlugin(platform, resolved, redact, signal) : {};
       return {
-        ...{
-          plugin: plugin && infoOf(plugin),
-          keys: declared.map(keyInfoOf),
-          config: masked(config, secretKeys),
-          secretKeys: [...secretKeys],
-        },
+        plugin: plugin && infoOf(plugin),
+        keys: declared.map(keyInfoOf),
+        config: masked(config, secretKeys),
+        secretKeys: [...secretKeys],
         problems: [...problems, ...(own.problems ?? [])],
-        warnings: [...warnings, ...(own.warnings ?? [])],
+        // A header has room for only a few, and the connector's own matter more than unknown keys.
+        warnings: [...(own.warnings ?? []), ...warnings],
+        claims: resolved === undefined ? [] : claimsOf(resolved, redact),
         guarantee: resolved && guaranteeOf(resolved),
         group: resolved?.sink && groupOf(resolved.common.name, resolved.sink['consumer.override.group.id']),
       };

@@ -14,6 +14,8 @@ export interface Job {
 
 /** The counts begin at 0 with each job. */
 export interface Report {
+  /** The version of the connector's plugin on this worker. */
+  readonly pluginVersion?: string | undefined;
   /** The records that are stored, or that the sink has written. */
   readonly records: number;
   /** The bad records that `errors.tolerance=all` has left out. */

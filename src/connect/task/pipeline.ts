@@ -6,7 +6,8 @@ import type { Converter, ConverterContext, Transform } from '../api/plugin.ts';
 import type { ConnectRecord, Data, Header, SinkRecord, SourceRecord } from '../api/record.ts';
 import { classOf } from '../config/plugins.ts';
 import type { Part } from '../config/resolve.ts';
-import { type Attempt, systemOf, waitOut } from './attempt.ts';
+import { type Attempt, isOutdated, systemOf, waitOut } from './attempt.ts';
+import { isFaultOfRecord } from './blame.ts';
 
 /** Where a record failed. `stage` has Kafka's names, for the headers of a dead letter. */
 export interface Stage {
@@ -82,16 +83,31 @@ export class Pipeline {
     return this.#readValue(topic, partition, stored, key);
   }
 
-  /** Waits out an outage for up to `errors.retry.timeout`, calling `again`. Returns its result, or why the record is bad. */
+  /** The stage that ran last. */
+  get stage(): Stage {
+    return this.#stage;
+  }
+
+  /**
+   * Waits out an outage for up to `errors.retry.timeout`, calling `again`. Returns its result, or why the record is bad.
+   * @throws an error that is not the record's
+   */
   async recover<Result>(first: unknown, again: () => Eventually<Result>): Promise<{ readonly result: Result } | Failure> {
     const { environment, resolved, signal, progress } = this.#attempt;
     const timeoutMs = resolved.common['errors.retry.timeout'];
     const deadline = timeoutMs < 0 ? Number.POSITIVE_INFINITY : environment.monotonicMs() + timeoutMs;
     for (let error = first, failures = 0; ; failures++) {
-      // A missing right or a wrong address is not the record's fault. Skipping it would skip them all.
-      if (signal.aborted || error instanceof ConnectorError || isDenial(error)) throw error;
-      if (!isOutage(error) || environment.monotonicMs() >= deadline) return { ...this.#stage, error };
+      if (signal.aborted) throw error;
+      if (!isOutage(error)) {
+        if (isFaultOfRecord(error)) return { ...this.#stage, error };
+        throw error;
+      }
+      if (environment.monotonicMs() >= deadline)
+        throw new ConnectorError(
+          `${this.#stage.title} has met an outage: ${sentenceOf(error)} To wait longer, raise errors.retry.timeout.`,
+        );
       await waitOut(this.#attempt, error, failures);
+      if (await isOutdated(this.#attempt)) throw error;
       try {
         const result = await again();
         progress.waiting = undefined;
@@ -199,10 +215,6 @@ function withOrigin(record: ConnectRecord | null, read: SinkRecord): SinkRecord 
 function returned(record: ConnectRecord | null): ConnectRecord | null {
   if (record === null || (typeof record?.topic === 'string' && Array.isArray(record.headers))) return record;
   throw new ConnectorError('A transform returned neither a record nor null. Return a copy, as in `{ ...record, value }`.');
-}
-
-function isDenial(error: unknown): boolean {
-  return /_AUTH(?:ORIZ|ENTIC)ATION_FAILED$/.test(String((error as { readonly code?: unknown } | undefined)?.code));
 }
 
 function converterContextOf({ rights, system, signal }: Attempt, part: Part): ConverterContext {

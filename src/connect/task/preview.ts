@@ -10,6 +10,7 @@ import type { Client, Record as StoredRecord } from '../../client/index.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { utf8Bytes } from '../../values/primitives.ts';
 import type { SourceBatch, SourceDefinition } from '../api/connector.ts';
+import { isOutage } from '../api/errors.ts';
 import { defineTransform } from '../api/plugin.ts';
 import type { ConnectRecord } from '../api/record.ts';
 import type { RawConfig } from '../api/settings.ts';
@@ -18,6 +19,7 @@ import type { Caller } from '../cluster/definition.ts';
 import { type ConfigSources, invalidConfig, type Resolved, resolveConfig, type Step } from '../config/resolve.ts';
 import { type Redact, redacting } from '../config/secrets.ts';
 import { type Attempt, cleanUp, contextOf } from './attempt.ts';
+import { isFaultOfRecord } from './blame.ts';
 import { complete, Pipeline } from './pipeline.ts';
 import { Progress } from './progress.ts';
 import { topicsOf } from './sink-topics.ts';
@@ -108,7 +110,7 @@ export async function preview(platform: PreviewPlatform, request: PreviewRequest
     sessionTimeoutMs: 0,
     supervisor: NO_SUPERVISOR,
     reread: async () => attempt.resolved,
-    resolved: { ...own, converters, common: { ...own.common, 'errors.retry.timeout': 0 } },
+    resolved: { ...own, converters },
     job: { connector: config.name, config, owner: request.caller, task: undefined },
     log: redacting(platform.log, redact),
     rights: new Rights(platform, request.caller),
@@ -201,7 +203,13 @@ async function fromSource(attempt: Attempt, plugin: SourceDefinition): Promise<I
     const [share] = (await plugin.tasks?.(context, 1)) ?? [{}];
     if (share === undefined) return `The source has nothing to read. ${ELSE}`;
     const reading = plugin.read({
-      ...{ ...context, task: 0, share, offset: () => undefined, reportLag() {}, destination: undefined },
+      ...context,
+      task: 0,
+      share,
+      offset: () => undefined,
+      offsets: () => [],
+      reportLag() {},
+      destination: undefined,
       retry: (work) => work(),
       decodeKafkaFetch: (fetched) => attempt.client.decodeKafkaFetch(fetched),
     });
@@ -242,8 +250,8 @@ async function stepsOf(attempt: Attempt, input: Input): Promise<PreviewStep[]> {
     await ('record' in input ? pipeline.toBytes(input.record) : pipeline.fromBytes(input.topic, input.partition, input.stored));
     return seen.length < aliases.length ? [...seen, last()] : seen;
   } catch (error) {
-    const failure = await pipeline.recover(error, () => null);
-    const message = `${'title' in failure ? failure.title : 'It'} failed: ${sentenceOf(error)}`;
+    if (attempt.signal.aborted || !(isOutage(error) || isFaultOfRecord(error))) throw error;
+    const message = `${pipeline.stage.title} failed: ${sentenceOf(error)}`;
     return [...seen, { ...last(), error: redact(message).slice(0, MAX_TEXT) }];
   }
 }

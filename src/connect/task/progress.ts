@@ -20,9 +20,9 @@ export class Progress {
   readonly #warnings = new Map<string, string>();
   #timer: Timer | undefined;
   readonly #environment: Environment;
-  readonly #supervisor: Supervisor;
+  readonly #supervisor: Pick<Supervisor, 'report'>;
 
-  constructor(environment: Environment, supervisor: Supervisor) {
+  constructor(environment: Environment, supervisor: Pick<Supervisor, 'report'>) {
     this.#environment = environment;
     this.#supervisor = supervisor;
     this.#tick();

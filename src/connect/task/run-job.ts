@@ -7,11 +7,13 @@ import { abortError, onAbort } from '../../base/abort.ts';
 import type { Timer } from '../../base/environment.ts';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
-import { causesOf, isOutage, LoginError } from '../api/errors.ts';
+import { RELEASE } from '../../base/release.ts';
+import { isOutage } from '../api/errors.ts';
 import type { System } from '../api/system.ts';
 import type { ConfigSources } from '../config/resolve.ts';
 import { type Redact, redacting } from '../config/secrets.ts';
 import { isOutdated, type JobParts, showWaiting, waitOut } from './attempt.ts';
+import { isRefusedLogin } from './blame.ts';
 import type { Job, Supervisor } from './job.ts';
 import { readJobConfig } from './job-config.ts';
 import { planTasks } from './planner.ts';
@@ -43,7 +45,8 @@ export async function runJob(platform: JobPlatform, job: Job, supervisor: Superv
   const { client, environment, system, sessionTimeoutMs } = platform;
   const { first, hasPlaceholders, redact, reread } = await readJobConfig(job.config, platform);
   const log = redacting(platform.log.child({ connector: job.connector, task: job.task?.number }), redact);
-  const progress = new Progress(environment, supervisor);
+  const pluginVersion = first.plugin.version ?? RELEASE;
+  const progress = new Progress(environment, { report: (report) => supervisor.report({ ...report, pluginVersion }) });
   const rights = new Rights(platform, job.owner);
   const lasting = { client, environment, log, system, sessionTimeoutMs, job, reread, redact, rights, supervisor, progress, stopping };
   // A wait in vain is followed by one more try, because the other system may have got the secret later than the worker.
@@ -66,10 +69,6 @@ export async function runJob(platform: JobPlatform, job: Job, supervisor: Superv
   } finally {
     progress.close();
   }
-}
-
-function isRefusedLogin(error: unknown): boolean {
-  return causesOf(error).some((each) => each instanceof LoginError);
 }
 
 /** Returns whether a placeholder got a new value in time. It does not try the old one meanwhile, which could lock the account. */

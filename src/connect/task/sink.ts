@@ -4,13 +4,15 @@ import { must } from '../../base/assert.ts';
 import { pause } from '../../base/pause.ts';
 import type { ReceivedBatch, ReceivedRecord, Record as StoredRecord, Subscription } from '../../client/index.ts';
 import type { SinkContext, SinkDefinition } from '../api/connector.ts';
-import { ConnectorError, OutageError } from '../api/errors.ts';
+import { ConnectorError, isOutage, OutageError } from '../api/errors.ts';
 import type { SinkRecord } from '../api/record.ts';
 import type { ConfigOf, Settings } from '../api/settings.ts';
 import { groupOf, type SinkConfig } from '../config/common.ts';
 import { classOf } from '../config/plugins.ts';
 import { type Attempt, cleanUp, taskContextOf } from './attempt.ts';
 import { Backlog } from './backlog.ts';
+import { isRefusedLogin } from './blame.ts';
+import { conversionOf } from './conversion.ts';
 import { DeadLetters } from './dead-letters.ts';
 import { HeldRecords } from './held-records.ts';
 import { Pipeline } from './pipeline.ts';
@@ -52,7 +54,10 @@ async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer
   const topics = await topicsOf(attempt, sink);
   if (topics.length === 0) return pause(environment, MATCH_MS, stopping);
   const subscription = client.subscribe(topics, {
-    ...{ group, sessionTimeoutMs, ack: 'manual', creditBytes: MAX_BACKLOG_BYTES },
+    group,
+    sessionTimeoutMs,
+    ack: 'manual',
+    creditBytes: MAX_BACKLOG_BYTES,
     clientId: `connector-consumer-${job.connector}-${job.task?.number}`,
     from: sink['consumer.override.auto.offset.reset'] === 'latest' ? 'end' : 'beginning',
     isolation: sink['consumer.override.isolation.level'],
@@ -134,6 +139,11 @@ class SinkWriter {
       reject: (record, error) => this.#reject(record, error, false),
       skip: (record, error) => this.#reject(record, error, true),
       topicId: (origin) => this.held.topicIdOf(origin),
+      conversion: conversionOf(attempt.resolved),
+      isStale: () => this.#isStale(),
+      countSkipped(records) {
+        attempt.progress.skipped += records;
+      },
     };
     this.#deadLetters = new DeadLetters(attempt, (origin) => this.held.topicIdOf(origin));
     const limits = [this.#plugin.batchSize?.(config), sink?.['consumer.override.max.poll.records']].filter((each) => each !== undefined);
@@ -223,8 +233,9 @@ class SinkWriter {
   async #flush(next?: number): Promise<void> {
     const { progress, signal, stopping } = this.#attempt;
     await this.#write();
-    if (this.#plugin.flush !== undefined) await abortable(Promise.resolve(this.#plugin.flush(this.#context, this.#state)), signal);
+    // The dead letters go first, because what the sink stores may say that all records up to an offset are dealt with.
     await this.#deadLetters.flush();
+    if (this.#plugin.flush !== undefined) await abortable(Promise.resolve(this.#plugin.flush(this.#context, this.#state)), signal);
     const heldBefore = this.held.count;
     if (this.#plugin.held !== undefined) this.held.update(this.#plugin.held(this.#state));
     progress.succeeded(this.#taken + heldBefore - this.held.count);
@@ -243,6 +254,7 @@ class SinkWriter {
   }
 
   #reject({ origin }: SinkRecord, error: Error, isTolerated: boolean): void {
+    if (!isTolerated && (isOutage(error) || isRefusedLogin(error))) throw error;
     this.#stored ??= this.#decodeAgain();
     const stored = this.#stored.get(origin);
     if (stored === undefined) throw new ConnectorError('The sink rejected a record that is not in the batch that it is writing.');

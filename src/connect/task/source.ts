@@ -17,6 +17,7 @@ import { offsetKey, offsetRecord, readOffsets } from '../cluster/source-offsets.
 import { topicProblem } from '../config/common.ts';
 import { type Attempt, cleanUp, taskContextOf } from './attempt.ts';
 import { Backlog } from './backlog.ts';
+import { isFaultOfRecord } from './blame.ts';
 import { Destinations, specByRules } from './destinations.ts';
 import { complete, type Failure, type Outgoing, Pipeline, tolerate } from './pipeline.ts';
 import { destinationOf } from './source-destination.ts';
@@ -88,6 +89,7 @@ async function takeOver(attempt: Attempt, producer: Producer, destinations: Dest
   return {
     ...taskContextOf(attempt),
     offset: (partition) => offsets.get(offsetKey(job.connector, partition))?.offset,
+    offsets: () => [...offsets.values()],
     destination: destinationOf(attempt, destinations),
     decodeKafkaFetch: (fetched) => attempt.client.decodeKafkaFetch(fetched),
     reportLag: (ms) => {
@@ -147,7 +149,7 @@ async function store(attempt: Attempt, producer: Producer, destinations: Destina
       for (const topic of records.topics)
         if (!limits.has(topic)) limits.set(topic, topicProblem(topic) ? 0 : await destinations.prepare(topic));
     const isEmpty = limits.size === 0 && batches.every(({ offset }) => offset === undefined);
-    progress.succeeded(isEmpty ? 0 : await producer.transaction((tx) => send(attempt, tx, batches, limits), { signal }));
+    progress.succeeded(isEmpty ? 0 : await producer.transaction((tx) => send(attempt, tx, batches, limits, destinations), { signal }));
     slabs.release(batches.map(({ records }) => records));
     for (const [topic, limit] of limits) if (limit > 0) progress.topics.add(topic);
     for (const { onStored, onPlaced, sent } of batches) {
@@ -162,18 +164,28 @@ async function send(
   attempt: Attempt,
   tx: Transaction,
   batches: readonly Converted[],
-  limits: ReadonlyMap<string, number>,
+  limits: Map<string, number>,
+  destinations: Destinations,
 ): Promise<number> {
   const isCompressed = attempt.resolved.source?.['producer.override.compression.type'] !== 'none';
   const offsets = new Map<string, RecordToSend>();
+  const confirmed = new Set<string>();
   let count = 0;
   for (const batch of batches) {
     const { records, offset, onPlaced } = batch;
     const before = count;
     let first: Promise<Position> | undefined;
     for (const record of records) {
+      let misfit = misfitOf(record, limits, isCompressed);
+      if (misfit !== undefined && limits.get(record.topic) !== 0 && !confirmed.has(record.topic)) {
+        // The limit may have been raised since the task learned it.
+        confirmed.add(record.topic);
+        destinations.forget(record.topic);
+        limits.set(record.topic, await destinations.prepare(record.topic));
+        misfit = misfitOf(record, limits, isCompressed);
+      }
       try {
-        checkFit(record, limits.get(record.topic) ?? 0, isCompressed);
+        if (misfit !== undefined) throw new DataError(misfit);
         if (onPlaced !== undefined && first === undefined) {
           // A record that has to wait for room could be overtaken by the next.
           await tx.ready();
@@ -183,11 +195,7 @@ async function send(
         } else while (!tx.enqueue(record.topic, record)) await tx.ready();
         count++;
       } catch (error) {
-        if (
-          tx.signal.aborted ||
-          !(error instanceof FlotillaError && /^(?:MESSAGE_TOO_LARGE|INVALID_(?:RECORD|TIMESTAMP))$/.test(error.code))
-        )
-          throw error;
+        if (tx.signal.aborted || !(error instanceof FlotillaError && isFaultOfRecord(error))) throw error;
         skip(attempt, { ...PRODUCER, error }, record.topic, offset);
       }
     }
@@ -203,9 +211,11 @@ function isData(data: unknown): boolean {
 }
 
 /** A broker's refusal would abort the whole transaction, and could not say which record to skip. */
-function checkFit({ topic, key, value, headers }: PackedRecord<Outgoing>, limit: number, isCompressed: boolean): void {
-  if (limit === 0) throw new DataError(`${topicProblem(topic)} Rename it with the transform RegexRouter.`);
+function misfitOf(record: PackedRecord<Outgoing>, limits: ReadonlyMap<string, number>, isCompressed: boolean): string | undefined {
+  const { topic, key, value, headers } = record;
+  const limit = limits.get(topic) ?? 0;
+  if (limit === 0) return `${topicProblem(topic)} Rename it with the transform RegexRouter.`;
   const size = (key?.length ?? 0) + (value?.length ?? 0) + headerBytes(headers);
-  if (!isCompressed && size + FRAMING > limit)
-    throw new DataError(`The record has ${size} bytes, and the topic's max.message.bytes is ${limit}.`);
+  if (isCompressed || size + FRAMING <= limit) return undefined;
+  return `The record has ${size} bytes, and the topic's max.message.bytes is ${limit}.`;
 }

@@ -3,6 +3,7 @@ import { TestConnect } from 'flotilla/connect/testing';
 import { TestCluster } from 'flotilla/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type Logger, type LogLevel, silentLogger } from '../../../src/base/environment.ts';
+import { RELEASE } from '../../../src/base/release.ts';
 import { ConnectRuntime } from '../../../src/connect/cluster/runtime.ts';
 import { installed } from '../../../src/connect/config/plugins.ts';
 import { answer, type RestRequest } from '../../../src/connect/rest/api.ts';
@@ -14,12 +15,14 @@ import { MockSystem } from '../mock-system.ts';
 const SECRET = 'open-sesame-42';
 const SOURCE = { 'connector.class': 'com.example.MockSourceConnector', topic: 'rows' };
 const SINK = { 'connector.class': 'MockSink', topics: 'rows' };
-const WORKER = { worker_id: 'worker-1:8083', version: null };
+const WORKER = { worker_id: 'worker-1:8083', version: RELEASE };
 
 const bookmark = defineSource({
   name: 'bookmark',
+  version: '1.2.3',
   doc: 'Takes any offset, and reads nothing.',
   config: { mode: { type: 'enum', values: ['fast', 'safe'], default: 'safe', doc: 'A choice.' } },
+  validate: ({ config }) => ({ warnings: config.mode === 'fast' ? [{ key: 'mode', message: 'It may lose rows.' }] : [] }),
   async *read() {},
 });
 
@@ -223,6 +226,30 @@ describe('plugins', () => {
       ]);
   });
 
+  it('have their version in the status, also while the connector is stopped', async () => {
+    const { call, reaches } = await start();
+    await call('PUT /connectors/in/config', { 'connector.class': 'bookmark' });
+    await reaches('in', { tasks: [{ state: 'RUNNING', version: '1.2.3' }] });
+    await call('PUT /connectors/in/stop');
+    await reaches('in', { connector: { state: 'STOPPED', version: '1.2.3' } });
+  });
+
+  it('warn in the answer to a creation, however many keys are unknown', async () => {
+    const { call } = await start();
+    const config = { 'connector.class': 'bookmark', mode: 'fast', a: 1, b: 1, c: 1, d: 1, e: 1 };
+    const { headers, json } = await call('POST /connectors?details=true', { name: 'in', config });
+    expect(headers['warning']).toContain('299 - "mode: It may lose rows."');
+    expect(json.warnings).toContainEqual({ key: 'mode', message: 'It may lose rows.' });
+  });
+
+  it('list the keys that are ignored or refused in a validation, as not visible', async () => {
+    const { call } = await start();
+    const { configs } = (await call('PUT /connector-plugins/bookmark/config/validate', { name: 'a' })).json;
+    const byName = Object.fromEntries(configs.map((each: { value: { name: string } }) => [each.value.name, each]));
+    const hidden = { definition: { type: 'STRING' }, value: { visible: false } };
+    expect(byName).toMatchObject({ 'tasks.max.enforce': hidden, 'offsets.storage.topic': hidden, mode: { value: { visible: true } } });
+  });
+
   it('validate a configuration, with an entry for each error', async () => {
     const { call } = await start();
     const given = { name: 'a', mode: 'slow', 'producer.override.bootstrap.servers': 'other:9092', mdoe: 'fast' };
@@ -304,7 +331,7 @@ it('a wrong call is told what is wrong', async () => {
     ['PATCH /connectors/orders/offsets', { offsets: [] }, 400, 'use DELETE'],
     ['PATCH /connectors/orders/offsets', { offsets: [{ partition: {} }] }, 400, 'offsets[0].offset'],
     ['PATCH /connectors/orders/offsets', { offsets: [{ partition: {}, offset: {} }] }, 400, 'needs a position'],
-    ['GET /connector-plugins/none/config', '', 400, 'Unknown plugin'],
+    ['GET /connector-plugins/none/config', '', 404, 'Unknown plugin'],
     ['PUT /connector-plugins/MockSink/config/validate', SOURCE, 400, 'does not match'],
     ['PUT /connector-plugins/JsonConverter/config/validate', {}, 400, 'is a converter'],
     ['PUT /admin/loggers/root', { level: 'LOUD' }, 404, 'Use DEBUG'],

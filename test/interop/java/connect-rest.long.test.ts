@@ -213,7 +213,7 @@ test('plugins and loggers', async () => {
     await same(`GET /connector-plugins/${name}/config`, undefined, (keys) =>
       described(keys.find((key: { name: string }) => key.name === 'topic')),
     );
-  await same('GET /connector-plugins/None/config');
+  await differs('GET /connector-plugins/None/config', undefined, [400, 404]);
   const validated: View = ({ configs, groups, ...rest }) => {
     const values: { name: string; errors: string[] }[] = configs.map(({ value }: { value: object }) => value);
     const wrong = values.filter(({ errors }) => errors.length > 0).map(({ name }) => name);
@@ -234,6 +234,23 @@ test('plugins and loggers', async () => {
     SINK,
   ])
     await same(validate, { ...SOURCE, ...more }, validated);
+  const validateSink = 'PUT /connector-plugins/FileStreamSink/config/validate';
+  for (const more of [{ topics: '' }, { 'topics.regex': 'l.*' }, { 'errors.deadletterqueue.topic.name': 'lines' }])
+    await same(validateSink, { ...SINK, name: 'v', ...more }, validated);
+  const steps = {
+    transforms: 't',
+    'transforms.t.type': 'org.apache.kafka.connect.transforms.Filter',
+    predicates: 'p',
+    'predicates.p.type': 'org.apache.kafka.connect.transforms.predicates.RecordIsTombstone',
+  };
+  for (const [line, config] of Object.entries({ [validate]: SOURCE, [validateSink]: { ...SINK, ...steps } })) {
+    const keysAt = async (url: string): Promise<string[]> =>
+      JSON.parse((await call(url, line, { ...config, name: 'v' })).text).configs.map(
+        ({ value }: { value: { name: string } }) => value.name,
+      );
+    const own = await keysAt(ours);
+    expect.soft((await keysAt(kafka)).filter((key) => !own.includes(key))).toEqual([]);
+  }
   await differs(validate, { name: 'v' }, [500, 200]);
   await differs('PUT /connector-plugins/None/config/validate', { 'connector.class': 'None' }, [500, 400]);
   await same('GET /admin/loggers', undefined, (all) => fieldsOf(Object.values<object>(all)[0] ?? {}));

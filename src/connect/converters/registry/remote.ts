@@ -5,7 +5,7 @@ import { isObject } from '../../../base/json/exact.ts';
 import type { RegisteredSchema, SchemaReference } from '../../../client/index.ts';
 import type { SchemaType } from '../../../schema/types.ts';
 import { utf8Bytes, utf8Of } from '../../../values/primitives.ts';
-import { ConnectorError, DataError, isOutage, OutageError } from '../../api/errors.ts';
+import { ConnectorError, DataError, isOutage, LoginError, OutageError } from '../../api/errors.ts';
 import type { ConverterContext } from '../../api/plugin.ts';
 import type { HttpAnswer } from '../../api/system.ts';
 import type { RegistryConfig } from './keys.ts';
@@ -27,6 +27,8 @@ type Json = Readonly<Record<string, unknown>>;
 const MEDIA_TYPE = 'application/vnd.schemaregistry.v1+json';
 const MAX_ANSWER_BYTES = 16 << 20;
 const MAX_MESSAGE = 2_000;
+/** The schema is invalid, or too large. */
+const BAD_SCHEMA: readonly unknown[] = [42_201, 42_209];
 
 export class RemoteRegistry implements Registry {
   readonly #config: RegistryConfig;
@@ -112,10 +114,11 @@ export class RemoteRegistry implements Registry {
     const answered = `The schema registry at ${origin} answered ${status}${reason}`;
     if (status === 408 || status === 429 || status >= 500) throw new OutageError(answered);
     if (status === 401 || status === 403)
-      throw new ConnectorError(`${answered} Check ${this.#context.part}.converter.basic.auth.user.info and that user's rights.`);
+      throw new LoginError(`${answered} Check ${this.#context.part}.converter.basic.auth.user.info and that user's rights.`);
     // A bare 404 means a wrong address. Taking it for a missing schema would skip every record.
     if (status === 404 && /^404\d\d$/.test(`${json?.['error_code']}`)) throw new FlotillaError('SCHEMA_NOT_FOUND', answered);
-    if (status === 409 || status === 422) throw new DataError(answered);
+    if (status === 409 || BAD_SCHEMA.includes(json?.['error_code'])) throw new DataError(answered);
+    if (status === 422) throw new ConnectorError(`${answered} Check the subject's name and its mode.`);
     throw this.#wrongAddress(answered);
   }
 

@@ -1,0 +1,30 @@
+/** Keeps two connectors from using what only one can have. */
+import { murmur2 } from '../../record/partitioner.ts';
+import { utf8Bytes } from '../../values/primitives.ts';
+import type { Claim } from '../api/connector.ts';
+import type { Problem } from '../api/settings.ts';
+import type { Resolved } from './resolve.ts';
+import type { Redact } from './secrets.ts';
+
+export interface HashedClaim extends Claim {
+  /** Only this is stored, because the text may have the value of a placeholder. */
+  readonly hash: string;
+}
+
+export function claimsOf({ plugin, config, common }: Resolved, redact: Redact): HashedClaim[] {
+  const claims = plugin.claims?.(config, common.name, common['tasks.max']) ?? [];
+  // Thousands of claims would collide in 32 bits.
+  const hashOf = (what: string) => [what, ` ${what}`].map((text) => murmur2(utf8Bytes(text))).join();
+  return claims.map(({ key, what }) => ({ key, what: redact(what), hash: hashOf(what) }));
+}
+
+/** It does not name the other connector, which the caller may have no right to see. */
+export function claimProblems(
+  name: string | undefined,
+  claims: readonly HashedClaim[],
+  connectors: ReadonlyMap<string, { readonly claims?: readonly string[] }>,
+): Problem[] {
+  const taken = new Set([...connectors].flatMap(([other, definition]) => (other === name ? [] : (definition.claims ?? []))));
+  const clash = claims.find(({ hash }) => taken.has(hash));
+  return clash === undefined ? [] : [{ key: clash.key, message: `Another connector uses ${clash.what}. Change ${clash.key}.` }];
+}

@@ -1,0 +1,22 @@
+/** Implements `SinkContext.conversion`. Sinks store its hash, so it must not change with the version of Flotilla. */
+import type { PluginDefinition } from '../api/plugin.ts';
+import type { Settings } from '../api/settings.ts';
+import type { Configured, Resolved } from '../config/resolve.ts';
+
+export function conversionOf({ sink, converters, steps }: Resolved): string {
+  return JSON.stringify([
+    sink?.['consumer.override.isolation.level'],
+    [converters.key, converters.value, converters.header].map(described),
+    steps.map((step) => [described(step), step.predicate && described(step.predicate), step.negate]),
+  ]);
+}
+
+/** It leaves out defaults, because a later version may have more keys. */
+function described({ plugin, config }: Configured<Pick<PluginDefinition<Settings>, 'name' | 'config'>>): unknown {
+  const chosen = Object.entries(config).filter(([key, value]) => {
+    const setting = plugin.config[key];
+    const fallback = setting !== undefined && 'default' in setting ? setting.default : {};
+    return setting?.type !== 'password' && JSON.stringify(value ?? null) !== JSON.stringify(fallback);
+  });
+  return [plugin.name, chosen.sort(([a], [b]) => (a < b ? -1 : 1))];
+}
