@@ -34,7 +34,7 @@ test('the sink writes each record exactly once', async () => {
 test('a replaced task and its successor can write the same record at the same time', async () => {
   const directory = newDirectory();
   const record = { origin: { topic: 'records', partition: 0, offset: 7 }, valueSchema: undefined, value: { id: 7 } };
-  const context = { config: { directory }, realPath: async (path: string) => path };
+  const context = { config: { directory }, realPath: async (path: string) => path, topicId: () => 'id' };
   await Promise.all([1, 2, 3, 4].map(() => spoolSink.write([record as never], context as never, undefined)));
-  expect(readdirSync(directory)).toEqual(['records-0-000000000007.json']);
+  expect(readdirSync(directory)).toEqual(['records-id-0-000000000007.json']);
 });

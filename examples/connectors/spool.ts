@@ -29,9 +29,11 @@ export const spoolSink = defineSink({
   doc: 'Writes each record to a file that is named after its offset, so a repeat changes nothing.',
   guarantee: 'exactly-once',
   config: { directory: { type: 'string', doc: 'Where the files go.' } },
-  async write(records, { config, realPath }) {
+  async write(records, { config, realPath, topicId }) {
     for (const { origin, valueSchema, value } of records) {
-      const name = `${config.directory}/${origin.topic}-${origin.partition}-${String(origin.offset).padStart(12, '0')}`;
+      // The offsets begin again when a topic is created again, but its id is new.
+      const partition = `${origin.topic}-${topicId(origin)}-${origin.partition}`;
+      const name = `${config.directory}/${partition}-${String(origin.offset).padStart(12, '0')}`;
       // A task that was replaced may still be writing this record, so each attempt has its own temporary file.
       const [unfinished, finished] = [await realPath(`${name}.${randomUUID()}.tmp`), await realPath(`${name}.json`)];
       await writeFile(unfinished, plainJson(valueSchema, value), { flush: true });
