@@ -285,7 +285,8 @@ describe('the house is in order', () => {
         // No library is installed for the common folder, so it may name only their types.
         const code = folder === common ? text.replaceAll(/^import type [^;]+ from '[^.][^']*';|typeof import\('[^.][^']*'\)/gm, '') : text;
         const targets = [...code.matchAll(/(?:\bfrom |\bimport\()'([^' ]+)'[;)]/g)].map(([, target = '']) => target);
-        const isOwn = (target: string) => target.startsWith('.') && [folder, common].some((each) => resolve(dirname(path), target).startsWith(each));
+        const isOwn = (target: string) =>
+          target.startsWith('.') && [folder, common].some((each) => resolve(dirname(path), target).startsWith(each));
         const foreign = targets.filter((target) => !(/^(?:flotilla\/connect$|node:)/.test(target) || isOwn(target) || isPinned(target)));
         return foreign.map((target) => `${relative(root, path)} imports ${target}`);
       });

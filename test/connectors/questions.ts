@@ -117,7 +117,8 @@ async function startWorker(plugin: SinkDefinition | SourceDefinition, place: Any
   const provided: Record<string, string> = {};
   const worker = await startConnect({ plugins: [plugin], provided, fileRoots: place.fileRoots });
   const common = { 'connector.class': plugin.name, ...QUICK, ...(plugin.kind === 'sink' && { topics: 'records' }) };
-  const createNamed = (name: string, config: GivenConfig) => worker.connect.create(name, { ...common, ...config, 'errors.tolerance': 'all' });
+  const createNamed = (name: string, config: GivenConfig) =>
+    worker.connect.create(name, { ...common, ...config, 'errors.tolerance': 'all' });
   const create = (more?: GivenConfig) => createNamed('c', { ...place.config, ...more });
   const until = (condition: () => unknown) => worker.cluster.until(condition, '1m');
   const waits = () => until(async () => expect(await worker.task()).toMatchObject({ state: 'RUNNING', waiting: expect.any(String) }));
