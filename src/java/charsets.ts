@@ -90,24 +90,9 @@ function codePage(label: string): Charset {
   return singleByte((byte) => webCharacter(label, byte).replace(/[\p{Cc}\p{Co}]/u, REPLACEMENT));
 }
 
-/** ASCII, and characters of one or two bytes. JavaScript only decodes these, so the table for writing comes from decoding every code. */
-function doubleByte(label: string): Charset {
-  const decoder = new TextDecoder(label);
-  const codes = new Map<string, readonly number[]>();
-  const learn = (...code: number[]) => {
-    const character = decoder.decode(Uint8Array.from(code));
-    if (character.length === 1 && character !== REPLACEMENT && !codes.has(character)) codes.set(character, code);
-  };
-  for (let byte = 0; byte <= 0xff; byte++) learn(byte);
-  for (let lead = 0x81; lead < 0xff; lead++) for (let trail = 0x40; trail < 0xff; trail++) learn(lead, trail);
-  return {
-    decode: (bytes) => decoder.decode(bytes),
-    encode: (text) => Uint8Array.from([...text].flatMap((character) => codes.get(character) ?? QUESTION_MARK)),
-  };
-}
-
 type Entry = readonly [make: (name: string) => Charset, name: string, ...aliases: string[]];
 
+/** Node's tables for Chinese, Japanese and Korean differ from Java's, so they would change some characters. */
 const CHARSETS: readonly Entry[] = [
   [() => UTF_8, 'UTF-8'],
   [markedUtf16, 'UTF-16', 'Unicode', 'UnicodeBig'],
@@ -123,14 +108,7 @@ const CHARSETS: readonly Entry[] = [
   ...[3, 4, 5, 6, 7, 8, 9, 13].map((part): Entry => [iso, `ISO-8859-${part}`]),
   ...[1250, 1251, 1252, 1253, 1254, 1255, 1256, 1257, 1258].map((page): Entry => [codePage, `windows-${page}`, `Cp${page}`]),
   [codePage, 'KOI8-R'],
-  [codePage, 'KOI8-U'],
   [codePage, 'IBM866', 'Cp866'],
-  [doubleByte, 'Shift_JIS', 'SJIS'],
-  [doubleByte, 'windows-31j', 'MS932'],
-  [doubleByte, 'EUC-JP'],
-  [doubleByte, 'EUC-KR'],
-  [doubleByte, 'GBK', 'Cp936'],
-  [doubleByte, 'Big5'],
 ];
 
 export const CHARSET_NAMES: readonly string[] = CHARSETS.map(([, name]) => name);

@@ -63,7 +63,6 @@ describe('the converters of one scalar', () => {
     ['UTF-32', '😀', '0001f600'],
     ['Cp1252', '€', '80'],
     ['ISO8859_9', '\x80ğ', '80f0'],
-    ['Shift_JIS', 'a日ｱ', '6193fab1'],
     ['', 'é', 'c3a9'],
   ])('convert text in %j: %j', async (encoding, text, hex) => {
     const { write, read } = await configured('StringConverter', { 'converter.encoding': encoding });
