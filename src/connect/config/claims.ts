@@ -1,5 +1,4 @@
 /** Keeps two connectors from using what only one can have. */
-import { murmur2 } from '../../record/partitioner.ts';
 import { utf8Bytes } from '../../values/primitives.ts';
 import type { Claim } from '../api/connector.ts';
 import type { Problem } from '../api/settings.ts';
@@ -13,9 +12,14 @@ export interface HashedClaim extends Claim {
 
 export function claimsOf({ plugin, config, common }: Resolved, redact: Redact): HashedClaim[] {
   const claims = plugin.claims?.(config, common.name, common['tasks.max']) ?? [];
-  // Thousands of claims would collide in 32 bits.
-  const hashOf = (what: string) => [what, ` ${what}`].map((text) => murmur2(utf8Bytes(text))).join();
   return claims.map(({ key, what }) => ({ key, what: redact(what), hash: hashOf(what) }));
+}
+
+/** FNV-1a, with 64 bits. */
+function hashOf(text: string): string {
+  let hash = 0xcbf29ce484222325n;
+  for (const byte of utf8Bytes(text)) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
+  return hash.toString(16);
 }
 
 /** It does not name the other connector, which the caller may have no right to see. */
