@@ -4,7 +4,7 @@ import { concat, copyOf } from '../../base/bytes.ts';
 export interface NewFile {
   readonly directory: string;
   readonly name: string;
-  /** Short ASCII text to store with the file. It says what wrote the file, and where it ends. */
+  /** ASCII text to store with the file: the connector's name, and up to 700 bytes that say which records the file has. */
   readonly mark: string;
   /** Names the partition that the file's records are from, such as `orders+0`. */
   readonly source: string;
@@ -38,7 +38,10 @@ export interface FileStore {
   create(file: NewFile): Promise<boolean>;
   /** Yields all files below a directory. */
   files(directory: string): AsyncIterable<StoredFile>;
-  /** Returns the bytes from `start` to before `end`. @throws OutageError also if the file has changed or is gone */
+  /**
+   * Returns the bytes from `start` to before `end`.
+   * @throws OutageError also if the file has changed or is gone; DataError if this file alone is out of reach, as one in an archive is
+   */
   read(file: StoredFile, start: number, end: number): Promise<Uint8Array>;
 }
 

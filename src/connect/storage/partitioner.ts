@@ -10,7 +10,7 @@ import type { Data, SinkRecord } from '../api/record.ts';
 import { fieldOf, isStruct, kindOf } from '../converters/fit.ts';
 import { plainJson } from '../converters/json/write.ts';
 import { escaped, joined } from './paths.ts';
-import { partitionerOf, pathPatternOf, type SinkConfig } from './settings.ts';
+import { isByWallClock, partitionerOf, pathPatternOf, type SinkConfig } from './settings.ts';
 
 const DAY_MS = 86_400_000;
 const DAILY = "'year'=YYYY/'month'=MM/'day'=dd";
@@ -45,6 +45,18 @@ export class Partitioner {
     else if (kind === 'field') this.#below = (record) => config['partition.field.name'].map((name) => partOf(record, name)).join('/');
     else if (kind === 'timebased') this.#below = this.#byTime(config['path.format'], config['partition.duration.ms']);
     else this.#below = kind === 'daily' ? this.#byTime(DAILY, DAY_MS) : this.#byTime(`${DAILY}/'hour'=HH`, 3_600_000);
+  }
+
+  /** The settings that decide a record's directory, and whether it gets one. Undefined if the clock decides. */
+  get rule(): readonly unknown[] | undefined {
+    const config = this.#config;
+    if (isByWallClock(config)) return undefined;
+    const kind = partitionerOf(config);
+    const timeField = this.#needsTime && config['timestamp.extractor'] === 'RecordField' && config['timestamp.field'];
+    const rule = [joined(config['topics.dir']), kind, timeField];
+    if (kind === 'default') return rule;
+    if (kind === 'field') return [...rule, config['partition.field.name']];
+    return [...rule, config.timezone, config['path.format'], config['partition.duration.ms']];
   }
 
   /** Returns 0 if nothing depends on it. @throws DataError */

@@ -1,15 +1,15 @@
 /**
- * The files of one partition in one directory. Each begins after the one before it ends, and none is ever replaced. So the newest file says
- * which records are stored, wherever a task begins to read. Two tasks that hold the partition begin their next file with the same record,
- * and only one of them can create it.
- *
- * A file's mark is `LAST TOPIC-ID CONNECTOR`, with the connector's name escaped as in a URL.
+ * The files of one partition in one directory. A record is skipped only if the mark of one of them proves that it is stored, and none is
+ * ever replaced. Two tasks that hold the partition begin their next file with the same record, and only one of them can create it. A mark
+ * always proves its file's first record, so no new file needs the name of an old one.
  */
+import { concurrently } from '../../base/concurrently.ts';
 import type { SinkContext } from '../api/connector.ts';
 import { ConnectorError, OutageError } from '../api/errors.ts';
 import type { FileStore } from '../api/file-store.ts';
 import type { Schema } from '../api/record.ts';
 import type { FileFormat, RowWriter } from './formats/format.ts';
+import { type OffsetRange, type Offsets, parseMark } from './mark.ts';
 import { type FileName, joined, parseName } from './paths.ts';
 import type { SinkConfig } from './settings.ts';
 import type { SpooledRows } from './spool.ts';
@@ -18,8 +18,7 @@ export interface OpenFile {
   readonly schema: Schema | undefined;
   readonly writer: RowWriter;
   readonly rows: SpooledRows;
-  readonly first: number;
-  last: number;
+  readonly offsets: Offsets;
   /** It ends when the clock, or the time of its partition, gets here. */
   readonly endWallMs: number;
   readonly endTimeMs: number;
@@ -31,11 +30,19 @@ export interface Target {
   readonly store: FileStore;
   readonly format: FileFormat;
   readonly namesLastOffset: boolean;
+  /** See `routingOf`. Undefined if a record that is read again may go to another directory. */
+  readonly routing: string | undefined;
 }
 
+interface Listed extends FileName {
+  readonly path: string;
+}
+
+const MARKS_AT_ONCE = 4;
+/** Names sort by number only at the same length, which shorter offsets soon outgrow. */
+const SORTED_DIGITS = 10;
+
 export class Series {
-  /** The offset up to which its records are stored or held. Undefined before {@link resume}. */
-  last: number | undefined;
   /** The file that takes more records. */
   open: OpenFile | undefined;
   /** The files that wait to be stored, oldest first. */
@@ -44,6 +51,10 @@ export class Series {
   readonly #directory: string;
   readonly #source: string;
   readonly #writer: string;
+  /** The stored files that the records have not reached, newest first. Undefined until they are listed. */
+  #ahead: Listed[] | undefined;
+  /** What the other files prove, latest first. */
+  #proven: OffsetRange[] = [];
 
   constructor(target: Target, directory: string, source: string, topicId: string) {
     this.#target = target;
@@ -52,21 +63,33 @@ export class Series {
     this.#writer = `${topicId} ${encodeURIComponent(target.context.name)}`;
   }
 
-  /** Finds where the stored files end. `offset` is that of the first record at hand. */
-  async resume(offset: number): Promise<void> {
-    const { context, store } = this.#target;
-    // The newest file is nearly always near, so a directory of years need not be listed. Names sort by number only at the same length.
-    const reach = 4 * context.config['flush.size'];
-    const isNearSorted = offset > reach && this.#padded(offset - reach).length === this.#padded(offset + reach).length;
-    const newest = (isNearSorted ? await this.#newest(this.#padded(offset - reach)) : undefined) ?? (await this.#newest(''));
-    const path = newest && joined(this.#directory, newest.name);
-    const [, last, writer] = /^(\d+) (.*)$/.exec((path && (await store.markOf(path))) ?? '') ?? [];
-    if (newest !== undefined && writer !== this.#writer && Number(last ?? newest.last ?? newest.first) >= offset)
-      throw new ConnectorError(
-        `${store.place} has the file ${path}, which is past the offset ${offset}. Another connector wrote it, or it is from an earlier ` +
-          "topic of the same name. Move such files away, choose another topics.dir, or set this connector's offsets to after them.",
-      );
-    this.last = writer === this.#writer ? Number(last) : -1;
+  /** Whether {@link isStored} can answer up to this offset without {@link lookUp}. */
+  knows(offset: number): boolean {
+    return this.#ahead !== undefined && offset < (this.#ahead.at(-1)?.first ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Reads the marks of the files that may have records in this range. */
+  async lookUp([first, last]: OffsetRange): Promise<void> {
+    const ahead = this.#ahead ?? (await this.#list(first));
+    // Another's file would stop the task when it gets there. It is better to stop before the two are mixed.
+    if (this.#ahead === undefined && ahead[0] !== undefined && ahead[0].first > last) await this.#provenBy(ahead[0], first);
+    // A file may be gone by now, so a retry lists them again.
+    this.#ahead = undefined;
+    const proven = [...this.#proven];
+    await concurrently(ahead.splice(ahead.findLastIndex((file) => file.first > last) + 1), MARKS_AT_ONCE, async (file) => {
+      proven.push(...(await this.#provenBy(file, first)));
+    });
+    this.#proven = proven.sort(([a], [b]) => b - a);
+    this.#ahead = ahead;
+  }
+
+  /** Ask in the order of the offsets. */
+  isStored(offset: number): boolean {
+    for (let range = this.#proven.at(-1); range !== undefined; range = this.#proven.at(-1)) {
+      if (offset <= range[1]) return offset >= range[0];
+      this.#proven.pop();
+    }
+    return false;
   }
 
   finish(): void {
@@ -75,26 +98,53 @@ export class Series {
   }
 
   async store(): Promise<void> {
-    const { context, store, format, namesLastOffset } = this.#target;
+    const { context, store, format, namesLastOffset, routing } = this.#target;
     for (let file = this.finished[0]; file !== undefined; file = this.finished[0]) {
-      const { first, last, rows, writer } = file;
+      const { offsets, rows, writer } = file;
+      const { first, last } = offsets;
       const name =
         [this.#source, ...(namesLastOffset ? [first, last] : [first]).map((each) => this.#padded(each))].join('+') + format.ending;
-      const about = { directory: this.#directory, name, source: this.#source, mark: `${last} ${this.#writer}` };
+      const about = { directory: this.#directory, name, source: this.#source, mark: offsets.mark(this.#writer, routing) };
       if (!(await context.retry(() => store.create({ ...about, content: writer.file(rows.groups()) }))))
         throw new OutageError(`${store.place} has newer files of ${this.#source} in ${this.#directory}. The task goes on after them.`);
       this.finished.shift()?.rows.discard();
     }
   }
 
-  async #newest(from: string): Promise<(FileName & { readonly name: string }) | undefined> {
+  /** @throws ConnectorError if the file is another's, and reaches the offset */
+  async #provenBy({ path, first, last }: Listed, offset: number): Promise<readonly OffsetRange[]> {
+    const { store, routing } = this.#target;
+    const mark = parseMark((await store.markOf(path)) ?? '', first, routing);
+    if (mark?.writer === this.#writer) return mark.proven;
+    if ((mark?.last ?? last ?? first) < offset) return [];
+    throw new ConnectorError(
+      `${store.place} has the file ${path}, which is past the offset ${offset}. Another connector wrote it, or it is from an earlier ` +
+        "topic of the same name. Move such files away, choose another topics.dir, or set this connector's offsets to after them.",
+    );
+  }
+
+  /** Returns the files that begin after the offset, and the newest of the others, newest first. */
+  async #list(offset: number): Promise<Listed[]> {
+    // That one is nearly always near, so a directory of years need not be listed.
+    const reach = 4 * this.#target.context.config['flush.size'];
+    const from = this.#padded(offset - reach);
+    const isSorted = offset > reach && from.length >= SORTED_DIGITS && from.length === this.#padded(offset + reach).length;
+    const near = isSorted ? await this.#listFrom(from, offset) : [];
+    return near.some(({ first }) => first <= offset) ? near : this.#listFrom('', offset);
+  }
+
+  async #listFrom(from: string, offset: number): Promise<Listed[]> {
     const { store, format } = this.#target;
-    let newest: (FileName & { readonly name: string }) | undefined;
+    const files: Listed[] = [];
+    let before: Listed | undefined;
     for await (const name of store.names(this.#directory, `${this.#source}+`, `${this.#source}+${from}`)) {
       const parsed = parseName(name);
-      if (parsed?.ending === format.ending && parsed.first > (newest?.first ?? -1)) newest = { ...parsed, name };
+      if (parsed?.ending !== format.ending) continue;
+      const file = { ...parsed, path: joined(this.#directory, name) };
+      if (file.first > offset) files.push(file);
+      else if (file.first > (before?.first ?? -1)) before = file;
     }
-    return newest;
+    return files.concat(before ?? []).sort((a, b) => b.first - a.first);
   }
 
   #padded(offset: number): string {

@@ -7,6 +7,7 @@ import { convertEach } from '../api/messages.ts';
 import type { Data, SinkRecord } from '../api/record.ts';
 import { Envelopes } from './envelope.ts';
 import type { FileFormat } from './formats/format.ts';
+import { type OffsetRange, Offsets, routingOf } from './mark.ts';
 import { Partitioner } from './partitioner.ts';
 import { fitsInto, isSameSchema, projected } from './schemas.ts';
 import { type OpenFile, Series, type Target } from './series.ts';
@@ -35,6 +36,8 @@ interface Placed {
 const MAX_OPEN_FILES = 2_000;
 const MAX_KNOWN_SERIES = 20_000;
 const [UPLOADS, LOOK_UPS] = [4, 16];
+/** The keys that decide whether a record is left out or is bad. */
+const ADMISSION = ['behavior.on.null.values', 'store.envelope', 'scrub.invalid.names', 'enhanced.avro.schema.support'] as const;
 
 export class StorageSink {
   readonly #target: Target;
@@ -47,20 +50,23 @@ export class StorageSink {
   #last: Partition | undefined;
 
   constructor(context: SinkContext<SinkConfig>, store: FileStore, format: FileFormat, namesLastOffset: boolean) {
-    this.#target = { context, store, format, namesLastOffset };
     this.#config = context.config;
     this.#partitioner = new Partitioner(context.config, context.clock);
+    const { rule } = this.#partitioner;
+    const routing = rule && routingOf([context.conversion, rule, ADMISSION.map((key) => context.config[key])]);
+    this.#target = { context, store, format, namesLastOffset, routing };
     this.#spool = new Spool(context.scratchFile);
   }
 
   async write(records: readonly SinkRecord[]): Promise<void> {
     const { context, store } = this.#target;
-    const unknown = new Map<Series, number>();
+    const unknown = new Map<Series, OffsetRange>();
     const places: Placed[] = [];
     const placed = convertEach(records, context, (record) => {
       const place = this.#place(record);
       if (place === undefined) return undefined;
-      if (place.series.last === undefined && !unknown.has(place.series)) unknown.set(place.series, record.origin.offset);
+      const { offset } = record.origin;
+      if (!place.series.knows(offset)) unknown.set(place.series, [unknown.get(place.series)?.[0] ?? offset, offset]);
       places.push(place);
       return record;
     });
@@ -69,7 +75,7 @@ export class StorageSink {
       await context.retry(async () => store.claim?.(partition.source));
       partition.isClaimed = true;
     });
-    await concurrently([...unknown], LOOK_UPS, ([series, offset]) => context.retry(() => series.resume(offset)));
+    await concurrently([...unknown], LOOK_UPS, ([series, range]) => context.retry(() => series.lookUp(range)));
     let at = 0;
     convertEach(placed, context, (record) => this.#add(record, places[at++] as Placed));
   }
@@ -89,8 +95,9 @@ export class StorageSink {
     const all = new Map<Partition, Held>();
     for (const [{ open }, each] of this.#active) {
       if (open === undefined) continue;
-      const { topic, partition, offset = open.first, records = 0 } = all.get(each) ?? { ...each, offset: undefined, records: undefined };
-      all.set(each, { topic, partition, offset: Math.min(offset, open.first), records: records + open.rows.count });
+      const { first } = open.offsets;
+      const { offset = first, records = 0 } = all.get(each) ?? {};
+      all.set(each, { topic: each.topic, partition: each.partition, offset: Math.min(offset, first), records: records + open.rows.count });
     }
     return [...all.values()];
   }
@@ -149,18 +156,18 @@ export class StorageSink {
     const isOlder = own !== undefined && schema !== undefined && !isSameSchema(own, schema);
     // A stored record is encoded too, because the task may have died before it stored the dead letter of a bad one.
     const row = writer.row(isOlder ? { schema: own, value: projected(given.value, schema, own) } : given);
-    if (offset <= (series.last ?? -1)) return;
+    if (series.isStored(offset)) return;
     partition.timeMs = Math.max(partition.timeMs, timeMs);
     if (!kept) series.finish();
     const intervalMs = this.#config['rotate.interval.ms'];
     series.open ??= {
-      ...{ schema, writer, rows: new SpooledRows(this.#spool, format.groupBytes), first: offset, last: offset },
+      ...{ schema, writer, rows: new SpooledRows(this.#spool, format.groupBytes), offsets: new Offsets(offset) },
       endWallMs: this.#partitioner.scheduledEnd(),
       endTimeMs: intervalMs > 0 ? partition.timeMs + intervalMs : Number.POSITIVE_INFINITY,
     };
     if (!kept) this.#active.set(series, partition);
     series.open.rows.add(row);
-    series.open.last = series.last = offset;
+    series.open.offsets.add(offset);
     if (series.open.rows.count >= this.#config['flush.size']) series.finish();
   }
 

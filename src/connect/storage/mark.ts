@@ -1,0 +1,84 @@
+/**
+ * A file's mark says who wrote the file, and which records it has. It is `LAST TOPIC-ID CONNECTOR [PROOF]`, with the connector's name
+ * escaped as in a URL. The first offset is in the file's name. `PROOF` is one of these:
+ *
+ *   runs:3,2,1    From the first offset on, the file has 3 records, lacks 2, and has 1.
+ *   routing:HASH  That list is too long. Each record from the first to the last is stored if this routing sends it to the directory.
+ *
+ * A mark without a proof, as earlier versions wrote it, vouches only for the first record and the last.
+ */
+import { assert } from '../../base/assert.ts';
+import { utf8Bytes } from '../../values/primitives.ts';
+
+/** S3 allows 2 KB for all of a file's metadata. */
+const MAX_RUNS_LENGTH = 512;
+const MARK = /^(\d+) (\S+ \S+)(?: runs:([\d,]+)| routing:(\w+))?$/;
+
+/** The offsets of a file that is being written. */
+export class Offsets {
+  readonly first: number;
+  last: number;
+  /** All runs but the last, each with the gap after it. */
+  #runs = '';
+  #runStart: number;
+
+  /** It is empty until `first` is added. */
+  constructor(first: number) {
+    this.first = first;
+    this.last = first - 1;
+    this.#runStart = first;
+  }
+
+  add(offset: number): void {
+    assert(offset > this.last, "a partition's records come in order");
+    if (offset > this.last + 1 && this.#runs.length <= MAX_RUNS_LENGTH) {
+      this.#runs += `${this.last + 1 - this.#runStart},${offset - this.last - 1},`;
+      this.#runStart = offset;
+    }
+    this.last = offset;
+  }
+
+  mark(writer: string, routing: string | undefined): string {
+    const start = `${this.last} ${writer}`;
+    if (this.#runs.length <= MAX_RUNS_LENGTH) return `${start} runs:${this.#runs}${this.last + 1 - this.#runStart}`;
+    return routing === undefined ? start : `${start} routing:${routing}`;
+  }
+}
+
+/** Both ends are included. */
+export type OffsetRange = readonly [first: number, last: number];
+
+export interface Mark {
+  readonly last: number;
+  /** `TOPIC-ID CONNECTOR` */
+  readonly writer: string;
+  /** A record for the file's directory is stored if it is in one of these. */
+  readonly proven: readonly OffsetRange[];
+}
+
+/** `routing` is that of the task that asks. Returns undefined for a text that is no mark. */
+export function parseMark(text: string, first: number, routing: string | undefined): Mark | undefined {
+  const [, end, writer, runs, itsRouting] = MARK.exec(text) ?? [];
+  if (writer === undefined) return undefined;
+  const last = Number(end);
+  if (runs !== undefined) return { last, writer, proven: rangesOf(first, runs) };
+  if (routing !== undefined && routing === itsRouting) return { last, writer, proven: [[first, last]] };
+  return { last, writer, proven: [first, last].map((offset) => [offset, offset]) };
+}
+
+function rangesOf(first: number, runs: string): OffsetRange[] {
+  const ranges: OffsetRange[] = [];
+  let start = first;
+  for (const [at, length] of runs.split(',').map(Number).entries()) {
+    if (at % 2 === 0) ranges.push([start, start + length - 1]);
+    start += length;
+  }
+  return ranges;
+}
+
+/** Returns the `HASH` of all that decides whether a record is written, and where. It is FNV-1a with 64 bits, of their JSON. */
+export function routingOf(parts: readonly unknown[]): string {
+  let hash = 0xcbf29ce484222325n;
+  for (const byte of utf8Bytes(JSON.stringify(parts))) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
+  return hash.toString(16);
+}
