@@ -23,7 +23,7 @@ interface Listing {
 
 /** The extended attribute that has a file's mark. */
 const MARK = 'user.flotilla.end';
-const PART_BYTES = 8 << 20;
+const PART_BYTES = 1 << 20;
 
 export class HdfsStore implements FileStore {
   readonly place: string;
@@ -92,26 +92,33 @@ export class HdfsStore implements FileStore {
   }
 
   async *files(directory: string): AsyncGenerator<StoredFile> {
-    for await (const { pathSuffix, type, length, modificationTime } of this.#list(directory, '')) {
+    for await (const status of this.#list(directory, '')) {
+      const { pathSuffix, type, length } = status;
       const path = [directory, pathSuffix].filter(Boolean).join('/');
-      if (type === 'FILE') yield { path, size: length, version: `${modificationTime} ${length}` };
+      if (type === 'FILE') yield { path, size: length, version: versionOf(status) };
       else if (type === 'DIRECTORY' && pathSuffix !== '+tmp') yield* this.files(path);
     }
   }
 
-  async read({ path }: StoredFile, start: number, end: number): Promise<Uint8Array> {
+  async read({ path, version }: StoredFile, start: number, end: number): Promise<Uint8Array> {
     const bytes = await this.#hdfs.transfer('GET', 'OPEN', path, { offset: start, length: end - start });
-    if (bytes.length !== end - start) throw new Missing(`${this.place} has changed the file ${path} while it was read.`);
+    // A read has no condition, and the parts of two files must not be joined.
+    const { FileStatus } = await this.#hdfs.ask<{ FileStatus: Status }>('GET', 'GETFILESTATUS', path);
+    if (bytes.length !== end - start || versionOf(FileStatus) !== version) throw new Missing(`${this.place} has changed the file ${path} while it was read.`);
     return bytes;
   }
 
-  /** A request has its whole body in memory, so a large file is appended in parts. */
+  /** The content goes in one request, because a file with erasure coding takes no APPEND. */
   async #write(path: string, content: AsyncIterable<Uint8Array>): Promise<void> {
-    let isCreated = false;
-    for await (const { bytes } of inParts(content, PART_BYTES)) {
-      if (isCreated) await this.#hdfs.transfer('POST', 'APPEND', path, {}, bytes);
-      else await this.#hdfs.transfer('PUT', 'CREATE', path, { createparent: 'false' }, bytes);
-      isCreated = true;
+    const parts = inParts(content, PART_BYTES);
+    async function* whole(first: Uint8Array) {
+      yield first;
+      for await (const { bytes } of parts) yield bytes;
+    }
+    for await (const { bytes, isLast } of parts) {
+      // A data node's refusal may be lost while a long body is under way, so an empty file goes first.
+      await this.#hdfs.transfer('PUT', 'CREATE', path, { createparent: 'false' }, isLast ? bytes : new Uint8Array());
+      if (!isLast) return void (await this.#hdfs.transfer('PUT', 'CREATE', path, { createparent: 'false', overwrite: 'true' }, whole(bytes)));
     }
   }
 
@@ -128,4 +135,8 @@ export class HdfsStore implements FileStore {
       startafter = page?.DirectoryListing.remainingEntries ? statuses.at(-1)?.pathSuffix : undefined;
     }
   }
+}
+
+function versionOf({ modificationTime, length }: Status): string {
+  return `${modificationTime} ${length}`;
 }

@@ -6,12 +6,14 @@ import {
   describeAnswer,
   firstThatAnswers,
   type HttpAnswer,
+  LoginError,
   OutageError,
   tlsOf,
 } from 'flotilla/connect';
 import { type Config, parseUrl } from './settings.ts';
 
 type Parameters = Readonly<Record<string, string | number>>;
+type Body = Uint8Array | AsyncIterable<Uint8Array>;
 
 /** The file or its directory is not there. */
 export class Missing extends OutageError {}
@@ -48,7 +50,7 @@ export class WebHdfs {
   }
 
   /** Sends or reads content. The body goes only to the data node. @throws as {@link ask} does */
-  async transfer(method: string, op: string, path: string, parameters: Parameters, body?: Uint8Array): Promise<Uint8Array> {
+  async transfer(method: string, op: string, path: string, parameters: Parameters, body?: Body): Promise<Uint8Array> {
     const first = await this.#atNameNode(method, op, path, parameters);
     const url = first.headers['location'];
     // A gateway such as HttpFS serves content itself.
@@ -71,10 +73,11 @@ export class WebHdfs {
     return this.#checked(answer);
   }
 
-  #send(method: string, url: string, body: Uint8Array | undefined): Promise<HttpAnswer> {
+  #send(method: string, url: string, body: Body | undefined): Promise<HttpAnswer> {
     const { http, config } = this.#context;
     const headers = body && { 'content-type': 'application/octet-stream' };
-    return http({ url, method, headers, body, timeoutMs: TIMEOUT_MS, maxBytes: 256 << 20, tls: tlsOf('hdfs.', config) });
+    const content = body instanceof Uint8Array ? { body } : { chunks: body };
+    return http({ url, method, headers, ...content, timeoutMs: TIMEOUT_MS, maxBytes: 256 << 20, tls: tlsOf('hdfs.', config) });
   }
 
   #checked(answer: HttpAnswer): HttpAnswer {
@@ -85,7 +88,8 @@ export class WebHdfs {
     if (exception === 'FileNotFoundException') throw new Missing(text);
     if (answer.status >= 500 || PASSING.test(exception)) throw new OutageError(text);
     const login = this.#context.config['hdfs.delegation.token']?.reveal() ? 'hdfs.delegation.token' : 'hdfs.user';
-    const key = answer.status === 401 || /AccessControl|Security|InvalidToken/.test(exception) ? login : 'hdfs.url';
+    if (answer.status === 401 || /Security|InvalidToken/.test(exception)) throw new LoginError(`${text} Check ${login}.`, { key: login });
+    const key = /AccessControl/.test(exception) ? login : 'hdfs.url';
     throw new ConnectorError(`${text} Check ${key}.`, { key });
   }
 

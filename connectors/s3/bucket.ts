@@ -1,10 +1,13 @@
 /** The driver: one bucket as a store of files. */
+import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import type { CompletedPart, ObjectCannedACL, S3 } from '@aws-sdk/client-s3';
 import {
   awsClientOptions,
   awsError,
+  ConnectorError,
   type Context,
+  DataError,
   type FileStore,
   inParts,
   type NewFile,
@@ -48,7 +51,7 @@ export class Bucket implements FileStore {
     const client = new S3({
       ...{ ...options, requestHandler: { handle }, expectContinueHeader: false, disableS3ExpressSessionAuth: true, useArnRegion: false },
       forcePathStyle: config['s3.path.style.access.enabled'] ?? config['store.url'] !== undefined,
-      // The signature covers each body already, and many other servers do not know the newer checksums.
+      // Many other servers do not know the newer checksums.
       ...({ requestChecksumCalculation: 'WHEN_REQUIRED', responseChecksumValidation: 'WHEN_REQUIRED' } as const),
     });
     return new Bucket(config, client);
@@ -70,8 +73,7 @@ export class Bucket implements FileStore {
   }
 
   async markOf(Key: string): Promise<string | undefined> {
-    const head = this.#client.headObject({ ...this.#bucket, Key }).catch(unless([NOT_FOUND]));
-    const found = await this.#ask(head, 's3:GetObject');
+    const found = await this.#head(Key);
     if (found === undefined) throw new OutageError(`${this.place} has just lost the file ${Key}.`);
     return found.Metadata?.[MARK];
   }
@@ -79,18 +81,21 @@ export class Bucket implements FileStore {
   async create({ directory, name, mark, content }: NewFile): Promise<boolean> {
     const target = { ...this.#bucket, Key: keyOf(directory, name) };
     const condition = this.#config['enable.conditional.writes'] ? { IfNoneMatch: '*' } : {};
+    if (condition.IfNoneMatch === undefined && (await this.#head(target.Key)) !== undefined) return false;
     const isCreated = async (request: Promise<object>) =>
       (await this.#ask(request.catch(unless([PRECONDITION_FAILED])), 's3:PutObject')) !== undefined;
     const Parts: CompletedPart[] = [];
     let UploadId: string | undefined;
     try {
-      for await (const { bytes: Body, isLast } of inParts(content, this.#config['s3.part.size'] ?? 0)) {
+      for await (const { bytes, isLast } of inParts(content, this.#config['s3.part.size'] ?? 0)) {
+        const ContentMD5 = this.#config['s3.send.digest'] ? createHash('md5').update(bytes).digest('base64') : undefined;
+        const body = { Body: bytes, ContentMD5 };
         if (isLast && UploadId === undefined)
-          return await isCreated(this.#client.putObject({ ...target, ...this.#attributes(mark), ...condition, Body }));
+          return await isCreated(this.#client.putObject({ ...target, ...this.#attributes(mark), ...condition, ...body }));
         UploadId ??= (await this.#ask(this.#client.createMultipartUpload({ ...target, ...this.#attributes(mark) }), 's3:PutObject'))
           .UploadId;
         const PartNumber = Parts.length + 1;
-        const { ETag } = await this.#ask(this.#client.uploadPart({ ...target, UploadId, PartNumber, Body }), 's3:PutObject');
+        const { ETag } = await this.#ask(this.#client.uploadPart({ ...target, UploadId, PartNumber, ...body }), 's3:PutObject');
         Parts.push({ PartNumber, ETag });
       }
       const isComplete = await isCreated(
@@ -117,6 +122,16 @@ export class Bucket implements FileStore {
     return bytes;
   }
 
+  async #head(Key: string) {
+    try {
+      return await this.#ask(this.#client.headObject({ ...this.#bucket, Key }).catch(unless([NOT_FOUND])), 's3:GetObject');
+    } catch (error) {
+      // The answer has no body. Another request tells whether the login is the cause.
+      if (error instanceof ConnectorError) await this.check(Key, 'read');
+      throw error;
+    }
+  }
+
   async *#list(Prefix: string, StartAfter: string | undefined): AsyncGenerator<StoredFile> {
     let ContinuationToken: string | undefined;
     do {
@@ -136,6 +151,7 @@ export class Bucket implements FileStore {
     return request.catch((error: Error) => {
       // A lifecycle rule or a restart of the server has ended the upload.
       if (error.name === 'NoSuchUpload') throw new OutageError(`${this.place} has dropped an upload.`);
+      if (error.name === 'InvalidObjectState') throw new DataError('It is archived. Restore it to read it.');
       const isRegion = /PermanentRedirect|AuthorizationHeaderMalformed|IllegalLocationConstraint/.test(error.name);
       throw awsError(this.place, error, isRegion ? 's3.region' : 's3.bucket.name', right);
     });

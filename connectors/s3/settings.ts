@@ -49,6 +49,7 @@ export const SINK = {
     default: true,
     doc: 'Turn it off only for a server that refuses `If-None-Match`. A task that was frozen can then replace a newer file.',
   },
+  's3.send.digest': { type: 'boolean', default: true, doc: 'Whether an upload has `Content-MD5`. A bucket with Object Lock demands it.' },
   's3.object.tagging': unsupported("A file's metadata has its last offset.", 'false'),
   's3.compression.level': ignored('gzip uses its default level.'),
   's3.elastic.buffer.': ignored("Unfinished files are on the worker's disk."),

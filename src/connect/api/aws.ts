@@ -1,7 +1,7 @@
 /** What connectors have in common that use a client of the AWS SDK. */
 import { messageOf } from '../../base/errors.ts';
 import type { Context } from './connector.ts';
-import { ConnectorError, OutageError } from './errors.ts';
+import { ConnectorError, LoginError, OutageError } from './errors.ts';
 import type { ConfigOf, Settings } from './settings.ts';
 
 const group = 'AWS';
@@ -33,7 +33,19 @@ export interface AwsService {
   readonly timeoutMs: number;
 }
 
-/** Returns the options of a client that sends through `context.http`, tries each request once, and asks no metadata service. */
+const tryNumber = (count: number) => ({ getRetryCount: () => count, getRetryDelay: () => 0 });
+
+/** The worker waits out outages, so the SDK tries again only if a refusal has taught it the server's time. */
+const RETRY_STRATEGY = {
+  acquireInitialRetryToken: async () => tryNumber(0),
+  async refreshRetryTokenForRetry(token: { getRetryCount(): number }, { error }: { readonly error?: unknown }) {
+    if (token.getRetryCount() > 0 || !(error as SdkError).$metadata?.clockSkewCorrected) throw error;
+    return tryNumber(1);
+  },
+  recordSuccess() {},
+};
+
+/** Returns the options of a client that sends through `context.http`, leaves outages to its caller, and asks no metadata service. */
 export function awsClientOptions({ config, http }: Context<ConfigOf<typeof AWS_SETTINGS>>, { endpoint, region, timeoutMs }: AwsService) {
   const sessionToken = config['aws.session.token']?.reveal();
   const handle = async (request: SdkRequest) => {
@@ -47,6 +59,7 @@ export function awsClientOptions({ config, http }: Context<ConfigOf<typeof AWS_S
       region,
       ignoreConfiguredEndpointUrls: true,
       maxAttempts: 1,
+      retryStrategy: RETRY_STRATEGY,
       defaultsMode: 'standard' as const,
       useFipsEndpoint: false,
       useDualstackEndpoint: false,
@@ -69,15 +82,15 @@ function urlOf({ protocol, hostname, port, path, query = {} }: SdkRequest): stri
 }
 
 interface SdkError {
-  readonly $metadata?: { readonly httpStatusCode?: number };
+  readonly $metadata?: { readonly httpStatusCode?: number; readonly clockSkewCorrected?: boolean };
   readonly $response?: { readonly body?: Uint8Array };
 }
 
-const BUSY = /ConditionalRequestConflict|Throttl|SlowDown|RequestTimeout|OverLimit|RequestLimitExceeded/;
+const BUSY = /ConditionalRequestConflict|OperationAborted|Throttl|SlowDown|RequestTimeout|OverLimit|RequestLimitExceeded/;
 const KEYS: readonly (readonly [RegExp, keyof typeof AWS_SETTINGS])[] = [
   [/InvalidClientTokenId|InvalidAccessKeyId|UnrecognizedClient/, 'aws.access.key.id'],
   [/SignatureDoesNotMatch|InvalidSignature/, 'aws.secret.access.key'],
-  [/ExpiredToken|InvalidToken|InvalidSecurity/, 'aws.session.token'],
+  [/ExpiredToken|TokenRefreshRequired|InvalidToken|InvalidSecurity/, 'aws.session.token'],
 ];
 
 /**
@@ -93,8 +106,9 @@ export function awsError(place: string, error: unknown, key: string, right?: str
   const name = body === undefined ? (error as Error).name : (/<Code>([\w.]+)</.exec(body)?.[1] ?? 'no answer of AWS');
   const text = `${place} answered ${status} (${name})${body === undefined ? `: ${messageOf(error).replace(/\.$/, '')}` : ''}.`;
   if (status >= 500 || status === 429 || BUSY.test(name)) return new OutageError(text);
-  const blamed = KEYS.find(([pattern]) => pattern.test(name))?.[1] ?? key;
-  return new ConnectorError(`${text} Check ${blamed}${status === 403 ? ` and the key's ${right ? `right ${right}` : 'rights'}` : ''}.`, {
-    key: blamed,
-  });
+  if (name === 'RequestTimeTooSkewed') return new OutageError(`${text} Check the worker's clock.`);
+  const login = KEYS.find(([pattern]) => pattern.test(name))?.[1];
+  if (login !== undefined) return new LoginError(`${text} Check ${login}.`, { key: login });
+  const rights = status === 403 ? ` and the key's ${right ? `right ${right}` : 'rights'}` : '';
+  return new ConnectorError(`${text} Check ${key}${rights}.`, { key });
 }

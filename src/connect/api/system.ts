@@ -6,6 +6,8 @@ export interface HttpRequest {
   readonly method?: string | undefined;
   readonly headers?: Readonly<Record<string, string>> | undefined;
   readonly body?: string | Uint8Array | undefined;
+  /** A body of any size, in the place of `body`. It is sent in chunks, and `timeoutMs` begins again with each. */
+  readonly chunks?: AsyncIterable<Uint8Array> | undefined;
   /** The time for the whole exchange, in milliseconds. Default: 30,000. */
   readonly timeoutMs?: number | undefined;
   /** The time to connect, in milliseconds. Default: `timeoutMs`. */

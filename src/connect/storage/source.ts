@@ -12,7 +12,8 @@ import { joined, parseName } from './paths.ts';
 import { type FormatName, formatNamed, routeOf, type SourceConfig } from './settings.ts';
 
 /** The offset of `{ file }`. A file with another version is read from its beginning. */
-type Place = { readonly version: string; readonly records: number; readonly done?: boolean };
+type Place = { readonly version: string; readonly records: number; readonly done?: boolean; readonly skipped?: boolean };
+type State = 'unread' | 'read' | 'skipped';
 
 interface Planned {
   readonly file: StoredFile;
@@ -26,55 +27,80 @@ interface Planned {
 }
 
 /** Spark and Hadoop keep unfinished files and their own notes under such names, and the HDFS sink under `+tmp`. */
-const HIDDEN = /(?:^|\/)(?:[._+][^/]*$|(?:\.|\+tmp\/|_temporary\/|_delta_log\/|_spark_metadata\/))/;
+const HIDDEN = /(?:^|\/)(?:[._+][^/]*$|(?:\.|\+tmp\/|_temporary\/|_delta_log\/|_spark_metadata\/))|\._COPYING_$/;
 /** What one search holds. The rest comes with the next. */
 const MAX_PLANNED = 200_000;
+/** How soon an archived file is tried again. Each try costs money, and restoring one takes hours. */
+const ARCHIVE_RETRY_MS = 3_600_000;
 
 export async function* readFiles(
   context: SourceContext<SourceConfig>,
   store: FileStore,
   parquet: () => Promise<ParquetLibrary>,
 ): AsyncGenerator<SourceBatch> {
-  const { config, retry, sleep, destination } = context;
-  const places = new Map<string, Place>();
-  const placeOf = ({ path, version }: StoredFile) => {
+  const { config, retry, sleep, destination, clock } = context;
+  const places = new Map<string, Place & { readonly retryAtMs?: number }>();
+  const placeOf = ({ path, version }: StoredFile): ReturnType<typeof places.get> => {
     const place = places.get(path) ?? (context.offset({ file: path }) as Place | undefined);
     return place?.version === version ? place : undefined;
   };
+  const stateOf = (file: StoredFile): State => {
+    const { done, skipped, retryAtMs = Number.NEGATIVE_INFINITY } = placeOf(file) ?? {};
+    if (skipped) return done || clock.monotonicMs() < retryAtMs ? 'skipped' : 'unread';
+    return done ? 'read' : 'unread';
+  };
   for (;;) {
-    const { planned, partitions, isCut } = await retry(() => search(context, store, (file) => placeOf(file)?.done !== true));
+    const { planned, partitions, isCut, skipped } = await retry(() => search(context, store, stateOf));
     for (const [name, count] of partitions) await destination?.ensureTopic({ name, partitions: count });
     for (const each of planned)
       for await (const batch of read(context, store, parquet, each, placeOf(each.file)?.records ?? 0)) {
-        places.set(each.file.path, batch.offset);
+        const { path } = each.file;
+        places.set(path, batch.offset.skipped ? { ...batch.offset, retryAtMs: clock.monotonicMs() + ARCHIVE_RETRY_MS } : batch.offset);
+        if (batch.offset.skipped) context.warn('skipped', skippedWarning(store, skipped.push(path), path));
         yield batch;
       }
+    context.warn('skipped', skipped[0] && skippedWarning(store, skipped.length, skipped[0]));
     // This tells the worker that an outage is over, even if there was no file.
     yield { records: [] };
     if (!isCut) await sleep(config['poll.interval.ms']);
   }
 }
 
-async function search(context: SourceContext<SourceConfig>, store: FileStore, isUnread: (file: StoredFile) => boolean) {
+function skippedWarning({ place }: FileStore, count: number, path: string): string {
+  const files = count === 1 ? `a file that was skipped: ${path}` : `${count} files that were skipped, such as ${path}`;
+  return `${place} has ${files}. Such a file is damaged or archived. Replace, restore or remove it.`;
+}
+
+async function search(context: SourceContext<SourceConfig>, store: FileStore, stateOf: (file: StoredFile) => State) {
   const { config } = context;
   const plan = planner(config);
   const byOrder = (a: Planned, b: Planned) => a.first - b.first || (a.file.path < b.file.path ? -1 : 1);
   const partitions = new Map<string, number>();
   const planned: Planned[] = [];
+  const skipped: string[] = [];
   let isCut = false;
+  let hasMatch = false;
+  let leftOut: string | undefined;
   for await (const file of store.files(joined(config['topics.dir']))) {
     const each = file.size > 0 ? plan(file) : undefined;
     if (each?.partition !== undefined) partitions.set(each.topic, Math.max(partitions.get(each.topic) ?? 0, each.partition + 1));
-    if (each === undefined || !isOwnShare(context, each.series) || !isUnread(file)) continue;
-    if (planned.push(each) < 2 * MAX_PLANNED) continue;
+    if (each !== undefined) hasMatch = true;
+    else if (file.size > 0 && !HIDDEN.test(file.path)) leftOut ??= file.path;
+    if (each === undefined || !isOwnShare(context, each.series)) continue;
+    const state = stateOf(file);
+    if (state === 'skipped') skipped.push(file.path);
+    if (state !== 'unread' || planned.push(each) < 2 * MAX_PLANNED) continue;
     planned.sort(byOrder).length = MAX_PLANNED;
     isCut = true;
   }
+  const noMatch = leftOut && `${store.place} has only files that are left out, such as ${leftOut}. Check mode, topic.regex.list and format.class.`;
+  context.warn('no-match', hasMatch ? undefined : noMatch);
   // After a cut, only the earliest are known to have no gap before them.
   return {
     planned: planned.sort(byOrder).slice(0, isCut ? MAX_PLANNED : undefined),
     partitions: planned.length > 0 ? partitions : [],
     isCut,
+    skipped,
   };
 }
 
@@ -116,8 +142,14 @@ async function* read(
       ? { ...unwrap(row), topic, partition }
       : { topic, partition, valueSchema: row.schema, value: row.value };
   let records = 0;
+  let isArchived = false;
+  const readPart = (start: number, end: number) =>
+    store.read(file, start, end).catch((error: unknown) => {
+      isArchived = error instanceof DataError;
+      throw error;
+    });
   try {
-    for await (const rows of rowsOf(context, format, { size, read: (start, end) => store.read(file, start, end) }, parquet)) {
+    for await (const rows of rowsOf(context, format, { size, read: readPart }, parquet)) {
       const fresh = rows.slice(Math.max(0, stored - records)).map(recordOf);
       records += rows.length;
       if (fresh.length > 0) yield { records: fresh, partition: { file: path }, offset: { version, records } };
@@ -127,6 +159,10 @@ async function* read(
     const reason = `${store.place} has the file ${path}, which cannot be read after ${records} records. ${messageOf(error)}`;
     if (config['behavior.on.error'] === 'fail') throw new ConnectorError(`${reason} To skip such files, set behavior.on.error=log.`);
     log.warn('storage.file-skipped', { file: path, reason });
+    // Restoring a file does not change its version.
+    const offset = { version, records: Math.max(records, stored), done: !isArchived, skipped: true };
+    yield { records: [], partition: { file: path }, offset };
+    return;
   }
   yield { records: [], partition: { file: path }, offset: { version, records, done: true } };
 }

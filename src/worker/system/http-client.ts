@@ -1,10 +1,10 @@
 /** Implements `System.http`. It uses Node's own client, because `fetch` cannot be told which addresses to connect to. */
-import { Agent, type IncomingMessage, request as plainRequest } from 'node:http';
+import { Agent, type ClientRequest, type IncomingMessage, request as plainRequest } from 'node:http';
 import { Agent as SecureAgent, request as secureRequest } from 'node:https';
 import { isIP, type LookupFunction } from 'node:net';
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
-import { abortError, onAbort, throwIfAborted } from '../../base/abort.ts';
+import { abortable, abortError, onAbort, throwIfAborted } from '../../base/abort.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { ConnectorError, type HttpAnswer, type HttpRequest, isOutage, OutageError } from '../../connect/index.ts';
 import type { HostLimits } from './hosts.ts';
@@ -34,7 +34,7 @@ export class HttpClient {
     const timer = setTimeout(() => over.abort(), Math.min(timeoutMs, 2 ** 31 - 1));
     const release = given && onAbort(given, () => over.abort());
     try {
-      const response = await this.#send(url, request, over.signal);
+      const response = await this.#send(url, request, over.signal, () => timer.refresh());
       const headers = Object.fromEntries(Object.entries(response.headers).map(([name, value]) => [name, String(value)]));
       return { status: response.statusCode ?? 0, headers, body: await bodyOf(response, request.maxBytes ?? MAX_BYTES, url.origin) };
     } catch (cause) {
@@ -47,6 +47,8 @@ export class HttpClient {
     } finally {
       clearTimeout(timer);
       release?.();
+      // A server may answer before it has the whole body.
+      if (request.chunks !== undefined) over.abort();
     }
   }
 
@@ -57,8 +59,9 @@ export class HttpClient {
 
   async #send(
     url: URL,
-    { method = 'GET', headers, body, tls, connectTimeoutMs }: HttpRequest,
+    { method = 'GET', headers, body, chunks, tls, connectTimeoutMs }: HttpRequest,
     signal: AbortSignal,
+    onProgress: () => void,
   ): Promise<IncomingMessage> {
     const isSecure = url.protocol === 'https:';
     const port = Number(url.port || (isSecure ? 443 : 80));
@@ -81,9 +84,20 @@ export class HttpClient {
     return new Promise((resolve, reject) => {
       // After an upgrade, the request closes with neither a response nor an error.
       sent.on('close', () => reject(new OutageError(`${url.origin} closed the connection without an answer.`)));
-      sent.on('response', resolve).on('error', reject).end(body);
+      sent.on('response', resolve).on('error', reject);
+      if (chunks === undefined) sent.end(body);
+      else sendChunks(sent, chunks, signal, onProgress).catch(reject);
     });
   }
+}
+
+async function sendChunks(sent: ClientRequest, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal, onProgress: () => void) {
+  for await (const chunk of chunks) {
+    await abortable(new Promise((written) => sent.write(chunk, written)), signal);
+    if (sent.destroyed) return;
+    onProgress();
+  }
+  sent.end();
 }
 
 async function bodyOf(response: IncomingMessage, maxBytes: number, origin: string): Promise<Uint8Array> {

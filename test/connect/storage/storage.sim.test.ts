@@ -263,7 +263,7 @@ describe('the source', () => {
     ['bad.parquet', 'PAR1 and no more', /is not Parquet/],
     ['bad.json.gz', gzipSync('{"id":1}\n'.repeat(99)).subarray(0, 20), /gzip is damaged/],
   ])('names the cause for %s, and can skip it', async (name, content, cause) => {
-    const { connect, store, source, until, values } = await start();
+    const { connect, store, source, until, values, task } = await start();
     store.put(`topics/${name}`, content);
     store.put('topics/good.json', '{"id":2}');
     const config = { ...PLAIN, mode: 'GENERIC', 'topic.regex.list': 'rows:.*' };
@@ -271,5 +271,20 @@ describe('the source', () => {
     expect(await connect.failure('c')).toMatch(cause);
     await source({ ...config, 'behavior.on.error': 'log' });
     await until(async () => expect(await values('rows')).toContain('{"id":2}'));
+    await until(async () => expect((await task())?.warnings).toEqual([expect.stringContaining(`skipped: topics/${name}`)]));
+  });
+
+  it('warns while no file matches, and reads a skipped file once it is replaced', async () => {
+    const { store, source, until, task, arrived } = await start();
+    const warns = (pattern: RegExp) => until(async () => expect((await task())?.warnings?.join() ?? '').toMatch(pattern));
+    store.put('topics/a.json', '{"id":');
+    await source(PLAIN);
+    await warns(/left out, such as topics\/a.json. Check mode/);
+    store.put('topics/b.json._COPYING_', '{"id":2}');
+    await source({ ...PLAIN, mode: 'GENERIC', 'topic.regex.list': 'rows:.*', 'format.class': 'JsonFormat', 'behavior.on.error': 'log' });
+    await warns(/was skipped/);
+    store.put('topics/a.json', '{"id":1}');
+    await warns(/^$/);
+    await arrived('rows', ['{"id":1}']);
   });
 });
