@@ -3,8 +3,7 @@ import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import type { CompletedPart, ObjectCannedACL, S3 } from '@aws-sdk/client-s3';
 import {
-  awsClientOptions,
-  awsError,
+  type awsError,
   ConnectorError,
   type Context,
   DataError,
@@ -15,6 +14,7 @@ import {
   type SdkRequest,
   type StoredFile,
 } from 'flotilla/connect';
+import { awsAccess } from '../common/aws/client.ts';
 import type { Config } from './settings.ts';
 
 /** The name of a file's mark in its metadata. */
@@ -27,13 +27,15 @@ export class Bucket implements FileStore {
   readonly place: string;
   readonly #config: Config;
   readonly #client: S3;
+  readonly #errorOf: typeof awsError;
   readonly #bucket: { readonly Bucket: string };
 
-  private constructor(config: Config, client: S3) {
+  private constructor(config: Config, client: S3, errorOf: typeof awsError) {
     const { 'store.url': url, 's3.bucket.name': name } = config;
     this.place = url ? `S3 at ${new URL(url).host}` : `The bucket ${name} of S3`;
     this.#config = config;
     this.#client = client;
+    this.#errorOf = errorOf;
     this.#bucket = { Bucket: name };
   }
 
@@ -41,7 +43,7 @@ export class Bucket implements FileStore {
     const { S3 } = await import('@aws-sdk/client-s3');
     const { config } = context;
     const timeoutMs = TIMEOUT_MS * Math.ceil((config['s3.part.size'] ?? 1) / (8 << 20));
-    const options = awsClientOptions(context, { endpoint: config['store.url'], region: config['s3.region'], timeoutMs });
+    const { options, errorOf } = awsAccess('s3', context, { endpoint: config['store.url'], region: config['s3.region'], timeoutMs });
     // The SDK wants a file's content as a stream.
     const handle = async (request: SdkRequest) => {
       const { response } = await options.requestHandler.handle(request);
@@ -52,9 +54,9 @@ export class Bucket implements FileStore {
       ...{ ...options, requestHandler: { handle }, expectContinueHeader: false, disableS3ExpressSessionAuth: true, useArnRegion: false },
       forcePathStyle: config['s3.path.style.access.enabled'] ?? config['store.url'] !== undefined,
       // Many other servers do not know the newer checksums.
-      ...({ requestChecksumCalculation: 'WHEN_REQUIRED', responseChecksumValidation: 'WHEN_REQUIRED' } as const),
+      requestChecksumCalculation: 'WHEN_REQUIRED', responseChecksumValidation: 'WHEN_REQUIRED',
     });
-    return new Bucket(config, client);
+    return new Bucket(config, client, errorOf);
   }
 
   /** An upload that is begun and aborted needs the right to write, and leaves nothing. */
@@ -153,7 +155,7 @@ export class Bucket implements FileStore {
       if (error.name === 'NoSuchUpload') throw new OutageError(`${this.place} has dropped an upload.`);
       if (error.name === 'InvalidObjectState') throw new DataError('It is archived. Restore it to read it.');
       const isRegion = /PermanentRedirect|AuthorizationHeaderMalformed|IllegalLocationConstraint/.test(error.name);
-      throw awsError(this.place, error, isRegion ? 's3.region' : 's3.bucket.name', right);
+      throw this.#errorOf(this.place, error, isRegion ? 's3.region' : 's3.bucket.name', right);
     });
   }
 }

@@ -1,5 +1,6 @@
 /** The keys of the bucket. Those of the files are in the connector API. */
-import { AWS_SETTINGS, type ConfigOf, ignored, NO_RETRY_LIMIT, type Settings, unsupported, urlProblem } from 'flotilla/connect';
+import { type ConfigOf, ignored, NO_RETRY_LIMIT, type Settings, unsupported, urlProblem } from 'flotilla/connect';
+import { loginSettings } from '../common/aws/login.ts';
 
 const MIB = 1 << 20;
 
@@ -22,8 +23,7 @@ export const SHARED = {
     default: null,
     doc: "Whether the bucket is in the path, and not in the host's name. Default: true with `store.url`.",
   },
-  ...AWS_SETTINGS,
-  's3.credentials.provider.': unsupported('Set aws.access.key.id and aws.secret.access.key.'),
+  ...loginSettings('s3'),
   's3.proxy.': unsupported('Requests go straight to S3.'),
   's3.sse.customer.key': unsupported("Use a key in KMS, or the bucket's own encryption."),
   's3.wan.mode': unsupported('Put the accelerated endpoint into store.url.', 'false'),

@@ -1,9 +1,7 @@
 /** The driver: one queue of Amazon SQS, and the keys that name it. */
 import type { SQS } from '@aws-sdk/client-sqs';
 import {
-  AWS_SETTINGS,
-  awsClientOptions,
-  awsError,
+  type awsError,
   type ConfigOf,
   type Context,
   LICENCE_SETTINGS,
@@ -11,6 +9,8 @@ import {
   type Settings,
   urlProblem,
 } from 'flotilla/connect';
+import { awsAccess } from '../common/aws/client.ts';
+import { loginSettings } from '../common/aws/login.ts';
 
 export const SHARED = {
   'sqs.url': {
@@ -20,8 +20,7 @@ export const SHARED = {
     doc: 'The queue, as `https://sqs.REGION.amazonaws.com/ACCOUNT/NAME`. Requests go to its host.',
   },
   'sqs.region': { type: 'string', default: null, doc: "Default: the region in the queue's URL, or else `us-east-1`." },
-  ...AWS_SETTINGS,
-  'sqs.credentials.provider.': { type: 'unsupported', doc: 'Set aws.access.key.id and aws.secret.access.key.' },
+  ...loginSettings('sqs'),
   'sqs.proxy.': { type: 'unsupported', doc: 'Requests go straight to SQS.' },
   'sqs.max.retries': NO_RETRY_LIMIT,
   ...LICENCE_SETTINGS,
@@ -44,24 +43,27 @@ export class Queue {
   /** It keeps the order within each group of messages. */
   readonly isFifo: boolean;
   readonly #client: SQS;
+  readonly #errorOf: typeof awsError;
 
-  private constructor(url: string, client: SQS) {
+  private constructor(url: string, client: SQS, errorOf: typeof awsError) {
     this.url = url;
     this.place = `SQS at ${new URL(url).host}`;
     this.isFifo = url.endsWith('.fifo');
     this.#client = client;
+    this.#errorOf = errorOf;
   }
 
   static async open(context: Context<SharedConfig>): Promise<Queue> {
     const { SQS } = await import('@aws-sdk/client-sqs');
     const { 'sqs.url': url, 'sqs.region': region } = context.config;
     const service = { endpoint: new URL(url).origin, region: region || regionOf(url), timeoutMs: TIMEOUT_MS };
-    return new Queue(url, new SQS(awsClientOptions(context, service)));
+    const { options, errorOf } = awsAccess('sqs', context, service);
+    return new Queue(url, new SQS(options), errorOf);
   }
 
   /** @throws OutageError; ConnectorError */
   ask<Result>(request: (client: SQS, QueueUrl: string) => Promise<Result>): Promise<Result> {
-    return request(this.#client, this.url).catch((error: unknown) => Promise.reject(awsError(this.place, error, 'sqs.url')));
+    return request(this.#client, this.url).catch((error: unknown) => Promise.reject(this.#errorOf(this.place, error, 'sqs.url')));
   }
 
   /** Returns the size of the largest message in bytes. @throws as `ask` does */

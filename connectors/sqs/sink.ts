@@ -13,6 +13,7 @@ import {
   type SinkContext,
   type SinkRecord,
 } from 'flotilla/connect';
+import { loginProblems } from '../common/aws/login.ts';
 import { MAX_BATCH, Queue, SHARED, validateQueue } from './queue.ts';
 
 const SETTINGS = {
@@ -44,6 +45,7 @@ export const sqsSink = defineSink<typeof SETTINGS, { queue: Queue; maxBytes: num
   name: 'sqs-sink',
   doc: "Sends each record's value to a queue of Amazon SQS. Tested against an imitation only.",
   config: SETTINGS,
+  check: (config) => loginProblems('sqs', config),
   validate: validateQueue,
   batchSize: () => REQUESTS * MAX_BATCH,
   async open(context) {

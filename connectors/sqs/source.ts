@@ -1,6 +1,7 @@
 /** Confluent's SqsSourceConnector. */
 import type { Message } from '@aws-sdk/client-sqs';
 import { defineSource, type Header, type Schema, type Settings, type SourceRecord, TOPIC_SETTING } from 'flotilla/connect';
+import { loginProblems } from '../common/aws/login.ts';
 import { MAX_BATCH, Queue, SHARED, validateQueue } from './queue.ts';
 
 const SETTINGS = {
@@ -31,6 +32,7 @@ export const sqsSource = defineSource({
   classes: ['io.confluent.connect.sqs.source.SqsSourceConnector'],
   doc: 'Writes the messages of a queue of Amazon SQS to a topic, and deletes each once it is stored. Tested against an imitation only.',
   config: SETTINGS,
+  check: (config) => loginProblems('sqs', config),
   validate: validateQueue,
   tasks: (_, maxTasks) => Array(maxTasks).fill({}),
   async *read(context) {

@@ -10,6 +10,8 @@ export interface ProviderSources {
   readonly files: FileLimits;
   /** The value of `flotilla.connect.allowed.variables`. */
   readonly allowedVariables: readonly string[];
+  /** Whether the variables `AWS_*` are the worker's own login too. Default: false. */
+  readonly hasAwsIdentity?: boolean;
   readonly variables: Readonly<Record<string, string | undefined>>;
   /** Reads Java's properties format. It throws an error that says `line N` for a wrong line. */
   parseProperties(bytes: Uint8Array): ReadonlyMap<string, string>;
@@ -32,8 +34,9 @@ export function providerOf(sources: ProviderSources): ConfigSources['provide'] {
   };
 }
 
-function variable({ allowedVariables, variables }: ProviderSources, name: string): string {
-  const covers = (each: string) => each === name || (each.endsWith('*') && name.startsWith(each.slice(0, -1)) && !OWN_LOGIN.test(name));
+function variable({ allowedVariables, variables, hasAwsIdentity }: ProviderSources, name: string): string {
+  const isOwn = OWN_LOGIN.test(name) || (hasAwsIdentity && /^AWS_/i.test(name));
+  const covers = (each: string) => each === name || (each.endsWith('*') && name.startsWith(each.slice(0, -1)) && !isOwn);
   if (!allowedVariables.some(covers)) {
     const advice = "The worker's operator can add it to flotilla.connect.allowed.variables.";
     throw new ConnectorError(`Connectors may not read the variable ${quoted(name)}. ${advice}`);

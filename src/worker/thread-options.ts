@@ -1,7 +1,11 @@
 /** Puts together what a worker's threads start with, and what the main thread does for them. */
+import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { Logger } from '../base/environment.ts';
 import type { SaslOptions } from '../client/index.ts';
+import { nodeEnvironment } from '../platform/environment.ts';
+import { awsKeys } from './aws/keys.ts';
+import { sdkKeys } from './aws/sdk.ts';
 import type { ClusterAccess } from './cluster.ts';
 import type { WorkerConfig } from './config/config.ts';
 import { missingLibraries } from './plugins/missing-libraries.ts';
@@ -32,8 +36,15 @@ export function threadOptions(parts: WorkerParts): ThreadOptions & { readonly sc
   const { config, places, entry, log } = parts;
   const { keys, defaults } = config;
   const { sasl, ...cluster } = parts.access;
-  const files = { roots: keys['flotilla.connect.file.roots'].map((root) => resolve(root)), forbidden: forbiddenFiles(parts) };
-  const provide = providerOf({ ...parts, files, allowedVariables: keys['flotilla.connect.allowed.variables'] });
+  const aws = {
+    allowsIdentity: keys['flotilla.connect.aws.allow.identity'],
+    roles: keys['flotilla.connect.aws.allowed.roles'],
+    endpoints: keys['flotilla.connect.aws.allowed.endpoints'],
+  };
+  const hasAwsIdentity = aws.allowsIdentity || aws.roles.length > 0;
+  const forbidden = [...forbiddenFiles(parts), ...(hasAwsIdentity ? awsFiles(parts) : [])];
+  const files = { roots: keys['flotilla.connect.file.roots'].map((root) => resolve(root)), forbidden };
+  const provide = providerOf({ ...parts, files, hasAwsIdentity, allowedVariables: keys['flotilla.connect.allowed.variables'] });
   const logLevel = new Uint8Array(new SharedArrayBuffer(1)).fill(LOG_LEVELS.indexOf(keys['flotilla.log.level']));
   const options: ThreadOptions = {
     ...{ entry, log, memoryLimitMb: keys['flotilla.connect.memory.limit.mb'], stallTimeoutMs: keys['flotilla.connect.stall.timeout.ms'] },
@@ -45,6 +56,7 @@ export function threadOptions(parts: WorkerParts): ThreadOptions & { readonly sc
     services: {
       secret: async () => (sasl === undefined ? '' : secretOf(sasl)),
       provide: ({ provider, argument }) => provide(provider, argument),
+      awsKey: awsKeys(aws, sdkKeys(places, parts.variables['AWS_ROLE_SESSION_NAME']), nodeEnvironment),
       modules: () => scanner.modules(),
       needLibrary: missingLibraries({ ...parts, mayInstall: keys['flotilla.connect.auto.install'] }),
     },
@@ -62,6 +74,13 @@ function forbiddenFiles({ config: { keys }, places, ownFiles }: WorkerParts): st
   const sql = [stateDirectory(keys['flotilla.sql.state.dir']), ...keys['flotilla.sql.functions'].flatMap((file) => placesOf(file, keys))];
   const all = [...code, ...sql, ...stores, ...ownFiles, ...keys['flotilla.connect.forbidden.files'], '/proc'];
   return [...new Set(all.map((path) => resolve(path)))];
+}
+
+/** The SDK reads the worker's identity from these, and runs a program that they name. */
+function awsFiles({ variables }: WorkerParts): string[] {
+  const names = ['CONFIG', 'SHARED_CREDENTIALS', 'WEB_IDENTITY_TOKEN', 'CONTAINER_AUTHORIZATION_TOKEN'];
+  const paths = ['~/.aws', ...names.flatMap((name) => variables[`AWS_${name}_FILE`] || [])];
+  return paths.map((path) => (path.startsWith('~/') ? join(homedir(), path.slice(2)) : resolve(path)));
 }
 
 /** A module of SQL functions closes its whole directory, unless that would close a root. */

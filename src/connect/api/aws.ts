@@ -6,7 +6,7 @@ import type { ConfigOf, Settings } from './settings.ts';
 
 const group = 'AWS';
 
-/** The worker's own role and files are never used, because everybody who may create a connector would get their rights. */
+/** The keys of a login with an access key. For the worker's identity or a role, see `System.awsKey`. */
 export const AWS_SETTINGS = {
   'aws.access.key.id': { type: 'string', group, doc: 'The id of an access key.' },
   'aws.secret.access.key': { type: 'password', aliases: ['aws.secret.key.id'], group, doc: 'The secret of that key.' },

@@ -49,6 +49,32 @@ export interface Codecs {
   gunzip(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;
 }
 
+export interface AwsKey {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken?: string;
+}
+
+export interface AwsRole {
+  readonly arn: string;
+  readonly sessionName: string;
+  readonly externalId?: string | undefined;
+  /** The key that assumes the role. Default: the worker's identity. */
+  readonly key?: AwsKey | undefined;
+}
+
+export interface AwsKeyRequest {
+  /** Where the signed request goes. */
+  readonly host: string;
+  readonly port: number;
+  /** Whether TLS checks the host's name against the usual public authorities. */
+  readonly isVerified: boolean;
+  /** The region in which STS is asked. */
+  readonly region: string;
+  /** Default: the worker's own identity. */
+  readonly role?: AwsRole | undefined;
+}
+
 export interface System {
   /**
    * Returns the absolute path of a file, with its links resolved. The file need not exist. Call it before each `open`.
@@ -68,4 +94,9 @@ export interface System {
   /** Opens a file for what does not fit into memory, in the worker's `flotilla.sql.state.dir`. Close it when the task ends. */
   scratchFile(): ScratchFile;
   codecs(): Promise<Codecs>;
+  /**
+   * Returns a key of the worker's identity in AWS, or of a role. The worker renews it, so call this for each request.
+   * @throws ConnectorError unless the keys `flotilla.connect.aws.*` allow the identity and the host; OutageError if AWS gives no key now
+   */
+  awsKey(request: AwsKeyRequest): Promise<AwsKey>;
 }

@@ -86,6 +86,7 @@ export function systemOf(system: System, signal: AbortSignal): System {
     http: (request) => system.http({ ...request, signal: request.signal ?? signal }),
     scratchFile: () => system.scratchFile(),
     codecs: () => system.codecs(),
+    awsKey: (request) => abortable(system.awsKey(request), signal),
   };
 }
 

@@ -29,6 +29,8 @@ export interface TestConnectOptions {
   readonly fileRoots?: readonly string[] | undefined;
   /** As `flotilla.connect.allowed.hosts`. Default: this machine's loopback addresses. */
   readonly allowedHosts?: readonly string[] | undefined;
+  /** Stands for the worker's identity in AWS, and its roles. Default: none is allowed. */
+  readonly awsKey?: System['awsKey'] | undefined;
   /** The values of placeholders, such as `{ 'env:PASSWORD': 'secret' }`. Default: none. */
   readonly provided?: Readonly<Record<string, string>> | undefined;
   /** The workers' `key.converter`, `value.converter` and `header.converter`, with their keys. */
@@ -73,7 +75,7 @@ export class TestConnect implements AsyncDisposable {
     const { fileRoots: roots = [], allowedHosts: hosts = ['localhost', '127.0.0.0/8', '::1'] } = options;
     this.cluster = cluster;
     this.#options = options;
-    this.#system = nodeSystem({ files: { roots }, hosts });
+    this.#system = nodeSystem({ files: { roots }, hosts }, options.awsKey);
   }
 
   static async start(options: TestConnectOptions): Promise<TestConnect> {

@@ -85,6 +85,23 @@ export const WORKER_KEYS = {
     default: [],
     doc: "The environment variables that a connector's configuration may read. `DB_*` stands for all that begin with `DB_`.",
   },
+  'flotilla.connect.aws.allow.identity': {
+    type: 'boolean',
+    default: false,
+    doc: "Whether a connector without an access key may use the worker's own identity in AWS.",
+  },
+  'flotilla.connect.aws.allowed.roles': {
+    type: 'list',
+    default: [],
+    check: (roles) => (roles.every((each) => /^(?:arn:[^*]+\*?|\*)$/.test(each)) ? undefined : 'Write each as an ARN, with `*` only at its end.'),
+    doc: 'The ARNs of the roles that connectors may assume. An entry may end with `*`.',
+  },
+  'flotilla.connect.aws.allowed.endpoints': {
+    type: 'list',
+    default: [],
+    check: (all) => (all.every((each) => /^(?:\*\.)?[\w.-]+:\d+$/.test(each)) ? undefined : 'Write each as HOST:PORT or *.DOMAIN:PORT.'),
+    doc: "Where that identity and those roles may be used besides Amazon's S3, SQS and MSK, as `HOST:PORT` or `*.DOMAIN:PORT`.",
+  },
   'flotilla.connect.memory.limit.mb': {
     type: 'int',
     default: 512,

@@ -2,6 +2,7 @@
 import { tmpdir } from 'node:os';
 import { must } from '../../base/assert.ts';
 import type { System } from '../../connect/index.ts';
+import { refusalOf } from '../aws/limits.ts';
 import { type FileLimits, realPathOf } from './files.ts';
 import { HostLimits } from './hosts.ts';
 import { HttpClient } from './http-client.ts';
@@ -15,8 +16,10 @@ export interface SystemLimits {
   readonly scratch?: string | undefined;
 }
 
+const NO_AWS_KEY: System['awsKey'] = ({ role }) => Promise.reject(refusalOf(role));
+
 /** `close` ends its idle connections. @throws FlotillaError INVALID_CONFIG */
-export function nodeSystem(limits: SystemLimits): System & { close(): void } {
+export function nodeSystem(limits: SystemLimits, awsKey = NO_AWS_KEY): System & { close(): void } {
   const hosts = new HostLimits(limits.hosts);
   const client = new HttpClient(hosts);
   let turn = 0;
@@ -31,6 +34,7 @@ export function nodeSystem(limits: SystemLimits): System & { close(): void } {
     http: (request) => client.request(request),
     scratchFile: () => openScratchFile(limits.scratch ?? tmpdir()),
     codecs: async () => (await import('./codecs.ts')).NODE_CODECS,
+    awsKey,
     close: () => client.close(),
   };
 }

@@ -1,6 +1,6 @@
 /** What a worker's main thread and the threads with plugins say to each other. */
 import type { LogFields, LogLevel } from '../../base/environment.ts';
-import type { RawConfig } from '../../connect/index.ts';
+import type { AwsKey, AwsKeyRequest, RawConfig } from '../../connect/index.ts';
 import type { Inspector, PluginInfo, Validation } from '../../connect/task/inspector.ts';
 import type { Job, Report } from '../../connect/task/job.ts';
 import type { ClusterAccess } from '../cluster.ts';
@@ -41,6 +41,7 @@ export interface WorkerServices {
   /** The worker's password or token. */
   secret(): Promise<string>;
   provide(call: { readonly provider: string; readonly argument: string }): Promise<string>;
+  awsKey(request: AwsKeyRequest): Promise<AwsKey>;
   /** The modules in `plugin.path` as they are now. */
   modules(): Promise<readonly ScannedModule[]>;
   /** Called if the client library of a shipped connector is missing. It installs it, or throws with the command that does. */

@@ -7,7 +7,7 @@ import { must } from '../../base/assert.ts';
 import type { Client, SaslOptions } from '../../client/index.ts';
 import { resolveConfig } from '../../connect/config/resolve.ts';
 import { type Redact, redactor, secretsOf } from '../../connect/config/secrets.ts';
-import type { RawConfig } from '../../connect/index.ts';
+import { type AwsKey, type AwsKeyRequest, ConnectorError, isOutage, OutageError, type RawConfig } from '../../connect/index.ts';
 import { type InspectorPlatform, infoOf, inspectorOf } from '../../connect/task/inspector.ts';
 import type { Job, Supervisor } from '../../connect/task/job.ts';
 import { runJob, traceOf } from '../../connect/task/run-job.ts';
@@ -47,7 +47,7 @@ class Server {
       importModule,
     });
     this.#platform = {
-      ...{ plugins, defaults: settings.defaults, environment: nodeEnvironment, log: this.#log.logger, system: nodeSystem(settings.limits) },
+      ...{ plugins, defaults: settings.defaults, environment: nodeEnvironment, log: this.#log.logger, system: nodeSystem(settings.limits, (request) => this.#awsKey(request)) },
       provide: (provider, argument) => this.#secret(this.#worker.call('provide', { provider, argument })),
     };
     const inspector = inspectorOf(this.#platform);
@@ -124,6 +124,15 @@ class Server {
     const value = await provided;
     this.#remember([value]);
     return value;
+  }
+
+  /** An error loses its class on the way from the main thread. */
+  async #awsKey(request: AwsKeyRequest): Promise<AwsKey> {
+    const key = await this.#worker.call('awsKey', request).catch((error: Error) => {
+      throw isOutage(error) ? new OutageError(error.message) : new ConnectorError(error.message);
+    });
+    if (!this.#secrets.has(key.secretAccessKey)) this.#remember([key.secretAccessKey].concat(key.sessionToken ?? []));
+    return key;
   }
 
   #remember(secrets: readonly string[]): void {

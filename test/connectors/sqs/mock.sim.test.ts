@@ -41,12 +41,13 @@ it('the sink waits out throttling, sends again only what has failed, and gives u
   expect([taken, await values('dead')]).toEqual([['fine', 'late'], ['bad']]);
 });
 
-it("a request goes only to an allowed host, and the worker's own login is never used", async () => {
+it("a request goes only to an allowed host, and the worker's own login is not used by default", async () => {
   const { url, port, requests } = await mockServer((_, response) => response.end('{}'));
   const { problems } = await startConnect({ plugins: [sqsSink], allowedHosts: [`127.0.0.1:${port === 65_535 ? 1 : port + 1}`] });
   const config = { 'connector.class': 'sqs-sink', topics: 'records', 'sqs.url': `${url}/123456789012/queue` };
   expect(await problems({ ...config, ...LOGIN })).toContain('flotilla.connect.allowed.hosts');
-  expect(await problems(config)).toContain('aws.secret.access.key: This key is required.');
+  expect(await problems(config)).toMatch(/^aws.access.key.id: .*flotilla.connect.aws.allow.identity/);
+  expect(await problems({ ...config, 'aws.access.key.id': 'half' })).toContain('aws.secret.access.key: This key is required');
   expect(requests).toEqual([]);
 });
 

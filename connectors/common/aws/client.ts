@@ -1,0 +1,35 @@
+/** A client of the AWS SDK with any of the logins in login.ts. */
+import { type AwsService, awsClientOptions, awsError, type Context, LoginError, OutageError, type SdkRequest, Secret } from 'flotilla/connect';
+import { accessKeyOf, keyFromWorker, type LoginConfig, roleOf, type Service } from './login.ts';
+
+/** `options` are for the client, and `errorOf` takes the place of `awsError`. */
+export function awsAccess(name: Service, context: Context<LoginConfig>, service: AwsService) {
+  const { config } = context;
+  const { 'aws.access.key.id': id = '', 'aws.secret.access.key': secret = new Secret('') } = config;
+  const options = awsClientOptions({ ...context, config: { ...config, 'aws.access.key.id': id, 'aws.secret.access.key': secret } }, service);
+  const role = roleOf(name, context);
+  if (role === undefined && accessKeyOf(config) !== undefined) return { options, errorOf: awsError };
+
+  const region = config[`${name}.credentials.provider.sts.region`] || service.region;
+  const keyFor = ({ protocol, hostname, port }: URL | SdkRequest) => {
+    const isVerified = protocol === 'https:';
+    const request = { host: hostname, port: Number(port || (isVerified ? 443 : 80)), isVerified, region, role };
+    return keyFromWorker(context, request, `${name}.credentials.provider.sts.role.arn`);
+  };
+  const endpoint = new URL(service.endpoint ?? `https://${name}.${service.region}.amazonaws.com`);
+  // The worker keeps and renews the key. With this date, the SDK asks for it each time.
+  const credentials = async () => ({ ...(await keyFor(endpoint)), expiration: new Date(0) });
+  const handle = async (request: SdkRequest) => {
+    // The SDK may have chosen another host, as for a bucket's name.
+    await keyFor(request);
+    return options.requestHandler.handle(request);
+  };
+  return { options: { ...options, credentials, requestHandler: { handle } }, errorOf: errorOfWorkersKey };
+}
+
+/** The answer to a wrong signature may quote the token, so only its name is shown. */
+const errorOfWorkersKey: typeof awsError = (place, cause, key, right) => {
+  const error = awsError(place, cause, key, right);
+  if (error === cause || !(error instanceof LoginError)) return error;
+  return new OutageError(`${place} refuses the worker's key (${(cause as Error).name}). The worker gets a new one within five minutes.`);
+};
