@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import type { MessageAttributeValue, SendMessageBatchRequestEntry } from '@aws-sdk/client-sqs';
 import {
   type ConfigOf,
+  ConnectorError,
   convertEach,
   DataError,
   defineSink,
@@ -39,6 +40,8 @@ const MAX_ATTRIBUTES = 10;
 /** SQS takes only the characters of XML. */
 const FORBIDDEN = /[^\t\n\r\x20-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/u;
 const ATTRIBUTE_NAME = /^(?!aws\.|amazon\.)[\w-]+(?:\.[\w-]+)*$/i;
+/** The codes that blame one message. */
+const BAD_MESSAGE = /(?:^|\.)Invalid(?:MessageContents|ParameterValue|AttributeName|AttributeValue)(?:Exception)?$/;
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 export const sqsSink = defineSink<typeof SETTINGS, { queue: Queue; maxBytes: number }>({
@@ -83,20 +86,23 @@ function send({ retry, reject }: SinkContext<Config>, queue: Queue, batch: reado
   let unsent = batch;
   return retry(async () => {
     const Entries = unsent.map(({ entry }, at) => ({ ...entry, Id: String(at) }));
-    const { Failed = [] } = await queue.ask((sqs, QueueUrl) => sqs.sendMessageBatch({ QueueUrl, Entries }));
-    const failures = Failed.map(({ Id, Code, Message: text, SenderFault }) => ({
-      message: unsent[Number(Id)] as Message,
-      reason: `${queue.place} did not take a message (${Code}): ${text}`,
-      isFinal: SenderFault && !/throttl|kms/i.test(String(Code)),
-    }));
-    for (const { message, reason, isFinal } of failures) if (isFinal) reject(message.record, new DataError(reason));
-    const passing = failures.filter(({ isFinal }) => !isFinal);
-    unsent = passing.map(({ message }) => message);
-    if (passing[0] !== undefined) throw new OutageError(passing[0].reason);
+    const { Successful = [], Failed = [] } = await queue.ask((sqs, QueueUrl) => sqs.sendMessageBatch({ QueueUrl, Entries }));
+    const settled = new Set(Successful.map(({ Id }) => Id));
+    let outage = `${queue.place} did not confirm a message.`;
+    for (const { Id, Code = '', Message: text = '', SenderFault } of Failed) {
+      const reason = `${queue.place} did not take a message (${Code}): ${text}`;
+      if (!SenderFault || /throttl|kms/i.test(Code)) outage = reason;
+      else if (BAD_MESSAGE.test(Code)) {
+        reject((unsent[Number(Id)] as Message).record, new DataError(reason));
+        settled.add(Id);
+      } else throw new ConnectorError(`${reason} Check the queue's settings and its policy.`);
+    }
+    unsent = unsent.filter((_, at) => !settled.has(String(at)));
+    if (unsent.length > 0) throw new OutageError(outage);
   });
 }
 
-function messageOf({ config, name }: SinkContext<Config>, record: SinkRecord, isFifo: boolean, maxBytes: number): Message {
+function messageOf({ config, name, topicId }: SinkContext<Config>, record: SinkRecord, isFifo: boolean, maxBytes: number): Message {
   const { keySchema, key, valueSchema, value, origin, timestamp } = record;
   const MessageBody = value === null ? '' : textOf(messageContent(valueSchema, value));
   if (!MessageBody) throw new DataError('SQS takes no empty message, no control characters, and no bytes that are not UTF-8.');
@@ -107,7 +113,7 @@ function messageOf({ config, name }: SinkContext<Config>, record: SinkRecord, is
   if (bytes > maxBytes) throw new DataError(`The message has ${bytes} bytes, and the queue's MaximumMessageSize is ${maxBytes}.`);
   const ordered = isFifo && {
     MessageGroupId: idOf(key === null ? `${origin.topic}-${origin.partition}` : messageContent(keySchema, key)),
-    MessageDeduplicationId: idOf(`${name}/${origin.topic}/${origin.partition}/${origin.offset}/${timestamp}`),
+    MessageDeduplicationId: idOf(`${name}/${topicId(origin)}/${origin.partition}/${origin.offset}/${timestamp}`),
   };
   return {
     record,

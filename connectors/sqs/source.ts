@@ -36,7 +36,7 @@ export const sqsSource = defineSource({
   validate: validateQueue,
   tasks: (_, maxTasks) => Array(maxTasks).fill({}),
   async *read(context) {
-    const { config, retry, sleep, log } = context;
+    const { config, retry, sleep, log, warn } = context;
     const queue = await Queue.open(context);
     const request = {
       ...{ MaxNumberOfMessages: config['sqs.messages.max'], WaitTimeSeconds: config['sqs.waittime.seconds'] },
@@ -45,6 +45,8 @@ export const sqsSource = defineSource({
     const remove = async (Entries: { Id: string; ReceiptHandle: string | undefined }[]) => {
       const { Failed = [] } = await retry(() => queue.ask((sqs, QueueUrl) => sqs.deleteMessageBatch({ QueueUrl, Entries })));
       if (Failed.length > 0) log.warn('sqs.not-deleted', { messages: Failed.length, reason: Failed[0]?.Code });
+      const advice = "They will come again. Check the queue's visibility timeout.";
+      warn('not-deleted', Failed[0] && `${queue.place} did not delete messages that are stored (${Failed[0].Code}). ${advice}`);
     };
     // A message comes again unless it is deleted in time, so only one batch waits while the next is received.
     for (let previous: Promise<void> | undefined; ; ) {

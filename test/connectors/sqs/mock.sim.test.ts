@@ -57,3 +57,34 @@ it.each([
   ['https://vpce-1a-2b.sqs.ap-south-1.vpce.amazonaws.com/1/q', 'ap-south-1'],
   ['http://localhost:4566/1/q', 'us-east-1'],
 ])('the region of %s is %s', (url, region) => expect(regionOf(url)).toBe(region));
+
+it('the sink sends again what is not confirmed, and fails at a refusal that does not blame the message', async () => {
+  const answers = [{}, { Failed: [{ Id: '0', SenderFault: true, Code: 'AccessDenied' }] }];
+  const { url } = await mockServer(({ body }, response) => response.end(JSON.stringify(JSON.parse(body).Entries ? answers.shift() : {})));
+  const { connect, send } = await startConnect({ plugins: [sqsSink] });
+  await send('records', ['good']);
+  const config = { 'sqs.url': `${url}/123456789012/queue`, ...LOGIN, 'value.converter': 'StringConverter' };
+  await connect.create('c', { 'connector.class': 'sqs-sink', topics: 'records', ...config, ...TOLERANT });
+  expect(await connect.failure('c')).toContain('did not take a message (AccessDenied)');
+});
+
+it('a FIFO queue cannot take the record of a topic that was created again for a repeat', async () => {
+  const ids = new Set<string>();
+  const { url } = await mockServer(({ body }, response) => {
+    for (const { MessageDeduplicationId } of JSON.parse(body).Entries ?? []) ids.add(MessageDeduplicationId);
+    response.end(JSON.stringify({ Successful: [{ Id: '0', MD5OfMessageBody: createHash('md5').update('a').digest('hex') }] }));
+  });
+  const { connect, cluster, until, setState } = await startConnect({ plugins: [sqsSink] });
+  const client = await cluster.client();
+  const config = { 'sqs.url': `${url}/123456789012/queue.fifo`, ...LOGIN, 'value.converter': 'StringConverter' };
+  const record = { value: 'a', timestamp: Date.now() };
+  for (const count of [1, 2]) {
+    await client.admin.createTopic({ name: 'records', partitions: 1 });
+    await client.producer().send('records', record);
+    await connect.create('c', { 'connector.class': 'sqs-sink', topics: 'records', ...config });
+    await setState('RUNNING');
+    await until(() => expect(ids.size).toBe(count));
+    await setState('STOPPED');
+    await client.admin.deleteTopic('records');
+  }
+});
