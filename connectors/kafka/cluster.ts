@@ -8,13 +8,15 @@ import {
   endpointOf,
   firstThatAnswers,
   type Host,
+  LoginError,
   OutageError,
   parseHost,
   type RawConfig,
   tlsOf,
 } from 'flotilla/connect';
 import { type FetchedPartition, fetchApi, type Library, type Wanted } from './fetch.ts';
-import { type Config, DEFAULT_PORT, loginOf } from './settings.ts';
+import { saslOf } from './login.ts';
+import { type Config, DEFAULT_PORT } from './settings.ts';
 
 export interface SourceTopic {
   readonly name: string;
@@ -189,28 +191,36 @@ export class Cluster {
     const isSecure = config['source.cluster.security.protocol'].endsWith('SSL');
     const { host: address, port, ...tls } = await endpointOf(this.#context, host, isSecure ? tlsOf('source.cluster.', config) : undefined);
     signal.throwIfAborted();
-    const login = loginOf(config);
+    const sasl = saslOf(this.#context, host);
     const connection = new this.#library.Connection(`flotilla-mirror-${name}`, {
       ...{ connectTimeout: TIMEOUT_MS, requestTimeout: 2 * TIMEOUT_MS, ...(isSecure && { tls }) },
-      ...(login && { sasl: { mechanism: config['source.cluster.sasl.mechanism'], ...login } }),
+      ...(sasl && { sasl }),
     });
     // The request that fails reports the error too.
     connection.on('error', () => {});
     this.#opened.add(connection);
     const connected = connection.connect(address, port);
     connection.socket.once('close', () => this.#opened.delete(connection) && onClosed());
+    // That also ends the timer for its next login.
+    connection.socket.once('close', () => connection.close(() => {}));
     await connected;
     return connection;
   }
 
   #errorOf(place: string, error: unknown): Error {
     const causes = causesOf(error).flatMap((each) => [each, ...((each as AggregateError).errors ?? [])]);
+    const own = causes.find((each) => each instanceof OutageError || each instanceof ConnectorError);
+    if (own !== undefined) return own;
     const refused = causes.find((each) =>
       /^(?:SASL_AUTHENTICATION_FAILED|UNSUPPORTED_SASL_MECHANISM|ILLEGAL_SASL_STATE)$/.test(each.apiId),
     );
-    if (refused === undefined) return connectionError(place, error instanceof OutageError ? error : (causes.at(-1) ?? error));
+    if (refused === undefined) return connectionError(place, causes.at(-1) ?? error);
+    // MSK limits the rate of logins, and a session cannot go on under another name. A new connection helps in both cases.
+    const passing = /Too many connects|Cannot change principals/i.exec(causes.map((each) => each.response?.errorMessage).join());
+    if (passing !== null) return new OutageError(`${place} refuses the login for now: ${passing[0]}.`);
     const keys: Record<string, string> = { UNSUPPORTED_SASL_MECHANISM: 'sasl.mechanism', ILLEGAL_SASL_STATE: 'security.protocol' };
     const key = `source.cluster.${keys[refused.apiId] ?? 'sasl.jaas.config'}`;
-    return new ConnectorError(`${place} refuses the login with ${refused.apiId}. Check ${key}.`, { key });
+    const Refusal = refused.apiId in keys ? ConnectorError : LoginError;
+    return new Refusal(`${place} refuses the login with ${refused.apiId}. Check ${key}.`, { key });
   }
 }

@@ -1,8 +1,9 @@
 /** MirrorMaker 2's MirrorSourceConnector, with the group offsets of its MirrorCheckpointConnector. docs/connect/kafka.md is the manual. */
 import { defineSource, equalShares } from 'flotilla/connect';
 import { Cluster } from './cluster.ts';
+import { loginProblems } from './login.ts';
 import { Mirror } from './mirror.ts';
-import { configProblems, SETTINGS, topicNames } from './settings.ts';
+import { SETTINGS, topicNames } from './settings.ts';
 
 export const kafkaSource = defineSource({
   name: 'kafka-source',
@@ -11,7 +12,7 @@ export const kafkaSource = defineSource({
   config: SETTINGS,
   converters: { key: 'ByteArrayConverter', value: 'ByteArrayConverter', header: 'ByteArrayConverter' },
   guarantee: 'exactly-once',
-  check: configProblems,
+  check: loginProblems,
   async validate(context) {
     const cluster = await Cluster.open(context);
     const { topics } = await cluster.metadata().finally(cluster.close);

@@ -3,13 +3,13 @@ import {
   type ConfigOf,
   compilePattern,
   ignored,
-  type Problem,
   parseHost,
   patternProblem,
   type Settings,
   tlsSettings,
   unsupported,
 } from 'flotilla/connect';
+import { KEY_SETTINGS } from '../common/aws/login.ts';
 
 export const DEFAULT_PORT = 9092;
 const POLICIES = ['DefaultReplicationPolicy', 'IdentityReplicationPolicy'] as const;
@@ -19,6 +19,7 @@ const [LOGIN, TOPICS, GROUPS] = ['Login', 'Topics', 'Groups'];
 const patterns = (fallback: readonly string[], group: string, doc: string) =>
   ({ type: 'list', default: fallback, check: (all: readonly string[]) => all.map(patternProblem).find(Boolean), group, doc }) as const;
 const seconds = (fallback: number, group: string, doc: string) => ({ type: 'int', default: fallback, min: 1, group, doc }) as const;
+const optional = <Type extends string>(type: Type, doc: string) => ({ type, default: null, group: LOGIN, doc }) as const;
 
 export const SETTINGS = {
   'source.cluster.bootstrap.servers': {
@@ -103,17 +104,30 @@ export const SETTINGS = {
   },
   'source.cluster.sasl.mechanism': {
     type: 'enum',
-    values: ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'],
+    values: ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER', 'AWS_MSK_IAM'],
     default: 'PLAIN',
     group: LOGIN,
-    doc: "As in Kafka's clients.",
+    doc: "As in Kafka's clients. Kerberos is missing.",
   },
   'source.cluster.sasl.jaas.config': {
     type: 'password',
     default: null,
     group: LOGIN,
-    doc: 'Any login module, followed by `required username="USER" password="PASSWORD";`.',
+    doc: 'Any login module, followed by `required username="USER" password="PASSWORD";`, or by the options of OAuth or IAM.',
   },
+  'source.cluster.sasl.oauthbearer.token.endpoint.url': optional('string', 'Where OAuth gets its tokens.'),
+  'source.cluster.sasl.oauthbearer.client.credentials.client.id': optional('string', "Default: the login's option `clientId`."),
+  'source.cluster.sasl.oauthbearer.client.credentials.client.secret': optional('password', "Default: the login's option `clientSecret`."),
+  'source.cluster.sasl.oauthbearer.scope': optional('string', "Default: the login's option `scope`."),
+  'source.cluster.sasl.oauthbearer.header.urlencode': {
+    type: 'boolean',
+    default: false,
+    group: LOGIN,
+    doc: "Whether the client's id and secret are escaped as in a URL.",
+  },
+  'source.cluster.sasl.login.callback.handler.class': optional('string', 'With `IAMOAuthBearerLoginCallbackHandler`, `OAUTHBEARER` means IAM.'),
+  ...KEY_SETTINGS,
+  'aws.region': { type: 'string', default: null, group: 'AWS', doc: "The region of MSK. Default: the one in a broker's name." },
   ...tlsSettings('source.cluster.'),
   'source.cluster.': ignored("The other keys of Kafka's clients."),
   'source.consumer.': ignored('Only committed records are read, and fetches follow the load.'),
@@ -126,22 +140,6 @@ export const SETTINGS = {
 } as const satisfies Settings;
 
 export type Config = ConfigOf<typeof SETTINGS>;
-
-/** Returns undefined if the protocol has no SASL, or the login lacks a part. */
-export function loginOf(config: Config): { readonly username: string; readonly password: string } | undefined {
-  const jaas = config['source.cluster.sasl.jaas.config']?.reveal() ?? '';
-  const options = Array.from(jaas.matchAll(/(\w+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;]+))/g), ([, name, ...forms]) => [
-    name,
-    forms.find((each) => each !== undefined)?.replace(/\\(.)/g, '$1'),
-  ]);
-  const { username, password } = Object.fromEntries(options);
-  return config['source.cluster.security.protocol'].startsWith('SASL') && username && password ? { username, password } : undefined;
-}
-
-export function configProblems(config: Config): Problem[] {
-  if (!config['source.cluster.security.protocol'].startsWith('SASL') || loginOf(config) !== undefined) return [];
-  return [{ key: 'source.cluster.sasl.jaas.config', message: 'This protocol needs a login with `username` and `password`.' }];
-}
 
 export function filterOf(included: readonly string[], excluded: readonly string[]): (name: string) => boolean {
   const [yes, no] = [included, excluded].map((all) => all.map((pattern) => compilePattern(pattern)));
