@@ -26,13 +26,15 @@ export interface SourceTopic {
 }
 
 const TIMEOUT_MS = 30_000;
-const [METADATA, FETCH] = [3, 1];
+const [METADATA, FETCH, OFFSET_FOR_LEADER_EPOCH] = [3, 1, 23];
 const [TOPIC, OWN_SETTING, READ_COMMITTED] = [2, 1, 1] as const;
 export const [EARLIEST, LATEST] = [-2n, -1n];
 const NO_ID = /^[0-]*$/;
 
 export class Cluster {
   readonly place: string;
+  /** Whether it answers {@link epochEnds}, as Kafka does for clients from 2.3 on. It is known after {@link metadata}. */
+  hasEpochs = false;
   readonly #context: Context<Config>;
   readonly #library: Library;
   readonly #seeds: readonly Host[];
@@ -63,6 +65,7 @@ export class Cluster {
         const highest = (key: number) => apiKeys.find(({ apiKey }) => apiKey === key)?.maxVersion ?? 0;
         if (highest(FETCH) < 10) throw new ConnectorError(`${this.place} is older than Kafka 2.1. Use MirrorMaker for it.`);
         this.#hasTopicIds = highest(METADATA) >= 10;
+        this.hasEpochs = highest(OFFSET_FOR_LEADER_EPOCH) >= 3;
       }
       return (this.#hasTopicIds ? metadataV10 : metadataV7).api.async(connection, null, false);
     });
@@ -116,6 +119,20 @@ export class Cluster {
       ),
     );
     return new Map(found);
+  }
+
+  /** Returns where each partition's `readEpoch` ends in the leader's log, by `TOPIC PARTITION`. -1 says that it lacks the epoch. */
+  async epochEnds(broker: number, wanted: readonly (Omit<Wanted, 'offset'> & { readonly readEpoch: number })[]) {
+    const topics = Array.from(
+      Map.groupBy(wanted, ({ topic }) => topic),
+      ([name, all]) => ({
+        name,
+        partitions: all.map((each) => ({ partitionIndex: each.partition, currentLeaderEpoch: each.epoch, leaderEpoch: each.readEpoch })),
+      }),
+    );
+    const { offsetForLeaderEpochV3 } = this.#library;
+    const answer = await this.#ask(this.#hostOf(broker), 'other', (connection) => offsetForLeaderEpochV3.api.async(connection, -1, topics));
+    return new Map(answer.topics.flatMap(({ topic, partitions }) => partitions.map((each) => [`${topic} ${each.partition}`, each] as const)));
   }
 
   /** Yields the groups of each broker that answers, with their offsets. Those of a broker that is down come when another has them. */

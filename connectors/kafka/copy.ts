@@ -1,8 +1,10 @@
 /**
- * One partition and its copy. Its offset is MirrorMaker's, with the topic's id: `{ cluster, topic, partition }` has `{ offset, topicId }`,
- * where `offset` is the last that was read. The same with `part: "translation"` has `{ runs, topicId }`.
+ * One partition and its copy. Its offset is MirrorMaker's: `{ cluster, topic, partition }` has `{ offset }`, the last that was read. It may
+ * also have `clusterId`, `topicId`, `leaderEpoch` and `lastRecord: { offset, timestamp }`, which say whose history that is.
+ * The same with `part: "translation"` has `{ runs, topicId }`.
  */
 import { ConnectorError, type KafkaFetch, type Schema, type SourceBatch, type SourceContext, type SourceRecord } from 'flotilla/connect';
+import { epochsOf } from './fetch.ts';
 import type { Config } from './settings.ts';
 import { type Run, Translation } from './translation.ts';
 
@@ -11,12 +13,20 @@ const BYTES: Schema = { type: 'bytes', optional: true };
 const BATCH_RECORDS = 500;
 const NO_HEADERS: readonly never[] = [];
 
+export interface Origin {
+  readonly clusterId?: string | undefined;
+  readonly topicId?: string | undefined;
+}
+
 export class Copy {
   readonly topic: string;
   readonly partition: number;
   /** The topic in this cluster. */
   readonly target: string;
   readonly topicId: string | undefined;
+  readonly clusterId: string;
+  /** Where the stored offset is from, as far as it says. */
+  readonly stored: Origin;
   readonly translation: Translation;
   /** Undefined until it is looked up. */
   offset: number | undefined;
@@ -26,6 +36,13 @@ export class Copy {
   isOffline = false;
   leader = -1;
   epoch = -1;
+  /** The epoch of the last batch that was read, or -1 if it is not known. */
+  readEpoch = -1;
+  /** The epoch of the last leader that had all that was read. */
+  checkedEpoch = -1;
+  lastRecord: { readonly offset: number; readonly timestamp: number } | undefined;
+  /** Whether the next fetch only looks at that record again. A cluster that is restored may use the same epochs a second time. */
+  isComparing = false;
   /** The time of the last record that was read, while there are more. */
   behindSinceMs: number | undefined;
   readonly #context: SourceContext<Config>;
@@ -33,7 +50,7 @@ export class Copy {
 
   constructor(
     context: SourceContext<Config>,
-    { topic, partition, target, topicId }: Pick<Copy, 'topic' | 'partition' | 'target' | 'topicId'>,
+    { topic, partition, target, topicId, clusterId }: Pick<Copy, 'topic' | 'partition' | 'target' | 'topicId' | 'clusterId'>,
   ) {
     [this.topic, this.partition, this.target, this.topicId] = [topic, partition, target, topicId];
     this.#context = context;
@@ -42,7 +59,30 @@ export class Copy {
     const isSameTopic = (offset: typeof stored) =>
       offset !== undefined && (offset['topicId'] ?? topicId) === (topicId ?? offset['topicId']);
     this.offset = stored === undefined ? undefined : isSameTopic(stored) ? Number(stored['offset']) + 1 : 0;
+    this.readEpoch = isSameTopic(stored) ? Number(stored?.['leaderEpoch'] ?? -1) : -1;
+    this.lastRecord = isSameTopic(stored) ? (stored?.['lastRecord'] as Copy['lastRecord']) : undefined;
+    this.clusterId = clusterId;
+    this.stored = (stored ?? {}) as Origin;
     this.translation = new Translation(isSameTopic(runs) ? (runs?.['runs'] as unknown as Run[]) : []);
+  }
+
+  get fetchOffset(): number {
+    return (this.isComparing ? this.lastRecord?.offset : this.offset) ?? 0;
+  }
+
+  /** Returns whether another record is in the place of the last one, or undefined if the answer has no batch. */
+  isReplaced(fetched: Omit<KafkaFetch, 'from'>): boolean | undefined {
+    const [batch] = this.#decoded({ ...fetched, from: this.fetchOffset });
+    const found = batch?.records[0];
+    return batch && found?.offset === this.fetchOffset && found.timestamp !== this.lastRecord?.timestamp;
+  }
+
+  /** Goes to an offset that does not follow what was read. */
+  jumpTo(offset: number): void {
+    this.offset = offset;
+    this.readEpoch = -1;
+    this.lastRecord = undefined;
+    this.isComparing = false;
   }
 
   /** A batch ends at a gap in the offsets, so that each can be translated exactly. */
@@ -51,6 +91,7 @@ export class Copy {
     let [from, next] = [0, this.offset ?? 0];
     let records: SourceRecord[] = [];
     let lastOffset = 0;
+    const epochs = epochsOf(fetched.bytes);
     for (const batch of this.#decoded({ ...fetched, from: next })) {
       if (records.length > 0 && (records.length >= BATCH_RECORDS || batch.records[0]?.offset !== lastOffset + 1)) {
         yield this.#batchOf(records, from, lastOffset + 1, next);
@@ -72,12 +113,16 @@ export class Copy {
         lastOffset = offset;
       }
       next = batch.nextOffset;
+      this.readEpoch = epochs.get(next) ?? -1;
+      const last = batch.records.at(-1);
+      if (last !== undefined) this.lastRecord = { offset: last.offset, timestamp: last.timestamp };
     }
     if (next !== this.offset) yield this.#batchOf(records, from, lastOffset + 1, next);
   }
 
   /** Stores the position alone. */
   moveTo(offset: number): SourceBatch {
+    if (offset !== this.offset) this.jumpTo(offset);
     return this.#batchOf([], offset, offset, offset);
   }
 
@@ -86,10 +131,11 @@ export class Copy {
   }
 
   #batchOf(records: readonly SourceRecord[], from: number, to: number, next: number): SourceBatch {
+    const { clusterId, readEpoch: leaderEpoch, lastRecord } = this;
     this.offset = next;
     this.behindSinceMs = records.at(-1)?.timestamp ?? this.behindSinceMs;
     return {
-      ...{ records, partition: this.#key, offset: { offset: next - 1, ...this.#id() } },
+      ...{ records, partition: this.#key, offset: { offset: next - 1, ...this.#id(), clusterId, leaderEpoch, ...(lastRecord && { lastRecord }) } },
       onPlaced: ({ topic, partition, offset }, count) => {
         // A transform may have sent the records elsewhere.
         if (topic === this.target && partition === this.partition) this.translation.add([from, to, offset, count]);

@@ -26,6 +26,8 @@ const [MAX_BYTES, MAX_PARTITION_BYTES] = [2 << 20, 1 << 20];
 const READ_COMMITTED = 1;
 /** The id and the epoch of a fetch without a session. */
 const NO_SESSION = [0, -1] as const;
+/** A batch begins with its first offset. Its length counts from its epoch on. */
+const [LENGTH_AT, EPOCH_AT, LAST_DELTA_AT, HEADER_BYTES] = [8, 12, 23, 61];
 
 export function fetchApi({ createAPI, fetchV10 }: Library, connection: Connection, wanted: readonly Wanted[]): Promise<FetchedPartition[]> {
   const topics = Array.from(
@@ -61,4 +63,13 @@ function parse(reader: Reader): FetchedPartition[] {
       return { topic, partition, errorCode, stableOffset, aborted, bytes: reader.readNullableBytes(false) ?? new Uint8Array() };
     });
   }).flat();
+}
+
+/** Returns the epoch of the leader that wrote each batch, by the offset after the batch. */
+export function epochsOf(bytes: Uint8Array): Map<number, number> {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const epochs = new Map<number, number>();
+  for (let at = 0; at + HEADER_BYTES <= bytes.length; at += Math.max(HEADER_BYTES, EPOCH_AT + view.getInt32(at + LENGTH_AT)))
+    epochs.set(Number(view.getBigInt64(at)) + view.getInt32(at + LAST_DELTA_AT) + 1, view.getInt32(at + EPOCH_AT));
+  return epochs;
 }

@@ -1,12 +1,13 @@
 /** One task. It keeps one fetch under way at each broker, and between answers it looks after topics and groups. */
-import { ConnectorError, isOwnShare, OutageError, type Position, type SourceBatch, type SourceContext } from 'flotilla/connect';
+import { ConnectorError, isOwnShare, OutageError, type SourceBatch, type SourceContext } from 'flotilla/connect';
 import { type Cluster, EARLIEST, LATEST, type SourceTopic } from './cluster.ts';
 import { Copy } from './copy.ts';
-import type { FetchedPartition } from './fetch.ts';
+import type { FetchedPartition, Wanted } from './fetch.ts';
 import { Groups } from './groups.ts';
+import { History } from './history.ts';
 import { type Config, filterOf, keepsNames, topicNames } from './settings.ts';
 
-type Answer = { readonly broker: number; readonly asked: ReadonlyMap<string, Position & { readonly copy: Copy }> } & (
+type Answer = { readonly broker: number; readonly asked: ReadonlyMap<string, Wanted & { readonly copy: Copy }> } & (
   | { readonly parts: readonly FetchedPartition[] }
   | { readonly error: unknown }
 );
@@ -20,6 +21,7 @@ export class Mirror {
   readonly #context: SourceContext<Config>;
   readonly #cluster: Cluster;
   readonly #groups: Groups;
+  readonly #history: History;
   readonly #nameOf: (topic: string) => string | undefined;
   /** This task's partitions, by `TOPIC PARTITION`. One that was just served goes to the end, so that all get their turn in a fetch. */
   readonly #copies = new Map<string, Copy>();
@@ -33,6 +35,7 @@ export class Mirror {
     this.#context = context;
     this.#cluster = cluster;
     this.#groups = new Groups(context, cluster, this.#copies);
+    this.#history = new History(context, cluster.place);
     this.#nameOf = topicNames(context.config);
   }
 
@@ -62,17 +65,19 @@ export class Mirror {
     const answer = await abortable(Promise.race(this.#fetches.values()));
     this.#fetches.delete(answer.broker);
     if ('parts' in answer) return answer;
+    // The broker may come back with less than it had.
+    for (const { copy } of answer.asked.values()) copy.checkedEpoch = -1;
     this.#refreshAtMs = 0;
     throw answer.error;
   }
 
   #startFetches(): void {
-    const ready = [...this.#copies].filter(([, copy]) => copy.leader >= 0 && !this.#fetches.has(copy.leader) && !needsOffset(copy));
+    const ready = [...this.#copies].filter(([, copy]) => isReady(copy) && !this.#fetches.has(copy.leader));
     for (const [broker, entries] of Map.groupBy(ready, ([, copy]) => copy.leader)) {
       const asked = new Map(
         entries.map(([key, copy]) => [
           key,
-          { copy, topic: copy.topic, partition: copy.partition, epoch: copy.epoch, offset: copy.offset ?? 0 },
+          { copy, topic: copy.topic, partition: copy.partition, epoch: copy.epoch, offset: copy.fetchOffset },
         ]),
       );
       const fetching = (async () => this.#cluster.fetch(broker, [...asked.values()]))();
@@ -89,10 +94,13 @@ export class Mirror {
   *#batchesOf({ asked, parts }: Extract<Answer, { parts: unknown }>): Generator<SourceBatch> {
     for (const part of parts) {
       const key = `${part.topic} ${part.partition}`;
-      const { copy, offset } = asked.get(key) ?? {};
+      const { copy, offset, epoch } = asked.get(key) ?? {};
       // Its leader has changed, and the new one was first.
-      if (copy === undefined || copy !== this.#copies.get(key) || copy.offset !== offset) continue;
-      if (part.errorCode !== 0) this.#failed(copy, part.errorCode);
+      if (copy === undefined || copy !== this.#copies.get(key) || copy.fetchOffset !== offset) continue;
+      // The new leader may lack what the old one has sent.
+      if (copy.epoch !== epoch) continue;
+      if (copy.isComparing && [0, OFFSET_OUT_OF_RANGE].includes(part.errorCode)) this.#history.compare(copy, part);
+      else if (part.errorCode !== 0) this.#failed(copy, part.errorCode);
       else {
         yield* copy.batches(part);
         if ((copy.offset ?? 0) >= part.stableOffset) copy.behindSinceMs = undefined;
@@ -105,7 +113,7 @@ export class Mirror {
     const error = this.#cluster.refusal(code, `to read ${copy.topic}`, 'topics.exclude');
     if (code === OFFSET_OUT_OF_RANGE) copy.isOutOfRange = true;
     else if (!(error instanceof OutageError) && code !== UNKNOWN_SERVER_ERROR) throw error;
-    copy.leader = -1;
+    [copy.leader, copy.checkedEpoch] = [-1, -1];
     this.#refreshSoon();
   }
 
@@ -130,21 +138,45 @@ export class Mirror {
     this.#refreshAtMs = clock.monotonicMs() + 1_000 * config['refresh.topics.interval.seconds'];
     for (const topic of chosen)
       for (const { partitionIndex, leaderId, leaderEpoch } of topic.partitions.filter((each) => isOwn(topic.name, each.partitionIndex))) {
-        const copy = this.#copyOf(topic, partitionIndex);
+        const copy = this.#copyOf(clusterId, topic, partitionIndex);
         if (leaderId < 0 && !copy.isOffline) log.warn('kafka.partition-offline', { topic: topic.name, partition: partitionIndex });
         [copy.leader, copy.epoch, copy.isOffline] = [leaderId, leaderEpoch, leaderId < 0];
         if (copy.isOffline) this.#refreshSoon();
       }
-    const lost = [...this.#copies.values()].filter((copy) => copy.leader >= 0 && needsOffset(copy));
-    if (lost.length > 0) this.#refreshSoon();
-    for (const [broker, copies] of Map.groupBy(lost, ({ leader }) => leader)) await this.#findOffsets(broker, copies, moves);
+    const all = [...this.#copies.values()];
+    this.#history.reportUnread(all, new Set(topics.map(({ name }) => name).filter(this.#nameOf)));
+    const unready = all.filter((copy) => copy.leader >= 0 && !isReady(copy));
+    if (unready.length > 0) this.#refreshSoon();
+    for (const [broker, copies] of Map.groupBy(unready, ({ leader }) => leader)) {
+      await this.#checkEpochs(broker, copies);
+      const lost = copies.filter((copy) => copy.leader >= 0 && needsOffset(copy));
+      if (lost.length > 0) await this.#findOffsets(broker, lost, moves);
+    }
   }
 
-  #copyOf({ name: topic, id: topicId }: SourceTopic, partition: number): Copy {
+  /** Asks a new leader whether it has all that was read, as Kafka's consumer does. */
+  async #checkEpochs(broker: number, copies: readonly Copy[]): Promise<void> {
+    const canCheck = ({ readEpoch, epoch }: Copy) => this.#cluster.hasEpochs && readEpoch >= 0 && epoch >= 0;
+    const ends = copies.some(canCheck) ? await this.#cluster.epochEnds(broker, copies.filter(canCheck)) : undefined;
+    for (const copy of copies) {
+      if (canCheck(copy)) {
+        const end = ends?.get(`${copy.topic} ${copy.partition}`);
+        if (end?.errorCode !== 0) {
+          this.#failed(copy, end?.errorCode ?? UNKNOWN_SERVER_ERROR);
+          continue;
+        }
+        this.#history.checkEpoch(copy, Number(end.endOffset));
+      }
+      copy.checkedEpoch = copy.epoch;
+      copy.isComparing = copy.lastRecord !== undefined;
+    }
+  }
+
+  #copyOf(clusterId: string, { name: topic, id: topicId }: SourceTopic, partition: number): Copy {
     const known = this.#copies.get(`${topic} ${partition}`);
-    if (known !== undefined && (known.topicId ?? topicId) === (topicId ?? known.topicId)) return known;
-    const copy = new Copy(this.#context, { topic, partition, topicId, target: this.#nameOf(topic) ?? topic });
-    if (known !== undefined) copy.offset = 0;
+    if (known !== undefined && this.#history.isSame(topic, known, { clusterId, topicId })) return known;
+    const copy = new Copy(this.#context, { topic, partition, topicId, clusterId, target: this.#nameOf(topic) ?? topic });
+    if (known !== undefined || !this.#history.isSame(topic, copy.stored, copy)) copy.jumpTo(0);
     this.#copies.set(`${topic} ${partition}`, copy);
     return copy;
   }
@@ -172,7 +204,7 @@ export class Mirror {
   }
 
   async #findOffsets(broker: number, copies: readonly Copy[], moves: SourceBatch[]): Promise<void> {
-    const { config, log } = this.#context;
+    const { config } = this.#context;
     const starts = await this.#cluster.offsetsAt(broker, copies, EARLIEST);
     const ends = await this.#cluster.offsetsAt(broker, copies, LATEST);
     for (const copy of copies) {
@@ -184,12 +216,16 @@ export class Mirror {
           `${this.#cluster.place} ends ${topic}-${partition} at the offset ${end}, but ${offset} was reached before. It has lost records, ` +
             "or is another cluster. Compare the two, and set the connector's offset for this partition.",
         );
-      if (offset !== undefined && offset < start) log.warn('kafka.records-gone', { topic, partition, from: offset, to: start });
+      if (offset !== undefined && offset < start) this.#history.trimmed(copy, offset, start);
       const isLatest = offset === undefined && config['source.consumer.auto.offset.reset'] === 'latest';
       moves.push(copy.moveTo(isLatest ? end : Math.max(start, offset ?? 0)));
       copy.isOutOfRange = false;
     }
   }
+}
+
+function isReady(copy: Copy): boolean {
+  return copy.leader >= 0 && copy.checkedEpoch === copy.epoch && !needsOffset(copy);
 }
 
 function needsOffset({ offset, isOutOfRange }: Copy): boolean {

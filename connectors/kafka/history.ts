@@ -1,0 +1,79 @@
+/** Notices that an offset no longer means what it did, and tells the status what is not copied. */
+import { ConnectorError, type SourceContext } from 'flotilla/connect';
+import type { Copy, Origin } from './copy.ts';
+import type { FetchedPartition } from './fetch.ts';
+import type { Config } from './settings.ts';
+
+const MAX_NAMES = 5;
+
+export class History {
+  readonly #context: SourceContext<Config>;
+  readonly #place: string;
+  readonly #createdAgain = new Set<string>();
+  readonly #trimmed = new Set<string>();
+  #gone = 0;
+
+  constructor(context: SourceContext<Config>, place: string) {
+    this.#context = context;
+    this.#place = place;
+  }
+
+  /** Returns whether the topic is the one that was read before. @throws ConnectorError if the cluster is another */
+  isSame(topic: string, before: Origin, now: Origin): boolean {
+    if (before.topicId !== undefined && before.topicId === now.topicId) return true;
+    if (before.clusterId && now.clusterId && before.clusterId !== now.clusterId)
+      throw new ConnectorError(
+        `${this.#place} is the cluster ${now.clusterId}, but ${topic} was copied from ${before.clusterId}. Check ` +
+          "source.cluster.bootstrap.servers. To go on with this cluster, reset the connector's offsets, or set each to an `offset` alone.",
+      );
+    if (before.topicId === undefined || now.topicId === undefined) return true;
+    const effect = 'The new records follow the old ones here, and old ones that were not yet copied are missing.';
+    this.#context.warn('created-again', `${this.#place} has created ${listOf(this.#createdAgain.add(topic))} again. ${effect}`);
+    return false;
+  }
+
+  /** `end` is where the leader's log ends the epoch that was read last, or -1. @throws ConnectorError if it has lost what was read */
+  checkEpoch(copy: Copy, end: number): void {
+    if (copy.readEpoch > copy.epoch) throw this.#lost(copy, undefined);
+    if (end >= 0 && end < (copy.offset ?? 0)) throw this.#lost(copy, end);
+  }
+
+  /** Takes the answer to a fetch of the last record. One that is deleted proves nothing. @throws ConnectorError if it is another */
+  compare(copy: Copy, fetched: FetchedPartition): void {
+    const isThere = fetched.errorCode === 0 && fetched.stableOffset > copy.fetchOffset;
+    const isReplaced = isThere && copy.isReplaced(fetched);
+    if (isReplaced) throw this.#lost(copy, undefined);
+    copy.isComparing = isReplaced === undefined;
+  }
+
+  trimmed({ topic, partition }: Copy, from: number, to: number): void {
+    this.#context.log.warn('kafka.records-gone', { topic, partition, from, to });
+    this.#gone += to - from;
+    const where = listOf(this.#trimmed.add(`${topic}-${partition}`));
+    this.#context.warn('records-gone', `${this.#place} deleted up to ${this.#gone} records of ${where} before they were copied.`);
+  }
+
+  /** Call it when the copies have their leaders from the metadata. */
+  reportUnread(copies: readonly Copy[], matching: ReadonlySet<string>): void {
+    const { warn } = this.#context;
+    const missing = listOf(new Set(copies.map(({ topic }) => topic).filter((topic) => !matching.has(topic))));
+    const offline = listOf(copies.filter((each) => each.isOffline && matching.has(each.topic)).map((each) => `${each.topic}-${each.partition}`));
+    warn('no-topic', matching.size === 0 && !missing ? `${this.#place} shows this user no topic that matches. Check topics.` : undefined);
+    warn('missing', missing && `${this.#place} no longer shows ${missing}. It is deleted, or the user has lost the right to it.`);
+    warn('offline', offline && `${this.#place} has no leader for ${offline}.`);
+  }
+
+  #lost({ topic, partition }: Copy, from: number | undefined): ConnectorError {
+    const what = from === undefined ? 'the whole partition again' : `from the offset ${from} on, where the two differ`;
+    return new ConnectorError(
+      `${this.#place} has lost records of ${topic}-${partition} that were copied, as after an unclean election or a restore. Others may ` +
+        `have their offsets now. To copy ${what}, set the connector's offset for it to {"offset":${(from ?? 0) - 1}}.`,
+    );
+  }
+}
+
+/** Returns undefined if there is none. */
+function listOf([...names]: Iterable<string>): string | undefined {
+  const more = names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : '';
+  return names.length === 0 ? undefined : names.slice(0, MAX_NAMES).join(', ') + more;
+}
