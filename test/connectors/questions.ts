@@ -67,8 +67,8 @@ export interface SinkQuestions<Place = SinkPlace> extends Questions<Place> {
     /** What the place holds of records that have the same key. */
     readonly sameKey: 'all' | 'last';
   };
-  /** Does the position still mean the same? The topic is created again, so its offsets repeat. */
-  readonly history: true | Sentence;
+  /** Does the position still mean the same? The topic is created again, so its offsets repeat. The task may stop with this advice. */
+  readonly history: true | { readonly fails: RegExp } | Sentence;
 }
 
 export interface SourceQuestions<Place = SourcePlace> extends Questions<Place> {
@@ -236,7 +236,7 @@ export function describeSinkQuestions<Place extends SinkPlace>({ sink, prepare, 
       await arrive(flow, sameKey === 'all' ? rowsFrom(0, 2 * ROWS) : later.slice(-1));
     });
 
-    ask(questions.history, 'keeps the old and the new records of a topic that is created again', async () => {
+    ask(questions.history, 'keeps the old and the new records of a topic that is created again, or stops', async (history) => {
       const flow = await start();
       await copyFirstRows(flow);
       await flow.setState('STOPPED');
@@ -245,7 +245,8 @@ export function describeSinkQuestions<Place extends SinkPlace>({ sink, prepare, 
       await client.admin.createTopic({ name: 'records', partitions: 1 });
       await client.producer().sendBatch('records', recordsOf(rowsFrom(ROWS, 2 * ROWS)));
       await flow.setState('RUNNING');
-      await arrive(flow, rowsFrom(0, 3 * ROWS));
+      if (history !== true) expect(await flow.connect.failure('c', '1m')).toMatch(history.fails);
+      await arrive(flow, rowsFrom(0, history === true ? 3 * ROWS : ROWS));
     });
 
     askOfBoth(questions, start);

@@ -42,7 +42,7 @@ export async function startHdfs(opened: AsyncDisposableStack) {
       // A data node sends `100 Continue` unasked, which `fetch` refuses.
       const [answer] = await once(request(dataNode, { method: 'PUT', agent: false }).end(content), 'response');
       if (answer.resume().statusCode !== 201) throw new Error(`The data node answered ${answer.statusCode}.`);
-      await ask('PUT', `RENAME&destination=${encodeURIComponent(path)}`, '/data/draft');
+      await ask('PUT', `RENAME&renameoptions=OVERWRITE&destination=${encodeURIComponent(path)}`, '/data/draft');
     },
     async failOver(): Promise<void> {
       const file = server.writeFile('failover', '');

@@ -139,7 +139,7 @@ describe.each(['Kafka', 'Flotilla'] as const)('from %s', (kind) => {
   });
 
   it('deleted records are passed over, a topic that is made again is appended, and an offset past the end fails the task', async () => {
-    const { create, produce, has, setState, connect, until } = await start(other);
+    const { create, produce, has, setState, connect, until, task } = await start(other);
     const topic = await other.newTopic();
     await produce(topic, ['a']);
     await create(topic);
@@ -156,11 +156,58 @@ describe.each(['Kafka', 'Flotilla'] as const)('from %s', (kind) => {
     await other.newTopic(1, {}, topic);
     await produce(topic, [...'cdef']);
     await has(topic, [...'abcdef']);
+    const warnings = [expect.stringContaining(`deleted up to 1 records of ${topic}-0`), expect.stringContaining(`created ${topic} again`)];
+    await until(async () => expect((await task())?.warnings).toEqual(warnings));
     await setState('STOPPED');
     const partition = { cluster: 'source', topic, partition: 0 };
     await connect.ask((all, call) => all.alterOffsets('c', [{ partition, offset: { offset: 99 } }], call));
     await setState('RUNNING');
     expect(await connect.failure('c')).toContain(`ends ${topic}-0 at the offset 4, but 100 was reached before`);
+  });
+
+  it("an offset of an earlier version goes on, and another cluster's fails the task", async () => {
+    const { create, produce, has, setState, connect, until } = await start(other);
+    const topic = await other.newTopic();
+    await produce(topic, ['a', 'b']);
+    await create(topic);
+    await has(topic, ['a', 'b']);
+    const goOnAfter = async (offset: Record<string, string | number>) => {
+      await setState('STOPPED');
+      await connect.ask((all, call) => all.alterOffsets('c', [{ partition: { cluster: 'source', topic, partition: 0 }, offset }], call));
+      await setState('RUNNING');
+    };
+    await until(async () => (await connect.offsets('c')).some(({ offset }) => offset?.['clusterId']));
+    await goOnAfter({ offset: 0, topicId: String((await connect.offsets('c'))[0]?.offset?.['topicId']) });
+    await has(topic, ['a', 'b', 'b']);
+    await goOnAfter({ offset: 0, topicId: 'another', clusterId: 'elsewhere' });
+    expect(await connect.failure('c')).toContain(`${topic} was copied from elsewhere`);
+  });
+
+  it('a restore fails the task, although the partition has grown past the offset again', async () => {
+    const { config, produce, has, connect, cluster } = await start(other);
+    const [sameEpoch, laterEpoch] = [await other.newTopic(), await other.newTopic()];
+    const setState = (name: string, state: 'STOPPED' | 'RUNNING') => connect.ask((all, call) => all.setState(name, state, call));
+    for (const topic of [sameEpoch, laterEpoch]) await produce(topic, ['a']);
+    const restore = await other.backUp();
+    for (const topic of [sameEpoch, laterEpoch]) {
+      await produce(topic, ['lost']);
+      await connect.create(topic, { ...config, topics: topic });
+      await has(topic, ['a', 'lost']);
+      await setState(topic, 'STOPPED');
+      await cluster.until(async () => (await connect.status(topic)).tasks.length === 0);
+    }
+    await restore();
+    await produce(sameEpoch, ['b', 'c']);
+    await other.restart();
+    await produce(laterEpoch, ['b', 'c']);
+    for (const topic of [sameEpoch, laterEpoch]) await setState(topic, 'RUNNING');
+    expect(await connect.failure(sameEpoch, '1m')).toContain(`has lost records of ${sameEpoch}-0`);
+    expect(await connect.failure(laterEpoch, '1m')).toContain('{"offset":0}');
+    await setState(laterEpoch, 'STOPPED');
+    const change = { partition: { cluster: 'source', topic: laterEpoch, partition: 0 }, offset: { offset: 0 } };
+    await cluster.until(() => connect.ask((all, call) => all.alterOffsets(laterEpoch, [change], call)).then(() => true));
+    await setState(laterEpoch, 'RUNNING');
+    await has(laterEpoch, ['a', 'lost', 'b', 'c']);
   });
 
   it('a missing right is named', async () => {

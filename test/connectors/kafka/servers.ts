@@ -1,6 +1,7 @@
 /** The other cluster: a real Apache Kafka, or a Flotilla broker. Its clients log in, and `guest` may only describe. */
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import kafkajs from 'kafkajs';
 import { RealKafka } from '../../interop/java/real-kafka.ts';
@@ -14,6 +15,14 @@ export const loginAs = (user: string, password = 'secret') => ({
   'source.cluster.security.protocol': 'SASL_PLAINTEXT',
   'source.cluster.sasl.jaas.config': `org.apache.kafka.common.security.plain.PlainLoginModule required username="${user}" password="${password}";`,
 });
+
+/** Kafka's default check of a token needs no signature. A session ends with its token. */
+const OAUTH = [
+  'listener.name.mirror.sasl.enabled.mechanisms=PLAIN,OAUTHBEARER',
+  'listener.name.mirror.oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required ' +
+    'unsecuredLoginStringClaim_sub="broker" unsecuredValidatorRequiredScope="kafka";',
+  'listener.name.mirror.oauthbearer.connections.max.reauth.ms=3600000',
+];
 
 /** The broker tells the connector's listener to use the address of a forwarder, so that a test can put its own link in between. */
 export async function startOther(opened: AsyncDisposableStack, kind: Kind) {
@@ -30,7 +39,7 @@ export async function startOther(opened: AsyncDisposableStack, kind: Kind) {
     'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users=User:mirror;User:ANONYMOUS',
   ];
-  const broker = opened.use(kind === 'Kafka' ? await RealKafka.start(settings) : await startFlotilla(settings));
+  const broker = opened.use(kind === 'Kafka' ? await RealKafka.start([...settings, ...OAUTH]) : await startFlotilla(settings));
   let through = port;
   const forwarder = createServer((socket) => {
     const onward = connect(through, '127.0.0.1');
@@ -57,6 +66,19 @@ export async function startOther(opened: AsyncDisposableStack, kind: Kind) {
   let topics = 0;
   return {
     ...{ port, client, admin, producer, restart: () => broker.restart() },
+    /** Copies the broker's files between two starts. Returns a function that brings them back. */
+    async backUp() {
+      const backup = opened.use(new TemporaryDirectory()).join('data');
+      const copy = async (from: string, to: string) => {
+        await broker.kill();
+        rmSync(to, { recursive: true, force: true });
+        // It keeps the holes of Kafka's indexes.
+        execFileSync('cp', ['-a', from, to]);
+        await broker.restart();
+      };
+      await copy(broker.directory, backup);
+      return () => copy(backup, broker.directory);
+    },
     /** Returns the keys of a connector that reaches the broker by this port. */
     configAt(link = port) {
       through = link;
@@ -79,6 +101,8 @@ async function startFlotilla(settings: readonly string[]) {
   const start = () => new BrokerUnderTest(['--config', files.join('server.properties')]).ready();
   let broker = await start();
   return {
+    directory: files.join('data'),
+    kill: () => broker.end('SIGKILL'),
     async restart() {
       await broker.end('SIGKILL');
       broker = await start();

@@ -1,12 +1,20 @@
 import { sqsSink, sqsSource } from '../../../connectors/sqs/index.ts';
 import { type Row, type SinkSubject, type SourceSubject, WRONG_PASSWORD } from '../faults.ts';
+import { withGateway } from '../s3/gateway.ts';
 import { withSqs } from './service.ts';
 
 /** Runs moto, an imitation of SQS, for the tests of a file. */
 export function withMoto() {
-  const { createQueue, port } = withSqs();
-  const shared = {
+  const { createQueue, port, accessKeyId } = withSqs();
+  const gateway = withGateway({
     port,
+    busy: [400, '{"__type":"com.amazonaws.sqs#RequestThrottled"}'],
+    expired: [403, '{"__type":"com.amazon.coral.service#UnrecognizedClientException"}'],
+    key: 'aws.access.key.id',
+    translate: (text, login) => text.replace(login, accessKeyId()),
+  });
+  const shared = {
+    port: gateway.port,
     place: '127.0.0.1:',
     rows: 20,
     wrongLogin: { config: () => ({ 'aws.secret.access.key': WRONG_PASSWORD }), key: 'aws.secret.access.key' },
@@ -20,6 +28,13 @@ export function withMoto() {
   const source: SourceSubject = {
     source: sqsSource,
     ...shared,
+    questions: {
+      ...gateway.questions,
+      proof: { after: { 'tasks.max': 2 } },
+      history: 'It keeps no position, and deletes a message by the receipt that came with it.',
+      neighbour: () => source.prepare(gateway.port()),
+      values: {},
+    },
     backlog: { rows: 100, bytes: 8_000 },
     rowOf: (value) => JSON.parse(JSON.parse(value).Body),
     async prepare(through) {
@@ -39,6 +54,13 @@ export function withMoto() {
   const sink: SinkSubject = {
     sink: sqsSink,
     ...shared,
+    questions: {
+      ...gateway.questions,
+      proof: { after: { 'sqs.message.attributes.enabled': true }, sameKey: 'all' },
+      history: true,
+      neighbour: () => sink.prepare(gateway.port()),
+      values: {},
+    },
     badRecords: [{ value: null }, { value: '"\\u0000"' }],
     async prepare(through) {
       const { config, drain } = await queueAt(through);

@@ -96,7 +96,7 @@ it("a sink assumes a role, and cannot use or read the worker's own identity", as
   expect(aws.writers[0]).toMatch(/^web\.flotilla\d+\.flotilla-c\d+$/);
   expect(await refusal({})).toContain('flotilla.connect.aws.allow.identity');
   expect(await refusal({ [`${STS}.arn`]: ROLE })).toMatch(/sts.role.arn.*AccessDenied.*external id/);
-  expect(await refusal({ ...role, 'topics.dir': `\${directory:${directory}:token}` })).toContain('Connectors may not');
+  expect(await refusal({ ...role, 'topics.dir': `\${directory:${directory}:token}` })).toContain('belongs to Flotilla itself');
   expect(await refusal({ ...role, 'topics.dir': `\${env:AWS_ROLE_ARN}` })).toContain('may not read the variable');
   await create({ ...role, 'aws.access.key.id': 'mine', 'aws.secret.access.key': 'my-secret' });
   await sendUntil(() => /^mine\.flotilla-c/.test(aws.writers.at(-1) ?? ''));

@@ -119,3 +119,15 @@ it("checks the server's certificate and its name, also when a trusted connection
   await expect(send({ url })).rejects.toMatchObject(failure('certificate'));
   await expect(send({ url: `https://other.test:${port}`, tls })).rejects.toMatchObject(failure('does not match'));
 });
+
+it('sends a body in chunks, and does not end one whose source fails', async () => {
+  const { send, requests } = await start((_, response) => response.end());
+  async function* chunks(isBroken: boolean) {
+    yield Buffer.from('a');
+    if (isBroken) throw new Error('no disk');
+    yield Buffer.from('b');
+  }
+  await expect(send({ method: 'PUT', chunks: chunks(true) })).rejects.toMatchObject(failure('no disk'));
+  await send({ method: 'PUT', chunks: chunks(false) });
+  expect(requests.map(({ body }) => body)).toEqual(['ab']);
+});
