@@ -104,7 +104,8 @@ export class HdfsStore implements FileStore {
     const bytes = await this.#hdfs.transfer('GET', 'OPEN', path, { offset: start, length: end - start });
     // A read has no condition, and the parts of two files must not be joined.
     const { FileStatus } = await this.#hdfs.ask<{ FileStatus: Status }>('GET', 'GETFILESTATUS', path);
-    if (bytes.length !== end - start || versionOf(FileStatus) !== version) throw new Missing(`${this.place} has changed the file ${path} while it was read.`);
+    if (bytes.length !== end - start || versionOf(FileStatus) !== version)
+      throw new Missing(`${this.place} has changed the file ${path} while it was read.`);
     return bytes;
   }
 
@@ -118,7 +119,8 @@ export class HdfsStore implements FileStore {
     for await (const { bytes, isLast } of parts) {
       // A data node's refusal may be lost while a long body is under way, so an empty file goes first.
       await this.#hdfs.transfer('PUT', 'CREATE', path, { createparent: 'false' }, isLast ? bytes : new Uint8Array());
-      if (!isLast) return void (await this.#hdfs.transfer('PUT', 'CREATE', path, { createparent: 'false', overwrite: 'true' }, whole(bytes)));
+      if (!isLast)
+        return void (await this.#hdfs.transfer('PUT', 'CREATE', path, { createparent: 'false', overwrite: 'true' }, whole(bytes)));
     }
   }
 

@@ -132,7 +132,9 @@ export class Cluster {
     );
     const { offsetForLeaderEpochV3 } = this.#library;
     const answer = await this.#ask(this.#hostOf(broker), 'other', (connection) => offsetForLeaderEpochV3.api.async(connection, -1, topics));
-    return new Map(answer.topics.flatMap(({ topic, partitions }) => partitions.map((each) => [`${topic} ${each.partition}`, each] as const)));
+    return new Map(
+      answer.topics.flatMap(({ topic, partitions }) => partitions.map((each) => [`${topic} ${each.partition}`, each] as const)),
+    );
   }
 
   /** Yields the groups of each broker that answers, with their offsets. Those of a broker that is down come when another has them. */
@@ -210,7 +212,9 @@ export class Cluster {
     signal.throwIfAborted();
     const sasl = saslOf(this.#context, host);
     const connection = new this.#library.Connection(`flotilla-mirror-${name}`, {
-      ...{ connectTimeout: TIMEOUT_MS, requestTimeout: 2 * TIMEOUT_MS, ...(isSecure && { tls }) },
+      connectTimeout: TIMEOUT_MS,
+      requestTimeout: 2 * TIMEOUT_MS,
+      ...(isSecure && { tls }),
       ...(sasl && { sasl }),
     });
     // The request that fails reports the error too.

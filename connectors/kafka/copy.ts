@@ -135,7 +135,9 @@ export class Copy {
     this.offset = next;
     this.behindSinceMs = records.at(-1)?.timestamp ?? this.behindSinceMs;
     return {
-      ...{ records, partition: this.#key, offset: { offset: next - 1, ...this.#id(), clusterId, leaderEpoch, ...(lastRecord && { lastRecord }) } },
+      records,
+      partition: this.#key,
+      offset: { offset: next - 1, ...this.#id(), clusterId, leaderEpoch, ...(lastRecord && { lastRecord }) },
       onPlaced: ({ topic, partition, offset }, count) => {
         // A transform may have sent the records elsewhere.
         if (topic === this.target && partition === this.partition) this.translation.add([from, to, offset, count]);

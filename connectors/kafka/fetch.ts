@@ -35,8 +35,11 @@ export function fetchApi({ createAPI, fetchV10 }: Library, connection: Connectio
     ([topicId, all]) => ({
       topicId,
       partitions: all.map(({ partition, epoch, offset }) => ({
-        ...{ partition, currentLeaderEpoch: epoch, fetchOffset: BigInt(offset) },
-        ...{ lastFetchedEpoch: -1, partitionMaxBytes: MAX_PARTITION_BYTES },
+        partition,
+        currentLeaderEpoch: epoch,
+        fetchOffset: BigInt(offset),
+        lastFetchedEpoch: -1,
+        partitionMaxBytes: MAX_PARTITION_BYTES,
       })),
     }),
   );

@@ -57,7 +57,9 @@ export class History {
   reportUnread(copies: readonly Copy[], matching: ReadonlySet<string>): void {
     const { warn } = this.#context;
     const missing = listOf(new Set(copies.map(({ topic }) => topic).filter((topic) => !matching.has(topic))));
-    const offline = listOf(copies.filter((each) => each.isOffline && matching.has(each.topic)).map((each) => `${each.topic}-${each.partition}`));
+    const offline = listOf(
+      copies.filter((each) => each.isOffline && matching.has(each.topic)).map((each) => `${each.topic}-${each.partition}`),
+    );
     warn('no-topic', matching.size === 0 && !missing ? `${this.#place} shows this user no topic that matches. Check topics.` : undefined);
     warn('missing', missing && `${this.#place} no longer shows ${missing}. It is deleted, or the user has lost the right to it.`);
     warn('offline', offline && `${this.#place} has no leader for ${offline}.`);

@@ -16,7 +16,8 @@ function regionOf(config: Config): string {
 export function iamProblems(config: Config): Problem[] {
   const problems = keyProblems(config);
   const { awsProfileName, awsRoleAccessKeyId } = jaasOptions(config);
-  if (regionOf(config) === '') problems.push({ key: 'aws.region', message: "IAM needs this key, because the brokers' names have no region." });
+  if (regionOf(config) === '')
+    problems.push({ key: 'aws.region', message: "IAM needs this key, because the brokers' names have no region." });
   if (awsProfileName || awsRoleAccessKeyId)
     problems.push({ key: JAAS, message: 'It cannot have a profile or an access key. Set aws.access.key.id and aws.secret.access.key.' });
   return problems;

@@ -52,7 +52,8 @@ export async function oauthToken({ config, http, clock }: Context<Config>): Prom
   if (status < 300 && typeof token === 'string' && /^[!-~]+$/.test(token)) return token;
   // The body of a success may have the token under another name.
   const text = `The token server ${new URL(url).origin} answered ${status < 300 ? 'without access_token' : describeAnswer(answer, [basic, secret])}.`;
-  if (status === 408 || status === 429 || status >= 500) throw new OutageError(text, { retryAfterMs: retryAfterMs(answer, clock.wallMs()) });
+  if (status === 408 || status === 429 || status >= 500)
+    throw new OutageError(text, { retryAfterMs: retryAfterMs(answer, clock.wallMs()) });
   if (![400, 401, 403].includes(status)) throw new ConnectorError(`${text} Check ${ENDPOINT}.`, { key: ENDPOINT });
   throw new LoginError(`${text} Check the client's id, secret and scope.`, { key: config[SECRET] ? SECRET : JAAS });
 }

@@ -125,7 +125,10 @@ export const SETTINGS = {
     group: LOGIN,
     doc: "Whether the client's id and secret are escaped as in a URL.",
   },
-  'source.cluster.sasl.login.callback.handler.class': optional('string', 'With `IAMOAuthBearerLoginCallbackHandler`, `OAUTHBEARER` means IAM.'),
+  'source.cluster.sasl.login.callback.handler.class': optional(
+    'string',
+    'With `IAMOAuthBearerLoginCallbackHandler`, `OAUTHBEARER` means IAM.',
+  ),
   ...KEY_SETTINGS,
   'aws.region': { type: 'string', default: null, group: 'AWS', doc: "The region of MSK. Default: the one in a broker's name." },
   ...tlsSettings('source.cluster.'),

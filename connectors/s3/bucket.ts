@@ -51,10 +51,15 @@ export class Bucket implements FileStore {
       return { response: isContent ? { ...response, body: Readable.from([response.body]) } : response };
     };
     const client = new S3({
-      ...{ ...options, requestHandler: { handle }, expectContinueHeader: false, disableS3ExpressSessionAuth: true, useArnRegion: false },
+      ...options,
+      requestHandler: { handle },
+      expectContinueHeader: false,
+      disableS3ExpressSessionAuth: true,
+      useArnRegion: false,
       forcePathStyle: config['s3.path.style.access.enabled'] ?? config['store.url'] !== undefined,
       // Many other servers do not know the newer checksums.
-      requestChecksumCalculation: 'WHEN_REQUIRED', responseChecksumValidation: 'WHEN_REQUIRED',
+      requestChecksumCalculation: 'WHEN_REQUIRED',
+      responseChecksumValidation: 'WHEN_REQUIRED',
     });
     return new Bucket(config, client, errorOf);
   }

@@ -1,14 +1,6 @@
 /** The driver: one queue of Amazon SQS, and the keys that name it. */
 import type { SQS } from '@aws-sdk/client-sqs';
-import {
-  type awsError,
-  type ConfigOf,
-  type Context,
-  LICENCE_SETTINGS,
-  NO_RETRY_LIMIT,
-  type Settings,
-  urlProblem,
-} from 'flotilla/connect';
+import { type awsError, type ConfigOf, type Context, LICENCE_SETTINGS, NO_RETRY_LIMIT, type Settings, urlProblem } from 'flotilla/connect';
 import { awsAccess } from '../common/aws/client.ts';
 import { loginSettings } from '../common/aws/login.ts';
 

@@ -20,8 +20,13 @@ const structOf = (name: string, fields: Readonly<Record<string, Schema>>): Schem
 });
 const KEY = structOf('Key', { QueueUrl: { type: 'string' }, MessageId: { type: 'string' } });
 const ATTRIBUTES = {
-  ...{ ApproximateFirstReceiveTimestamp: NUMBER, ApproximateReceiveCount: NUMBER, SenderId: TEXT, SentTimestamp: NUMBER },
-  ...{ MessageDeduplicationId: TEXT, MessageGroupId: TEXT, SequenceNumber: TEXT },
+  ApproximateFirstReceiveTimestamp: NUMBER,
+  ApproximateReceiveCount: NUMBER,
+  SenderId: TEXT,
+  SentTimestamp: NUMBER,
+  MessageDeduplicationId: TEXT,
+  MessageGroupId: TEXT,
+  SequenceNumber: TEXT,
 };
 const VALUE = structOf('Value', { ...ATTRIBUTES, Body: { type: 'string' } });
 /** Each request costs money, also if the queue is empty. */
@@ -39,8 +44,10 @@ export const sqsSource = defineSource({
     const { config, retry, sleep, log, warn } = context;
     const queue = await Queue.open(context);
     const request = {
-      ...{ MaxNumberOfMessages: config['sqs.messages.max'], WaitTimeSeconds: config['sqs.waittime.seconds'] },
-      ...{ MessageSystemAttributeNames: ['All' as const], MessageAttributeNames: ['All'] },
+      MaxNumberOfMessages: config['sqs.messages.max'],
+      WaitTimeSeconds: config['sqs.waittime.seconds'],
+      MessageSystemAttributeNames: ['All' as const],
+      MessageAttributeNames: ['All'],
     };
     const remove = async (Entries: { Id: string; ReceiptHandle: string | undefined }[]) => {
       const { Failed = [] } = await retry(() => queue.ask((sqs, QueueUrl) => sqs.deleteMessageBatch({ QueueUrl, Entries })));

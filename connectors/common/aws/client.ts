@@ -1,12 +1,24 @@
 /** A client of the AWS SDK with any of the logins in login.ts. */
-import { type AwsService, awsClientOptions, awsError, type Context, LoginError, OutageError, type SdkRequest, Secret } from 'flotilla/connect';
+import {
+  type AwsService,
+  awsClientOptions,
+  awsError,
+  type Context,
+  LoginError,
+  OutageError,
+  type SdkRequest,
+  Secret,
+} from 'flotilla/connect';
 import { accessKeyOf, keyFromWorker, type LoginConfig, roleOf, type Service } from './login.ts';
 
 /** `options` are for the client, and `errorOf` takes the place of `awsError`. */
 export function awsAccess(name: Service, context: Context<LoginConfig>, service: AwsService) {
   const { config } = context;
   const { 'aws.access.key.id': id = '', 'aws.secret.access.key': secret = new Secret('') } = config;
-  const options = awsClientOptions({ ...context, config: { ...config, 'aws.access.key.id': id, 'aws.secret.access.key': secret } }, service);
+  const options = awsClientOptions(
+    { ...context, config: { ...config, 'aws.access.key.id': id, 'aws.secret.access.key': secret } },
+    service,
+  );
   const role = roleOf(name, context);
   if (role === undefined && accessKeyOf(config) !== undefined) return { options, errorOf: awsError };
 

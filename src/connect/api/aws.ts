@@ -55,15 +55,13 @@ export function awsClientOptions({ config, http }: Context<ConfigOf<typeof AWS_S
   };
   return {
     ...(endpoint !== undefined && { endpoint }),
-    ...{
-      region,
-      ignoreConfiguredEndpointUrls: true,
-      maxAttempts: 1,
-      retryStrategy: RETRY_STRATEGY,
-      defaultsMode: 'standard' as const,
-      useFipsEndpoint: false,
-      useDualstackEndpoint: false,
-    },
+    region,
+    ignoreConfiguredEndpointUrls: true,
+    maxAttempts: 1,
+    retryStrategy: RETRY_STRATEGY,
+    defaultsMode: 'standard' as const,
+    useFipsEndpoint: false,
+    useDualstackEndpoint: false,
     credentials: {
       accessKeyId: config['aws.access.key.id'],
       secretAccessKey: config['aws.secret.access.key'].reveal(),

@@ -137,8 +137,14 @@ export class StorageSink {
     if (this.#last?.partition === partition && this.#last.topic === topic) return this.#last;
     const source = `${topic}+${partition}`;
     this.#last = this.#partitions.get(source) ?? {
-      ...{ topic, partition, source, topicId: this.#target.context.topicId({ topic, partition }) },
-      ...{ envelopes: new Envelopes(), series: new Map(), timeMs: Number.NEGATIVE_INFINITY, isClaimed: false },
+      topic,
+      partition,
+      source,
+      topicId: this.#target.context.topicId({ topic, partition }),
+      envelopes: new Envelopes(),
+      series: new Map(),
+      timeMs: Number.NEGATIVE_INFINITY,
+      isClaimed: false,
     };
     this.#partitions.set(source, this.#last);
     return this.#last;
@@ -161,7 +167,10 @@ export class StorageSink {
     if (!kept) series.finish();
     const intervalMs = this.#config['rotate.interval.ms'];
     series.open ??= {
-      ...{ schema, writer, rows: new SpooledRows(this.#spool, format.groupBytes), offsets: new Offsets(offset) },
+      schema,
+      writer,
+      rows: new SpooledRows(this.#spool, format.groupBytes),
+      offsets: new Offsets(offset),
       endWallMs: this.#partitioner.scheduledEnd(),
       endTimeMs: intervalMs > 0 ? partition.timeMs + intervalMs : Number.POSITIVE_INFINITY,
     };

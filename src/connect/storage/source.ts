@@ -93,7 +93,8 @@ async function search(context: SourceContext<SourceConfig>, store: FileStore, st
     planned.sort(byOrder).length = MAX_PLANNED;
     isCut = true;
   }
-  const noMatch = leftOut && `${store.place} has only files that are left out, such as ${leftOut}. Check mode, topic.regex.list and format.class.`;
+  const noMatch =
+    leftOut && `${store.place} has only files that are left out, such as ${leftOut}. Check mode, topic.regex.list and format.class.`;
   context.warn('no-match', hasMatch ? undefined : noMatch);
   // After a cut, only the earliest are known to have no gap before them.
   return {

@@ -27,7 +27,11 @@ export function sdkKeys(places: PluginPlaces, sessionName = 'flotilla'): FetchKe
     const fetchKey = async () => {
       const own = role?.key ?? (await defaultProvider({ clientConfig, ignoreCache: true, roleSessionName: sessionName })());
       if (role === undefined) return own;
-      return getDefaultRoleAssumer(clientConfig)(own, { RoleArn: role.arn, RoleSessionName: role.sessionName, ExternalId: role.externalId });
+      return getDefaultRoleAssumer(clientConfig)(own, {
+        RoleArn: role.arn,
+        RoleSessionName: role.sessionName,
+        ExternalId: role.externalId,
+      });
     };
     try {
       return await abortable(fetchKey(), AbortSignal.timeout(TIMEOUT_MS));
@@ -41,7 +45,9 @@ function loadSdk(places: PluginPlaces): Sdk {
   const users = shippedConnectors(places).filter(({ dependencies }) => PROVIDERS in dependencies);
   const folder = users.map((connector) => librariesOf(places, connector)).find(Boolean);
   if (folder === undefined)
-    throw new ConnectorError(`This login needs ${PROVIDERS}. On each worker's machine, run \`flotilla connect install\` for this connector again.`);
+    throw new ConnectorError(
+      `This login needs ${PROVIDERS}. On each worker's machine, run \`flotilla connect install\` for this connector again.`,
+    );
   const load = createRequire(folder + sep);
   return { ...load(PROVIDERS), ...load('@aws-sdk/nested-clients/sts') };
 }

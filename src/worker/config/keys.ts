@@ -93,7 +93,8 @@ export const WORKER_KEYS = {
   'flotilla.connect.aws.allowed.roles': {
     type: 'list',
     default: [],
-    check: (roles) => (roles.every((each) => /^(?:arn:[^*]+\*?|\*)$/.test(each)) ? undefined : 'Write each as an ARN, with `*` only at its end.'),
+    check: (roles) =>
+      roles.every((each) => /^(?:arn:[^*]+\*?|\*)$/.test(each)) ? undefined : 'Write each as an ARN, with `*` only at its end.',
     doc: 'The ARNs of the roles that connectors may assume. An entry may end with `*`.',
   },
   'flotilla.connect.aws.allowed.endpoints': {

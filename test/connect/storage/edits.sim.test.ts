@@ -43,7 +43,10 @@ function storedIds(store: MockStore): number[] {
 async function start(count: number) {
   const store = new MockStore();
   const { connect, cluster, send, until, setState } = await startConnect({ plugins: store.plugins });
-  await send('rows', upTo(count).map((id) => rowOf(id, id % 2, 1 - (id % 2))));
+  await send(
+    'rows',
+    upTo(count).map((id) => rowOf(id, id % 2, 1 - (id % 2))),
+  );
   /** Runs the sink from this offset to the end. */
   const copy = async (config: GivenConfig, from = 0) => {
     if (store.files.size === 0) await connect.create('c', { ...SINK, 'rotate.schedule.interval.ms': -1 });

@@ -97,9 +97,15 @@ describe('the sink', () => {
       [...times, Date.parse('2025-12-29T23:00:00Z') + 9 * HOUR_MS].map((at) => JSON.stringify({ at })),
     );
     await sink({
-      ...{ ...PLAIN, 'partitioner.class': 'io.confluent.connect.storage.partitioner.TimeBasedPartitioner', timezone: 'Europe/Berlin' },
-      ...{ 'path.format': "'year'=YYYY/MM-dd/HHmm", 'partition.duration.ms': HOUR_MS, 'rotate.interval.ms': 2 * HOUR_MS },
-      ...{ 'timestamp.extractor': 'RecordField', 'timestamp.field': 'at', 'rotate.schedule.interval.ms': -1 },
+      ...PLAIN,
+      'partitioner.class': 'io.confluent.connect.storage.partitioner.TimeBasedPartitioner',
+      timezone: 'Europe/Berlin',
+      'path.format': "'year'=YYYY/MM-dd/HHmm",
+      'partition.duration.ms': HOUR_MS,
+      'rotate.interval.ms': 2 * HOUR_MS,
+      'timestamp.extractor': 'RecordField',
+      'timestamp.field': 'at',
+      'rotate.schedule.interval.ms': -1,
     });
     expect(await paths(2)).toEqual([
       'topics/rows/year=2025/12-29/2300/rows+0+0000000000.json',
@@ -235,8 +241,11 @@ describe('the source', () => {
         const records = [];
         for await (const { partition, key, value, headers, timestamp } of consumer)
           records.push({
-            ...{ partition, timestamp, headers: headers.map((header) => `${header.key} ${header.value?.join()}`) },
-            ...{ key: key?.join(), value: value?.join() },
+            partition,
+            timestamp,
+            headers: headers.map((header) => `${header.key} ${header.value?.join()}`),
+            key: key?.join(),
+            value: value?.join(),
           });
         return records.sort((a, b) => a.partition - b.partition);
       };

@@ -31,6 +31,12 @@ it('a file that is replaced while it is read gives no cut row', async () => {
     return response.end(content.slice(0, Number(/length=(\d+)/.exec(url)?.[1])));
   });
   const { connect, until, values } = await startConnect({ plugins: [hdfsSource] });
-  await connect.create('c', { 'connector.class': 'hdfs-source', 'hdfs.url': mock.url, ...BYTES, mode: 'GENERIC', 'topic.regex.list': 't:.*' });
+  await connect.create('c', {
+    'connector.class': 'hdfs-source',
+    'hdfs.url': mock.url,
+    ...BYTES,
+    mode: 'GENERIC',
+    'topic.regex.list': 't:.*',
+  });
   await until(async () => expect(await values('t')).toEqual(['a longer row']));
 });

@@ -34,7 +34,10 @@ export async function startHdfs(opened: AsyncDisposableStack) {
     return files;
   };
   return {
-    ...{ ask, list, filesBelow, urls: [0, 1].map((node) => `webhdfs://127.0.0.1:${first + node}`).join() },
+    ask,
+    list,
+    filesBelow,
+    urls: [0, 1].map((node) => `webhdfs://127.0.0.1:${first + node}`).join(),
     port: () => first + active,
     /** The file appears whole. */
     async put(path: string, content: string): Promise<void> {

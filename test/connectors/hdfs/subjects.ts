@@ -44,7 +44,7 @@ export function withHdfs() {
     questions: {
       ...gateway.questions,
       proof: { after: { 'tasks.max': 2 } },
-      history: { replace: (place) => place.replace() },
+      history: { replace: (place: { replace(): void }) => place.replace() },
       neighbour: (first) => ({ ...first, topic: 'second', config: { ...first.config, 'topic.regex.list': 'second:.*' } }),
       values: {},
     },

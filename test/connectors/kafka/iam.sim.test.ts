@@ -53,8 +53,19 @@ it("the token is signed with the role's key, as the AWS SDK signs it", async () 
 
   const query = Object.fromEntries(tokens[0]?.searchParams ?? []);
   const hostname = 'kafka.eu-central-1.amazonaws.com';
-  const options = { region: 'eu-central-1', credentials: KEY, defaultsMode: 'standard', useFipsEndpoint: false, useDualstackEndpoint: false } as const;
-  const signer = await new SQS(options).config.signer({ name: 'sigv4', signingName: 'kafka-cluster', signingRegion: options.region, properties: {} });
+  const options = {
+    region: 'eu-central-1',
+    credentials: KEY,
+    defaultsMode: 'standard',
+    useFipsEndpoint: false,
+    useDualstackEndpoint: false,
+  } as const;
+  const signer = await new SQS(options).config.signer({
+    name: 'sigv4',
+    signingName: 'kafka-cluster',
+    signingRegion: options.region,
+    properties: {},
+  });
   const signed = await (signer as unknown as { presign(request: object, options: object): Promise<{ query: object }> }).presign(
     { method: 'GET', protocol: 'https:', hostname, path: '/', headers: { host: hostname }, query: { Action: 'kafka-cluster:Connect' } },
     { expiresIn: 900, signingDate: new Date(String(query['X-Amz-Date']).replace(/(....)(..)(..)T(..)(..)/, '$1-$2-$3T$4:$5:')) },

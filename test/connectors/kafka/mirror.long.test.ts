@@ -9,7 +9,8 @@ import { loginAs, type Other, startOther } from './servers.ts';
 
 const { AclOperationTypes, AclPermissionTypes, AclResourceTypes, CompressionTypes, ConfigResourceTypes, ResourcePatternTypes } = kafkajs;
 const EACH_SECOND = {
-  ...{ 'refresh.topics.interval.seconds': 1, 'sync.topic.configs.interval.seconds': 1 },
+  'refresh.topics.interval.seconds': 1,
+  'sync.topic.configs.interval.seconds': 1,
   'sync.group.offsets.interval.seconds': 1,
 };
 const upTo = (count: number, first = 0) => Array.from({ length: count }, (_, at) => String(first + at));
@@ -19,7 +20,9 @@ async function start(other: Other, options: Partial<TestConnectOptions> = {}) {
   const client = await kit.cluster.client();
   const config = { 'connector.class': 'kafka-source', ...other.configAt(), ...EACH_SECOND };
   return {
-    ...{ ...kit, client, config },
+    ...kit,
+    client,
+    config,
     create: (topics: string, more: GivenConfig = {}) => kit.connect.create('c', { ...config, topics, ...more }),
     produce: (topic: string, values: readonly string[], partition = 0) =>
       other.producer.send({ topic, messages: values.map((value) => ({ value, partition })) }),

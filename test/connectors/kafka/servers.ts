@@ -65,7 +65,11 @@ export async function startOther(opened: AsyncDisposableStack, kind: Kind) {
   }
   let topics = 0;
   return {
-    ...{ port, client, admin, producer, restart: () => broker.restart() },
+    port,
+    client,
+    admin,
+    producer,
+    restart: () => broker.restart(),
     /** Copies the broker's files between two starts. Returns a function that brings them back. */
     async backUp() {
       const backup = opened.use(new TemporaryDirectory()).join('data');

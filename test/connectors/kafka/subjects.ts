@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import kafkajs from 'kafkajs';
-import { until } from '../../processes.ts';
 import { kafkaSource } from '../../../connectors/kafka/index.ts';
+import { until } from '../../processes.ts';
 import { type SourceSubject, WRONG_PASSWORD } from '../faults.ts';
 import { withServer } from '../with-server.ts';
 import { loginAs, startOther } from './servers.ts';
@@ -40,7 +40,7 @@ export function withKafka() {
         fails: /TOPIC_AUTHORIZATION_FAILED/,
       },
       history: {
-        async replace({ topic }) {
+        async replace({ topic }: { topic: string }) {
           await kafka().admin.deleteTopics({ topics: [topic] });
           await until(async () => !(await kafka().admin.listTopics()).includes(topic));
           await kafka().newTopic(1, {}, topic);

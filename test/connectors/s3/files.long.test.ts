@@ -134,7 +134,12 @@ it.each([1, 6])('a file of %i MB cannot replace one that another task has writte
   await cluster.clock.advance('3s');
   const { topicId } = await (await cluster.client()).admin.describeTopic('orders');
   const Key = `${directory}/orders/partition=0/orders+0+0000000000.bin`;
-  await s3.client.putObject({ Bucket: s3.Bucket, Key, Body: 'first\n', Metadata: { 'flotilla-end': `${count - 1} ${topicId} c runs:${count}` } });
+  await s3.client.putObject({
+    Bucket: s3.Bucket,
+    Key,
+    Body: 'first\n',
+    Metadata: { 'flotilla-end': `${count - 1} ${topicId} c runs:${count}` },
+  });
   await send('orders', Array(count + 1).fill('y'));
   await until(async () => expect(await connect.offsets('c')).toMatchObject([{ offset: { kafka_offset: 2 * count + 1 } }]));
   expect([...(await files()).values()].map((content) => String(content).slice(0, 20))).toEqual(['first\n', 'y\n'.repeat(count + 1)]);

@@ -2,10 +2,10 @@ import { randomUUID } from 'node:crypto';
 import { s3Sink, s3Source } from '../../../connectors/s3/index.ts';
 import { jsonLines, rowsIn, type SinkSubject, type SourceSubject, WRONG_PASSWORD } from '../faults.ts';
 import type { SourcePlace } from '../questions.ts';
-import { withGateway } from './gateway.ts';
-import { fileNames, STORAGE_SINK } from './storage-questions.ts';
 import { withServer } from '../with-server.ts';
+import { withGateway } from './gateway.ts';
 import { filesBelow, startS3 } from './server.ts';
+import { fileNames, STORAGE_SINK } from './storage-questions.ts';
 
 /** Runs SeaweedFS for the tests of a file. */
 export function withS3() {
@@ -45,7 +45,7 @@ export function withS3() {
     questions: {
       ...gateway.questions,
       proof: { after: { 'tasks.max': 2 } },
-      history: { replace: (place) => place.replace() },
+      history: { replace: (place: { replace(): void }) => place.replace() },
       neighbour: (first) => ({ ...first, topic: 'second', config: { ...first.config, 'topic.regex.list': 'second:.*' } }),
       values: {},
     },
@@ -55,7 +55,8 @@ export function withS3() {
       const { next, replace } = fileNames(config['topics.dir']);
       return {
         config,
-        topic: 'files', replace,
+        topic: 'files',
+        replace,
         add: (rows) => client.putObject({ Bucket, Key: next(), Body: jsonLines(rows) }),
       };
     },

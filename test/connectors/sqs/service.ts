@@ -72,5 +72,10 @@ export function withSqs(realRegion?: string) {
     return { sqs, QueueUrl, config, drain };
   }
 
-  return { createQueue, accessKeyId: () => account.credentials.accessKeyId, port: () => Number(new URL(account.endpoint).port), allowedHosts: () => [new URL(account.endpoint).hostname] };
+  return {
+    createQueue,
+    accessKeyId: () => account.credentials.accessKeyId,
+    port: () => Number(new URL(account.endpoint).port),
+    allowedHosts: () => [new URL(account.endpoint).hostname],
+  };
 }

@@ -65,7 +65,9 @@ async function start(setting: string, identity: 'container' | 'web') {
     `flotilla.connect.file.roots=${directory}`,
     'flotilla.connect.allowed.variables=*',
   ];
-  const url = await opened.use(new Running(['worker', '--bootstrap', bootstrap, ...settings.map((each) => `--set=${each}`)], { env })).ready();
+  const url = await opened
+    .use(new Running(['worker', '--bootstrap', bootstrap, ...settings.map((each) => `--set=${each}`)], { env }))
+    .ready();
   const sink = { 'connector.class': 's3-sink', topics: 'orders', 'store.url': aws.url, 's3.bucket.name': 'lake', 'flush.size': '1' };
   const producer = client.producer();
   return {
