@@ -12,7 +12,7 @@ async function start(refusalOf: (request: Received) => Refusal | false, files = 
   const { url } = await mockServer((request, response) => {
     const [status, code, headers] = refusalOf(request) || [];
     if (status !== undefined) return response.writeHead(status, headers).end(`<Error><Code>${code}</Code><Message>No.</Message></Error>`);
-    const key = new URL(request.url, 'http://mock').pathname.replace(/^\/records\/?/, '');
+    const key = decodeURIComponent(new URL(request.url, 'http://mock').pathname).replace(/^\/records\/?/, '');
     if (request.method === 'PUT') files.set(key, request.body);
     if (request.method === 'POST') return response.end('<Result><UploadId>1</UploadId></Result>');
     if (request.method === 'HEAD' && !files.has(key)) return response.writeHead(404).end();
