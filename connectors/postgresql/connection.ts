@@ -25,6 +25,8 @@ const SESSION = [
   'idle_in_transaction_session_timeout=0',
   // A missing publication may be only a warning.
   'client_min_messages=warning',
+  // Compiling a query of the catalogs takes longer than running it.
+  'jit=off',
 ];
 /** Older servers lack these two, and would refuse a login that names them. */
 const NO_TIMEOUTS = `SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('idle_session_timeout', 'transaction_timeout')`;

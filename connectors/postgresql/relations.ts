@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { describeTable } from './catalog.ts';
 import { dotted } from './filters.ts';
 import type { Relation, RowChange, Tuple } from './pgoutput.ts';
-import { reselect } from './reselect.ts';
+import { reselect, warnOfLostValues } from './reselect.ts';
 import type { Session } from './session.ts';
 import { filledFrom, Table, widened } from './table.ts';
 
@@ -15,7 +15,7 @@ export class Relations {
   readonly #session: Session;
   readonly #known = new Map<number, { readonly relation: Relation; readonly table: Table }>();
   /** The transaction that was last waited for. */
-  #visible: number | null = null;
+  #awaited: { readonly txId: number | null; readonly isVisible: boolean } | undefined;
 
   constructor(session: Session) {
     this.#session = session;
@@ -56,8 +56,8 @@ export class Relations {
     let after = filledFrom(change.before, change.after);
     const lost = known.table.lostValues(change.before, after);
     if (lost.length > 0) {
-      await this.#untilVisible(txId);
-      after = await reselect(this.#session, known.relation, after, lost);
+      if (await this.#untilVisible(txId)) after = await reselect(this.#session, known.relation, after, lost);
+      else warnOfLostValues(this.#session, known.relation, 'Its commit was still waiting for a synchronous standby.');
       this.reselected++;
     }
     // The server does not say when an enum or a NOT NULL constraint has changed.
@@ -66,12 +66,14 @@ export class Relations {
   }
 
   /** A commit is in the WAL before other sessions see the tables and types that it made. With a synchronous standby that takes a while. */
-  async #untilVisible(txId: number | null): Promise<void> {
-    if (txId === this.#visible) return;
-    this.#visible = txId;
+  async #untilVisible(txId: number | null): Promise<boolean> {
+    if (this.#awaited?.txId === txId) return this.#awaited.isVisible;
     const { sql, context } = this.#session;
     const query = `SELECT FROM pg_locks WHERE locktype = 'transactionid' AND granted AND transactionid::text = $1`;
-    for (let tries = 0; tries < VISIBILITY.tries && (await sql.query('wait for a commit', query, [txId])).length > 0; tries++)
+    let tries = 0;
+    for (; tries < VISIBILITY.tries && (await sql.query('wait for a commit', query, [txId])).length > 0; tries++)
       await context.sleep(VISIBILITY.pauseMs);
+    this.#awaited = { txId, isVisible: tries < VISIBILITY.tries };
+    return this.#awaited.isVisible;
   }
 }

@@ -9,7 +9,7 @@ import type { Session } from './session.ts';
  * Fills these places of a row from the table as it is now. If the row has changed or gone since, a later change says so, and a copy ends
  * up right.
  */
-export async function reselect({ sql, context }: Session, relation: Relation, row: Tuple, places: readonly number[]): Promise<Tuple> {
+export async function reselect(session: Session, relation: Relation, row: Tuple, places: readonly number[]): Promise<Tuple> {
   const wanted = relation.columns.filter((_, at) => places.includes(at));
   const conditions = relation.columns.flatMap(({ name, isIdentity }, at) =>
     isIdentity ? `${quoted(name)} = ${literal(row[at] ?? '')}` : [],
@@ -22,7 +22,7 @@ export async function reselect({ sql, context }: Session, relation: Relation, ro
     FROM (SELECT) one LEFT JOIN (SELECT ${columns} FROM ${qualified(relation)} WHERE ${conditions.join(' AND ')} LIMIT 1) found ON true`;
   let reason: string;
   try {
-    const found = (await sql.firstRow('read them again', query)) ?? [];
+    const found = (await session.sql.firstRow('read them again', query)) ?? [];
     const [isUsable, mayBeHidden] = found.slice(-2);
     if (isUsable === 't') return row.map((text, at) => (places.includes(at) ? found[places.indexOf(at)] : text));
     if (isUsable === null && mayBeHidden !== 't') return row;
@@ -31,7 +31,11 @@ export async function reselect({ sql, context }: Session, relation: Relation, ro
     if (!(error instanceof ConnectorError)) throw error;
     reason = error.message;
   }
-  const advice = 'Set REPLICA IDENTITY FULL, and take a new snapshot.';
-  context.warn(`large-values ${relation.oid}`, `An update of ${dotted(relation)} lacks large values. ${reason} ${advice}`);
+  warnOfLostValues(session, relation, reason);
   return row;
+}
+
+export function warnOfLostValues({ warn }: Session, relation: Relation, reason: string): void {
+  const advice = 'Set REPLICA IDENTITY FULL, and take a new snapshot.';
+  warn(`large-values ${relation.oid}`, `An update of ${dotted(relation)} lacks large values. ${reason} ${advice}`);
 }

@@ -10,7 +10,7 @@ import { findSlot } from './slot.ts';
 
 const INTERVAL_MS = 10_000;
 /** A large catalog is read less often: the pause is this many times as long as a check, up to the limit. */
-const PAUSE = { factor: 50, maxMs: 300_000 };
+const PAUSE = { factor: 50, maxMs: 60_000 };
 
 export class Watch {
   readonly #context: Context<Config>;

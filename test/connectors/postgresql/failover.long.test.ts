@@ -71,19 +71,18 @@ describe('a failover slot', () => {
   });
 
   test('does not give a large value that it read from the table before the standby had it', async () => {
-    const { sql, standby, changes, stop, resume, until, primary } = await startPair(true);
+    const { sql, standby, changes, gate, until } = await startPair(true, GATED);
     await sql(`ALTER TABLE t ADD body text STORAGE EXTERNAL; UPDATE t SET body = repeat('a', 9000)`);
-    await stop();
-    await sql('UPDATE t SET id = 2');
-    await standby.catchUp();
-    const behind = `SELECT FROM pg_replication_slots WHERE slot_type = 'physical' AND restart_lsn < pg_current_wal_flush_lsn()`;
-    await until(async () => (await primary.query(behind)).length === 0);
+    await changes('t', 2);
+    gate.allow(0);
+    await sql('INSERT INTO t SELECT generate_series(11, 20); UPDATE t SET id = 2 WHERE id = 1');
+    await until(() => gate.isHolding);
     await standby.lag();
     await sql(`UPDATE t SET body = repeat('b', 9000)`);
-    await resume();
+    gate.open();
     await until(async () => (await sql(`SELECT FROM pg_stat_activity WHERE query LIKE '%restart_lsn >=%' AND state = 'idle'`)).length > 0);
     await standby.takeOver();
-    expect((await changes('t', 5))[4]?.after).toEqual({ id: 2, body: 'a'.repeat(9_000) });
+    expect((await changes('t', 15))[14]?.after).toEqual({ id: 2, body: 'a'.repeat(9_000) });
   });
 
   test('is made of a slot that exists, and is waited for on a standby', async () => {

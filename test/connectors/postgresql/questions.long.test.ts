@@ -46,10 +46,10 @@ async function prepare(shared?: string) {
   };
 }
 
-describeSourceQuestions({
+describeSourceQuestions<Awaited<ReturnType<typeof prepare>>>({
   source: postgresqlChanges,
   prepare: () => prepare(),
-  rowOf: (value) => JSON.parse(value).after,
+  rowOf: (value) => JSON.parse(value).payload.after,
   questions: {
     proof: { after: { 'max.batch.size': 3, 'table.include.list': 'public.place_.*' } },
     refusal: {

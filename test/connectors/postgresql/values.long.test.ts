@@ -1,6 +1,6 @@
 /** Is the copy equal? What the records would lose is either kept, or named with the key that keeps it. */
 import type { GivenConfig } from 'flotilla/connect/testing';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { PostgresqlServer } from '../postgresql-server.ts';
 import { setUp } from './capture.ts';
 
@@ -83,4 +83,16 @@ test.each([
   await start();
   await sql(`UPDATE t SET id = 2; ${statement}`);
   await shows(reason);
+});
+
+test('the status tells of a large value whose commit other sessions do not see yet', async () => {
+  const { sql, start, shows } = await setUp(server, LARGE);
+  await start();
+  await server.restart({ synchronous_standby_names: 'absent' });
+  const update = Promise.allSettled([sql('UPDATE t SET id = 2')]);
+  onTestFinished(async () => {
+    await server.stop('immediate');
+    await Promise.all([update, server.restart({})]);
+  });
+  await shows(/waiting for a synchronous standby/);
 });
