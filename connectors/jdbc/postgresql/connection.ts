@@ -2,9 +2,6 @@
 import { type Context, type Host, isOutage, OutageError } from 'flotilla/connect';
 import { type Login, PgConnection } from '../../common/postgresql/connection.ts';
 import { mayPass, sqlStateOf } from '../../common/postgresql/errors.ts';
-import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
-import { ConnectorError, type Context, type Host, isOutage, OutageError } from 'flotilla/connect';
-import type { Client, DatabaseError } from 'pg';
 import { type Connection, Refusal, type RefusalKind, type Result, type TableName, type Text } from '../dialect.ts';
 import { type ConnectionConfig, propertiesOf } from '../settings.ts';
 import { Zone } from '../time.ts';
