@@ -1,6 +1,6 @@
 /** Chooses the dialect by the URL. */
-import type { Context, Problem } from 'flotilla/connect';
-import { type Connection, Refusal } from './dialect.ts';
+import { ConnectorError, type Context, type Problem } from 'flotilla/connect';
+import type { Connection } from './dialect.ts';
 import { MysqlConnection } from './mysql/connection.ts';
 import { isMysqlUrl, parseMysqlUrl } from './mysql/url.ts';
 import { PostgresqlConnection } from './postgresql/connection.ts';
@@ -37,6 +37,6 @@ export async function loginProblems(
     await Promise.resolve(check?.(connection)).finally(connection.close);
     return [];
   } catch (error) {
-    return problemsOf(error instanceof Refusal && error.kind === 'password' ? 'connection.password' : 'connection.url', error);
+    return problemsOf((error instanceof ConnectorError && error.key) || 'connection.url', error);
   }
 }

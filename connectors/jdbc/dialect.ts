@@ -17,6 +17,8 @@ export interface ColumnType {
   /** For an array, that of its elements. */
   readonly type: string;
   readonly isArray: boolean;
+  /** Of `money`, which is read by the server's locale. */
+  readonly decimalMark?: string | undefined;
 }
 
 export interface Column extends ColumnType {
@@ -26,6 +28,12 @@ export interface Column extends ColumnType {
   readonly isKey: boolean;
   /** Whether a sequence fills it. */
   readonly isSerial: boolean;
+  /** Whether the database computes it from other columns. */
+  readonly isGenerated: boolean;
+  /** Whether its default is what the clock of the writer's session shows. */
+  readonly hasClockDefault: boolean;
+  /** Its type in SQL. */
+  readonly declared: string;
 }
 
 export interface ResultColumn {
@@ -45,21 +53,29 @@ export interface Result {
 }
 
 /** `row`: some value is to blame. `read-only`: the server has become a standby, or takes no writes for now. */
-export type RefusalKind = 'row' | 'read-only' | 'no-table' | 'password' | 'other';
+export type RefusalKind = 'row' | 'read-only' | 'no-table' | 'other';
 
-/** The database refused a statement or a login, and waiting will not help. */
+/** The database refused a statement, and waiting will not help. */
 export class Refusal extends ConnectorError {
   readonly sqlState: string;
   readonly kind: RefusalKind;
   /** What the user of a sink can do about it. */
   readonly advice: string | undefined;
+  /** Where a value is not unique: PostgreSQL names a column, and MySQL an index. */
+  readonly duplicate: string | undefined;
 
-  constructor(message: string, sqlState: string, kind: RefusalKind, advice?: string) {
+  constructor(message: string, sqlState: string, kind: RefusalKind, advice?: string, duplicate?: string) {
     super(message);
     this.sqlState = sqlState;
     this.kind = kind;
     this.advice = advice;
+    this.duplicate = duplicate;
   }
+}
+
+/** A duplicate in a column that the database fills is no record's fault. */
+export function sequenceRefusal({ message, sqlState }: Refusal): Refusal {
+  return new Refusal(message, sqlState, 'other', "The database made that value. Move the column's sequence on, or give it a larger type.");
 }
 
 export interface Session {
@@ -91,6 +107,12 @@ export interface Shape {
   readonly key: readonly string[];
 }
 
+/** Returns the shape and the rows with only these columns. */
+export function withColumns(shape: Shape, rows: readonly Row[], columns: readonly string[]): [Shape, Row[]] {
+  const places = columns.map((name) => shape.columns.indexOf(name));
+  return [{ ...shape, columns }, rows.map((row) => places.map((at) => row[at] ?? null))];
+}
+
 export interface NewColumn {
   readonly name: string;
   /** Its name and type in SQL, with its default. */
@@ -117,6 +139,10 @@ export interface SinkDialect {
   /** Whether one statement can have this many rows, with this many characters in their values. */
   fits(shape: Shape, rows: number, length: number): boolean;
   run(shape: Shape, rows: readonly Row[]): Promise<unknown>;
+  /** Runs an `insert-new`. Returns false if the table has one of the keys with other values. */
+  insertNew(shape: Shape, rows: readonly Row[]): Promise<boolean>;
+  /** Returns the rows whose keys are not in the table. */
+  missing(shape: Shape, rows: readonly Row[]): Promise<Row[]>;
   begin(): Promise<unknown>;
   /** Checks the constraints that wait for the commit, from now on. */
   checkConstraints(): Promise<unknown>;

@@ -3,30 +3,16 @@ import { readFile } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { ConnectorError, type Context, connectionError, firstThatAnswers, type Host, OutageError } from 'flotilla/connect';
 import type { Connection as Client, FieldPacket, QueryError } from 'mysql2';
-import { type Connection, type Cursor, Refusal, type RefusalKind, type Result, type Row, type TableName } from '../dialect.ts';
+import { type Connection, type Cursor, Refusal, type Result, type Row, type TableName } from '../dialect.ts';
 import { type ConnectionConfig, propertiesOf } from '../settings.ts';
 import { Zone } from '../time.ts';
+import { answerOf } from './errors.ts';
 import { type FieldReader, fieldReader } from './results.ts';
 import { MysqlSink } from './sink.ts';
 import { MysqlSource } from './source.ts';
-import { columnsOf, qualified, START_SESSION } from './sql.ts';
+import { columnsOf, isOn, qualified, START_SESSION } from './sql.ts';
 import { type MysqlTarget, parseMysqlUrl } from './url.ts';
 
-/** Too many or lost connections, shutdowns, locks and deadlocks, killed statements, full disks, and a cluster that is not ready. */
-const PASSING = [1021, 1040, 1041, 1047, 1053, 1114, 1158, 1159, 1160, 1161, 1180, 1203, 1205, 1213, 1226, 1317, 1927, 1969, 3024, 4031];
-const KINDS: readonly (readonly [RefusalKind, readonly number[]])[] = [
-  ['password', [1045, 1698]],
-  ['no-table', [1146]],
-  ['read-only', [1290, 1836]],
-  // These have no SQLSTATE of their own.
-  ['row', [1118, 1265, 1364, 1366, 1367, 1369, 1526, 3819]],
-];
-const ADVICE: Readonly<Record<number, string>> = {
-  1062: 'If records may come again or change a row, set insert.mode=upsert.',
-  1142: 'Grant the right to the user.',
-  1906: 'Leave the field out with fields.whitelist.',
-  3105: 'Leave the field out with fields.whitelist.',
-};
 const KEEP_ALIVE_MS = 30_000;
 
 export class MysqlConnection implements Connection {
@@ -105,7 +91,7 @@ export class MysqlConnection implements Connection {
     await this.query(START_SESSION);
     await this.query('SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED');
     const [readOnly, maxBytes, version] = (await this.query('SELECT @@read_only, @@max_allowed_packet, VERSION()')).rows[0] ?? [];
-    this.isStandby = readOnly !== '0' && readOnly !== 'OFF';
+    this.isStandby = isOn(readOnly);
     this.isMariaDb = /mariadb/i.test(version ?? '');
     this.#maxStatementBytes = Number(maxBytes) - 16;
   }
@@ -120,6 +106,11 @@ export class MysqlConnection implements Connection {
   /** The socket is read only while rows are wanted, so the server waits meanwhile. */
   cursor(text: string): Cursor {
     return this.#send(text).fetch;
+  }
+
+  /** `read_only` does not stop an administrator, whose rows would then be on a replica alone. @throws OutageError */
+  async checkWritable(): Promise<void> {
+    if (isOn((await this.query('SELECT @@read_only')).rows[0]?.[0])) throw new OutageError(`${this.#place} is read-only.`);
   }
 
   columnsOf(table: TableName) {
@@ -187,16 +178,7 @@ export class MysqlConnection implements Connection {
       return new ConnectorError(`TLS with ${this.#place} failed: ${error.message}. Check the URL's sslMode and serverSslCert.`);
     if (code === 'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED')
       return new ConnectorError(`${this.#place} wants the password in a form that needs TLS. Use it, or add allowPublicKeyRetrieval=true.`);
-    if (sqlState === undefined) return connectionError(this.#place, error);
-    const kind = KINDS.find(([, codes]) => codes.includes(errno))?.[0] ?? (/^(?:22|23|45)/.test(sqlState) ? 'row' : 'other');
-    const text = `${this.#place} answered: ${error.message.replace(/\.$/, '')} (error ${errno}).`;
-    if (PASSING.includes(errno)) return new OutageError(text);
-    return new Refusal(
-      kind === 'password' ? `${text} Check connection.user and connection.password.` : text,
-      sqlState,
-      kind,
-      ADVICE[errno],
-    );
+    return sqlState === undefined ? connectionError(this.#place, error) : answerOf(this.#place, errno, sqlState, error.message);
   }
 }
 

@@ -2,12 +2,21 @@
 import { createHash } from 'node:crypto';
 import { ConnectorError, type Data, DataError, OutageError } from 'flotilla/connect';
 import type { ColumnType, NewColumn, Row, Session, Shape, SinkDialect, TableName } from '../dialect.ts';
-import { quotedName } from '../dialect.ts';
+import { quotedName, Refusal, sequenceRefusal } from '../dialect.ts';
 import { notATable } from '../sink/names.ts';
 import { columnTypeOf, textOf } from '../sink/values.ts';
 import type { Zone } from '../time.ts';
-import { literal, qualified, quoted, stringLiteral, textOf as textOfCell } from './sql.ts';
+import { columnsOf, literal, qualified, quoted, stringLiteral, textOf as textOfCell } from './sql.ts';
 
+interface Server extends Session {
+  readonly isMariaDb: boolean;
+  checkWritable(): Promise<void>;
+}
+
+/** The columns of a table's unique indexes in lower case, by the indexes' names. */
+type Indexes = ReadonlyMap<string, readonly string[]>;
+
+const MAX_LOOKUPS = 200;
 const MAX_NAME = 64;
 /** Far below any `max_allowed_packet`. */
 const MAX_STATEMENT_LENGTH = 1 << 20;
@@ -22,13 +31,13 @@ const COLUMNS: Readonly<Record<string, readonly [string, string]>> = {
 
 export class MysqlSink implements SinkDialect {
   readonly maxColumns = 1_000;
-  readonly #session: Session & { readonly isMariaDb: boolean };
+  readonly #session: Server;
   readonly #database: string;
   readonly #zone: Zone;
-  /** The tables and keys for which an index is known to exist. */
-  readonly #indexed = new Set<string>();
+  /** By table, for one transaction. */
+  readonly #indexes = new Map<string, Indexes>();
 
-  constructor(session: Session & { readonly isMariaDb: boolean }, database: string, zone: Zone) {
+  constructor(session: Server, database: string, zone: Zone) {
     this.#session = session;
     this.#database = database;
     this.#zone = zone;
@@ -67,6 +76,7 @@ export class MysqlSink implements SinkDialect {
 
   async defining(table: TableName, work: () => Promise<void>): Promise<void> {
     const lock = stringLiteral(`flotilla ${createHash('sha1').update(qualified(table)).digest('hex')}`);
+    await this.#session.checkWritable();
     // While ALTER TABLE waits for its lock, everybody else waits behind it.
     await this.#session.query('SET lock_wait_timeout = 5');
     if ((await this.#session.query(`SELECT GET_LOCK(${lock}, 5)`)).rows[0]?.[0] !== '1')
@@ -87,18 +97,51 @@ export class MysqlSink implements SinkDialect {
     return literal(textOf(data, column, this.#zone), column.type, this.#zone);
   }
 
-  /** MySQL cannot give the rows of a list their columns' types, so an update has one row. */
-  fits({ action }: Shape, rows: number, length: number): boolean {
-    return action === 'update' ? rows === 1 : length <= MAX_STATEMENT_LENGTH;
+  fits(_shape: Shape, _rows: number, length: number): boolean {
+    return length <= MAX_STATEMENT_LENGTH;
   }
 
-  async run(shape: Shape, rows: readonly Row[]): Promise<unknown> {
-    if (shape.action === 'upsert') await this.#checkIndex(shape);
-    return this.#session.query(statementOf(shape, rows));
+  async run(shape: Shape, rows: readonly Row[]): Promise<void> {
+    try {
+      if (shape.action === 'upsert') return await this.#upsert(shape, rows);
+      // MySQL cannot give the rows of a list their columns' types, so an update has one row.
+      for (const part of shape.action === 'update' ? rows.map((row) => [row]) : [rows]) await this.#session.query(statementOf(shape, part));
+    } catch (error) {
+      if (!(error instanceof Refusal && error.duplicate)) throw error;
+      const index = (await this.#indexesOf(shape.table)).get(error.duplicate);
+      throw index?.length === 1 && (await this.#drawsValues(shape, index[0])) ? sequenceRefusal(error) : error;
+    }
   }
 
-  begin(): Promise<unknown> {
-    return this.#session.query('START TRANSACTION');
+  async insertNew(shape: Shape, rows: readonly Row[]): Promise<boolean> {
+    try {
+      await this.run({ ...shape, action: 'insert' }, rows);
+      return true;
+    } catch (error) {
+      if (!(error instanceof Refusal && error.duplicate)) throw error;
+    }
+    const missing = await this.missing(shape, rows);
+    if (missing.length > 0) await this.run({ ...shape, action: 'insert' }, missing);
+    await this.#session.query('SET @differs = 0');
+    await this.run(shape, rows);
+    return (await this.#session.query('SELECT @differs')).rows[0]?.[0] === '0';
+  }
+
+  async missing(shape: Shape, rows: readonly Row[]): Promise<Row[]> {
+    const missing: Row[] = [];
+    for (let first = 0; first < rows.length; first += MAX_LOOKUPS) {
+      const part = rows.slice(first, first + MAX_LOOKUPS);
+      const lookups = part.map((row) => `EXISTS (SELECT 1 FROM ${qualified(shape.table)} WHERE ${matchOf(shape, row)}) AS found`);
+      const [found] = (await this.#session.query(`SELECT ${lookups.join(', ')}`)).rows;
+      missing.push(...part.filter((_, at) => found?.[at] !== '1'));
+    }
+    return missing;
+  }
+
+  async begin(): Promise<void> {
+    this.#indexes.clear();
+    await this.#session.checkWritable();
+    await this.#session.query('START TRANSACTION');
   }
 
   /** No constraint waits for the commit. */
@@ -116,33 +159,71 @@ export class MysqlSink implements SinkDialect {
     return COLUMNS[type] ?? [isKey ? exact : 'LONGTEXT CHARACTER SET utf8mb4', 'text'];
   }
 
-  /** Without the index, an upsert would add a second row and say nothing. */
-  async #checkIndex({ table, key }: Shape): Promise<void> {
-    const namesOf = (columns: readonly string[]) => JSON.stringify(columns.map(this.identityOf).sort());
-    if (this.#indexed.has(qualified(table) + namesOf(key))) return;
-    const { rows } = await this.#session.query(`SHOW INDEX FROM ${qualified(table)} WHERE Non_unique = 0`);
-    const indexes = [...Map.groupBy(rows, ([, , index]) => index).values()].map((parts) => namesOf(parts.map((row) => textOfCell(row[4]))));
-    if (!indexes.includes(namesOf(key)))
+  /** MySQL's upsert names no index. Without one on the key it adds a second row, and it changes a row that matches in any other. */
+  async #upsert(shape: Shape, rows: readonly Row[]): Promise<void> {
+    const { table } = shape;
+    const key = shape.key.map(this.identityOf);
+    const indexes = [...(await this.#indexesOf(table)).values()];
+    const coversKey = (index: readonly string[]) => key.every((name) => index.includes(name));
+    if (!indexes.some((index) => index.length === key.length && coversKey(index)))
       throw new ConnectorError(
-        `An upsert needs a primary key or a unique index on exactly ${key.join(', ')} in ${quotedName(table)}. Check pk.fields.`,
+        `An upsert needs a primary key or a unique index on exactly ${shape.key.join(', ')} in ${quotedName(table)}. Check pk.fields.`,
       );
-    this.#indexed.add(qualified(table) + namesOf(key));
+    if (indexes.every(coversKey)) return void (await this.#session.query(statementOf(shape, rows)));
+    await this.#session.query('SET @differs = 0');
+    await this.#session.query(`${statementOf(shape, rows)}, ${comparison(shape, shape.key.map(isSameValue))}`);
+    if ((await this.#session.query('SELECT @differs')).rows[0]?.[0] !== '0')
+      throw new Refusal('A row with another key has the same value in a unique index.', '23000', 'row');
+  }
+
+  async #drawsValues({ table, columns }: Shape, column: string | undefined): Promise<boolean> {
+    const isThis = (name: string) => this.identityOf(name) === column;
+    return !columns.some(isThis) && ((await columnsOf(this.#session, table)) ?? []).some(({ name, isSerial }) => isSerial && isThis(name));
+  }
+
+  async #indexesOf(table: TableName): Promise<Indexes> {
+    const known = this.#indexes.get(qualified(table));
+    if (known !== undefined) return known;
+    const { rows } = await this.#session.query(`SHOW INDEX FROM ${qualified(table)} WHERE Non_unique = 0`);
+    const columnOf = (row: Row) => this.identityOf(textOfCell(row[4]));
+    const byName = Map.groupBy(rows, ([, , name]) => textOfCell(name));
+    const indexes = new Map(Array.from(byName, ([name, parts]) => [name, parts.map(columnOf)]));
+    this.#indexes.set(qualified(table), indexes);
+    return indexes;
   }
 }
 
-function statementOf({ action, table, columns, key }: Shape, rows: readonly Row[]): string {
+function pairsOf({ columns }: Shape, names: readonly string[], row: Row): string[] {
+  return names.map((name) => `${quoted(name)} = ${row[columns.indexOf(name)]}`);
+}
+
+function matchOf(shape: Shape, row: Row): string {
+  return `(${pairsOf(shape, shape.key, row).join(' AND ')})`;
+}
+
+function isSameValue(name: string): string {
+  return `${quoted(name)} <=> VALUES(${quoted(name)})`;
+}
+
+/** An assignment that changes nothing, and sets `@differs` unless all conditions hold. Only there do new values have their columns' types. */
+function comparison({ key: [first = ''] }: Shape, conditions: readonly string[]): string {
+  return `${quoted(first)} = IF((${conditions.join(' AND ')}) OR (@differs := 1), ${quoted(first)}, NULL)`;
+}
+
+function statementOf(shape: Shape, rows: readonly Row[]): string {
+  const { action, table, columns, key } = shape;
   const target = qualified(table);
   const others = columns.filter((name) => !key.includes(name));
   if (action === 'update' || action === 'delete') {
-    const pairs = (names: readonly string[], row: Row) => names.map((name) => `${quoted(name)} = ${row[columns.indexOf(name)]}`);
-    const matches = rows.map((row) => `(${pairs(key, row).join(' AND ')})`).join(' OR ');
+    const matches = rows.map((row) => matchOf(shape, row)).join(' OR ');
     return action === 'delete'
       ? `DELETE FROM ${target} WHERE ${matches}`
-      : `UPDATE ${target} SET ${pairs(others, rows[0] ?? []).join(', ')} WHERE ${matches}`;
+      : `UPDATE ${target} SET ${pairsOf(shape, others, rows[0] ?? []).join(', ')} WHERE ${matches}`;
   }
   const insert = `INSERT INTO ${target} (${listOf(columns)}) VALUES (${rows.map((row) => row.join(',')).join('),(')})`;
   if (action === 'insert') return insert;
-  const changes = action === 'upsert' ? others.map((name) => `${quoted(name)} = VALUES(${quoted(name)})`) : [];
+  if (action === 'insert-new') return `${insert} ON DUPLICATE KEY UPDATE ${comparison(shape, columns.map(isSameValue))}`;
+  const changes = others.map((name) => `${quoted(name)} = VALUES(${quoted(name)})`);
   return `${insert} ON DUPLICATE KEY UPDATE ${changes.join(', ') || `${quoted(key[0] ?? '')} = ${quoted(key[0] ?? '')}`}`;
 }
 

@@ -8,10 +8,10 @@ import { Refusal } from '../dialect.ts';
 import { parseTimestamp, timestampText, type Zone } from '../time.ts';
 
 const NUMBER = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i;
-const NUMBER_TYPE = /^(?:int[1248]|float[48]|numeric|bit|bool)$/;
+const NUMBER_TYPE = /^(?:int[1248]|float[48]|numeric|bool)$/;
 /** By the first word of a column's type. Any other is text. */
 const TYPES: readonly (readonly [RegExp, string])[] = [
-  [/^(?:(?:tiny|small|medium|big)?int|year)$/, 'int8'],
+  [/^(?:(?:tiny|small|medium|big)?int|year|bit)$/, 'int8'],
   [/^decimal$/, 'numeric'],
   [/^(?:float|double)$/, 'float8'],
   [/^(?:\w*blob|\w*binary|geom\w+|\w*point|\w*linestring|\w*polygon|vector)$/, 'bytea'],
@@ -57,11 +57,20 @@ export function literal(text: Text, type: string, zone: Zone): string {
 export async function columnsOf(session: Session, table: TableName): Promise<Column[] | undefined> {
   try {
     const { rows } = await session.query(`SHOW COLUMNS FROM ${qualified(table)}`);
-    return rows.map(([name, declared, allowsNull, key, , extra]) => {
+    return rows.map(([name, declared, allowsNull, key, fallback, extra]) => {
       const [word = ''] = /^\w+/.exec(textOf(declared).toLowerCase()) ?? [];
-      const type = TYPES.find(([pattern]) => pattern.test(word))?.[1] ?? (/^(?:date|time|bit|json)$/.test(word) ? word : 'text');
-      const flags = { isRequired: allowsNull === 'NO', isKey: textOf(key) === 'PRI', isSerial: /auto_increment/i.test(textOf(extra)) };
-      return { name: textOf(name), type, isArray: false, ...flags };
+      const type = TYPES.find(([pattern]) => pattern.test(word))?.[1] ?? (/^(?:date|time|json)$/.test(word) ? word : 'text');
+      return {
+        name: textOf(name),
+        type,
+        declared: textOf(declared),
+        isArray: false,
+        isRequired: allowsNull === 'NO',
+        isKey: textOf(key) === 'PRI',
+        isSerial: /auto_increment/i.test(textOf(extra)),
+        isGenerated: /(?:VIRTUAL|STORED) GENERATED/i.test(textOf(extra)),
+        hasClockDefault: /current_timestamp/i.test(textOf(fallback) + textOf(extra)),
+      };
     });
   } catch (error) {
     if (error instanceof Refusal && error.kind === 'no-table') return undefined;
@@ -72,4 +81,8 @@ export async function columnsOf(session: Session, table: TableName): Promise<Col
 /** MySQL labels some text of its catalog as bytes. */
 export function textOf(cell: Text | undefined): string {
   return /^\\x[\da-f]*$/.test(cell ?? '') ? Buffer.from(cell?.slice(2) ?? '', 'hex').toString() : (cell ?? '');
+}
+
+export function isOn(variable: Text | undefined): boolean {
+  return variable !== '0' && variable !== 'OFF';
 }

@@ -23,13 +23,20 @@ export async function columnsOf(session: Session, table: TableName): Promise<Col
   return rows.length === 0 ? undefined : rows.filter(([name]) => name !== null).map(columnOf);
 }
 
-function columnOf([name, output, element, isRequired, isKey, isSerial]: readonly Text[]): Column {
+function columnOf(row: readonly Text[]): Column {
+  const [name, output, element, isRequired, isKey, isSerial, isGenerated, hasClockDefault, declared, decimalMark] = row;
+  // An extension's function has its schema in front, unless that is on the search path.
+  const type = String(element ?? output).replace(/^.*\.|_?out$/g, '');
   return {
     name: String(name),
-    type: String(element ?? output).replace(/_?out$/, ''),
+    type,
+    declared: String(declared),
+    decimalMark: (type === 'cash' && decimalMark) || undefined,
     isArray: element !== null,
     isRequired: isRequired === 't',
     isKey: isKey === 't',
     isSerial: isSerial === 't',
+    isGenerated: isGenerated === 't',
+    hasClockDefault: hasClockDefault === 't',
   };
 }

@@ -1,6 +1,9 @@
 /** The sink's statements for PostgreSQL. Values are parameters without a type, so it reads each by its column's, and cuts none short. */
 import { ConnectorError, type Data, DataError } from 'flotilla/connect';
 import type { ColumnType, NewColumn, Result, Row, Session, Shape, SinkDialect, TableName, Text } from '../dialect.ts';
+import { Refusal, sequenceRefusal, withColumns } from '../dialect.ts';
+import { bitLengthOf } from '../sink/debezium.ts';
+import { columnsOf } from './catalog.ts';
 import { notATable } from '../sink/names.ts';
 import { columnTypeOf, textOf } from '../sink/values.ts';
 import type { Zone } from '../time.ts';
@@ -57,7 +60,8 @@ export class PostgresqlSink implements SinkDialect {
       if (SYSTEM_COLUMNS.has(name) || text?.includes('\0')) return undefined;
       // A definition takes no parameters. This form of a literal means the same whatever standard_conforming_strings is.
       const rule = text === null ? '' : ` DEFAULT E'${text.replace(/['\\]/g, '$&$&')}'`;
-      return `${quoted(name)} ${column.type}${column.isArray ? '[]' : ''}${rule}`;
+      const length = column.type === 'bit' ? `(${bitLengthOf(data.schema?.items ?? data.schema)})` : '';
+      return `${quoted(name)} ${column.type}${length}${column.isArray ? '[]' : ''}${rule}`;
     } catch (error) {
       if (error instanceof DataError) return undefined;
       throw error;
@@ -92,8 +96,31 @@ export class PostgresqlSink implements SinkDialect {
     return rows * columns.length <= MAX_PARAMETERS;
   }
 
-  run(shape: Shape, rows: readonly Row[]): Promise<unknown> {
-    return this.#session.query(statementOf(shape, rows.length), rows.flat());
+  async run(shape: Shape, rows: readonly Row[]): Promise<Result> {
+    try {
+      return await this.#session.query(statementOf(shape, rows.length), rows.flat());
+    } catch (error) {
+      throw error instanceof Refusal && error.duplicate && !shape.columns.includes(error.duplicate) ? sequenceRefusal(error) : error;
+    }
+  }
+
+  async insertNew(shape: Shape, rows: readonly Row[]): Promise<boolean> {
+    if ((await this.run(shape, rows)).rows.length === rows.length) return true;
+    const columns = ((await columnsOf(this.#session, shape.table)) ?? []).filter(({ name }) => shape.columns.includes(name));
+    const { values, given, matches } = valuesOf(shape, rows.length);
+    // The cast rounds as the column does. Some types have no equality, but all have a text.
+    const stored = columns.map(({ name }) => `t.${quoted(name)}`);
+    const wanted = columns.map(({ name, declared }) => `${given(name)}::${declared}`);
+    const others = `SELECT 1 FROM ${qualified(shape.table)} AS t, ${values} WHERE ${matches} AND ROW(${stored})::text <> ROW(${wanted})::text`;
+    return (await this.#session.query(others, rows.flat())).rows.length === 0;
+  }
+
+  async missing(shape: Shape, rows: readonly Row[]): Promise<Row[]> {
+    const [keyShape, keys] = withColumns(shape, rows, shape.key);
+    const { values, matches } = valuesOf(keyShape, rows.length);
+    const found = await this.#session.query(`SELECT v.column1 FROM ${qualified(shape.table)} AS t, ${values} WHERE ${matches}`, keys.flat());
+    const present = new Set(found.rows.map(([number]) => Number(number) - 1));
+    return rows.filter((_, at) => !present.has(at));
   }
 
   begin(): Promise<unknown> {
@@ -105,23 +132,34 @@ export class PostgresqlSink implements SinkDialect {
   }
 }
 
-function statementOf({ action, table, columns, key }: Shape, rowCount: number): string {
+function parametersOf({ columns }: Shape, rowCount: number): string[] {
+  return Array.from({ length: rowCount }, (_, row) => columns.map((_, at) => `$${row * columns.length + at + 1}`).join(','));
+}
+
+/** The rows as the table `v`, numbered from 1 in its first column. `matches` joins it to the table `t`. */
+function valuesOf(shape: Shape, rowCount: number) {
+  const { table, columns, key } = shape;
+  // A first row of nulls gives the parameters their types, and matches no key.
+  const types = columns.map((name) => `(NULL::${qualified(table)}).${quoted(name)}`).join(',');
+  const values = `(VALUES ${[types, ...parametersOf(shape, rowCount)].map((row, at) => `(${at},${row})`).join(',')}) AS v`;
+  const given = (name: string) => `v.column${columns.indexOf(name) + 2}`;
+  return { values, given, matches: key.map((name) => `t.${quoted(name)} = ${given(name)}`).join(' AND ') };
+}
+
+function statementOf(shape: Shape, rowCount: number): string {
+  const { action, table, columns, key } = shape;
   const target = qualified(table);
   const others = columns.filter((name) => !key.includes(name));
-  const rows = Array.from({ length: rowCount }, (_, row) => columns.map((_, at) => `$${row * columns.length + at + 1}`).join(','));
   if (action !== 'update' && action !== 'delete') {
     // A copy of a table may generate its key as the original does. The record's key must count, or later changes would miss the row.
     const overriding = key.length > 0 ? ' OVERRIDING SYSTEM VALUE' : '';
-    const insert = `INSERT INTO ${target} AS t (${listOf(columns)})${overriding} VALUES (${rows.join('),(')})`;
+    const insert = `INSERT INTO ${target} AS t (${listOf(columns)})${overriding} VALUES (${parametersOf(shape, rowCount).join('),(')})`;
     if (action === 'insert') return insert;
-    const changes = action === 'upsert' ? others.map((name) => `${quoted(name)} = EXCLUDED.${quoted(name)}`) : [];
+    if (action === 'insert-new') return `${insert} ON CONFLICT (${listOf(key)}) DO NOTHING RETURNING 1`;
+    const changes = others.map((name) => `${quoted(name)} = EXCLUDED.${quoted(name)}`);
     return `${insert} ON CONFLICT (${listOf(key)}) DO ${changes.length > 0 ? `UPDATE SET ${changes.join(', ')}` : 'NOTHING'}`;
   }
-  // A first row of nulls gives the parameters their types, and matches no key.
-  const types = columns.map((name) => `(NULL::${target}).${quoted(name)}`).join(',');
-  const values = `(VALUES ${[types, ...rows].map((row, at) => `(${at},${row})`).join(',')}) AS v`;
-  const given = (name: string) => `v.column${columns.indexOf(name) + 2}`;
-  const matches = key.map((name) => `t.${quoted(name)} = ${given(name)}`).join(' AND ');
+  const { values, given, matches } = valuesOf(shape, rowCount);
   if (action === 'delete') return `DELETE FROM ${target} AS t USING ${values} WHERE ${matches}`;
   // Different texts can be the same key, as 1.0 and 1.00 are. The last one counts.
   const givenKey = key.map(given).join(', ');

@@ -11,21 +11,24 @@ export function qualified({ schema, name }: TableName): string {
 
 /**
  * Takes the time zone and the search path, and returns whether the server is a standby. It fixes the forms in which values arrive, and
- * makes a commit wait for the disk.
+ * makes a commit wait for the disk. Other servers would read the sign of an interval in `sql_standard` in another way.
  */
 export const START_SESSION = `
   SELECT pg_is_in_recovery(), set_config('TimeZone', $1, false),
     set_config('search_path', coalesce($2, current_setting('search_path')), false),
     set_config('DateStyle', 'ISO', false), set_config('extra_float_digits', '3', false), set_config('bytea_output', 'hex', false),
+    set_config('IntervalStyle', replace(current_setting('IntervalStyle'), 'sql_standard', 'postgres'), false),
     set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'local'), false)`;
 
 /**
  * Takes a schema and a table, and returns a row for each column, or one of nulls if the table has none. A type is known by its output
- * function, because a domain has that of the type below it.
+ * function, because a domain has that of the type below it. Versions before 12 have no `attgenerated`.
  */
 export const COLUMNS = `
   SELECT a.attname, t.typoutput, e.typoutput, a.attnotnull, a.attnum = ANY (k.conkey),
-    a.attidentity <> '' OR pg_get_expr(d.adbin, d.adrelid) LIKE 'nextval(%'
+    a.attidentity <> '' OR pg_get_expr(d.adbin, d.adrelid) LIKE 'nextval(%',
+    to_jsonb(a) ->> 'attgenerated' <> '', pg_get_expr(d.adbin, d.adrelid) ~* '^(now|(clock_|current_|local)timestamp)[(0-6)]*$',
+    format_type(a.atttypid, a.atttypmod), substring(0.5::money::text FROM '0(.)5')
   FROM pg_class c
     JOIN pg_namespace n ON n.oid = c.relnamespace
     LEFT JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped

@@ -1,5 +1,5 @@
 /** Picks the key and the other fields of a row from a record. */
-import { type Data, DataError, LOGICAL, type Schema, type SinkRecord } from 'flotilla/connect';
+import { type Data, DataError, LOGICAL, type Schema, type SinkContext, type SinkRecord } from 'flotilla/connect';
 import type { SinkDialect } from '../dialect.ts';
 import type { SinkConfig } from './settings.ts';
 import { COUNTED, membersOf } from './values.ts';
@@ -33,15 +33,21 @@ const NONE: Fields = new Map();
 const OPTIONAL_TEXT: Schema = { type: 'string', optional: true };
 
 /** Returns a function that throws a `DataError`. A record mostly has the fields of the one before, and then shares its layout. */
-export function rowMaker(config: SinkConfig, dialect: SinkDialect): (record: SinkRecord) => Row {
+export function rowMaker({ config, warn }: SinkContext<SinkConfig>, dialect: SinkDialect): (record: SinkRecord) => Row {
   let layout: Layout | undefined;
+  let hasWarned = false;
   return (record) => {
     const values = valuesOf(record, config);
     const keys = keysOf(record, values, config);
     if (layout === undefined || !hasNames(values, layout.valueFields) || !hasNames(keys, layout.keyFields))
       layout = layoutOf(values, keys, config, dialect);
     const cells = layout.columns.map(({ field, name, isKey }): Cell => {
-      const { schema, value } = interpreted(field, (isKey ? keys : values).get(field) as Data, config);
+      const given = (isKey ? keys : values).get(field) as Data;
+      const { schema, value } = interpreted(field, given, config);
+      if (given.value === null && value !== null && !hasWarned) {
+        hasWarned = true;
+        warn('null', "The sink has written a field's default in place of null. To keep nulls, set replace.null.with.default=false.");
+      }
       if (value === null && isKey) throw new DataError(`The key's field ${field} is null.`);
       return { name, isKey, schema, value };
     });

@@ -47,6 +47,11 @@ export const SINK = {
     doc: 'With `never`, names for PostgreSQL are put in lower case, as it does with names that have no quotes.',
   },
   'replace.null.with.default': { type: 'boolean', default: true, doc: "Whether a null becomes the default in its field's schema." },
+  'unavailable.value.placeholder': {
+    type: 'string',
+    default: '__debezium_unavailable_value',
+    doc: "As in change capture. An upsert or an update leaves a column alone if its field has this value. Empty: no value is special.",
+  },
   'string.output.value.column.name': {
     type: 'string',
     default: 'record_value',

@@ -1,12 +1,15 @@
 /** Groups the rows of one table into statements, and keeps their order. */
-import { DataError, type SinkRecord } from 'flotilla/connect';
-import { quotedName, type Shape, type SinkDialect, type TableName, type Text } from '../dialect.ts';
+import { DataError, type SinkRecord, type Value } from 'flotilla/connect';
+import { type Column, quotedName, type Shape, type SinkDialect, type TableName, type Text } from '../dialect.ts';
 import type { Cell, Row } from './rows.ts';
 import type { SinkConfig } from './settings.ts';
 import { type Columns, needsColumn } from './tables.ts';
+import { placeholderTest, standInFor } from './unavailable.ts';
 
 export interface Statement {
   readonly shape: Shape;
+  /** The columns in which the rows have a stand-in. An existing row keeps its own values there. */
+  readonly unavailable: readonly string[];
   readonly rows: { readonly record: SinkRecord; readonly values: readonly Text[] }[];
 }
 
@@ -16,6 +19,7 @@ export class Statements {
   readonly #columns: Columns | undefined;
   readonly #config: SinkConfig;
   readonly #dialect: SinkDialect;
+  readonly #isPlaceholder: (value: Value) => boolean;
   /** The keys in the last statement. One upsert cannot change a row twice. */
   readonly #keys = new Set<string>();
   /** The characters in its values. */
@@ -27,6 +31,7 @@ export class Statements {
     this.#columns = columns;
     this.#config = config;
     this.#dialect = dialect;
+    this.#isPlaceholder = placeholderTest(config['unavailable.value.placeholder']);
   }
 
   /** @throws DataError */
@@ -35,11 +40,16 @@ export class Statements {
     const action = this.#actionOf(row);
     if (action === 'delete' && this.#columns === undefined) return;
     const [columns, values]: [string[], Text[]] = [[], []];
+    const unavailable: string[] = [];
+    const changesRow = action === 'upsert' || action === 'update';
     let [length, keyValues] = [0, ''];
     for (const at of row.byName) {
       const cell = row.cells[at] as Cell;
-      if (!needsColumn(cell) && !this.#columns?.get(cell.name)) continue;
-      const text = this.#textOf(cell);
+      const column = this.#columns?.get(cell.name);
+      if (column === undefined ? !needsColumn(cell) : column.isGenerated && !cell.isKey) continue;
+      const isUnavailable = changesRow && !cell.isKey && this.#isPlaceholder(cell.value);
+      const text = this.#textOf(cell, column, isUnavailable);
+      if (isUnavailable) unavailable.push(cell.name);
       columns.push(cell.name);
       values.push(text);
       length += text?.length ?? 0;
@@ -48,11 +58,12 @@ export class Statements {
     if (columns.length === 0) throw new DataError('The record has only nulls, and the table has no column for them.');
     if (action === 'update' && columns.length === key.length) return;
     const shape = { action, table: this.#table, columns, key };
-    const keyText = action === 'upsert' || action === 'update' ? keyValues : undefined;
+    const keyText = changesRow ? keyValues : undefined;
     let last = this.all.at(-1);
-    const hasRoom = last && isSameShape(last.shape, shape) && this.#dialect.fits(shape, last.rows.length + 1, this.#length + length);
+    const isAlike = last && isSameShape(last.shape, shape) && areSame(last.unavailable, unavailable);
+    const hasRoom = last && isAlike && this.#dialect.fits(shape, last.rows.length + 1, this.#length + length);
     if (last === undefined || !hasRoom || (keyText !== undefined && this.#keys.has(keyText))) {
-      last = { shape, rows: [] };
+      last = { shape, unavailable, rows: [] };
       this.all.push(last);
       this.#keys.clear();
       this.#length = 0;
@@ -66,13 +77,12 @@ export class Statements {
     const { 'insert.mode': mode, 'pk.mode': keyMode } = this.#config;
     if (record.value === null) return 'delete';
     if (mode !== 'insert' || keyMode !== 'kafka') return mode;
-    // A row with the same coordinates is the same record, which came again.
+    // A row with the same coordinates and values is the same record, which came again.
     const primary = (this.#columns?.all ?? []).filter(({ isKey }) => isKey);
     return primary.length === key.length && key.every((name) => this.#columns?.get(name)?.isKey) ? 'insert-new' : 'insert';
   }
 
-  #textOf(cell: Cell): Text {
-    const column = this.#columns?.get(cell.name);
+  #textOf(cell: Cell, column: Column | undefined, isUnavailable: boolean): Text {
     if (column === undefined) {
       const advice =
         this.#config['auto.evolve'] || this.#columns === undefined
@@ -81,7 +91,7 @@ export class Statements {
       throw new DataError(`The table ${quotedName(this.#table)} has no column ${JSON.stringify(cell.name)}. ${advice}`);
     }
     try {
-      return this.#dialect.valueOf(cell, column);
+      return this.#dialect.valueOf(isUnavailable ? standInFor(cell, column) : cell, column);
     } catch (error) {
       throw error instanceof DataError ? new DataError(`The column ${cell.name} cannot take its field. ${error.message}`) : error;
     }
@@ -89,6 +99,9 @@ export class Statements {
 }
 
 function isSameShape(shape: Shape, next: Shape): boolean {
-  const same = (a: readonly string[], b: readonly string[]) => a === b || (a.length === b.length && a.every((name, at) => name === b[at]));
-  return shape.action === next.action && same(shape.columns, next.columns) && same(shape.key, next.key);
+  return shape.action === next.action && areSame(shape.columns, next.columns) && areSame(shape.key, next.key);
+}
+
+function areSame(a: readonly string[], b: readonly string[]): boolean {
+  return a === b || (a.length === b.length && a.every((name, at) => name === b[at]));
 }

@@ -2,6 +2,7 @@
 import { type Data, DataError, Decimal, JsonNumber, LOGICAL, type Schema, type Struct, type Value } from 'flotilla/connect';
 import type { ColumnType } from '../dialect.ts';
 import { dateText, floorDivide, INFINITY, parseTimestamp, timestampText, timeText, withEra, type Zone } from '../time.ts';
+import { BITS, bitLengthOf, bitsOf, structuredText } from './debezium.ts';
 
 /** The logical types of the fields in `timestamp.fields.list`. */
 export const COUNTED = { microseconds: 'flotilla.MicroInstant', nanoseconds: 'flotilla.NanoInstant' } as const;
@@ -41,11 +42,12 @@ const MAX_PLAIN = 253_402_300_800_000n * MILLIS;
 const MIN_INFINITE_DAYS = 2_146_033_979;
 
 const VARIABLE_DECIMAL = 'io.debezium.data.VariableScaleDecimal';
-const JSON_TEXT = 'io.debezium.data.Json';
+export const JSON_TEXT = 'io.debezium.data.Json';
 const NAMED_TYPES = new Map<string | undefined, string>([
   [LOGICAL.decimal, 'numeric'],
   [VARIABLE_DECIMAL, 'numeric'],
   [JSON_TEXT, 'jsonb'],
+  [BITS, 'varbit'],
   ['io.debezium.data.Uuid', 'uuid'],
   ['io.debezium.time.ZonedTimestamp', 'timestamptz'],
   ['io.debezium.time.ZonedTime', 'timetz'],
@@ -58,6 +60,10 @@ const TYPES: Readonly<Record<Schema['type'], string>> = {
   ...{ boolean: 'bool', int8: 'int2', int16: 'int2', int32: 'int4', int64: 'int8', float: 'float4', double: 'float8' },
   ...{ string: 'text', bytes: 'bytea', array: 'jsonb', map: 'jsonb', struct: 'jsonb' },
 };
+/** Debezium's words with `decimal.handling.mode=string`. */
+const NOT_FINITE = new Map<Value, string>(Object.entries({ NAN: 'NaN', POSITIVE_INFINITY: 'Infinity', NEGATIVE_INFINITY: '-Infinity' }));
+/** The types whose arrays have no commas. */
+const DELIMITERS = new Map(Object.entries({ box: ';', geometry: ':', geography: ':' }));
 const NUMBER_TYPE = /^(?:int[248]|float[48]|numeric)$/;
 const INTEGER = /^-?\d{1,19}$/;
 const WITHOUT_FIELDS = [Uint8Array, Decimal, JsonNumber, Date, Array];
@@ -92,7 +98,9 @@ export function columnTypeOf({ schema, value }: Data, isKey: boolean): ColumnTyp
   return { type: isArray ? element : typeOf(schema), isArray };
 }
 
-function typeOf({ name, type }: Schema): string {
+function typeOf(schema: Schema): string {
+  const { name, type } = schema;
+  if (name === BITS && bitLengthOf(schema) !== undefined) return 'bit';
   return COUNTS.get(name)?.kind.replace('instant', 'timestamp') ?? NAMED_TYPES.get(name) ?? TYPES[type];
 }
 
@@ -108,12 +116,27 @@ function inferredType(value: Value, isKey: boolean): string {
 }
 
 /** @throws DataError */
-export function textOf(data: Data, { type, isArray }: ColumnType, zone: Zone): string | null {
+export function textOf(data: Data, column: ColumnType, zone: Zone): string | null {
   const { schema, value } = data;
+  const { type, isArray, decimalMark } = column;
   if (value === null) return null;
-  if (isArray && Array.isArray(value)) return arrayText(value, schema?.items, type, zone);
-  if (isArray && typeof value === 'string') return value;
+  if (isArray && Array.isArray(value)) return arrayText(value, schema?.items, { ...column, isArray: false }, zone);
+  if (isArray && (typeof value === 'string' || value instanceof Uint8Array)) return stringOf(value);
   if (type === 'json' || type === 'jsonb') return isJsonText(data) ? stringOf(value) : jsonOf(data);
+  const text = bitsText(data, type) ?? structuredText(value, type) ?? scalarText(data, type, zone);
+  return decimalMark !== undefined && /^-?\d+\.\d+$/.test(text) ? text.replace('.', decimalMark) : text;
+}
+
+/** A column of bytes keeps Debezium's bytes, as in the original's tables. */
+function bitsText(data: Data, type: string): string | undefined {
+  if (typeof data.value === 'boolean' && (type === 'bit' || type === 'varbit')) return data.value ? '1' : '0';
+  const bits = type === 'bytea' ? undefined : bitsOf(data);
+  if (bits === undefined || NUMBER_TYPE.test(type)) return bits?.toString();
+  return bits.toString(2).padStart(type === 'varbit' ? 0 : (bitLengthOf(data.schema) ?? 0), '0');
+}
+
+function scalarText(data: Data, type: string, zone: Zone): string {
+  const { schema, value } = data;
   if (value instanceof Date) return countText(BigInt(value.getTime()), INSTANT, type, zone);
   const digits = digitsOf(data);
   // The original makes an integer column for a logical type that it does not know, and its tables keep working.
@@ -121,7 +144,7 @@ export function textOf(data: Data, { type, isArray }: ColumnType, zone: Zone): s
   const count = digits ?? (typeof value === 'string' && INTEGER.test(value) ? value : undefined);
   if (counted !== undefined && count !== undefined) return countText(integerOf(count), counted, type, zone);
   if (digits !== undefined) return plainNumberText(digits, type, zone);
-  if (type === 'bit' && typeof value === 'boolean') return value ? '1' : '0';
+  if (NUMBER_TYPE.test(type) && NOT_FINITE.has(value)) return NOT_FINITE.get(value) as string;
   if (type === 'bytea') return `\\x${bytesOf(data).toString('hex')}`;
   if (typeof value !== 'string' && !(value instanceof Uint8Array)) return jsonOf(data);
   // Debezium ends these with Z although they have no zone.
@@ -132,13 +155,13 @@ export function textOf(data: Data, { type, isArray }: ColumnType, zone: Zone): s
   return reading?.offset === undefined ? text : timestampText(zone.toLocal(reading.local - reading.offset));
 }
 
-function arrayText(values: readonly Value[], schema: Schema | undefined, type: string, zone: Zone): string {
+function arrayText(values: readonly Value[], schema: Schema | undefined, element: ColumnType, zone: Zone): string {
   const elements = values.map((value) => {
-    if (Array.isArray(value) && !type.startsWith('json')) return arrayText(value, schema?.items, type, zone);
-    const text = textOf({ schema, value }, { type, isArray: false }, zone);
+    if (Array.isArray(value) && !/^(?:jsonb?|vector|halfvec)$/.test(element.type)) return arrayText(value, schema?.items, element, zone);
+    const text = textOf({ schema, value }, element, zone);
     return text === null ? 'NULL' : `"${text.replace(/["\\]/g, '\\$&')}"`;
   });
-  return `{${elements.join(',')}}`;
+  return `{${elements.join(DELIMITERS.get(element.type) ?? ',')}}`;
 }
 
 /** Returns undefined if the value is not a number. */

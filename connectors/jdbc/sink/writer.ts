@@ -4,6 +4,7 @@ import { openConnection } from '../database.ts';
 import { type Connection, quotedName, Refusal, type TableName } from '../dialect.ts';
 import { tableNameOf } from './names.ts';
 import { type Row, rowMaker } from './rows.ts';
+import { Runner } from './runner.ts';
 import type { SinkConfig } from './settings.ts';
 import { type Statement, Statements } from './statements.ts';
 import { Tables } from './tables.ts';
@@ -19,10 +20,12 @@ type Bad = Map<SinkRecord, Error>;
 
 export class Writer {
   readonly #context: SinkContext<SinkConfig>;
+  readonly #runner: Runner;
   #session: { readonly connection: Connection; readonly tables: Tables } | undefined;
 
   private constructor(context: SinkContext<SinkConfig>) {
     this.#context = context;
+    this.#runner = new Runner(context.warn);
   }
 
   /** Logs in at once, so that a wrong password shows before the first record comes. */
@@ -46,7 +49,7 @@ export class Writer {
         await connection.query('COMMIT');
       } catch (error) {
         connection.close();
-        throw error;
+        throw error instanceof Refusal && error.kind === 'read-only' ? new OutageError(error.message) : error;
       }
     };
     return retry(attempt, { backoffMs: Math.max(1, config['retry.backoff.ms']) });
@@ -70,12 +73,11 @@ export class Writer {
       const statements = await this.#plan(connection, tables, records, bad);
       await connection.sink.begin();
       if (pass === 'immediate') await connection.sink.checkConstraints();
-      for (const statement of statements) await (pass === 'whole' ? run(connection, statement) : this.#narrow(connection, statement, bad));
+      for (const statement of statements) await (pass === 'whole' ? this.#runner.run(connection.sink, statement) : this.#narrow(connection, statement, bad));
       await connection.sink.checkConstraints();
       return bad;
     } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
-      if (error.kind === 'read-only') throw new OutageError(error.message);
+      if (!(error instanceof Refusal) || error.kind === 'read-only') throw error;
       const next = PASSES[PASSES.indexOf(pass) + 1];
       if (next === undefined || (pass !== 'whole' && error.kind !== 'row')) throw new ConnectorError(advised(error));
       await connection.query('ROLLBACK');
@@ -91,7 +93,7 @@ export class Writer {
       if (!(error instanceof DataError)) throw error;
       bad.set(record, error);
     };
-    const rowOf = rowMaker(config, dialect);
+    const rowOf = rowMaker(this.#context, dialect);
     const [byTopic, byTable] = [new Map<string, TableRows>(), new Map<string, TableRows>()];
     for (const record of records) {
       try {
@@ -125,31 +127,25 @@ export class Writer {
   }
 
   /** Runs a statement, or else each half of it. So a few bad rows among thousands cost a few dozen statements. */
-  async #narrow(connection: Connection, { shape, rows }: Statement, bad: Bad): Promise<void> {
+  async #narrow(connection: Connection, statement: Statement, bad: Bad): Promise<void> {
+    const { shape, rows } = statement;
     await connection.query('SAVEPOINT part');
     try {
-      await run(connection, { shape, rows });
+      await this.#runner.run(connection.sink, statement);
       await connection.query('RELEASE SAVEPOINT part');
     } catch (error) {
       if (!(error instanceof Refusal && error.kind === 'row')) throw error;
       await connection.query('ROLLBACK TO SAVEPOINT part');
       await connection.query('RELEASE SAVEPOINT part');
       if (rows.length > 1) {
-        await this.#narrow(connection, { shape, rows: rows.slice(0, rows.length >> 1) }, bad);
-        return this.#narrow(connection, { shape, rows: rows.slice(rows.length >> 1) }, bad);
+        await this.#narrow(connection, { ...statement, rows: rows.slice(0, rows.length >> 1) }, bad);
+        return this.#narrow(connection, { ...statement, rows: rows.slice(rows.length >> 1) }, bad);
       }
       const reason = this.#context.config['trim.sensitive.log'] ? `The SQLSTATE is ${error.sqlState}.` : advised(error);
       for (const { record } of rows)
         bad.set(record, new DataError(`The table ${quotedName(shape.table)} does not take the row. ${reason}`));
     }
   }
-}
-
-function run(connection: Connection, { shape, rows }: Statement): Promise<unknown> {
-  return connection.sink.run(
-    shape,
-    rows.map(({ values }) => values),
-  );
 }
 
 function advised({ message, advice }: Refusal): string {

@@ -1,0 +1,35 @@
+/** Says whose fault an error of PostgreSQL is. Messages are in the server's language, so it goes by the other fields where it can. */
+import { OutageError } from 'flotilla/connect';
+import type { DatabaseError } from 'pg';
+import { Refusal, type RefusalKind } from '../dialect.ts';
+
+/** One key in two spellings, a wrong value, a broken constraint or check option, and a trigger's RAISE. 2200H is a used-up sequence. */
+const ABOUT_A_ROW = /^(?:21|22(?!00H)|23|44|P0001)/;
+/** The functions that find a row or an entry of an index too large. Their SQLSTATE also stands for the limits of a table or a server. */
+const ROW_LIMITS = /^(?:_bt_|index_form_tuple|RelationGetBufferForTuple|GinFormTuple|gistSplit|make_tsvector)/;
+/** The functions that refuse all writes until a vacuum has averted a wraparound. */
+const WRAPAROUND = /^GetNew(?:Transaction|MultiXact)Id$/;
+const KINDS: Readonly<Record<string, RefusalKind>> = { '25006': 'read-only', '42P01': 'no-table' };
+const ADVICE: Readonly<Record<string, string>> = {
+  '23505': 'If records may come again or change a row, set insert.mode=upsert.',
+  '42P10': "An upsert needs a primary key or a unique index on exactly the key's columns. Check pk.fields.",
+  '428C9': 'Leave the field out with fields.whitelist.',
+  '42501': 'Grant the right to the user.',
+};
+
+/** `text` is the message for the user. */
+export function refusalOf(error: DatabaseError, text: string): Refusal | OutageError {
+  const { code = '', routine = '', detail = '' } = error;
+  if (WRAPAROUND.test(routine)) return new OutageError(text);
+  if (routine === 'ExecFindPartition') return new Refusal(text, code, 'other', 'Create the partition, or a default one.');
+  const duplicate = code === '23505' ? /^[^(]*\("?(\w+)"?\)=/.exec(detail)?.[1] : undefined;
+  return new Refusal(text, code, KINDS[code] ?? (isAboutRow(error) ? 'row' : 'other'), ADVICE[code], duplicate);
+}
+
+function isAboutRow({ code = '', routine = '', where = '' }: DatabaseError): boolean {
+  // A type has refused a value's text. Some, such as hstore and tsvector, call that a syntax error.
+  if (/^unnamed portal parameter \$\d/m.test(where) && /^(?:22|23|42601|42622|54)/.test(code)) return true;
+  // A trigger's own statement has failed, as when its table of audits needs repair.
+  if (/^SQL statement "(?:INSERT|UPDATE|DELETE)/im.test(where)) return false;
+  return ABOUT_A_ROW.test(code) || (code === '54000' && ROW_LIMITS.test(routine));
+}

@@ -1,0 +1,108 @@
+/** Writes Debezium's bits, shapes, hstores and sparse vectors as PostgreSQL's text. */
+import { type Data, DataError, type Schema, type Struct, type Value } from 'flotilla/connect';
+
+export const BITS = 'io.debezium.data.Bits';
+/** PostgreSQL's limit. Debezium gives a `varbit` without a limit a greater length. */
+const MAX_BITS = 83_886_080;
+const [WKB_LINE, WKB_POLYGON] = [2, 3];
+
+/** Returns undefined if the bits have no declared length. */
+export function bitLengthOf(schema: Schema | undefined): number | undefined {
+  const length = Number(schema?.parameters?.['length']);
+  return Number.isInteger(length) && length > 0 && length <= MAX_BITS ? length : undefined;
+}
+
+/** The lowest byte comes first. Returns undefined for any other value. */
+export function bitsOf({ schema, value }: Data): bigint | undefined {
+  return schema?.name === BITS && value instanceof Uint8Array ? BigInt(`0x0${Buffer.from(value).reverse().toString('hex')}`) : undefined;
+}
+
+/** Returns undefined unless the column has one of those types, and the value has fields. @throws DataError */
+export function structuredText(value: Value, type: string): string | undefined {
+  if (type === 'hstore' && typeof value === 'string') return structuredText(parsedObject(value), type);
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return undefined;
+  const struct = value as Struct;
+  switch (type) {
+    case 'hstore':
+      return Array.from(entriesOf(value), (entry) => entry.map(hstoreText).join('=>')).join();
+    case 'sparsevec':
+      return `{${entriesOf(struct['vector']).map((entry) => entry.map(numberText).join(':'))}}/${numberText(struct['dimensions'])}`;
+    case 'point':
+      return pointText(struct);
+    case 'circle':
+      return `<${pointText(struct['center'] as Struct)},${numberText(struct['radius'])}>`;
+    case 'line':
+      return `{${[struct['a'], struct['b'], struct['c']].map(numberText)}}`;
+    case 'box':
+    case 'lseg':
+    case 'path':
+    case 'poly':
+      return shapeText(struct, type);
+    case 'geometry':
+    case 'geography':
+      // PostGIS reads GeoJSON too.
+      return struct['wkb'] ? wkbOf(struct).toString('hex').toUpperCase() : undefined;
+    default:
+      return undefined;
+  }
+}
+
+function parsedObject(text: string): Value {
+  try {
+    return text.startsWith('{') ? JSON.parse(text) : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Plain JSON has a map as an object, or as a list of pairs. */
+function entriesOf(map: Value | undefined): Value[][] {
+  const entries = map instanceof Map || Array.isArray(map) ? [...map] : Object.entries(map ?? {});
+  if (!entries.every((entry) => Array.isArray(entry) && entry.length === 2)) throw new DataError('The value is not a map.');
+  return entries;
+}
+
+function hstoreText(value: Value): string {
+  if (value === null) return 'NULL';
+  if (typeof value === 'object') throw new DataError('An hstore holds only text.');
+  return `"${String(value).replace(/["\\]/g, '\\$&')}"`;
+}
+
+/** The database refuses what is not a number. */
+function numberText(value: Value | undefined): string {
+  return Object.is(value, -0) ? '-0' : String(value);
+}
+
+function pointText(point: Struct | undefined): string {
+  return `(${numberText(point?.['x'])},${numberText(point?.['y'])})`;
+}
+
+function wkbOf({ wkb }: Struct): Buffer {
+  if (typeof wkb === 'string') return Buffer.from(wkb, 'base64');
+  if (wkb instanceof Uint8Array) return Buffer.from(wkb);
+  throw new DataError('The shape has no bytes in its field wkb.');
+}
+
+function shapeText(shape: Struct, type: string): string {
+  const points = pointsOf(wkbOf(shape));
+  const extensions = Object.fromEntries(entriesOf(shape['extensions']));
+  if (type === 'box' && extensions.type !== 'box') throw new DataError('The shape is not a box.');
+  if (type === 'box') return `${points[0]},${points[2]}`;
+  // A ring ends with its first point, and PostgreSQL's polygon does not.
+  if (type === 'poly') return `(${points.length > 1 && points[0] === points.at(-1) ? points.slice(0, -1) : points})`;
+  return extensions.closed === 'true' ? `(${points})` : `[${points}]`;
+}
+
+/** Reads well-known binary: the byte order, the kind, a polygon's count of rings, the count of points, and two doubles for each. */
+function pointsOf(wkb: Buffer): string[] {
+  const view = new DataView(wkb.buffer, wkb.byteOffset, wkb.length);
+  const isLittleEndian = wkb[0] === 1;
+  const integerAt = (at: number) => (at + 4 <= wkb.length ? view.getUint32(at, isLittleEndian) : 0);
+  const kind = integerAt(1);
+  const start = kind === WKB_POLYGON ? 13 : 9;
+  const length = integerAt(start - 4);
+  if ((kind !== WKB_LINE && kind !== WKB_POLYGON) || wkb.length !== start + 16 * length)
+    throw new DataError('The shape is neither a line nor a polygon with one ring.');
+  const coordinate = (at: number) => view.getFloat64(start + 8 * at, isLittleEndian);
+  return Array.from({ length }, (_, at) => pointText({ x: coordinate(2 * at), y: coordinate(2 * at + 1) }));
+}

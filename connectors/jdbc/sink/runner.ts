@@ -1,0 +1,72 @@
+/** Runs statements, and makes sure that none of their rows is left out or written in part without a word. */
+import { ConnectorError, type Context } from 'flotilla/connect';
+import { quotedName, type Row, type Shape, type SinkDialect, withColumns } from '../dialect.ts';
+import type { Statement } from './statements.ts';
+
+const MAX_INCOMPLETE_ROWS = 10_000;
+
+export class Runner {
+  readonly #warn: Context<unknown>['warn'];
+  /** The keys of the rows that were added with a placeholder, by table. After a crash, the delete of such a row usually follows. */
+  readonly #incomplete = new Map<string, Set<string>>();
+
+  constructor(warn: Context<unknown>['warn']) {
+    this.#warn = warn;
+  }
+
+  async run(dialect: SinkDialect, statement: Statement): Promise<void> {
+    const { shape, unavailable } = statement;
+    const rows = statement.rows.map(({ values }) => values);
+    if (unavailable.length > 0) return this.#runInPart(dialect, shape, rows, unavailable);
+    if (shape.action === 'insert-new') return insertNew(dialect, shape, rows);
+    await dialect.run(shape, rows);
+    this.#markComplete(shape, rows);
+  }
+
+  /** An upsert cannot leave columns out, because the database checks its new row before it finds the old one. */
+  async #runInPart(dialect: SinkDialect, shape: Shape, rows: readonly Row[], unavailable: readonly string[]): Promise<void> {
+    const missing = shape.action === 'upsert' ? await dialect.missing(shape, rows) : [];
+    if (missing.length > 0) {
+      await dialect.run(shape, missing);
+      this.#markIncomplete(shape, missing, unavailable);
+    }
+    const known = shape.columns.filter((name) => !unavailable.includes(name));
+    if (known.length > shape.key.length) await dialect.run(...withColumns({ ...shape, action: 'update' }, rows, known));
+  }
+
+  #markIncomplete(shape: Shape, rows: readonly Row[], unavailable: readonly string[]): void {
+    const table = quotedName(shape.table);
+    const keys = this.#incomplete.get(table) ?? new Set();
+    this.#incomplete.set(table, keys);
+    // No row has the empty key, so the warning then stays.
+    for (const key of keysOf(shape, rows)) keys.add(keys.size < MAX_INCOMPLETE_ROWS ? key : '');
+    this.#warn(
+      `incomplete ${table}`,
+      `The table ${table} got rows without their values of ${unavailable.join(', ')}: the records have unavailable.value.placeholder, and ` +
+        "there was no row to keep the values from. Give the source's table REPLICA IDENTITY FULL, and take a new snapshot.",
+    );
+  }
+
+  #markComplete(shape: Shape, rows: readonly Row[]): void {
+    const table = quotedName(shape.table);
+    const keys = this.#incomplete.get(table);
+    if (keys === undefined) return;
+    for (const key of keysOf(shape, rows)) keys.delete(key);
+    if (keys.size > 0) return;
+    this.#incomplete.delete(table);
+    this.#warn(`incomplete ${table}`, undefined);
+  }
+}
+
+function keysOf(shape: Shape, rows: readonly Row[]): string[] {
+  return withColumns(shape, rows, shape.key)[1].map((key) => JSON.stringify(key));
+}
+
+/** Offsets begin again when a topic is created again, so the coordinates alone do not prove that a record is stored. */
+async function insertNew(dialect: SinkDialect, shape: Shape, rows: readonly Row[]): Promise<void> {
+  if (await dialect.insertNew(shape, rows)) return;
+  throw new ConnectorError(
+    `The table ${quotedName(shape.table)} has other values at the topic, partition and offset of a record. If the topic was created again, ` +
+      'empty the table or change table.name.format. If the rows or the transforms were changed, set insert.mode=upsert to overwrite them.',
+  );
+}

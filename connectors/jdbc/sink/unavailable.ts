@@ -1,0 +1,39 @@
+/** PostgreSQL does not send a large value that an update left alone. Change capture puts a placeholder there, in a form that fits the schema. */
+import { createHash } from 'node:crypto';
+import type { Data, Struct, Value } from 'flotilla/connect';
+import type { ColumnType } from '../dialect.ts';
+import { JSON_TEXT } from './values.ts';
+
+/** Returns a function that knows each form, with a schema and in plain JSON. */
+export function placeholderTest(placeholder: string): (value: Value) => boolean {
+  const bytes = placeholder.startsWith('hex:') ? Buffer.from(placeholder.slice(4), 'hex') : Buffer.from(placeholder);
+  if (bytes.length === 0) return () => false;
+  const text = bytes.toString();
+  const texts = [text, bytes.toString('base64'), JSON.stringify({ [text]: text }), nameUuidOf(bytes)];
+  const isPlaceholder = (value: Value): boolean => {
+    if (typeof value === 'string') return texts.includes(value);
+    if (typeof value !== 'object' || value === null) return false;
+    if (value instanceof Uint8Array) return bytes.equals(value);
+    if (value instanceof Map) return value.size === 1 && value.get(text) === text;
+    if (!Array.isArray(value)) return (value as Struct)[text] === text;
+    if (value.length === 1 && isPlaceholder(value[0])) return true;
+    return value.length === bytes.length && value.every((each, at) => each === bytes.readInt8(at));
+  };
+  return isPlaceholder;
+}
+
+/** Returns what a new row gets for a placeholder. Null would look like a real value, and the column may not allow it. */
+export function standInFor(placeholder: Data, { type, isArray }: ColumnType): Data {
+  const { schema, value } = placeholder;
+  if (isArray && type !== 'text') return { value: [] };
+  const isJson = type.startsWith('json') || schema?.name === JSON_TEXT;
+  return isJson && typeof value === 'string' && !value.startsWith('{') ? { value: { [value]: value } } : placeholder;
+}
+
+/** A UUID of version 3, as Java's `UUID.nameUUIDFromBytes` makes it. */
+function nameUuidOf(bytes: Buffer): string {
+  const hash = createHash('md5').update(bytes).digest();
+  hash.writeUInt8((hash.readUInt8(6) & 0x0f) | 0x30, 6);
+  hash.writeUInt8((hash.readUInt8(8) & 0x3f) | 0x80, 8);
+  return hash.toString('hex').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+}
