@@ -187,8 +187,19 @@ export interface SourceDialect {
   readAll(selection: Selection): Promise<Cursor>;
   /** Each row has the terms of the order after its own columns. `end` is the first timestamp not to read, or else the last id to read. */
   readNew(selection: Selection, order: Order, start: Start, end: string): Promise<Cursor>;
-  /** Returns the highest id after the start, and a time by which it was visible. */
-  highestId(selection: Selection, order: Order, start: Start): Promise<Row>;
+  /** Returns the highest value of the order's first term after the start, and a time by which it was visible. */
+  highest(selection: Selection, order: Order, start: Start): Promise<Row>;
+  /** `position` has an offset's timestamp and id. Returns the last row with these, or without a timestamp the last one up to that id. */
+  lastRead(selection: Selection, order: Order, position: Row): Promise<Row | undefined>;
+  /**
+   * Returns values that change when the table is created again or rewritten, or when another server takes over. With `isById`, they also
+   * change when it is truncated. Call it in a transaction.
+   */
+  storageOf(table: TableName | undefined, isById: boolean): Promise<Row>;
+  /** Whether row security applies to the user. Call it in a transaction. */
+  hidesRows(table: TableName): Promise<boolean>;
+  /** Returns the zone that the server gives new sessions, and what its clocks show at this many microseconds since 1970. */
+  serverTime(instant: bigint): Promise<Row>;
   clock(): Promise<Text>;
   /**
    * Returns the id, the process and the start of each open transaction, as of some time during the call. The last two may be null. With

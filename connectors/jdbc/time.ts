@@ -86,6 +86,9 @@ export function zoneProblem(name: string): string | undefined {
 }
 
 export class Zone {
+  /** Such as `Europe/Berlin` or `+02:00`. */
+  readonly name: string;
+  readonly isUtc: boolean;
   /** Its name for PostgreSQL, which gives a bare offset the opposite sign. */
   readonly setting: string;
   readonly #format: Intl.DateTimeFormat | undefined;
@@ -95,8 +98,10 @@ export class Zone {
     const [, sign, hours = '', minutes = '00'] = /^(?:GMT|UTC?)?([+-])(\d\d?)(?::?(\d\d))?$/.exec(name) ?? [];
     const offset = `${hours.padStart(2, '0')}:${minutes}`;
     const timeZone = sign ? sign + offset : name.replace(/^(?:Z|UT)$/, 'UTC');
+    this.name = timeZone;
+    this.isUtc = timeZone === 'UTC';
     this.setting = sign ? `<${sign}${offset.replace(':', '')}>${sign === '+' ? '-' : '+'}${offset}` : timeZone;
-    this.#format = timeZone === 'UTC' ? undefined : new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
+    this.#format = this.isUtc ? undefined : new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
   }
 
   toLocal(instant: bigint): bigint {

@@ -9,17 +9,19 @@ export interface FieldReader {
 
 /** The protocol's numbers for types. Each integer has its type with a sign, and that without one. */
 const INTEGERS: Readonly<Record<number, readonly [string, string]>> = {
-  ...{ 1: ['int1', 'int2'], 2: ['int2', 'int4'], 3: ['int4', 'int8'] },
-  ...{ 8: ['int8', 'numeric'], 9: ['int4', 'int4'], 13: ['int2', 'int2'] },
+  1: ['int1', 'int2'], 2: ['int2', 'int4'], 3: ['int4', 'int8'],
+  8: ['int8', 'numeric'], 9: ['int4', 'int4'], 13: ['int2', 'int2'],
 };
-const OTHERS: Readonly<Record<number, string>> = { 4: 'float4', 5: 'float8', 11: 'time', 245: 'text' };
+const OTHERS: Readonly<Record<number, string>> = { 4: 'float4', 5: 'float8', 245: 'text' };
 const DATES: Readonly<Record<number, string>> = { 7: 'timestamptz', 10: 'date', 12: 'timestamp' };
-const [BIT, DECIMAL] = [16, 246];
+const [TIME, BIT, DECIMAL] = [11, 16, 246];
 const [UNSIGNED, ENUM_OR_SET] = [32, 256 | 2_048];
 const BINARY_CHARSET = 63;
 const ZERO_DATE = /^(?:\d{4}-00|\d{4}-\d\d-00)/;
 
-export function fieldReader({ name, columnType = -1, columnLength = 0, decimals, characterSet, flags }: FieldPacket): FieldReader {
+/** `onZeroDate` is called for each date that becomes null. */
+export function fieldReader(field: FieldPacket, onZeroDate: () => void): FieldReader {
+  const { name, columnType = -1, columnLength = 0, decimals, characterSet, flags } = field;
   const isUnsigned = (Number(flags) & UNSIGNED) !== 0;
   const typed = (type: string, read: FieldReader['read'] = String, more = {}): FieldReader => ({
     column: { name, type, precision: type === 'numeric' ? 20 : 0, scale: 0, ...more },
@@ -28,9 +30,14 @@ export function fieldReader({ name, columnType = -1, columnLength = 0, decimals,
   const [integer, date] = [INTEGERS[columnType]?.[Number(isUnsigned)], DATES[columnType]];
   if (integer !== undefined) return typed(integer);
   if (date !== undefined) {
-    const read = (bytes: Buffer) => (ZERO_DATE.test(String(bytes)) ? null : `${bytes}${date === 'timestamptz' ? '+00' : ''}`);
+    const read = (bytes: Buffer) => {
+      if (!ZERO_DATE.test(String(bytes))) return `${bytes}${date === 'timestamptz' ? '+00' : ''}`;
+      onZeroDate();
+      return null;
+    };
     return typed(date, read, { scale: Math.min(6, decimals), hasZeroDates: true });
   }
+  if (columnType === TIME) return typed('time', String, { scale: Math.min(6, decimals) });
   if (columnType === DECIMAL)
     return typed('numeric', String, { precision: columnLength - Number(decimals > 0) - Number(!isUnsigned), scale: decimals });
   if (columnType === BIT)

@@ -11,20 +11,30 @@ import {
   type Session,
   type SourceDialect,
   type Start,
+  type TableName,
   type Text,
   WHOLE_ROW,
 } from '../dialect.ts';
 import type { Zone } from '../time.ts';
+import { inUtc, roughlyFrom, SessionZone, serverTime } from './session-zone.ts';
 import { literal, quoted, stringLiteral, textOf } from './sql.ts';
 
 interface Reader extends Session {
   isInTransaction: boolean;
+  readonly isMariaDb: boolean;
   cursor(text: string): Cursor;
 }
 
 interface Term {
   readonly sql: string;
   readonly type: string;
+}
+
+/** How a statement reads a column. */
+interface Output extends Term {
+  readonly name: string;
+  /** Whether it is a TIMESTAMP that the statement moves to UTC. */
+  readonly isMoved: boolean;
 }
 
 /** A date with a month or day of zero is ordered as this one. */
@@ -45,6 +55,7 @@ export class MysqlSource implements SourceDialect {
   readonly #session: Reader;
   readonly #database: string;
   readonly #zone: Zone;
+  readonly #sessionZone: SessionZone;
   readonly #context: Context<unknown>;
   /** The tables and queries in which timestamps of zero were found. */
   readonly #withZeros = new Set<string>();
@@ -53,6 +64,7 @@ export class MysqlSource implements SourceDialect {
     this.#session = session;
     this.#database = database;
     this.#zone = zone;
+    this.#sessionZone = new SessionZone(session, zone);
     this.#context = context;
   }
 
@@ -74,11 +86,13 @@ export class MysqlSource implements SourceDialect {
 
   async readAll({ from, query, suffix, columns }: Selection): Promise<Cursor> {
     const whole = query === '' ? `${from} AS q\n${suffix}` : `(${query}\n${suffix}\n) AS q`;
-    return this.#session.cursor(`SELECT ${columns.map(exactly).join(', ')} FROM ${whole}`);
+    const outputs = await this.#prepare(columns);
+    return this.#cursor(outputs, `SELECT ${listOf(outputs)} FROM ${whole}`);
   }
 
   async readNew({ from, suffix, columns }: Selection, order: Order, start: Start, end: string): Promise<Cursor> {
-    const [given, ...others] = termsOf(columns, order) as [Term, ...Term[]];
+    const outputs = await this.#prepare(columns, order);
+    const [given, ...others] = termsOf(outputs, order) as [Term, ...Term[]];
     const isByTime = order.timestamps.length > 0;
     // No index serves this order, so it is used only until the rows with zeros have been read.
     const readsZeros = isByTime && (start.values[0] ?? EARLIEST).startsWith(EARLIEST) && (await this.#hasZeros(from, given));
@@ -86,19 +100,52 @@ export class MysqlSource implements SourceDialect {
     const terms = [first, ...others];
     const bound = literal(end, first.type, this.#zone);
     const upTo = isByTime ? `NOT ${isZero(first)} AND ${first.sql} < ${bound}` : `${first.sql} <= ${bound}`;
-    const list = terms.map(({ sql }) => sql).join(', ');
-    const where = `${this.#after(terms, order, start)} AND ${upTo}`;
-    const cursor = this.#session.cursor(
-      `SELECT ${columns.map(exactly).join(', ')}, ${list} FROM ${from} AS q WHERE ${where} ORDER BY ${list}\n${suffix}`,
-    );
+    const list = listOf(terms);
+    const where = [this.#after(terms, order, start), upTo, ...this.#forIndex(outputs, order, start)].join(' AND ');
+    const cursor = this.#cursor(outputs, `SELECT ${listOf(outputs)}, ${list} FROM ${from} AS q WHERE ${where} ORDER BY ${list}\n${suffix}`);
     return hasCopies(order, start) ? withoutCopies(cursor, start) : cursor;
   }
 
-  async highestId({ from, columns }: Selection, order: Order, start: Start): Promise<Row> {
-    const terms = termsOf(columns, order);
+  async highest({ from, columns }: Selection, order: Order, start: Start): Promise<Row> {
+    const terms = termsOf(await this.#prepare(columns, order), order);
     const { rows } = await this.#session.query(`SELECT MAX(${terms[0]?.sql}) FROM ${from} AS q WHERE ${this.#after(terms, order, start)}`);
     // In the same statement, the clock would show its start.
     return [rows[0]?.[0] ?? null, await this.clock()];
+  }
+
+  async lastRead({ from, columns }: Selection, order: Order, position: Row): Promise<Row | undefined> {
+    const outputs = await this.#prepare(columns, order);
+    const terms = termsOf(outputs, order);
+    const compared = (operator: string) =>
+      position.map((value, at) => `${terms[at]?.sql} ${operator} ${literal(value, terms[at]?.type ?? '', this.#zone)}`).join(' AND ');
+    const hasLastId = `${terms[0]?.sql} = (SELECT MAX(${terms[0]?.sql}) FROM ${from} AS q WHERE ${compared('<=')})`;
+    const where = order.timestamps.length > 0 ? compared('=') : hasLastId;
+    const backwards = terms.map(({ sql }) => `${sql} DESC`);
+    const cursor = this.#cursor(outputs, `SELECT ${listOf(outputs)} FROM ${from} AS q WHERE ${where} ORDER BY ${backwards} LIMIT 1`);
+    return (await cursor(Number.POSITIVE_INFINITY))[0];
+  }
+
+  async storageOf(table: TableName | undefined, isById: boolean): Promise<Row> {
+    const rowOf = async (text: string) => (await this.#session.query(text)).rows[0] ?? [];
+    if (table === undefined) return rowOf('SELECT @@server_id');
+    await this.#sessionZone.use(false);
+    const created = await rowOf(`
+      SELECT @@server_id, create_time FROM information_schema.tables
+      WHERE table_schema = ${stringLiteral(table.schema)} AND table_name = ${stringLiteral(table.name)}`);
+    if (!isById) return created;
+    // The server goes through all its tables for this, and the user needs PROCESS.
+    const list = this.#session.isMariaDb ? 'INNODB_SYS_TABLES' : 'INNODB_TABLES';
+    const id = rowOf(`SELECT table_id FROM information_schema.${list} WHERE name = ${stringLiteral(`${table.schema}/${table.name}`)}`);
+    return [...created, ...(await id.catch((error: unknown) => (error instanceof Refusal ? [] : Promise.reject(error))))];
+  }
+
+  /** MySQL has no row security. */
+  async hidesRows(): Promise<boolean> {
+    return false;
+  }
+
+  serverTime(instant: bigint): Promise<Row> {
+    return serverTime(this.#session, instant);
   }
 
   async clock(): Promise<Text> {
@@ -120,6 +167,32 @@ export class MysqlSource implements SourceDialect {
     throw new OutageError(
       'MySQL does not renew its list of transactions, because it is read too often. Raise poll.interval.ms, or set late.commit.wait.ms=0.',
     );
+  }
+
+  /** Sets the session's zone. What has a primary key is a plain table, so no SQL of the user's chooses its rows in this order. */
+  async #prepare(columns: readonly ResultColumn[], order?: Order): Promise<Output[]> {
+    const isLocal = await this.#sessionZone.use(order === undefined || order.tieBreakers[0] === WHOLE_ROW);
+    return columns.map(({ name, type }) => {
+      const column = `q.${quoted(name)}`;
+      const isMoved = isLocal && type === 'timestamptz';
+      // MySQL writes a float with six digits, and a double with all.
+      return { name, type, isMoved, sql: isMoved ? inUtc(column) : type === 'float4' ? `${column} + 0e0` : column };
+    });
+  }
+
+  #cursor(outputs: readonly Output[], text: string): Cursor {
+    const cursor = this.#session.cursor(text);
+    if (!outputs.some(({ isMoved }) => isMoved)) return cursor;
+    const withZone = (cell: Text, at: number) => (cell !== null && outputs[at]?.isMoved ? `${cell}+00` : cell);
+    return async (count) => (await cursor(count)).map((row) => row.map(withZone));
+  }
+
+  /** No index serves a column that is moved to UTC. */
+  #forIndex(outputs: readonly Output[], { timestamps }: Order, { values: [time] }: Start): string[] {
+    const column = outputs.find(({ name, isMoved }) => isMoved && timestamps.length === 1 && name === timestamps[0]);
+    // CONVERT_TZ leaves a time before 1970 as it is.
+    if (column === undefined || !time || time < '1970-01-02') return [];
+    return [roughlyFrom(`q.${quoted(column.name)}`, literal(time, column.type, this.#zone))];
   }
 
   /** `NOT NULL` does not keep them out. */
@@ -157,22 +230,21 @@ function isZero({ sql }: Term): string {
   return `(${sql} < '${EARLIEST}' OR MONTH(${sql}) = 0 OR DAYOFMONTH(${sql}) = 0)`;
 }
 
-/** MySQL writes a float with six digits, and a double with all. */
-function exactly({ name, type }: ResultColumn): string {
-  return `q.${quoted(name)}${type === 'float4' ? ' + 0e0' : ''}`;
+function listOf(terms: readonly Term[]): string {
+  return terms.map(({ sql }) => sql).join(', ');
 }
 
-function termsOf(columns: readonly ResultColumn[], { timestamps, id, tieBreakers }: Order): Term[] {
+function termsOf(columns: readonly Output[], { timestamps, id, tieBreakers }: Order): Term[] {
   const termOf = (name: string): Term => {
     const column = columns.find((each) => each.name === name);
-    const hashes = () => columns.map((each) => `IFNULL(SHA2(CAST(${exactly(each)} AS BINARY), 256), '')`).join(', ');
+    const hashes = () => columns.map((each) => `IFNULL(SHA2(CAST(${each.sql} AS BINARY), 256), '')`).join(', ');
     if (column === undefined) return { sql: `SHA2(CONCAT_WS(',', ${hashes()}), 256)`, type: 'text' };
     // An enum sorts by its position, but compares by its text.
-    return { sql: column.type === 'enum' ? `CAST(${exactly(column)} AS CHAR)` : exactly(column), type: column.type };
+    return { sql: column.type === 'enum' ? `CAST(${column.sql} AS CHAR)` : column.sql, type: column.type };
   };
   const times = timestamps.map(termOf);
   const type = times.some((each) => each.type === 'timestamptz') ? 'timestamptz' : 'timestamp';
-  const time = times.length > 1 ? [{ sql: `COALESCE(${times.map(({ sql }) => sql).join(', ')})`, type }] : times;
+  const time = times.length > 1 ? [{ sql: `COALESCE(${listOf(times)})`, type }] : times;
   return [...time, ...(id === undefined ? [] : [termOf(id)]), ...tieBreakers.map(termOf)];
 }
 

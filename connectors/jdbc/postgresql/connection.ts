@@ -2,7 +2,9 @@
 import { type Context, type Host, isOutage, OutageError } from 'flotilla/connect';
 import { type Login, PgConnection } from '../../common/postgresql/connection.ts';
 import { mayPass, sqlStateOf } from '../../common/postgresql/errors.ts';
-import { type Connection, Refusal, type RefusalKind, type Result, type TableName, type Text } from '../dialect.ts';
+import type { DatabaseError } from 'pg';
+import type { Connection, Result, TableName, Text } from '../dialect.ts';
+import { READ_ONLY, refusalOf } from './errors.ts';
 import { type ConnectionConfig, propertiesOf } from '../settings.ts';
 import { Zone } from '../time.ts';
 import { columnsOf, resultColumnOf } from './catalog.ts';
@@ -11,15 +13,6 @@ import { postgresqlSource } from './source.ts';
 import { qualified, START_SESSION } from './sql.ts';
 import { parseUrl, type Target } from './url.ts';
 
-/** One key in two spellings, a wrong value, a broken constraint or check option, a value past a limit, and a trigger's objection. */
-const ABOUT_A_ROW = /^(?:21|22|23|44|54|P0)/;
-const KINDS: Readonly<Record<string, RefusalKind>> = { '25006': 'read-only', '42P01': 'no-table' };
-const ADVICE: Readonly<Record<string, string>> = {
-  '23505': 'If records may come again or change a row, set insert.mode=upsert.',
-  '42P10': "An upsert needs a primary key or a unique index on exactly the key's columns. Check pk.fields.",
-  '428C9': 'Leave the field out with fields.whitelist.',
-  '42501': 'Grant the right to the user.',
-};
 const AS_TEXT = { getTypeParser: () => (text: string) => text };
 
 export class PostgresqlConnection implements Connection {
@@ -101,8 +94,8 @@ export class PostgresqlConnection implements Connection {
     if (code === undefined) return undefined;
     const text = `${this.#pg.place} answered: ${error.message} (SQLSTATE ${code}).`;
     // Only a sink waits for a read-only server. A source gets that answer if its query writes.
-    if (mayPass(error) && KINDS[code] !== 'read-only') return new OutageError(text);
-    return new Refusal(text, code, KINDS[code] ?? (ABOUT_A_ROW.test(code) ? 'row' : 'other'), ADVICE[code]);
+    if (mayPass(error) && code !== READ_ONLY) return new OutageError(text);
+    return refusalOf(error as DatabaseError, text);
   }
 
   #lost(error: Error): Error {

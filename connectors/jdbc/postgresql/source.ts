@@ -1,6 +1,7 @@
 /** The source's statements for PostgreSQL. */
-import { type Cursor, type Order, type Session, type SourceDialect, type Start, type Text, WHOLE_ROW } from '../dialect.ts';
-import { quoted } from './sql.ts';
+import { type Cursor, type Order, Refusal, type Row, type Session, type SourceDialect, type Start, type Text, WHOLE_ROW } from '../dialect.ts';
+import { timestampText } from '../time.ts';
+import { qualified, quoted } from './sql.ts';
 
 interface Statement {
   readonly text: string;
@@ -35,11 +36,35 @@ const OPEN_TRANSACTIONS = `
     AND CASE WHEN $1 THEN l.mode = 'RowExclusiveLock' ELSE l.locktype = 'virtualxid' END`;
 const PREPARED_TRANSACTIONS = "SELECT 'prepared ' || transaction, NULL, NULL FROM pg_prepared_xacts WHERE database = current_database()";
 
+/** The name of a WAL file begins with the timeline. The control file has a new one only after the next checkpoint. */
+const TIMELINE = `
+  SELECT CASE WHEN pg_is_in_recovery() THEN (pg_control_checkpoint()).timeline_id
+    ELSE ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int END, (pg_control_system()).system_identifier`;
+/** Takes a table. A partitioned one has no file of its own. */
+const FILES = `
+  SELECT $1::regclass::oid,
+    coalesce(pg_relation_filenode($1), (SELECT min(pg_relation_filenode(inhrelid)) FROM pg_inherits WHERE inhparent = $1))`;
+const SERVER_TIME = "SELECT reset_val, $1::timestamptz AT TIME ZONE reset_val FROM pg_settings WHERE name = 'TimeZone'";
+
 export function postgresqlSource(session: Session): SourceDialect {
   const rowsOf = async (text: string, values?: readonly Text[]) => (await session.query(text, values)).rows;
   const declare = async ({ text, values }: Statement): Promise<Cursor> => {
     await session.query(text, values);
     return (count) => rowsOf(`FETCH ${count} FROM rows`);
+  };
+  const refused = new Set<string>();
+  /** Hosted and compatible servers lack or forbid some functions. */
+  const rowIfAllowed = async (text: string, values: readonly Text[] = []): Promise<Row> => {
+    if (refused.has(text)) return [];
+    await session.query('SAVEPOINT optional');
+    try {
+      return (await rowsOf(text, values))[0] ?? [];
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      refused.add(text);
+      await session.query('ROLLBACK TO SAVEPOINT optional');
+      return [];
+    }
   };
   return {
     tables: (schemaPattern) => rowsOf(TABLES, [schemaPattern || '%']),
@@ -47,10 +72,20 @@ export function postgresqlSource(session: Session): SourceDialect {
     readAll: ({ from, query, suffix }) =>
       declare({ text: `DECLARE rows NO SCROLL CURSOR FOR ${query || `SELECT * FROM ${from}`}\n${suffix}`, values: [] }),
     readNew: ({ from, suffix }, order, start, end) => declare(declareNew(from, order, start, end, suffix)),
-    async highestId({ from }, order, start) {
+    async highest({ from }, order, start) {
       const text = `SELECT max(${termsOf(order)[0]}), clock_timestamp() FROM ${from} AS q WHERE ${after(order, start)}`;
       return (await rowsOf(text, start.values))[0] ?? [];
     },
+    async lastRead({ from }, order, position) {
+      const terms = termsOf(order);
+      const start = { values: position, read: 0 };
+      const hasLastId = `${terms[0]} = (SELECT max(${terms[0]}) FROM ${from} AS q WHERE ${compared(order, start, '<=')})`;
+      const where = order.timestamps.length > 0 ? compared(order, start, '=') : hasLastId;
+      return (await rowsOf(`SELECT q.* FROM ${from} AS q WHERE ${where} ORDER BY ${terms.join(' DESC, ')} DESC LIMIT 1`, position))[0];
+    },
+    storageOf: async (table) => [...(await rowIfAllowed(TIMELINE)), ...(table ? await rowIfAllowed(FILES, [qualified(table)]) : [])],
+    hidesRows: async (table) => (await rowIfAllowed('SELECT row_security_active($1::regclass)', [qualified(table)]))[0] === 't',
+    serverTime: async (instant) => (await rowsOf(SERVER_TIME, [timestampText(instant, 'Z')]))[0] ?? [],
     clock: async () => (await rowsOf(CLOCK))[0]?.[0] ?? null,
     // `now()` is a transaction's start, so one that has only read so far can still write an old timestamp. It cannot draw an old id.
     // The prepared ones come second, so that a transaction that is being prepared is in at least one list.

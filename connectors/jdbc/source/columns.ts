@@ -55,14 +55,14 @@ export function layoutOf(
 ): Layout {
   const twice = [...Map.groupBy(columns, (column) => column.name)].find(([, group]) => group.length > 1);
   if (twice !== undefined) throw new ConnectorError(`The query has two columns called ${twice[0]}. Rename one with AS.`);
-  const readers = columns.map((column) => ({ name: column.name, ...readerOf(column, config, zone) }));
+  const readers = columns.map((column) => ({ name: column.name, type: column.type, ...readerOf(column, config, zone) }));
   const fields = readers.map(({ name, schema }) => ({ name, schema: { ...schema, optional: !required.includes(name) } }));
   const partial = readers.filter(({ misfit }) => misfit !== undefined);
   return {
     schema: { type: 'struct', name, fields },
     hintFor(value) {
       const column = partial.find(({ name }) => typeof value[name] === 'string');
-      return column && `The column ${column.name} holds ${column.misfit}, and Connect has no such value. Cast it to text in a query.`;
+      return column && `The column ${column.name} holds ${column.misfit}, and Connect has no such value. Add ${column.type} to text.types.`;
     },
     read: (row) => Object.fromEntries(readers.map(({ name, read }, at) => [name, row[at] === null ? null : read(row[at] as string)])),
   };
@@ -75,6 +75,7 @@ export function int64Of(value: bigint): number | bigint {
 
 function readerOf(column: ResultColumn, config: SourceConfig, zone: Zone): Reader {
   const { type } = column;
+  if (config['text.types'].includes(type)) return TEXT;
   if (type === 'numeric') return numeric(column, config);
   return type === 'timestamp' || type === 'timestamptz' ? timestamp(config['timestamp.granularity'], zone) : (READERS.get(type) ?? TEXT);
 }

@@ -22,6 +22,8 @@ interface Open {
   reported?: 'awaited' | 'passed';
 }
 
+const AWAITED = 'A transaction has been open for over a minute, and holds back new rows. End it, or set late.commit.wait.ms.';
+const PASSED = 'A transaction was open for longer than late.commit.wait.ms, so its rows may have been missed.';
 const WARN_AFTER_MS = 60_000;
 /** A busy database always has open transactions, and most of them end within this time. */
 const SECOND_LOOK_MS = 50;
@@ -45,8 +47,10 @@ export class Horizon {
   constructor(context: SourceContext<SourceConfig>, connection: Connection) {
     this.#context = context;
     this.#connection = connection;
-    if (connection.isStandby && context.config.mode !== 'bulk' && context.config['late.commit.wait.ms'] !== 0)
-      context.log.warn('jdbc.standby-read', { advice: 'A standby hides open transactions, so late rows may be missed. Read the primary.' });
+    const isBlind = connection.isStandby && context.config.mode !== 'bulk' && context.config['late.commit.wait.ms'] !== 0;
+    const advice = 'A standby hides open transactions, so late rows may be missed. Read the primary.';
+    if (isBlind) context.log.warn('jdbc.standby-read', { advice });
+    context.warn('standby', isBlind ? advice : undefined);
   }
 
   /** A snapshot that is taken after this call has the rows of all transactions that began before the horizon. */
@@ -78,16 +82,18 @@ export class Horizon {
       horizon = Math.min(horizon, transaction.start);
       this.heldMs = Math.max(this.heldMs, openMs);
     }
+    this.#context.warn('transaction-awaited', this.heldMs > WARN_AFTER_MS ? AWAITED : undefined);
     this.#open = open;
     this.#last = { now, horizon };
     return this.#last;
   }
 
   #report(transaction: Open, state: 'awaited' | 'passed', fields: { readonly process: Text | undefined; readonly openMs: number }): void {
-    const { log } = this.#context;
+    const { log, warn } = this.#context;
     if (transaction.reported === state) return;
     transaction.reported = state;
     if (state === 'passed') log.warn('jdbc.transaction-passed', { ...fields, advice: 'The rows that it commits may be missed.' });
     else log.warn('jdbc.transaction-awaited', { ...fields, advice: 'It holds back new rows. End it, or set late.commit.wait.ms.' });
+    if (state === 'passed') warn('transaction-passed', PASSED);
   }
 }

@@ -1,9 +1,10 @@
 /**
  * The original's offsets: `{ incrementing, timestamp, timestamp_nanos }`, with milliseconds since 1970 and the nanoseconds of the second.
- * The original ignores the other fields, which are there only when those three do not say enough:
+ * The original ignores the other fields, which are these:
  *
  *   key, copies  Among rows that are equal in those: the last one's tie-breakers, and how many rows with them were read.
  *   gap          The milliseconds to add to the local time, if `db.timezone` leaves the row's time out.
+ *   seen         What the table was like. history.ts describes it.
  */
 import { ConnectorError, JsonNumber, type Struct, type Value } from 'flotilla/connect';
 import type { Start, TableName, Text } from '../dialect.ts';

@@ -1,14 +1,16 @@
 /** Polls one table or query through a cursor. */
 import type { SourceBatch, SourceContext, Struct } from 'flotilla/connect';
 import { databaseOf } from '../database.ts';
-import { type Connection, type Cursor, Refusal, type Row, type Selection, type Start, type TableName } from '../dialect.ts';
+import type { Connection, Cursor, Row, Selection, Start, TableName } from '../dialect.ts';
 import { floorDivide, type Zone } from '../time.ts';
-import { type Layout, layoutOf } from './columns.ts';
+import type { Layout } from './columns.ts';
+import { type Described, describe, type Ordered } from './describe.ts';
 import { type Horizon, instantOf, type Look } from './horizon.ts';
 import { boundText, idOf, offsetOf, partitionsOf, startOf } from './offsets.ts';
-import { orderOf, type TypedOrder } from './order.ts';
-import { queryOf, type SourceConfig } from './settings.ts';
-import { dotted } from './tables.ts';
+import { OffsetCheck } from './offset-check.ts';
+import type { TypedOrder } from './order.ts';
+import type { SourceConfig } from './settings.ts';
+import { hiddenRowsWarning, timestampWarning } from './warnings.ts';
 
 /** What the pollers of one task share. */
 export interface Session {
@@ -16,13 +18,6 @@ export interface Session {
   readonly connection: Connection;
   readonly horizon: Horizon;
   readonly zone: Zone;
-}
-
-interface Described {
-  readonly signature: string;
-  readonly selection: Selection;
-  readonly layout: Layout;
-  readonly order: TypedOrder | undefined;
 }
 
 /** A fetch has about this many characters, going by the largest row of the one before. */
@@ -35,11 +30,13 @@ const MAX_UNSETTLED_IDS = 100;
 export class Poller {
   readonly #session: Session;
   readonly #table: TableName | undefined;
-  readonly #from: string;
+  readonly #check: OffsetCheck;
   readonly #partition: Struct;
   #offset: Struct | undefined;
   #shape: Described | undefined;
   #fetchRows: number;
+  /** When the costly checks were last made, in milliseconds. */
+  #checkedAt = Number.NEGATIVE_INFINITY;
   /** The highest id at earlier polls. Once the horizon passes `seenAt`, no lower id can appear. */
   #unsettled: { readonly id: string; readonly seenAt: number }[] = [];
   #settledId: string | undefined;
@@ -50,8 +47,7 @@ export class Poller {
     const partitions = partitionsOf(table, databaseOf(config));
     this.#session = session;
     this.#table = table;
-    // The line break ends a comment in the query's last line.
-    this.#from = table ? session.connection.qualified(table) : `(${queryOf(config)}\n)`;
+    this.#check = new OffsetCheck(session.context, session.connection.source, session.zone, table);
     this.#partition = partitions[0];
     this.#offset = partitions.map(offset).find(Boolean);
     this.#fetchRows = Math.min(FIRST_FETCH_ROWS, config['batch.max.rows']);
@@ -64,7 +60,7 @@ export class Poller {
 
   /** `look` is given in the modes with timestamps. After an error, the session cannot be used. */
   async *poll(look: Look | undefined): AsyncGenerator<SourceBatch> {
-    const { connection, context } = this.#session;
+    const { connection, context, zone } = this.#session;
     const initial = context.config['timestamp.initial'];
     if (look !== undefined && initial !== undefined && this.#offset === undefined) {
       // It is stored at once, or else a restart would move "now".
@@ -72,30 +68,31 @@ export class Poller {
       yield { records: [], partition: this.#partition, offset: this.#offset };
     }
     await connection.source.begin();
-    const shape = await this.#describe();
-    if (shape !== undefined) yield* shape.order ? this.#readNew(shape, shape.order, look) : this.#readAll(shape);
+    this.#shape = await describe(connection, context.config, zone, this.#table, this.#shape);
+    if (this.#shape !== undefined) yield* this.#read(this.#shape, look);
     await connection.query('ROLLBACK');
   }
 
-  /** Its lock keeps the columns as they are until the poll ends. Returns undefined if the table was dropped. */
-  async #describe() {
+  async *#read(described: Described, look: Look | undefined): AsyncGenerator<SourceBatch> {
     const { connection, context, zone } = this.#session;
-    const table = this.#table;
-    const described = await connection.query(`SELECT * FROM ${this.#from} AS q LIMIT 0`, []).catch((error: unknown) => {
-      if (!(table && error instanceof Refusal && error.kind === 'no-table')) throw error;
-    });
-    if (described === undefined) return undefined;
-    const result = described.fields;
-    const columns = (table && (await connection.columnsOf(table))) ?? [];
-    const signature = JSON.stringify([result, columns]);
-    if (this.#shape?.signature === signature) return this.#shape;
-    const lax = result.filter(({ hasZeroDates }) => hasZeroDates).map(({ name }) => name);
-    const required = columns.filter(({ name, isRequired }) => isRequired && !lax.includes(name)).map(({ name }) => name);
-    const layout = layoutOf(table?.name, result, required, context.config, zone);
-    const order = context.config.mode === 'bulk' ? undefined : orderOf({ name: table && dotted(table), result, columns }, context.config);
-    const selection = { from: this.#from, query: queryOf(context.config), suffix: context.config['query.suffix'], columns: result };
-    this.#shape = { signature, selection, layout, order };
-    return this.#shape;
+    const { order, title } = described;
+    const isThorough = context.clock.monotonicMs() - this.#checkedAt >= context.config['table.poll.interval.ms'];
+    if (isThorough) {
+      this.#checkedAt = context.clock.monotonicMs();
+      context.warn(`hidden ${title}`, await hiddenRowsWarning(connection.source, this.#table, described));
+    }
+    if (order === undefined) return yield* this.#readAll(described);
+    const shape = { ...described, order };
+    if (isThorough) {
+      const start = startOf(this.#offset ?? {}, order, zone);
+      context.warn(`zone ${title}`, await timestampWarning(connection.source, shape, start, zone));
+    }
+    const checked = await this.#check.run(shape, this.#offset ?? {}, isThorough);
+    if (checked !== undefined) {
+      this.#offset = checked;
+      yield { records: [], partition: this.#partition, offset: checked };
+    }
+    yield* this.#readNew(shape, look);
   }
 
   async *#readAll({ selection, layout }: Described): AsyncGenerator<SourceBatch> {
@@ -108,8 +105,9 @@ export class Poller {
   }
 
   /** A batch ends between rows that differ in timestamp or id if it can, so that its offset is one that the original understands. */
-  async *#readNew({ selection, layout }: Described, order: TypedOrder, look: Look | undefined): AsyncGenerator<SourceBatch> {
+  async *#readNew(shape: Ordered, look: Look | undefined): AsyncGenerator<SourceBatch> {
     const { connection, zone } = this.#session;
+    const { selection, layout, order } = shape;
     const { suffix } = selection;
     const start = startOf(this.#offset ?? {}, order, zone);
     const end = look ? this.#timestampEnd(order, look) : await this.#idEnd(selection, order, start);
@@ -133,7 +131,8 @@ export class Poller {
       // A suffix may have ended the cursor among equal rows.
       const mayGoOn = isLast ? suffix !== '' && order.tieBreakers.length > 0 : boundary === 0;
       const copies = batch.length - 1 - batch.findLastIndex((row) => !areEqual(row, batch.at(-1), Number.POSITIVE_INFINITY));
-      this.#offset = mayGoOn ? this.#offsetAmongEquals(terms, copies, order) : offsetOf(terms, undefined, order, zone);
+      const offset = mayGoOn ? this.#offsetAmongEquals(terms, copies, order) : offsetOf(terms, undefined, order, zone);
+      this.#offset = this.#check.marked(shape, offset, batch.at(-1));
       yield { records: this.#recordsOf(layout, batch), partition: this.#partition, offset: this.#offset };
     }
   }
@@ -159,7 +158,7 @@ export class Poller {
   /** Whoever holds a lower id than a visible row's drew it earlier. So that transaction was open or over when the row was seen. */
   async #idEnd(selection: Selection, order: TypedOrder, start: Start): Promise<string | undefined> {
     const { connection, horizon } = this.#session;
-    const [highest, seenAt] = await connection.source.highestId(selection, order, start);
+    const [highest, seenAt] = await connection.source.highest(selection, order, start);
     if (!highest) {
       this.#unsettled = [];
       return undefined;

@@ -20,6 +20,7 @@ function patternsProblem(patterns: readonly string[]): string | undefined {
   return patterns.map(patternProblem).find(Boolean);
 }
 
+const TEXT_TYPES = ['date', 'time', 'timetz', 'timestamp', 'timestamptz', 'numeric'];
 const group = 'Tables';
 
 export const SOURCE = {
@@ -97,7 +98,7 @@ export const SOURCE = {
     group,
     doc: 'Any of `TABLE`, `PARTITIONED TABLE`, `VIEW`, `MATERIALIZED VIEW` and `FOREIGN TABLE`.',
   },
-  'table.poll.interval.ms': { type: 'long', default: 60_000, min: 1, group, doc: 'Milliseconds between two searches for new tables.' },
+  'table.poll.interval.ms': { type: 'long', default: 60_000, min: 1, group, doc: 'Milliseconds between two searches for new tables, and between the costlier checks of a table or query.' },
   query: { type: 'string', default: '', group, importance: 'medium', doc: 'A SELECT statement to read instead of tables.' },
   'query.masked': { type: 'password', default: null, group, doc: 'The same as `query`, but no answer and no log shows it.' },
   'query.suffix': { type: 'string', default: '', group, doc: 'SQL for the end of each statement, such as `LIMIT 10000`.' },
@@ -123,6 +124,14 @@ export const SOURCE = {
     ],
     default: 'connect_logical',
     doc: "The form of timestamps in records. Connect's logical type has only milliseconds. The others keep microseconds.",
+  },
+  'text.types': {
+    type: 'list',
+    default: [],
+    check: (types) => (types.every((type) => TEXT_TYPES.includes(type)) ? undefined : `The types are ${TEXT_TYPES.join(', ')}.`),
+    doc:
+      "The types to read as the database's text, which loses nothing: `date`, `time`, `timetz`, `timestamp`, `timestamptz` or `numeric`. " +
+      "MySQL's `DATETIME` is `timestamp`, and its `TIMESTAMP` is `timestamptz`.",
   },
   'quote.sql.identifiers': { type: 'ignored', doc: 'A column is found in any letter case, and its name is always quoted.' },
   'transaction.isolation.mode': { type: 'ignored', doc: 'Each poll of a table reads one snapshot of committed rows.' },

@@ -1,4 +1,4 @@
-import { defineSource } from 'flotilla/connect';
+import { defineSource, type Problem } from 'flotilla/connect';
 import { loginProblems, openConnection, urlProblems } from '../database.ts';
 import { Zone } from '../time.ts';
 import { Horizon } from './horizon.ts';
@@ -6,6 +6,7 @@ import { offsetProblem } from './offsets.ts';
 import { Poller } from './poller.ts';
 import { queryOf, SOURCE, sourceProblems } from './settings.ts';
 import { divideTables, tablesOf } from './tables.ts';
+import { creationWarnings } from './warnings.ts';
 
 export const jdbcSource = defineSource({
   name: 'jdbc-source',
@@ -14,9 +15,14 @@ export const jdbcSource = defineSource({
   config: SOURCE,
   guarantee: (config) => (config.mode === 'bulk' ? 'at-least-once' : 'exactly-once'),
   check: (config) => [...urlProblems(config), ...sourceProblems(config)],
-  validate(context) {
+  async validate(context) {
     const { mode, 'late.commit.wait.ms': waitMs } = context.config;
-    return loginProblems(context, async ({ source }) => mode !== 'bulk' && waitMs !== 0 && source.openTransactions(false));
+    let warnings: Problem[] = [];
+    const problems = await loginProblems(context, async (connection) => {
+      if (mode !== 'bulk' && waitMs !== 0) await connection.source.openTransactions(false);
+      warnings = await creationWarnings(connection, context.config);
+    });
+    return { problems, warnings };
   },
   checkOffset: offsetProblem,
   // A user's query may call a function that writes.

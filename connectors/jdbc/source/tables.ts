@@ -1,7 +1,7 @@
 /** Finds the tables that a configuration chooses, and divides them among the tasks. */
 import { ConnectorError, type Context, compilePattern, type RawConfig } from 'flotilla/connect';
 import { openConnection } from '../database.ts';
-import { quotedName, type TableName } from '../dialect.ts';
+import { type Connection, quotedName, type TableName } from '../dialect.ts';
 import { queryOf, type SourceConfig } from './settings.ts';
 
 interface Found extends TableName {
@@ -9,18 +9,20 @@ interface Found extends TableName {
   readonly spellings: readonly string[];
 }
 
+const ADVICE = 'Check the names and their letter case, schema.pattern and table.types.';
+
 /** How patterns and offsets name a table. */
 export function dotted({ schema, name }: TableName): string {
   return `${schema}.${name}`;
 }
 
 export async function divideTables(context: Context<SourceConfig>, maxTasks: number): Promise<RawConfig[]> {
-  const { config, log } = context;
+  const { config, log, warn } = context;
   if (queryOf(config) !== '') return [{}];
-  const tables = chosen(await listTables(context), config);
-  const missing = config['table.whitelist'].filter((name) => !tables.some(({ spellings }) => spellings.includes(name)));
-  if (tables.length === 0 || missing.length > 0)
-    log.warn('jdbc.tables-missing', { missing, advice: 'Check the names and their letter case, schema.pattern and table.types.' });
+  const connection = await openConnection(context, 'any');
+  const { tables, missing } = await findTables(connection, config).finally(connection.close);
+  if (missing !== undefined) log.warn('jdbc.tables-missing', { missing, advice: ADVICE });
+  warn('tables-missing', missing && missingWarning(missing));
   const namesakes = [...Map.groupBy(tables, ({ name }) => name).values()].find((group) => group.length > 1);
   if (namesakes !== undefined)
     throw new ConnectorError(
@@ -35,12 +37,20 @@ export function tablesOf(share: RawConfig): TableName[] {
   return (JSON.parse(share.tables ?? '[]') as [string, string][]).map(([schema, name]) => ({ schema, name }));
 }
 
-async function listTables(context: Context<SourceConfig>): Promise<Found[]> {
-  const types = context.config['table.types'].map((type) => type.toUpperCase().replace('_', ' '));
-  const connection = await openConnection(context, 'any');
-  const rows = await connection.source
-    .tables(context.config['schema.pattern'], context.config['catalog.pattern'])
-    .finally(connection.close);
+/** `missing` has the names that fit no table. It is undefined if all is well, and may be empty if there is no table at all. */
+export async function findTables(connection: Connection, config: SourceConfig) {
+  const tables = chosen(await listTables(connection, config), config);
+  const missing = config['table.whitelist'].filter((name) => !tables.some(({ spellings }) => spellings.includes(name)));
+  return { tables, missing: tables.length === 0 || missing.length > 0 ? missing : undefined };
+}
+
+export function missingWarning(missing: readonly string[]): string {
+  return `The source finds no table${missing.length > 0 ? ` for ${missing.join(', ')}` : ''}. ${ADVICE}`;
+}
+
+async function listTables(connection: Connection, config: SourceConfig): Promise<Found[]> {
+  const types = config['table.types'].map((type) => type.toUpperCase().replace('_', ' '));
+  const rows = await connection.source.tables(config['schema.pattern'], config['catalog.pattern']);
   return (rows as readonly [string, string, string, string][]).flatMap(([schema, name, database, type]) => {
     const table = { schema, name };
     const spellings = [name, dotted(table), quotedName(table), connection.qualified(table), `${database}.${dotted(table)}`];

@@ -1,0 +1,65 @@
+/**
+ * A user's SQL must run in `db.timezone`, or `NOW()` would not fit the DATETIME columns. But a session shows and compares a TIMESTAMP as
+ * a local time, which occurs twice when the clocks are put back. So plain tables are read in UTC, and elsewhere a TIMESTAMP goes by its
+ * seconds since 1970.
+ */
+import type { Row, Session } from '../dialect.ts';
+import { DAY, parseTimestamp, timestampText, timeText, type Zone } from '../time.ts';
+import { stringLiteral } from './sql.ts';
+
+const UTC = "'+00:00'";
+const EPOCH = "TIMESTAMP '1970-01-01 00:00:00'";
+const SERVER_ZONE = '@@global.time_zone';
+
+/** Sets the zone of a session, which starts in UTC. */
+export class SessionZone {
+  readonly #session: Session;
+  readonly #zone: Zone;
+  #current = UTC;
+
+  constructor(session: Session, zone: Zone) {
+    this.#session = session;
+    this.#zone = zone;
+  }
+
+  /** Returns whether the session is now in another zone than UTC. */
+  async use(isLocal: boolean): Promise<boolean> {
+    const wanted = isLocal && !this.#zone.isUtc ? await this.#closest() : UTC;
+    if (wanted !== this.#current) await this.#session.query(`SET time_zone = ${wanted}`);
+    this.#current = wanted;
+    return wanted !== UTC;
+  }
+
+  /** A server need not know the names of zones. Its own zone may then be the same one, and otherwise today's offset has to do. */
+  async #closest(): Promise<string> {
+    const now = BigInt((await this.#session.query('SELECT UNIX_TIMESTAMP()')).rows[0]?.[0] ?? 0) * 1_000_000n;
+    const instants = [now, now + 182n * DAY];
+    for (const zone of [stringLiteral(this.#zone.name), SERVER_ZONE]) {
+      const [shown] = (await this.#session.query(`SELECT ${instants.map((instant) => shownIn(zone, instant))}`)).rows;
+      if (instants.every((instant, at) => parseTimestamp(shown?.[at] ?? '')?.local === this.#zone.toLocal(instant))) return zone;
+    }
+    const offset = this.#zone.toLocal(now) - now;
+    return `'${offset < 0n ? '-' : '+'}${timeText(offset < 0n ? -offset : offset).slice(0, 5)}'`;
+  }
+}
+
+/** It is null for a zone that the server does not know. */
+function shownIn(zone: string, instant: bigint): string {
+  return `CONVERT_TZ('${timestampText(instant)}', ${UTC}, ${zone})`;
+}
+
+export async function serverTime(session: Session, instant: bigint): Promise<Row> {
+  const name = `IF(${SERVER_ZONE} = 'SYSTEM', @@system_time_zone, ${SERVER_ZONE})`;
+  return (await session.query(`SELECT ${name}, ${shownIn(SERVER_ZONE, instant)}`)).rows[0] ?? [];
+}
+
+/** Returns a TIMESTAMP column as a DATETIME in UTC. A zero stays one. */
+export function inUtc(column: string): string {
+  return `IF(UNIX_TIMESTAMP(${column}) > 0, ${EPOCH} + INTERVAL UNIX_TIMESTAMP(${column}) SECOND, ${column})`;
+}
+
+/** Returns a condition that an index can serve, and that all values from this time in UTC on meet. */
+export function roughlyFrom(column: string, time: string): string {
+  // No clock is put back by more than two hours.
+  return `${column} >= CONVERT_TZ(${time} - INTERVAL 2 HOUR, ${UTC}, @@time_zone)`;
+}

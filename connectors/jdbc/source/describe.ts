@@ -1,0 +1,55 @@
+/** Finds the columns of a table or a query, and how to read them. */
+import { type Connection, Refusal, type Selection, type TableName } from '../dialect.ts';
+import type { Zone } from '../time.ts';
+import { type Layout, layoutOf } from './columns.ts';
+import { orderOf, type Relation, type TypedOrder, titleOf } from './order.ts';
+import { queryOf, type SourceConfig } from './settings.ts';
+import { dotted } from './tables.ts';
+
+export interface Described {
+  readonly relation: Relation;
+  /** How a sentence about it begins. */
+  readonly title: string;
+  /** Whether it has a primary key or a column that a sequence fills. Views and queries have neither. */
+  readonly isTable: boolean;
+  readonly selection: Selection;
+  readonly layout: Layout;
+  /** Undefined in the mode `bulk`. */
+  readonly order: TypedOrder | undefined;
+}
+
+export type Ordered = Described & { readonly order: TypedOrder };
+
+/**
+ * Without a table, it describes the configuration's query. Its lock keeps the columns as they are until the transaction ends. Returns
+ * `known` if nothing has changed, and undefined if the table was dropped.
+ */
+export async function describe(
+  connection: Connection,
+  config: SourceConfig,
+  zone: Zone,
+  table: TableName | undefined,
+  known?: Described,
+): Promise<Described | undefined> {
+  const query = queryOf(config);
+  // The line break ends a comment in the query's last line.
+  const from = table ? connection.qualified(table) : `(${query}\n)`;
+  const empty = await connection.query(`SELECT * FROM ${from} AS q LIMIT 0`, []).catch((error: unknown) => {
+    if (!(table && error instanceof Refusal && error.kind === 'no-table')) throw error;
+  });
+  if (empty === undefined) return undefined;
+  const result = empty.fields;
+  const columns = (table && (await connection.columnsOf(table))) ?? [];
+  const relation = { name: table && dotted(table), result, columns };
+  if (JSON.stringify(relation) === JSON.stringify(known?.relation)) return known;
+  const lax = result.filter(({ hasZeroDates }) => hasZeroDates).map(({ name }) => name);
+  const required = columns.filter(({ name, isRequired }) => isRequired && !lax.includes(name)).map(({ name }) => name);
+  return {
+    relation,
+    title: titleOf(relation),
+    isTable: columns.some(({ isKey, isSerial }) => isKey || isSerial),
+    selection: { from, query, suffix: config['query.suffix'], columns: result },
+    layout: layoutOf(table?.name, result, required, config, zone),
+    order: config.mode === 'bulk' ? undefined : orderOf(relation, config),
+  };
+}

@@ -1,0 +1,45 @@
+/**
+ * Notices that an offset belongs to another history of its table, as after the table was created again or restored, or after a failover.
+ * For that, an offset has the field `seen`, with five parts between colons. The first four are short hashes.
+ *
+ *   position  Of the offset's timestamp and id. If a user has changed those, the rest does not count.
+ *   storage   Of the table's files and its server's timeline. A rewrite, an upgrade or a clean failover changes it too.
+ *   columns   Of the columns' names and types.
+ *   row       Of the last row up to the offset. If it is the same in another storage, the history is taken to be the same.
+ *   id        That row's id in the mode `incrementing`. Empty if there was no row.
+ */
+import { createHash } from 'node:crypto';
+import type { Value } from 'flotilla/connect';
+
+export interface Seen {
+  readonly position: string;
+  readonly storage: string;
+  readonly columns: string;
+  readonly row: string;
+  readonly id: bigint | undefined;
+}
+
+/** `unknown`: the storage and the columns have both changed, so the rows cannot be compared. */
+export type Verdict = 'same' | 'other' | 'unknown';
+
+export function hashOf(...parts: readonly unknown[]): string {
+  return createHash('sha256').update(JSON.stringify(parts)).digest('base64url').slice(0, 6);
+}
+
+export function seenText({ position, storage, columns, row, id }: Seen): string {
+  return [position, storage, columns, row, id].join(':');
+}
+
+/** Returns undefined unless the field belongs to this position. */
+export function parseSeen(field: Value | undefined, position: string): Seen | undefined {
+  const [, own, storage = '', columns = '', row = '', id] = /^(.{6}):(.{6}):(.{6}):(.{6}):(-?\d+)?$/.exec(String(field)) ?? [];
+  return own === position ? { position, storage, columns, row, id: id === undefined ? undefined : BigInt(id) } : undefined;
+}
+
+export function compare(before: Seen, now: Seen, isById: boolean): Verdict {
+  // While no row is behind the offset, none is missed. So a table may be emptied, as long as its ids go on.
+  if (isById && now.id === undefined) return 'same';
+  if (now.id !== undefined && (before.id === undefined || now.id > before.id)) return 'other';
+  if (now.storage === before.storage || now.row === before.row) return 'same';
+  return now.columns === before.columns ? 'other' : 'unknown';
+}

@@ -1,0 +1,87 @@
+/** Checks before a poll that the offset of a table or a query still means what it meant. */
+import { ConnectorError, type SourceContext, type Struct } from 'flotilla/connect';
+import type { Row, SourceDialect, TableName } from '../dialect.ts';
+import type { Zone } from '../time.ts';
+import type { Ordered } from './describe.ts';
+import { compare, hashOf, parseSeen, type Seen, seenText, type Verdict } from './history.ts';
+import { idOf, startOf } from './offsets.ts';
+import type { SourceConfig } from './settings.ts';
+
+const RESET = "To read all rows again, stop the connector and reset its offsets.";
+
+export class OffsetCheck {
+  readonly #context: SourceContext<SourceConfig>;
+  readonly #dialect: SourceDialect;
+  readonly #zone: Zone;
+  readonly #table: TableName | undefined;
+  readonly #isById: boolean;
+  #storage = '';
+
+  constructor(context: SourceContext<SourceConfig>, dialect: SourceDialect, zone: Zone, table: TableName | undefined) {
+    this.#context = context;
+    this.#dialect = dialect;
+    this.#zone = zone;
+    this.#table = table;
+    this.#isById = context.config.mode === 'incrementing';
+  }
+
+  /**
+   * Returns the offset to store, if its field `seen` has changed. Call it in the poll's transaction.
+   * @param isThorough Whether to make the costly checks too. The first call must.
+   * @throws ConnectorError
+   */
+  async run(shape: Ordered, offset: Struct, isThorough: boolean): Promise<Struct | undefined> {
+    if (!isThorough && !shape.isTable) return undefined;
+    if (isThorough || !this.#isById) await this.#readStorage(shape);
+    const position = this.#positionOf(shape, offset);
+    const before = parseSeen(offset.seen, hashOf(position));
+    if (position.length === 0 || (!this.#isById && before?.storage === this.#storage)) return undefined;
+    const last = await this.#dialect.lastRead(shape.selection, shape.order, position);
+    if (!isThorough && this.#seen(shape, position, last).row !== before?.row) await this.#readStorage(shape);
+    const now = this.#seen(shape, position, last);
+    if (before !== undefined) this.#report(shape, compare(before, now, this.#isById));
+    const isAhead = now.id !== undefined && String(now.id) !== position[0];
+    const ahead = `${shape.title} no longer has the last row that was read. If it was restored, new rows with ids up to ${position[0]} are not read.`;
+    this.#context.warn(`ahead ${shape.title}`, isAhead && shape.isTable ? `${ahead} ${RESET}` : undefined);
+    return seenText(now) === offset.seen ? undefined : { ...offset, seen: seenText(now) };
+  }
+
+  /** Adds `seen` to the offset of a row that was just read. */
+  marked(shape: Ordered, offset: Struct, row: Row | undefined): Struct {
+    return { ...offset, seen: seenText(this.#seen(shape, this.#positionOf(shape, offset), row)) };
+  }
+
+  async #readStorage({ order }: Ordered): Promise<void> {
+    // An offset says as little about other columns as about another table.
+    this.#storage = hashOf(await this.#dialect.storageOf(this.#table, this.#isById), order.timestamps, order.id);
+  }
+
+  #positionOf({ order }: Ordered, offset: Struct): Row {
+    return startOf({ ...offset, key: null }, order, this.#zone).values;
+  }
+
+  #seen({ selection: { columns }, order }: Ordered, position: Row, row: Row | undefined): Seen {
+    const id = this.#isById ? row?.[columns.findIndex(({ name }) => name === order.id)] : undefined;
+    const types = columns.map(({ name, type, scale }) => [name, type, scale]);
+    return {
+      position: hashOf(position),
+      storage: this.#storage,
+      columns: hashOf(types, this.#zone.setting),
+      row: hashOf(row?.slice(0, columns.length)),
+      id: id ? idOf(id, order) : undefined,
+    };
+  }
+
+  /** With timestamps, new changes arrive all the same. The rows of a view or a query may come and go for other reasons. */
+  #report({ title, isTable }: Ordered, verdict: Verdict): void {
+    if (verdict === 'same') return;
+    const finding =
+      verdict === 'other'
+        ? `${title} has other rows up to its offset than those that were read, as after it was created again or restored, or after a failover.`
+        : `${title} was rewritten with other columns. If it was also filled again, it has other rows up to its offset.`;
+    const message = `${finding} Those rows are not read. ${RESET}`;
+    if (verdict === 'other' && this.#isById && isTable)
+      throw new ConnectorError(`${message} To go on from an id of your choice, set the offset without its field seen.`);
+    this.#context.warn(`history ${title}`, message);
+  }
+}
