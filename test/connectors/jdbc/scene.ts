@@ -59,14 +59,7 @@ async function sceneOn(server: PostgresqlServer, database: string, options: Part
     });
     if (trace !== undefined) throw new Error(trace);
   };
-  /** Each row as PostgreSQL's text, with `|` between its columns. */
-  const rows = async (sql: string) => {
-    const session = await server.connect(database);
-    const result = await session
-      .query({ text: sql, rowMode: 'array', types: { getTypeParser: () => String } })
-      .finally(() => session.end());
-    return result.rows.map((row) => row.map((cell) => cell ?? 'NULL').join('|'));
-  };
+  const rows = (sql: string) => textRows(server, database, sql);
   const values = async (topic = 't') => (await cluster.records(topic)).map(({ value }) => JSON.parse(value ?? 'null'));
   return {
     server, database, url, connect, cluster, client, warnings, sinkConfig, sourceConfig, task, until, rows, values,
@@ -108,6 +101,13 @@ async function sceneOn(server: PostgresqlServer, database: string, options: Part
       });
     },
   };
+}
+
+/** Each row as PostgreSQL's text, with `|` between its columns. */
+export async function textRows(server: PostgresqlServer, database: string, sql: string): Promise<string[]> {
+  const session = await server.connect(database);
+  const result = await session.query({ text: sql, rowMode: 'array', types: { getTypeParser: () => String } }).finally(() => session.end());
+  return result.rows.map((row) => row.map((cell) => cell ?? 'NULL').join('|'));
 }
 
 export function columnsOf(table: string): string {

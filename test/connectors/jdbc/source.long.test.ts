@@ -75,7 +75,7 @@ describe('a row that commits late', () => {
     await sql(INSERT);
     await source({ ...BY_TIME, 'late.commit.wait.ms': 300 });
     await expectIds([2]);
-    expect(warnings).toEqual([expect.stringContaining('jdbc.transaction-passed')]);
+    expect(warnings).toEqual([expect.stringContaining('jdbc.transaction-passed'), expect.stringContaining('may have been missed')]);
   });
 
   it('does not hold back older rows, and a reader does not hold back ids', async () => {
@@ -137,7 +137,7 @@ describe('offsets', () => {
     await scene.source(BOTH);
     await scene.expectIds([1, 2, -5]);
     expect(await scene.connect.offsets('in')).toEqual([
-      { partition: PARTITION, offset: { ...AT, timestamp_nanos: 123_457_000, incrementing: -5 } },
+      { partition: PARTITION, offset: { ...AT, timestamp_nanos: 123_457_000, incrementing: -5, seen: expect.any(String) } },
     ]);
     await moveTo(scene, PARTITION, { ...AT, incrementing: 1 });
     await scene.expectIds([1, 2, -5, 2, -5]);

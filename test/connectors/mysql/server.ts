@@ -11,8 +11,11 @@ export type Kind = 'MySQL' | 'MariaDB';
 export type Mysql = Awaited<ReturnType<typeof startMysql>>;
 
 export const LOGIN = { user: 'flotilla', password: 'secret' };
-const USERS = `CREATE USER flotilla IDENTIFIED BY 'secret'; GRANT ALL ON *.* TO flotilla;
+const USERS = `CREATE USER flotilla IDENTIFIED BY 'secret'; GRANT ALL ON *.* TO flotilla WITH GRANT OPTION;
 CREATE USER reader IDENTIFIED BY 'secret'; GRANT SELECT ON *.* TO reader;`.replaceAll('; ', ';\n');
+
+/** The rules of Europe/Berlin, which need no files. */
+const SYSTEM_ZONE = 'CET-1CEST,M3.5.0,M10.5.0/3';
 
 let databases = 0;
 
@@ -29,7 +32,7 @@ export async function startMysql(opened: AsyncDisposableStack, kind: Kind) {
   await promisify(execFile)(install, [...shared, setUp]);
   const listen = ['--bind-address=127.0.0.1', `--port=${port}`, '--socket=socket', '--skip-name-resolve', '--performance-schema=OFF'];
   const options = [`--init-file=${server.writeFile('users.sql', USERS)}`, '--default-time-zone=+05:30', '--max-allowed-packet=1500K'];
-  await server.start([program, ...shared, ...listen, ...options, ...own], /ready for connections/);
+  await server.start([program, ...shared, ...listen, ...options, ...own], /ready for connections/, { TZ: SYSTEM_ZONE });
   const connect = async (database?: string): Promise<Connection> => {
     const session = await createConnection({
       host: '127.0.0.1',
