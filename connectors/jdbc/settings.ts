@@ -21,7 +21,7 @@ export const CONNECTION = {
     default: 'UTC',
     check: zoneProblem,
     importance: 'medium',
-    doc: "The time zone of the values in `timestamp without time zone` and `DATETIME` columns, and of the session in which a query runs.",
+    doc: 'The time zone of the values in `timestamp without time zone` and `DATETIME` columns, and of the session in which a query runs.',
   },
   'date.timezone': { type: 'ignored', doc: 'A date is never moved to another zone.' },
   'date.calendar.system': { type: 'ignored', doc: 'Days before 1582 are in the Gregorian calendar, as in PostgreSQL.' },

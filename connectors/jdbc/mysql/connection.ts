@@ -70,10 +70,19 @@ export class MysqlConnection implements Connection {
     context.signal.throwIfAborted();
     const socket = connect({ host: address, port: host.port, noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS });
     const client = createConnection({
-      stream: socket, host: host.name, user, password: parameters.get('password') ?? '', ...(database && { database }), ...ssl,
+      stream: socket,
+      host: host.name,
+      user,
+      password: parameters.get('password') ?? '',
+      ...(database && { database }),
+      ...ssl,
       allowPublicKeyRetrieval: /^true$/i.test(parameters.get('allowPublicKeyRetrieval') ?? ''),
       // With LOCAL_FILES, a server could ask for the worker's files.
-      flags: ['-LOCAL_FILES'], charset: 'UTF8MB4_GENERAL_CI', connectTimeout: 0, typeCast: false, rowsAsArray: true,
+      flags: ['-LOCAL_FILES'],
+      charset: 'UTF8MB4_GENERAL_CI',
+      connectTimeout: 0,
+      typeCast: false,
+      rowsAsArray: true,
     });
     const connection = new MysqlConnection(context, target, host, socket, client);
     try {
@@ -124,7 +133,10 @@ export class MysqlConnection implements Connection {
   };
 
   readonly #warnOfZeroDate = (): void =>
-    this.#context.warn('zero-date', 'A date with a month or day of zero has become null. To keep such dates, cast them to CHAR in a query.');
+    this.#context.warn(
+      'zero-date',
+      'A date with a month or day of zero has become null. To keep such dates, cast them to CHAR in a query.',
+    );
 
   readonly #fail = (error: Error): void => {
     this.isOpen = false;
@@ -142,7 +154,9 @@ export class MysqlConnection implements Connection {
     if (this.isOpen)
       this.#client
         .query({ sql: text })
-        .on('fields', (fields: FieldPacket[] | undefined) => readers.push(...(fields ?? []).map((each) => fieldReader(each, this.#warnOfZeroDate))))
+        .on('fields', (fields: FieldPacket[] | undefined) =>
+          readers.push(...(fields ?? []).map((each) => fieldReader(each, this.#warnOfZeroDate))),
+        )
         .on('result', (cells) => {
           if (!Array.isArray(cells)) return;
           if (rows.push(readers.map(({ read }, at) => (cells[at] === null ? null : read(cells[at] as never)))) < wanted) return;

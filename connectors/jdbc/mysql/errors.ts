@@ -31,7 +31,8 @@ const ADVICE: Readonly<Record<number, string>> = {
 export function answerOf(place: string, errno: number, sqlState: string, message: string): Error {
   const text = `${place} answered: ${message.replace(/\.$/, '')} (error ${errno}).`;
   if (PASSING.includes(errno) || (errno === ENGINE_ERROR && /\b28\b/.test(message))) return new OutageError(text);
-  if (LOGINS.includes(errno)) return new LoginError(`${text} Check connection.user and connection.password.`, { key: 'connection.password' });
+  if (LOGINS.includes(errno))
+    return new LoginError(`${text} Check connection.user and connection.password.`, { key: 'connection.password' });
   const kind = KINDS.find(([, codes]) => codes.includes(errno))?.[0] ?? (/^(?:22|23|45)/.test(sqlState) ? 'row' : 'other');
   const duplicate = errno === 1062 ? /([^.']+)'$/.exec(message)?.[1] : undefined;
   return new Refusal(text, sqlState, kind, ADVICE[errno], duplicate);

@@ -9,8 +9,12 @@ export interface FieldReader {
 
 /** The protocol's numbers for types. Each integer has its type with a sign, and that without one. */
 const INTEGERS: Readonly<Record<number, readonly [string, string]>> = {
-  1: ['int1', 'int2'], 2: ['int2', 'int4'], 3: ['int4', 'int8'],
-  8: ['int8', 'numeric'], 9: ['int4', 'int4'], 13: ['int2', 'int2'],
+  1: ['int1', 'int2'],
+  2: ['int2', 'int4'],
+  3: ['int4', 'int8'],
+  8: ['int8', 'numeric'],
+  9: ['int4', 'int4'],
+  13: ['int2', 'int2'],
 };
 const OTHERS: Readonly<Record<number, string>> = { 4: 'float4', 5: 'float8', 245: 'text' };
 const DATES: Readonly<Record<number, string>> = { 7: 'timestamptz', 10: 'date', 12: 'timestamp' };

@@ -24,9 +24,17 @@ const [MAX_DIGITS, MAX_SCALE] = [65, 30];
 const SYSTEM_SCHEMAS = /^(?:mysql|sys|information_schema|performance_schema)$/i;
 /** By PostgreSQL's type: the column, and the type that reads its values. Any other is text. */
 const COLUMNS: Readonly<Record<string, readonly [string, string]>> = {
-  bool: ['BOOLEAN', 'int8'], int2: ['SMALLINT', 'int8'], int4: ['INT', 'int8'], int8: ['BIGINT', 'int8'],
-  float4: ['FLOAT', 'float8'], float8: ['DOUBLE', 'float8'], date: ['DATE', 'date'], time: ['TIME(6)', 'time'],
-  timestamp: ['DATETIME(6)', 'timestamp'], timestamptz: ['DATETIME(6)', 'timestamp'], jsonb: ['JSON', 'json'],
+  bool: ['BOOLEAN', 'int8'],
+  int2: ['SMALLINT', 'int8'],
+  int4: ['INT', 'int8'],
+  int8: ['BIGINT', 'int8'],
+  float4: ['FLOAT', 'float8'],
+  float8: ['DOUBLE', 'float8'],
+  date: ['DATE', 'date'],
+  time: ['TIME(6)', 'time'],
+  timestamp: ['DATETIME(6)', 'timestamp'],
+  timestamptz: ['DATETIME(6)', 'timestamp'],
+  jsonb: ['JSON', 'json'],
 };
 
 export class MysqlSink implements SinkDialect {

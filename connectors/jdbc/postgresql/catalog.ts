@@ -5,8 +5,21 @@ import { COLUMNS } from './sql.ts';
 
 /** The built-in types that the source knows, by their ids. */
 const TYPES: Readonly<Record<number, string>> = {
-  16: 'bool', 17: 'bytea', 20: 'int8', 21: 'int2', 23: 'int4', 26: 'oid', 700: 'float4', 701: 'float8',
-  1082: 'date', 1083: 'time', 1114: 'timestamp', 1184: 'timestamptz', 1266: 'timetz', 1560: 'bit', 1700: 'numeric',
+  16: 'bool',
+  17: 'bytea',
+  20: 'int8',
+  21: 'int2',
+  23: 'int4',
+  26: 'oid',
+  700: 'float4',
+  701: 'float8',
+  1082: 'date',
+  1083: 'time',
+  1114: 'timestamp',
+  1184: 'timestamptz',
+  1266: 'timetz',
+  1560: 'bit',
+  1700: 'numeric',
 };
 
 export function resultColumnOf({ name, dataTypeID, dataTypeModifier: modifier }: FieldDef): ResultColumn {

@@ -1,13 +1,13 @@
 /** The driver: one session with PostgreSQL through `pg`. */
 import { type Context, type Host, isOutage, OutageError } from 'flotilla/connect';
+import type { DatabaseError } from 'pg';
 import { type Login, PgConnection } from '../../common/postgresql/connection.ts';
 import { mayPass, sqlStateOf } from '../../common/postgresql/errors.ts';
-import type { DatabaseError } from 'pg';
 import type { Connection, Result, TableName, Text } from '../dialect.ts';
-import { READ_ONLY, refusalOf } from './errors.ts';
 import { type ConnectionConfig, propertiesOf } from '../settings.ts';
 import { Zone } from '../time.ts';
 import { columnsOf, resultColumnOf } from './catalog.ts';
+import { READ_ONLY, refusalOf } from './errors.ts';
 import { PostgresqlSink } from './sink.ts';
 import { postgresqlSource } from './source.ts';
 import { qualified, START_SESSION } from './sql.ts';

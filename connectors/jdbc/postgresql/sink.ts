@@ -3,10 +3,10 @@ import { ConnectorError, type Data, DataError } from 'flotilla/connect';
 import type { ColumnType, NewColumn, Result, Row, Session, Shape, SinkDialect, TableName, Text } from '../dialect.ts';
 import { Refusal, sequenceRefusal, withColumns } from '../dialect.ts';
 import { bitLengthOf } from '../sink/debezium.ts';
-import { columnsOf } from './catalog.ts';
 import { notATable } from '../sink/names.ts';
 import { columnTypeOf, textOf } from '../sink/values.ts';
 import type { Zone } from '../time.ts';
+import { columnsOf } from './catalog.ts';
 import { qualified, quoted } from './sql.ts';
 
 /** The protocol counts a statement's parameters in 16 bits. */
@@ -118,7 +118,10 @@ export class PostgresqlSink implements SinkDialect {
   async missing(shape: Shape, rows: readonly Row[]): Promise<Row[]> {
     const [keyShape, keys] = withColumns(shape, rows, shape.key);
     const { values, matches } = valuesOf(keyShape, rows.length);
-    const found = await this.#session.query(`SELECT v.column1 FROM ${qualified(shape.table)} AS t, ${values} WHERE ${matches}`, keys.flat());
+    const found = await this.#session.query(
+      `SELECT v.column1 FROM ${qualified(shape.table)} AS t, ${values} WHERE ${matches}`,
+      keys.flat(),
+    );
     const present = new Set(found.rows.map(([number]) => Number(number) - 1));
     return rows.filter((_, at) => !present.has(at));
   }

@@ -1,5 +1,15 @@
 /** The source's statements for PostgreSQL. */
-import { type Cursor, type Order, Refusal, type Row, type Session, type SourceDialect, type Start, type Text, WHOLE_ROW } from '../dialect.ts';
+import {
+  type Cursor,
+  type Order,
+  Refusal,
+  type Row,
+  type Session,
+  type SourceDialect,
+  type Start,
+  type Text,
+  WHOLE_ROW,
+} from '../dialect.ts';
 import { timestampText } from '../time.ts';
 import { qualified, quoted } from './sql.ts';
 

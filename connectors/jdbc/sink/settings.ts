@@ -50,7 +50,7 @@ export const SINK = {
   'unavailable.value.placeholder': {
     type: 'string',
     default: '__debezium_unavailable_value',
-    doc: "As in change capture. An upsert or an update leaves a column alone if its field has this value. Empty: no value is special.",
+    doc: 'As in change capture. An upsert or an update leaves a column alone if its field has this value. Empty: no value is special.',
   },
   'string.output.value.column.name': {
     type: 'string',

@@ -57,8 +57,18 @@ const NAMED_TYPES = new Map<string | undefined, string>([
   ['io.debezium.time.IsoTimestamp', 'timestamp'],
 ]);
 const TYPES: Readonly<Record<Schema['type'], string>> = {
-  boolean: 'bool', int8: 'int2', int16: 'int2', int32: 'int4', int64: 'int8', float: 'float4', double: 'float8',
-  string: 'text', bytes: 'bytea', array: 'jsonb', map: 'jsonb', struct: 'jsonb',
+  boolean: 'bool',
+  int8: 'int2',
+  int16: 'int2',
+  int32: 'int4',
+  int64: 'int8',
+  float: 'float4',
+  double: 'float8',
+  string: 'text',
+  bytes: 'bytea',
+  array: 'jsonb',
+  map: 'jsonb',
+  struct: 'jsonb',
 };
 /** Debezium's words with `decimal.handling.mode=string`. */
 const NOT_FINITE = new Map<Value, string>(Object.entries({ NAN: 'NaN', POSITIVE_INFINITY: 'Infinity', NEGATIVE_INFINITY: '-Infinity' }));

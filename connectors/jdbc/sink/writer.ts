@@ -73,7 +73,8 @@ export class Writer {
       const statements = await this.#plan(connection, tables, records, bad);
       await connection.sink.begin();
       if (pass === 'immediate') await connection.sink.checkConstraints();
-      for (const statement of statements) await (pass === 'whole' ? this.#runner.run(connection.sink, statement) : this.#narrow(connection, statement, bad));
+      for (const statement of statements)
+        await (pass === 'whole' ? this.#runner.run(connection.sink, statement) : this.#narrow(connection, statement, bad));
       await connection.sink.checkConstraints();
       return bad;
     } catch (error) {

@@ -7,7 +7,7 @@ import { compare, hashOf, parseSeen, type Seen, seenText, type Verdict } from '.
 import { idOf, startOf } from './offsets.ts';
 import type { SourceConfig } from './settings.ts';
 
-const RESET = "To read all rows again, stop the connector and reset its offsets.";
+const RESET = 'To read all rows again, stop the connector and reset its offsets.';
 
 export class OffsetCheck {
   readonly #context: SourceContext<SourceConfig>;

@@ -35,7 +35,9 @@ export function orderOf(relation: Relation, config: SourceConfig): TypedOrder {
   const key = relation.columns.filter(({ isKey }) => isKey).map(({ name }) => name);
   const digits = Math.min(6, ...times.map(({ scale }) => scale));
   return {
-    timestamps, id, tieBreakers: key.length > 0 ? key.filter((name) => name !== id) : [WHOLE_ROW],
+    timestamps,
+    id,
+    tieBreakers: key.length > 0 ? key.filter((name) => name !== id) : [WHOLE_ROW],
     hasZone: times.some(({ type }) => type === 'timestamptz'),
     resolution: 10n ** BigInt(6 - digits),
   };

@@ -6,8 +6,8 @@ import { floorDivide, type Zone } from '../time.ts';
 import type { Layout } from './columns.ts';
 import { type Described, describe, type Ordered } from './describe.ts';
 import { type Horizon, instantOf, type Look } from './horizon.ts';
-import { boundText, idOf, offsetOf, partitionsOf, startOf } from './offsets.ts';
 import { OffsetCheck } from './offset-check.ts';
+import { boundText, idOf, offsetOf, partitionsOf, startOf } from './offsets.ts';
 import type { TypedOrder } from './order.ts';
 import type { SourceConfig } from './settings.ts';
 import { hiddenRowsWarning, timestampWarning } from './warnings.ts';
@@ -68,8 +68,9 @@ export class Poller {
       yield { records: [], partition: this.#partition, offset: this.#offset };
     }
     await connection.source.begin();
-    this.#shape = await describe(connection, context.config, zone, this.#table, this.#shape);
-    if (this.#shape !== undefined) yield* this.#read(this.#shape, look);
+    const shape = await describe(connection, context.config, zone, this.#table, this.#shape);
+    this.#shape = shape;
+    if (shape !== undefined) yield* this.#read(shape, look);
     await connection.query('ROLLBACK');
   }
 

@@ -99,7 +99,9 @@ function typeWarning(shapes: readonly Described[], config: SourceConfig, zone: Z
   const named = losses.slice(0, MAX_NAMED_COLUMNS).map(({ text }) => text);
   const rest = losses.length > named.length ? `, and so on for ${losses.length - named.length} more` : '';
   const types = new Set([...config['text.types'], ...losses.map(({ type }) => type)]);
-  return [{ key: 'text.types', message: `In Connect's types, ${named.join(', ')}${rest}. For an equal copy, set text.types=${[...types]}.` }];
+  return [
+    { key: 'text.types', message: `In Connect's types, ${named.join(', ')}${rest}. For an equal copy, set text.types=${[...types]}.` },
+  ];
 }
 
 function lossOf({ type, scale }: ResultColumn, config: SourceConfig, zone: Zone): string | undefined {

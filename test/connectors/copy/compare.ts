@@ -30,7 +30,11 @@ export function linesOf(files: ReadonlyMap<string, Buffer>): Line[] {
   const withDigits = (_: string, value: unknown, context?: { source: string }) => (typeof value === 'number' ? context?.source : value);
   return [...files]
     .filter(([name]) => /\.json(?:\.gz)?$/.test(name))
-    .flatMap(([name, bytes]) => String(name.endsWith('.gz') ? gunzipSync(bytes) : bytes).trim().split('\n'))
+    .flatMap(([name, bytes]) =>
+      String(name.endsWith('.gz') ? gunzipSync(bytes) : bytes)
+        .trim()
+        .split('\n'),
+    )
     .map((line): Line => JSON.parse(line, withDigits))
     .sort((a, b) => Number(a.metadata.offset) - Number(b.metadata.offset));
 }

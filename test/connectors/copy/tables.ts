@@ -44,7 +44,9 @@ export class Table {
   constructor(name: string, key: (typeof KEYS)[number], types: readonly string[], random: SeededRandom, values: Values) {
     const keyColumns = Object.keys(key).map((type, at) => ({ name: `k${at}`, type, isRequired: true }));
     const others = types.map((type, at) => {
-      const fallback = /^(?:date|timestamp|timestamptz)$/.test(type) ? 'now()' : literal(values.edges(type)[0] ?? values.draw(random, type));
+      const fallback = /^(?:date|timestamp|timestamptz)$/.test(type)
+        ? 'now()'
+        : literal(values.edges(type)[0] ?? values.draw(random, type));
       return { name: `c${at}`, type, isRequired: random.chance(0.3), fallback: random.chance(0.5) ? fallback : undefined };
     });
     this.name = name;

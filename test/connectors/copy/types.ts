@@ -141,7 +141,9 @@ function decoded(json: Json, type: string): string {
       return Math.abs(Number(json)) > 9.2e18 ? infinity : `J${count / DAY} ${clockOf(count % DAY)}`;
     }
     case 'timestamptz':
-      return String(json).replace(/^\+|^-(\d+)(.*)/, (_, year, rest) => (year ? `${String(Number(year) + 1).padStart(4, '0')}${rest} BC` : ''));
+      return String(json).replace(/^\+|^-(\d+)(.*)/, (_, year, rest) =>
+        year ? `${String(Number(year) + 1).padStart(4, '0')}${rest} BC` : '',
+      );
     case 'hstore':
       return String(Object.entries<Json>(typeof json === 'string' ? JSON.parse(json) : json).map((pair) => pair.map(quoted).join('=>')));
     case 'vector':
@@ -155,7 +157,9 @@ function decoded(json: Json, type: string): string {
 }
 
 function bitsOf(json: Json): string {
-  return bytesOf(json).reduce((bits, byte) => byte.toString(2).padStart(8, '0') + bits, '').replace(/^0+/, '');
+  return bytesOf(json)
+    .reduce((bits, byte) => byte.toString(2).padStart(8, '0') + bits, '')
+    .replace(/^0+/, '');
 }
 
 function signed(bytes: Buffer): bigint {

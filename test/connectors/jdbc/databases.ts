@@ -26,12 +26,14 @@ export async function startOn(server: Server, statements: string) {
   return {
     ...kit,
     ...database,
-    sink: (config: GivenConfig, name = 'c') => connect.create(name, { 'connector.class': 'jdbc-sink', topics: 't', ...database.config, ...config }),
+    sink: (config: GivenConfig, name = 'c') =>
+      connect.create(name, { 'connector.class': 'jdbc-sink', topics: 't', ...database.config, ...config }),
     source: (config: GivenConfig) => connect.create('c', { ...sourceConfig, ...config }),
     sourceWarnings: async (config: GivenConfig) =>
       (await connect.validate({ ...sourceConfig, ...config })).warnings.map(({ key, message }) => `${key}: ${message}`).join('\n'),
     hasRows: (query: string, expected: readonly string[]) => until(async () => expect(await database.rows(query)).toEqual(expected)),
-    hasIds: (ids: readonly number[]) => until(async () => expect((await values('t')).map((value) => JSON.parse(value ?? '').id)).toEqual(ids)),
+    hasIds: (ids: readonly number[]) =>
+      until(async () => expect((await values('t')).map((value) => JSON.parse(value ?? '').id)).toEqual(ids)),
     warns: (pattern: RegExp) => until(async () => expect((await task())?.warnings?.join() ?? '').toMatch(pattern)),
     failure: () => connect.failure('c', '30s'),
     /** Resolves once the task has ended, and the stored offsets are final. */

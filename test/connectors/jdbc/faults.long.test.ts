@@ -12,7 +12,8 @@ describe('while the worker is killed again and again', () => {
   it.each(['incrementing', 'timestamp', 'timestamp+incrementing'])('the source delivers each row once in the mode %s', async (mode) => {
     const { sourceConfig, sql } = await start(TABLE);
     await checkSource({
-      source: jdbcSource, topic: 't',
+      source: jdbcSource,
+      topic: 't',
       config: { ...sourceConfig, ...COLUMNS, mode, 'batch.max.rows': 10 },
       add: (ids) => sql(`INSERT INTO t SELECT unnest(ARRAY[${ids}])`),
       idOf: ({ value }) => JSON.parse(value ?? '').id,

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { jdbcSink, jdbcSource } from '../../../connectors/jdbc/index.ts';
 import { TOLERANT } from '../kit.ts';
 import { PostgresqlServer } from '../postgresql-server.ts';
-import { describeSinkQuestions, describeSourceQuestions } from '../questions.ts';
+import { describeSinkQuestions, describeSourceQuestions, type SinkPlace, type SourcePlace } from '../questions.ts';
 import type { Row } from '../rows.ts';
 import { withServer } from '../with-server.ts';
 import { startOn } from './databases.ts';
@@ -34,7 +34,7 @@ async function newDatabase(statements: string, server = shared()) {
   };
 }
 
-type Place = Pick<Awaited<ReturnType<typeof newDatabase>>, 'alterUser'>;
+type Place = Pick<Awaited<ReturnType<typeof newDatabase>>, 'alterUser' | 'run'>;
 
 const login = ({ alterUser }: Place) => ({
   key: 'connection.password',
@@ -47,10 +47,12 @@ const refusal = (change: string, undo: string) => ({
 
 describeLosses(postgresql);
 
-describeSinkQuestions({
+describeSinkQuestions<Place & SinkPlace>({
   sink: jdbcSink,
   async prepare() {
-    const database = await newDatabase('CREATE TABLE records (id int PRIMARY KEY, more text); CREATE TABLE other (LIKE records INCLUDING ALL)');
+    const database = await newDatabase(
+      'CREATE TABLE records (id int PRIMARY KEY, more text); CREATE TABLE other (LIKE records INCLUDING ALL)',
+    );
     const config = { ...database.config, 'insert.mode': 'upsert', 'pk.mode': 'record_value', 'pk.fields': 'id' };
     return { ...database, config, written: () => database.run('TABLE records') };
   },
@@ -58,13 +60,17 @@ describeSinkQuestions({
     proof: { before: { 'batch.size': 10 }, after: { 'batch.size': 3 }, sameKey: 'all' },
     refusal: refusal('SET default_transaction_read_only = on', 'RESET ALL'),
     history: true,
-    neighbour: (first) => ({ ...first, config: { ...first.config, 'table.name.format': 'other' }, written: () => first.run('TABLE other') }),
+    neighbour: (first) => ({
+      ...first,
+      config: { ...first.config, 'table.name.format': 'other' },
+      written: () => first.run('TABLE other'),
+    }),
     values: {},
     login,
   },
 });
 
-describeSourceQuestions({
+describeSourceQuestions<Place & SourcePlace>({
   source: jdbcSource,
   async prepare() {
     const database = await newDatabase(NUMBERED);
@@ -75,7 +81,7 @@ describeSourceQuestions({
   questions: {
     proof: { after: { 'batch.max.rows': 3, 'db.timezone': 'Asia/Tokyo' } },
     refusal: refusal('CONNECTION LIMIT 0', 'CONNECTION LIMIT -1'),
-    history: { replace: ({ run }) => run('TRUNCATE t RESTART IDENTITY'), fails: /reset its offsets/ },
+    history: { replace: ({ run }: Place) => run('TRUNCATE t RESTART IDENTITY'), fails: /reset its offsets/ },
     neighbour: (first) => ({ ...first, config: { ...first.config, 'topic.prefix': 'second-' }, topic: 'second-t' }),
     values: {},
     login,
@@ -90,14 +96,20 @@ it('the source says that row security hides rows', async () => {
 });
 
 it("the source reads on if it may not ask for the server's timeline", async () => {
-  const { source, hasIds } = await startOn(postgresql, `${NUMBERED} INSERT INTO t (id) VALUES (1); REVOKE ALL ON FUNCTION pg_control_system FROM PUBLIC`);
+  const { source, hasIds } = await startOn(
+    postgresql,
+    `${NUMBERED} INSERT INTO t (id) VALUES (1); REVOKE ALL ON FUNCTION pg_control_system FROM PUBLIC`,
+  );
   await source({ ...PLAIN, mode: 'incrementing' });
   await hasIds([1]);
 });
 
 it('the sink blames a record for text that its type cannot read, and for a value too large for its index', async () => {
   const { sink, send, done, hasRows } = await startOn(postgresql, 'CREATE TABLE t (words tsvector, name text UNIQUE)');
-  await send('t', [{ words: "'open" }, { name: 'x'.repeat(400_000) }, { name: 'good' }].map((row) => JSON.stringify(row)));
+  await send(
+    't',
+    [{ words: "'open" }, { name: 'x'.repeat(400_000) }, { name: 'good' }].map((row) => JSON.stringify(row)),
+  );
   await sink(TOLERANT);
   await done({ deadLetters: 2 });
   await hasRows('SELECT name FROM t', ['good']);

@@ -28,7 +28,8 @@ export function describeLosses(server: Server): void {
 }
 
 function testValues(server: Server): void {
-  const LONG = "CREATE TABLE t (id int PRIMARY KEY, n int, body text NOT NULL, doc json NOT NULL); INSERT INTO t VALUES (1, 0, 'old', '[]')";
+  const LONG =
+    "CREATE TABLE t (id int PRIMARY KEY, n int, body text NOT NULL, doc json NOT NULL); INSERT INTO t VALUES (1, 0, 'old', '[]')";
   const partial = (n: number) =>
     envelope({
       n: [{ type: 'int32' }, n],
@@ -54,7 +55,10 @@ function testValues(server: Server): void {
   });
 
   it('writes bits, leaves a generated column to the database, and warns when it replaces a null', async () => {
-    const { send, sink, hasRows, warns } = await startOn(server, 'CREATE TABLE t (n int, g int GENERATED ALWAYS AS (2 * n) STORED, b bit(12))');
+    const { send, sink, hasRows, warns } = await startOn(
+      server,
+      'CREATE TABLE t (n int, g int GENERATED ALWAYS AS (2 * n) STORED, b bit(12))',
+    );
     const bits = { type: 'bytes', name: 'io.debezium.data.Bits', parameters: { length: '12' } };
     await send('t', [change(1, envelope({ n: [{ type: 'int32', default: 4 }, null], g: [{ type: 'int32' }, 8], b: [bits, 'MQE='] }))]);
     await sink({ 'value.converter.replace.null.with.default': false });
@@ -156,7 +160,9 @@ function testHistories(server: Server): void {
     await source(BY_TIME);
     await hasIds([1]);
     // MySQL has a table's time of creation in seconds.
-    await run(`SELECT ${server.isMysql ? 'SLEEP(1)' : '1'}; DROP TABLE t; ${table('t')} INSERT INTO t VALUES (2, '2020-01-01'), (3, '2020-01-03')`);
+    await run(
+      `SELECT ${server.isMysql ? 'SLEEP(1)' : '1'}; DROP TABLE t; ${table('t')} INSERT INTO t VALUES (2, '2020-01-01'), (3, '2020-01-03')`,
+    );
     await hasIds([1, 3]);
     await warns(/other rows up to its offset/);
   });
@@ -171,7 +177,10 @@ function testOffsets(server: Server): void {
     await source(BY_ID);
     await hasIds([1, 2]);
     await stop();
-    const offsets = (await connect.offsets('c')).map(({ partition, offset }) => ({ partition, offset: { ...(keepsSeen && offset), incrementing: 3 } }));
+    const offsets = (await connect.offsets('c')).map(({ partition, offset }) => ({
+      partition,
+      offset: { ...(keepsSeen && offset), incrementing: 3 },
+    }));
     await connect.ask((all, call) => all.alterOffsets('c', offsets, call));
     await run('INSERT INTO t (id) VALUES (3), (4)');
     await setState('RUNNING');
@@ -210,7 +219,14 @@ function testTimes(server: Server): void {
   it.each(['Asia/Kolkata', 'America/Lima', '+03:00'])('runs a query in the zone %s', async (zone) => {
     const { source, cluster, until } = await startOn(server, '');
     const before = Date.now();
-    await source({ ...PLAIN, mode: 'bulk', query: 'SELECT LOCALTIMESTAMP(6) AS at', 'table.whitelist': '', 'topic.prefix': 't', 'db.timezone': zone });
+    await source({
+      ...PLAIN,
+      mode: 'bulk',
+      query: 'SELECT LOCALTIMESTAMP(6) AS at',
+      'table.whitelist': '',
+      'topic.prefix': 't',
+      'db.timezone': zone,
+    });
     await until(async () => (await cluster.records('t')).length > 0);
     const { at } = JSON.parse((await cluster.records('t'))[0]?.value ?? '');
     expect(at).toSatisfy((ms: number) => before <= ms && ms <= Date.now());

@@ -62,7 +62,19 @@ async function sceneOn(server: PostgresqlServer, database: string, options: Part
   const rows = (sql: string) => textRows(server, database, sql);
   const values = async (topic = 't') => (await cluster.records(topic)).map(({ value }) => JSON.parse(value ?? 'null'));
   return {
-    server, database, url, connect, cluster, client, warnings, sinkConfig, sourceConfig, task, until, rows, values,
+    server,
+    database,
+    url,
+    connect,
+    cluster,
+    client,
+    warnings,
+    sinkConfig,
+    sourceConfig,
+    task,
+    until,
+    rows,
+    values,
     sql: (sql: string) => server.query(sql, database),
     /** Opens a session, and runs the statements in it. */
     session: async (sql: string) => {

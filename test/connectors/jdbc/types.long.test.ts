@@ -2,7 +2,13 @@ import { expect, it } from 'vitest';
 import { columnsOf, envelope, PLAIN, withPostgresql } from './scene.ts';
 
 // The connectors must not depend on how the server prints values.
-const start = withPostgresql({ datestyle: 'German', intervalstyle: 'sql_standard', bytea_output: 'escape', extra_float_digits: '-3', timezone: 'America/Caracas' });
+const start = withPostgresql({
+  datestyle: 'German',
+  intervalstyle: 'sql_standard',
+  bytea_output: 'escape',
+  extra_float_digits: '-3',
+  timezone: 'America/Caracas',
+});
 const ONCE = { mode: 'bulk', 'table.whitelist': 't', 'poll.interval.ms': 1_000_000 };
 
 /** A type, the type that `auto.create` gives it, and values. */

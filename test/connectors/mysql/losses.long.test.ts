@@ -49,7 +49,10 @@ describe.each(['MySQL', 'MariaDB'] as const)('in %s,', (kind) => {
   });
 
   it('the source warns of a date that becomes null, and of timestamp columns of two types', async () => {
-    const { source, sourceWarnings, warns } = await startOn(server, 'CREATE TABLE t (a TIMESTAMP NULL, b DATETIME NOT NULL); INSERT INTO t (b) VALUES (0)');
+    const { source, sourceWarnings, warns } = await startOn(
+      server,
+      'CREATE TABLE t (a TIMESTAMP NULL, b DATETIME NOT NULL); INSERT INTO t (b) VALUES (0)',
+    );
     expect(await sourceWarnings({ mode: 'timestamp', 'timestamp.column.name': 'a,b', 'db.timezone': '+05:30' })).toContain('counts as UTC');
     await source({ mode: 'bulk' });
     await warns(/has become null/);

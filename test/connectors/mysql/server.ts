@@ -48,7 +48,9 @@ export async function startMysql(opened: AsyncDisposableStack, kind: Kind) {
   };
   const admin = await connect();
   return {
-    port, connect, admin,
+    port,
+    connect,
+    admin,
     async newDatabase(statements = '') {
       const name = `test${++databases}`;
       await admin.query(`CREATE DATABASE ${name}`);
@@ -63,7 +65,8 @@ export async function startMysql(opened: AsyncDisposableStack, kind: Kind) {
       };
       const configAt = (at = port, query = '') => ({
         'connection.url': `jdbc:${kind.toLowerCase()}://127.0.0.1:${at}/${name}${query}`,
-        'connection.user': LOGIN.user, 'connection.password': LOGIN.password,
+        'connection.user': LOGIN.user,
+        'connection.password': LOGIN.password,
       });
       return { name, session, rows, configAt };
     },

@@ -3,6 +3,8 @@ import { type Row, type SinkSubject, type SourceSubject, WRONG_PASSWORD } from '
 import { withServer } from '../with-server.ts';
 import { type Kind, type Mysql, startMysql } from './server.ts';
 
+type SourcePlace = Awaited<ReturnType<typeof sourcePlace>>;
+
 const PLAIN = { 'value.converter.schemas.enable': false };
 const UPSERT = { 'insert.mode': 'upsert', 'pk.mode': 'record_value', 'pk.fields': 'id', 'auto.evolve': true, 'table.name.format': 't' };
 
@@ -33,7 +35,7 @@ export function withMysql(kind: Kind) {
     },
   };
 
-  const source: SourceSubject<Awaited<ReturnType<typeof sourcePlace>>> = {
+  const source: SourceSubject<SourcePlace> = {
     source: jdbcSource,
     ...shared,
     polls: true,
@@ -47,7 +49,7 @@ export function withMysql(kind: Kind) {
           return () => alterUser(mysql(), name, 'WITH MAX_QUERIES_PER_HOUR 0');
         },
       },
-      history: { replace: ({ session }) => session.query('TRUNCATE t'), fails: /reset its offsets/ },
+      history: { replace: ({ session }: SourcePlace) => session.query('TRUNCATE t'), fails: /reset its offsets/ },
       neighbour: (first) => ({ ...first, config: { ...first.config, 'topic.prefix': 'second-' }, topic: 'second-t' }),
       values: {},
       login,
@@ -85,7 +87,9 @@ async function sourcePlace(mysql: Mysql, port: number) {
 }
 
 async function loginOf(mysql: Mysql, user: string) {
-  await mysql.admin.query(`CREATE USER IF NOT EXISTS ${user} IDENTIFIED BY 'first-word'; GRANT SELECT, INSERT, UPDATE, PROCESS ON *.* TO ${user}`);
+  await mysql.admin.query(
+    `CREATE USER IF NOT EXISTS ${user} IDENTIFIED BY 'first-word'; GRANT SELECT, INSERT, UPDATE, PROCESS ON *.* TO ${user}`,
+  );
   return {
     key: 'connection.password',
     config: { 'connection.user': user, 'connection.password': 'first-word' },

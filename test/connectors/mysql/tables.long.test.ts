@@ -56,7 +56,11 @@ async function start(kind: Kind, statements = '', options: Partial<TestConnectOp
   const sourceConfig = { 'connector.class': 'jdbc-source', 'table.whitelist': 't', 'poll.interval.ms': 50, ...database.configAt() };
   const ids = async () => (await kit.values('t')).map((value) => JSON.parse(value ?? '').id);
   return {
-    ...kit, ...database, sinkConfig, sourceConfig, ids,
+    ...kit,
+    ...database,
+    sinkConfig,
+    sourceConfig,
+    ids,
     sink: (config: GivenConfig) => kit.connect.create('c', { ...sinkConfig, ...config }),
     source: (config: GivenConfig) => kit.connect.create('in', { ...sourceConfig, ...config }),
     hasRows: (sql: string, expected: readonly string[]) => kit.until(async () => expect(await database.rows(sql)).toEqual(expected)),
