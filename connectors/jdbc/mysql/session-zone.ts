@@ -1,7 +1,7 @@
 /**
  * A user's SQL must run in `db.timezone`, or `NOW()` would not fit the DATETIME columns. But a session shows and compares a TIMESTAMP as
- * a local time, which occurs twice when the clocks are put back. So plain tables are read in UTC, and elsewhere a TIMESTAMP goes by its
- * seconds since 1970.
+ * a local time, which occurs twice when the clocks are put back. Even `UNIX_TIMESTAMP` goes by it, for a column of a subquery. So plain
+ * tables are read in UTC, and any other result with a TIMESTAMP at the zone's current offset.
  */
 import type { Row, Session } from '../dialect.ts';
 import { DAY, parseTimestamp, timestampText, timeText, type Zone } from '../time.ts';
@@ -23,18 +23,18 @@ export class SessionZone {
   }
 
   /** Returns whether the session is now in another zone than UTC. */
-  async use(isLocal: boolean): Promise<boolean> {
-    const wanted = isLocal && !this.#zone.isUtc ? await this.#closest() : UTC;
+  async use(kind: 'utc' | 'offset' | 'zone'): Promise<boolean> {
+    const wanted = kind === 'utc' || this.#zone.isUtc ? UTC : await this.#closest(kind);
     if (wanted !== this.#current) await this.#session.query(`SET time_zone = ${wanted}`);
     this.#current = wanted;
     return wanted !== UTC;
   }
 
   /** A server need not know the names of zones. Its own zone may then be the same one, and otherwise today's offset has to do. */
-  async #closest(): Promise<string> {
+  async #closest(kind: 'offset' | 'zone'): Promise<string> {
     const now = BigInt((await this.#session.query('SELECT UNIX_TIMESTAMP()')).rows[0]?.[0] ?? 0) * 1_000_000n;
     const instants = [now, now + 182n * DAY];
-    for (const zone of [stringLiteral(this.#zone.name), SERVER_ZONE]) {
+    for (const zone of kind === 'zone' ? [stringLiteral(this.#zone.name), SERVER_ZONE] : []) {
       const [shown] = (await this.#session.query(`SELECT ${instants.map((instant) => shownIn(zone, instant))}`)).rows;
       if (instants.every((instant, at) => parseTimestamp(shown?.[at] ?? '')?.local === this.#zone.toLocal(instant))) return zone;
     }
@@ -58,8 +58,7 @@ export function inUtc(column: string): string {
   return `IF(UNIX_TIMESTAMP(${column}) > 0, ${EPOCH} + INTERVAL UNIX_TIMESTAMP(${column}) SECOND, ${column})`;
 }
 
-/** Returns a condition that an index can serve, and that all values from this time in UTC on meet. */
-export function roughlyFrom(column: string, time: string): string {
-  // No clock is put back by more than two hours.
-  return `${column} >= CONVERT_TZ(${time} - INTERVAL 2 HOUR, ${UTC}, @@time_zone)`;
+/** Takes a time in UTC. */
+export function inSessionZone(time: string): string {
+  return `CONVERT_TZ(${time}, ${UTC}, @@time_zone)`;
 }

@@ -215,7 +215,7 @@ function isSameValue(name: string): string {
 
 /** An assignment that changes nothing, and sets `@differs` unless all conditions hold. Only there do new values have their columns' types. */
 function comparison({ key: [first = ''] }: Shape, conditions: readonly string[]): string {
-  return `${quoted(first)} = IF((${conditions.join(' AND ')}) OR (@differs := 1), ${quoted(first)}, NULL)`;
+  return `${quoted(first)} = IF((@differs := IF(${conditions.join(' AND ')}, @differs, 1)) >= 0, ${quoted(first)}, NULL)`;
 }
 
 function statementOf(shape: Shape, rows: readonly Row[]): string {

@@ -16,7 +16,7 @@ import {
   WHOLE_ROW,
 } from '../dialect.ts';
 import type { Zone } from '../time.ts';
-import { inUtc, roughlyFrom, SessionZone, serverTime } from './session-zone.ts';
+import { inSessionZone, inUtc, SessionZone, serverTime } from './session-zone.ts';
 import { literal, quoted, stringLiteral, textOf } from './sql.ts';
 
 interface Reader extends Session {
@@ -128,7 +128,7 @@ export class MysqlSource implements SourceDialect {
   async storageOf(table: TableName | undefined, isById: boolean): Promise<Row> {
     const rowOf = async (text: string) => (await this.#session.query(text)).rows[0] ?? [];
     if (table === undefined) return rowOf('SELECT @@server_id');
-    await this.#sessionZone.use(false);
+    await this.#sessionZone.use('utc');
     const created = await rowOf(`
       SELECT @@server_id, create_time FROM information_schema.tables
       WHERE table_schema = ${stringLiteral(table.schema)} AND table_name = ${stringLiteral(table.name)}`);
@@ -171,7 +171,9 @@ export class MysqlSource implements SourceDialect {
 
   /** Sets the session's zone. What has a primary key is a plain table, so no SQL of the user's chooses its rows in this order. */
   async #prepare(columns: readonly ResultColumn[], order?: Order): Promise<Output[]> {
-    const isLocal = await this.#sessionZone.use(order === undefined || order.tieBreakers[0] === WHOLE_ROW);
+    const isPlainTable = order !== undefined && order.tieBreakers[0] !== WHOLE_ROW;
+    const hasInstants = columns.some(({ type }) => type === 'timestamptz');
+    const isLocal = await this.#sessionZone.use(isPlainTable ? 'utc' : hasInstants ? 'offset' : 'zone');
     return columns.map(({ name, type }) => {
       const column = `q.${quoted(name)}`;
       const isMoved = isLocal && type === 'timestamptz';
@@ -192,7 +194,7 @@ export class MysqlSource implements SourceDialect {
     const column = outputs.find(({ name, isMoved }) => isMoved && timestamps.length === 1 && name === timestamps[0]);
     // CONVERT_TZ leaves a time before 1970 as it is.
     if (column === undefined || !time || time < '1970-01-02') return [];
-    return [roughlyFrom(`q.${quoted(column.name)}`, literal(time, column.type, this.#zone))];
+    return [`q.${quoted(column.name)} >= ${inSessionZone(literal(time, column.type, this.#zone))}`];
   }
 
   /** `NOT NULL` does not keep them out. */

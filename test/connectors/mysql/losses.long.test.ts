@@ -20,13 +20,13 @@ describe.each(['MySQL', 'MariaDB'] as const)('in %s,', (kind) => {
   it("a query has the server's summer time, and reads each row of the hour that occurs twice", async () => {
     const times = ['00:10', '00:50', '01:05', '01:55', '02:10'].map((time) => `2024-10-27 ${time}:00.001`);
     const table = `CREATE TABLE t (id INT, at TIMESTAMP(3) NOT NULL, KEY (at)); INSERT INTO t VALUES ${times.map((at, id) => `(${id}, '${at}')`)}`;
-    const { source, run, values, hasIds } = await startOn(server, `${table}; SET GLOBAL time_zone = 'SYSTEM'`);
+    const { source, run, values, hasIds, until } = await startOn(server, `${table}; SET GLOBAL time_zone = 'SYSTEM'`);
     onTestFinished(async () => void (await run("SET GLOBAL time_zone = '+05:30'")));
     await source({
       ...PLAIN,
       mode: 'timestamp',
       'timestamp.column.name': 'at',
-      query: 'SELECT id, at, HOUR(at) AS hour FROM t',
+      query: 'SELECT id, at FROM t',
       // Each poll starts from an offset.
       'query.suffix': 'LIMIT 2',
       'table.whitelist': '',
@@ -34,7 +34,10 @@ describe.each(['MySQL', 'MariaDB'] as const)('in %s,', (kind) => {
       'db.timezone': 'Europe/Berlin',
     });
     await hasIds([0, 1, 2, 3, 4]);
-    expect(await values('t')).toEqual(times.map((at, id) => JSON.stringify({ id, at: Date.parse(`${at}Z`), hour: id < 4 ? 2 : 3 })));
+    expect(await values('t')).toEqual(times.map((at, id) => JSON.stringify({ id, at: Date.parse(`${at}Z`) })));
+    const query = 'SELECT HOUR(at) AS id FROM t';
+    await source({ ...PLAIN, mode: 'bulk', query, 'table.whitelist': '', 'topic.prefix': 'hours', 'db.timezone': 'Europe/Berlin' });
+    await until(async () => expect((await values('hours')).slice(0, 5)).toEqual([2, 2, 2, 2, 3].map((id) => JSON.stringify({ id }))));
   });
 
   it('an offset among equal rows, written by a session in UTC, means the same in another zone', async () => {
