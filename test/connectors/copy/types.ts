@@ -56,7 +56,7 @@ const points: Draw = (random) => `(${listOf(200, () => `(${random.uint32()},${ra
 
 /** The first that matches a type counts. The long values are stored outside of their rows. */
 const DRAWS: readonly (readonly [RegExp, Draw])[] = [
-  [/^(?:integer|oid)$/, (random) => digits(random, 9)],
+  [/^(?:integer|oid)$/, (random) => String(random.below(2 ** 31))],
   [/^bigint$/, (random) => `-${digits(random, 18)}`],
   [/^(?:real|double precision)$/, double],
   [/^(?:numeric\(10, 3\)|money|price|numeric\(5, 2\))$/, (random) => `-${digits(random, 3)}.${digits(random, 1)}1`],
