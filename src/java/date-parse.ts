@@ -6,7 +6,10 @@ const HOUR_MS = 3_600_000;
 const abbreviated = (names: readonly string[]) => names.map((name) => name.slice(0, 3));
 /** Each list is tried in turn. */
 const WORDS: Readonly<Record<string, readonly (readonly string[])[]>> = {
-  G: [['BC', 'AD']],
+  G: [
+    ['BC', 'AD'],
+    ['Before Christ', 'Anno Domini'],
+  ],
   a: [['AM', 'PM']],
   M: [MONTHS, abbreviated(MONTHS)],
   E: [WEEKDAYS, abbreviated(WEEKDAYS)],

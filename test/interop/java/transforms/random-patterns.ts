@@ -74,6 +74,7 @@ export function damaged(random: SeededRandom, text: string): string {
   const zones = ['+0530', '-08:00', '-03', 'GMT', 'gmt+1:30', 'GMT+2', 'Z', '+2400', 'utc'];
   const changed = text
     .replace(/\+0000|UTC|Z/g, (zone) => (random.chance(0.5) ? random.pick(zones) : zone))
+    .replace(/AD|BC/g, (era) => random.pick([era, 'Anno Domini', 'Before Christ']))
     .replace(/\d+/g, (digits) => (random.chance(0.15) ? random.pick(['0', '00', '46', '61', '-1', '-3', '400', ` ${digits}`]) : digits));
   return random.pick([changed, changed, changed, changed.toUpperCase(), `${changed} x`, changed.slice(0, -1), changed.replace(' ', '  ')]);
 }
