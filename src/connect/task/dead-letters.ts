@@ -20,7 +20,7 @@ export class DeadLetters {
   readonly #destinations: Destinations;
   readonly #topicIdOf: (origin: SinkRecord['origin']) => string;
   #producer: Producer | undefined;
-  #unsent: RecordToSend[] = [];
+  readonly #unsent: { readonly place: string; readonly letter: RecordToSend }[] = [];
 
   constructor(attempt: Attempt, topicIdOf: (origin: SinkRecord['origin']) => string) {
     this.#attempt = attempt;
@@ -41,8 +41,10 @@ export class DeadLetters {
   add(origin: SinkRecord['origin'], stored: StoredRecord, failure: Failure): void {
     tolerate(this.#attempt, failure, `the record at offset ${origin.offset} of ${origin.topic}-${origin.partition}`, ADVICE);
     if (this.#sink['errors.deadletterqueue.topic.name'] === '') return;
+    const place = `${this.#topicIdOf(origin)} ${origin.partition} ${origin.offset}`;
+    if (this.#attempt.progress.storedLetters.has(place)) return;
     const context = this.#sink['errors.deadletterqueue.context.headers.enable'] ? this.#headers(origin, failure) : [];
-    this.#unsent.push({ ...stored, headers: [...stored.headers, ...context] });
+    this.#unsent.push({ place, letter: { ...stored, headers: [...stored.headers, ...context] } });
   }
 
   /** Call it before the bad records are acknowledged. */
@@ -50,11 +52,13 @@ export class DeadLetters {
     if (this.#unsent.length === 0) return;
     const { client, progress, signal } = this.#attempt;
     const topic = this.#sink['errors.deadletterqueue.topic.name'];
-    const letters = this.#unsent.splice(0);
+    const unsent = this.#unsent.splice(0);
+    const letters = unsent.map(({ letter }) => letter);
     await this.#destinations.prepare(topic);
     this.#producer ??= client.producer();
     for (const result of await this.#producer.sendBatch(topic, letters, { signal }))
       if (result.status === 'rejected') throw unstored(topic, result.reason);
+    for (const { place } of unsent) progress.storedLetters.add(place);
     progress.deadLetters += letters.length;
   }
 

@@ -14,6 +14,8 @@ export class Progress {
   lagMs: number | undefined;
   lag: (() => number) | undefined;
   readonly topics = new Set<string>();
+  /** The places of the records whose dead letters were stored since the sink's last flush. The next attempt meets those records again. */
+  readonly storedLetters = new Set<string>();
   /** The failed attempts since the last success. */
   failures = 0;
   #waiting: string | undefined;

@@ -236,6 +236,7 @@ class SinkWriter {
     // The dead letters go first, because what the sink stores may say that all records up to an offset are dealt with.
     await this.#deadLetters.flush();
     if (this.#plugin.flush !== undefined) await abortable(Promise.resolve(this.#plugin.flush(this.#context, this.#state)), signal);
+    progress.storedLetters.clear();
     const heldBefore = this.held.count;
     if (this.#plugin.held !== undefined) this.held.update(this.#plugin.held(this.#state));
     progress.succeeded(this.#taken + heldBefore - this.held.count);
