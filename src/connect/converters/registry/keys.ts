@@ -72,7 +72,7 @@ const CONNECTION = {
   'schema.registry.ssl.': {
     type: 'unsupported',
     accepts: ['PEM', 'https', 'TLS'],
-    doc: 'Give PEM text in `schema.registry.ssl.` and `truststore.certificates`, `keystore.certificate.chain` and `keystore.key`.',
+    doc: 'Give PEM text in `schema.registry.ssl.truststore.certificates`, `schema.registry.ssl.keystore.certificate.chain` and `schema.registry.ssl.keystore.key`.',
   },
   'proxy.': only('-1', 'The worker connects to the registry directly.'),
   ...alike(
