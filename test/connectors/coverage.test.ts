@@ -13,6 +13,8 @@ test.each(FOLDERS)('CI has a case for the connector %s', (name) => {
 test.each(FOLDERS)('each source and sink of %s answers the questions of questions.ts', async (name) => {
   const tests = globSync(`${import.meta.dirname}/${name}/*.test.ts`).map((path) => readFileSync(path, 'utf8'));
   const calls = tests.join('').match(/(?<=\bdescribe)(?:Sink|Source)(?=(?:Faults|Questions)[(<])/g) ?? [];
-  for (const [kind, connectors] of Map.groupBy(await connectorsIn(name), (each) => each.kind))
+  // Variants that differ only in their keys count once.
+  const byCode = new Map((await connectorsIn(name)).map((each) => [String(each.kind === 'sink' ? each.write : each.read), each]));
+  for (const [kind, connectors] of Map.groupBy(byCode.values(), (each) => each.kind))
     expect(calls.filter((each) => each.toLowerCase() === kind).length, `suites for a ${kind}`).toBeGreaterThanOrEqual(connectors.length);
 });

@@ -31,7 +31,7 @@ export interface SourcePlace extends AnyPlace {
 }
 
 interface Refusal<Place> {
-  /** Makes the system refuse the running connector, though no record is at fault. Returns what ends that. A source's `add` must still work. */
+  /** Makes the system refuse the connector, with no record at fault. Returns what ends that. A source's `add` must still work. */
   begin(place: Place): Eventually<() => unknown>;
   /** The task fails with this trace, and is restarted. Default: it must wait, and go on by itself. */
   readonly fails?: RegExp;
