@@ -1,11 +1,12 @@
 /** Keeps the task's warnings up to date. The stream says nothing when a table leaves the publication, or a standby holds changes back. */
+import { isDeepStrictEqual } from 'node:util';
 import type { Context } from 'flotilla/connect';
-import { type Database, listTables } from './catalog.ts';
+import { type Database, type ListedTable, listTables } from './catalog.ts';
 import type { Config } from './config.ts';
 import { failoverWarning } from './failover.ts';
 import { PUBLICATION_FINDINGS, publicationFindings } from './publication/findings.ts';
 import { publicationGone } from './publication/prepare.ts';
-import { readPublication } from './publication/publication.ts';
+import { type Publication, readPublication } from './publication/publication.ts';
 import { findSlot } from './slot.ts';
 
 const INTERVAL_MS = 10_000;
@@ -16,6 +17,7 @@ export class Watch {
   readonly #context: Context<Config>;
   readonly #database: Database;
   readonly #newestEntry: number;
+  #seen: unknown;
   #shown = new Set<string>();
   #dueMs = -Infinity;
 
@@ -32,20 +34,27 @@ export class Watch {
 
   /** @throws ConnectorError if the publication is gone */
   async check(): Promise<void> {
-    const { clock, log, warn } = this.#context;
+    const { clock, warn } = this.#context;
     const { sql, server, config } = this.#database;
     const startMs = clock.monotonicMs();
     const tables = await listTables(sql);
     const publication = await readPublication(sql, server, config['publication.name']);
     if (publication === undefined) throw publicationGone(config['publication.name']);
+    // Matching many patterns with many tables is slow.
+    if (!isDeepStrictEqual(this.#seen, [publication, tables])) this.#show(publication, tables);
+    this.#seen = [publication, tables];
+    warn('failover', await failoverWarning(this.#database, await findSlot(sql, config)));
+    const endMs = clock.monotonicMs();
+    const pauseMs = Math.min(PAUSE.factor * (endMs - startMs), PAUSE.maxMs);
+    this.#dueMs = endMs + Math.max(pauseMs, Math.min(INTERVAL_MS, config['status.update.interval.ms']));
+  }
+
+  #show(publication: Publication, tables: readonly ListedTable[]): void {
+    const { log, warn } = this.#context;
     const findings = publicationFindings(this.#database, publication, tables, this.#newestEntry);
     for (const { message, logged } of findings) if (logged && !this.#shown.has(message)) log.warn(logged.event, logged.fields);
     this.#shown = new Set(findings.map(({ message }) => message));
     // An earlier attempt of the task may have set any of them.
     for (const id of PUBLICATION_FINDINGS) warn(id, findings.find((each) => each.id === id)?.message);
-    warn('failover', await failoverWarning(this.#database, await findSlot(sql, config)));
-    const endMs = clock.monotonicMs();
-    const pauseMs = Math.min(PAUSE.factor * (endMs - startMs), PAUSE.maxMs);
-    this.#dueMs = endMs + Math.max(pauseMs, Math.min(INTERVAL_MS, config['status.update.interval.ms']));
   }
 }
