@@ -5,13 +5,14 @@ import {
   describeAnswer,
   type HttpAnswer,
   type HttpRequest,
+  LoginError,
   OutageError,
   retryAfterMs,
   type TaskContext,
   tlsOf,
 } from 'flotilla/connect';
 import { Login } from './login.ts';
-import { isRetried, type SharedConfig } from './settings.ts';
+import { hasStatus, type SharedConfig, secretKeyOf } from './settings.ts';
 
 /** The API has refused a request, also after its retries. */
 export class RefusalError extends DataError {
@@ -23,7 +24,8 @@ export class RefusalError extends DataError {
   }
 }
 
-const OUTAGES = [408, 429, 502, 503, 504];
+/** 507 is a full disk. 520 to 524 are Cloudflare's for a server that it cannot reach. */
+const OUTAGES = ['408', '425', '429', '502-504', '507', '520-524'];
 const DENIALS = [401, 403];
 /** A shorter word of a header is no secret worth hiding. */
 const MIN_SECRET = 8;
@@ -61,11 +63,12 @@ export class Api {
       }
       const message = `${describe()}.${problem}`;
       if (
-        OUTAGES.includes(status) ||
-        (status !== final && (problem !== '' || isRetried(config, status)) && retries++ < config['max.retries'])
+        hasStatus(OUTAGES, status) ||
+        (status !== final && (problem !== '' || hasStatus(config['retry.on.status.codes'], status)) && retries++ < config['max.retries'])
       )
         throw new OutageError(message, { retryAfterMs: retryAfterMs(answer, clock.wallMs()) });
-      if (DENIALS.includes(status)) throw new ConnectorError(`${message} Check auth.type, the credentials and their rights.`);
+      if (DENIALS.includes(status))
+        throw new LoginError(`${message} Check auth.type, the credentials and their rights.`, { key: secretKeyOf(config) });
       if (status >= 300 && status < 400) throw new ConnectorError(`${message} Redirects are not followed. Configure the final URL.`);
       throw new RefusalError(message, status);
     };

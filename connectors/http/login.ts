@@ -7,6 +7,7 @@ import {
   describeAnswer,
   type HttpAnswer,
   type HttpRequest,
+  LoginError,
   OutageError,
   retryAfterMs,
 } from 'flotilla/connect';
@@ -64,7 +65,8 @@ export class Login {
     const what = () => `The token server ${new URL(url).origin} answered ${describeAnswer(answer, basic.split(' ').slice(1))}.`;
     if (answer.status === 408 || answer.status === 429 || answer.status >= 500)
       throw new OutageError(what(), { retryAfterMs: retryAfterMs(answer, clock.wallMs()) });
-    if (answer.status >= 300) throw new ConnectorError(`${what()} Check oauth2.token.url, and the client's id, secret and scope.`);
+    if (answer.status >= 300)
+      throw new LoginError(`${what()} Check oauth2.token.url, and the client's id, secret and scope.`, { key: 'oauth2.client.secret' });
     const { [config['oauth2.token.property']]: text, expires_in: seconds } = fieldsOf(answer);
     // The body is not shown, because it may have the token under another name.
     if (typeof text !== 'string' || !/^[\x21-\x7e]+$/.test(text))

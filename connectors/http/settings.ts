@@ -42,9 +42,9 @@ export const SHARED = {
   'retry.on.status.codes': {
     type: 'list',
     default: ['400-'],
-    check: (ranges) => (ranges.every((range) => RANGE.test(range)) ? undefined : 'Expected statuses and ranges, such as 408,429,500-599.'),
+    check: statusesProblem,
     group: RETRIES,
-    doc: 'The statuses to retry, such as `409,500-`. 408, 429, 502, 503 and 504 are outages, and are always waited out.',
+    doc: 'The statuses to retry, such as `409,500-`. Outages, such as 429 and 503, are always waited out.',
   },
   'max.retries': { type: 'int', default: 10, min: 0, group: RETRIES, doc: 'The most retries of one request, not counting outages.' },
   'retry.backoff.ms': { type: 'int', default: 3_000, min: 0, group: RETRIES, doc: 'Milliseconds before the first retry.' },
@@ -77,8 +77,17 @@ export function loginProblems(config: SharedConfig): Problem[] {
   ];
 }
 
-export function isRetried(config: SharedConfig, status: number): boolean {
-  return config['retry.on.status.codes'].some((range) => {
+/** Returns the key to blame for a refused login. */
+export function secretKeyOf(config: SharedConfig): string {
+  return { NONE: 'auth.type', BASIC: 'connection.password', BEARER: 'bearer.token', OAUTH2: 'oauth2.client.secret' }[config['auth.type']];
+}
+
+export function statusesProblem(ranges: readonly string[]): string | undefined {
+  return ranges.every((range) => RANGE.test(range)) ? undefined : 'Expected statuses and ranges, such as 408,429,500-599.';
+}
+
+export function hasStatus(ranges: readonly string[], status: number): boolean {
+  return ranges.some((range) => {
     const [, from, dash, to = dash ? 999 : from] = RANGE.exec(range) ?? [];
     return status >= Number(from) && status <= Number(to);
   });

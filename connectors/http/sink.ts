@@ -2,6 +2,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: the connector's own templates
 import {
   type ConfigOf,
+  ConnectorError,
   DataError,
   defineSink,
   JsonNumber,
@@ -16,8 +17,8 @@ import {
   type Value,
 } from 'flotilla/connect';
 import { Api, RefusalError } from './api.ts';
-import { headerProblems, headersOf, loginProblems, SHARED } from './settings.ts';
-import { fillUrl, templateProblem, VARIABLE } from './template.ts';
+import { hasStatus, headerProblems, headersOf, loginProblems, SHARED, statusesProblem } from './settings.ts';
+import { fillUrl, templateProblem, VARIABLE, variablesOf } from './template.ts';
 
 const BATCHES = 'Batches';
 
@@ -61,6 +62,13 @@ const SETTINGS = {
     default: 'fail',
     importance: 'medium',
     doc: 'With `fail`, `errors.tolerance` decides about a record that the API refuses. The others skip it as a dead letter.',
+  },
+  'bad.record.status.codes': {
+    type: 'list',
+    default: ['400', '409', '413', '414', '422'],
+    check: statusesProblem,
+    importance: 'medium',
+    doc: 'The statuses by which the API blames a record. Any other refusal fails the task. Outages, redirects, 401 and 403 never count.',
   },
   ...SHARED,
   'regex.patterns': { type: 'unsupported', doc: 'Change the records with a transform.' },
@@ -144,6 +152,10 @@ async function send(context: SinkContext<Config>, api: Api, { url, entries }: Ba
     await api.call(request, () => {}, final);
   } catch (error) {
     if (!(error instanceof RefusalError)) throw error;
+    if (!blamesRecord(config, request.method, error.status)) {
+      const advice = 'Check http.api.url and the API, and restart the task.';
+      throw new ConnectorError(`${error.message} ${advice} If ${error.status} means a bad record, add it to bad.record.status.codes.`);
+    }
     const [first] = entries;
     if (first !== undefined && entries.length === 1)
       return (config['behavior.on.error'] === 'fail' ? context.reject : context.skip)(first.record, error);
@@ -151,6 +163,13 @@ async function send(context: SinkContext<Config>, api: Api, { url, entries }: Ba
     await send(context, api, { url, entries: entries.slice(0, half) }, error.status);
     await send(context, api, { url, entries: entries.slice(half) }, error.status);
   }
+}
+
+function blamesRecord(config: Config, method: string, status: number): boolean {
+  const hasOwnUrl = variablesOf(config['http.api.url']).some((name) => name !== 'topic');
+  // Any crash can repeat a DELETE, which then finds nothing.
+  const isDeleted = method === 'DELETE' && hasOwnUrl && (status === 404 || status === 410);
+  return isDeleted || hasStatus(config['bad.record.status.codes'], status);
 }
 
 function partOf(config: Config, { valueSchema, value }: SinkRecord): Uint8Array {

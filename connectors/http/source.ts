@@ -1,6 +1,16 @@
 /** Confluent's HttpSourceConnector. */
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: the connector's own templates
-import { type ConfigOf, ConnectorError, DataError, defineSource, type HttpRequest, type Problem, type Settings } from 'flotilla/connect';
+import { hash } from 'node:crypto';
+import {
+  type ConfigOf,
+  ConnectorError,
+  DataError,
+  defineSource,
+  type HttpRequest,
+  type Problem,
+  type Settings,
+  type SourceContext,
+} from 'flotilla/connect';
 import { Api } from './api.ts';
 import { type Position, pageOf, pointerProblem } from './pages.ts';
 import { headerProblems, headersOf, loginProblems, partsOf, SHARED } from './settings.ts';
@@ -67,7 +77,7 @@ export const httpSource = defineSource({
   classes: ['io.confluent.connect.http.HttpSourceConnector'],
   doc: 'Polls an HTTP API, and writes the records in its JSON to a topic.',
   config: SETTINGS,
-  guarantee: (config) => (templatesOf(config).some((template) => template.includes(OFFSET)) ? 'exactly-once' : 'at-least-once'),
+  guarantee: (config) => (usesOffset(config) ? 'exactly-once' : 'at-least-once'),
   check: problemsOf,
   canPreview: (config) => config['http.request.method'] === 'GET',
   tasks({ config }, maxTasks) {
@@ -83,13 +93,12 @@ export const httpSource = defineSource({
       : 'The offset needs an `offset`.';
   },
   async *read(context) {
-    const { config, share, log, sleep } = context;
+    const { config, share, log, sleep, warn } = context;
     const headers = headersFor(config);
     const api = new Api(context, headers);
     const entities = (share['entity.names'] ?? '').split(',').map((entityName) => {
-      const stored = context.offset({ entityName });
-      const position: Position = { ...stored, offset: String(stored?.['offset'] ?? initialOffset(config)) };
-      return { entityName, topic: forEntity(config['topic.name.pattern'], entityName), position, wasRead: false };
+      const topic = forEntity(config['topic.name.pattern'], entityName);
+      return { entityName, topic, position: storedPosition(context, entityName), wasRead: false, hadData: false };
     });
     for (; ; await sleep(config['request.interval.ms'])) {
       for (const entity of entities) {
@@ -100,13 +109,37 @@ export const httpSource = defineSource({
           throw error instanceof DataError ? new ConnectorError(`${error.message} Correct the request, and restart the task.`) : error;
         });
         if (lacksData && !entity.wasRead) log.warn('connect.no-data', { entityName, pointer: config['http.response.data.json.pointer'] });
+        entity.hadData ||= !lacksData;
+        const noData = `No answer for the topic ${topic} has had anything at http.response.data.json.pointer. Check that key.`;
+        warn(`no-data ${entityName}`, entity.hadData ? undefined : noData);
         [entity.position, entity.wasRead] = [next, true];
-        const offset = values.length > 0 || next.offset !== position.offset ? next : undefined;
+        const hasMoved = values.length > 0 || next.offset !== position.offset;
+        const offset = hasMoved ? { ...next, endpoint: endpointOf(config, entityName) } : undefined;
         yield { records: values.map((value) => ({ topic, value })), partition: { entityName }, offset };
       }
     }
   },
 });
+
+/** @throws ConnectorError if the offset may mean something else now. One without `endpoint` is taken as it is. */
+function storedPosition({ config, offset }: SourceContext<Config>, entityName: string): Position {
+  const own = endpointOf(config, entityName);
+  const { endpoint = own, ...stored } = offset({ entityName }) ?? {};
+  const position = { ...stored, offset: String(stored['offset'] ?? initialOffset(config)) };
+  if ((endpoint === own || !usesOffset(config)) && offsetProblem(config, position.offset) === undefined) return position;
+  const advice = 'Stop the connector, and reset its offsets. If the offset still holds, set it again without its `endpoint`.';
+  throw new ConnectorError(`The stored offset${entityName && ` of ${entityName}`} is from another url or http.offset.mode. ${advice}`);
+}
+
+/** Names what an offset counts. The query is left out, because it has keys and page sizes, which change. */
+function endpointOf(config: Config, entity: string): string {
+  const { hostname, pathname } = new URL(forEntity(config.url, entity));
+  return hash('sha256', `${config['http.offset.mode']} ${hostname}${pathname}`).slice(0, 16);
+}
+
+function usesOffset(config: Config): boolean {
+  return templatesOf(config).some((template) => template.includes(OFFSET));
+}
 
 function requestOf(config: Config, headers: Readonly<Record<string, string>>, entity: string, offset: string): HttpRequest {
   const request = { method: config['http.request.method'], url: fillUrl(urlOf(config, entity), () => offset) };

@@ -98,11 +98,24 @@ describe('failures', () => {
 
   it.each([
     [401, 'Check auth.type'],
+    [403, 'Check auth.type'],
+    [404, 'If 404 means a bad record, add it to bad.record.status.codes'],
+    [415, 'Check http.api.url'],
+    [500, 'Check http.api.url'],
     [302, 'Redirects are not followed'],
   ])("%i is not the record's fault, and is never skipped", async (status, advice) => {
     const { run, connect } = await start((_, response) => response.writeHead(status, { location: '/other' }).end());
     await run(['a'], { ...TOLERANT, 'max.retries': 0 });
     expect(await connect.failure('c')).toContain(advice);
+  });
+
+  it.each([
+    ['that is listed', 'a', { 'bad.record.status.codes': '404' }],
+    ["for the DELETE of a record's own URL", null, { 'behavior.on.null.values': 'delete' }],
+  ])("a 404 %s is the record's fault", async (_, value, config) => {
+    const { run, done } = await start((_, response) => response.writeHead(404).end());
+    await run([{ key: 'k', value }], { ...TOLERANT, ...config, 'max.retries': 0 }, '/${key}');
+    await done({ deadLetters: 1 });
   });
 
   it('429 is waited out beyond max.retries, for as long as Retry-After says', async () => {
@@ -154,7 +167,10 @@ describe('failures', () => {
 
 describe('OAuth 2', () => {
   const login = (url: string) => ({
-    ...{ 'auth.type': 'OAUTH2', 'oauth2.token.url': `${url}/token`, 'oauth2.client.id': 'id', 'oauth2.client.secret': 'a&b=c' },
+    'auth.type': 'OAUTH2',
+    'oauth2.token.url': `${url}/token`,
+    'oauth2.client.id': 'id',
+    'oauth2.client.secret': 'a&b=c',
     'max.retries': 0,
   });
 

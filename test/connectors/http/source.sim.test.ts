@@ -5,8 +5,11 @@ import { httpSource } from '../../../connectors/http/index.ts';
 import { mockServer, startConnect } from '../kit.ts';
 
 const SOURCE = {
-  ...{ 'connector.class': 'io.confluent.connect.http.HttpSourceConnector', 'topic.name.pattern': 'in' },
-  ...{ 'value.converter.schemas.enable': false, 'request.interval.ms': 10, 'retry.backoff.ms': 5 },
+  'connector.class': 'io.confluent.connect.http.HttpSourceConnector',
+  'topic.name.pattern': 'in',
+  'value.converter.schemas.enable': false,
+  'request.interval.ms': 10,
+  'retry.backoff.ms': 5,
 };
 const CURSOR = {
   'http.offset.mode': 'cursor_pagination',
@@ -40,7 +43,10 @@ it('counts records exactly, for each entity, and an object as one', async () => 
   await arrive(['{"price":0.10000000000000000001}', '2', '{"__proto__":3}'], 'in-a');
   await arrive(['4'], 'in-b');
   expect((await connect.status('c')).tasks).toHaveLength(2);
-  expect(await connect.offsets('c')).toContainEqual({ partition: { entityName: 'a' }, offset: { offset: '9007199254740995' } });
+  expect(await connect.offsets('c')).toContainEqual({
+    partition: { entityName: 'a' },
+    offset: { offset: '9007199254740995', endpoint: expect.any(String) },
+  });
 });
 
 it("chains by the last record's offset, which stays a value in the body", async () => {
@@ -101,6 +107,19 @@ it("does not let a server's cursor climb the path", async () => {
   await run('/api/${offset}/items', { ...CURSOR, 'http.request.parameters': '' });
   expect(await connect.failure('c')).toContain("would put . or .. into the URL's path");
   expect(requests).toHaveLength(1);
+});
+
+it("does not use one path's offset for another, and goes on from an offset without an endpoint", async () => {
+  const pages: Record<string, string> = { '/old/0': '[1]', '/new/1': '[2]' };
+  const { run, arrive, connect, setState } = await start(({ url }, response) => response.end(pages[url] ?? '[]'));
+  await run('/old/${offset}');
+  await arrive(['1']);
+  await run('/new/${offset}');
+  expect(await connect.failure('c')).toContain('The stored offset is from another url');
+  await setState('STOPPED');
+  await connect.ask((all, call) => all.alterOffsets('c', [{ partition: { entityName: '' }, offset: { offset: '1' } }], call));
+  await setState('RUNNING');
+  await arrive(['1', '2']);
 });
 
 it('says what is wrong with a configuration', async () => {
