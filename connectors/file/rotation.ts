@@ -2,11 +2,11 @@
 import type { BigIntStats } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
 import { basename, dirname, join, parse } from 'node:path';
-import type { Context } from 'flotilla/connect';
+import type { TaskContext } from 'flotilla/connect';
 import { type Place, Reader, type TextOptions } from './reader.ts';
 import { openFile } from './regular-file.ts';
 
-export type FileContext = Context<TextOptions & { readonly file: string }>;
+export type FileContext = TaskContext<TextOptions & { readonly file: string }>;
 
 interface Sibling {
   readonly path: string;
@@ -20,7 +20,7 @@ export async function findPlace(context: FileContext, path: string, place: Place
   const current = await readerAt(context, path, place);
   if (place.fingerprint === undefined || current?.place.inode === place.inode) return current;
   await current?.file.handle.close();
-  const siblings = await siblingsOf(path);
+  const siblings = (await siblingsOf(path)).filter((each) => !COMPRESSED.test(each.path));
   const renamed = siblings.filter(({ stats }) => String(stats.ino) === place.inode);
   // An editor or a restored backup gives the same content a new inode. At position 0, every file would pass for a copy.
   const copies = place.position === 0 ? [] : siblings.toReversed();
@@ -43,8 +43,23 @@ export async function findNext(context: FileContext, path: string, finished: Rea
   const siblings = await siblingsOf(path);
   const shapeOf = (sibling: Sibling) => basename(sibling.path).replaceAll(/\d+/g, '0');
   const self = siblings.find(({ stats }) => stats.ino === own.ino);
-  const between = self && siblings.find((each) => each.stats.mtimeNs > self.stats.mtimeNs && shapeOf(each) === shapeOf(self));
+  const later = siblings.filter(({ stats }) => stats.mtimeNs > (self?.stats ?? own).mtimeNs);
+  // A finished file that was compressed or deleted has no name to go by.
+  const isRotated = (each: Sibling) => (self ? shapeOf(each) === shapeOf(self) : isNumbered(path, each.path));
+  const between = later.find(isRotated);
+  const compressed = later.find((each) => COMPRESSED.test(each.path) && isNumbered(path, each.path.replace(COMPRESSED, '')));
+  if (self === undefined && compressed !== undefined)
+    context.warn('compressed', `${compressed.path} may have been compressed before it was read. Keep more rotated files uncompressed.`);
   return readerAt(context, between?.path ?? path, { position: 0 });
+}
+
+/** Whether `other` is a name such as `app.log.1`, `app.log-20300131` or `app-2030-01-31.log` for `app.log`. */
+function isNumbered(path: string, other: string): boolean {
+  const { base, name: stem, ext } = parse(path);
+  const name = basename(other);
+  if (name.startsWith(base)) return /^[-._][-._\d]+$/.test(name.slice(base.length));
+  // `app-2.log` may be another program's file.
+  return name.endsWith(ext) && /^[-._]\d{4}-?\d\d-?\d\d[-._\d]*$/.test(name.slice(stem.length, name.length - ext.length));
 }
 
 export async function readerAt({ realPath, config }: FileContext, path: string, place: Place): Promise<Reader | undefined> {
@@ -64,7 +79,7 @@ async function siblingsOf(path: string): Promise<Sibling[]> {
   const siblings: Sibling[] = [];
   // The worker may have the right to read the file and not to list its directory.
   for (const name of await readdir(dirname(path)).catch(() => [])) {
-    if (name === base || !name.startsWith(stem) || COMPRESSED.test(name)) continue;
+    if (name === base || !name.startsWith(stem)) continue;
     const stats = await lstat(join(dirname(path), name), { bigint: true }).catch(() => undefined);
     if (stats?.isFile()) siblings.push({ path: join(dirname(path), name), stats });
   }

@@ -63,8 +63,7 @@ async function* follow(context: FileContext, stored: Place): AsyncGenerator<{ li
       context.signal.throwIfAborted();
       const lines = await reader.read(false);
       idlePolls = lines === 'end' && reader.hasHalfLine ? idlePolls + 1 : 0;
-      if (idlePolls === HALF_LINE_POLLS)
-        context.log.warn('connect.half-line', { file: reader.file.path, reason: 'The last line is stored once it has a line end.' });
+      reportHalfLine(context, reader, idlePolls);
       if (Array.isArray(lines)) yield { lines, place: reader.place };
       else if (lines === 'end' && !isFinished) isFinished = await awaitChange(context, reader);
       else {
@@ -84,12 +83,22 @@ async function* follow(context: FileContext, stored: Place): AsyncGenerator<{ li
   }
 }
 
+function reportHalfLine({ log, warn }: FileContext, { file }: Reader, idlePolls: number): void {
+  const reason = 'The last line is stored once it has a line end.';
+  if (idlePolls === HALF_LINE_POLLS) log.warn('connect.half-line', { file: file.path, reason });
+  warn('half-line', idlePolls < HALF_LINE_POLLS ? undefined : `${file.path} ends in half a line. ${reason}`);
+}
+
 async function resume(context: FileContext, place: Place): Promise<Reader> {
   const path = await context.realPath(context.config.file);
   const reader = await findPlace(context, path, place);
   if (reader !== undefined) return reader;
   const fresh = found(await readerAt(context, path, { position: 0 }), path);
-  if (place.position > 0) context.log.warn('connect.file-replaced', { file: path, position: place.position });
+  if (place.position > 0) {
+    const loss = `Any lines after byte ${place.position} of the old file, or in files that were rotated since, are missing.`;
+    context.log.warn('connect.file-replaced', { file: path, position: place.position });
+    context.warn('replaced', `${path} was cut or replaced, and no copy was found. ${loss} Rotate it by renaming, and delay compression.`);
+  }
   return fresh;
 }
 
@@ -102,8 +111,9 @@ function found(reader: Reader | undefined, path: string): Reader {
  * Waits until there may be more to read, and returns whether the reader's file is finished. A program writes to a renamed file until it
  * opens the new one, so the old file is finished only once the new one has content.
  */
-async function awaitChange({ config, realPath, sleep }: FileContext, reader: Reader): Promise<boolean> {
+async function awaitChange({ config, realPath, sleep, warn }: FileContext, reader: Reader): Promise<boolean> {
   const current = await statFile(await realPath(config.file));
+  warn('missing', current === undefined ? `${config.file} no longer exists. The source waits for a new file of that name.` : undefined);
   if (current !== undefined && current.ino !== reader.file.inode && current.size > 0) return true;
   await sleep(POLL_MS);
   return false;
