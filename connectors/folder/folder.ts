@@ -11,12 +11,16 @@ export interface Arrival {
   readonly name: string;
   /** It changes when the file does. */
   readonly stamp: string;
+  /** It tells two files apart whose size and time of modification are the same, as after `cp -p`. */
+  readonly ctimeMs: number;
 }
 
 /** Editors and uploads use such names until a file is complete. */
 const UNFINISHED = /^[.~]|(?:~|\.(?:tmp|temp|part|partial|filepart|crdownload|swp))$/i;
 
 export class Folder {
+  /** The files that the last {@link ready} left out because of their endings. None if the user has chosen a pattern. */
+  unknown: readonly string[] = [];
   readonly #context: Context<Config>;
   readonly #matches: (name: string) => boolean;
   /** When each file was first seen as it is now. Its own time may be that of an original, or of another machine's clock. */
@@ -46,29 +50,46 @@ export class Folder {
     const { clock, config } = this.#context;
     const input = await this.#pathOf('input.path');
     const seen = new Map<string, Arrival & { readonly sinceMs: number }>();
-    for (const name of (await readdir(input)).filter((each) => !UNFINISHED.test(each) && this.#matches(each)).sort()) {
-      const stamp = await stampAt(join(input, name));
+    const names = (await filesIn(input)).filter((name) => !UNFINISHED.test(name));
+    this.unknown = config['input.file.pattern'] ? [] : names.filter((name) => !hasKnownEnding(name));
+    for (const name of names.filter((each) => this.#matches(each))) {
+      const stats = await lstat(join(input, name)).catch(unlessMissing);
+      const stamp = stats && stampOf(stats);
+      if (stats === undefined || stamp === undefined) continue;
       const known = this.#seen.get(name);
-      if (stamp !== undefined) seen.set(name, known?.stamp === stamp ? known : { name, stamp, sinceMs: clock.monotonicMs() });
+      seen.set(name, known && isSame(known, stats) ? known : { name, stamp, ctimeMs: stats.ctimeMs, sinceMs: clock.monotonicMs() });
     }
     this.#seen = seen;
     return [...seen.values()].filter(({ sinceMs }) => clock.monotonicMs() - sinceMs >= config['file.minimum.age.ms']);
   }
 
+  /** Whether the last {@link ready} saw this file, ready or not. */
+  has(name: string): boolean {
+    return this.#seen.has(name);
+  }
+
+  /** Returns the names of the bad files that were moved aside, or undefined if their folder cannot tell. */
+  async refused(): Promise<string[] | undefined> {
+    const path = await this.#pathOf('error.path');
+    if (this.#context.config['cleanup.policy'] === 'MOVE' && path === (await this.#pathOf('finished.path'))) return undefined;
+    return filesIn(path).catch(({ code }) => (code === 'ENOENT' ? [] : undefined));
+  }
+
   /** Returns undefined if the file has changed or gone. */
-  async open({ name, stamp }: Arrival): Promise<FileHandle | undefined> {
+  async open(arrival: Arrival): Promise<FileHandle | undefined> {
     // A FIFO that has taken the file's place would block, and a link could lead out of the roots.
     const flags = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW;
-    const file = await open(join(await this.#pathOf('input.path'), name), flags).catch(unlessMissing);
-    if (file !== undefined && stampOf(await file.stat()) === stamp) return file;
+    const file = await open(join(await this.#pathOf('input.path'), arrival.name), flags).catch(unlessMissing);
+    if (file !== undefined && isSame(arrival, await file.stat())) return file;
     await file?.close();
     return undefined;
   }
 
   /** Deletes the file, or moves it and replaces no other. Returns false if it has changed or gone. */
-  async remove({ name, stamp }: Arrival, to: 'finished.path' | 'error.path' | undefined): Promise<boolean> {
+  async remove(arrival: Arrival, to: 'finished.path' | 'error.path' | undefined): Promise<boolean> {
+    const { name } = arrival;
     const path = join(await this.#pathOf('input.path'), name);
-    if ((await stampAt(path)) !== stamp) return false;
+    if (!isSame(arrival, await lstat(path).catch(unlessMissing))) return false;
     if (to === undefined) await unlink(path).catch(unlessMissing);
     else
       await move(path, await this.#pathOf(to), name).catch((error) => Promise.reject(fileError(this.#context.config[to] || path, error)));
@@ -88,9 +109,13 @@ export function stampOf(stats: Stats): string | undefined {
   return stats.isFile() && stats.size > 0 ? `${stats.size} ${stats.mtimeMs}` : undefined;
 }
 
-async function stampAt(path: string): Promise<string | undefined> {
-  const stats = await lstat(path).catch(unlessMissing);
-  return stats && stampOf(stats);
+function isSame({ stamp, ctimeMs }: Arrival, stats: Stats | undefined): boolean {
+  return stats?.ctimeMs === ctimeMs && stampOf(stats) === stamp;
+}
+
+async function filesIn(folder: string): Promise<string[]> {
+  const entries = await readdir(folder, { withFileTypes: true });
+  return entries.flatMap((entry) => (entry.isFile() && !entry.name.startsWith('.') ? entry.name : [])).sort();
 }
 
 async function move(path: string, folder: string, name: string): Promise<void> {

@@ -1,4 +1,5 @@
 /** Reads the records of one file from its start. */
+import { createHash } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
 import { type Data, DataError, type FileFormats, type LineReader, type Schema } from 'flotilla/connect';
 import { type Config, SAY_HEADER } from './settings.ts';
@@ -14,6 +15,19 @@ const CHUNK_BYTES = 64 << 10;
 const MAX_XML_BYTES = 32 << 20;
 const XML_BATCH = 500;
 const ENDINGS = { csv: /\.[ct]sv$/i, json: /\.(?:jsonl?|ndjson)$/i, xml: /\.xml$/i };
+const MARKS = { point: '.', comma: ',' } as const;
+const CSV_KEYS = {
+  skipLines: 'csv.skip.lines',
+  decimalMark: 'csv.decimal.mark',
+  dateOrder: 'csv.date.order',
+  nullValues: 'csv.null.values',
+} as const satisfies Record<string, keyof Config>;
+
+/** Returns the values of the keys that decide which record of a file has which number. */
+export function layoutOf(config: Config): string {
+  const csv = [config['csv.skip.lines'], config['csv.first.row.as.header'] ?? true, config['csv.separator.char']];
+  return [config['input.format'], config['xml.record.element'], ...csv].join();
+}
 
 export function hasKnownEnding(name: string): boolean {
   return Object.values(ENDINGS).some((ending) => ending.test(name));
@@ -42,6 +56,16 @@ export async function* recordsOf(
   reader.end();
 }
 
+/** Returns the SHA-256 of the whole file. */
+export async function hashOf(file: FileHandle, signal: AbortSignal): Promise<string> {
+  const hash = createHash('sha256');
+  for await (const chunk of chunksOf(file, undefined)) {
+    signal.throwIfAborted();
+    hash.update(chunk);
+  }
+  return hash.digest('hex');
+}
+
 function formatOf({ 'input.format': given }: Config, name: string, start: string): string {
   if (given !== 'auto') return given;
   const byEnding = Object.entries(ENDINGS).find(([, ending]) => ending.test(name))?.[0];
@@ -49,9 +73,18 @@ function formatOf({ 'input.format': given }: Config, name: string, start: string
 }
 
 function csvReader({ config, formats, schema }: Reading): LineReader {
-  const { 'csv.first.row.as.header': hasHeader, 'csv.separator.char': code, 'csv.skip.lines': skipLines } = config;
+  const { 'csv.first.row.as.header': hasHeader, 'csv.separator.char': code, 'csv.decimal.mark': mark } = config;
   if (schema !== undefined && hasHeader === undefined) throw new DataError(SAY_HEADER);
-  return formats.csv({ schema, hasHeader, skipLines, separator: code === undefined ? undefined : String.fromCharCode(code) });
+  return formats.csv({
+    schema,
+    hasHeader,
+    separator: code === undefined ? undefined : String.fromCharCode(code),
+    skipLines: config['csv.skip.lines'],
+    decimalMark: mark && MARKS[mark],
+    dateOrder: config['csv.date.order'],
+    nullValues: config['csv.null.values'],
+    optionNames: CSV_KEYS,
+  });
 }
 
 async function* chunksOf(file: FileHandle, onBytes: ((bytes: Buffer) => void) | undefined): AsyncGenerator<Buffer> {

@@ -4,6 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
+import { join } from 'node:path';
 import {
   ConnectorError,
   type Data,
@@ -18,7 +19,7 @@ import {
   type Struct,
 } from 'flotilla/connect';
 import { type Arrival, Folder, stampOf } from './folder.ts';
-import { type Reading, recordsOf } from './records.ts';
+import { hashOf, layoutOf, type Reading, recordsOf } from './records.ts';
 import { parseSchema } from './schema.ts';
 import { type Config, configProblems, SETTINGS } from './settings.ts';
 
@@ -28,12 +29,16 @@ type Place = {
   readonly hash: string;
   /** How many of its records are stored. */
   readonly records: number;
-  /** Set when all are. */
+  /** Set until all are: how they were counted. */
+  readonly layout?: string;
+  /** Both are set when all are. */
   readonly stamp?: string;
+  readonly ctimeMs?: number;
 };
 
 /** This many files share a transaction before they are cleaned up. */
 const FILES_AT_ONCE = 100;
+const MAX_NAMED = 3;
 const spoolDir = (name: string) => `com.github.jcustenborder.kafka.connect.spooldir.SpoolDir${name}SourceConnector`;
 
 export const folderSource = defineSource({
@@ -44,6 +49,9 @@ export const folderSource = defineSource({
   guarantee: 'exactly-once',
   check: configProblems,
   validate: (context) => new Folder(context).check().then(() => []),
+  // Two connectors that remove the same files would each get only some of them.
+  claims: ({ 'cleanup.policy': policy, 'input.path': path, 'input.file.pattern': pattern }) =>
+    policy === 'NONE' ? [] : [{ key: 'input.path', what: `the files ${pattern ? `that match ${pattern} ` : ''}in ${join(path, '.')}` }],
   checkOffset: ({ fileName }, { hash, records }) =>
     typeof fileName === 'string' && typeof hash === 'string' && Number.isSafeInteger(records)
       ? undefined
@@ -56,6 +64,7 @@ export const folderSource = defineSource({
       for (; ; await sleep(config['empty.poll.wait.ms'])) {
         const ready = await spool.folder.ready();
         for (let at = 0; at < ready.length; at += FILES_AT_ONCE) yield* spool.take(ready.slice(at, at + FILES_AT_ONCE));
+        await spool.warnOfUnreadFiles();
       }
     } catch (error) {
       throw fileError((error as NodeJS.ErrnoException).path ?? config['input.path'], error);
@@ -71,6 +80,9 @@ class Spool {
   readonly #keySchemas = new WeakMap<Schema, Schema>();
   /** The offsets that have changed since the task started. Null hides one that was stored then. */
   readonly #places = new Map<string, Place | null>();
+  /** The names of the files that are stored in part. */
+  readonly #unfinished = new Set<string>();
+  #lastRefusal: { readonly name: string; readonly reason: string } | undefined;
 
   constructor(context: SourceContext<Config>, reading: Reading) {
     const { 'key.schema': keySchema, 'key.fields': keyFields } = context.config;
@@ -78,6 +90,8 @@ class Spool {
     this.#context = context;
     this.#reading = reading;
     this.#keyFields = parseSchema(keySchema)?.fields?.map(({ name }) => name) ?? keyFields;
+    for (const { partition, offset } of context.offsets())
+      if (offset['stamp'] === undefined) this.#unfinished.add(String(partition['fileName']));
   }
 
   async *take(arrivals: readonly Arrival[]): AsyncGenerator<SourceBatch> {
@@ -95,6 +109,27 @@ class Spool {
     if (failure !== undefined) throw failure;
   }
 
+  /** The folders are the memory, so a warning outlasts a restart, and ends when the user has dealt with its files. */
+  async warnOfUnreadFiles(): Promise<void> {
+    const { config, warn } = this.#context;
+    const { unknown } = this.folder;
+    const advice = 'Save them as CSV, JSON or XML, or set input.file.pattern.';
+    warn('unknown', unknown.length === 0 ? undefined : `Files with an unknown ending are not read: ${listed(unknown)}. ${advice}`);
+    const gone = [...this.#unfinished].filter((name) => !this.folder.has(name));
+    warn(
+      'gone',
+      gone.length === 0 ? undefined : `Files are stored in part, and are gone: ${listed(gone)}. Put them back, or remove their offsets.`,
+    );
+    if (config['halt.on.error']) return;
+    const last = this.#lastRefusal;
+    const bad = (await this.folder.refused()) ?? (last === undefined ? [] : [last.name]);
+    const reason = last !== undefined && bad.includes(last.name) ? `${last.name}: ${last.reason}` : "The worker's log says why.";
+    warn(
+      'refused',
+      bad.length === 0 ? undefined : `Bad files are in error.path: ${listed(bad)}. Correct them, and move them back. ${reason}`,
+    );
+  }
+
   async *#untilStored(): AsyncGenerator<SourceBatch> {
     const stored = Promise.withResolvers<void>();
     yield { records: [], onStored: stored.resolve };
@@ -102,26 +137,46 @@ class Spool {
   }
 
   async *#read(arrival: Arrival): AsyncGenerator<SourceBatch> {
-    const { name, stamp } = arrival;
+    const { name, stamp, ctimeMs } = arrival;
+    const layout = layoutOf(this.#context.config);
     const file = await this.folder.open(arrival);
     if (file === undefined) return;
+    const { signal } = this.#context;
+    // A worker that is stuck does not ask for the next batch, so `finally` may come late or never.
+    const close = () => file.close().catch(() => {});
+    signal.addEventListener('abort', close, { once: true });
+    const isUnchanged = async () => stampOf(await file.stat()) === stamp;
     try {
+      const place = this.#placeOf(name);
+      // A finished file is not checked again, because it need not fit today's keys.
+      if (place?.stamp !== undefined && place.hash === (await hashOf(file, signal)))
+        return yield this.#batch(arrival, [], { ...place, stamp, ctimeMs });
       const hash = await this.#check(arrival, file);
       if (hash === undefined) return;
-      const place = this.#placeOf(name);
-      const stored = place?.hash === hash ? place.records : 0;
-      if (place !== undefined && place.hash !== hash && place.stamp === undefined)
-        this.#context.log.warn('folder.file-changed', { file: name });
+      const stored = place?.hash === hash && (place.layout ?? layout) === layout ? place.records : 0;
+      if (place !== undefined && place.hash !== hash && place.stamp === undefined) this.#warnOfChange(name, place);
       let records = 0;
       for await (const batch of recordsOf(this.#reading, name, file)) {
+        // A file that is cut meanwhile may end in half a record.
+        if (!(await isUnchanged())) return;
         const fresh = batch.slice(Math.max(0, stored - records));
         records += batch.length;
-        if (fresh.length > 0) yield this.#batch(arrival, fresh, { hash, records });
+        if (fresh.length > 0) yield this.#batch(arrival, fresh, { hash, records, layout });
       }
-      if (stampOf(await file.stat()) === stamp) yield this.#batch(arrival, [], { hash, records, stamp });
+      if (await isUnchanged()) yield this.#batch(arrival, [], { hash, records, stamp, ctimeMs });
+    } catch (error) {
+      if (!(error instanceof DataError) || (await isUnchanged())) throw error;
     } finally {
-      await file.close();
+      signal.removeEventListener('abort', close);
+      await close();
     }
+  }
+
+  #warnOfChange(name: string, { records }: Place): void {
+    const { log, warn } = this.#context;
+    const advice = 'Give each file its own name, and rename it into the folder when it is complete.';
+    log.warn('folder.file-changed', { file: name });
+    warn('changed', `${name} changed after ${records} of its records were stored, so it was read again from its beginning. ${advice}`);
   }
 
   /** Returns the file's hash, or undefined if the file is bad or has changed. */
@@ -145,7 +200,9 @@ class Spool {
       throw new ConnectorError(
         `${arrival.name}: ${problem.message} Correct or remove the file, and restart the task. Or set halt.on.error=false.`,
       );
-    if (await this.folder.remove(arrival, 'error.path')) log.warn('folder.file-refused', { file: arrival.name, reason: problem.message });
+    if (!(await this.folder.remove(arrival, 'error.path'))) return undefined;
+    this.#lastRefusal = { name: arrival.name, reason: problem.message };
+    log.warn('folder.file-refused', { file: arrival.name, reason: problem.message });
     return undefined;
   }
 
@@ -160,6 +217,8 @@ class Spool {
     const partition = { fileName: name };
     if (offset === null && this.#context.offset(partition) === undefined) this.#places.delete(name);
     else this.#places.set(name, offset);
+    if (offset !== null && offset.stamp === undefined) this.#unfinished.add(name);
+    else this.#unfinished.delete(name);
     const { topic } = this.#context.config;
     const headers = Object.freeze([Object.freeze({ key: 'file.name', value: name })]);
     const records = all.map((data) => ({ topic, ...this.#keyOf(data), valueSchema: data.schema, value: data.value, headers }));
@@ -178,11 +237,16 @@ class Spool {
     return { key, keySchema: schema && this.#keySchemas.get(schema) };
   }
 
-  #isDone({ name, stamp }: Arrival): boolean {
-    return this.#placeOf(name)?.stamp === stamp;
+  #isDone({ name, stamp, ctimeMs }: Arrival): boolean {
+    const place = this.#placeOf(name);
+    return place?.stamp === stamp && place.ctimeMs === ctimeMs;
   }
 
   #placeOf(name: string): Place | undefined {
     return this.#places.has(name) ? (this.#places.get(name) ?? undefined) : (this.#context.offset({ fileName: name }) as Place | undefined);
   }
+}
+
+function listed(names: readonly string[]): string {
+  return names.slice(0, MAX_NAMED).join(', ') + (names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '');
 }

@@ -10,6 +10,16 @@ import { parseDate } from './times.ts';
 import { acceptsNull, JSON_TYPE, required, STRING, type Type, type UnionType } from './types.ts';
 
 export type DecimalMark = '.' | ',';
+export type DateOrder = 'DMY' | 'MDY';
+
+export interface CellOptions {
+  /** Whether `1.234` may mean 1234, as in a file with semicolons. Default: false. */
+  readonly hasDoubtfulPoints?: boolean | undefined;
+  /** For dates that end with the year. Default: only `31.1.2026` is read. */
+  readonly dateOrder?: DateOrder | undefined;
+  /** What the user calls the options, for advice. One that the user cannot set has no name. */
+  readonly optionNames?: { readonly decimalMark?: string; readonly dateOrder?: string } | undefined;
+}
 
 const BOOLEANS = new Map(Object.entries({ true: true, yes: true, 1: true, false: false, no: false, 0: false }));
 const NOT_FINITE = /^(?:NaN|-?Infinity)$/;
@@ -18,18 +28,16 @@ const GROUPED = /^([+-]?[1-9]\d{0,2}([.,' \u00a0\u202f’])\d{3}(?:\2\d{3})*)(?:
 /** Excel saves a number of twelve or more digits like this. */
 const SHORTENED = /^-?\d[.,]\d{1,5}E\+(?:1[1-9]|[2-9]\d)$/;
 const YEAR_FIRST = /^(\d{4})([-/.])(\d\d?)\2(\d\d?)(?!\d)/;
-const DAY_FIRST = /^(\d\d?)\.(\d\d?)\.(\d{4})(?!\d)/;
-const YEAR_LAST = /^\d\d?[-/]\d\d?[-/]\d{2,4}(?!\d)/;
+const YEAR_LAST = /^(\d\d?)([-/.])(\d\d?)\2(\d{4}|\d\d)(?!\d)/;
 
 /** Reads the cells of one file. It learns the file's decimal mark from the first number that shows it. */
 export class CellReader {
   #mark: DecimalMark | undefined;
-  readonly #hasDoubtfulPoints: boolean;
+  readonly #options: CellOptions;
 
-  /** @param hasDoubtfulPoints whether `1.234` may mean 1234, as in a file with semicolons */
-  constructor(mark?: DecimalMark, hasDoubtfulPoints = false) {
+  constructor(mark?: DecimalMark, options: CellOptions = {}) {
     this.#mark = mark;
-    this.#hasDoubtfulPoints = hasDoubtfulPoints;
+    this.#options = options;
   }
 
   /** Returns JSON for `fromJson`, or a `Mismatch`. An empty cell is null, or undefined if the type has no null and is not text. */
@@ -45,7 +53,7 @@ export class CellReader {
         return BOOLEANS.get(text.toLowerCase()) ?? unexpected(type, text, 'true or false');
       case 'date':
       case 'timestamp':
-        return dated(type, text);
+        return dated(type, text, this.#options);
       case 'struct':
       case 'array':
       case 'map':
@@ -85,8 +93,11 @@ export class CellReader {
   #withPoint(text: string): string | Mismatch {
     const [, whole, between, mark, fraction] = GROUPED.exec(text) ?? [];
     const hasOneMark = (between === '.' || between === ',') && mark === undefined && text.indexOf(between) === text.lastIndexOf(between);
-    if (hasOneMark && this.#mark === undefined && (between === ',' || this.#hasDoubtfulPoints))
-      return new Mismatch(`the mark in ${quoted(text)} may separate thousands or a fraction. Give decimalMark: point or comma`);
+    if (hasOneMark && this.#mark === undefined && (between === ',' || this.#options.hasDoubtfulPoints)) {
+      const option = this.#options.optionNames?.decimalMark;
+      const advice = option === undefined ? 'Use no mark but a decimal point' : `Give ${option}: point or comma`;
+      return new Mismatch(`the mark in ${quoted(text)} may separate thousands or a fraction. ${advice}`);
+    }
     const isGrouped = whole !== undefined && !(hasOneMark && between === (this.#mark ?? '.'));
     const used = (isGrouped ? mark : /^[+-]?\d*([.,])\d+(?:e[+-]?\d+)?$/i.exec(text)?.[1]) as DecimalMark | undefined;
     this.#mark ??= used;
@@ -121,13 +132,18 @@ export function cellTypeOf(type: Type, isColumn = false): Type {
   }
 }
 
-function dated(type: Type, text: string): string | Mismatch {
-  if (YEAR_LAST.test(text))
-    return new Mismatch(`in dates like ${quoted(text)}, the day or the month may come first. Write the year first: 2026-01-31`);
+function dated(type: Type, text: string, { dateOrder, optionNames }: CellOptions): string | Mismatch {
+  const [, first = '', mark, second = '', lastYear = ''] = YEAR_LAST.exec(text) ?? [];
+  if (lastYear.length === 2) return new Mismatch(`in dates like ${quoted(text)}, the century is missing. Write them as 2026-01-31`);
+  if (mark !== undefined && mark !== '.' && dateOrder === undefined) {
+    const option = optionNames?.dateOrder;
+    const advice = option === undefined ? 'Write the year first: 2026-01-31' : `Give ${option}: DMY or MDY`;
+    return new Mismatch(`in dates like ${quoted(text)}, the day or the month may come first. ${advice}`);
+  }
   const iso = (year: string, month: string, day: string) => `${year}-${month.padStart(2, '0')}-${day.padStart(2, '0')}`;
   const written = text
     .replace(YEAR_FIRST, (_, year: string, __, month: string, day: string) => iso(year, month, day))
-    .replace(DAY_FIRST, (_, day: string, month: string, year: string) => iso(year, month, day));
+    .replace(YEAR_LAST, () => (dateOrder === 'MDY' ? iso(lastYear, first, second) : iso(lastYear, second, first)));
   if (type.kind === 'timestamp') return written.replace(' ', 'T');
   // Digits alone may be a spreadsheet's serial number.
   return parseDate(written) === undefined ? unexpected(type, text) : written;

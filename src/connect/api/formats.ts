@@ -18,6 +18,14 @@ export interface CsvOptions {
   readonly skipLines?: number | undefined;
   /** With false, the columns are the fields of `schema`. Default: true. */
   readonly hasHeader?: boolean | undefined;
+  /** Default: the mark that the file's numbers show. */
+  readonly decimalMark?: '.' | ',' | undefined;
+  /** For dates that end with the year. Default: only `31.1.2026` is read. */
+  readonly dateOrder?: 'DMY' | 'MDY' | undefined;
+  /** The cells that stand for null in an optional column, such as `N/A`. Default: none. */
+  readonly nullValues?: readonly string[] | undefined;
+  /** The connector's keys for these options, which errors then advise. Default: errors name `skipLines` and `decimalMark`. */
+  readonly optionNames?: Readonly<Record<'skipLines' | 'decimalMark' | 'dateOrder' | 'nullValues', string>> | undefined;
 }
 
 /** Reads the values of one Avro schema. */

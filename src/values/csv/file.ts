@@ -1,16 +1,26 @@
 /** A CSV file as people save it: the first row names the columns, and commas, semicolons, tabs or bars separate the cells. */
 import { many, quoted } from '../../base/format-value.ts';
 import { Mismatch, within } from '../../schema/mismatch.ts';
-import { CellReader, type DecimalMark, fieldFinder } from '../cells.ts';
+import { type CellOptions, CellReader, type DateOrder, type DecimalMark, fieldFinder } from '../cells.ts';
 import { ValueError } from '../errors.ts';
-import { type Field, put, required, STRING, type Type } from '../types.ts';
+import { acceptsNull, type Field, put, required, STRING, type Type } from '../types.ts';
 import { badCsv, type Cell, RowSplitter } from './rows.ts';
+
+type OptionNames = CellOptions['optionNames'] & { readonly skipLines: string; readonly nullValues?: string };
+
+const PARAMETERS: OptionNames = { skipLines: 'skipLines', decimalMark: 'decimalMark' };
 
 export interface CsvOptions {
   /** The lines above the column names, such as a title. Default: 0. */
   readonly skipLines?: number | undefined;
   /** Default: the mark that the file's numbers show. */
   readonly decimalMark?: DecimalMark | undefined;
+  /** For dates that end with the year. Default: only `31.1.2026` is read. */
+  readonly dateOrder?: DateOrder | undefined;
+  /** The cells that stand for null where a column may be null, such as `N/A`. Default: none. */
+  readonly nullValues?: readonly string[] | undefined;
+  /** What the user calls the options, for advice. Default: the parameters of the REST API. */
+  readonly optionNames?: OptionNames | undefined;
   /** Default: the one that the first row shows. */
   readonly separator?: string | undefined;
   /** The columns of a file whose first row is data. */
@@ -81,10 +91,24 @@ export class CsvFile {
 
   /** Returns one cell as JSON, or undefined if it is empty and its type has no null. Throws a `ValueError`. */
   cell(type: Type, cell: Cell, column: string): unknown {
-    this.#cellReader ??= new CellReader(this.#options.decimalMark, this.#separator === ';');
+    if (this.isNullValue(cell) && acceptsNull(type)) return null;
+    const { decimalMark, dateOrder, optionNames = PARAMETERS } = this.#options;
+    this.#cellReader ??= new CellReader(decimalMark, { hasDoubtfulPoints: this.#separator === ';', dateOrder, optionNames });
     const json = this.#cellReader.read(type, cell ?? '');
-    if (json instanceof Mismatch) throw new ValueError(within(column, json));
-    return json;
+    if (!(json instanceof Mismatch)) return json;
+    const mayMeanNull = optionNames.nullValues !== undefined && acceptsNull(type) && !/\p{Nd}/u.test(cell ?? '');
+    const mismatch = mayMeanNull ? new Mismatch(`${json.reason}. If that means null, add it to ${optionNames.nullValues}`) : json;
+    throw new ValueError(within(column, mismatch));
+  }
+
+  /** Whether the cell is one of `nullValues`. */
+  isNullValue(cell: Cell): boolean {
+    return cell !== null && this.#options.nullValues?.includes(cell.trim()) === true;
+  }
+
+  /** The sentence for a first row that may be no row of names. */
+  get titleAdvice(): string {
+    return `If the first row is a title, remove it or skip it with ${(this.#options.optionNames ?? PARAMETERS).skipLines}.`;
   }
 
   #namesOf(cells: readonly Cell[]): readonly string[] {
@@ -92,7 +116,7 @@ export class CsvFile {
     while (names.length > 1 && names.at(-1) === '') names.pop();
     const seen = new Set<string>();
     const twice = names.find((name) => seen.size === seen.add(name).size);
-    if (twice === '') throw badCsv(`The first row has several columns without a name. ${TITLE_ADVICE}`);
+    if (twice === '') throw badCsv(`The first row has several columns without a name. ${this.titleAdvice}`);
     if (twice !== undefined) throw badCsv(`The first row names the column ${quoted(twice)} twice. Give each column its own name.`);
     return names;
   }
@@ -101,13 +125,11 @@ export class CsvFile {
     const used = cells.findLastIndex((cell) => cell !== null) + 1;
     if (cells.length >= names.length && used <= names.length && cells.length <= this.#width) return cells.slice(0, names.length);
     const count = used > names.length ? used : cells.length;
-    const tooMany = names.length === 1 ? TITLE_ADVICE : `Quote cells with ${quoted(this.#separator ?? '')}. ${TITLE_ADVICE}`;
+    const tooMany = names.length === 1 ? this.titleAdvice : `Quote cells with ${quoted(this.#separator ?? '')}. ${this.titleAdvice}`;
     const advice = count < names.length ? 'Give each row all its cells, also the empty ones.' : tooMany;
     throw badCsv(`${what} has ${many(count, 'cell')}, and the first row has ${names.length}. ${advice}`);
   }
 }
-
-const TITLE_ADVICE = 'If the first row is a title, remove it or skip it with skipLines.';
 
 /** Spreadsheets write a semicolon in countries where the comma is the decimal mark. A name may then have a comma without quotes. */
 function separatorOf(line: string): string {

@@ -1,5 +1,6 @@
 /** Implements `FileFormats`. */
 import { FlotillaError } from '../../../base/errors.ts';
+import { fieldFinder } from '../../../values/cells.ts';
 import { CsvFile } from '../../../values/csv/file.ts';
 import { ValueError } from '../../../values/errors.ts';
 import { JsonFile } from '../../../values/json/file.ts';
@@ -17,7 +18,10 @@ import { typeOf } from './types.ts';
 const TEXT: Schema = { type: 'string', optional: true };
 
 export const FILE_FORMATS: FileFormats = {
-  ...{ csv, encodingOf, lines: linesOf, avro: avroReaderOf },
+  csv,
+  encodingOf,
+  lines: linesOf,
+  avro: avroReaderOf,
   json(schema) {
     const file = new JsonFile();
     const parse = (text: string) => (schema === undefined ? parseText(text) : fromJson(typeOf(schema), parseText(text), PLAIN));
@@ -30,17 +34,21 @@ export const FILE_FORMATS: FileFormats = {
   },
 };
 
-function csv({ schema, separator, skipLines, hasHeader = true }: CsvOptions): LineReader {
-  const file = new CsvFile({ separator, skipLines, names: hasHeader ? undefined : schema?.fields?.map(({ name }) => name) });
+function csv({ schema, hasHeader = true, ...options }: CsvOptions): LineReader {
+  const file = new CsvFile({ ...options, names: hasHeader ? undefined : schema?.fields?.map(({ name }) => name) });
+  const findField = fieldFinder(new Map(schema?.fields?.map((field) => [field.name, field])));
   let asText: Schema | undefined;
   return reader(file, (line) => {
     const cells = file.take(line);
     if (cells === undefined) return [];
-    if (schema !== undefined) return [{ schema, value: fromJson(typeOf(schema), file.toJson(typeOf(schema), cells), PLAIN) as Value }];
     const names = file.names ?? [];
+    if (schema !== undefined && !names.some(findField))
+      throw new DataError(`The first row names no field of the schema. ${file.titleAdvice}`);
+    if (schema !== undefined) return [{ schema, value: fromJson(typeOf(schema), file.toJson(typeOf(schema), cells), PLAIN) as Value }];
     asText ??= { type: 'struct', fields: names.map((name) => ({ name, schema: TEXT })) };
     // Some programs quote every cell, so an empty one is null with or without quotes.
-    return [{ schema: asText, value: Object.fromEntries(names.map((name, at) => [name, cells[at] || null])) }];
+    const textOf = (cell: string | null = null) => (cell === '' || file.isNullValue(cell) ? null : cell);
+    return [{ schema: asText, value: Object.fromEntries(names.map((name, at) => [name, textOf(cells[at])])) }];
   });
 }
 

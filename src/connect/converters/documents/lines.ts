@@ -17,12 +17,17 @@ export function encodingOf(head: Uint8Array, fallback: string): string {
 export async function* linesOf(chunks: AsyncIterable<Uint8Array>, encoding: string): AsyncGenerator<string[]> {
   const decoder = new TextDecoder(encoding, { fatal: true });
   const decode = (chunk?: Uint8Array) => {
+    let text: string;
     try {
-      const text = decoder.decode(chunk, { stream: chunk !== undefined });
-      // UTF-16 without a mark is often valid UTF-8.
-      if (!text.includes('\0')) return text;
-    } catch {}
-    throw new DataError(`The file is not text in ${decoder.encoding}. Save it as UTF-8, or set file.charset, for example to windows-1252.`);
+      text = decoder.decode(chunk, { stream: chunk !== undefined });
+    } catch {
+      throw new DataError(
+        `The file is not text in ${decoder.encoding}. Save it as UTF-8, or set file.charset, for example to windows-1252.`,
+      );
+    }
+    // UTF-16 without a mark is often valid UTF-8.
+    if (text.includes('\0')) throw new DataError('The file has the character NUL. Remove it, or set file.charset if the file is UTF-16.');
+    return text;
   };
   let [rest, endsInCr] = ['', false];
   for await (const chunk of chunks) {
