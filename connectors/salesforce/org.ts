@@ -5,9 +5,11 @@ import {
   type Context,
   describeAnswer,
   type HttpAnswer,
+  LoginError,
   OutageError,
   parseExact,
   retryAfterMs,
+  type Struct,
 } from 'flotilla/connect';
 import { grantOf, privateKeyOf, type SharedConfig, secretKeyOf } from './settings.ts';
 
@@ -15,7 +17,22 @@ export interface Login {
   readonly token: string;
   readonly instanceUrl: string;
   readonly orgId: string;
+  /** By Salesforce's clock. */
+  readonly atMs: number;
 }
+
+interface Page {
+  readonly records: readonly Struct[];
+  readonly nextRecordsUrl?: string;
+}
+
+/** A query that selects fewer records may pass. */
+export class QueryTooLarge extends OutageError {}
+
+export const API = '/services/data/v62.0';
+export const ID = /^[A-Za-z\d]{15,18}$/;
+/** The other three characters of a long id are a checksum. */
+const SHORT_ID = 15;
 
 /** A query may run for two minutes. */
 const TIMEOUT_MS = 130_000;
@@ -25,16 +42,25 @@ const LIMIT_WAIT_MS = 600_000;
 const MAX_URL = 12_000;
 const MAX_DEPTH = 100;
 const NOT_JSON = {};
-const PASSING = /^(?:INVALID_QUERY_LOCATOR|QUERY_TIMEOUT|SERVER_UNAVAILABLE|UNABLE_TO_LOCK_ROW)$/;
+const PASSING = /^(?:INVALID_QUERY_LOCATOR|SERVER_UNAVAILABLE|UNABLE_TO_LOCK_ROW)$/;
+const TOO_LARGE = /^(?:QUERY_TIMEOUT|OPERATION_TOO_LARGE)$/;
 
 export class Org {
   readonly place: string;
   readonly #context: Context<SharedConfig>;
   #login: Login | undefined;
+  #id: string | undefined;
 
-  constructor(context: Context<SharedConfig>) {
+  /** `id` is the org that the stored offset is from. Each login must lead there. Default: the org of the first login. */
+  constructor(context: Context<SharedConfig>, id?: string) {
+    this.#id = id;
     this.#context = context;
     this.place = `Salesforce at ${new URL(context.config['salesforce.instance']).host}`;
+  }
+
+  /** Empty before the first login. */
+  get id(): string {
+    return this.#id ?? '';
   }
 
   async logIn(): Promise<Login> {
@@ -44,7 +70,9 @@ export class Org {
     const answer = await http({ method: 'POST', url, headers, body: String(new URLSearchParams(await this.#form())) });
     const { access_token: token, instance_url: instanceUrl, id, error = '' } = jsonOf(answer) as Record<string, string | undefined>;
     if (answer.status === 200 && token && instanceUrl) {
-      this.#login = { token, instanceUrl, orgId: id?.split('/').at(-2) ?? token.split('!')[0] ?? '' };
+      const orgId = id?.split('/').at(-2) ?? token.split('!')[0] ?? '';
+      this.#checkId(orgId);
+      this.#login = { token, instanceUrl, orgId, atMs: this.#timeOf(answer) };
       return this.#login;
     }
     const text = `${this.place} answered the login with ${answer.status === 200 ? 'no token' : describeAnswer(answer)}.`;
@@ -57,7 +85,16 @@ export class Org {
           : error
             ? secretKeyOf(config)
             : 'salesforce.instance';
-    throw new ConnectorError(`${text} Check ${key}, and that the connected app allows ${grantOf(config)}.`, { key });
+    throw new LoginError(`${text} Check ${key}, and that the connected app allows ${grantOf(config)}.`, { key });
+  }
+
+  /** Yields the pages of a query's result. @throws QueryTooLarge; as {@link get} does */
+  async *query(resource: string, query: string, key: string): AsyncGenerator<readonly Struct[]> {
+    for (let path: string | undefined = `${resource}?q=${encodeURIComponent(query)}`; path?.startsWith('/'); ) {
+      const page: Page = (await this.get<Page>(path, key)).json;
+      yield page.records;
+      path = page.nextRecordsUrl;
+    }
   }
 
   /** Returns the JSON at a path, and the time by Salesforce's clock. `key` is to blame for a refusal. It logs in whenever it has to. */
@@ -65,21 +102,33 @@ export class Org {
     const { clock } = this.#context;
     let { answer, status, json } = await this.#send(this.#login ?? (await this.logIn()), path);
     if (status === 401) ({ answer, status, json } = await this.#send(await this.logIn(), path));
-    if (status === 200 && json !== NOT_JSON)
-      return { json: json as Result, nowMs: Date.parse(answer.headers['date'] ?? '') || clock.wallMs() };
+    if (status === 200 && json !== NOT_JSON) return { json: json as Result, nowMs: this.#timeOf(answer) };
     const { errorCode = '', message = '' } = Array.isArray(json) ? json[0] : {};
     const text = `${this.place} answered ${errorCode ? `${errorCode}: ${message.slice(-500).replace(/\s+/g, ' ').replace(/\.$/, '')}` : describeAnswer(answer)}.`;
+    if (TOO_LARGE.test(errorCode)) throw new QueryTooLarge(text);
     if (errorCode === 'REQUEST_LIMIT_EXCEEDED') throw new OutageError(text, { retryAfterMs: LIMIT_WAIT_MS });
     if (status >= 500 || status === 429 || status === 200 || PASSING.test(errorCode))
       throw new OutageError(text, { retryAfterMs: retryAfterMs(answer, clock.wallMs()) });
     throw new ConnectorError(`${text} Check ${key}, and the user's permissions.`, { key });
   }
 
+  #checkId(id: string): void {
+    this.#id ??= id;
+    if (this.#id.slice(0, SHORT_ID) === id.slice(0, SHORT_ID)) return;
+    const advice = 'Correct the login. To read the new org, as after the refresh of a sandbox, stop the connector and reset its offsets.';
+    throw new ConnectorError(`${this.place} is now the org ${id}, and the connector has read ${this.#id}. ${advice}`);
+  }
+
+  #timeOf({ headers }: HttpAnswer): number {
+    return Date.parse(headers['date'] ?? '') || this.#context.clock.wallMs();
+  }
+
   /** A query with hundreds of fields is too long for a URL, but not for one within a composite request. */
   async #send({ token, instanceUrl }: Login, path: string): Promise<{ answer: HttpAnswer; status: number; json: unknown }> {
     const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json', 'accept-encoding': 'gzip' };
     const composite = path.length > MAX_URL && {
-      ...{ method: 'POST', url: instanceUrl + path.replace(/[^/]*\?.*/, 'composite') },
+      method: 'POST',
+      url: instanceUrl + path.replace(/[^/]*\?.*/, 'composite'),
       body: JSON.stringify({ compositeRequest: [{ method: 'GET', url: path, referenceId: 'query' }] }),
     };
     const answer = await this.#context.http({ url: instanceUrl + path, ...composite, headers, timeoutMs: TIMEOUT_MS });

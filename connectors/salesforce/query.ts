@@ -7,13 +7,15 @@ import {
   ignored,
   JsonNumber,
   LOGICAL,
+  OutageError,
   type Schema,
   type Settings,
   type SourceBatch,
   type SourceContext,
+  type Struct,
   type Value,
 } from 'flotilla/connect';
-import { Org } from './org.ts';
+import { API, ID, Org, QueryTooLarge } from './org.ts';
 import { loginProblems, nameProblem, SHARED, TESTED, topicOf } from './settings.ts';
 
 const SETTINGS = {
@@ -57,14 +59,9 @@ const SETTINGS = {
 } as const satisfies Settings;
 
 type Config = ConfigOf<typeof SETTINGS>;
-/** The offset of `{ object }`: the last record that was read. */
-type Place = { readonly time: string; readonly id: string };
-type Row = Readonly<Record<string, Value>>;
-
-interface Page {
-  readonly records: readonly Row[];
-  readonly nextRecordsUrl?: string;
-}
+/** The offset of `{ object }`: the last record that was read. With an empty id, all records before the time were read. */
+type Place = { readonly time: string; readonly id: string; readonly org?: string };
+type Described = Awaited<ReturnType<typeof describe>>;
 
 interface Reader {
   readonly schema: Schema;
@@ -74,7 +71,10 @@ interface Reader {
 const TEXT: Reader = { schema: { type: 'string' }, read: (json: Value) => (json instanceof JsonNumber ? json.text : String(json)) };
 const DOUBLE: Reader = { schema: { type: 'double' }, read: (json: Value) => Number(TEXT.read(json as never)) };
 const READERS: Readonly<Record<string, Reader>> = {
-  ...{ double: DOUBLE, currency: DOUBLE, percent: DOUBLE, int: { ...DOUBLE, schema: { type: 'int32' } } },
+  double: DOUBLE,
+  currency: DOUBLE,
+  percent: DOUBLE,
+  int: { ...DOUBLE, schema: { type: 'int32' } },
   boolean: { schema: { type: 'boolean' }, read: (json: boolean) => json },
   long: { schema: { type: 'int64' }, read: (json: number | JsonNumber) => (json instanceof JsonNumber ? BigInt(json.text) : json) },
   date: { schema: { type: 'int32', name: LOGICAL.date, version: 1 }, read: (text: string) => Date.parse(text) / 86_400_000 },
@@ -85,7 +85,9 @@ const READERS: Readonly<Record<string, Reader>> = {
 const LEFT_OUT = /^(?:address|location|base64|complexvalue)$/;
 /** The first that the object has. */
 const TIMES = ['SystemModstamp', 'LastModifiedDate', 'CreatedDate'];
-const ID = /^[A-Za-z\d]{15,18}$/;
+/** A timeout costs two minutes, so a span doubles only after this many queries have passed. */
+const PASSES_TO_GROW = 3;
+const TOO_LARGE_WAIT_MS = 600_000;
 
 export const salesforceQuerySource = defineSource({
   name: 'salesforce-query-source',
@@ -102,44 +104,78 @@ export const salesforceQuerySource = defineSource({
     typeof object === 'string' && Date.parse(String(time)) >= 0 && (id === '' || ID.test(String(id)))
       ? undefined
       : 'The partition needs the `object`, and the offset a `time` in ISO 8601 and an `id`, which may be empty.',
-  read: poll,
+  read: (context) => new Poller(context).read(),
 });
 
-async function* poll(context: SourceContext<Config>): AsyncGenerator<SourceBatch> {
-  const { config, retry, sleep } = context;
-  const org = new Org(context);
-  const partition = { object: config['salesforce.object'] };
-  let place = (context.offset(partition) as Place | undefined) ?? { time: config['salesforce.since'], id: '' };
-  for (; ; await sleep(config['poll.interval.ms'])) {
-    const { name, fields, time, schema, nowMs } = await retry(() => describe(context, org));
-    const [from, to] = [Date.parse(place.time), nowMs - config['salesforce.delay.ms']].map(
-      (ms) => `${new Date(ms).toISOString().slice(0, 19)}Z`,
-    );
-    const after = `${time} >= ${from}${ID.test(place.id) ? ` AND (${time} > ${from} OR Id > '${place.id}')` : ''}`;
+class Poller {
+  readonly #context: SourceContext<Config>;
+  readonly #partition: Struct;
+  readonly #org: Org;
+  #place: Place;
+
+  constructor(context: SourceContext<Config>) {
+    this.#context = context;
+    this.#partition = { object: context.config['salesforce.object'] };
+    this.#place = (context.offset(this.#partition) as Place | undefined) ?? { time: context.config['salesforce.since'], id: '' };
+    this.#org = new Org(context, this.#place.org);
+  }
+
+  async *read(): AsyncGenerator<SourceBatch> {
+    const { config, retry, sleep } = this.#context;
+    for (; ; await sleep(config['poll.interval.ms'])) yield* this.#poll(await retry(() => describe(this.#context, this.#org)));
+  }
+
+  /** Reads up to now with one query, or in shorter spans if Salesforce finds that too much. Times are in seconds. */
+  async *#poll(object: Described): AsyncGenerator<SourceBatch> {
+    const { config, warn } = this.#context;
+    const end = Math.floor((object.nowMs - config['salesforce.delay.ms']) / 1_000);
+    for (let span = Number.POSITIVE_INFINITY, passes = 0; ; ) {
+      const from = Math.floor(Date.parse(this.#place.time) / 1_000);
+      const to = Math.min(from + span, end);
+      try {
+        yield* this.#readSpan(object, literalOf(from), literalOf(to));
+        if (to === end) return warn('split', undefined);
+        yield { records: [], partition: this.#partition, offset: this.#moveTo(literalOf(to), '') };
+        if (++passes % PASSES_TO_GROW === 0) span *= 2;
+      } catch (error) {
+        if (!(error instanceof QueryTooLarge)) throw error;
+        const advice = 'The changes of a single second are too much. Read fewer fields with salesforce.fields.';
+        if (to - from <= 1) throw new OutageError(`${error.message} ${advice}`, { retryAfterMs: TOO_LARGE_WAIT_MS });
+        span = Math.ceil((to - from) / 2);
+        passes = 0;
+        warn('split', `${error.message} The task reads ${object.name} in shorter spans of time, from ${literalOf(from)} on.`);
+      }
+    }
+  }
+
+  async *#readSpan({ name, fields, time, schema }: Described, from: string, to: string): AsyncGenerator<SourceBatch> {
+    const { config } = this.#context;
+    const { id } = this.#place;
+    const after = `${time} >= ${from}${ID.test(id) ? ` AND (${time} > ${from} OR Id > '${id}')` : ''}`;
     const query = `SELECT ${fields.map((each) => each.name)} FROM ${name} WHERE ${after} AND ${time} < ${to} ORDER BY ${time}, Id`;
     const topic = topicOf(config, name);
+    const structOf = (row: Struct) =>
+      Object.fromEntries(fields.map(({ name, read }) => [name, (row[name] ?? null) === null ? null : read(row[name] as never)]));
     // After an outage the task starts again from its offset, because the next page may have expired.
-    for (let path: string | undefined = `${apiOf(config)}/queryAll?q=${encodeURIComponent(query)}`; path !== undefined; ) {
-      const page: Page = (await org.get<Page>(path, 'salesforce.object')).json;
-      const structOf = (row: Row) =>
-        Object.fromEntries(fields.map(({ name, read }) => [name, (row[name] ?? null) === null ? null : read(row[name] as never)]));
-      const last = page.records.at(-1);
-      if (last !== undefined) place = { time: new Date(String(last[time])).toISOString(), id: String(last['Id']) };
-      const records = page.records.map((row) => ({
-        topic,
-        keySchema: TEXT.schema,
-        key: row['Id'],
-        valueSchema: schema,
-        value: structOf(row),
-      }));
-      yield { records, partition, offset: last && place };
-      path = page.nextRecordsUrl?.startsWith('/') ? page.nextRecordsUrl : undefined;
+    for await (const rows of this.#org.query(`${apiOf(config)}/queryAll`, query, 'salesforce.object')) {
+      const last = rows.at(-1);
+      const records = rows.map((row) => ({ topic, keySchema: TEXT.schema, key: row['Id'], valueSchema: schema, value: structOf(row) }));
+      yield { records, partition: this.#partition, offset: last && this.#moveTo(String(last[time]), String(last['Id'])) };
     }
+  }
+
+  #moveTo(time: string, id: string): Place {
+    this.#place = { time: new Date(time).toISOString(), id, org: this.#org.id };
+    return this.#place;
   }
 }
 
+function literalOf(seconds: number): string {
+  return `${new Date(1_000 * seconds).toISOString().slice(0, 19)}Z`;
+}
+
 function apiOf({ 'salesforce.version': version }: Config): string {
-  return `/services/data/v${version === 'latest' ? '62.0' : version}`;
+  return version === 'latest' ? API : `/services/data/v${version}`;
 }
 
 async function describe({ config }: Context<Config>, org: Org) {
@@ -158,7 +194,8 @@ async function describe({ config }: Context<Config>, org: Org) {
     .filter((field) => config['salesforce.fields'].length === 0 || chosen.has(field))
     .map(({ name, type }) => ({ name, ...(READERS[type] ?? TEXT) }));
   const schema: Schema = {
-    ...{ type: 'struct', name: `io.confluent.salesforce.${json.name}` },
+    type: 'struct',
+    name: `io.confluent.salesforce.${json.name}`,
     fields: fields.map(({ name, schema }) => ({ name, schema: { ...schema, optional: name !== 'Id' } })),
   };
   return { name: json.name, fields, time, schema, nowMs };

@@ -14,31 +14,44 @@ type Row = Record<string, unknown>;
 type Answer = readonly [status: number, body: unknown];
 
 export const ACCOUNT_CHANGES = '/data/AccountChangeEvent';
-const ORG = '00D000000000001AAA';
 const API = /^\/services\/data\/v\d\d\.0/;
 /** The size of a page with long text fields. */
 const PAGE = 200;
 const QUERY =
   /^SELECT ([\w,]+) FROM Account WHERE SystemModstamp >= (\S+Z)(?: AND \(SystemModstamp > \2 OR Id > '(\w+)'\))? AND SystemModstamp < (\S+Z) ORDER BY SystemModstamp, Id$/;
+const BY_IDS = /^SELECT ([\w,]+) FROM Account WHERE Id IN \((.+)\)$/;
 const optional = (name: string, type: unknown) => ({ name, type: ['null', type], default: null });
 const strings = (name: string) => ({ name, type: { type: 'array', items: 'string' } });
+const PERSON_NAME = {
+  type: 'record',
+  name: 'Switchable_PersonName',
+  fields: ['FirstName', 'LastName'].map((name) => optional(name, 'string')),
+};
 export const ACCOUNT_CHANGE = {
-  ...{ type: 'record', name: 'AccountChangeEvent', namespace: 'com.sforce.eventbus' },
+  type: 'record',
+  name: 'AccountChangeEvent',
+  namespace: 'com.sforce.eventbus',
   fields: [
     {
       name: 'ChangeEventHeader',
       type: {
-        ...{ type: 'record', name: 'ChangeEventHeader' },
+        type: 'record',
+        name: 'ChangeEventHeader',
         fields: [
           { name: 'entityName', type: 'string' },
-          { name: 'changeType', type: { type: 'enum', name: 'ChangeType', symbols: ['CREATE', 'UPDATE', 'DELETE', 'GAP_UPDATE'] } },
+          {
+            name: 'changeType',
+            type: { type: 'enum', name: 'ChangeType', symbols: ['CREATE', 'UPDATE', 'DELETE', 'GAP_UPDATE', 'GAP_OVERFLOW'] },
+          },
+          { name: 'commitTimestamp', type: 'long', default: 0 },
           ...['recordIds', 'nulledFields', 'diffFields', 'changedFields'].map(strings),
         ],
       },
     },
-    optional('Name', 'string'),
+    { name: 'Name', type: ['null', 'string', PERSON_NAME], default: null },
     optional('BillingAddress', { type: 'record', name: 'Address', fields: ['Street', 'City'].map((name) => optional(name, 'string')) }),
     optional('LastModifiedDate', 'long'),
+    optional('Description', 'string'),
   ],
 };
 
@@ -49,13 +62,25 @@ export function headerOf(changeType: string, id: string, more: object = {}) {
 const refusal = (status: number, errorCode: string): Answer => [status, [{ errorCode, message: `The request failed with ${errorCode}.` }]];
 
 export class SalesforceMock implements AsyncDisposable {
+  orgId = '00D000000000001AAA';
+  secret = 'secret';
+  /** In maintenance, each request of HTTP gets 503. */
+  isAvailable = true;
+  /** Whether `Account` is selected for Change Data Capture. */
+  isSelected = true;
+  /** A query that selects more rows gets this error. */
+  queryLimit = { rows: Number.POSITIVE_INFINITY, errorCode: 'QUERY_TIMEOUT' };
   readonly tokens = new Set<string>();
   readonly events = new EventsMock((token) => this.tokens.has(token));
   readonly key = generateKeyPairSync('rsa', { modulusLength: 2_048 });
   /** The type of each field. */
   readonly fields: Record<string, string> = {
-    ...{ Id: 'id', IsDeleted: 'boolean', Name: 'string', Description: 'textarea' },
-    ...{ BillingAddress: 'address', SystemModstamp: 'datetime' },
+    Id: 'id',
+    IsDeleted: 'boolean',
+    Name: 'string',
+    Description: 'textarea',
+    BillingAddress: 'address',
+    SystemModstamp: 'datetime',
   };
   readonly accounts = new Map<string, Row>();
   /** The answers to the next requests for a further page. */
@@ -114,6 +139,11 @@ export class SalesforceMock implements AsyncDisposable {
     });
   }
 
+  endSessions(): void {
+    this.tokens.clear();
+    this.events.endSessions();
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     for (const socket of this.#sockets) socket.destroy();
     this.#front.close();
@@ -122,6 +152,7 @@ export class SalesforceMock implements AsyncDisposable {
   }
 
   async #answer({ method, url = '', headers }: IncomingMessage, body: string): Promise<Answer> {
+    if (!this.isAvailable) return refusal(503, 'SERVER_UNAVAILABLE');
     if (url === '/services/oauth2/token') return this.#logIn(Object.fromEntries(new URLSearchParams(body)), `http://${headers.host}`);
     if (!this.tokens.has(headers.authorization?.replace('Bearer ', '') ?? '')) return refusal(401, 'INVALID_SESSION_ID');
     const path = url.replace(API, '');
@@ -143,12 +174,12 @@ export class SalesforceMock implements AsyncDisposable {
     if (form['assertion'] !== undefined) {
       if (!(await jwtVerify(form['assertion'], this.key.publicKey, claims).catch(() => false))) return [400, { error: 'invalid_grant' }];
     } else if (form['client_id'] !== 'app') return [400, { error: 'invalid_client_id' }];
-    else if (form['client_secret'] !== 'secret') return [400, { error: 'invalid_client' }];
+    else if (form['client_secret'] !== this.secret) return [400, { error: 'invalid_client' }];
     else if (form['grant_type'] === 'password' && `${form['username']} ${form['password']}` !== 'ann a&b+TOKEN')
       return [400, { error: 'invalid_grant' }];
-    const access_token = `${ORG}!${randomUUID()}`;
+    const access_token = `${this.orgId}!${randomUUID()}`;
     this.tokens.add(access_token);
-    return [200, { access_token, instance_url, id: `https://login.salesforce.com/id/${ORG}/005000000000001AAA` }];
+    return [200, { access_token, instance_url, id: `https://login.salesforce.com/id/${this.orgId}/005000000000001AAA` }];
   }
 
   #get(url: string): Answer {
@@ -159,12 +190,24 @@ export class SalesforceMock implements AsyncDisposable {
       const [error, rest] = [this.pageErrors.shift(), this.#cursors.get(pathname)];
       return error ? refusal(...error) : rest ? this.#page(rest) : refusal(400, 'INVALID_QUERY_LOCATOR');
     }
-    if (pathname !== '/queryAll') return refusal(404, 'NOT_FOUND');
-    const [, list, from = '', after = '', to = ''] = QUERY.exec(searchParams.get('q') ?? '') ?? [];
+    if (pathname === '/tooling/query') return this.#page(this.isSelected ? [{ Id: '0v8000000000001AAA' }] : []);
+    return pathname === '/queryAll' ? this.#query(searchParams.get('q') ?? '') : refusal(404, 'NOT_FOUND');
+  }
+
+  #query(query: string): Answer {
+    const [, names, ids = ''] = BY_IDS.exec(query) ?? [];
+    const named = [...this.accounts.values()].filter((row) => ids.includes(`'${row['Id']}'`));
+    if (names !== undefined) return this.#select(names, named);
+    const [, list, from = '', after = '', to = ''] = QUERY.exec(query) ?? [];
     if (list === undefined) return refusal(400, 'MALFORMED_QUERY');
     const placeOf = (row: Row) => `${String(row['SystemModstamp']).slice(0, 19)}Z ${row['Id']}`;
     const rows = [...this.accounts.values()].filter((row) => placeOf(row) > `${from} ${after}` && placeOf(row) < to);
     rows.sort((a, b) => (placeOf(a) < placeOf(b) ? -1 : 1));
+    return this.#select(list, rows);
+  }
+
+  #select(list: string, rows: readonly Row[]): Answer {
+    if (rows.length > this.queryLimit.rows) return refusal(400, this.queryLimit.errorCode);
     return this.#page(
       rows.map((row) => ({
         attributes: { type: 'Account' },

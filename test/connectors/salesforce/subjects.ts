@@ -1,6 +1,7 @@
 import { onTestFinished } from 'vitest';
 import { salesforceEventSource, salesforceQuerySource } from '../../../connectors/salesforce/index.ts';
 import { type SourceSubject, WRONG_PASSWORD } from '../faults.ts';
+import type { SourceQuestions } from '../questions.ts';
 import { SalesforceMock } from './mock.ts';
 
 export const PLAIN = { 'value.converter.schemas.enable': false };
@@ -24,6 +25,35 @@ export async function startMock(): Promise<SalesforceMock> {
 export function withSalesforceMock() {
   /** The kit asks for the port first, and each of its tests gets a new org. */
   let current: SalesforceMock;
+  const questions: Omit<SourceQuestions, 'proof'> = {
+    refusal: {
+      begin() {
+        current.isAvailable = false;
+        current.endSessions();
+        return () => {
+          current.isAvailable = true;
+        };
+      },
+    },
+    history: {
+      replace() {
+        current.orgId = '00D000000000002AAA';
+      },
+      fails: /is now the org 00D000000000002AAA.*reset its offsets/,
+    },
+    neighbour: (first) => ({ ...first, config: { ...first.config, 'kafka.topic': 'second' }, topic: 'second' }),
+    values: {},
+    login: () => ({
+      key: 'salesforce.consumer.secret',
+      config: { 'salesforce.consumer.secret': setSecret('old-sesame') },
+      change: () => setSecret('new-sesame'),
+    }),
+  };
+  const setSecret = (secret: string) => {
+    current.secret = secret;
+    current.endSessions();
+    return secret;
+  };
   const shared = {
     async port() {
       current = await startMock();
@@ -36,6 +66,7 @@ export function withSalesforceMock() {
   const eventSource: SourceSubject = {
     source: salesforceEventSource,
     ...shared,
+    questions: { ...questions, proof: { after: { 'salesforce.initial.start': 'latest' } } },
     async prepare(port) {
       const { events } = current;
       events.channel('/event/Shipment__e');
@@ -48,6 +79,7 @@ export function withSalesforceMock() {
   const querySource: SourceSubject = {
     source: salesforceQuerySource,
     ...shared,
+    questions: { ...questions, proof: { after: { 'salesforce.fields': 'Name,Description', 'salesforce.since': '2030-01-01' } } },
     polls: true,
     rowOf: (value) => ({ id: Number(JSON.parse(value).Name), more: JSON.parse(value).Description }),
     async prepare(port) {

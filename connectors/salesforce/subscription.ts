@@ -1,0 +1,133 @@
+/** One task of the event source: its place in the channel, and the gaps that it has met. */
+import { ConnectorError, fileFormats, type Schema, type SourceBatch, type SourceContext, type SourceRecord } from 'flotilla/connect';
+import { type Change, EventReader, gapIn, HEADER, timeOf } from './changes.ts';
+import { type Config, channelOf } from './event-settings.ts';
+import { withWholeTexts } from './long-texts.ts';
+import type { Login, Org } from './org.ts';
+import { type Fetched, type PubSub, ReplayExpired } from './pub-sub.ts';
+import { topicOf } from './settings.ts';
+
+/** The offset of `{ channel }`. One that a user sets needs only `replayId`. */
+export type Place = {
+  org?: string;
+  /** In base64. */
+  replayId?: string;
+  /** When a subscription to new events began, by Salesforce's clock. It stands in for the replay id, which takes minutes to come. */
+  sinceMs?: number;
+  /** It is stored so that the warning outlasts a restart. */
+  gaps?: { readonly count: number; readonly last: string; readonly atMs: number };
+};
+
+const KEY: Schema = { type: 'string', optional: true };
+const MAX_SCHEMAS = 1_000;
+/** Their ids fit into the URL of one query. */
+const BATCH_CHANGES = 200;
+const DAY_MS = 86_400_000;
+const RETENTION_MS = 3 * DAY_MS;
+const WARNING_MS = 7 * DAY_MS;
+const ADVICE = 'salesforce-query-source reads the records again.';
+
+export class Subscription {
+  readonly #context: SourceContext<Config>;
+  readonly #org: Org;
+  readonly #pubSub: PubSub;
+  readonly #channel: string;
+  readonly #place: Place;
+  readonly #readers = new Map<string, EventReader>();
+
+  constructor(context: SourceContext<Config>, org: Org, pubSub: PubSub, stored: Place) {
+    this.#context = context;
+    this.#org = org;
+    this.#pubSub = pubSub;
+    this.#channel = channelOf(context.config);
+    this.#place = { ...stored };
+  }
+
+  async *read({ orgId, atMs }: Login): AsyncGenerator<SourceBatch> {
+    const { config, log } = this.#context;
+    const { replayId, sinceMs } = this.#place;
+    this.#place.org = orgId;
+    try {
+      if (replayId !== undefined) yield* this.#follow(Buffer.from(replayId, 'base64'));
+      else if (sinceMs === undefined) yield* this.#begin(config['salesforce.initial.start'], atMs);
+      else if (atMs - sinceMs < RETENTION_MS) yield* this.#follow('all');
+      else throw new ReplayExpired(`The connector has read nothing since ${new Date(sinceMs).toISOString()}.`);
+    } catch (error) {
+      if (!(error instanceof ReplayExpired)) throw error;
+      const start = config['invalid.replay.id.behaviour'];
+      const lost = 'Salesforce keeps events for three days, so some may be lost.';
+      if (start === 'fail') throw new ConnectorError(`${error.message} ${lost} To go on, set invalid.replay.id.behaviour=all.`);
+      log.warn('salesforce.events-expired', { channel: this.#channel, advice: `${lost} ${ADVICE}` });
+      this.#noteGap('the last event that was read had expired, so later ones may be lost');
+      yield* this.#begin(start, atMs);
+    }
+  }
+
+  #begin(start: 'latest' | 'all', nowMs: number): AsyncGenerator<SourceBatch> {
+    // With `all`, the expired place stays until there is a new one. Without any, a restart would go by salesforce.initial.start.
+    if (start === 'latest') {
+      delete this.#place.replayId;
+      this.#place.sinceMs = nowMs;
+    }
+    return this.#follow(start);
+  }
+
+  async *#follow(start: 'latest' | 'all' | Uint8Array): AsyncGenerator<SourceBatch> {
+    const { config, retry } = this.#context;
+    const keepsDiffs = config['salesforce.cdc.long.text'] === 'diff';
+    let oldBeforeMs = start === 'latest' ? undefined : this.#place.sinceMs;
+    // This also tells the worker that an outage is over, even if the channel is quiet.
+    yield this.#batch([]);
+    for await (const { events, latestReplayId } of this.#pubSub.subscribe(this.#channel, start)) {
+      const changes = withoutOld(await this.#changesOf(events), oldBeforeMs);
+      if (changes.length > 0) oldBeforeMs = undefined;
+      const replayId = events.at(-1)?.replayId ?? latestReplayId;
+      do {
+        const some = changes.splice(0, BATCH_CHANGES);
+        const whole = keepsDiffs ? some : await retry(() => withWholeTexts(this.#org, some));
+        for (const change of whole) this.#noteGap(gapIn(change, keepsDiffs));
+        if (changes.length === 0 && replayId.length > 0) {
+          this.#place.replayId = Buffer.from(replayId).toString('base64');
+          if (oldBeforeMs === undefined) delete this.#place.sinceMs;
+        }
+        yield this.#batch(whole);
+      } while (changes.length > 0);
+    }
+  }
+
+  async #changesOf(events: Fetched['events']): Promise<Change[]> {
+    const changes: Change[][] = [];
+    for (const { schemaId, payload } of events) {
+      if (this.#readers.size >= MAX_SCHEMAS) this.#readers.clear();
+      const reader = this.#readers.get(schemaId) ?? new EventReader((await fileFormats()).avro(await this.#pubSub.schema(schemaId)));
+      this.#readers.set(schemaId, reader);
+      changes.push(reader.read(payload));
+    }
+    return changes.flat();
+  }
+
+  #noteGap(last: string | undefined): void {
+    if (last !== undefined) this.#place.gaps = { count: (this.#place.gaps?.count ?? 0) + 1, last, atMs: this.#context.clock.wallMs() };
+  }
+
+  #batch(changes: readonly Change[]): SourceBatch {
+    const { clock, warn } = this.#context;
+    if (clock.wallMs() - (this.#place.gaps?.atMs ?? 0) > WARNING_MS) delete this.#place.gaps;
+    const { gaps } = this.#place;
+    const last = gaps && `The last was at ${new Date(gaps.atMs).toISOString()}: ${gaps.last}.`;
+    warn('gaps', gaps && `Gaps in the events of ${this.#channel}: ${gaps.count}. ${last} ${ADVICE}`);
+    return { records: changes.map((change) => this.#recordOf(change)), partition: { channel: this.#channel }, offset: { ...this.#place } };
+  }
+
+  #recordOf({ schema: valueSchema, header, fields }: Change): SourceRecord {
+    const topic = topicOf(this.#context.config, header?.entityName ?? this.#channel.replace(/.*\//, ''));
+    if (header === undefined) return { topic, valueSchema, value: fields };
+    return { topic, keySchema: KEY, key: header.recordIds[0] ?? null, valueSchema, value: { ...fields, [HEADER]: header } };
+  }
+}
+
+/** Drops the changes before the first that may be from `sinceMs` or later. */
+function withoutOld(changes: Change[], sinceMs: number | undefined): Change[] {
+  const first = changes.findIndex((change) => sinceMs === undefined || !(timeOf(change) < sinceMs));
+  return first < 0 ? [] : changes.slice(first);
+}
