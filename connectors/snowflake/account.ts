@@ -12,10 +12,11 @@ import {
   type Findings,
   type HttpAnswer,
   type HttpRequest,
+  LoginError,
   OutageError,
   retryAfterMs,
 } from 'flotilla/connect';
-import { type Config, originOf, privateKeyOf } from './settings.ts';
+import { type Config, configWarnings, originOf, plainName, privateKeyOf } from './settings.ts';
 
 export interface ChannelStatus {
   readonly channel_status_code?: string;
@@ -36,11 +37,18 @@ const TOKEN_MS = 30 * 60_000;
 /** The SQL API answers 202 after 45 s. */
 const TIMEOUT_MS = 60_000;
 const NO_SUCH_OBJECT = '002003';
+/** The channel is gone or invalid, or its pipe has failed over to another server. */
+const CHANNEL_LOST = [404, 409, 410];
+const PASSING = [408, 409, 410, 429];
+/** In the definition of a pipe that loads files, and so takes no rows. */
+const FROM_STAGE = /\bFROM\s+'?@/i;
 
 export class Account {
   readonly place: string;
   readonly #context: Context<Config>;
   readonly #origin: string;
+  /** By table. */
+  readonly #pipes = new Map<string, string>();
   #ingest: { readonly untilMs: number; readonly login: Promise<Ingest> } | undefined;
 
   constructor(context: Context<Config>) {
@@ -50,15 +58,14 @@ export class Account {
   }
 
   async check(): Promise<Findings> {
-    const { 'snowflake.role.name': role, 'snowflake.schema.name': schema } = this.#context.config;
+    const { config } = this.#context;
+    const schema = config['snowflake.schema.name'];
     await this.connect();
     if ((await this.#sql(`DESCRIBE SCHEMA ${this.#qualified()}`)) === undefined)
       return {
         problems: [{ key: 'snowflake.schema.name', message: `${this.place} shows this role no schema ${schema} in that database.` }],
       };
-    const own = role && (await this.#sql('SELECT CURRENT_ROLE()', false))?.[0]?.[0];
-    const message = `Rows are written with the user's default role, which is ${own}. That role needs INSERT and EVOLVE SCHEMA.`;
-    return { warnings: role && own !== role.toUpperCase() ? [{ key: 'snowflake.role.name', message }] : [] };
+    return { warnings: configWarnings(config) };
   }
 
   /** Returns the host and the token for rows. */
@@ -71,10 +78,19 @@ export class Account {
     });
   }
 
-  /** Looks first, because a role may write to a table without the right to create one. `table` needs no quotes. */
-  async ensureTable(table: string): Promise<void> {
+  /** Creates the table if it is missing, and chooses its pipe: the user's own of the same name, or else the one that each table has. */
+  async prepareTable(table: string): Promise<void> {
+    if (this.#pipes.has(table)) return;
+    const name = `${this.#qualified()}.${quoted(table)}`;
+    await this.#ensureTable(table, name);
+    const own = await this.#sql(`DESCRIBE PIPE ${name}`);
+    const pipe = own === undefined || FROM_STAGE.test(own.join()) ? `${table}-STREAMING` : table;
+    this.#pipes.set(table, plainName(table) === table ? pipe : encodeURIComponent(quoted(pipe).toWellFormed()));
+  }
+
+  /** Looks first, because a role may write to a table without the right to create one. */
+  async #ensureTable(table: string, name: string): Promise<void> {
     const { config, log } = this.#context;
-    const name = `${this.#qualified()}."${table}"`;
     if ((await this.#sql(`DESCRIBE TABLE ${name}`)) !== undefined) return;
     const columns = `RECORD_METADATA VARIANT${config['snowflake.enable.schematization'] ? '' : ', RECORD_CONTENT VARIANT'}`;
     if (
@@ -94,7 +110,7 @@ export class Account {
     const path = `data/${this.#pipeOf(table)}/channels/${channel}/rows?${new URLSearchParams(query)}`;
     const answer = await this.#streaming('POST', path, 'application/x-ndjson', rows);
     const isStale =
-      [404, 409].includes(answer.status) || (answer.status === 400 && /STALE_|REOPEN|INVALID_CHANNEL/.test(answerText(answer)));
+      CHANNEL_LOST.includes(answer.status) || (answer.status === 400 && /STALE_|REOPEN|INVALID_CHANNEL/.test(answerText(answer)));
     return isStale ? undefined : this.#json<{ next_continuation_token: string }>(answer).next_continuation_token;
   }
 
@@ -102,7 +118,8 @@ export class Account {
   async statuses(table: string, channels: readonly string[]): Promise<Readonly<Record<string, ChannelStatus | undefined>>> {
     const body = JSON.stringify({ channel_names: channels });
     const answer = await this.#streaming('POST', `${this.#pipeOf(table)}:bulk-channel-status`, 'application/json', body);
-    return answer.status === 404 ? {} : this.#json<{ channel_statuses: Record<string, ChannelStatus> }>(answer).channel_statuses;
+    if (CHANNEL_LOST.includes(answer.status)) return {};
+    return this.#json<{ channel_statuses: Record<string, ChannelStatus> }>(answer).channel_statuses;
   }
 
   #qualified(): string {
@@ -110,15 +127,14 @@ export class Account {
     return `"${database}"."${schema}"`.toUpperCase();
   }
 
-  /** Each table has a pipe of this name without being asked. */
   #pipeOf(table: string): string {
     const { 'snowflake.database.name': database, 'snowflake.schema.name': schema } = this.#context.config;
-    return `databases/${database.toUpperCase()}/schemas/${schema.toUpperCase()}/pipes/${table}-STREAMING`;
+    return `databases/${database.toUpperCase()}/schemas/${schema.toUpperCase()}/pipes/${this.#pipes.get(table)}`;
   }
 
   /** Returns the rows, or undefined if an object is missing or hidden. None of these statements needs a warehouse. */
-  async #sql(statement: string, hasRole = true): Promise<string[][] | undefined> {
-    const role = hasRole ? this.#context.config['snowflake.role.name']?.toUpperCase() : undefined;
+  async #sql(statement: string): Promise<string[][] | undefined> {
+    const role = this.#context.config['snowflake.role.name']?.toUpperCase();
     const answer = await this.#control('POST', '/api/v2/statements', 'application/json', JSON.stringify({ statement, role }));
     if (answer.status === 202) throw new OutageError(`${this.place} has not finished a statement yet.`);
     return answer.status === 422 && answerText(answer).includes(NO_SUCH_OBJECT) ? undefined : this.#json<{ data: string[][] }>(answer).data;
@@ -127,7 +143,11 @@ export class Account {
   async #streaming(method: string, path: string, type: string, body: string, isRenewed = false): Promise<HttpAnswer> {
     const { origin, token } = await this.connect();
     const answer = await this.#send({ method, url: `${origin}/v2/streaming/${path}`, body }, token, { 'content-type': type });
-    if (answer.status !== 401 || isRenewed) return answer;
+    // Snowflake's own 404 has a code. One without comes from a proxy that has no way to the pipe's server.
+    const hasMoved = answer.status === 410 || (answer.status === 404 && answer.body.length === 0);
+    if (hasMoved) this.#ingest = undefined;
+    if (hasMoved && answer.status === 404) throw new OutageError(`${this.place} cannot reach the server of a pipe.`);
+    if (![401, 403].includes(answer.status) || isRenewed) return answer;
     this.#ingest = undefined;
     return this.#streaming(method, path, type, body, true);
   }
@@ -140,9 +160,16 @@ export class Account {
     };
     const host = member(await this.#control('GET', '/v2/streaming/hostname'), 'hostname').replaceAll('_', '-');
     if (!/^[a-z\d.-]+(?::\d+)?$/i.test(host)) throw new ConnectorError(`${this.place} names no host for rows. Check snowflake.url.name.`);
-    const form = new URLSearchParams({ grant_type: 'urn:ietf:params:oauth:grant-type:jwt-bearer', scope: host });
-    const token = member(await this.#control('POST', '/oauth/token', 'application/x-www-form-urlencoded', String(form)), 'token');
-    return { origin: `${new URL(this.#origin).protocol}//${host}`, token };
+    const role = this.#context.config['snowflake.role.name']?.toUpperCase();
+    const scope = role ? `session:role:${role} ${host}` : host;
+    const form = new URLSearchParams({ grant_type: 'urn:ietf:params:oauth:grant-type:jwt-bearer', scope });
+    const answer = await this.#control('POST', '/oauth/token', 'application/x-www-form-urlencoded', String(form));
+    // The key has just been accepted, so a refusal is about the role.
+    if (role && [400, 401, 403].includes(answer.status)) {
+      const advice = `Grant the role ${role} to the user, or correct snowflake.role.name.`;
+      throw new ConnectorError(`${this.place} answered ${describeAnswer(answer)}. ${advice}`, { key: 'snowflake.role.name' });
+    }
+    return { origin: `${new URL(this.#origin).protocol}//${host}`, token: member(answer, 'token') };
   }
 
   async #control(method: string, path: string, type?: string, body?: string): Promise<HttpAnswer> {
@@ -171,11 +198,11 @@ export class Account {
     const { status } = answer;
     if (status < 300) return answer;
     const text = `${this.place} answered ${describeAnswer(answer)}.`;
-    if (status >= 500 || status === 408 || status === 429)
+    if (status >= 500 || PASSING.includes(status))
       throw new OutageError(text, { retryAfterMs: retryAfterMs(answer, this.#context.clock.wallMs()) });
     if (status !== 401) throw new ConnectorError(`${text} Check the names, and the role's rights.`, { key: 'snowflake.url.name' });
     const advice = "Check snowflake.user.name, snowflake.private.key and the worker's clock.";
-    throw new ConnectorError(`${text} ${advice}`, { key: 'snowflake.private.key' });
+    throw new LoginError(`${text} ${advice}`, { key: 'snowflake.private.key' });
   }
 
   #json<Result>(answer: HttpAnswer): Result {
@@ -183,4 +210,8 @@ export class Account {
     if (json === undefined) throw new OutageError(`${this.place} answered ${describeAnswer(answer)}, which is not JSON.`);
     return json as Result;
   }
+}
+
+function quoted(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`;
 }

@@ -1,9 +1,11 @@
 /**
- * The rows of one partition for one table. Snowflake commits a token with the rows, here `OFFSET:TOPIC-ID`, so the token says which
- * records are stored. Whatever goes wrong with a channel, the task starts again, opens it, and goes on after its token.
+ * The rows of one partition for one table. Snowflake commits a token with the rows, which says which records it has.
+ * Whatever goes wrong with a channel, the task starts again, opens it, and goes on after its token.
  */
+import { hash } from 'node:crypto';
 import { ConnectorError, OutageError, type SinkContext, type SinkPartition } from 'flotilla/connect';
 import type { Account, ChannelStatus } from './account.ts';
+import { OffsetToken, type Scope } from './offset-token.ts';
 import { MAX_REQUEST_BYTES, type Row } from './rows.ts';
 import { type Config, plainName } from './settings.ts';
 
@@ -14,19 +16,27 @@ export class Channel {
   readonly name: string;
   readonly table: string;
   readonly origin: SinkPartition;
+  readonly scope: Scope;
   /** The rows that are not sent, and their bytes. */
   readonly rows: Row[] = [];
   bytes = 0;
   /** When the first of them came. */
   sinceMs = 0;
   /** The requests whose rows are not committed, oldest first. */
-  readonly sent: { readonly first: number; readonly last: number; readonly count: number; readonly atMs: number }[] = [];
+  readonly sent: { readonly first: number; readonly token: string; readonly count: number; readonly atMs: number }[] = [];
   readonly #context: SinkContext<Config>;
   readonly #account: Account;
-  readonly #topicId: string;
   #continuation: string | undefined;
+  /** What the channel had when it was opened. */
+  #stored: OffsetToken;
+  /** The offsets of the rows that have come since then, and the first offset between them that has no row. */
+  #first: number | undefined;
   #last = -1;
+  #firstHole = Number.POSITIVE_INFINITY;
+  #hasSkipped = false;
+  /** The rows that Snowflake has left out since the channel was created, and its last reason. */
   #rejected = 0;
+  #reason = '';
 
   constructor(context: SinkContext<Config>, account: Account, origin: SinkPartition, table: string) {
     this.name = plainName(`${context.name}-${origin.topic}-${origin.partition}`).replaceAll('$', '_');
@@ -34,7 +44,8 @@ export class Channel {
     this.origin = { topic: origin.topic, partition: origin.partition };
     this.#context = context;
     this.#account = account;
-    this.#topicId = context.topicId(origin);
+    this.scope = { topicId: context.topicId(origin), selection: selectionOf(context) };
+    this.#stored = new OffsetToken(this.scope);
   }
 
   get isOpen(): boolean {
@@ -43,14 +54,24 @@ export class Channel {
 
   async open(): Promise<void> {
     const { next_continuation_token: continuation, channel_status: status } = await this.#account.openChannel(this.table, this.name);
-    [this.#continuation, this.#last, this.#rejected] = [continuation, this.#offsetIn(status), status.rows_error_count ?? 0];
+    this.#continuation = continuation;
+    this.#stored = new OffsetToken(this.scope, status.last_committed_offset_token);
+    this.#noteRejected(status);
   }
 
   add(row: Row): void {
     if (row.offset <= this.#last) return;
+    if (this.#first !== undefined && row.offset > this.#last + 1) this.#firstHole = Math.min(this.#firstHole, this.#last + 1);
+    this.#first ??= row.offset;
+    this.#last = row.offset;
+    if (this.#stored.has(row.offset)) {
+      // The task that sent this row may have ended before it learned that rows were left out.
+      if (!this.#hasSkipped && this.#rejected > 0) this.#reportRejected(Math.max(0, this.#rejected - this.#stored.rejected));
+      this.#hasSkipped = true;
+      return;
+    }
     if (this.rows.push(row) === 1) this.sinceMs = this.#context.clock.monotonicMs();
     this.bytes += row.bytes;
-    this.#last = row.offset;
   }
 
   /** A request that is sent again has the same continuation token, so Snowflake cannot take it twice. */
@@ -62,15 +83,19 @@ export class Channel {
         bytes += row.bytes;
       const rows = this.rows.slice(0, count);
       const [first = 0, last = 0] = [rows[0]?.offset, rows.at(-1)?.offset];
-      const tokens = { startOffsetToken: `${first}:${this.#topicId}`, endOffsetToken: `${last}:${this.#topicId}` };
-      const query = { continuationToken: this.#continuation ?? '', ...tokens };
+      const token = this.#stored.with({ first: this.#first ?? first, last, hasHoles: this.#firstHole < last }, this.#rejected);
+      const query = {
+        continuationToken: this.#continuation ?? '',
+        startOffsetToken: `${first}:${this.scope.topicId}`,
+        endOffsetToken: token,
+      };
       const body = rows.map(({ line }) => line).join('');
       const continuation = await retry(() => this.#account.append(this.table, this.name, query, body));
-      if (continuation === undefined) throw this.#reopened('has another holder');
+      if (continuation === undefined) throw this.#reopened('has moved, or has another holder');
       this.#continuation = continuation;
       this.rows.splice(0, count);
       this.bytes -= bytes;
-      this.sent.push({ first, last, count, atMs: clock.monotonicMs() });
+      this.sent.push({ first, token, count, atMs: clock.monotonicMs() });
     }
   }
 
@@ -79,28 +104,44 @@ export class Channel {
     const { config, clock, log } = this.#context;
     if (!/^(?:ACTIVE|SUCCESS)$/.test(status?.channel_status_code ?? '') || status === undefined)
       throw this.#reopened(status === undefined ? 'is gone' : `has the status ${status.channel_status_code}`);
-    const rows = (status.rows_errors ?? status.rows_error_count ?? 0) - this.#rejected;
+    const rows = this.#noteRejected(status);
     if (rows > 0) {
-      const reason = `${this.#account.place} has left out ${rows} rows of ${this.table}: ${status.last_error_message?.replace(/\.$/, '')}.`;
-      this.#rejected += rows;
+      const reason = `${this.#account.place} has left out ${rows} rows of ${this.table}: ${this.#reason}.`;
       if (config['behavior.on.rejected.rows'] === 'fail')
         throw new ConnectorError(
           `${reason} Look in the table's error table. A restart goes on after them, as does behavior.on.rejected.rows=log.`,
         );
       log.warn('snowflake.rows-rejected', { table: this.table, rows, reason });
+      this.#reportRejected(rows);
     }
-    const committed = this.#offsetIn(status);
-    while ((this.sent[0]?.last ?? Number.POSITIVE_INFINITY) <= committed) this.sent.shift();
+    this.sent.splice(0, this.sent.findIndex(({ token }) => token === status.last_committed_offset_token) + 1);
     if (clock.monotonicMs() - (this.sent[0]?.atMs ?? Number.POSITIVE_INFINITY) > LOST_MS) throw this.#reopened('commits nothing');
   }
 
-  /** The token of an earlier topic of this name says nothing about these offsets. */
-  #offsetIn({ last_committed_offset_token: token }: ChannelStatus): number {
-    const [offset, topicId] = token?.split(':') ?? [];
-    return topicId === this.#topicId ? Number(offset) : -1;
+  /** Returns how many more rows were left out. */
+  #noteRejected(status: ChannelStatus): number {
+    const before = this.#rejected;
+    this.#rejected = status.rows_errors ?? status.rows_error_count ?? before;
+    this.#reason = status.last_error_message?.replace(/\.$/, '') ?? 'it gives no reason';
+    return this.#rejected - before;
+  }
+
+  #reportRejected(uncounted: number): void {
+    const { countSkipped, warn } = this.#context;
+    const rows = `${this.#rejected} rows of ${this.table} from ${this.origin.topic}-${this.origin.partition}`;
+    const advice = "Take them from the table's error table. Moving the offsets back does not send them again.";
+    countSkipped(uncounted);
+    warn(`rejected ${this.table} ${this.name}`, `${this.#account.place} has left out ${rows} so far: ${this.#reason}. ${advice}`);
   }
 
   #reopened(why: string): OutageError {
     return new OutageError(`${this.#account.place}: the channel ${this.name} ${why}. The task opens it again.`);
   }
+}
+
+function selectionOf({ conversion, config, topics }: SinkContext<Config>): string {
+  // Only a transform can spread a partition over several tables, and then `topics` is empty.
+  const routes = topics.length === 0 ? config['snowflake.topic2table.map'] : [];
+  const keys = [conversion, routes, config['behavior.on.null.values'], config['snowflake.enable.schematization']];
+  return hash('sha256', JSON.stringify(keys)).slice(0, 12);
 }

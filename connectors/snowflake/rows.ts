@@ -1,6 +1,6 @@
 /** A record as one line of NDJSON. */
-import { DataError, headerContent, plainJson, type SinkRecord, type Struct } from 'flotilla/connect';
-import type { Config } from './settings.ts';
+import { DataError, headerContent, plainJson, type Schema, type SinkRecord, type Struct, type Value } from 'flotilla/connect';
+import { type Config, NORMALIZATION } from './settings.ts';
 
 /** The limit of one request is 4 MB. */
 export const MAX_REQUEST_BYTES = 4_000_000;
@@ -27,10 +27,23 @@ function contentOf({ valueSchema, value }: SinkRecord, config: Config): string {
   if (!json.startsWith('{'))
     throw new DataError('The value has no fields. Check value.converter, or set snowflake.enable.schematization=false.');
   const names = value instanceof Map ? [...value.keys()].map(String) : Object.keys(value as Struct);
-  const columns = new Set(['RECORD_METADATA', ...names.map((name) => name.toUpperCase())]);
+  const columns = new Set(['RECORD_METADATA', ...names.map((name) => (config[NORMALIZATION] ? normalized(name) : name.toUpperCase()))]);
   if (columns.size <= names.length)
     throw new DataError('Two fields have the same column, because their names differ only in case, or one is RECORD_METADATA. Rename one.');
-  return json.slice(1, -1);
+  return config[NORMALIZATION] ? normalizedMembers(valueSchema, value) : json.slice(1, -1);
+}
+
+function normalizedMembers(schema: Schema | undefined, value: Value): string {
+  const member = (name: string, json: string) => `${JSON.stringify(normalized(name))}:${json}`;
+  if (schema?.fields !== undefined)
+    return schema.fields.map((field) => member(field.name, plainJson(field.schema, (value as Struct)[field.name] ?? null))).join();
+  const entries = value instanceof Map ? [...value] : Object.entries(value as Struct);
+  return entries.map(([name, each]) => member(String(name), plainJson(schema?.values, each))).join();
+}
+
+/** Reads a name as SQL does. */
+function normalized(name: string): string {
+  return /^".*"$/s.test(name) ? name.slice(1, -1).replaceAll('""', '"') : name.toUpperCase();
 }
 
 function metadataOf({ origin, timestamp, keySchema, key, headers }: SinkRecord, config: Config): string {

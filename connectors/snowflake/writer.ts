@@ -17,7 +17,6 @@ export class Writer {
   /** By partition and table. */
   readonly #channels = new Map<string, Channel>();
   readonly #tableByTopic = new Map<string, string>();
-  readonly #ensured = new Set<string>();
   #statusAtMs = 0;
 
   constructor(context: SinkContext<Config>, account: Account) {
@@ -33,10 +32,7 @@ export class Writer {
         : { row: rowOf(record, config), channel: this.#channelOf(record) },
     );
     const closed = [...new Set(rows.map(({ channel }) => channel))].filter(({ isOpen }) => !isOpen);
-    for (const { table } of closed) {
-      if (!this.#ensured.has(table)) await retry(() => this.#account.ensureTable(table));
-      this.#ensured.add(table);
-    }
+    for (const { table } of closed) await retry(() => this.#account.prepareTable(table));
     await concurrently(closed, REQUESTS, (channel) => retry(() => channel.open()));
     for (const { row, channel } of rows) channel.add(row);
   }
@@ -76,7 +72,9 @@ export class Writer {
   #channelOf({ topic, origin }: SinkRecord): Channel {
     const table = this.#tableByTopic.get(topic) ?? tableOf(this.#context.config, topic);
     const key = `${keyOf(origin)} ${table}`;
-    const channel = this.#channels.get(key) ?? new Channel(this.#context, this.#account, origin, table);
+    const known = this.#channels.get(key);
+    const channel =
+      known?.scope.topicId === this.#context.topicId(origin) ? known : new Channel(this.#context, this.#account, origin, table);
     this.#tableByTopic.set(topic, table);
     this.#channels.set(key, channel);
     return channel;

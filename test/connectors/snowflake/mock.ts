@@ -13,6 +13,7 @@ interface Table {
   readonly lines: string[];
   /** The JSON type of each column. `object` is VARIANT, which takes everything. */
   readonly columns: Map<string, string>;
+  /** By pipe and name. */
   readonly channels: Map<string, Channel>;
 }
 
@@ -30,16 +31,22 @@ const MAX_BYTES = 4 << 20;
 const COMMIT_MS = 150;
 const SCHEMA = '"LOGS"."GATEWAY"';
 const PIPE =
-  /^\/v2\/streaming\/(data\/)?databases\/LOGS\/schemas\/GATEWAY\/pipes\/([\w$]+)-STREAMING(?::bulk-channel-status|\/channels\/(\w+)(?:\/rows)?)$/;
+  /^\/v2\/streaming\/(data\/)?databases\/LOGS\/schemas\/GATEWAY\/pipes\/([^/:]+)(?::bulk-channel-status|\/channels\/(\w+)(?:\/rows)?)$/;
 const MISSING: Answer = [422, { code: '002003', message: 'SQL compilation error: Object does not exist or not authorized.' }];
 
 export const newKey = () => generateKeyPairSync('rsa', { modulusLength: 2_048 });
 
 export class SnowflakeMock implements AsyncDisposable {
   readonly tables = new Map<string, Table>();
-  readonly key = newKey();
-  /** The scoped tokens that are valid. */
-  readonly tokens = new Set<string>();
+  /** The definitions of the user's own pipes. Each writes to the table of its name. */
+  readonly pipes = new Map<string, string>();
+  key = newKey();
+  /** The role of each scoped token that is valid. The user has INGEST, and PUBLIC by default. */
+  readonly tokens = new Map<string, string>();
+  writingRole = 'PUBLIC';
+  /** The answer to each call of a pipe. */
+  refusal: Answer | undefined;
+  #hasFailedOver = false;
   isCommitting = true;
   /** Replaces the answers to the next appends, which are carried out nevertheless. */
   readonly spoiled: Answer[] = [];
@@ -64,14 +71,22 @@ export class SnowflakeMock implements AsyncDisposable {
 
   configAt(port = this.port) {
     return {
-      ...{ 'snowflake.url.name': `http://127.0.0.1:${port}`, 'snowflake.user.name': 'flotilla' },
-      ...{ 'snowflake.database.name': 'logs', 'snowflake.schema.name': 'gateway' },
+      'snowflake.url.name': `http://127.0.0.1:${port}`,
+      'snowflake.user.name': 'flotilla',
+      'snowflake.database.name': 'logs',
+      'snowflake.schema.name': 'gateway',
       'snowflake.private.key': String(this.key.privateKey.export({ type: 'pkcs8', format: 'pem' })),
     };
   }
 
   linesOf(table: string): readonly string[] {
     return this.tables.get(table)?.lines ?? [];
+  }
+
+  /** The pipes lose their uncommitted rows, and answer 410 until the client asks for the host again. */
+  failOver(): void {
+    this.#hasFailedOver = true;
+    for (const { channels } of this.tables.values()) for (const channel of channels.values()) channel.pending = [];
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -82,19 +97,25 @@ export class SnowflakeMock implements AsyncDisposable {
   async #answer({ method, url = '', headers }: IncomingMessage, body: string): Promise<Answer> {
     const { pathname, searchParams } = new URL(url, 'http://mock');
     const bearer = headers.authorization?.replace('Bearer ', '') ?? '';
-    const [isPipe, isData, table = '', channel] = PIPE.exec(pathname) ?? [];
+    const [isPipe, isData, given = '', channel] = PIPE.exec(decodeURIComponent(pathname)) ?? [];
     if (isPipe ? !this.tokens.has(bearer) : !(await this.#isLogin(bearer)))
       return [401, { code: '390144', message: 'JWT token is invalid.' }];
     if (!isPipe) return this.#control(`${method} ${pathname}`, headers.host ?? '', body);
-    const { channels } = this.tables.get(table) ?? {};
-    if (channels === undefined) return [404, { code: 'ERR_PIPE_DOES_NOT_EXIST_OR_NOT_AUTHORIZED' }];
+    if (this.#hasFailedOver) return [410, 'Gone'];
+    if (this.refusal !== undefined) return this.refusal;
+    const pipe = given.startsWith('"') ? given.slice(1, -1) : given.toUpperCase();
+    const table = this.pipes.get(pipe)?.includes('STREAMING') ? pipe : /^(.*)-STREAMING$/.exec(pipe)?.[1];
+    const { channels } = this.tables.get(table ?? '') ?? {};
+    if (channels === undefined || this.tokens.get(bearer) !== this.writingRole)
+      return [404, { code: 'ERR_PIPE_DOES_NOT_EXIST_OR_NOT_AUTHORIZED' }];
+    const find = (name: string) => channels.get(`${pipe} ${name}`);
     if (channel === undefined) {
-      const known = (JSON.parse(body).channel_names as string[]).filter((name) => channels.has(name));
-      return [200, { channel_statuses: Object.fromEntries(known.map((name) => [name, statusOf(channels.get(name), 'rows_errors')])) }];
+      const known = (JSON.parse(body).channel_names as string[]).filter(find);
+      return [200, { channel_statuses: Object.fromEntries(known.map((name) => [name, statusOf(find(name), 'rows_errors')])) }];
     }
-    if (isData) return this.#append(channels.get(channel), searchParams, body);
-    const opened = { token: null, errors: 0, lastError: null, ...channels.get(channel), continuation: randomUUID(), pending: [] };
-    channels.set(channel, opened);
+    if (isData) return this.#append(find(channel), searchParams, body);
+    const opened = { token: null, errors: 0, lastError: null, ...find(channel), continuation: randomUUID(), pending: [] };
+    channels.set(`${pipe} ${channel}`, opened);
     return [200, { next_continuation_token: opened.continuation, channel_status: statusOf(opened, 'rows_error_count') }];
   }
 
@@ -112,21 +133,26 @@ export class SnowflakeMock implements AsyncDisposable {
   }
 
   #control(request: string, host: string, body: string): Answer {
-    if (request === 'GET /v2/streaming/hostname') return [200, { hostname: host }];
+    if (request === 'GET /v2/streaming/hostname') {
+      this.#hasFailedOver = false;
+      return [200, { hostname: host }];
+    }
     if (request === 'POST /api/v2/statements') return this.#run(JSON.parse(body).statement);
-    if (request !== 'POST /oauth/token' || new URLSearchParams(body).get('scope') !== host) return [404, {}];
+    const [, role = 'PUBLIC', scope] = /^(?:session:role:(\w+) )?(.*)$/.exec(new URLSearchParams(body).get('scope') ?? '') ?? [];
+    if (request !== 'POST /oauth/token' || scope !== host) return [404, {}];
+    if (role !== 'PUBLIC' && role !== 'INGEST') return [400, { error: 'invalid_scope' }];
     const token = randomUUID();
-    this.tokens.add(token);
+    this.tokens.set(token, role);
     return [200, { token }];
   }
 
   #run(statement: string): Answer {
-    if (statement === 'SELECT CURRENT_ROLE()') return [200, { data: [['INGEST']] }];
     const [, verb, schema, name = ''] =
-      /^(DESCRIBE \w+|CREATE TABLE IF NOT EXISTS|DROP TABLE IF EXISTS|SELECT id FROM) ("\w+"\."\w+")(?:\."([\w$]+)")?/.exec(statement) ??
-      [];
+      /^(DESCRIBE \w+|CREATE TABLE IF NOT EXISTS|DROP TABLE IF EXISTS|SELECT id FROM) ("\w+"\."\w+")(?:\."([^"]+)")?/.exec(statement) ?? [];
     if (verb === undefined) return [422, { code: '001003', message: 'SQL compilation error: syntax error' }];
     if (schema !== SCHEMA || (verb === 'DESCRIBE TABLE' && !this.tables.has(name))) return MISSING;
+    if (verb === 'DESCRIBE PIPE')
+      return this.pipes.has(name) ? [200, { data: [['', name, 'LOGS', 'GATEWAY', this.pipes.get(name)]] }] : MISSING;
     const columns = new Map(Array.from(statement.matchAll(/(\w+) VARIANT/g), ([, column = '']) => [column, 'object']));
     if (verb.startsWith('CREATE') && !this.tables.has(name)) this.tables.set(name, { lines: [], columns, channels: new Map() });
     if (verb.startsWith('DROP')) this.tables.delete(name);
@@ -167,7 +193,9 @@ function store({ columns, lines }: Table, channel: Channel, line: string): void 
 
 function statusOf(channel: Channel | undefined, errors: string) {
   return {
-    ...{ channel_status_code: 'SUCCESS', last_committed_offset_token: channel?.token },
-    ...{ [errors]: channel?.errors, last_error_message: channel?.lastError },
+    channel_status_code: 'SUCCESS',
+    last_committed_offset_token: channel?.token,
+    [errors]: channel?.errors,
+    last_error_message: channel?.lastError,
   };
 }

@@ -18,9 +18,31 @@ export function withSnowflakeMock() {
     place: '127.0.0.1:',
     badRecords: [{ value: '5' }, { value: '{"a":1,"A":2}' }],
     wrongLogin: { config: otherKey, key: 'snowflake.private.key' },
+    questions: {
+      proof: { before: { 'snowflake.streaming.max.client.lag': 600 }, after: { 'behavior.on.null.values': 'ignore' }, sameKey: 'all' },
+      refusal: {
+        begin() {
+          mock().refusal = [409, {}];
+          return () => {
+            mock().refusal = undefined;
+          };
+        },
+      },
+      history: true,
+      neighbour: () => sink.prepare(mock().port),
+      values: {},
+      login: () => ({
+        key: 'snowflake.private.key',
+        change() {
+          mock().key = newKey();
+          mock().tokens.clear();
+          return mock().configAt()['snowflake.private.key'];
+        },
+      }),
+    },
     async prepare(port) {
       const table = `T${++tables}`;
-      const rowOf = (line: string) => ({ ...JSON.parse(line), RECORD_METADATA: undefined });
+      const rowOf = (line: string) => JSON.parse(line).RECORD_CONTENT ?? { ...JSON.parse(line), RECORD_METADATA: undefined };
       const config = {
         ...mock().configAt(port),
         ...PLAIN,

@@ -1,0 +1,61 @@
+/**
+ * The text that Snowflake commits with a channel's rows: `LAST:TOPIC-ID:SELECTION:REJECTED:RANGES`.
+ *
+ *   LAST       the offset of the last row
+ *   SELECTION  a hash of the keys that decide which records reach the channel
+ *   REJECTED   how many of the channel's rejected rows were reported
+ *   RANGES     separated by commas. `5-9`: the channel has each of these offsets. `5~9`: it has those that the selection let through.
+ *
+ * A token with only the first two parts stands for the range `0~LAST`.
+ */
+
+export interface Range {
+  readonly first: number;
+  readonly last: number;
+  readonly hasHoles: boolean;
+}
+
+export interface Scope {
+  readonly topicId: string;
+  readonly selection: string;
+}
+
+/** A record of a forgotten range is written again, if the connector's offsets are moved back that far. */
+const MAX_RANGES = 8;
+
+export class OffsetToken {
+  readonly rejected: number;
+  readonly #scope: Scope;
+  readonly #ranges: readonly Range[];
+
+  /** Keeps only what `text` proves in this scope. */
+  constructor(scope: Scope, text?: string | null) {
+    const [last, topicId, selection = scope.selection, rejected, ranges = `0~${last}`] = text?.split(':') ?? [];
+    const all = Array.from(ranges.matchAll(/(\d+)([-~])(\d+)/g), ([, from, mark, to]) => ({
+      first: Number(from),
+      last: Number(to),
+      hasHoles: mark === '~',
+    }));
+    this.rejected = Number(rejected) || 0;
+    this.#scope = scope;
+    this.#ranges = all.filter(({ hasHoles }) => topicId === scope.topicId && (!hasHoles || selection === scope.selection));
+  }
+
+  has(offset: number): boolean {
+    return this.#ranges.some(({ first, last }) => first <= offset && offset <= last);
+  }
+
+  /** Returns the text of this token with one more range. */
+  with(added: Range, rejected: number): string {
+    const touches = ({ first, last }: Range) => first <= added.last + 1 && added.first <= last + 1;
+    const joined = [added, ...this.#ranges.filter(touches)];
+    const newest = {
+      first: Math.min(...joined.map(({ first }) => first)),
+      last: Math.max(...joined.map(({ last }) => last)),
+      hasHoles: joined.some(({ hasHoles }) => hasHoles),
+    };
+    const kept = [...this.#ranges.filter((range) => !touches(range)), newest].slice(-MAX_RANGES);
+    const ranges = kept.map(({ first, last, hasHoles }) => `${first}${hasHoles ? '~' : '-'}${last}`);
+    return [added.last, this.#scope.topicId, this.#scope.selection, rejected, ranges.join()].join(':');
+  }
+}
