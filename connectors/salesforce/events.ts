@@ -23,8 +23,9 @@ export const salesforceEventSource = defineSource({
     const message = await selectionWarning(context.config, org);
     return { warnings: message === undefined ? [] : [{ key: 'salesforce.cdc.channel', message }] };
   },
-  checkOffset: ({ channel }, { replayId }) =>
-    typeof channel === 'string' && typeof replayId === 'string'
+  checkOffset: ({ channel }, { replayId, sinceMs, org }) =>
+    typeof channel === 'string' &&
+    (replayId === undefined ? typeof sinceMs === 'number' || typeof org === 'string' : typeof replayId === 'string')
       ? undefined
       : 'The partition needs a `channel`, and the offset a `replayId` in base64.',
   async *read(context) {

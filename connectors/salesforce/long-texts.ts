@@ -1,4 +1,4 @@
-/** Salesforce sends a small change of a long text as a diff. Only the org has the text to apply it to, so the whole text is read from there. */
+/** Salesforce sends a small change of a long text as a diff. The source lacks the old text, so it reads the new one from the org. */
 import type { Struct } from 'flotilla/connect';
 import type { Change } from './changes.ts';
 import { API, ID, type Org } from './org.ts';

@@ -149,12 +149,14 @@ describe('the event source', () => {
   });
 
   it('misses no new event if it stops before it has a replay id', async () => {
-    const { create, change, subscribed, has, mock, until, setState } = await startEvents();
+    const { create, change, subscribed, has, mock, until, setState, connect } = await startEvents();
     for (let count = 0; count < 150; count++) change('old', { commitTimestamp: mock.nowMs - 1 });
     await create();
     await subscribed();
     await setState('STOPPED');
     await until(() => mock.events.subscribers === 0);
+    const offsets = await connect.offsets('c');
+    await connect.ask((all, call) => all.alterOffsets('c', offsets, call));
     change('new', { commitTimestamp: mock.nowMs });
     await setState('RUNNING');
     await has(['new']);
