@@ -168,11 +168,11 @@ const TYPES = grouped('Types', {
   'text.types': {
     type: 'list',
     default: [],
-    doc: "The types whose values are PostgreSQL's own text, by their names in pg_type, such as varbit,timetz,_int4. Debezium lacks this key.",
+    doc: "The types whose values are PostgreSQL's own text, by their names in pg_type, such as varbit,timetz,_int4.",
   },
   'nullable.defaults.enabled': flag(
     true,
-    "Whether a nullable column's schema has its default, which converters, transforms and sinks put in place of NULL. Debezium lacks this key.",
+    "Whether a nullable column's schema has its default, which converters, transforms and sinks put in place of NULL.",
   ),
   'unavailable.value.placeholder': {
     type: 'string',

@@ -8,20 +8,37 @@ const STRING: Schema = { type: 'string' };
 const INT64: Schema = { type: 'int64' };
 
 const SNAPSHOT = logical('string', 'data.Enum', {
-  ...{ optional: true, default: 'false' },
+  optional: true,
+  default: 'false',
   parameters: { allowed: 'true,first,first_in_data_collection,last_in_data_collection,last,false,incremental' },
 });
 
 const struct = (name: string, fields: Record<string, Schema>) => logical('struct', `connector.${name}`, { fields: fieldsOf(fields) });
 
 const SOURCE = struct('postgresql.Source', {
-  ...{ version: STRING, connector: STRING, name: STRING, ts_ms: INT64, snapshot: SNAPSHOT, db: STRING, sequence: optional('string') },
-  ...{ ts_us: optional('int64'), ts_ns: optional('int64'), schema: STRING, table: STRING, txId: optional('int64') },
-  ...{ lsn: optional('int64'), xmin: optional('int64'), origin: optional('string'), origin_lsn: optional('int64') },
+  version: STRING,
+  connector: STRING,
+  name: STRING,
+  ts_ms: INT64,
+  snapshot: SNAPSHOT,
+  db: STRING,
+  sequence: optional('string'),
+  ts_us: optional('int64'),
+  ts_ns: optional('int64'),
+  schema: STRING,
+  table: STRING,
+  txId: optional('int64'),
+  lsn: optional('int64'),
+  xmin: optional('int64'),
+  origin: optional('string'),
+  origin_lsn: optional('int64'),
 });
 
 const TRANSACTION: Schema = {
-  ...{ type: 'struct', name: 'event.block', version: 1, optional: true },
+  type: 'struct',
+  name: 'event.block',
+  version: 1,
+  optional: true,
   fields: fieldsOf({ id: STRING, total_order: INT64, data_collection_order: INT64 }),
 };
 

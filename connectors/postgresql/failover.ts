@@ -47,6 +47,6 @@ export async function failoverWarning({ sql, server, config }: Database, slot: S
     return `No changes arrive while no standby reads the slot ${named(absent)}. Start it, or take it out of synchronized_standby_slots.`;
   const silent = standbys.filter(({ hasFeedback }) => !hasFeedback).map(({ name }) => name);
   if (silent.length > 0)
-    return `The standby of the slot ${named(silent)} cannot copy failover slots. Set hot_standby_feedback and sync_replication_slots on it.`;
+    return `The standby of the slot ${named(silent)} cannot copy failover slots. Set hot_standby_feedback and sync_replication_slots.`;
   return undefined;
 }

@@ -132,8 +132,8 @@ async function isOnlyReader({ sql, config }: Database): Promise<boolean> {
   const readers = await sql.query<{ name: string }>(
     'list the replication slots',
     `SELECT slot_name AS name FROM pg_replication_slots LEFT JOIN pg_stat_activity ON pid = active_pid
-     WHERE database = current_database() AND plugin = 'pgoutput' AND (slot_name = $1
-       OR (query LIKE 'START_REPLICATION%)' AND strpos(lower(query), lower(replace(replace($2, '"', '""'), '''', ''''''))) = 0) IS NOT TRUE)`,
+     WHERE database = current_database() AND plugin = 'pgoutput' AND (slot_name = $1 OR (query LIKE 'START_REPLICATION%)'
+       AND strpos(lower(query), lower(replace(replace($2, '"', '""'), '''', ''''''))) = 0) IS NOT TRUE)`,
     [config['slot.name'], config['publication.name']],
   );
   return readers.length === 1 && readers[0]?.name === config['slot.name'];

@@ -340,12 +340,10 @@ describe('validation', () => {
       return join(directory, name);
     };
     const tls = {
-      ...{
-        ssl: 'on',
-        ssl_cert_file: own.writeFile('cert', cert),
-        ssl_key_file: own.writeFile('key', key),
-        ssl_ca_file: own.writeFile('ca', ca),
-      },
+      ssl: 'on',
+      ssl_cert_file: own.writeFile('cert', cert),
+      ssl_key_file: own.writeFile('key', key),
+      ssl_ca_file: own.writeFile('ca', ca),
       hba_file: own.writeFile('hba', 'hostssl all alice all cert\nhostssl all all all scram-sha-256'),
     };
     const capture = await setUp(own, `${TABLE} CREATE ROLE alice LOGIN SUPERUSER`, { fileRoots: [directory] });
