@@ -1,13 +1,19 @@
 /** Runs statements, and makes sure that none of their rows is left out or written in part without a word. */
 import { ConnectorError, type Context } from 'flotilla/connect';
-import { quotedName, type Row, type Shape, type SinkDialect, withColumns } from '../dialect.ts';
+import { quotedName, Refusal, type Row, type Shape, type SinkDialect, withColumns } from '../dialect.ts';
 import type { Statement } from './statements.ts';
 
 const MAX_INCOMPLETE_ROWS = 10_000;
 
+/**
+ * The table takes no new row with a stand-in. That must not fail the task: such a record mostly belongs to a row that a later one deletes,
+ * and the task would never get there.
+ */
+export class IncompleteRow extends Refusal {}
+
 export class Runner {
   readonly #warn: Context<unknown>['warn'];
-  /** The keys of the rows that were added with a placeholder, by table. After a crash, the delete of such a row usually follows. */
+  /** The keys of the new rows that came with a placeholder, by table. */
   readonly #incomplete = new Map<string, Set<string>>();
 
   constructor(warn: Context<unknown>['warn']) {
@@ -27,8 +33,11 @@ export class Runner {
   async #runInPart(dialect: SinkDialect, shape: Shape, rows: readonly Row[], unavailable: readonly string[]): Promise<void> {
     const missing = shape.action === 'upsert' ? await dialect.missing(shape, rows) : [];
     if (missing.length > 0) {
-      await dialect.run(shape, missing);
       this.#markIncomplete(shape, missing, unavailable);
+      await dialect.run(shape, missing).catch((error: unknown) => {
+        if (!(error instanceof Refusal && error.kind === 'row')) throw error;
+        throw new IncompleteRow(error.message, error.sqlState, 'row', `The record lacks its value of ${unavailable.join(', ')}.`);
+      });
     }
     const known = shape.columns.filter((name) => !unavailable.includes(name));
     if (known.length > shape.key.length) await dialect.run(...withColumns({ ...shape, action: 'update' }, rows, known));
@@ -42,7 +51,7 @@ export class Runner {
     for (const key of keysOf(shape, rows)) keys.add(keys.size < MAX_INCOMPLETE_ROWS ? key : '');
     this.#warn(
       `incomplete ${table}`,
-      `The table ${table} got rows without their values of ${unavailable.join(', ')}: the records have unavailable.value.placeholder, and ` +
+      `The table ${table} lacks some rows' values of ${unavailable.join(', ')}: the records have unavailable.value.placeholder, and ` +
         "there was no row to keep the values from. Give the source's table REPLICA IDENTITY FULL, and take a new snapshot.",
     );
   }

@@ -4,7 +4,7 @@ import { openConnection } from '../database.ts';
 import { type Connection, quotedName, Refusal, type TableName } from '../dialect.ts';
 import { tableNameOf } from './names.ts';
 import { type Row, rowMaker } from './rows.ts';
-import { Runner } from './runner.ts';
+import { IncompleteRow, Runner } from './runner.ts';
 import type { SinkConfig } from './settings.ts';
 import { type Statement, Statements } from './statements.ts';
 import { Tables } from './tables.ts';
@@ -16,7 +16,7 @@ import { Tables } from './tables.ts';
 const PASSES = ['whole', 'narrowing', 'immediate'] as const;
 type Pass = (typeof PASSES)[number];
 type TableRows = { readonly table: TableName; readonly rows: Row[] };
-type Bad = Map<SinkRecord, Error>;
+type Bad = Map<SinkRecord, { readonly error: Error; readonly isSkipped?: boolean }>;
 
 export class Writer {
   readonly #context: SinkContext<SinkConfig>;
@@ -37,14 +37,17 @@ export class Writer {
 
   /** Waits out outages. */
   write(records: readonly SinkRecord[]): Promise<void> {
-    const { retry, reject, config } = this.#context;
+    const { retry, reject, skip, config } = this.#context;
     let rest = records;
     const attempt = async () => {
       const { connection, tables } = await this.#connect();
       try {
         const bad = await this.#stage(connection, tables, rest);
         // This comes before the commit, so a task that fails at a bad record leaves nothing of its batch.
-        for (const record of rest) if (bad.has(record)) reject(record, bad.get(record) as Error);
+        for (const record of rest) {
+          const fault = bad.get(record);
+          if (fault !== undefined) (fault.isSkipped ? skip : reject)(record, fault.error);
+        }
         rest = rest.filter((record) => !bad.has(record));
         await connection.query('COMMIT');
       } catch (error) {
@@ -92,7 +95,7 @@ export class Writer {
     const { config } = this.#context;
     const setAside = (record: SinkRecord, error: unknown) => {
       if (!(error instanceof DataError)) throw error;
-      bad.set(record, error);
+      bad.set(record, { error });
     };
     const rowOf = rowMaker(this.#context, dialect);
     const [byTopic, byTable] = [new Map<string, TableRows>(), new Map<string, TableRows>()];
@@ -143,8 +146,8 @@ export class Writer {
         return this.#narrow(connection, { ...statement, rows: rows.slice(rows.length >> 1) }, bad);
       }
       const reason = this.#context.config['trim.sensitive.log'] ? `The SQLSTATE is ${error.sqlState}.` : advised(error);
-      for (const { record } of rows)
-        bad.set(record, new DataError(`The table ${quotedName(shape.table)} does not take the row. ${reason}`));
+      const fault = new DataError(`The table ${quotedName(shape.table)} does not take the row. ${reason}`);
+      for (const { record } of rows) bad.set(record, { error: fault, isSkipped: error instanceof IncompleteRow });
     }
   }
 }

@@ -54,6 +54,16 @@ function testValues(server: Server): void {
     await warns(NOTHING);
   });
 
+  it('makes a dead letter of such a row if its column takes no placeholder, and goes on to its delete', async () => {
+    const { send, sink, done, warns } = await startOn(server, 'CREATE TABLE t (id int PRIMARY KEY, body varchar(5) NOT NULL)');
+    await send('t', [change(1, { body: UNAVAILABLE })]);
+    await sink({ ...UPSERT, 'delete.enabled': true, 'errors.deadletterqueue.topic.name': 'dead' });
+    await done({ state: 'RUNNING', deadLetters: 1 });
+    await warns(/values of body/);
+    await send('t', [change(1, null)]);
+    await warns(NOTHING);
+  });
+
   it('writes bits, leaves a generated column to the database, and warns when it replaces a null', async () => {
     const { send, sink, hasRows, warns } = await startOn(
       server,
