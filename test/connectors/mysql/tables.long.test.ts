@@ -246,7 +246,10 @@ describe.each(['MySQL', 'MariaDB'] as const)('in %s, the source', (kind) => {
     await hasIds([1, 3, 2]);
     await session.query("UPDATE t SET at = '2020-01-01' WHERE id = 1");
     await hasIds([1, 3, 2, 1]);
-    expect(warnings).toEqual([['jdbc.rows-without-time', 2]]);
+    expect(warnings).toEqual([
+      ['jdbc.rows-without-time', 2],
+      ['connect.warning', undefined],
+    ]);
   });
 
   it('names the column that holds a TIME outside a day', async () => {
