@@ -15,7 +15,10 @@ function newDirectory(): string {
 test('the source delivers each file exactly once', async () => {
   const directory = newDirectory();
   await checkSource({
-    ...{ source: spoolSource, fileRoots: [directory], topic: 'files', records: 20 },
+    source: spoolSource,
+    fileRoots: [directory],
+    topic: 'files',
+    records: 20,
     config: { directory, topic: 'files', 'poll.interval.ms': 20 },
     add: (ids) => ids.map((id) => writeFileSync(join(directory, `${1_000 + id}.json`), JSON.stringify({ id }))),
     idOf: ({ value }) => JSON.parse(value ?? '').id,
@@ -26,7 +29,10 @@ test('the sink writes each record exactly once', async () => {
   const directory = newDirectory();
   const files = () => readdirSync(directory).filter((name) => name.endsWith('.json'));
   await checkSink({
-    ...{ sink: spoolSink, fileRoots: [directory], config: { directory }, records: 20 },
+    sink: spoolSink,
+    fileRoots: [directory],
+    config: { directory },
+    records: 20,
     written: () => files().map((name) => JSON.parse(readFileSync(join(directory, name), 'utf8')).id),
   });
 });

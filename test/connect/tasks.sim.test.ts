@@ -91,7 +91,9 @@ describe('a source', () => {
     const frozen = (value: string) => Object.freeze([Object.freeze({ key: 'h', value })]);
     const [a, b, changing] = [frozen('a'), frozen('b'), [{ key: 'h', value: 'c' }]];
     const headed = defineSource({
-      ...{ name: 'headed', doc: 'Yields headers.', config: {} },
+      name: 'headed',
+      doc: 'Yields headers.',
+      config: {},
       async *read() {
         yield { records: [a, a, b, a, changing].map((headers) => ({ topic: 'rows', value: 1, headers })) };
         changing[0] = { key: 'h', value: 'd' };
@@ -168,7 +170,9 @@ describe('a source', () => {
 
   it('shows the stack of a bug, without its secrets', async () => {
     const broken = defineSource({
-      ...{ name: 'broken', doc: 'Fails.', config: { url: { type: 'string', doc: 'A URL.' } } },
+      name: 'broken',
+      doc: 'Fails.',
+      config: { url: { type: 'string', doc: 'A URL.' } },
       async *read({ config }) {
         yield { records: [] };
         throw new TypeError(`cannot use ${config.url}`);
@@ -287,7 +291,9 @@ describe('a sink', () => {
 
   it('applies transforms in order, also one that waits, and keeps where each record came from', async () => {
     const times = defineTransform({
-      ...{ name: 'times', doc: 'Multiplies.', config: { by: { type: 'int', doc: 'The factor.' } } },
+      name: 'times',
+      doc: 'Multiplies.',
+      config: { by: { type: 'int', doc: 'The factor.' } },
       create:
         ({ by }) =>
         async (record) =>

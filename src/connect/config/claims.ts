@@ -1,7 +1,8 @@
 /** Keeps two connectors from using what only one can have. */
-import { utf8Bytes } from '../../values/primitives.ts';
+
 import type { Claim } from '../api/connector.ts';
 import type { Problem } from '../api/settings.ts';
+import { fingerprintOf } from './fingerprint.ts';
 import type { Resolved } from './resolve.ts';
 import type { Redact } from './secrets.ts';
 
@@ -12,14 +13,7 @@ export interface HashedClaim extends Claim {
 
 export function claimsOf({ plugin, config, common }: Resolved, redact: Redact): HashedClaim[] {
   const claims = plugin.claims?.(config, common.name, common['tasks.max']) ?? [];
-  return claims.map(({ key, what }) => ({ key, what: redact(what), hash: hashOf(what) }));
-}
-
-/** FNV-1a, with 64 bits. */
-function hashOf(text: string): string {
-  let hash = 0xcbf29ce484222325n;
-  for (const byte of utf8Bytes(text)) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
-  return hash.toString(16);
+  return claims.map(({ key, what }) => ({ key, what: redact(what), hash: fingerprintOf(what) }));
 }
 
 /** It does not name the other connector, which the caller may have no right to see. */

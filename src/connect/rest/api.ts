@@ -30,7 +30,6 @@ export interface RestAnswer {
 /** The largest configuration, with room for white space. The listener enforces it while it reads. */
 export const MAX_BODY_BYTES = 2 * MAX_CONFIG_BYTES;
 /** Proxies refuse an answer whose headers exceed 4 KiB. */
-/** Together they stay within the 4 KiB that nginx allows for the headers of an answer. */
 const MAX_WARNINGS = 5;
 const MAX_WARNING_LENGTH = 600;
 

@@ -8,7 +8,7 @@
  * A mark without a proof, as earlier versions wrote it, vouches only for the first record and the last.
  */
 import { assert } from '../../base/assert.ts';
-import { utf8Bytes } from '../../values/primitives.ts';
+import { fingerprintOf } from '../config/fingerprint.ts';
 
 /** S3 allows 2 KB for all of a file's metadata. */
 const MAX_RUNS_LENGTH = 512;
@@ -78,7 +78,5 @@ function rangesOf(first: number, runs: string): OffsetRange[] {
 
 /** Returns the `HASH` of all that decides whether a record is written, and where. It is FNV-1a with 64 bits, of their JSON. */
 export function routingOf(parts: readonly unknown[]): string {
-  let hash = 0xcbf29ce484222325n;
-  for (const byte of utf8Bytes(JSON.stringify(parts))) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
-  return hash.toString(16);
+  return fingerprintOf(JSON.stringify(parts));
 }

@@ -267,9 +267,12 @@ function shown(record: ConnectRecord, redact: Redact): ShownRecord {
   };
   const json = (given: unknown) => limited(JSON.stringify(given ?? null, readable));
   const texts = {
-    ...{ topic: limited(topic), key: json(key), value: json(value) },
+    topic: limited(topic),
+    key: json(key),
+    value: json(value),
     headers: json(record.headers.map((header) => ({ key: header.key, value: header.value }))),
-    ...{ keySchema: keySchema && json(keySchema), valueSchema: valueSchema && json(valueSchema) },
+    keySchema: keySchema && json(keySchema),
+    valueSchema: valueSchema && json(valueSchema),
   };
   return { ...texts, partition, offset, timestamp, isCut };
 }

@@ -47,13 +47,11 @@ class Server {
       importModule,
     });
     this.#platform = {
-      ...{
-        plugins,
-        defaults: settings.defaults,
-        environment: nodeEnvironment,
-        log: this.#log.logger,
-        system: nodeSystem(settings.limits, (request) => this.#awsKey(request)),
-      },
+      plugins,
+      defaults: settings.defaults,
+      environment: nodeEnvironment,
+      log: this.#log.logger,
+      system: nodeSystem(settings.limits, (request) => this.#awsKey(request)),
       provide: (provider, argument) => this.#secret(this.#worker.call('provide', { provider, argument })),
     };
     const inspector = inspectorOf(this.#platform);
