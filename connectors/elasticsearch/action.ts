@@ -1,6 +1,6 @@
 /** Turns a record into the lines of a bulk request. */
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: the connector's own template
-import { DataError, JsonNumber, plainJson, type SinkRecord, type Struct, type Value } from 'flotilla/connect';
+import { DataError, JsonNumber, plainJson, type SinkContext, type SinkRecord, type Struct, type Value } from 'flotilla/connect';
 import { documentOf, type Form } from './document.ts';
 import { type Config, isDataStream } from './settings.ts';
 
@@ -18,7 +18,8 @@ export interface Action {
   /** Undefined if the server chooses it. */
   readonly id: string | undefined;
   readonly version: string | undefined;
-  readonly lines: string;
+  /** The document as JSON. Empty for a delete. */
+  readonly source: string;
 }
 
 const MAX_ID_BYTES = 512;
@@ -27,13 +28,13 @@ const MAX_NAMESPACE = 100;
 const MAX_VERSION = 2n ** 63n - 1n;
 
 /** @throws DataError */
-export function targetOf(config: Config, topic: string): Target {
+export function targetOf(config: Config, topic: string, onDefault?: Form['onDefault']): Target {
   const index = indexOf(config, topic);
   if (!/^[^-_+\\/*?"<>| ,#:][^\\/*?"<>| ,#:]*$/.test(index) || /^\.\.?$/.test(index) || Buffer.byteLength(index) > MAX_INDEX_BYTES)
     throw new DataError(`${JSON.stringify(index)} cannot be the name of an index. Rename the topic with the transform RegexRouter.`);
   const isMapped = !config['schema.ignore'] && !config['topic.schema.ignore'].includes(topic);
   const ignoresKey = config['key.ignore'] || config['topic.key.ignore'].includes(topic);
-  const form = { isMapped, compactsMaps: config['compact.map.entries'], keepsNulls: !config['replace.null.with.default'] };
+  const form = { isMapped, compactsMaps: config['compact.map.entries'], keepsNulls: !config['replace.null.with.default'], onDefault };
   return { index: index.toWellFormed(), ignoresKey, form };
 }
 
@@ -65,15 +66,29 @@ export function actionOf(config: Config, target: Target, record: SinkRecord): Ac
   // An upsert counts versions itself, so the offset of a tombstone may be lower than its document's version.
   const isVersioned = config['use.external.versions'] && id !== undefined && !target.ignoresKey && !isUpsert && !isStream;
   const version = isVersioned ? versionOf(config['external.version.header'], record) : undefined;
+  const source = verb === 'delete' ? '' : sourceOf(config, target, record, isStream);
+  return { record, target, verb, id, version, source };
+}
+
+export function linesOf({ target, verb, id, version, source }: Action): string {
   const head = [
     `{"${verb}":{"_index":${JSON.stringify(target.index)}`,
     id === undefined ? '' : `,"_id":${JSON.stringify(id)}`,
-    version === undefined ? '' : `,"version":${version},"version_type":"external"`,
+    // An equal version does not prove a repeat: a change by hand also raises a document's version by one.
+    version === undefined ? '' : `,"version":${version},"version_type":"external_gte"`,
     verb === 'update' ? ',"retry_on_conflict":5}}\n' : '}}\n',
   ].join('');
-  const source = verb === 'delete' ? '' : sourceOf(config, target, record, isStream);
-  const lines = verb === 'delete' ? head : verb === 'update' ? `${head}{"doc":${source},"doc_as_upsert":true}\n` : `${head}${source}\n`;
-  return { record, target, verb, id, version, lines };
+  return verb === 'delete' ? head : verb === 'update' ? `${head}{"doc":${source},"doc_as_upsert":true}\n` : `${head}${source}\n`;
+}
+
+/** Is equal for the actions that change one document. */
+export function pathOf({ target, id }: Action): string {
+  return `${target.index}/${id}`;
+}
+
+/** Returns an id that no other record has, not even one of an earlier topic of the same name. */
+export function uniqueIdOf({ topicId }: SinkContext<Config>, { record: { origin } }: Action): string {
+  return `${origin.topic}+${origin.partition}+${origin.offset}+${topicId(origin)}`;
 }
 
 function idOf(key: Value): string {

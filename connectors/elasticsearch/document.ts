@@ -7,6 +7,8 @@ export interface Form {
   readonly compactsMaps: boolean;
   /** Whether a null in an optional field stays one, although the field has a default. */
   readonly keepsNulls: boolean;
+  /** Called when a default replaces such a null. */
+  readonly onDefault?: (() => void) | undefined;
 }
 
 const TYPES = { boolean: 'boolean', int8: 'byte', int16: 'short', int32: 'integer', int64: 'long', float: 'float', double: 'double' };
@@ -17,6 +19,7 @@ export function documentOf(schema: Schema | undefined, given: Value | undefined,
   if (schema === undefined) return given ?? null;
   const value = given ?? defaultOf(schema, form);
   if (value === null) return null;
+  if (given === null && schema.optional) form.onDefault?.();
   switch (schema.type) {
     case 'struct': {
       const fieldOf = (name: string) => (Object.hasOwn(value as Struct, name) ? (value as Struct)[name] : null);
@@ -47,7 +50,10 @@ export function documentOf(schema: Schema | undefined, given: Value | undefined,
 export function mappingOf(schema: Schema | undefined, form: Form, outer: readonly Schema[] = []): Struct {
   if (schema === undefined || outer.includes(schema)) return { type: 'object' };
   const inner = (each: Schema | undefined) => mappingOf(each, form, [...outer, schema]);
-  const scalar = (type: string) => ({ type, ...(defaultOf(schema, form) !== null && { null_value: documentOf(schema, null, form) }) });
+  const scalar = (type: string) => ({
+    type,
+    ...(defaultOf(schema, form) !== null && { null_value: documentOf(schema, schema.default, form) }),
+  });
   if (schema.name === LOGICAL.decimal) return scalar('double');
   if (schema.name === LOGICAL.date || schema.name === LOGICAL.time || schema.name === LOGICAL.timestamp) return scalar('date');
   switch (schema.type) {

@@ -6,7 +6,7 @@ import type { Answer, Server } from './server.ts';
 import { type Config, isDataStream } from './settings.ts';
 
 /** A router can make a new index every hour. */
-const MAX_REMEMBERED = 10_000;
+export const MAX_REMEMBERED = 10_000;
 
 export class Indices {
   readonly #server: Server;
@@ -52,7 +52,7 @@ export class Indices {
     if (found.status === 403 && mapping === undefined) return;
     demand(found, `The mapping of ${index} cannot be read`, "Check connection.url and the user's rights.");
     const indices = Object.values(found.json ?? {}) as ({ mappings?: object } | null)[];
-    if (mapping === undefined || indices.some((each) => Object.keys(each?.mappings ?? {}).length > 0)) return;
+    if (mapping === undefined || indices.some((each) => Object.keys(each?.mappings ?? {}).some((key) => key !== '_meta'))) return;
     const put = await this.#server.request('PUT', `${path}/_mapping`, mapping);
     demand(put, `The mapping of ${index} cannot be set`, 'Set it yourself, or set schema.ignore=true.');
   }

@@ -4,11 +4,11 @@ import { gzip } from 'node:zlib';
 import {
   answerJson,
   basicAuthorization,
-  ConnectorError,
   type Context,
   describeAnswer,
   type HttpAnswer,
   isOutage,
+  LoginError,
   OutageError,
   retryAfterMs,
   tlsOf,
@@ -18,6 +18,15 @@ import type { Config } from './settings.ts';
 export interface ServerError {
   readonly type?: string;
   readonly reason?: string;
+  /** The index itself, also if the request named an alias or a data stream. */
+  readonly index?: string;
+  readonly header?: { readonly processor_type?: unknown };
+}
+
+/** What `_bulk` says of one action. */
+export interface Result {
+  readonly status: number;
+  readonly error?: ServerError | undefined;
 }
 
 export interface Answer {
@@ -30,10 +39,20 @@ export interface Answer {
 }
 
 const NO_LIMIT_MS = 2 ** 31 - 1;
+const BAD_DOCUMENT =
+  /^(?:(?:mapper|(?:mapper|document)_parsing|strict_dynamic_mapping|x_content_parse|not_x_content|json_parse|routing_missing)_exception|timestamp_error)$/;
+/** An `illegal_argument_exception` may also be about a missing pipeline, or an alias without an index to write to. */
+const BAD_ARGUMENT = /immense term|mapper \[|can't merge|^Limit of |(?:^| )field |document timestamp|DocValuesField|startOffset/i;
 
 /** Whether waiting can help. An operator lifts a block or opens an index, and nothing is wrong with the documents. */
 export function isPassing(status: number, error: ServerError | undefined): boolean {
   return status === 408 || status === 429 || status >= 500 || /^(?:cluster_block|index_closed)_exception$/.test(error?.type ?? '');
+}
+
+/** Whether the error is known to be about the document, or is that of an ingest processor that has read it. */
+export function blamesDocument({ type = '', reason = '', header }: ServerError = {}): boolean {
+  if (header?.processor_type !== undefined) return !/non-existent pipeline/.test(reason);
+  return BAD_DOCUMENT.test(type) || (type === 'illegal_argument_exception' && BAD_ARGUMENT.test(reason));
 }
 
 /** It leaves out the preview of a field's value, since the text goes to logs. */
@@ -56,17 +75,19 @@ export class Server {
     this.#turn = turn;
   }
 
-  /** @throws OutageError if waiting can help, and the next request then goes to the next URL; ConnectorError if the login is refused */
-  async request(method: string, path: string, body?: string): Promise<Answer> {
+  /** @throws OutageError if waiting can help, and the next request then goes to the next URL; LoginError */
+  async request(method: string, path: string, body?: string, parse?: (text: string) => unknown): Promise<Answer> {
     const urls = this.#context.config['connection.url'];
     const base = urls[this.#turn % urls.length] ?? '';
     try {
       const given = await this.#send(method, base.replace(/\/$/, '') + path, body);
-      const answer = this.#read(new URL(base).origin, given);
+      const answer = this.#read(new URL(base).origin, given, parse);
       if (isPassing(answer.status, answer.error))
         throw new OutageError(`${answer.summary}.`, { retryAfterMs: retryAfterMs(given, this.#context.clock.wallMs()) });
-      if (answer.status === 401)
-        throw new ConnectorError(`${answer.summary}. Check connection.username and connection.password, or connection.api.key.`);
+      if (answer.status === 401) {
+        const key = this.#context.config['connection.api.key'] ? 'connection.api.key' : 'connection.password';
+        throw new LoginError(`${answer.summary}. Check connection.username and connection.password, or connection.api.key.`, { key });
+      }
       return answer;
     } catch (error) {
       if (isOutage(error)) this.#turn++;
@@ -83,22 +104,24 @@ export class Server {
       ...(this.#credentials !== undefined && { authorization: this.#credentials }),
     };
     return http({
-      ...{ method, url, headers, tls: tlsOf('elastic.https.', config) },
+      method,
+      url,
+      headers,
+      tls: tlsOf('elastic.https.', config),
       body: compresses ? await promisify(gzip)(text, { level: 1 }) : text,
       timeoutMs: config['read.timeout.ms'] || NO_LIMIT_MS,
       connectTimeoutMs: config['connection.timeout.ms'] || undefined,
     });
   }
 
-  #read(origin: string, given: HttpAnswer): Answer {
-    const json = objectOf(given);
+  #read(origin: string, given: HttpAnswer, parse?: (text: string) => unknown): Answer {
+    const json = objectOf(answerJson(given, parse));
     const error = typeof (json?.['error'] as ServerError | undefined)?.type === 'string' ? (json?.['error'] as ServerError) : undefined;
     const what = error ? `${given.status} (${reasonOf(error)})` : describeAnswer(given, this.#credentials?.split(' ').slice(1));
     return { status: given.status, json, error, summary: `${origin} answered ${what}` };
   }
 }
 
-function objectOf(answer: HttpAnswer): Answer['json'] {
-  const json = answerJson(answer);
+function objectOf(json: unknown): Answer['json'] {
   return typeof json === 'object' && json !== null ? (json as Answer['json']) : undefined;
 }

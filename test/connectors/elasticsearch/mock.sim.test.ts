@@ -59,6 +59,12 @@ async function start(script: Script = {}, options: Partial<TestConnectOptions> =
 
 const keyed = (...keys: string[]) => keys.map((key, at) => ({ key, value: `{"n":${at}}` }));
 const failure = (type: string) => JSON.stringify({ error: { type, reason: 'Because.' } });
+const below = (current: number, { head }: Item): [number, string, string] | false =>
+  Number(head.version) < current && [
+    409,
+    'version_conflict_engine_exception',
+    `current version [${current}] is higher than the one provided`,
+  ];
 
 describe('documents', () => {
   it('go to a new index with a mapping if theirs was deleted under the request', async () => {
@@ -132,12 +138,34 @@ describe('documents', () => {
 
   // https://github.com/confluentinc/kafka-connect-elasticsearch/issues/599
   it('go to a data stream with a timestamp, where a replay is harmless', async () => {
-    const { run, done, bulks, requests } = await start({ item: () => [409, 'version_conflict_engine_exception'] });
+    const { run, done, bulks, requests } = await start({
+      item: () => [409, 'version_conflict_engine_exception'],
+      request: ({ url }, response) => url === '/_mget' && response.end('{"docs":[{"_source":{"at":2,"@timestamp":2}}]}'),
+    });
     const stream = { 'data.stream.type': 'LOGS', 'data.stream.dataset': 'app', 'data.stream.timestamp.field': 'missing,at' };
     await run([{ key: 'a', value: '{"@timestamp":1,"at":2}' }], stream);
     await done({ records: 1 });
     expect(bulks).toEqual([[{ verb: 'create', head: { _index: 'logs-app-docs', _id: 'a' }, source: '{"@timestamp":2,"at":2}' }]]);
     expect(requests).toContainEqual(expect.objectContaining({ method: 'PUT', url: '/_data_stream/logs-app-docs' }));
+  });
+
+  it('go to a data stream under another id if the user may not read the document that has theirs', async () => {
+    const { run, done, sent } = await start({
+      item: () => [409, 'version_conflict_engine_exception'],
+      request: ({ url }, response) => url === '/_mget' && response.writeHead(403).end(failure('security_exception')),
+    });
+    await run(keyed('a'), { 'data.stream.type': 'logs', 'data.stream.dataset': 'app' });
+    await done({ records: 1 });
+    expect(sent()).toEqual([['create a'], [expect.stringMatching(/^create Docs\+0\+0\+\w+/)]]);
+  });
+
+  it("replace others with a warning if the user may not note the topic's id", async () => {
+    const { run, done } = await start({
+      item: () => [200, ''],
+      request: ({ url }, response) => url.endsWith('/_mapping') && response.writeHead(403).end(failure('security_exception')),
+    });
+    await run(keyed('a'), { 'key.ignore': true });
+    await done({ records: 1, warnings: [expect.stringContaining('If the topic was created again')] });
   });
 
   it('go to an existing alias, which is never created', async () => {
@@ -163,12 +191,38 @@ describe('results', () => {
 
   // https://github.com/confluentinc/kafka-connect-elasticsearch/issues/485
   it('409 is done if it is a repeat, and is reported if another record has a higher version', async () => {
-    const conflict = ({ head }: Item) =>
-      `version conflict, current version [${head._id === 'a' ? 1 : 99}] is higher or equal to the one provided`;
-    const { run, done, cluster } = await start({ item: (item) => [409, 'version_conflict_engine_exception', conflict(item)] });
+    const { run, done, cluster } = await start({ item: (item) => below(item.head._id === 'a' ? 1 : 99, item) });
     await run(keyed('a', 'a', 'b'), { 'behavior.on.version.conflict': 'report', 'errors.deadletterqueue.topic.name': 'dead' });
     await done({ records: 2, deadLetters: 1 });
     expect(await cluster.records('dead')).toMatchObject([{ key: 'b' }]);
+  });
+
+  it.each([
+    [{}, [['index a@0'], ['index a@99']]],
+    [{ 'external.version.header': 'v' }, [['index a@7']]],
+    [{ 'behavior.on.version.conflict': 'ignore' }, [['index a@0']]],
+  ])(
+    "409 sends a record again with the document's version only if that may be another partition's offset: %j",
+    async (config, expected) => {
+      const { run, done, sent } = await start({ item: (item) => below(99, item) });
+      await run([{ key: 'a', value: '{}', headers: { v: '7' } }], config);
+      await done({ records: 1 });
+      expect(sent()).toEqual(expected);
+    },
+  );
+
+  it('409 does not make a task that has lost its partition overwrite its successor', async () => {
+    let isLost = false;
+    const write: typeof elasticsearchSink.write = (records, context, state) =>
+      elasticsearchSink.write(records, { ...context, isStale: () => isLost }, state);
+    const item = (each: Item) => {
+      isLost = true;
+      return below(99, each);
+    };
+    const { run, until, task, sent } = await start({ item }, { plugins: [{ ...elasticsearchSink, write }] });
+    await run(keyed('a'));
+    await until(async () => expect((await task())?.waiting).toContain('moved to another task'));
+    expect(sent()).toEqual([['index a@0']]);
   });
 
   it('400 fails the task, or is a dead letter, without the value in its message', async () => {
@@ -207,11 +261,20 @@ describe('requests', () => {
   });
 
   it.each([413, 400])('that are refused whole with %i are halved until the cause is alone', async (status) => {
-    const refuse: Script['request'] = ({ body }, response) => body.includes('"n":2') && response.writeHead(status).end(failure('x'));
+    const refuse: Script['request'] = ({ body }, response) =>
+      body.includes('"n":2') && response.writeHead(status).end(failure('x_content_parse_exception'));
     const { run, done, sent } = await start({ request: refuse });
     await run(keyed('a', 'b', 'c', 'd'), TOLERANT);
     await done({ records: 3, deadLetters: 1 });
     expect(sent()).toEqual([['index a@0', 'index b@1'], ['index d@3']]);
+  });
+
+  it('that are all refused with 400 fail the task, and skip nothing', async () => {
+    const refuse: Script['request'] = ({ method }, response) =>
+      method === 'POST' && response.writeHead(400).end(failure('illegal_argument_exception'));
+    const { run, connect } = await start({ request: refuse });
+    await run(keyed('a', 'b'), TOLERANT);
+    expect(await connect.failure('c')).toContain('answered 400');
   });
 
   it('move to the next URL in an outage, which the status shows', async () => {
@@ -233,7 +296,7 @@ describe('requests', () => {
     const { run, done, problems, base } = await start({
       request: ({ headers }, response) => headers.authorization !== expected && response.writeHead(401).end(failure('security_exception')),
     });
-    expect(await problems(base)).toMatch(/^connection.url: .* answered 401 .* Check connection.username/);
+    expect(await problems(base)).toMatch(/^connection.password: .* answered 401 .* Check connection.username/);
     await run(keyed('a'), login);
     await done({ records: 1 });
   });

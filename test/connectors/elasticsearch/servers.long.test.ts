@@ -5,8 +5,10 @@
 import { randomBytes } from 'node:crypto';
 import { checkSink, type GivenConfig } from 'flotilla/connect/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { elasticsearchSink } from '../../../connectors/elasticsearch/index.ts';
-import { type Sent, startConnect, TOLERANT } from '../kit.ts';
+import { elasticsearchSink, opensearchSink } from '../../../connectors/elasticsearch/index.ts';
+import { mockServer, type Sent, startConnect, TOLERANT } from '../kit.ts';
+import { describeSinkQuestions, type SinkQuestions } from '../questions.ts';
+import type { Row } from '../rows.ts';
 import { withServer } from '../with-server.ts';
 import { ORDER, ORDER_DOCUMENT, ORDER_PROPERTIES, wellKnownExample } from './examples.ts';
 import { startElasticsearch, startOpenSearch } from './servers.ts';
@@ -48,8 +50,76 @@ async function start(kind: Kind) {
     await kit.connect.ask((all, call) => all.alterOffsets('c', undefined, call));
     await kit.setState('RUNNING');
   };
-  return { ...kit, ...server, base, run, done, replay };
+  const createAgain = async (records: readonly Sent[]) => {
+    await kit.setState('STOPPED');
+    const client = await kit.cluster.client();
+    await client.admin.deleteTopic(server.index);
+    await client.admin.createTopic({ name: server.index, partitions: 1 });
+    await client.producer().sendBatch(server.index, records);
+    await kit.setState('RUNNING');
+  };
+  const holds = (expected: object) => kit.until(async () => expect(await server.documents(server.index)).toEqual(expected));
+  return { ...kit, ...server, base, run, done, replay, createAgain, holds };
 }
+
+const routeTo = (index: string) => ({
+  transforms: 'r',
+  'transforms.r.type': 'RegexRouter',
+  'transforms.r.regex': '.+',
+  'transforms.r.replacement': index,
+});
+
+/** Lets the sink create a data stream for the topic `index`. */
+async function allowStream({ call, index }: ReturnType<typeof serverOf>) {
+  const name = `flotilla-app-${index}`;
+  await call('PUT', `/_index_template/${name}`, { index_patterns: [name], data_stream: {} });
+  onTestFinished(async () => {
+    for (const kind of ['_data_stream', '_index_template']) await call('DELETE', `/${kind}/${name}`);
+  });
+  return { name, keys: { 'data.stream.type': 'flotilla', 'data.stream.dataset': 'app' } };
+}
+
+function subjectOf(kind: Kind, { isStream = false, ignoresKey = false }) {
+  const prepare = async () => {
+    const server = serverOf(kind);
+    const { name, keys } = isStream ? await allowStream(server) : { name: server.index, keys: {} };
+    const config = { 'connection.url': server.url, 'key.ignore': ignoresKey, ...routeTo(server.index), ...keys };
+    return { ...server, name, config, written: async () => Object.values<object>(await server.documents(name)) as Row[] };
+  };
+  const questions: SinkQuestions<Awaited<ReturnType<typeof prepare>>> = {
+    proof: { after: { 'key.ignore': !ignoresKey, 'batch.size': 3 }, sameKey: isStream || ignoresKey ? 'all' : 'last' },
+    refusal: {
+      async begin({ call, name }) {
+        await call('PUT', `/${name}/_settings`, { 'index.blocks.write': true });
+        return () => call('PUT', `/${name}/_settings`, { 'index.blocks.write': false });
+      },
+    },
+    history: true,
+    neighbour: prepare,
+    values: {},
+    // These servers have no logins, so a mock checks the key and passes each request on.
+    async login(place) {
+      let secret = 'first-key';
+      const gate = await mockServer(async ({ method, url, headers, body }, response) => {
+        if (headers.authorization !== `ApiKey ${secret}`) return response.writeHead(401).end();
+        const answer = await fetch(place.url + url, { method, headers: { 'content-type': 'application/json' }, body: body || null });
+        return response.writeHead(answer.status).end(await answer.text());
+      });
+      return {
+        key: 'connection.api.key',
+        config: { 'connection.url': gate.url, 'connection.api.key': secret },
+        change: () => (secret = 'next-key'),
+      };
+    },
+  };
+  return { prepare, questions };
+}
+
+describe.each([false, true])('with key.ignore=%s', (ignoresKey) => {
+  describe('and an index', () => describeSinkQuestions({ sink: elasticsearchSink, ...subjectOf('Elasticsearch', { ignoresKey }) }));
+  describe('and a data stream', () =>
+    describeSinkQuestions({ sink: opensearchSink, ...subjectOf('OpenSearch', { ignoresKey, isStream: true }) }));
+});
 
 describe.each(['OpenSearch', 'Elasticsearch'] as const)('%s', (kind) => {
   it('runs the well-known example', async () => {
@@ -80,7 +150,7 @@ describe.each(['OpenSearch', 'Elasticsearch'] as const)('%s', (kind) => {
     const schema = { type: 'struct', fields: [{ field: 'paid', type: 'boolean', optional: true, default: false }] };
     const config = { 'value.converter.replace.null.with.default': false, 'replace.null.with.default': replaces };
     await run([{ key: 'a', value: JSON.stringify({ schema, payload: { paid: null } }) }], config);
-    await done({ records: 1 });
+    await done({ records: 1, ...(replaces && { warnings: [expect.stringContaining('replace.null.with.default=false')] }) });
     expect(await documents(index)).toEqual({ a: document });
     expect(await call('GET', `/${index}/_count?q=paid:false`)).toMatchObject({ count });
   });
@@ -119,6 +189,66 @@ describe.each(['OpenSearch', 'Elasticsearch'] as const)('%s', (kind) => {
     await connect.create('c', { ...base, 'use.external.versions': false });
     await done({ records: 1 });
     expect(await documents(index)).toEqual({ a: { n: 1 } });
+  });
+
+  it('writes the next record of a document that was deleted by hand', async () => {
+    const { run, holds, call, send, index } = await start(kind);
+    await run([{ key: 'a', value: '{"n":1}' }]);
+    await holds({ a: { n: 1 } });
+    await call('DELETE', `/${index}/_doc/a`);
+    await send(index, [{ key: 'a', value: '{"n":2}' }]);
+    await holds({ a: { n: 2 } });
+  });
+
+  it('applies the lower offsets of another topic, of another partition, and of a topic that is created again', async () => {
+    const { run, holds, createAgain, cluster, index } = await start(kind);
+    const client = await cluster.client();
+    await client.admin.createTopic({ name: 'other', partitions: 2 });
+    const first = [...'aaaab'].map((key) => ({ key, value: '{}' }));
+    await run(first, { topics: `${index},other`, ...routeTo(index), 'behavior.on.null.values': 'delete' });
+    await holds({ a: {}, b: {} });
+    for (const partition of [0, 1]) {
+      await client.producer().send('other', { partition, key: 'a', value: JSON.stringify({ partition }) });
+      await holds({ a: { partition }, b: {} });
+    }
+    await createAgain([
+      { key: 'b', value: null },
+      { key: 'a', value: '{"n":1}' },
+      { key: 'a', value: '{"n":2}' },
+    ]);
+    await holds({ a: { n: 2 } });
+  });
+
+  it('ends a replay in small requests with the last record of each key, and skips none', async () => {
+    const { run, done, replay, send, holds, index } = await start(kind);
+    await run(
+      [1, 2, 3].map((n) => ({ key: 'a', value: `{"n":${n}}` })),
+      { 'batch.size': 1 },
+    );
+    await done({ records: 3 });
+    await replay();
+    await send(index, [{ key: 'b', value: '{}' }]);
+    await holds({ a: { n: 3 }, b: {} });
+    await done({ records: 4, skipped: 0 });
+  });
+
+  it("keeps the ids that an earlier version gave by position, and the index's own _meta", async () => {
+    const { run, holds, call, index } = await start(kind);
+    await call('PUT', `/${index}`, { mappings: { _meta: { team: 'shop' } } });
+    await call('PUT', `/${index}/_doc/${encodeURIComponent(`${index}+0+0`)}`, { n: 0 });
+    await run(['{"n":0}', '{"n":1}'], { 'key.ignore': true });
+    await holds({ [`${index}+0+0`]: { n: 0 }, [`${index}+0+1`]: { n: 1 } });
+    expect((await call('GET', `/${index}/_mapping`))[index].mappings._meta).toMatchObject({ team: 'shop' });
+  });
+
+  it('tolerates a term that is too long and a field of two types, but not a pipeline that is missing', async () => {
+    const { run, done, call, send, connect, index } = await start(kind);
+    await call('PUT', `/${index}`, { mappings: { properties: { word: { type: 'keyword' } } } });
+    await run([JSON.stringify({ word: 'x'.repeat(40_000) }), '{"list":[1,"a"]}', '{"":1}', '{}'], { 'key.ignore': true, ...TOLERANT });
+    await done({ records: 1, deadLetters: 3 });
+    await call('PUT', `/${index}/_settings`, { 'index.default_pipeline': 'add-timestamp' });
+    await send(index, ['{}']);
+    expect(await connect.failure('c', '1m')).toContain('does not exist');
   });
 
   it('waits while an index is blocked or closed', async () => {
@@ -160,4 +290,35 @@ it('OpenSearch has a data stream, which needs a template and survives a replay',
   await send(index, ['{"n":2}']);
   const expected = [1, 2].map((n) => ({ n, '@timestamp': expect.any(Number) }));
   await until(async () => expect(new Set(Object.values(await documents(name)))).toEqual(new Set(expected)));
+});
+
+it('a data stream has each record of a key once after a replay, also equal ones, and loses none at a rollover', async () => {
+  const kit = await start('OpenSearch');
+  const { connect, base, send, done, replay, call, index, until } = kit;
+  const { name, keys } = await allowStream(kit);
+  const lines = (...numbers: number[]) => numbers.map((n) => ({ key: 'web-1', value: `{"n":${n},"at":1,"long":9007199254740993}` }));
+  // After a rollover, two documents may have the same id.
+  const stored = async () => {
+    await call('POST', `/${name}/_refresh`);
+    return (await call('GET', `/${name}/_search`)).hits.hits.map((hit: { _source: { n: number } }) => hit._source.n);
+  };
+  const holds = (...numbers: number[]) => until(async () => expect((await stored()).sort()).toEqual(numbers));
+  await send(index, lines(1, 2, 1, 3));
+  const { warnings } = await connect.create('c', { ...base, ...keys, 'data.stream.timestamp.field': 'at', 'batch.size': 2 });
+  expect(warnings).toMatchObject([{ key: 'key.ignore' }]);
+  await done({ records: 4 });
+  await replay();
+  await send(index, lines(4));
+  await holds(1, 1, 2, 3, 4);
+  await call('POST', `/${name}/_rollover`);
+  await send(index, lines(1, 5));
+  await holds(1, 1, 1, 2, 3, 4, 5);
+});
+
+it('a later record of a key is a dead letter of a data stream, if behavior.on.version.conflict says so', async () => {
+  const kit = await start('OpenSearch');
+  const { keys } = await allowStream(kit);
+  const records = [1, 2, 3].map((n) => ({ key: 'web-1', value: `{"n":${n}}` }));
+  await kit.run(records, { ...keys, 'behavior.on.version.conflict': 'report', 'errors.deadletterqueue.topic.name': 'dead' });
+  await kit.done({ records: 1, deadLetters: 2 });
 });

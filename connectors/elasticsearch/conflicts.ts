@@ -1,0 +1,106 @@
+/** Decides about the actions that got a 409. One is a repeat only on proof that its record, or a later one of its key, is stored. */
+import { isDeepStrictEqual } from 'node:util';
+import { DataError, parseExact, type SinkContext } from 'flotilla/connect';
+import { type Action, pathOf, uniqueIdOf } from './action.ts';
+import type { Result, Server } from './server.ts';
+import type { Config } from './settings.ts';
+
+export interface Answered extends Result {
+  readonly action: Action;
+  readonly outcome: 'done' | 'again' | 'conflict' | 'malformed' | 'failed';
+}
+
+const CURRENT_VERSION = /current version \[(\d+)\] is higher/;
+const HIGHER = 'The document has a higher version. Unless this is a replay, set use.external.versions=false or external.version.header.';
+const TAKEN = 'The data stream has another document with this id. If records share their keys, set key.ignore=true.';
+const MAX_OWNERS = 10_000;
+const MAX_DEPTH = 1_000;
+
+const parse = (text: string) => parseExact(text, MAX_DEPTH);
+
+export class Conflicts {
+  readonly #context: SinkContext<Config>;
+  readonly #server: Server;
+  /** The record behind each recent document of a data stream. Two records may be equal in key, value and time. */
+  readonly #owners = new Map<string, string>();
+
+  constructor(context: SinkContext<Config>, server: Server) {
+    this.#context = context;
+    this.#server = server;
+  }
+
+  /** Takes all answers to a request. Returns what to send instead of each action that is neither stored nor given up. */
+  async resolve(answers: readonly Answered[]): Promise<Map<Action, Action>> {
+    if (answers[0]?.action.verb === 'create') return this.#ofIds(answers);
+    return answers.some(({ outcome }) => outcome === 'conflict') ? this.#ofVersions(answers) : new Map();
+  }
+
+  /**
+   * A higher version may be the offset of another partition or topic, so the record is written with that version. In a replay that does no
+   * lasting harm, because the later records follow. Only a version from a header proves that the document is newer.
+   */
+  #ofVersions(answers: readonly Answered[]): Map<Action, Action> {
+    const { config, log, skip } = this.#context;
+    const isByHeader = config['external.version.header'] !== '';
+    const lastDone = new Map(answers.flatMap(({ action, outcome }, at) => (outcome === 'done' ? [[pathOf(action), at] as const] : [])));
+    const replacements = new Map<Action, Action>();
+    const logged: Action[] = [];
+    for (const [at, { action, outcome, error }] of answers.entries()) {
+      const doneAt = lastDone.get(pathOf(action));
+      const isSuperseded = doneAt !== undefined && (isByHeader || doneAt > at);
+      if (outcome !== 'conflict' || isSuperseded || this.#givesUp(action, HIGHER)) continue;
+      logged.push(action);
+      if (isByHeader) continue;
+      const version = CURRENT_VERSION.exec(error?.reason ?? '')?.[1];
+      if (version === undefined) skip(action.record, new DataError(HIGHER));
+      else replacements.set(action, { ...action, version });
+    }
+    if (logged.length > 0)
+      log.warn('connect.version-conflict', { records: logged.length, first: logged[0]?.record.origin, reason: HIGHER });
+    return replacements;
+  }
+
+  /** A data stream keeps the first document of an id. Unless that is this record, the record gets an id of its own. */
+  async #ofIds(answers: readonly Answered[]): Promise<Map<Action, Action>> {
+    const context = this.#context;
+    if (this.#owners.size >= MAX_OWNERS) this.#owners.clear();
+    const taken: Answered[] = [];
+    for (const answer of answers) {
+      const { action, outcome } = answer;
+      if (action.id === uniqueIdOf(context, action)) continue;
+      if (outcome === 'conflict') taken.push(answer);
+      else if (outcome === 'done' && !action.target.ignoresKey) this.#owners.set(pathOf(action), uniqueIdOf(context, action));
+    }
+    const stored = await this.#read(taken.filter(({ action }) => action.id !== undefined && !this.#owners.has(pathOf(action))));
+    const replacements = new Map<Action, Action>();
+    for (const { action } of taken) {
+      const path = pathOf(action);
+      const id = uniqueIdOf(context, action);
+      if (!this.#owners.has(path) && isDeepStrictEqual(stored.get(path), parse(action.source))) this.#owners.set(path, id);
+      if (this.#owners.get(path) === id) continue;
+      if (action.id === undefined) {
+        // A time series makes its own ids, and takes no other.
+        const reason = 'The data stream has a document with the same dimensions and time.';
+        if (!this.#givesUp(action, reason)) context.skip(action.record, new DataError(reason));
+      } else if (action.target.ignoresKey || !this.#givesUp(action, TAKEN)) replacements.set(action, { ...action, id });
+    }
+    return replacements;
+  }
+
+  /** Returns the stored documents by their paths. A user who may only write gets none. */
+  async #read(taken: readonly Answered[]): Promise<Map<string, unknown>> {
+    if (taken.length === 0) return new Map();
+    const wanted = new Map(taken.map(({ action, error }) => [pathOf(action), { _index: error?.index, _id: action.id }]));
+    const { json } = await this.#server.request('POST', '/_mget', JSON.stringify({ docs: [...wanted.values()] }), parse);
+    const docs = Array.isArray(json?.['docs']) ? json['docs'] : [];
+    return new Map(Array.from(wanted.keys(), (path, at) => [path, docs[at]?._source]));
+  }
+
+  #givesUp({ record }: Action, reason: string): boolean {
+    const { config, reject, skip } = this.#context;
+    const behavior = config['behavior.on.version.conflict'];
+    if (behavior === 'fail') reject(record, new DataError(reason));
+    if (behavior === 'report') skip(record, new DataError(reason));
+    return behavior !== 'warn';
+  }
+}
