@@ -1,6 +1,15 @@
 /** The driver: a client for a server, a replica set or a sharded cluster. */
 import { isIP, type LookupFunction } from 'node:net';
-import { ConnectorError, type Context, connectionError, OutageError, tlsOf } from 'flotilla/connect';
+import {
+  ConnectorError,
+  type Context,
+  connectionError,
+  type Findings,
+  LoginError,
+  OutageError,
+  type Problem,
+  tlsOf,
+} from 'flotilla/connect';
 import type { Document, MongoClient } from 'mongodb';
 import { DEFAULT_PORT, hostOf, parseUri, type SharedConfig } from './settings.ts';
 
@@ -10,18 +19,19 @@ export type Library = typeof import('mongodb');
 export class Refusal extends ConnectorError {
   readonly serverCode: number;
 
-  constructor(serverCode: number, message: string, key: string | undefined) {
-    super(message, { key });
+  constructor(serverCode: number, message: string) {
+    super(message);
     this.serverCode = serverCode;
   }
 }
 
-/** The codes for elections, shutdowns, unreachable hosts, time limits, lost cursors, conflicts, stale routing and overload. */
+/** Elections, shutdowns, lost hosts and cursors, time limits, conflicts, stale routing, overload, full disks and blocked writes. */
 const PASSING = new Set([
-  6, 7, 24, 43, 50, 63, 64, 89, 91, 112, 133, 134, 150, 175, 189, 234, 237, 262, 462, 9001, 10107, 11600, 11601, 11602, 13388, 13435, 13436,
+  6, 7, 24, 43, 50, 63, 64, 89, 91, 112, 133, 134, 150, 175, 189, 234, 237, 262, 371, 462, 9001, 10107, 11600, 11601, 11602, 13388, 13435,
+  13436, 14031,
 ]);
-const UNAUTHORIZED = 13;
-const WRONG_LOGIN = [18, 8000];
+/** A user who is dropped, as one with a lease is, gets Unauthorized on her open connections. */
+const WRONG_LOGIN = [13, 18, 8000];
 const TIMEOUT_MS = 60_000;
 /** The driver's 30 s would outlast a validation. */
 const SERVER_SELECTION_MS = 5_000;
@@ -34,6 +44,8 @@ export class Connection {
   readonly library: Library;
   readonly client: MongoClient;
   readonly place: string;
+  /** How many sockets the driver has opened for commands. A new one may lead to another server. */
+  sockets = 0;
   readonly #context: Context<SharedConfig>;
   /** The port of each server that the driver has heard of. */
   readonly #ports = new Map<string, number>();
@@ -52,6 +64,7 @@ export class Connection {
       lookup: this.#lookup,
     });
     this.client.on('serverOpening', ({ address }) => void this.#check(address));
+    this.client.on('connectionCreated', () => this.sockets++);
     context.signal.addEventListener('abort', this.close);
   }
 
@@ -81,7 +94,7 @@ export class Connection {
     }
   }
 
-  /** @throws OutageError; Refusal; and the driver's error about a document as it is */
+  /** @throws OutageError; LoginError; Refusal; and the driver's error about a document as it is */
   async answer<Result>(request: Promise<Result>): Promise<Result> {
     try {
       return await this.#context.within(TIMEOUT_MS, this.place, request);
@@ -152,18 +165,13 @@ export class Connection {
     // The message about a missing right quotes the whole command.
     const text = `${this.place} answered: ${error.message.replace(/ to execute command .*|\.$/s, '').slice(0, 500)} (code ${code}).`;
     if (isPassing(code)) return new OutageError(text);
-    const isLogin = code === UNAUTHORIZED || WRONG_LOGIN.includes(code);
-    return new Refusal(
-      code,
-      isLogin ? `${text} Check the login in connection.uri, and its roles.` : text,
-      isLogin ? 'connection.uri' : undefined,
-    );
+    if (!WRONG_LOGIN.includes(code)) return new Refusal(code, text);
+    return new LoginError(`${text} Check the login in connection.uri, and its roles.`, { key: 'connection.uri' });
   }
 }
 
-/** Runs `check` on a connection of its own. */
-export async function checkOn(context: Context<SharedConfig>, check: (connection: Connection) => Promise<void>): Promise<[]> {
+/** Runs `check`, which returns warnings, on a connection of its own. */
+export async function checkOn(context: Context<SharedConfig>, check: (connection: Connection) => Promise<Problem[]>): Promise<Findings> {
   const connection = await Connection.open(context);
-  await check(connection).finally(connection.close);
-  return [];
+  return { warnings: await check(connection).finally(connection.close) };
 }

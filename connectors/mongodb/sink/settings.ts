@@ -66,3 +66,17 @@ export function sinkProblems(config: SinkConfig): Problem[] {
     },
   ];
 }
+
+export function sinkWarnings(config: SinkConfig): Problem[] {
+  const strategy = simpleName(config['document.id.strategy']);
+  const rules: [boolean, keyof SinkConfig, string][] = [
+    [/[?&]w=1(?:&|$)/i.test(config['connection.uri']), 'connection.uri', 'With w=1, a failover can undo writes. Use w=majority.'],
+    [
+      strategy === 'KafkaMetaDataStrategy',
+      'document.id.strategy',
+      "If a topic is created again, its records replace the old topic's documents. BsonOidStrategy keeps both.",
+    ],
+    [/Key/.test(strategy) && !config['delete.on.null.values'], 'delete.on.null.values', 'A tombstone deletes nothing unless this is true.'],
+  ];
+  return rules.filter(([applies]) => applies).map(([, key, message]) => ({ key, message }));
+}

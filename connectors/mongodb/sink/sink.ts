@@ -1,10 +1,22 @@
 /** MongoDB's own MongoSinkConnector. */
-import { convertEach, DataError, defineSink, OutageError, type SinkContext } from 'flotilla/connect';
+import { ConnectorError, convertEach, DataError, defineSink, OutageError, type SinkContext } from 'flotilla/connect';
 import { Connection, checkOn, isPassing } from '../connection.ts';
-import { SINK, type SinkConfig, sinkProblems } from './settings.ts';
+import { SINK, type SinkConfig, sinkProblems, sinkWarnings } from './settings.ts';
 import { type Write, Writes } from './writes.ts';
 
 const BATCH_SIZE = 2_000;
+/** The codes that blame the document. Any other may hit good documents too, so it must not be tolerated. */
+const BAD_DOCUMENT = new Set(
+  Object.values({
+    badValue: [2, 9, 14, 15, 22],
+    badField: [28, 40, 52, 53, 54, 55, 56, 57, 66],
+    noShardKey: [61],
+    failedValidation: [121],
+    duplicateKey: [11000],
+    cannotBeIndexed: [171, 201, 13026, 13027, 16755, 16766, 16804, 17261, 17262],
+    tooLarge: [116, 10334, 17419, 17420],
+  }).flat(),
+);
 
 export const mongodbSink = defineSink<typeof SINK, { connection: Connection; writes: Writes }>({
   name: 'mongodb-sink',
@@ -15,9 +27,10 @@ export const mongodbSink = defineSink<typeof SINK, { connection: Connection; wri
   check: sinkProblems,
   validate(context) {
     const { database, collection, 'delete.on.null.values': deletes } = context.config;
-    return checkOn(context, (connection) =>
-      connection.requireActions(database, collection, ['insert', 'update', ...(deletes ? ['remove'] : [])]),
-    );
+    return checkOn(context, async (connection) => {
+      await connection.requireActions(database, collection, ['insert', 'update', ...(deletes ? ['remove'] : [])]);
+      return sinkWarnings(context.config);
+    });
   },
   batchSize: (config) => config['max.batch.size'] || BATCH_SIZE,
   async open(context) {
@@ -58,6 +71,7 @@ async function writeSome(
       // The message about a duplicate ends with the document's values.
       const text = `${connection.place} refused a document: ${errmsg.replace(/ dup key: .*/s, '').slice(0, 500)} (code ${code}).`;
       if (isPassing(code)) throw new OutageError(text);
+      if (!BAD_DOCUMENT.has(Number(code))) throw new ConnectorError(`${text} Check the collection, and restart the task.`);
       context.reject((writes[index] as Write).record, new DataError(text));
       return index + 1;
     }

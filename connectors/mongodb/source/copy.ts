@@ -1,9 +1,10 @@
 /** The first copy. It reads each collection in the order of `_id`, as it was when the copy began, and can go on after any page. */
 import { ConnectorError, compilePattern, type SourceContext } from 'flotilla/connect';
 import type { Document, Timestamp } from 'mongodb';
-import { decode } from '../bson.ts';
+import { decode, type Fields } from '../bson.ts';
 import { type Connection, Refusal } from '../connection.ts';
 import { Documents } from '../documents.ts';
+import { isSplit } from './change-stream.ts';
 import type { SourceConfig } from './settings.ts';
 
 /** How far the copy has got. */
@@ -75,13 +76,16 @@ export class Copy {
     const { config } = this.#context;
     const documents = new Documents(this.#connection.library);
     const event = {
-      ...{ _id: { _id: '$_id', copyingData: true }, operationType: 'insert', ns: { $literal: ns } },
-      ...{ documentKey: { _id: '$_id' }, fullDocument: '$$ROOT' },
+      _id: { _id: '$_id', copyingData: true },
+      operationType: 'insert',
+      ns: { $literal: ns },
+      documentKey: { _id: '$_id' },
+      fullDocument: '$$ROOT',
     };
     return [
       ...(documents.parse(config['startup.mode.copy.existing.pipeline'] || '[]') as Document[]),
       { $replaceRoot: { newRoot: event } },
-      ...(documents.parse(config.pipeline || '[]') as Document[]),
+      ...(documents.parse(config.pipeline || '[]') as Fields[]).filter((stage) => !isSplit(stage)),
     ];
   }
 

@@ -153,3 +153,8 @@ export function sourceProblems(config: SourceConfig): Problem[] {
     ...(config['startup.mode'] === 'timestamp' && config[time] === '' ? [{ key: time, message: 'startup.mode=timestamp needs it.' }] : []),
   ];
 }
+
+export function sourceWarnings(config: SourceConfig): Problem[] {
+  const key = 'publish.full.document.only.tombstone.on.delete';
+  return config['publish.full.document.only'] && !config[key] ? [{ key, message: 'Deletes are left out unless this is true.' }] : [];
+}

@@ -4,25 +4,26 @@
  *   { _id }                             after this resume token, as JSON text. The original has the same.
  *   { time }                            after this cluster time, as the digits of its 64 bits
  *   { time, copy, namespace?, after? }  in the first copy, which shows that time
+ *
+ * history.ts adds its members to each. `removed` names the last collection that was dropped or renamed, so that its warning stays.
  */
 import { ConnectorError, defineSource, type SourceBatch, type SourceContext, type Struct } from 'flotilla/connect';
-import type { ChangeStreamOptions, Document } from 'mongodb';
+import type { ChangeStreamOptions } from 'mongodb';
 import { decode, type Fields } from '../bson.ts';
 import { Connection, checkOn, Refusal } from '../connection.ts';
-import { Documents } from '../documents.ts';
 import { parseUri } from '../settings.ts';
+import { ChangeStream } from './change-stream.ts';
+import { checkCollections, removalWarning, removedBy } from './collections.ts';
 import { Copy, type Place } from './copy.ts';
+import { COPY_AGAIN, HISTORY_LOST, History } from './history.ts';
 import { recordMaker } from './records.ts';
-import { SOURCE, type SourceConfig, secondsOf, sourceProblems } from './settings.ts';
+import { SOURCE, type SourceConfig, secondsOf, sourceProblems, sourceWarnings } from './settings.ts';
 
 type Context = SourceContext<SourceConfig>;
-type Events = { readonly events: readonly Fields[]; readonly offset: Struct };
+type Events = { readonly events: readonly Fields[]; readonly offset: Struct; readonly removed?: string | undefined };
 
-const AWAIT_MS = 1_000;
 /** A quiet stream stores its token this often, so that the token stays within the oplog. */
 const IDLE_OFFSET_MS = 10_000;
-/** ChangeStreamFatalError and ChangeStreamHistoryLost. */
-const HISTORY_LOST = [280, 286];
 const TOO_LARGE = 10_334;
 
 export const mongodbSource = defineSource({
@@ -37,10 +38,11 @@ export const mongodbSource = defineSource({
       const { database, collection } = context.config;
       await clusterTime(connection);
       await connection.requireActions(database, collection, ['find', 'changeStream']);
-      const stream = watch(context.config, connection, {});
-      await connection.answer(stream.tryNext()).catch((error: unknown) => {
-        throw error instanceof Refusal && error.key === undefined ? new ConnectorError(error.message, { key: 'pipeline' }) : error;
+      const warnings = await checkCollections(context.config, connection);
+      await new ChangeStream(context.config, connection, {}).next().catch((error: unknown) => {
+        throw error instanceof Refusal ? new ConnectorError(error.message, { key: 'pipeline' }) : error;
       });
+      return [...warnings, ...sourceWarnings(context.config)];
     }),
   checkOffset: (_, { _id, time }) =>
     /^\{\s*"_data"\s*:\s*"\w+"\s*\}$/.test(String(_id)) || /^\d{1,20}$/.test(String(time))
@@ -51,8 +53,23 @@ export const mongodbSource = defineSource({
     const connection = await Connection.open(context);
     try {
       const recordsOf = recordMaker(connection.library, context.config);
-      for await (const { events, offset } of eventsFrom(context, connection, context.offset(partition)))
-        yield { records: events.flatMap(recordsOf), partition, offset };
+      const stored = context.offset(partition) ?? (yield* moveOffset(context, connection, partition));
+      const history = new History(context.config, connection, stored);
+      await history.require();
+      const [absence] = await checkCollections(context.config, connection);
+      context.warn('absent', absence?.message);
+      let removed = stored?.['removed']?.toString();
+      context.warn('removed', removalWarning(removed));
+      for await (const batch of eventsFrom(context, connection, stored)) {
+        const { events, offset } = batch;
+        await history.require();
+        const last = events.at(-1);
+        if (last !== undefined && !offset['copy']) history.note(last);
+        if (last !== undefined) context.warn('absent', undefined);
+        removed = batch.removed ?? removed;
+        context.warn('removed', removalWarning(removed));
+        yield { records: events.flatMap(recordsOf), partition, offset: { ...offset, ...history.marks, ...(removed && { removed }) } };
+      }
     } catch (error) {
       throw withAdvice(error);
     } finally {
@@ -60,6 +77,23 @@ export const mongodbSource = defineSource({
     }
   },
 });
+
+/** The partition's name has the URI's hosts, which change with the members. Returns the offset of the earlier name, if it is valid here. */
+async function* moveOffset(context: Context, connection: Connection, partition: Struct): AsyncGenerator<SourceBatch, Struct | undefined> {
+  const watched = ({ ns }: Struct) => /^mongodb(?:\+srv)?:\/\/[^/]*(\/.*)/s.exec(String(ns))?.[1];
+  if (context.config['offset.partition.name'] !== '') return undefined;
+  for (const earlier of context.offsets().filter((each) => watched(each.partition) === watched(partition))) {
+    if ((await new History(context.config, connection, earlier.offset).compare()) === 'same') {
+      context.warn('hosts', undefined);
+      yield { records: [], partition, offset: earlier.offset };
+      yield { records: [], partition: earlier.partition, offset: null };
+      return earlier.offset;
+    }
+    const what = 'The hosts in connection.uri have changed, so the source has started again as startup.mode says.';
+    context.warn('hosts', `${what} If the replica set is the same, set offset.partition.name to ${earlier.partition['ns']}.`);
+  }
+  return undefined;
+}
 
 async function* eventsFrom(context: Context, connection: Connection, stored: Struct | undefined): AsyncGenerator<Events> {
   const { Timestamp } = connection.library;
@@ -90,41 +124,21 @@ async function* follow(
   connection: Connection,
   start: ChangeStreamOptions,
 ): AsyncGenerator<Events, unknown> {
-  const stream = watch(config, connection, start);
+  const stream = new ChangeStream(config, connection, start);
   for (let storedMs = clock.monotonicMs(); ; ) {
-    const events: Fields[] = [];
-    for (let event = await connection.answer(stream.tryNext()); event !== null; ) {
-      events.push(decode(connection.library, event['bson'][0]));
-      event = stream.bufferedCount() > 0 ? await stream.tryNext() : null;
-    }
-    const last = events.at(-1);
-    const wallTime = last?.get('wallTime');
+    const events = await stream.next();
+    const { token, hasEnded } = stream;
+    const wallTime = events.at(-1)?.get('wallTime');
     reportLag(wallTime instanceof Date ? clock.wallMs() - wallTime.getTime() : 0);
-    const token = stream.resumeToken as { readonly _data: string } | null;
-    if (token && (last !== undefined || stream.closed || clock.monotonicMs() - storedMs >= IDLE_OFFSET_MS)) {
+    if (token && (events.length > 0 || hasEnded || clock.monotonicMs() - storedMs >= IDLE_OFFSET_MS)) {
       storedMs = clock.monotonicMs();
-      yield { events, offset: { _id: `{"_data": "${token._data}"}` } };
+      yield { events, offset: { _id: `{"_data": "${token}"}` }, removed: removedBy(config, events, hasEnded) };
     }
-    if (stream.closed || last?.get('operationType') === 'invalidate') {
-      await connection.answer(stream.close());
-      return token;
+    if (hasEnded) {
+      await stream.close();
+      return { _data: token };
     }
   }
-}
-
-function watch(config: SourceConfig, { client, library }: Connection, start: ChangeStreamOptions) {
-  const { database, collection, 'change.stream.full.document': after, 'change.stream.full.document.before.change': before } = config;
-  const fullDocument = after === 'default' && config['publish.full.document.only'] ? 'updateLookup' : after;
-  const options: ChangeStreamOptions = {
-    ...{ ...start, fieldsAsRaw: { bson: true }, maxAwaitTimeMS: AWAIT_MS, batchSize: config['poll.max.batch.size'] },
-    ...(fullDocument !== 'default' && { fullDocument }),
-    ...(before !== 'default' && { fullDocumentBeforeChange: before }),
-    ...(config['change.stream.show.expanded.events'] && { showExpandedEvents: true }),
-  };
-  // The driver must read each event's token, and leaves only the documents within a list as BSON.
-  const pipeline = [...(new Documents(library).parse(config.pipeline || '[]') as Document[]), { $project: { bson: ['$$ROOT'] } }];
-  if (collection !== '') return client.db(database).collection(collection).watch<Document, Document>(pipeline, options);
-  return (database === '' ? client : client.db(database)).watch<Document, Document>(pipeline, options);
 }
 
 async function firstOffset(config: SourceConfig, connection: Connection): Promise<Struct> {
@@ -152,9 +166,9 @@ function partitionName({ 'offset.partition.name': name, 'connection.uri': uri, d
 function withAdvice(error: unknown): unknown {
   if (!(error instanceof Refusal)) return error;
   if (error.serverCode === TOO_LARGE)
-    return new ConnectorError(`${error.message} An event has more than 16 MiB. Leave fields out with pipeline.`);
+    return new ConnectorError(
+      `${error.message} An event has more than 16 MiB. End pipeline with {"$changeStreamSplitLargeEvent": {}}, or leave fields out.`,
+    );
   if (!HISTORY_LOST.includes(error.serverCode)) return error;
-  return new ConnectorError(
-    `${error.message} If the offset has left the oplog, changes are lost: reset the offsets, and use startup.mode=copy_existing.`,
-  );
+  return new ConnectorError(`${error.message} If the offset has left the oplog, changes are lost: ${COPY_AGAIN}.`);
 }

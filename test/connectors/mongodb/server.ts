@@ -7,6 +7,9 @@ import { startMongod } from './mongod.ts';
 
 export const PASSWORD = 'test-password';
 
+/** Unlike root, this user is held up by a block on writes, and cannot read the replica set's id. */
+export const PLAIN_LOGIN = `plain:${PASSWORD}`;
+
 export const uriOf = (port: number, login = `root:${PASSWORD}`) => `mongodb://${login}@127.0.0.1:${port}/?directConnection=true`;
 
 /** Runs a real replica set of one member, with logins, for the tests of a file. */
@@ -24,6 +27,7 @@ export function withMongodb() {
     await until(async () => (await admin.command({ hello: 1 }))['isWritablePrimary']);
     await admin.command({ createUser: 'root', pwd: PASSWORD, roles: ['root'] });
     client = await new MongoClient(uriOf(port)).connect();
+    await client.db('admin').command({ createUser: 'plain', pwd: PASSWORD, roles: ['readWriteAnyDatabase'] });
   });
   afterAll(async () => {
     await client?.close();

@@ -46,20 +46,14 @@ it('types survive, with a schema and without one', async () => {
   const { connect, send, done } = await startConnect({ plugins: [mongodbSink] });
   const logical = (name: string) => `org.apache.kafka.connect.data.${name}`;
   const fields = [
-    ...[
-      { field: '_id', type: 'int32' },
-      { field: 'long', type: 'int64' },
-      { field: 'whole', type: 'double' },
-      { field: 'bytes', type: 'bytes' },
-    ],
-    ...[
-      { field: 'price', type: 'bytes', name: logical('Decimal'), parameters: { scale: '2' } },
-      { field: 'day', type: 'int32', name: logical('Date') },
-    ],
-    ...[
-      { field: 'at', type: 'int64', name: logical('Timestamp') },
-      { field: 'with space.and dot', type: 'string', optional: true },
-    ],
+    { field: '_id', type: 'int32' },
+    { field: 'long', type: 'int64' },
+    { field: 'whole', type: 'double' },
+    { field: 'bytes', type: 'bytes' },
+    { field: 'price', type: 'bytes', name: logical('Decimal'), parameters: { scale: '2' } },
+    { field: 'day', type: 'int32', name: logical('Date') },
+    { field: 'at', type: 'int64', name: logical('Timestamp') },
+    { field: 'with space.and dot', type: 'string', optional: true },
   ];
   const payload = { _id: 1, long: 7, whole: 2, bytes: 'AP8=', price: 'B88=', day: 1, at: 1_001, 'with space.and dot': null };
   const plain =
@@ -69,26 +63,20 @@ it('types survive, with a schema and without one', async () => {
   await done({ records: 2 });
   const [typed, untyped] = await all();
   expect(canonical(typed)).toEqual({
-    ...{
-      _id: { $numberInt: '1' },
-      long: { $numberLong: '7' },
-      whole: { $numberDouble: '2.0' },
-      bytes: { $binary: { base64: 'AP8=', subType: '00' } },
-    },
-    ...{
-      price: { $numberDecimal: '19.99' },
-      day: { $date: { $numberLong: '86400000' } },
-      at: { $date: { $numberLong: '1001' } },
-      'with space.and dot': null,
-    },
+    _id: { $numberInt: '1' },
+    long: { $numberLong: '7' },
+    whole: { $numberDouble: '2.0' },
+    bytes: { $binary: { base64: 'AP8=', subType: '00' } },
+    price: { $numberDecimal: '19.99' },
+    day: { $date: { $numberLong: '86400000' } },
+    at: { $date: { $numberLong: '1001' } },
+    'with space.and dot': null,
   });
   expect(canonical([untyped?.['max'], untyped?.['big'], untyped?.['exact'], untyped?.['text']])).toEqual([
-    ...[
-      { $numberLong: '9223372036854775807' },
-      { $numberLong: '3000000000' },
-      { $numberDecimal: '12345678901234567890.12' },
-      { $oid: 'no id' },
-    ],
+    { $numberLong: '9223372036854775807' },
+    { $numberLong: '3000000000' },
+    { $numberDecimal: '12345678901234567890.12' },
+    { $oid: 'no id' },
   ]);
   expect(Object.keys(untyped ?? {})).toContain('__proto__');
 });
@@ -111,6 +99,30 @@ it('a document that MongoDB refuses is a dead letter without its values, and the
   expect((await all()).map(({ mail }) => mail)).toEqual(['private', 'other']);
   const reasons = (await cluster.records('dead')).map(({ headers }) => headers['__connect.errors.exception.message']).sort();
   expect(reasons).toEqual([expect.stringMatching(/E11000(?!.*private)/), 'The document is larger than 16 MiB.']);
+});
+
+it('waits while writes are blocked, and tolerates only the documents that are at fault', async () => {
+  const { config, collection, all } = prepare();
+  const block = (global: boolean) => mongodb.client().db('admin').command({ setUserWriteBlockMode: 1, global });
+  await collection.createIndex({ place: '2dsphere' });
+  const { connect, send, done, until, task } = await startConnect({ plugins: [mongodbSink] });
+  await send('records', ['{"_id":1}', '{"_id":2,"place":"nowhere"}', '{"_id":3}']);
+  await block(true);
+  onTestFinished(async () => void (await block(false)));
+  await connect.create('c', { ...config, ...TOLERANT });
+  await until(async () => expect(JSON.stringify(await task())).toContain('code 371'));
+  await block(false);
+  await done({ records: 2, deadLetters: 1 });
+  expect(await all()).toHaveLength(2);
+});
+
+it("an error that is no document's fault fails the task, whatever its tolerance", async () => {
+  const { config, collection } = prepare();
+  await mongodb.client().db(collection.dbName).createCollection(collection.collectionName, { viewOn: 'other', pipeline: [] });
+  const { connect, send } = await startConnect({ plugins: [mongodbSink] });
+  await send('records', ['{"_id":1}']);
+  await connect.create('c', { ...config, ...TOLERANT });
+  expect(await connect.failure('c')).toContain('is a view');
 });
 
 it('UpdateOneDefaultStrategy keeps the other fields, and takes no path from a record', async () => {
@@ -146,4 +158,15 @@ it('a member that the server names must be an allowed host too', async () => {
   const seed = `mongodb://root:${PASSWORD}@localhost:${mongodb.port()}/`;
   expect(await problems({ ...config, 'connection.uri': `${seed}?directConnection=true` })).toBe('');
   expect(await problems({ ...config, 'connection.uri': seed })).toContain(`has the member 127.0.0.1:${mongodb.port()}`);
+});
+
+it('validation warns of the keys by which a copy can differ', async () => {
+  const { config } = prepare();
+  const { connect, send } = await startConnect({ plugins: [mongodbSink] });
+  await send('records', ['{}']);
+  const warned = async (more: object) => (await connect.validate({ ...config, ...more })).warnings.map(({ key }) => key);
+  expect(await warned({})).toEqual([]);
+  expect(await warned({ 'connection.uri': `${config['connection.uri']}&w=1` })).toEqual(['connection.uri']);
+  expect(await warned({ 'document.id.strategy': 'KafkaMetaDataStrategy' })).toEqual(['document.id.strategy']);
+  expect(await warned({ 'document.id.strategy': 'FullKeyStrategy' })).toEqual(['delete.on.null.values']);
 });

@@ -1,6 +1,7 @@
 import type { SourceBatch, SourceDefinition } from 'flotilla/connect';
+import { TestCluster } from 'flotilla/testing';
 import { Binary, BSON, BSONRegExp, Decimal128, type Document, Double, Long, MaxKey, MinKey, ObjectId, Timestamp } from 'mongodb';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { mongodbSink, mongodbSource } from '../../../connectors/mongodb/index.ts';
 import { freePorts } from '../../processes.ts';
 import { describeSourceFaults } from '../faults.ts';
@@ -107,26 +108,25 @@ it('a page of the copy reads only its own part of the index', async () => {
 });
 
 const ALL_TYPES = {
-  ...{
-    _id: new ObjectId('0123456789abcdef01234567'),
-    int: 1,
-    long: Long.fromBigInt(2n ** 63n - 1n),
-    double: new Double(0.5),
-    whole: new Double(3e9),
-    ordered: new Map([
-      ['b', 1],
-      ['2', 2],
-      ['1', 3],
-    ]),
-    text: 'ü "q"\n🚢',
-  },
-  ...{
-    price: Decimal128.fromString('12345678901234567890.10'),
-    at: new Date(1_500),
-    bytes: new Binary(Uint8Array.of(0, 255), 0x80),
-    none: null,
-  },
-  ...{ 'a.b c': [{ deep: true }], pattern: new BSONRegExp('^a', 'i'), time: new Timestamp({ t: 1, i: 2 }), least: new MinKey() },
+  _id: new ObjectId('0123456789abcdef01234567'),
+  int: 1,
+  long: Long.fromBigInt(2n ** 63n - 1n),
+  double: new Double(0.5),
+  whole: new Double(3e9),
+  ordered: new Map([
+    ['b', 1],
+    ['2', 2],
+    ['1', 3],
+  ]),
+  text: 'ü "q"\n🚢',
+  price: Decimal128.fromString('12345678901234567890.10'),
+  at: new Date(1_500),
+  bytes: new Binary(Uint8Array.of(0, 255), 0x80),
+  none: null,
+  'a.b c': [{ deep: true }],
+  pattern: new BSONRegExp('^a', 'i'),
+  time: new Timestamp({ t: 1, i: 2 }),
+  least: new MinKey(),
 };
 
 it.each(['DefaultJson', 'ExtendedJson'])(
@@ -155,9 +155,9 @@ it.each(['DefaultJson', 'ExtendedJson'])(
   },
 );
 
-it('a stream goes on after its collection is dropped, also if the pipeline hides that, and after a restart', async () => {
+it('a stream warns and goes on after its collection is dropped, also if the pipeline hides that, and after a restart', async () => {
   const { config, topic, rows } = prepare();
-  const { connect, cluster, until, setState } = await startConnect({ plugins: [mongodbSource] });
+  const { connect, cluster, until, setState, task } = await startConnect({ plugins: [mongodbSource] });
   await connect.create('c', { ...config, 'startup.mode': 'latest', pipeline: '[{"$match": {"operationType": "insert"}}]' });
   await until(async () => expect(await connect.offsets('c')).toHaveLength(1));
   for (const _id of [1, 2]) {
@@ -169,6 +169,7 @@ it('a stream goes on after its collection is dropped, also if the pipeline hides
   await rows.insertOne({ _id: 3 });
   await setState('RUNNING');
   await until(async () => expect((await cluster.records(topic)).map(({ key }) => key)).toEqual(['{"_id": 1}', '{"_id": 2}', '{"_id": 3}']));
+  await until(async () => expect((await task())?.warnings).toEqual([expect.stringContaining(`${topic} was dropped`)]));
 });
 
 it('a whole database goes to the mapped topics, and the offset moves while nothing changes', async () => {
@@ -208,4 +209,75 @@ it('validation names a server that is no replica set, a missing right and a wron
     `find, changeStream on ${database.databaseName}.rows`,
   );
   expect(await problems({ ...config, pipeline: '[{"$group": {"_id": 1}}]' })).toMatch(/^pipeline: .*\$group/);
+});
+
+it.each([
+  ['rows', 'rows', 'other'],
+  ['rows', 'other', 'rows'],
+  ['', 'rows', 'other'],
+])('with collection=%s, the source warns when %s is renamed to %s', async (collection, from, to) => {
+  const { config, database, topic } = prepare();
+  for (const name of ['rows', 'other']) await database.collection(name).insertOne({});
+  const { connect, cluster, until, task } = await startConnect({ plugins: [mongodbSource] });
+  await connect.create('c', { ...config, collection, 'publish.full.document.only': true, 'errors.tolerance': 'all' });
+  await cluster.records(topic, { count: 1 });
+  await database.renameCollection(from, to, { dropTarget: true });
+  await until(async () => expect((await task())?.warnings).toEqual([expect.stringContaining(`${topic} was dropped, renamed`)]));
+});
+
+it('creation and the status say if no changes can come, and creation if deletes are left out', async () => {
+  const { config, database, rows } = prepare();
+  await database.createCollection('view', { viewOn: 'rows' });
+  const { connect, problems, until, task } = await startConnect({ plugins: [mongodbSource] });
+  expect(await problems({ ...config, collection: 'view' })).toMatch(/^collection: .* is a view/);
+  const { warnings } = await connect.create('c', { ...config, 'publish.full.document.only': true });
+  expect(warnings.map(({ key }) => key)).toEqual(['collection', 'publish.full.document.only.tombstone.on.delete']);
+  await until(async () => expect((await task())?.warnings).toEqual([expect.stringContaining('does not exist')]));
+  await rows.insertOne({});
+  await until(async () => expect((await task())?.warnings).toBeUndefined());
+});
+
+it('an event beyond 16 MiB fails the task, and is one record once the pipeline splits it', async () => {
+  const { config, database, topic, rows } = prepare();
+  await database.createCollection('rows', { changeStreamPreAndPostImages: { enabled: true } });
+  await rows.insertOne({ _id: 1, text: 'a'.repeat(9 << 20) });
+  const cluster = await TestCluster.start({ settings: { 'flotilla.wal.file.bytes': '64MiB' } });
+  onTestFinished(() => cluster.close());
+  const { connect, until, values, setState } = await startConnect({ plugins: [mongodbSource], cluster });
+  await (await cluster.client()).admin.createTopic({ name: topic, partitions: 1, configs: { 'max.message.bytes': String(20 << 20) } });
+  const images = { ...config, 'startup.mode': 'latest', 'change.stream.full.document.before.change': 'whenAvailable' };
+  await connect.create('c', images);
+  await until(async () => expect(await connect.offsets('c')).toHaveLength(1));
+  await rows.replaceOne({ _id: 1 }, { text: 'b'.repeat(9 << 20) });
+  expect(await connect.failure('c')).toContain('$changeStreamSplitLargeEvent');
+  await connect.create('c', { ...images, pipeline: '[{"$changeStreamSplitLargeEvent": {}}]' });
+  await cluster.records(topic, { count: 1 });
+  // The offset must hold although that event would not be split now.
+  await setState('STOPPED');
+  await connect.create('c', config);
+  await setState('RUNNING');
+  await rows.insertOne({ _id: 2 });
+  await cluster.records(topic, { count: 2 });
+  const [large, small, ...more] = (await values(topic)).map((value) => JSON.parse(value ?? ''));
+  expect(Object.keys(large)).toEqual([...Object.keys(small), 'fullDocumentBeforeChange']);
+  expect([large.fullDocumentBeforeChange.text === 'a'.repeat(9 << 20), large.fullDocument.text === 'b'.repeat(9 << 20)]).toEqual([
+    true,
+    true,
+  ]);
+  expect([small.documentKey, more]).toEqual([{ _id: 2 }, []]);
+});
+
+it('the stage that splits events changes no record of the copy or of a small event', async () => {
+  const { config, topic, rows } = prepare();
+  await rows.insertOne(ALL_TYPES);
+  const { connect, cluster, values } = await startConnect({ plugins: [mongodbSource] });
+  const wide = { $addFields: Object.fromEntries(Array.from({ length: 20 }, (_, at) => [`field${at}`, at])) };
+  const pipelines = { whole: [wide], split: [wide, { $changeStreamSplitLargeEvent: {} }] };
+  for (const [name, stages] of Object.entries(pipelines)) {
+    await connect.create(name, { ...config, 'topic.prefix': name, pipeline: JSON.stringify(stages) });
+    await cluster.records(`${name}.${topic}`, { count: 1 });
+  }
+  await rows.insertOne({ ...ALL_TYPES, _id: 2 });
+  for (const name of Object.keys(pipelines)) await cluster.records(`${name}.${topic}`, { count: 2 });
+  expect(await values(`split.${topic}`)).toEqual(await values(`whole.${topic}`));
 });

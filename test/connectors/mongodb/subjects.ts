@@ -1,9 +1,22 @@
 import type { Document } from 'mongodb';
 import { mongodbSink, mongodbSource } from '../../../connectors/mongodb/index.ts';
 import type { Row, SinkSubject, SourceSubject } from '../faults.ts';
-import { uriOf, type withMongodb } from './server.ts';
+import type { SourcePlace } from '../questions.ts';
+import { PASSWORD, PLAIN_LOGIN, uriOf, type withMongodb } from './server.ts';
 
 type Mongodb = ReturnType<typeof withMongodb>;
+
+const command = (mongodb: Mongodb, body: Document) => mongodb.client().db('admin').command(body);
+
+/** The user is replaced by another, as one with a lease is. */
+async function leasedLogin(mongodb: Mongodb) {
+  const lease = async (user: string) => {
+    await command(mongodb, { createUser: user, pwd: PASSWORD, roles: ['readWriteAnyDatabase'] });
+    return uriOf(mongodb.port(), `${user}:${PASSWORD}`);
+  };
+  const change = () => command(mongodb, { dropUser: 'leased' }).then(() => lease('renewed'));
+  return { key: 'connection.uri', config: { 'connection.uri': await lease('leased') }, change };
+}
 
 export function sinkOn(mongodb: Mongodb) {
   function prepare(through = mongodb.port()) {
@@ -11,7 +24,7 @@ export function sinkOn(mongodb: Mongodb) {
     const config = {
       'connector.class': 'mongodb-sink',
       topics: 'records',
-      'connection.uri': uriOf(through),
+      'connection.uri': uriOf(through, PLAIN_LOGIN),
       database: database.databaseName,
     };
     const collection = database.collection<Document & { _id: never }>('records');
@@ -26,6 +39,19 @@ export function sinkOn(mongodb: Mongodb) {
       const { config, collection } = prepare(through);
       return { config, written: () => collection.find().project<Row>({ _id: 0 }).toArray() };
     },
+    questions: {
+      proof: { after: { 'document.id.strategy': 'KafkaMetaDataStrategy', 'max.batch.size': 3 }, sameKey: 'all' },
+      refusal: {
+        async begin() {
+          await command(mongodb, { setUserWriteBlockMode: 1, global: true });
+          return () => command(mongodb, { setUserWriteBlockMode: 1, global: false });
+        },
+      },
+      history: true,
+      neighbour: () => subject.prepare(mongodb.port()),
+      values: {},
+      login: () => leasedLogin(mongodb),
+    },
   };
 
   return { subject, prepare };
@@ -36,7 +62,7 @@ export function sourceOn(mongodb: Mongodb) {
     const database = mongodb.newDatabase();
     const config = {
       'connector.class': 'mongodb-source',
-      'connection.uri': uriOf(through),
+      'connection.uri': uriOf(through, PLAIN_LOGIN),
       database: database.databaseName,
       collection: 'rows',
       'startup.mode': 'copy_existing',
@@ -54,6 +80,21 @@ export function sourceOn(mongodb: Mongodb) {
       const { config, topic, rows } = prepare(through);
       const add = (all: readonly Row[]) => rows.insertMany(all.map((row) => ({ ...row })));
       return { config: { ...config, 'publish.full.document.only': true }, topic, add };
+    },
+    questions: {
+      proof: { after: { pipeline: '[{"$changeStreamSplitLargeEvent": {}}]', 'startup.mode': 'latest' } },
+      refusal: {
+        async begin() {
+          await command(mongodb, { updateUser: 'plain', roles: [] });
+          return () => command(mongodb, { updateUser: 'plain', roles: ['readWriteAnyDatabase'] });
+        },
+        fails: /Check the login in connection.uri, and its roles/,
+      },
+      // history.long.test.ts replaces the whole server.
+      history: { replace: ({ config }: SourcePlace) => mongodb.client().db(String(config['database'])).dropDatabase() },
+      neighbour: (first) => ({ ...first, topic: `second.${first.topic}`, config: { ...first.config, 'topic.prefix': 'second' } }),
+      values: {},
+      login: () => leasedLogin(mongodb),
     },
   };
 

@@ -1,0 +1,98 @@
+/** Reads a change stream as whole events, in which each field keeps its place and its type. */
+import type { ChangeStreamOptions, Document, ChangeStream as DriverStream } from 'mongodb';
+import { decode, type Fields } from '../bson.ts';
+import type { Connection } from '../connection.ts';
+import { Documents } from '../documents.ts';
+import type { SourceConfig } from './settings.ts';
+
+const AWAIT_MS = 1_000;
+const SPLIT = '$changeStreamSplitLargeEvent';
+/** The driver must read each event's token, and leaves only the documents within a list as BSON. */
+const WHOLE = { bson: ['$$ROOT'] };
+/** The server splits an event between its fields, so each becomes a list of one `{ k, v }`. The last list has all that remain. */
+const PARTS = Array.from({ length: 16 }, (_, at) => `part${at}`);
+const IN_PARTS = Object.fromEntries(
+  PARTS.map((name, at) => [name, { $slice: [{ $objectToArray: '$$ROOT' }, at, name === PARTS.at(-1) ? 2 ** 31 - 1 : 1] }]),
+);
+const RAW = Object.fromEntries(['bson', ...PARTS].map((name) => [name, true]));
+
+/** Watches the configured collections. It leaves out the user's pipeline. */
+export function watch(config: SourceConfig, { client }: Connection, pipeline: Document[], given: ChangeStreamOptions) {
+  const { database, collection } = config;
+  const options = { ...given, maxAwaitTimeMS: AWAIT_MS, ...(config['change.stream.show.expanded.events'] && { showExpandedEvents: true }) };
+  if (collection !== '') return client.db(database).collection(collection).watch<Document, Document>(pipeline, options);
+  return (database === '' ? client : client.db(database)).watch<Document, Document>(pipeline, options);
+}
+
+/** Returns the `_data` of an event's resume token. No pipeline may change it. */
+export function tokenOf(event: Fields): string {
+  return String((event.get('_id') as Fields).get('_data'));
+}
+
+export class ChangeStream {
+  /** The `_data` of the token to resume after. It is never that of a fragment, since the event might be split differently then. */
+  token: string | undefined;
+  readonly #connection: Connection;
+  readonly #stream: DriverStream<Document, Document>;
+  /** The fragments of an event that is not complete, merged. */
+  #fragments: Document | undefined;
+  #lastFragmentToken: string | undefined;
+  #isInvalidated = false;
+
+  constructor(config: SourceConfig, connection: Connection, start: ChangeStreamOptions) {
+    const { 'change.stream.full.document': after, 'change.stream.full.document.before.change': before } = config;
+    const fullDocument = after === 'default' && config['publish.full.document.only'] ? 'updateLookup' : after;
+    const stages = new Documents(connection.library).parse(config.pipeline || '[]') as Fields[];
+    const pipeline = isSplit(stages.at(-1))
+      ? [...stages.slice(0, -1), { $project: IN_PARTS }, ...stages.slice(-1)]
+      : [...stages, { $project: WHOLE }];
+    this.#connection = connection;
+    this.#stream = watch(config, connection, pipeline, {
+      ...start,
+      fieldsAsRaw: RAW,
+      batchSize: config['poll.max.batch.size'],
+      ...(fullDocument !== 'default' && { fullDocument }),
+      ...(before !== 'default' && { fullDocumentBeforeChange: before }),
+    });
+  }
+
+  /** A stream ends when its collection is dropped or renamed, also if the pipeline hides that. */
+  get hasEnded(): boolean {
+    return this.#isInvalidated || this.#stream.closed;
+  }
+
+  /** Returns the events that the server's next answer completes. */
+  async next(): Promise<Fields[]> {
+    const stream = this.#stream;
+    const events: Fields[] = [];
+    for (let received = await this.#connection.answer(stream.tryNext()); received !== null; ) {
+      const event = received['bson'] === undefined ? this.#assemble(received) : decode(this.#connection.library, received['bson'][0]);
+      if (event !== undefined) events.push(event);
+      received = stream.bufferedCount() > 0 ? await stream.tryNext() : null;
+    }
+    const last = events.at(-1);
+    const newest = (stream.resumeToken as Document | null)?.['_data'];
+    if (this.#fragments === undefined && newest !== this.#lastFragmentToken) this.token = newest;
+    else if (last !== undefined) this.token = tokenOf(last);
+    this.#isInvalidated = last?.get('operationType') === 'invalidate';
+    return events;
+  }
+
+  close(): Promise<void> {
+    return this.#connection.answer(this.#stream.close());
+  }
+
+  #assemble(received: Document): Fields | undefined {
+    const { _id, splitEvent } = received;
+    const parts = { ...this.#fragments, ...received };
+    if (splitEvent !== undefined) this.#lastFragmentToken = _id._data;
+    this.#fragments = splitEvent?.fragment === splitEvent?.of ? undefined : parts;
+    if (this.#fragments !== undefined) return undefined;
+    const pairs = PARTS.flatMap((name) => parts[name]).map((pair) => decode(this.#connection.library, pair));
+    return new Map(pairs.map((pair) => [String(pair.get('k')), pair.get('v')]));
+  }
+}
+
+export function isSplit(stage: Fields | undefined): boolean {
+  return stage?.has(SPLIT) === true;
+}

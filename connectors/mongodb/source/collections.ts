@@ -1,0 +1,36 @@
+/** Notices the collections whose documents come or go without an event for each. */
+import { ConnectorError, type Problem } from 'flotilla/connect';
+import type { Fields } from '../bson.ts';
+import type { Connection } from '../connection.ts';
+import { COPY_AGAIN } from './history.ts';
+import type { SourceConfig } from './settings.ts';
+
+const REMOVALS = new Set<unknown>(['drop', 'rename', 'dropDatabase']);
+
+const nameOf = (database: unknown, collection: unknown) => [database, collection].filter(Boolean).join('.');
+
+/** Returns a warning if there is nothing to watch yet. @throws ConnectorError if there never will be */
+export async function checkCollections({ database, collection }: SourceConfig, connection: Connection): Promise<Problem[]> {
+  if (database === '') return [];
+  const filter = collection === '' ? { type: 'collection' } : { name: collection };
+  const cursor = connection.client.db(database).listCollections(filter, { nameOnly: true, authorizedCollections: true });
+  const [found] = await connection.answer(cursor.toArray());
+  const key = collection === '' ? 'database' : 'collection';
+  const name = nameOf(database, collection);
+  if (found === undefined) return [{ key, message: `${name} does not exist, so no changes come until it is created. Check ${key}.` }];
+  if (found.type === 'collection') return [];
+  throw new ConnectorError(`${name} is a view or a time series, and has no change stream. Name a collection.`, { key });
+}
+
+/** Returns what was dropped or renamed, if anything was. */
+export function removedBy({ database, collection }: SourceConfig, events: readonly Fields[], hasEnded: boolean): string | undefined {
+  if (hasEnded) return nameOf(database, collection);
+  const ns = events.findLast((event) => REMOVALS.has(event.get('operationType')))?.get('ns');
+  return ns instanceof Map ? nameOf(ns.get('db'), ns.get('coll')) : undefined;
+}
+
+export function removalWarning(removed: string | undefined): string | undefined {
+  if (removed === undefined) return undefined;
+  const what = `${removed} was dropped, renamed or replaced. Its documents got no events for that, so a copy differs now.`;
+  return `${what} To copy again, ${COPY_AGAIN}. To accept it, take \`removed\` out of the offset.`;
+}

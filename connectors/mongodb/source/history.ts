@@ -1,0 +1,103 @@
+/**
+ * Tells whether a server has the history that an offset was made in. The token of a quiet stream is only a time, which any server accepts.
+ * So an offset also has these members:
+ *
+ *   replicaSet  the id of the replica set, if the user may read it
+ *   event       the cluster time of the last event that was stored
+ *   scope       what was watched then
+ */
+import { ConnectorError, OutageError, type Struct } from 'flotilla/connect';
+import type { Document } from 'mongodb';
+import type { Fields } from '../bson.ts';
+import { type Connection, Refusal } from '../connection.ts';
+import { tokenOf, watch } from './change-stream.ts';
+import type { SourceConfig } from './settings.ts';
+
+/** ChangeStreamFatalError and ChangeStreamHistoryLost. */
+export const HISTORY_LOST = [280, 286];
+export const COPY_AGAIN = 'stop the connector, reset its offsets, and use startup.mode=copy_existing';
+/** Each takes up to a second, and an idle server writes to its oplog every ten. */
+const MAX_READS = 30;
+
+type Verdict = 'same' | 'other' | 'unknown';
+
+/** A token begins with a byte for the type, and the 64 bits of the cluster time. */
+function timeOf(token: string): bigint {
+  return BigInt(`0x${token.slice(2, 18)}`);
+}
+
+export class History {
+  readonly #config: SourceConfig;
+  readonly #connection: Connection;
+  readonly #scope: string;
+  #replicaSet: string | undefined;
+  #event: string | undefined;
+  #checkedSockets = -1;
+
+  constructor(config: SourceConfig, connection: Connection, offset: Struct = {}) {
+    this.#config = config;
+    this.#connection = connection;
+    this.#scope = `${config.database}.${config.collection}${config['change.stream.show.expanded.events'] ? ' expanded' : ''}`;
+    this.#replicaSet = offset['replicaSet']?.toString();
+    this.#event = offset['scope'] === this.#scope ? offset['event']?.toString() : undefined;
+  }
+
+  /** The members for an offset. */
+  get marks(): Struct {
+    return { ...(this.#replicaSet && { replicaSet: this.#replicaSet }), ...(this.#event && { event: this.#event, scope: this.#scope }) };
+  }
+
+  note(event: Fields): void {
+    this.#event = String(timeOf(tokenOf(event)));
+  }
+
+  /** The driver reconnects by itself, so call this before each batch. It asks only after a new connection. @throws ConnectorError */
+  async require(): Promise<void> {
+    if (this.#checkedSockets === this.#connection.sockets) return;
+    if ((await this.compare()) === 'other') {
+      const what = `${this.#connection.place} has another history than the offset: it was restored or replaced.`;
+      throw new ConnectorError(`${what} Check connection.uri. To copy it as it is now, ${COPY_AGAIN}.`);
+    }
+    this.#checkedSockets = this.#connection.sockets;
+  }
+
+  async compare(): Promise<Verdict> {
+    const before = this.#replicaSet;
+    const now = await this.#readReplicaSet();
+    if (before && now && before !== now) return 'other';
+    this.#replicaSet ??= now;
+    const verdict = this.#event === undefined ? 'unknown' : await this.#findEvent(BigInt(this.#event));
+    return verdict === 'unknown' && before && now ? 'same' : verdict;
+  }
+
+  /** A router of a sharded cluster has none. */
+  async #readReplicaSet(): Promise<string | undefined> {
+    try {
+      const { config } = await this.#connection.command('admin', { replSetGetConfig: 1 });
+      return config?.settings?.replicaSetId?.toString();
+    } catch (error) {
+      if (error instanceof ConnectorError) return undefined;
+      throw error;
+    }
+  }
+
+  async #findEvent(time: bigint): Promise<Verdict> {
+    const connection = this.#connection;
+    const start = { startAtOperationTime: new connection.library.Timestamp(time), batchSize: 1 };
+    const stream = watch(this.#config, connection, [{ $project: { _id: 1 } }], start);
+    try {
+      for (let reads = 0; reads < MAX_READS; reads++) {
+        const event = await connection.answer(stream.tryNext());
+        if (event !== null) return timeOf(event['_id']._data) === time ? 'same' : 'other';
+        if (stream.resumeToken && timeOf((stream.resumeToken as Document)['_data']) > time) return 'other';
+      }
+      throw new OutageError(`${connection.place} has not reached the time of the last event that was stored.`);
+    } catch (error) {
+      // The last event of a quiet collection leaves the oplog before the offset does.
+      if (error instanceof Refusal && HISTORY_LOST.includes(error.serverCode)) return 'unknown';
+      throw error;
+    } finally {
+      await connection.answer(stream.close()).catch(() => {});
+    }
+  }
+}
