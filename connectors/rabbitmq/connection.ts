@@ -1,6 +1,6 @@
 /** The driver: one connection to RabbitMQ with one channel. It never reconnects, because the worker starts the task again. */
 import type { ChannelModel, ConfirmChannel } from 'amqplib';
-import { ConnectorError, type Context, connectionError, endpointOf, OutageError, tlsOf } from 'flotilla/connect';
+import { ConnectorError, type Context, connectionError, endpointOf, LoginError, OutageError, tlsOf } from 'flotilla/connect';
 import type { SharedConfig } from './settings.ts';
 
 const ACCESS_REFUSED = 403;
@@ -54,6 +54,12 @@ export class Connection {
     return this.#channel;
   }
 
+  /** RabbitMQ has them since 3.9. */
+  get hasStreams(): boolean {
+    const { product, version = '' } = this.#model?.connection.serverProperties ?? {};
+    return /RabbitMQ/.test(product ?? '') && !/^(?:2|3\.[0-8])\./.test(version);
+  }
+
   /** Calls the listener when the channel closes. The returned function removes it. */
   onLost(listener: (error: Error) => void): () => void {
     if (this.#failure === undefined) this.#waiting.add(listener);
@@ -98,13 +104,12 @@ export class Connection {
     const tls = isSecure ? tlsOf('rabbitmq.https.', config) : undefined;
     const endpoint = await endpointOf(this.#context, { name: config['rabbitmq.host'], port }, tls);
     const server = {
-      ...{
-        protocol: isSecure ? 'amqps' : 'amqp',
-        hostname: endpoint.host,
-        port,
-        heartbeat: config['rabbitmq.requested.heartbeat.seconds'],
-      },
-      ...{ username: config['rabbitmq.username'], password: config['rabbitmq.password']?.reveal() ?? 'guest' },
+      protocol: isSecure ? 'amqps' : 'amqp',
+      hostname: endpoint.host,
+      port,
+      heartbeat: config['rabbitmq.requested.heartbeat.seconds'],
+      username: config['rabbitmq.username'],
+      password: config['rabbitmq.password']?.reveal() ?? 'guest',
       vhost: encodeURIComponent(config['rabbitmq.virtual.host']),
     };
     const socket = { ...endpoint, noDelay: true, signal: this.#destroy.signal, clientProperties: { connection_name: `flotilla ${name}` } };
@@ -129,13 +134,13 @@ export class Connection {
     const text = `${this.place} answered: ${/with message "(.*)"/.exec(message)?.[1]?.replace(/\.$/, '') ?? message}.`;
     const refusal = (key: string, advice = `Check ${key}.`) => new Refusal(`${text} ${advice}`, { key });
     if (message.startsWith('Handshake terminated by server: 403'))
-      return refusal('rabbitmq.password', 'Check rabbitmq.username and rabbitmq.password.');
+      return new LoginError(`${text} Check rabbitmq.username and rabbitmq.password.`, { key: 'rabbitmq.password' });
     if (message.startsWith('Expected ConnectionOpenOk'))
       return new VirtualHostClosed(
         `${this.place} refuses the virtual host. Check that it exists, the user's access to it, and its limits.`,
       );
     // A queue whose node is down is reported as missing, and a consumer that acknowledges late as a wrong precondition.
-    if (/is down or inaccessible|timed out|due to timeout/.test(message)) return new OutageError(text);
+    if (/is down or inaccessible|timed out|due to timeout|not have a running replica/.test(message)) return new OutageError(text);
     if (code === ACCESS_REFUSED) return refusal(this.#key, "Check the user's permissions.");
     return code === NOT_FOUND || code === PRECONDITION_FAILED ? refusal(this.#key) : connectionError(this.place, cause);
   }

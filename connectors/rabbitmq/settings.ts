@@ -1,5 +1,5 @@
-/** The keys that the source and the sink share. */
-import { type ConfigOf, ignored, LICENCE_SETTINGS, NO_RETRY_LIMIT, type Settings, tlsSettings } from 'flotilla/connect';
+/** The keys that the source and the sink share, and those of the source. */
+import { type ConfigOf, ignored, LICENCE_SETTINGS, NO_RETRY_LIMIT, type Settings, TOPIC_SETTING, tlsSettings } from 'flotilla/connect';
 
 /** The length of a name in AMQP. */
 export const MAX_NAME_BYTES = 255;
@@ -28,3 +28,25 @@ export const SHARED = {
 } as const satisfies Settings;
 
 export type SharedConfig = ConfigOf<typeof SHARED>;
+
+export const PREFETCH = 1_000;
+
+export const SOURCE = {
+  'rabbitmq.queue': {
+    type: 'list',
+    check: (queues) => (queues.length === 0 ? 'Name a queue.' : queues.map(nameProblem).find(Boolean)),
+    doc: 'The queues and streams to consume. They must exist.',
+  },
+  'kafka.topic': TOPIC_SETTING,
+  'rabbitmq.prefetch.count': {
+    type: 'int',
+    default: PREFETCH,
+    min: 0,
+    max: 65_535,
+    doc: 'The most messages of a queue that a task holds before they are stored. 0 stands for the default.',
+  },
+  'rabbitmq.prefetch.global': { type: 'ignored', doc: 'The count is for each queue, because quorum queues allow no other.' },
+  ...SHARED,
+} as const satisfies Settings;
+
+export type SourceConfig = ConfigOf<typeof SOURCE>;

@@ -1,0 +1,81 @@
+/**
+ * Reads a classic or a quorum queue. A task that fails returns all the messages that it holds, and a quorum queue drops a message that was
+ * returned too often. So a task takes one message at a time, until it has stored one that was never returned.
+ *
+ * While a message that keeps coming back is not stored, the partition `{ queue, task }` has the offset `{ unstored: DIGEST }`.
+ */
+import type { SourceBatch, SourceContext, Struct } from 'flotilla/connect';
+import type { Consumers, Run } from './consumers.ts';
+import { digestOf, recordOf } from './records.ts';
+import { PREFETCH, type SourceConfig } from './settings.ts';
+
+type Context = SourceContext<SourceConfig>;
+
+/** Any restart returns messages once. */
+const SUSPICIOUS_RETURNS = 2;
+const HINT = 'Each restart returns the message, and the queue drops it at its delivery limit.';
+
+export class QueueReader {
+  readonly #context: Context;
+  readonly #consumers: Consumers;
+  readonly #queue: string;
+  readonly #partition: Struct;
+  #unstored: Struct | undefined;
+
+  constructor(context: Context, consumers: Consumers, queue: string) {
+    this.#context = context;
+    this.#consumers = consumers;
+    this.#queue = queue;
+    this.#partition = { queue, task: context.task };
+    this.#unstored = context.offset(this.#partition);
+  }
+
+  /** Whether an earlier start ended at one of this queue's messages. */
+  get hasFailed(): boolean {
+    return this.#unstored !== undefined;
+  }
+
+  async start(): Promise<void> {
+    this.#warn();
+    await this.#consumers.add(this.#queue, 1, (run) => this.#single(run));
+  }
+
+  async *#single(run: Run): AsyncGenerator<SourceBatch> {
+    const { config } = this.#context;
+    const [message] = run;
+    const partition = this.#partition;
+    const returns = message.fields.redelivered ? Number(message.properties.headers?.['x-delivery-count']) || 0 : 0;
+    const record = { ...recordOf(config['kafka.topic'], message), hint: returns > 0 ? HINT : undefined };
+    if (returns < SUSPICIOUS_RETURNS) yield* this.#store({ records: [record] });
+    else {
+      const unstored = digestOf(message);
+      if (this.#unstored?.['unstored'] === unstored) this.#unstored = undefined;
+      this.#warn();
+      yield* this.#store({ records: [], partition, offset: this.#unstored ?? { unstored } });
+      yield* this.#store({ records: [record], partition, offset: this.#unstored ?? null });
+    }
+    const acknowledge = this.#consumers.acknowledgementOf(run);
+    if (returns > 0) return acknowledge();
+    await this.#consumers.connection.ask((channel) => channel.cancel(message.fields.consumerTag));
+    acknowledge();
+    await this.#consumers.add(this.#queue, config['rabbitmq.prefetch.count'] || PREFETCH, (later) => [this.#batchOf(later)]);
+  }
+
+  #batchOf(run: Run): SourceBatch {
+    const topic = this.#context.config['kafka.topic'];
+    return { records: run.map((message) => recordOf(topic, message)), onStored: this.#consumers.acknowledgementOf(run) };
+  }
+
+  /** Waits until the batch is stored, so that a later record cannot abort its transaction. */
+  async *#store(batch: SourceBatch): AsyncGenerator<SourceBatch> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    yield { ...batch, onStored: resolve };
+    await this.#context.abortable(promise);
+  }
+
+  #warn(): void {
+    const what = `The task could not store a message of ${this.#queue}, which has not come again. The queue may have dropped it at its delivery limit.`;
+    const advice = `Look for it in the queue's dead letters, and then remove the offset of ${JSON.stringify(this.#partition)}.`;
+    this.#context.warn(`unstored ${this.#queue}`, this.hasFailed ? `${what} ${advice}` : undefined);
+  }
+}
