@@ -7,6 +7,7 @@ import {
   endpointOf,
   firstThatAnswers,
   type Host,
+  LoginError,
   OutageError,
   parseHost,
   tlsOf,
@@ -27,7 +28,8 @@ interface Client {
 }
 
 /** The server is starting, busy, full, or no primary at the moment. */
-const PASSING = /^(?:LOADING|BUSY|OOM|MISCONF|READONLY|MASTERDOWN|NOREPLICAS|CLUSTERDOWN|TRYAGAIN|ERR max number)/;
+const PASSING =
+  /^(?:LOADING|BUSY|OOM|MISCONF|READONLY|MASTERDOWN|NOREPLICAS|CLUSTERDOWN|TRYAGAIN|UNBLOCKED|ERR WAIT cannot be used with replica|ERR max number)/;
 const KEYS: readonly (readonly [RegExp, keyof Config])[] = [
   [/^(?:WRONGPASS|NOAUTH|ERR .*AUTH|ERR invalid password)/, 'redis.password'],
   [/^NOPERM/, 'redis.username'],
@@ -41,6 +43,8 @@ export class Connection {
   readonly #library: typeof import('@redis/client');
   #client: Client | undefined;
   #send: (command: Command) => Promise<unknown> = () => Promise.reject(new Error('The connection is not open.'));
+  #sendToPrimaries = (command: Command): Promise<unknown>[] => [this.#send(command)];
+  #tellsRole = true;
 
   private constructor(context: Context<Config>, { name, port }: Host, library: typeof import('@redis/client')) {
     this.#context = context;
@@ -48,7 +52,7 @@ export class Connection {
     this.#library = library;
   }
 
-  /** Connects to the first server that answers. @throws OutageError; ConnectorError */
+  /** Connects to the first server that answers, and passes over a replica. @throws OutageError; ConnectorError */
   static async open(context: Context<Config>): Promise<Connection> {
     const library = await import('@redis/client');
     const hosts = context.config['redis.hosts'].flatMap((each) => parseHost(each, DEFAULT_PORT) ?? []);
@@ -57,6 +61,7 @@ export class Connection {
       try {
         await connection.#toServer(host);
         if (connection.isCluster) await connection.#toCluster(host);
+        await connection.#requirePrimary();
         return connection;
       } catch (error) {
         connection.close();
@@ -74,8 +79,36 @@ export class Connection {
     return this.#within('redis.operation.timeout.ms', Promise.all(commands.map(this.#send)));
   }
 
+  /** Resolves if the earlier writes are on a primary, and on `redis.wait.replicas` of its replicas. @throws as {@link run} does */
+  async confirm(): Promise<void> {
+    const { 'redis.wait.replicas': wanted, 'redis.operation.timeout.ms': timeoutMs } = this.#context.config;
+    await this.#requirePrimary();
+    if (wanted === 0) return;
+    const counts = await this.#runOnPrimaries(['WAIT', String(wanted), String(timeoutMs >> 1)]);
+    const least = Math.min(...counts.map(Number));
+    if (least < wanted) throw new OutageError(`${this.#place} has the writes on ${least} replicas, and redis.wait.replicas is ${wanted}.`);
+  }
+
+  /** Returns what the primaries answer to `INFO`, or nothing if the user may not ask. */
+  async info(): Promise<string> {
+    return (await this.#runOnPrimaries(['INFO']).catch(unlessRefused)).join('\n');
+  }
+
   close(): void {
     if (this.#client?.isOpen) this.#client.destroy();
+  }
+
+  /** A replica may be writable, and then drops those writes at its next sync. `HELLO` needs no right, but a proxy may not know it. */
+  async #requirePrimary(): Promise<void> {
+    if (this.isCluster || !this.#tellsRole) return;
+    const [fields] = await this.run([['HELLO', '2']]).catch(unlessRefused);
+    if (!Array.isArray(fields)) this.#tellsRole = false;
+    else if (fields[fields.indexOf('role') + 1] === 'replica')
+      throw new OutageError(`${this.#place} is a replica. Add its primary to redis.hosts.`);
+  }
+
+  #runOnPrimaries(command: Command): Promise<unknown[]> {
+    return this.#within('redis.operation.timeout.ms', Promise.all(this.#sendToPrimaries(command)));
   }
 
   async #toServer(host: Host): Promise<void> {
@@ -101,6 +134,7 @@ export class Connection {
     const cluster = this.#library.createCluster({ RESP: 2, rootNodes, defaults: this.#options(), nodeAddressMap });
     this.close();
     this.#send = (command) => cluster.sendCommand(command[1], false, command);
+    this.#sendToPrimaries = (command) => cluster.masters.map(async (node) => (await cluster.nodeClient(node)).sendCommand(command));
     await this.#connect(cluster);
   }
 
@@ -138,7 +172,14 @@ export class Connection {
       const text = `${this.#place} answered: ${error.message.replace(/\.$/, '')}.`;
       if (PASSING.test(error.message) || (this.isCluster && /^(?:MOVED|ASK)/.test(error.message))) throw new OutageError(text);
       const key = KEYS.find(([pattern]) => pattern.test(error.message))?.[1] ?? 'redis.hosts';
+      if (key === 'redis.password') throw new LoginError(`${text} Check ${key}.`, { key });
       throw new ConnectorError(`${text} Check ${key}.`, { key });
     }
   }
+}
+
+/** For a command that the sink can do without. */
+function unlessRefused(error: unknown): unknown[] {
+  if (error instanceof ConnectorError) return [];
+  throw error;
 }

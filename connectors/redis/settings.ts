@@ -9,7 +9,7 @@ export const SETTINGS = {
     check: (hosts) =>
       hosts.length > 0 && hosts.every((each) => parseHost(each, DEFAULT_PORT)) ? undefined : 'Write each server as HOST:PORT.',
     importance: 'high',
-    doc: 'The servers, as `HOST:PORT`. The first that answers is used.',
+    doc: 'The servers, as `HOST:PORT`. The first primary that answers is used.',
   },
   'redis.client.mode': {
     type: 'enum',
@@ -27,6 +27,13 @@ export const SETTINGS = {
   },
   'redis.username': { type: 'string', default: null, importance: 'medium', doc: 'The user. Default: the one called `default`.' },
   'redis.password': { type: 'password', default: null, importance: 'high', doc: "The user's password." },
+  'redis.wait.replicas': {
+    type: 'int',
+    default: 0,
+    min: 0,
+    importance: 'medium',
+    doc: 'How many replicas must have a batch before it counts as stored. With 0, a failover can lose the last writes.',
+  },
   'redis.operation.timeout.ms': { type: 'int', default: 10_000, min: 100, doc: 'The time for a batch, in milliseconds.' },
   'redis.socket.connect.timeout.ms': { type: 'int', default: 10_000, min: 1, doc: 'The time to connect and log in, in milliseconds.' },
   'redis.ssl.enabled': { type: 'boolean', default: false, group: 'TLS', importance: 'medium', doc: 'Whether to use TLS.' },

@@ -1,7 +1,7 @@
 /** Jeremy Custenborder's RedisSinkConnector. */
-import { ConnectorError, convertEach, DataError, defineSink, messageContent, type SinkRecord } from 'flotilla/connect';
+import { ConnectorError, convertEach, DataError, defineSink, messageContent, type Problem, type SinkRecord } from 'flotilla/connect';
 import { type Command, Connection } from './connection.ts';
-import { SETTINGS } from './settings.ts';
+import { type Config, SETTINGS } from './settings.ts';
 
 interface Change {
   /** Equal for equal keys, also if one is text and the other bytes. */
@@ -24,7 +24,7 @@ export const redisSink = defineSink({
     try {
       await connection.run([['PING']]);
       if (!connection.isCluster) for (const name of ['MSET', 'DEL']) await checkRight(connection, name);
-      return [];
+      return { warnings: warningsOf(context.config, await connection.info()) };
     } finally {
       connection.close();
     }
@@ -34,9 +34,23 @@ export const redisSink = defineSink({
   async write(records, context, connection) {
     const last = new Map(convertEach(records, context, changeOf).map((change) => [change.identity, change]));
     await connection.run(commandsOf([...last.values()], connection.isCluster));
+    await connection.confirm();
   },
   close: (connection) => connection.close(),
 });
+
+/** Names the server's settings by which it loses what it has confirmed. */
+function warningsOf(config: Config, info: string): Problem[] {
+  const warnings: Problem[] = [];
+  if (/^maxmemory_policy:allkeys/m.test(info) && /^maxmemory:[1-9]/m.test(info))
+    warnings.push({
+      key: 'redis.hosts',
+      message: 'Redis evicts keys when it is full. To keep all, set its maxmemory-policy to noeviction.',
+    });
+  if (/^connected_slaves:[1-9]/m.test(info) && config['redis.wait.replicas'] === 0)
+    warnings.push({ key: 'redis.wait.replicas', message: 'A failover can lose the last writes. Set this to the number of replicas.' });
+  return warnings;
+}
 
 /** Redis checks a right when it queues a command, so a discarded transaction shows it. The user's keys are not known yet. */
 async function checkRight(connection: Connection, name: string): Promise<void> {

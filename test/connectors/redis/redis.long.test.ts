@@ -1,10 +1,10 @@
 import { RESP_TYPES } from '@redis/client';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { redisSink } from '../../../connectors/redis/index.ts';
 import { freePorts, until } from '../../processes.ts';
 import { testCertificates } from '../../security/certificates.ts';
 import { describeSinkFaults } from '../faults.ts';
-import { startConnect } from '../kit.ts';
+import { startConnect, TOLERANT } from '../kit.ts';
 import { exampleOf } from '../manual.ts';
 import { ServerProcess } from '../server-process.ts';
 import { PASSWORD, runRedis } from './server.ts';
@@ -117,6 +117,66 @@ it("a cluster gets each key at its slot's node, also after the slots have moved,
   await send('records', [{ key: 'b', value: '2' }]);
   await done({ records: 101 });
   expect(await other.get('b')).toBe('2');
+  await connect.create('c', { ...config, 'redis.wait.replicas': 1, 'redis.operation.timeout.ms': 1_000 });
+  await until(async () => {
+    await send('records', [{ key: 'b', value: '3' }]);
+    return (await connect.status('c')).tasks[0]?.waiting?.includes('on 0 replicas') === true;
+  });
   const guarded = await startConnect({ plugins: [redisSink], allowedHosts: [`127.0.0.1:${first}`] });
   expect(await guarded.problems(config)).toContain(`may not connect to 127.0.0.1 at port ${first + 1}`);
+});
+
+/** Starts a primary and its replica. The sink is to try the replica first. */
+async function startPair(readOnly = 'yes') {
+  const first = await freePorts(2);
+  const run = async (at: number) => {
+    const server = new ServerProcess();
+    onTestFinished(() => server[Symbol.asyncDispose]());
+    await runRedis(server, '--port', at, '--replica-read-only', readOnly, '--repl-diskless-sync-delay', 0);
+    const client = await open(at, { database: 1 });
+    const follow = async () => {
+      await client.replicaOf('127.0.0.1', at === first ? first + 1 : first);
+      await until(async () => (await client.info()).includes('master_link_status:up'));
+    };
+    return { client, follow, promote: () => client.sendCommand(['REPLICAOF', 'NO', 'ONE']) };
+  };
+  const replica = await run(first);
+  const primary = await run(first + 1);
+  await replica.follow();
+  const hosts = `127.0.0.1:${first},127.0.0.1:${first + 1}`;
+  const config = { 'connector.class': 'redis-sink', topics: 'records', 'redis.hosts': hosts, ...TOLERANT };
+  return { primary, replica, config, ...(await startConnect({ plugins: [redisSink] })) };
+}
+
+it.each(['yes', 'no'])('the sink finds the primary among its hosts, also after a failover, with replica-read-only %s', async (readOnly) => {
+  const { primary, replica, config, connect, send, done } = await startPair(readOnly);
+  await send('records', [{ key: 'a', value: '1' }]);
+  await connect.create('c', config);
+  await done({ records: 1 });
+  expect(await primary.client.get('a')).toBe('1');
+  await replica.promote();
+  await primary.follow();
+  await send('records', [{ key: 'b', value: '2' }]);
+  await done({ records: 2 });
+  expect(await replica.client.get('b')).toBe('2');
+});
+
+it('with redis.wait.replicas, a failover to a replica that lags loses nothing', async () => {
+  const { primary, replica, config, connect, send, done, until, task } = await startPair();
+  await send('records', [{ key: 'a', value: '1' }]);
+  await connect.create('c', { ...config, 'redis.wait.replicas': 1, 'redis.operation.timeout.ms': 2_000 });
+  await done({ records: 1 });
+  await replica.promote();
+  await send('records', [{ key: 'b', value: '2' }]);
+  await until(async () => expect((await task())?.waiting).toContain('on 0 replicas'));
+  await primary.follow();
+  await done({ records: 2 });
+  expect(await replica.client.mGet(['a', 'b'])).toEqual(['1', '2']);
+});
+
+it('validation warns of eviction, and of replicas that the sink does not wait for', async () => {
+  const { primary, config, connect } = await startPair();
+  expect((await connect.validate({ ...config, 'redis.wait.replicas': 1 })).warnings).toEqual([]);
+  await primary.client.configSet({ maxmemory: '1gb', 'maxmemory-policy': 'allkeys-lru' });
+  expect((await connect.validate(config)).warnings.map(({ key }) => key)).toEqual(['redis.hosts', 'redis.wait.replicas']);
 });

@@ -15,22 +15,46 @@ export function withRedis() {
     return client;
   }
 
-  async function prepare(through = port()) {
-    const redis = await open();
-    await redis.flushAll();
+  async function prepare(through = port(), database = 1) {
+    const redis = await open(port(), { password: PASSWORD, database });
+    await redis.flushDb();
     const config = { 'connector.class': 'RedisSinkConnector', 'redis.hosts': `127.0.0.1:${through}`, 'redis.password': PASSWORD };
     const written = async () =>
       (await Promise.all((await redis.keys('*')).map((key) => redis.get(key)))).map((text) => JSON.parse(String(text)));
     return { redis, config: { ...config, topics: 'records' }, written };
   }
 
-  const sink: SinkSubject = {
+  const sink: SinkSubject<Awaited<ReturnType<typeof prepare>>> = {
     sink: redisSink,
     port,
     place: 'Redis at',
     prepare,
     wrongLogin: { config: () => ({ 'redis.password': WRONG_PASSWORD }), key: 'redis.password' },
     badRecords: [{ value: '{"id":-1}' }],
+    questions: {
+      proof: { after: { 'consumer.override.max.poll.records': 3 }, sameKey: 'last' },
+      refusal: {
+        async begin({ redis }) {
+          await redis.configSet('maxmemory', '1');
+          return () => redis.configSet('maxmemory', '0');
+        },
+      },
+      history: true,
+      async neighbour() {
+        const second = await prepare(port(), 2);
+        return { ...second, config: { ...second.config, 'redis.database': 2 } };
+      },
+      values: {},
+      async login({ redis }) {
+        await redis.aclSetUser('changing', ['on', `>${PASSWORD}`, '~*', '+@all']);
+        const change = async () => {
+          await redis.aclSetUser('changing', ['resetpass', '>next-password']);
+          await redis.sendCommand(['CLIENT', 'KILL', 'USER', 'changing']);
+          return 'next-password';
+        };
+        return { key: 'redis.password', config: { 'redis.username': 'changing' }, change };
+      },
+    },
   };
 
   return { sink, port, open, prepare };
