@@ -1,7 +1,16 @@
 /** The driver: one connection to an MQTT broker. It never reconnects, because the worker starts the task again. */
 import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
-import { ConnectorError, type Context, connectionError, endpointOf, firstThatAnswers, tlsOf } from 'flotilla/connect';
+import {
+  type Claim,
+  ConnectorError,
+  type Context,
+  connectionError,
+  endpointOf,
+  firstThatAnswers,
+  LoginError,
+  tlsOf,
+} from 'flotilla/connect';
 import type { IConnackPacket, MqttClient } from 'mqtt';
 import { parseServer, type Server, type SharedConfig } from './settings.ts';
 
@@ -17,6 +26,8 @@ export interface Session {
 const WRONG_VERSION = [1, 132];
 const WRONG_CLIENT_ID = [2, 133];
 const WRONG_LOGIN = [4, 5, 134, 135, 138, 140];
+/** The code of a DISCONNECT. */
+const TAKEN_OVER = 142;
 const NEVER_EXPIRES = 0xffff_ffff;
 /** The messages that the broker may send before the first is acknowledged. */
 const RECEIVE_MAXIMUM = 1_000;
@@ -39,6 +50,11 @@ export class Connection {
     this.lost = new Promise((_, reject) => {
       socket.on('error', reject).on('close', () => reject(new Error('the connection was closed')));
       client.on('error', reject).on('disconnect', ({ reasonCode }) => reject(new Error(`it ended the connection with code ${reasonCode}`)));
+    });
+    client.on('disconnect', ({ reasonCode }) => {
+      if (reasonCode !== TAKEN_OVER) return;
+      const what = `Another client has connected as ${client.options.clientId}, and may have taken or dropped the session's messages.`;
+      context.warn('taken-over', `${what} Give each its own mqtt.client.id.`);
     });
     this.lost.catch(this.close);
     context.signal.addEventListener('abort', this.close);
@@ -65,9 +81,16 @@ export class Connection {
     const [username, password] = [config['mqtt.username'], config['mqtt.password']?.reveal()];
     const properties = { receiveMaximum: RECEIVE_MAXIMUM, sessionExpiryInterval: session.isKept ? NEVER_EXPIRES : 0 };
     const client = new MqttClient(() => socket, {
-      ...{ protocolVersion, clientId: session.clientId, clean: !session.isKept, ...(protocolVersion === 5 && { properties }) },
-      ...{ ...(username && { username }), ...(password && { password }) },
-      ...{ keepalive: config['mqtt.keepalive.interval.seconds'], connectTimeout: 2 ** 31 - 1, reconnectPeriod: 0, resubscribe: false },
+      protocolVersion,
+      clientId: session.clientId,
+      clean: !session.isKept,
+      ...(protocolVersion === 5 && { properties }),
+      ...(username && { username }),
+      ...(password && { password }),
+      keepalive: config['mqtt.keepalive.interval.seconds'],
+      connectTimeout: 2 ** 31 - 1,
+      reconnectPeriod: 0,
+      resubscribe: false,
       // The library's cache of all 65,536 numbers takes megabytes.
       writeCache: false,
     });
@@ -113,14 +136,23 @@ export class Connection {
     const keys = { 'mqtt.protocol.version': WRONG_VERSION, 'mqtt.client.id': WRONG_CLIENT_ID, 'mqtt.password': WRONG_LOGIN };
     const [key] = Object.entries(keys).find(([, codes]) => codes.includes(code)) ?? [];
     if (key === undefined) return connectionError(this.place, error);
-    return new ConnectorError(`${this.place} answered: ${message}. Check ${key === 'mqtt.password' ? 'mqtt.username and ' : ''}${key}.`, {
-      key,
-    });
+    const text = `${this.place} answered: ${message}.`;
+    if (key === 'mqtt.password') return new LoginError(`${text} Check mqtt.username and mqtt.password.`, { key });
+    return new ConnectorError(`${text} Check ${key}.`, { key });
   }
 }
 
-export function clientIdOf({ config, name }: Context<SharedConfig>, task: number | 'check'): string {
+export function clientIdOf({ config, name }: Pick<Context<SharedConfig>, 'config' | 'name'>, task: number | 'check'): string {
   return `${config['mqtt.client.id'] || `flotilla-${name}`}${task === 0 ? '' : `-${task}`}`;
+}
+
+/** A client takes over the session of any other with its id, or ends it. */
+export function claimsOf(config: SharedConfig, name: string, tasks: number): Claim[] {
+  const servers = config['mqtt.server.uri'].flatMap((uri) => parseServer(uri) ?? []);
+  const ids = [...Array(tasks).keys(), 'check' as const].map((task) => clientIdOf({ config, name }, task));
+  return servers.flatMap(({ name: host, port }) =>
+    ids.map((id) => ({ key: 'mqtt.client.id', what: `the client id ${id} at ${host.toLowerCase()}:${port}` })),
+  );
 }
 
 /** Logs in under a client id of its own, because a broker ends the older of two connections with the same one. */

@@ -1,5 +1,14 @@
-/** The keys that the source and the sink share. */
-import { type ConfigOf, type Host, LICENCE_SETTINGS, parseHost, pemInstead, type Settings, tlsSettings } from 'flotilla/connect';
+/** The keys that the source and the sink share, and those of the source. */
+import {
+  type ConfigOf,
+  type Host,
+  LICENCE_SETTINGS,
+  parseHost,
+  pemInstead,
+  type Settings,
+  TOPIC_SETTING,
+  tlsSettings,
+} from 'flotilla/connect';
 
 export interface Server extends Host {
   readonly isSecure: boolean;
@@ -52,3 +61,27 @@ export const SHARED = {
 } as const satisfies Settings;
 
 export type SharedConfig = ConfigOf<typeof SHARED>;
+
+/** `+` stands for one whole level, and `#` for the last. */
+const FILTER = /^(?:(?:[^/+#\0]*|\+)\/)*(?:[^/+#\0]*|[+#])$/;
+
+export const SOURCE = {
+  'mqtt.topics': {
+    type: 'list',
+    check: (filters) =>
+      filters.length > 0 && filters.every((each) => FILTER.test(each))
+        ? undefined
+        : 'Name a topic filter. In it, + stands for one whole level, and # for the rest.',
+    doc: 'The topic filters, such as `sensors/+/temperature`.',
+  },
+  'kafka.topic': { ...TOPIC_SETTING, default: 'mqtt', importance: 'high' },
+  'mqtt.clean.session.enabled': {
+    type: 'boolean',
+    default: false,
+    doc: 'With `true`, the broker drops the messages that arrive while the task is not connected.',
+  },
+  ...SHARED,
+  'records.buffer.': { type: 'ignored', doc: 'The task stops reading while too much is unstored.' },
+} as const satisfies Settings;
+
+export type SourceConfig = ConfigOf<typeof SOURCE>;

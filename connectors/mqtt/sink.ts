@@ -1,16 +1,18 @@
 /** Confluent's MqttSinkConnector. */
 import {
   type ConfigOf,
+  ConnectorError,
   convertEach,
   DataError,
   defineSink,
   messageContent,
   OutageError,
+  type Problem,
   type Settings,
   type SinkContext,
   type SinkRecord,
 } from 'flotilla/connect';
-import { Connection, clientIdOf, openForCheck } from './connection.ts';
+import { Connection, claimsOf, clientIdOf, openForCheck } from './connection.ts';
 import { SHARED } from './settings.ts';
 
 const SETTINGS = {
@@ -37,8 +39,9 @@ const MAX_TOPIC_BYTES = 65_535;
 const MAX_PACKET_BYTES = 268_435_455;
 /** A packet's type, length, topic length, id and properties. */
 const FRAMING = 10;
-/** Not authorized, a wrong topic, and a wrong payload. */
-const REFUSALS = [135, 144, 153];
+/** A wrong topic, and a wrong payload. */
+const BAD_MESSAGE = [144, 153];
+const NOT_AUTHORIZED = 135;
 /** A broker ends the connection for a control character or a wildcard. */
 const BAD_TOPIC = /^$|^\$|[+#\p{Cc}\p{Cs}\p{Noncharacter_Code_Point}]/u;
 
@@ -47,17 +50,19 @@ export const mqttSink = defineSink({
   classes: ['io.confluent.connect.mqtt.MqttSinkConnector'],
   doc: "Publishes each record's value to the MQTT topic that has the name of the record's topic.",
   config: SETTINGS,
+  claims: claimsOf,
   async validate(context) {
     const connection = await openForCheck(context);
     connection.close();
     const { maximumQoS = 2, retainAvailable = true } = connection.accepted?.properties ?? {};
     const { 'mqtt.qos': qos, 'mqtt.retained.enabled': retains } = context.config;
-    return [
+    const problems = [
       ...(qos > maximumQoS ? [{ key: 'mqtt.qos', message: `The broker takes at most ${maximumQoS}.` }] : []),
       ...(retains && !retainAvailable
         ? [{ key: 'mqtt.retained.enabled', message: 'The broker retains no messages. Set it to false.' }]
         : []),
     ];
+    return { problems, warnings: warningsOf(context.config, connection) };
   },
   open: (context) => Connection.open(context, { clientId: clientIdOf(context, context.task), isKept: false }),
   async write(records, context, connection) {
@@ -68,6 +73,12 @@ export const mqttSink = defineSink({
   },
   close: (connection) => connection.close(),
 });
+
+function warningsOf(config: Config, { client }: Connection): Problem[] {
+  if (config['mqtt.qos'] === 0) return [{ key: 'mqtt.qos', message: 'The broker confirms no message, so some can be lost.' }];
+  if (client.options.protocolVersion === 5) return [];
+  return [{ key: 'mqtt.protocol.version', message: 'With 3.1.1, a broker may confirm and drop a message that the user may not write.' }];
+}
 
 /** A tombstone is an empty message, which removes the retained one. */
 function messageOf(record: SinkRecord, maxBytes: number): Message {
@@ -83,13 +94,15 @@ function messageOf(record: SinkRecord, maxBytes: number): Message {
 
 async function publish({ config, reject }: SinkContext<Config>, connection: Connection, messages: readonly Message[]): Promise<void> {
   const options = { qos: config['mqtt.qos'] as 0 | 1 | 2, retain: config['mqtt.retained.enabled'] };
-  const sent = messages.map(({ record, payload }) => connection.client.publishAsync(record.topic, payload, options));
-  const outcomes = await connection.answer(Promise.allSettled(sent));
-  for (const [at, outcome] of outcomes.entries()) {
-    if (outcome.status === 'fulfilled') continue;
-    const { record } = messages[at] as Message;
-    const text = `${connection.place} did not take a message for ${record.topic} (${outcome.reason.message}).`;
-    if (!REFUSALS.includes(outcome.reason.code)) throw new OutageError(text);
-    reject(record, new DataError(text));
-  }
+  const bad = new Map<SinkRecord, DataError>();
+  // The first refusal ends the wait, because a broker may close the connection instead of answering the rest.
+  const send = ({ record, payload }: Message) =>
+    connection.client.publishAsync(record.topic, payload, options).catch(({ code, message }) => {
+      const text = `${connection.place} did not take a message for ${record.topic} (${message}).`;
+      if (code === NOT_AUTHORIZED) throw new ConnectorError(`${text} Check the user's rights, and restart the task.`);
+      if (!BAD_MESSAGE.includes(code)) throw new OutageError(text);
+      bad.set(record, new DataError(text));
+    });
+  await connection.answer(Promise.all(messages.map(send)));
+  for (const [record, error] of bad) reject(record, error);
 }

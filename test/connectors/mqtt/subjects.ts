@@ -3,7 +3,7 @@ import { onTestFinished } from 'vitest';
 import { mqttSink, mqttSource } from '../../../connectors/mqtt/index.ts';
 import { type Row, type SinkSubject, type SourceSubject, WRONG_PASSWORD } from '../faults.ts';
 import { withServer } from '../with-server.ts';
-import { LOGIN, MAX_PACKET, startMosquitto } from './server.ts';
+import { DEVICE, LOGIN, MAX_PACKET, runMosquitto } from './server.ts';
 
 export const loginAt = (through: number) => ({
   'mqtt.server.uri': `tcp://127.0.0.1:${through}`,
@@ -14,11 +14,12 @@ const wrongLogin = { config: () => ({ 'mqtt.password': WRONG_PASSWORD }), key: '
 
 /** Runs Mosquitto for the tests of a file. */
 export function withMosquitto() {
-  const port = withServer(startMosquitto);
+  const server = withServer(runMosquitto);
+  const port = () => server().port;
   let names = 0;
 
   async function open(options: IClientOptions = {}) {
-    const client = await connectAsync(`mqtt://127.0.0.1:${port()}`, { ...LOGIN, reconnectPeriod: 0, ...options });
+    const client = await connectAsync(`mqtt://127.0.0.1:${port()}`, { ...LOGIN, username: DEVICE, reconnectPeriod: 0, ...options });
     onTestFinished(() => client.endAsync(true));
     return client;
   }
@@ -51,6 +52,27 @@ export function withMosquitto() {
     return { config, topic: 'mqtt', add, device, name };
   }
 
+  async function prepareSink(through = port(), topic = 'records') {
+    const messages = await listen(topic);
+    const routing = {
+      transforms: 'r',
+      'transforms.r.type': 'RegexRouter',
+      'transforms.r.regex': 'records',
+      'transforms.r.replacement': topic,
+    };
+    const config = { ...loginAt(through), 'mqtt.retained.enabled': false, ...routing };
+    return { config, written: async () => messages.map(({ payload }) => JSON.parse(String(payload))) };
+  }
+
+  const login = () => ({
+    key: 'mqtt.password',
+    async change() {
+      await server().changeUser({ password: 'next-password' });
+      onTestFinished(() => server().changeUser());
+      return 'next-password';
+    },
+  });
+
   const source: SourceSubject = {
     source: mqttSource,
     port,
@@ -58,6 +80,21 @@ export function withMosquitto() {
     wrongLogin,
     prepare: prepareSource,
     backlog: { rows: 8_000, bytes: 8_000, config: { 'mqtt.qos': 0 } },
+    questions: {
+      proof: { after: { 'mqtt.protocol.version': '3.1.1' } },
+      refusal: {
+        async begin() {
+          await server().changeUser({ password: 'locked' });
+          return () => server().changeUser();
+        },
+        fails: /Check mqtt.username/,
+      },
+      history:
+        'The source has no position. A broker that loses the session keeps no rows to read, and mqtt.long.test.ts tests the warning.',
+      neighbour: () => prepareSource(),
+      values: {},
+      login,
+    },
   };
 
   const sink: SinkSubject = {
@@ -66,12 +103,22 @@ export function withMosquitto() {
     place: 'The MQTT broker at',
     wrongLogin,
     badRecords: [{ value: JSON.stringify({ id: -1, more: 'x'.repeat(MAX_PACKET) }) }],
-    async prepare(through) {
-      const messages = await listen('records');
-      const config = { ...loginAt(through), 'mqtt.retained.enabled': false };
-      return { config, written: async () => messages.map(({ payload }) => JSON.parse(String(payload))) };
+    prepare: prepareSink,
+    questions: {
+      proof: { after: { 'mqtt.qos': 2 }, sameKey: 'all' },
+      refusal: {
+        async begin() {
+          await server().changeUser({ closed: 'records' });
+          return () => server().changeUser();
+        },
+        fails: /Not authorized.*Check the user's rights/,
+      },
+      history: true,
+      neighbour: () => prepareSink(port(), 'second'),
+      values: {},
+      login,
     },
   };
 
-  return { source, sink, port, open, listen, prepareSource };
+  return { source, sink, server, port, open, listen, prepareSource };
 }

@@ -1,0 +1,68 @@
+/**
+ * The source's session at the broker. The partition `{ clientId }` has an offset with these members:
+ *
+ *   filters, qos  the subscriptions, so that those that are no longer configured can be removed
+ *   clean         true if the broker was not asked to keep the session
+ *   lost          when the source last found that the broker had lost it, in ISO 8601
+ */
+import { ConnectorError, OutageError, type Problem, type SourceBatch, type SourceContext } from 'flotilla/connect';
+import type { ErrorWithSubackPacket, IClientSubscribeOptions } from 'mqtt';
+import type { Connection } from './connection.ts';
+import type { SourceConfig } from './settings.ts';
+
+/** When a subscription gets the retained messages. Version 3.1.1 always sends them. */
+const RETAINED = { ifNew: 1, never: 2 };
+const QUOTA_EXCEEDED = 151;
+
+/** Brings the subscriptions up to date, and returns the offset. */
+export async function resumeSession(context: SourceContext<SourceConfig>, connection: Connection, clientId: string): Promise<SourceBatch> {
+  const { config, clock, warn } = context;
+  const { client, accepted, place } = connection;
+  const { 'mqtt.topics': filters, 'mqtt.clean.session.enabled': clean } = config;
+  const partition = { clientId };
+  const stored = context.offset(partition);
+  const isLost = stored !== undefined && !stored['clean'] && !clean && !accepted?.sessionPresent;
+  const lost = isLost ? new Date(clock.wallMs()).toISOString() : stored?.['lost'];
+  // Nothing brings those messages back, and a task that stopped would lose more.
+  if (lost) {
+    const what = `${place} had no session for ${clientId} at ${lost}, so the messages since the connection before are lost.`;
+    warn('session', `${what} Check its persistence, and that no other client has this id. Reset the offsets to clear this warning.`);
+  }
+  const known = Array.isArray(stored?.['filters']) ? stored['filters'].map(String) : [];
+  const removed = known.filter((filter) => !filters.includes(filter));
+  if (removed.length > 0) await connection.answer(client.unsubscribeAsync(removed).catch(() => {}));
+  // With QoS 2, the library would confirm a message before it is stored.
+  const qos = config['mqtt.qos'] === 0 ? 0 : 1;
+  // A session that is present may be a new and empty one, which an attempt has opened just before it ended.
+  for (const filter of filters) {
+    const granted = await subscribe(connection, filter, { qos, rh: RETAINED.ifNew });
+    const warning = `${place} grants only QoS 0 for ${filter}, so messages are lost whenever the connection ends.`;
+    warn(`qos ${filter}`, granted < qos ? warning : undefined);
+  }
+  return { records: [], partition, offset: { filters, qos, ...(clean && { clean }), ...(lost ? { lost } : {}) } };
+}
+
+/** Returns warnings, because a broker may give the client id of a task more rights than that of a validation. */
+export async function checkFilters(config: SourceConfig, connection: Connection): Promise<Problem[]> {
+  const warnings: Problem[] = [];
+  // A shared subscription would take messages from the tasks. `$queue/` is one in EMQX.
+  for (const filter of config['mqtt.topics'].filter((each) => !each.startsWith('$'))) {
+    await subscribe(connection, filter, { qos: 0, rh: RETAINED.never }).catch((error: unknown) => {
+      if (!(error instanceof ConnectorError)) throw error;
+      warnings.push({ key: 'mqtt.topics', message: error.message });
+    });
+  }
+  return warnings;
+}
+
+/** Returns the QoS that the broker grants. @throws OutageError; ConnectorError */
+async function subscribe(connection: Connection, filter: string, options: IClientSubscribeOptions): Promise<number> {
+  const refused = (error: Partial<ErrorWithSubackPacket>): never => {
+    const code = error.packet?.granted[0];
+    if (code === undefined) throw error;
+    const text = `${connection.place} refuses the filter ${filter} (${error.message}).`;
+    throw code === QUOTA_EXCEEDED ? new OutageError(text) : new ConnectorError(`${text} Check mqtt.topics and the user's rights.`);
+  };
+  const [grant] = await connection.answer(connection.client.subscribeAsync(filter, options).catch(refused));
+  return grant?.qos ?? options.qos;
+}
