@@ -2,6 +2,7 @@
  * Jeremy Custenborder's SpoolDir connectors. A file is read twice: first to check all of it, and then to store its records. So a bad file
  * leaves no record, and can be corrected and dropped again.
  */
+
 import { createHash } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -18,6 +19,7 @@ import {
   type SourceContext,
   type Struct,
 } from 'flotilla/connect';
+import { named } from '../common/names.ts';
 import { type Arrival, Folder, stampOf } from './folder.ts';
 import { hashOf, layoutOf, type Reading, recordsOf } from './records.ts';
 import { parseSchema } from './schema.ts';
@@ -38,7 +40,6 @@ type Place = {
 
 /** This many files share a transaction before they are cleaned up. */
 const FILES_AT_ONCE = 100;
-const MAX_NAMED = 3;
 const spoolDir = (name: string) => `com.github.jcustenborder.kafka.connect.spooldir.SpoolDir${name}SourceConnector`;
 
 export const folderSource = defineSource({
@@ -114,11 +115,11 @@ class Spool {
     const { config, warn } = this.#context;
     const { unknown } = this.folder;
     const advice = 'Save them as CSV, JSON or XML, or set input.file.pattern.';
-    warn('unknown', unknown.length === 0 ? undefined : `Files with an unknown ending are not read: ${listed(unknown)}. ${advice}`);
+    warn('unknown', unknown.length === 0 ? undefined : `Files with an unknown ending are not read: ${named(unknown)}. ${advice}`);
     const gone = [...this.#unfinished].filter((name) => !this.folder.has(name));
     warn(
       'gone',
-      gone.length === 0 ? undefined : `Files are stored in part, and are gone: ${listed(gone)}. Put them back, or remove their offsets.`,
+      gone.length === 0 ? undefined : `Files are stored in part, and are gone: ${named(gone)}. Put them back, or remove their offsets.`,
     );
     if (config['halt.on.error']) return;
     const last = this.#lastRefusal;
@@ -126,7 +127,7 @@ class Spool {
     const reason = last !== undefined && bad.includes(last.name) ? `${last.name}: ${last.reason}` : "The worker's log says why.";
     warn(
       'refused',
-      bad.length === 0 ? undefined : `Bad files are in error.path: ${listed(bad)}. Correct them, and move them back. ${reason}`,
+      bad.length === 0 ? undefined : `Bad files are in error.path: ${named(bad)}. Correct them, and move them back. ${reason}`,
     );
   }
 
@@ -245,8 +246,4 @@ class Spool {
   #placeOf(name: string): Place | undefined {
     return this.#places.has(name) ? (this.#places.get(name) ?? undefined) : (this.#context.offset({ fileName: name }) as Place | undefined);
   }
-}
-
-function listed(names: readonly string[]): string {
-  return names.slice(0, MAX_NAMED).join(', ') + (names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '');
 }

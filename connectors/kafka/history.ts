@@ -1,10 +1,10 @@
 /** Notices that an offset no longer means what it did, and tells the status what is not copied. */
+
 import { ConnectorError, type SourceContext } from 'flotilla/connect';
+import { named } from '../common/names.ts';
 import type { Copy, Origin } from './copy.ts';
 import type { FetchedPartition } from './fetch.ts';
 import type { Config } from './settings.ts';
-
-const MAX_NAMES = 5;
 
 export class History {
   readonly #context: SourceContext<Config>;
@@ -76,6 +76,5 @@ export class History {
 
 /** Returns undefined if there is none. */
 function listOf([...names]: Iterable<string>): string | undefined {
-  const more = names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : '';
-  return names.length === 0 ? undefined : names.slice(0, MAX_NAMES).join(', ') + more;
+  return named(names) || undefined;
 }

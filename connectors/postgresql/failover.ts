@@ -1,7 +1,8 @@
 /** Whether the slot would outlast a failover, as far as the primary can tell. */
+
 import { OutageError } from 'flotilla/connect';
+import { named } from '../common/names.ts';
 import type { Database } from './catalog.ts';
-import { named } from './filters.ts';
 import type { Session } from './session.ts';
 import { FAILOVER_VERSION, type Slot } from './slot.ts';
 

@@ -20,13 +20,6 @@ export interface Filters {
 
 export const dotted = ({ schema, name }: TableName) => `${schema}.${name}`;
 
-/** The header that carries a warning is short, and the advice must fit too. */
-const MAX_NAMED = 3;
-
-export function named(names: readonly string[]): string {
-  return names.slice(0, MAX_NAMED).join(', ') + (names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '');
-}
-
 /** Splits at the commas that are not escaped and not in brackets, as in `a{1,2}`. */
 export function splitPatterns(list: string): string[] {
   const patterns: string[] = [];

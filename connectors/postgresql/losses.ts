@@ -1,8 +1,10 @@
 /** Where Debezium's records, with the given keys, would not say all that the captured tables hold. */
+
 import type { Problem } from 'flotilla/connect';
+import { named } from '../common/names.ts';
 import { type Column, type ColumnType, type Database, type ListedTable, listColumns } from './catalog.ts';
 import { type Config, takesSnapshots } from './config.ts';
-import { dotted, named } from './filters.ts';
+import { dotted } from './filters.ts';
 import { defaultOf } from './types/defaults.ts';
 import { codecOf, isText, type TypeOptions } from './types/index.ts';
 

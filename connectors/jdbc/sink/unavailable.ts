@@ -1,6 +1,7 @@
 /** PostgreSQL does not send a large value that an update left alone. Change capture puts a placeholder there, in a form that fits the schema. */
-import { createHash } from 'node:crypto';
+
 import type { Data, Struct, Value } from 'flotilla/connect';
+import { nameUuidOf } from '../../common/name-uuid.ts';
 import type { ColumnType } from '../dialect.ts';
 import { JSON_TEXT } from './values.ts';
 
@@ -28,12 +29,4 @@ export function standInFor(placeholder: Data, { type, isArray }: ColumnType): Da
   if (isArray && type !== 'text') return { value: [] };
   const isJson = type.startsWith('json') || schema?.name === JSON_TEXT;
   return isJson && typeof value === 'string' && !value.startsWith('{') ? { value: { [value]: value } } : placeholder;
-}
-
-/** A UUID of version 3, as Java's `UUID.nameUUIDFromBytes` makes it. */
-function nameUuidOf(bytes: Buffer): string {
-  const hash = createHash('md5').update(bytes).digest();
-  hash.writeUInt8((hash.readUInt8(6) & 0x0f) | 0x30, 6);
-  hash.writeUInt8((hash.readUInt8(8) & 0x3f) | 0x80, 8);
-  return hash.toString('hex').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }

@@ -1,7 +1,9 @@
 /** Which changes a publication does not deliver, and which statements of the application it breaks. */
+
 import type { Problem } from 'flotilla/connect';
+import { named } from '../../common/names.ts';
 import { type Database, type ListedTable, withoutOverlap } from '../catalog.ts';
-import { dotted, named } from '../filters.ts';
+import { dotted } from '../filters.ts';
 import { obstacleOf, type Publication, routeOf, unsentColumnsOf } from './publication.ts';
 
 export const NO_TABLES = 'No table matches the include and exclude lists. A table is matched as schema.table, such as public.orders.';

@@ -1,6 +1,7 @@
 /** Debezium's schema and value for each of PostgreSQL's types. */
-import { createHash } from 'node:crypto';
+
 import type { Schema, Value } from 'flotilla/connect';
+import { nameUuidOf } from '../../common/name-uuid.ts';
 import type { ColumnType } from '../catalog.ts';
 import type { Config } from '../config.ts';
 import { int64 } from '../position.ts';
@@ -169,12 +170,4 @@ export function placeholderOf(type: ColumnType, schema: Schema, config: Config):
   if (type.name === 'uuid') return nameUuidOf(bytes);
   if (schema.type === 'string') return text;
   return schema.type === 'bytes' && type.name !== 'numeric' && type.name !== 'money' ? bytes : undefined;
-}
-
-/** A UUID of version 3, as Java's `UUID.nameUUIDFromBytes` makes it. */
-function nameUuidOf(bytes: Buffer): string {
-  const hash = createHash('md5').update(bytes).digest();
-  hash.writeUInt8((hash.readUInt8(6) & 0x0f) | 0x30, 6);
-  hash.writeUInt8((hash.readUInt8(8) & 0x3f) | 0x80, 8);
-  return hash.toString('hex').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }

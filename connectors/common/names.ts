@@ -1,0 +1,7 @@
+/** The header that carries a warning is short, and the advice must fit too. */
+const MAX_NAMED = 3;
+
+/** Lists the first names for a message, and counts the rest. */
+export function named(names: readonly string[]): string {
+  return names.slice(0, MAX_NAMED).join(', ') + (names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '');
+}
