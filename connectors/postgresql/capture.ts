@@ -5,7 +5,7 @@ import { type Config, takesSnapshots } from './config.ts';
 import { Connection } from './connection.ts';
 import { Events } from './events.ts';
 import { failoverWarning } from './failover.ts';
-import { filtersOf } from './filters.ts';
+import { filtersOf, tableListsOf } from './filters.ts';
 import { readHistory } from './history.ts';
 import { type Position, positionOf } from './position.ts';
 import { preparePublication } from './publication/prepare.ts';
@@ -16,6 +16,9 @@ import { claimSlot, createSlot, currentLsn, dropSlot, enableFailover, type Slot,
 import { readSnapshot } from './snapshot.ts';
 import { streamChanges } from './stream.ts';
 import { Watch } from './watch.ts';
+
+/** Each offset has the versions of the lists, so it keeps only the first and the latest. */
+const MAX_LISTS = 4;
 
 export async function* capture(context: SourceContext<Config>): AsyncGenerator<SourceBatch> {
   const { config, log, warn } = context;
@@ -61,13 +64,15 @@ async function withPublication(session: SlotSession, position: Position | undefi
   const { before, after } = await preparePublication(session, position !== undefined);
   const isFresh = position === undefined || (config['snapshot.mode'] === 'always' && position.snapshotFrom === undefined);
   const earlier = position?.origin?.publication === publication ? position.origin.newestEntry : newestEntryOf(before);
-  const covered = isFresh ? newestEntryOf(after) : earlier;
+  const current = { newestEntry: newestEntryOf(after), lists: [tableListsOf(config)] };
+  const lists = [...new Set([...(position?.origin?.lists ?? []), ...current.lists])];
+  const covered = isFresh ? current : { newestEntry: earlier, lists: lists.toSpliced(1, lists.length - MAX_LISTS) };
   // Without snapshots, nothing else would ever end the warning about a table that came later.
-  const newestEntry = takesSnapshots(config) ? covered : newestEntryOf(after);
+  const kept = takesSnapshots(config) ? covered : current;
   return {
     ...session,
     isViaRoot: after.isViaRoot,
-    origin: { timeline: history.current, publication, newestEntry },
+    origin: { timeline: history.current, publication, ...kept },
     watch: new Watch(context, session, covered),
   };
 }

@@ -34,7 +34,7 @@ export interface ListedTable extends TableName {
   /** Whether policies choose the rows that this user can read. */
   readonly hasRowSecurity: boolean;
   readonly isLogged: boolean;
-  /** Whether the server's statistics have counted an update or a delete. */
+  /** Whether the server's statistics have counted an update or a delete, or were lost since the table got its rows. */
   readonly isUpdated: boolean;
   readonly hasFullIdentity: boolean;
   /** The columns of the index that is the replica identity. */
@@ -121,7 +121,8 @@ export async function listTables(sql: Connection): Promise<ListedTable[]> {
     `SELECT c.oid, n.oid AS "schemaOid", n.nspname AS schema, c.relname AS name, c.relkind = 'p' AS "isPartitioned",
        c.relpersistence = 'p' AS "isLogged", c.relhassubclass AS "hasChildren", row_security_active(c.oid) AS "hasRowSecurity",
        EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND NOT indimmediate) AS "hasDeferrableKey",
-       pg_stat_get_tuples_updated(c.oid) + pg_stat_get_tuples_deleted(c.oid) > 0 AS "isUpdated", c.relreplident = 'f' AS "hasFullIdentity",
+       pg_stat_get_tuples_updated(c.oid) + pg_stat_get_tuples_deleted(c.oid) > 0
+         OR (c.relpages > 0 AND pg_stat_get_tuples_inserted(c.oid) = 0) AS "isUpdated", c.relreplident = 'f' AS "hasFullIdentity",
        ARRAY(${columns} AND attnum = ANY (i.indkey[0:i.indnkeyatts - 1])) AS "identityColumns",
        ARRAY(${columns} AND attgenerated = 's') AS "storedColumns", ARRAY(${columns} AND attgenerated = 'v') AS "virtualColumns",
        ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid) AS above

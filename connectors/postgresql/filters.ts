@@ -44,15 +44,29 @@ export function keyRulesOf(list: string): string[] | undefined {
   return entries.flatMap(([table = '', columns = '']) => columns.split(',').map((column) => `${table.trim()}.${column.trim()}`));
 }
 
+const TABLE_LISTS = ['schema.include.list', 'schema.exclude.list', 'table.include.list', 'table.exclude.list'] as const;
+
+/** Returns the keys that choose the tables, as the text of a URL's query. */
+export function tableListsOf(config: Config): string {
+  return String(new URLSearchParams(TABLE_LISTS.filter((key) => config[key] !== '').map((key): [string, string] => [key, config[key]])));
+}
+
+/** Takes what {@link tableListsOf} has returned. */
+export function tableFilterOf(lists: string): Filters['table'] {
+  const values = new URLSearchParams(lists);
+  const listsOf = (kind: string) => filterOf(values.get(`${kind}.include.list`) ?? '', values.get(`${kind}.exclude.list`) ?? '');
+  const [schemas, tables] = [listsOf('schema'), listsOf('table')];
+  return (table) => !isBuiltIn(table) && schemas(table.schema) && tables(dotted(table));
+}
+
 export function filtersOf(config: Config): Filters {
-  const listsOf = (kind: 'schema' | 'table' | 'column' | 'message.prefix') =>
-    filterOf(config[`${kind}.include.list`], config[`${kind}.exclude.list`]);
-  const [schemas, tables, columns] = [listsOf('schema'), listsOf('table'), listsOf('column')];
+  const listsOf = (kind: 'column' | 'message.prefix') => filterOf(config[`${kind}.include.list`], config[`${kind}.exclude.list`]);
+  const columns = listsOf('column');
   const snapshots = filterOf(config['snapshot.include.collection.list'], '');
   const keys = (keyRulesOf(config['message.key.columns']) ?? []).map(compile);
   const included = splitPatterns(config['table.include.list']).map((text) => ({ text, pattern: compile(text) }));
   return {
-    table: (table) => !isBuiltIn(table) && schemas(table.schema) && tables(dotted(table)),
+    table: tableFilterOf(tableListsOf(config)),
     unmatched: (all) => included.filter(({ pattern }) => !all.some((table) => pattern.matches(dotted(table)))).map(({ text }) => text),
     snapshot: (table) => snapshots(dotted(table)),
     column: (table, column) => columns(`${dotted(table)}.${column}`),

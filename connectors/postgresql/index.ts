@@ -13,6 +13,9 @@ export const postgresqlChanges = defineSource({
   config: SETTINGS,
   check: checkConfig,
   validate,
+  // A second connector would take the changes while the first is stopped.
+  claims: ({ 'snapshot.mode': mode, 'slot.name': slot, 'database.hostname': host, 'database.port': port }) =>
+    mode === 'initial_only' ? [] : [{ key: 'slot.name', what: `the replication slot ${slot} at ${host}:${port}` }],
   read: capture,
   checkOffset(partition, offset, { 'topic.prefix': server }) {
     if (partition['server'] !== server || Object.keys(partition).length > 1) return `The partition must be ${JSON.stringify({ server })}.`;

@@ -12,12 +12,18 @@ export interface Timeline {
   readonly start: Int64 | undefined;
 }
 
+/** Which tables have been captured without a gap since the last snapshot. */
+export interface Coverage {
+  /** The id of the publication's newest entry at that time. */
+  readonly newestEntry: number;
+  /** Each version of the include and exclude lists since then, as `tableListsOf` writes it. */
+  readonly lists: readonly string[];
+}
+
 /** What a position was read from. */
-export interface Origin {
+export interface Origin extends Coverage {
   readonly timeline: Timeline;
   readonly publication: string;
-  /** The id of the publication's newest entry at the time of the last snapshot. */
-  readonly newestEntry: number;
 }
 
 /** The start and the time of a commit record. Without a time, it is only an LSN before which the commits start. */
@@ -70,6 +76,7 @@ export function offsetOf({ commit, partial, snapshotFrom, last, origin }: Positi
       ...(origin.timeline.start !== undefined && { timeline_start: origin.timeline.start }),
       publication: origin.publication,
       publication_entry: origin.newestEntry,
+      table_lists: origin.lists.join(' '),
       ...(last && { last_record_lsn: last.lsn }),
       ...(last?.timeUs !== undefined && { last_record_usec: last.timeUs }),
     }),
@@ -101,7 +108,12 @@ function originOf(offset: Struct): Pick<Position, 'origin' | 'last'> {
   if (typeof system !== 'string' || typeof publication !== 'string' || id === undefined || entry === undefined) return {};
   const [lsn, time] = [wholeOf(offset['last_record_lsn']), wholeOf(offset['last_record_usec'])];
   return {
-    origin: { timeline: { system, id: Number(id), start: wholeOf(offset['timeline_start']) }, publication, newestEntry: Number(entry) },
+    origin: {
+      timeline: { system, id: Number(id), start: wholeOf(offset['timeline_start']) },
+      publication,
+      newestEntry: Number(entry),
+      lists: String(offset['table_lists'] ?? '').split(' '),
+    },
     last: lsn === undefined ? undefined : { lsn, timeUs: time === undefined ? undefined : Number(time) },
   };
 }

@@ -1,9 +1,11 @@
 /** Keeps the task's warnings up to date. The stream says nothing when a table leaves the publication, or a standby holds changes back. */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { Context } from 'flotilla/connect';
 import { type Database, type ListedTable, listTables } from './catalog.ts';
 import type { Config } from './config.ts';
 import { failoverWarning } from './failover.ts';
+import type { Coverage } from './position.ts';
 import { PUBLICATION_FINDINGS, publicationFindings } from './publication/findings.ts';
 import { publicationGone } from './publication/prepare.ts';
 import { type Publication, readPublication } from './publication/publication.ts';
@@ -16,16 +18,15 @@ const PAUSE = { factor: 50, maxMs: 60_000 };
 export class Watch {
   readonly #context: Context<Config>;
   readonly #database: Database;
-  readonly #newestEntry: number;
+  readonly #coverage: Coverage;
   #seen: unknown;
   #shown = new Set<string>();
   #dueMs = -Infinity;
 
-  /** @param newestEntry The publication's newest entry at the time of the last snapshot. */
-  constructor(context: Context<Config>, database: Database, newestEntry: number) {
+  constructor(context: Context<Config>, database: Database, coverage: Coverage) {
     this.#context = context;
     this.#database = database;
-    this.#newestEntry = newestEntry;
+    this.#coverage = coverage;
   }
 
   get isDue(): boolean {
@@ -51,7 +52,7 @@ export class Watch {
 
   #show(publication: Publication, tables: readonly ListedTable[]): void {
     const { log, warn } = this.#context;
-    const findings = publicationFindings(this.#database, publication, tables, this.#newestEntry);
+    const findings = publicationFindings(this.#database, publication, tables, this.#coverage);
     for (const { message, logged } of findings) if (logged && !this.#shown.has(message)) log.warn(logged.event, logged.fields);
     this.#shown = new Set(findings.map(({ message }) => message));
     // An earlier attempt of the task may have set any of them.

@@ -3,8 +3,9 @@
 import type { Problem } from 'flotilla/connect';
 import { named } from '../../common/names.ts';
 import { type Database, type ListedTable, withoutOverlap } from '../catalog.ts';
-import { dotted } from '../filters.ts';
-import { obstacleOf, type Publication, routeOf, unsentColumnsOf } from './publication.ts';
+import { dotted, tableFilterOf } from '../filters.ts';
+import type { Coverage } from '../position.ts';
+import { obstacleOf, type Publication, type Route, routeOf, unsentColumnsOf } from './publication.ts';
 
 export const NO_TABLES = 'No table matches the include and exclude lists. A table is matched as schema.table, such as public.orders.';
 export const IDENTITY_ADVICE = 'A published table needs a primary key, or REPLICA IDENTITY FULL with all its columns published.';
@@ -73,7 +74,7 @@ const KINDS = {
   },
   late: {
     key: 'snapshot.mode',
-    fact: (names) => `The publication got ${names} after the capture began, so earlier rows and changes may be missing.`,
+    fact: (names) => `The publication or the lists got ${names} after the capture began, so earlier rows and changes may be missing.`,
     advice: 'Set snapshot.mode=always for one start, and name the table in snapshot.include.collection.list.',
   },
   operations: {
@@ -104,14 +105,15 @@ const KINDS = {
 /** The ids that a finding can have. */
 export const PUBLICATION_FINDINGS = ['no-tables', ...Object.keys(KINDS)];
 
+type IsLate = (table: ListedTable, route: Route) => boolean;
 type Case = readonly [kind: keyof typeof KINDS, name: string];
 
 /**
  * @param tables All tables of the database.
- * @param newestEntry The publication's newest entry at the time of the last snapshot.
+ * @param coverage Undefined before the first snapshot.
  */
-export function publicationFindings(database: Database, publication: Publication, tables: readonly ListedTable[], newestEntry = Infinity) {
-  const cases = Map.groupBy(casesOf(database, publication, tables, newestEntry), ([kind]): string => kind);
+export function publicationFindings(database: Database, publication: Publication, tables: readonly ListedTable[], coverage?: Coverage) {
+  const cases = Map.groupBy(casesOf(database, publication, tables, coverage), ([kind]): string => kind);
   const findings = Object.entries<Kind>(KINDS).flatMap(([id, { key, event, fact, advice }]): Finding[] => {
     const names = cases.get(id)?.map(([, name]) => name);
     if (names === undefined) return [];
@@ -123,13 +125,20 @@ export function publicationFindings(database: Database, publication: Publication
   return [{ id: 'no-tables', key: 'table.include.list', message: NO_TABLES, logged }, ...findings];
 }
 
-function* casesOf(database: Database, publication: Publication, tables: readonly ListedTable[], newestEntry: number): Generator<Case> {
+function* casesOf(
+  database: Database,
+  publication: Publication,
+  tables: readonly ListedTable[],
+  coverage: Coverage | undefined,
+): Generator<Case> {
+  const earlierFilters = coverage?.lists.map(tableFilterOf) ?? [];
+  const isLate: IsLate = (table, { since }) => since > (coverage?.newestEntry ?? Infinity) || earlierFilters.some((had) => !had(table));
   const { config, filters, server } = database;
   const captured = new Set(withoutOverlap(tables.filter(filters.table), publication.isViaRoot));
   for (const table of tables) {
     const obstacle = obstacleOf(publication, table, server);
     if (obstacle !== undefined) yield [obstacle, dotted(table)];
-    if (table.isLogged && captured.has(table)) yield* casesOfCaptured(database, publication, table, newestEntry);
+    if (table.isLogged && captured.has(table)) yield* casesOfCaptured(database, publication, table, isLate);
     if (!table.isLogged && [table, ...table.ancestors].some((each) => captured.has(each))) yield ['unlogged', dotted(table)];
   }
   if (captured.size > 0) for (const pattern of filters.unmatched(tables)) yield ['unmatched', pattern];
@@ -138,19 +147,14 @@ function* casesOf(database: Database, publication: Publication, tables: readonly
       yield ['operations', OPERATIONS[operation]];
 }
 
-function* casesOfCaptured(
-  { config, filters }: Database,
-  publication: Publication,
-  table: ListedTable,
-  newestEntry: number,
-): Generator<Case> {
+function* casesOfCaptured({ config, filters }: Database, publication: Publication, table: ListedTable, isLate: IsLate): Generator<Case> {
   const [route, name] = [routeOf(publication, table), dotted(table)];
   if (table.hasDeferrableKey) yield ['deferrable', name];
   if (route === undefined) yield ['unpublished', name];
   else if (table.isPartitioned && !publication.isViaRoot) yield ['as-partitions', name];
   else if (route.as !== table) yield ['as-root', name];
   else {
-    if (route.since > newestEntry) yield ['late', name];
+    if (isLate(table, route)) yield ['late', name];
     if (route.entry?.hasRowFilter && !config['snapshot.select.statement.overrides'].includes(name)) yield ['row-filter', name];
     for (const column of unsentColumnsOf(publication, table, route))
       if (filters.column(table, column)) yield ['unsent-columns', `${name}.${column}`];

@@ -17,7 +17,12 @@ test.each([
 });
 
 test('an offset keeps its origin until somebody edits its LSNs', () => {
-  const origin = { timeline: { system: '7400000000000000001', id: 2, start: 2n ** 60n }, publication: 'p', newestEntry: 16_400 };
+  const origin = {
+    timeline: { system: '7400000000000000001', id: 2, start: 2n ** 60n },
+    publication: 'p',
+    newestEntry: 16_400,
+    lists: ['', 'table.include.list=a'],
+  };
   const position = { commit: 500, last: { lsn: 400, timeUs: 1_700_000_000_000_001 }, origin };
   expect(positionOf(offsetOf(position))).toEqual(position);
   expect(positionOf({ ...offsetOf(position), lsn: 600, lsn_commit: 600 })).toEqual({ commit: 600 });

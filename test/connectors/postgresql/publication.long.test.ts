@@ -46,6 +46,12 @@ test.each<[string, string, GivenConfig, RegExp]>([
 });
 
 describe("the application's UPDATE", () => {
+  test('is protected if the statistics are lost, as after a crash', async () => {
+    const { validate, sql } = await setUp(server, `${TABLE} ${UPDATED} ANALYZE log`);
+    await sql('SELECT pg_stat_reset()');
+    expect((await validate()).problems).toEqual([expect.stringContaining('refuse UPDATE and DELETE on public.log.')]);
+  });
+
   test.each([
     `${generated('STORED')} ${FULL} ${PUBLISH} ALL TABLES`,
     `${generated('STORED')} ${FULL} ${PUBLISH} ALL TABLES WITH (publish_generated_columns = stored)`,
@@ -118,6 +124,24 @@ describe('while the task runs', () => {
     await shows();
   });
 
+  test.each([
+    ['joins the lists', 'public.t', ['public.t, public.u']],
+    ['returns to the lists', '', ['public.t', '']],
+  ])('a published table that %s is in the status until it has had a snapshot', async (_, first, later) => {
+    const { start, stop, create, resume, sql, shows, changes } = await setUp(server, TABLES);
+    await start({ 'table.include.list': first });
+    for (const [at, list] of later.entries()) {
+      await stop();
+      await create({ 'table.include.list': list });
+      await resume();
+      await sql(`INSERT INTO t VALUES (${10 + at})`);
+      await changes('t', 2 + at);
+    }
+    await shows(/got public.u after the capture began/);
+    await start({ 'snapshot.mode': 'always' });
+    await shows();
+  });
+
   test('a table that is created and published in one transaction has missed nothing', async () => {
     const { start, sql, shows } = await setUp(server, TABLE);
     await start(FILTERED);
@@ -167,13 +191,20 @@ describe('a second connector', () => {
     await until(async () => expect(await sql(PUBLISHED)).toEqual([{ tablename: 't' }, { tablename: 't' }]));
   });
 
-  test('on the same slot fails, and does not wait to take it', async () => {
+  test('on the slot of a stopped one is refused', async () => {
+    const { start, stop, connect, login } = await setUp(server, TABLE);
+    await start();
+    await stop();
+    await expect(connect.create('second', login)).rejects.toThrow(/Another connector uses the replication slot.*Change slot.name/);
+  });
+
+  test('on the same slot by another address fails, and does not wait to take it', async () => {
     const { start, stop, resume, sql, changes, connect, login, validate } = await setUp(server, TABLE);
     await start();
     const reason = /is in use by "Flotilla Connect changes". Give each connector its own slot.name/;
     expect((await validate()).warnings).toEqual([]);
     expect((await validate({ name: 'second' })).warnings).toEqual([expect.stringMatching(reason)]);
-    await connect.create('second', { ...login, 'topic.prefix': 'b' });
+    await connect.create('second', { ...login, 'topic.prefix': 'b', 'database.hostname': 'localhost' });
     expect(await connect.failure('second', '2m')).toMatch(reason);
     await stop();
     expect((await validate({ name: 'second' })).warnings).toEqual([expect.stringMatching(/^slot.name: .*would take its changes/)]);
