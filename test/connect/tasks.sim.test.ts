@@ -37,6 +37,20 @@ it('a warning stands in the status until it is cleared, is logged once, and has 
   expect(logged.slice(23)).toEqual(['[hidden] expires.']);
 });
 
+it('a sink says how many records were deleted before it read them', async () => {
+  const { cluster, connect, client, send, task, setState } = await start();
+  await send(['{"id":0}']);
+  await connect.create('out', SINK);
+  await cluster.until(async () => expect(await task('out')).toMatchObject({ records: 1 }));
+  await setState('out', 'PAUSED');
+  await cluster.until(async () => expect(await task('out')).toMatchObject({ state: 'PAUSED' }));
+  await send(['{"id":1}', '{"id":2}', '{"id":3}']);
+  await client.admin.deleteRecords([{ topic: 'rows', partition: 0, before: 3 }]);
+  await setState('out', 'RUNNING');
+  const warnings = [expect.stringContaining('missed up to 2 records. The last were at the offsets 1 to 2 of rows-0.')];
+  await cluster.until(async () => expect(await task('out')).toMatchObject({ state: 'RUNNING', lag: 0, warnings }));
+});
+
 it("a connector's validate gives problems as a list, or problems and warnings, without secrets", async () => {
   const picky = defineSource({
     name: 'picky',

@@ -35,6 +35,13 @@ export interface FetchOptions {
    * record. Default: throw {@link OffsetOutOfRangeError}.
    */
   readonly onOutOfRange?: 'beginning' | 'end' | undefined;
+  /**
+   * Called when the reader passes over the offsets from `from` to before `to`, because its position was out of range, as after retention.
+   * If this function throws, the reader fails.
+   */
+  readonly onGap?:
+    | ((gap: { readonly topic: string; readonly partition: number; readonly from: number; readonly to: number }) => void)
+    | undefined;
   /** Verify each batch's CRC32C. Default: true. */
   readonly checkCrcs?: boolean | undefined;
   /**
@@ -371,7 +378,7 @@ export class Fetcher implements FetchStreamOwner {
   async #outOfRange(partition: FetchedPartition, how: OutOfRange): Promise<void> {
     const { life } = partition;
     const { recreated, lostFrom } = how;
-    const { onOutOfRange } = this.#options;
+    const { onOutOfRange, onGap } = this.#options;
     // Handle truncation as Kafka's consumer does (KIP-320). If no lost record was delivered, fetch again from the position. Otherwise, if
     // onOutOfRange allows a reset, continue at the truncation point, which is better than either end.
     if (lostFrom !== undefined && (onOutOfRange !== undefined || partition.position <= lostFrom))
@@ -386,7 +393,9 @@ export class Fetcher implements FetchStreamOwner {
       const inRange = partition.fetchOffset >= start && partition.fetchOffset <= highWatermark;
       if (inRange && !recreated && lostFrom === undefined) return this.#retryLater(partition);
       if (onOutOfRange === undefined) return this.fail(new OffsetOutOfRangeError(partition, start, end, how));
-      this.moveTo(partition, onOutOfRange === 'beginning' ? start : end);
+      const [from, to] = [recreated ? 0 : partition.position, onOutOfRange === 'beginning' ? start : end];
+      if (to > from) onGap?.({ topic: partition.topic, partition: partition.partition, from, to });
+      this.moveTo(partition, to);
     } catch (error) {
       this.fail(error);
     }

@@ -5,6 +5,7 @@ import { type NormalizedOffsetSpec, type OffsetSpec, readEnd, readPlace } from '
 import {
   A_TOPIC,
   abortSignal,
+  callback,
   flag,
   integer,
   invalidOption,
@@ -111,6 +112,7 @@ export const fetchReads: OptionReaders<FetchOptions> = {
   rack: text,
   creditBytes: integer(1, Number.MAX_SAFE_INTEGER, ' of bytes'),
   onOutOfRange: readEnd,
+  onGap: callback,
   checkCrcs: flag,
   skipUnreadable: flag,
 };

@@ -117,6 +117,7 @@ export function checkSubscribe(observer: Pick<Observer, 'warnOnce'>, subscribed:
       checkCrcs: read.checkCrcs,
       skipUnreadable: read.skipUnreadable,
       onOutOfRange: from === 'end' ? 'end' : 'beginning',
+      onGap: read.onGap,
       awaitTopics: true,
     },
     member: {

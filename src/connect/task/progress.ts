@@ -16,6 +16,8 @@ export class Progress {
   readonly topics = new Set<string>();
   /** The places of the records whose dead letters were stored since the sink's last flush. The next attempt meets those records again. */
   readonly storedLetters = new Set<string>();
+  /** The offsets that were deleted before the sink had stored them. */
+  missed = 0;
   /** The failed attempts since the last success. */
   failures = 0;
   #waiting: string | undefined;

@@ -9,7 +9,7 @@ import type { SinkRecord } from '../api/record.ts';
 import type { ConfigOf, Settings } from '../api/settings.ts';
 import { groupOf, type SinkConfig } from '../config/common.ts';
 import { classOf } from '../config/plugins.ts';
-import { type Attempt, cleanUp, taskContextOf } from './attempt.ts';
+import { type Attempt, cleanUp, jobContextOf, taskContextOf } from './attempt.ts';
 import { Backlog } from './backlog.ts';
 import { isRefusedLogin } from './blame.ts';
 import { conversionOf } from './conversion.ts';
@@ -61,6 +61,8 @@ async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer
     clientId: `connector-consumer-${job.connector}-${job.task?.number}`,
     from: sink['consumer.override.auto.offset.reset'] === 'latest' ? 'end' : 'beginning',
     isolation: sink['consumer.override.isolation.level'],
+    // The sink drops the records that it holds, because it expects them to come again.
+    onGap: (gap) => warnOfGap(attempt, `${gap.topic}-${gap.partition}`, Math.min(gap.from, writer.held.firstOf(gap) ?? gap.from), gap.to),
   });
   const lag = () => subscription.lag + writer.unwritten + writer.held.count;
   progress.lag = lag;
@@ -86,6 +88,12 @@ async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer
     await writer.keepPlace(subscription);
     await subscription.close({ deadlineMs: 3_000 });
   }
+}
+
+function warnOfGap(attempt: Attempt, partition: string, from: number, to: number): void {
+  attempt.progress.missed += to - from;
+  const missed = `The sink has missed up to ${attempt.progress.missed} records. The last were at the offsets ${from} to ${to - 1} of ${partition}.`;
+  jobContextOf(attempt).warn('input-lost', `${missed} Its place was deleted, as by retention. Keep the topic's records longer.`);
 }
 
 async function receive(subscription: Subscription<ReceivedRecord>, backlog: Backlog<ReceivedBatch>, writer: SinkWriter): Promise<void> {
