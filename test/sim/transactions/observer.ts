@@ -32,6 +32,8 @@ interface Group {
   commitIndex: number;
   /** What leaders have appended at each index, until that index commits. */
   readonly appended: Map<number, { readonly term: number; readonly steps: readonly Step[] }>;
+  /** Copies of those entries. A single replica commits them while it restarts, and may release them before anyone can look. */
+  readonly uncommitted: Map<number, Entry>;
 }
 
 interface Followed {
@@ -138,7 +140,7 @@ export class TransactionObserver implements Steps {
     const log = this.#logs.find((each) => each.name === name);
     let followed: Followed | null = null;
     if (log !== undefined || topic === TRANSACTIONS_TOPIC) {
-      const group = this.#groups.get(name) ?? { log, commitIndex: 0, appended: new Map() };
+      const group = this.#groups.get(name) ?? { log, commitIndex: 0, appended: new Map(), uncommitted: new Map() };
       this.#groups.set(name, group);
       followed = { identity, group, lastIndex: 0 };
     }
@@ -163,6 +165,7 @@ export class TransactionObserver implements Steps {
     if (core.role !== 'leader' || from > core.lastIndex) return;
     for (const entry of core.entriesBetween(from, core.lastIndex) ?? []) {
       const steps = stepsOf(entry, group);
+      group.uncommitted.set(entry.index, { ...entry, payload: Uint8Array.from(entry.payload) });
       if (steps.length > 0) group.appended.set(entry.index, { term: entry.term, steps });
       for (const step of steps) this.#tell({ step, machine, isCommitted: false });
     }
@@ -170,12 +173,12 @@ export class TransactionObserver implements Steps {
 
   #noteCommitted(machine: SimMachine, { core }: RaftReplica, group: Group): void {
     if (core.commitIndex <= group.commitIndex) return;
-    const entries = core.entriesBetween(group.commitIndex + 1, core.commitIndex);
-    if (entries === undefined) throw new Error(`entries after ${group.commitIndex} committed on ${machine.host} while nobody looked`);
+    const entries = core.entriesBetween(group.commitIndex + 1, core.commitIndex) ?? releasedEntries(machine, core, group);
     group.commitIndex = core.commitIndex;
     for (const entry of entries) {
       const appended = group.appended.get(entry.index);
       group.appended.delete(entry.index);
+      group.uncommitted.delete(entry.index);
       for (const step of appended?.steps ?? []) {
         if (appended?.term === entry.term) this.#tell({ step, machine, isCommitted: true });
         else this.#findings.count(`${step}s truncated`);
@@ -183,6 +186,18 @@ export class TransactionObserver implements Steps {
       if (group.log !== undefined && entry.kind === EntryKind.batch) feed(group.log, entry.payload);
     }
   }
+}
+
+/** Returns the newly committed entries. It may leave out the empty one with which a term begins. */
+function releasedEntries({ host }: SimMachine, core: RaftReplica['core'], { commitIndex, uncommitted }: Group): Entry[] {
+  const entries: Entry[] = [];
+  for (let index = commitIndex + 1; index <= core.commitIndex; index++) {
+    const entry = core.entriesBetween(index, index)?.[0] ?? uncommitted.get(index);
+    const term = core.termAt(index);
+    if (entry !== undefined && entry.term === term) entries.push(entry);
+    else if (term === core.termAt(index - 1)) throw new Error(`entry ${index} committed on ${host} while nobody looked`);
+  }
+  return entries;
 }
 
 function feed(log: CommittedLog, batch: Uint8Array): void {
