@@ -68,6 +68,18 @@ test('a list stops growing at the limit of its changelog, and later records go o
   expect(instances.logged('streams.task-interrupted')).toEqual([]);
 });
 
+test("a record that its topic allows is still bad if the brokers' write-ahead log cannot take it", async () => {
+  const inflating = (from: Sources) =>
+    from
+      .stream(texts)
+      .mapValues((length) => 'x'.repeat(Number(length)))
+      .to(out);
+  const { instances, send } = await begin(defineStreams('app', inflating, LETTERS), { out: { configs: { 'max.message.bytes': '16MiB' } } });
+  await send('ada', '3000000', '1');
+  await instances.start(1);
+  expect([await valuesOf('out', 1), await valuesOf('dead', 1)]).toEqual([['"x"'], ['3000000']]);
+});
+
 test.each([
   ['an aggregate', aggregating, ['class', 'huge', 'throw']],
   ['a processor', processing, ['class', 'huge']],

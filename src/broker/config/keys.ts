@@ -18,6 +18,7 @@ import type { ConfigKey } from './value.ts';
 export const INT32_MAX = 2_147_483_647;
 const GIB = 2 ** 30;
 export const MIB = 1024 * 1024;
+export const MAX_BATCH_BYTES = 32 * MIB;
 export const MAX_REPLICAS = 255;
 /** Kafka's limit, which is the size of Java's largest array. */
 export const MAX_RECORD_BYTES = INT32_MAX - 8;
@@ -164,7 +165,7 @@ export const brokerKeys = [
     type: 'bytes',
     default: '1048588',
     min: 61,
-    max: 32 * MIB,
+    max: MAX_BATCH_BYTES,
     isBound: true,
     dynamic: true,
     doc: 'Maximum size in bytes of a record batch, after compression. A value above 32 MiB, or above half of flotilla.wal.file.bytes, counts as that limit.',

@@ -12,6 +12,7 @@ import {
 } from '../../gen/flotilla/v1/admin_pb.ts';
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
+import { MAX_BATCH_BYTES } from '../config/keys.ts';
 import { type ConfigOwner, describeConfigs, describedElsewhere } from '../operations/describe-configs.ts';
 import type { ClusterContext, DescribedSetting } from '../operations/other-brokers.ts';
 import { callOf } from './call.ts';
@@ -25,7 +26,8 @@ export function describeConfigsHandler(cluster: ClusterContext, dynamic: Dynamic
       const settings = await describeConfigs(cluster, dynamic, callOf(call, request), of);
       // A topic's settings are shown on top of the defaults of the responding broker.
       const brokerId = of.type === 'broker' ? of.brokerId : of.type === 'topic' ? broker.config.nodeId : 0;
-      return create(DescribeConfigsResponseSchema, { brokerId, configs: settings.map(settingToWire) });
+      const largestBatchBytes = of.type === 'topic' ? Math.min(broker.config.topicDefaults.largestBatchBytes, MAX_BATCH_BYTES) : 0;
+      return create(DescribeConfigsResponseSchema, { brokerId, largestBatchBytes, configs: settings.map(settingToWire) });
     } catch (error) {
       return create(DescribeConfigsResponseSchema, { error: errorForClient(broker, call.listener, error) });
     }

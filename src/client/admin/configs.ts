@@ -29,6 +29,8 @@ export interface ConfigDescription {
   readonly configs: readonly DescribedConfig[];
   /** For a topic, the broker whose settings the topic inherits in this response. Other brokers may have different files. */
   readonly brokerId: number | undefined;
+  /** For a topic, the bytes of the largest batch that this broker can store, whatever `max.message.bytes` says. Older brokers omit it. */
+  readonly largestBatchBytes?: number | undefined;
 }
 
 export interface TopicConfigChange {
@@ -49,7 +51,7 @@ export interface BrokerConfigChange {
   readonly validateOnly?: boolean | undefined;
 }
 
-export function readConfigs({ configs, brokerId }: DescribeConfigsResponse): ConfigDescription {
+export function readConfigs({ configs, brokerId, largestBatchBytes }: DescribeConfigsResponse): ConfigDescription {
   return {
     configs: configs.map(({ key, value, source, sourceKey, dynamic, doc, problem, noEffect }) => ({
       key,
@@ -63,6 +65,7 @@ export function readConfigs({ configs, brokerId }: DescribeConfigsResponse): Con
       noEffect: noEffect === '' ? undefined : noEffect,
     })),
     brokerId: brokerId === 0 ? undefined : brokerId,
+    largestBatchBytes: largestBatchBytes === 0 ? undefined : largestBatchBytes,
   };
 }
 

@@ -11,6 +11,7 @@ export function sinkKeysOf(root: Step, sink: Source): OrderedSink['keys'] {
   return placementOf(root) === encodingOf(sink) ? 'kept' : 'new';
 }
 
+/** Unlike the planner's comparison for joins, this may be too hopeful. The router checks each key, and adds a merge if one differs. */
 function encodingOf(source: Source): string {
   return [source.key.format.name, ...columnsIn(source, 'key').map(({ type }) => type.kind)].join(' ');
 }

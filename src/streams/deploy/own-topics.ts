@@ -17,7 +17,11 @@ const PROGRESS = { ...COMPACTED, 'segment.bytes': String(4 << 20) };
 const STATUS = { 'cleanup.policy': 'delete', 'retention.ms': '600000', 'segment.ms': '600000' };
 /** Its records carry event times, which may be any. They are deleted when they have been processed, and never before. */
 const REPARTITION = {
-  ...{ ...SEGMENTS, 'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1', 'message.timestamp.type': 'CreateTime' },
+  ...SEGMENTS,
+  'cleanup.policy': 'delete',
+  'retention.ms': '-1',
+  'retention.bytes': '-1',
+  'message.timestamp.type': 'CreateTime',
   // The most that a topic can take. A record of a user's topic must fit, with a watermark.
   'max.message.bytes': String(32 << 20),
   'message.timestamp.before.max.ms': String(Number.MAX_SAFE_INTEGER),

@@ -33,9 +33,9 @@ export async function readLimits(
   const limits = new Map<string, TopicLimits>();
   const hidden: string[] = [];
   await concurrently([...new Set([...written, ...deadLetterTopicsOf(policies)])], CALLS_AT_ONCE, async (topic) => {
-    const settings = await settingsOf(topic, caller);
-    if (settings === undefined) hidden.push(topic);
-    limits.set(topic, limitsIn(settings ?? topics.get(topic)?.configs ?? {}));
+    const described = await describeLimits(topic, caller);
+    if (described === undefined) hidden.push(topic);
+    limits.set(topic, described ?? limitsIn(topics.get(topic)?.configs ?? {}));
   });
   const advice = 'A record that one of these topics refuses may stop the instance in spite of onError. Grant describe-configs on them.';
   if (hidden.length > 0) caller.log.warn('streams.limits-unknown', { application: plan.topology.application, topics: hidden, advice });
@@ -43,11 +43,11 @@ export async function readLimits(
 }
 
 /** Returns undefined if the application may not see them. */
-async function settingsOf(topic: string, { client, environment, signal }: Caller): Promise<Settings | undefined> {
+async function describeLimits(topic: string, { client, environment, signal }: Caller): Promise<TopicLimits | undefined> {
   for (let looks = 1; ; looks++) {
     try {
-      const { configs } = await client.admin.describeConfigs({ topic }, { signal });
-      return Object.fromEntries(configs.map(({ key, value }) => [key, value]));
+      const { configs, largestBatchBytes } = await client.admin.describeConfigs({ topic }, { signal });
+      return limitsIn(Object.fromEntries(configs.map(({ key, value }) => [key, value])), largestBatchBytes);
     } catch (error) {
       const code = error instanceof FlotillaError ? error.code : undefined;
       if (code === 'TOPIC_AUTHORIZATION_FAILED') return undefined;
@@ -57,7 +57,7 @@ async function settingsOf(topic: string, { client, environment, signal }: Caller
   }
 }
 
-function limitsIn(settings: Settings): TopicLimits {
+function limitsIn(settings: Settings, largestBatchBytes = Number.POSITIVE_INFINITY): TopicLimits {
   const limit = (key: string, units: typeof byteUnits) => {
     const number = numberOf(settings[key]?.trim() ?? '', units);
     return number < Number.MAX_SAFE_INTEGER ? number : Number.POSITIVE_INFINITY;
@@ -65,7 +65,7 @@ function limitsIn(settings: Settings): TopicLimits {
   const span = (key: string) =>
     settings['message.timestamp.type'] === 'LogAppendTime' ? Number.POSITIVE_INFINITY : limit(key, durationUnits);
   return {
-    maxBytes: limit('max.message.bytes', byteUnits),
+    maxBytes: Math.min(limit('max.message.bytes', byteUnits), largestBatchBytes),
     maxAheadMs: span('message.timestamp.after.max.ms'),
     maxBehindMs: span('message.timestamp.before.max.ms'),
     needsKey: settings['cleanup.policy']?.includes('compact') === true,
