@@ -3,6 +3,7 @@ import { defaultExclude, defineConfig } from 'vitest/config';
 import type { InlineConfig } from 'vitest/node';
 import { shareCompileCache } from './scripts/checks/compile-cache.ts';
 import { globOf, TIERS, type Tier } from './scripts/checks/tiers.ts';
+import { heapFlags } from './test/heap-flags.ts';
 
 shareCompileCache();
 
@@ -36,8 +37,9 @@ const withProcesses = {
 const options: Record<Tier, InlineConfig> = {
   unit: { ...inProcess, exclude: [...defaultExclude, ...TIERS.slice(1).map(globOf)] },
   // These hardly wait, and each further worker must load and optimize the whole broker again.
-  sim: { ...inProcess, maxWorkers: 2, testTimeout: 180_000 },
-  e2e: withProcesses,
+  sim: { ...inProcess, maxWorkers: 2, testTimeout: 180_000, execArgv: heapFlags(2000) },
+  // Most of these files take less time to run than the broker's modules take to load.
+  e2e: { ...withProcesses, isolate: false },
   long: { ...withProcesses, testTimeout: 900_000, maxWorkers: 1 },
 };
 

@@ -140,10 +140,12 @@ try {
   const packed = projectWith('packed', join(root, 'dist', `flotilla-${version}.tgz`));
   await works(packed);
   console.log('from the archive: installs, compiles and runs');
-  const cloned = projectWith('cloned', repository());
-  // It is the same build as the archive's. Its brokers and its SDK also run below.
-  if (RUNS_VARIANTS) await works(cloned);
-  console.log('from a git URL: installs');
+  // An installation from git runs the same build as the archive's.
+  const cloned = RUNS_VARIANTS ? projectWith('cloned', repository()) : undefined;
+  if (cloned !== undefined) {
+    await works(cloned);
+    console.log('from a git URL: installs, compiles and runs');
+  }
   if (process.platform !== 'linux' || process.arch !== 'x64')
     console.log('ran: without older Node versions, which are tested only on Linux x64');
   else {
@@ -151,8 +153,12 @@ try {
       holds(packed, /^flotilla needs Node 2\d.*, and this is Node 1\d.*\n$/, [oldNode(major), COMMAND], 1);
     const node20 = oldNode(20);
     holds(packed, /^flotilla needs Node 22 or newer, and this is Node 20.*\n$/, [node20, COMMAND], 1);
-    holds(cloned, /^function\n$/, [node20, '--eval', `import('flotilla/client').then(({ connect }) => console.log(typeof connect))`]);
-    await serves(cloned, node20);
+    holds(cloned ?? packed, /^function\n$/, [
+      node20,
+      '--eval',
+      `import('flotilla/client').then(({ connect }) => console.log(typeof connect))`,
+    ]);
+    if (cloned !== undefined) await serves(cloned, node20);
     console.log('older Node versions: rejected with a clear message, or replaced by the Node installed with the package');
   }
 } finally {

@@ -35,6 +35,7 @@ async function printed(name: string, environment: Record<string, string> = {}): 
   // A module runs only once, so a new query string is needed to run it again.
   await import(/* @vite-ignore */ `${join(root, 'examples', name)}?run=${++runs}`);
   log.mockRestore();
+  vi.unstubAllEnvs();
   return lines.join('');
 }
 

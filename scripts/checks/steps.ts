@@ -35,15 +35,16 @@ const UNIT_TESTS = TEST_FILES.filter((path) => tierOf(path) === 'unit');
 export const WORKER = ['src/cli/', 'connectors/file/'];
 /** A worker that lists its plugins, or looks for an unknown one, loads every connector. */
 const PLUGINS = [...WORKER, 'connectors/'];
+const BUF = ['buf.yaml', 'buf.gen.yaml'];
 const SEED_LISTS = ['test/sim/failed-seeds.ts'];
 const SIM = 'node test/sim/main.ts';
 const JEPSEN = 'node test/jepsen-lite/main.ts';
 const e2e = (prefix: string) => ({ tier: 'e2e', prefix }) as const;
 const long = (prefix: string) => ({ tier: 'long', prefix }) as const;
 const sharing = (steps: readonly Omit<Step, 'stage'>[]) => steps.map((step) => ({ ...step, canShare: true }));
-const jepsen = (workload: string, share: string) => ({
+const jepsen = (workload: string, share: string, pace: string) => ({
   name: `jepsen-${workload}`,
-  commands: [`${JEPSEN} --workload ${workload} --nemesis all --share ${share} --seed ${SEED}`],
+  commands: [`${JEPSEN} --workload ${workload} --nemesis all --share ${share} ${pace} --seed ${SEED}`],
   needs: [cc, namespaces],
   shows: /^left out: /,
 });
@@ -68,13 +69,19 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'seeds-broker', commands: [`${SIM} --list ${CI_SEEDS}`], isCpuBound: true, reads: SEED_LISTS },
     // Only a quarter of the other seeds draw transactions.
     { name: 'seeds-transactions', commands: [`${SIM} --seeds 3 --from 7 --transactions on --safety 15000`], isCpuBound: true },
+    {
+      name: 'reference',
+      commands: ['node scripts/reference.ts'],
+      isCpuBound: true,
+      reads: ['src/', 'typedoc.json', 'tsconfig.json', 'tsconfig.package.json'],
+    },
     { name: 'checks', tests: e2e('test/checks/'), isCpuBound: true, reads: TEST_FILES },
     // The brokers of concurrent tests would slow each other down, and these tests tell slow disks from healthy ones.
     { name: 'faults', tests: { ...e2e('test/faults/'), isSerial: true }, needs: [cc, mount] },
-    // Together, these inject each fault once.
-    jepsen('log', '1/3'),
-    jepsen('txn', '2/3'),
-    jepsen('process', '3/3'),
+    // Together, these inject each fault once. long-jepsen has the workloads at their full pace.
+    jepsen('log', '1/3', '--burst 9 --rest 20'),
+    jepsen('txn', '2/3', '--rest 250'),
+    jepsen('process', '3/3', '--rest 40'),
     { name: 'kill-all', commands: [`node test/jepsen-lite/kill-all.ts --kills 3 --seed ${SEED}`] },
     { name: 'upgrade', commands: ['node test/upgrade/main.ts'] },
     // The longest come first, so that none runs alone at the end.
@@ -92,13 +99,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       { name: 'console', tests: e2e('test/console/'), needs: [chromium], reads: PLUGINS },
       { name: 'package', commands: ['node scripts/package-test.ts'] },
       { name: 'worker', tests: e2e('test/worker/'), reads: PLUGINS },
-      {
-        name: 'shop',
-        tests: e2e('test/sql/example/'),
-        needs: [postgresql, java, opensearch],
-        reads: ['connectors/postgresql/', 'connectors/elasticsearch/'],
-      },
-      { name: 'languages', tests: e2e('test/languages/'), needs: [python, go], reads: ['buf.yaml', 'buf.gen.yaml'] },
+      { name: 'languages', tests: e2e('test/languages/'), needs: [python], reads: BUF },
       { name: 'sql', tests: e2e('test/sql/'), needs: [postgresql], reads: PLUGINS },
       { name: 'proxies', tests: e2e('test/proxies/'), needs: [nginx, haproxy, caddy, chromium] },
       { name: 'mutations', tests: e2e('test/mutants/') },
@@ -108,12 +109,6 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         commands: ['node scripts/kubernetes.ts --check'],
         needs: [systemd, helm],
         reads: WORKER,
-      },
-      { name: 'install', commands: ['node scripts/install-test.ts'] },
-      {
-        name: 'reference',
-        commands: ['node scripts/reference.ts'],
-        reads: ['src/', 'typedoc.json', 'tsconfig.json', 'tsconfig.package.json'],
       },
       { name: 'proto', commands: ['node scripts/proto-breaking.ts'], reads: ['proto/', 'buf.yaml'] },
     ]),
@@ -136,7 +131,9 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       commands: [
         // Only five brokers can form a ring, and lose two of their number.
         ...['ring --seconds 15', 'all --seconds 60'].map((faults) => `${JEPSEN} --brokers 5 --nemesis ${faults} --seed ${SEED}`),
-        ...['connect', 'streams', 'queue'].map((workload) => `${JEPSEN} --workload ${workload} --nemesis all --seconds 70 --seed ${SEED}`),
+        ...['txn', 'process', 'connect', 'streams', 'queue'].map(
+          (workload) => `${JEPSEN} --workload ${workload} --nemesis all --seconds 70 --seed ${SEED}`,
+        ),
       ],
       needs: [cc, namespaces],
       reads: WORKER,
@@ -149,6 +146,13 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'long-flink', tests: long('test/interop/flink/'), needs: [java] },
     { name: 'long-spark', tests: long('test/interop/spark/'), needs: [java, python] },
     { name: 'long-streams', tests: long('test/streams/'), needs: [java] },
+    { name: 'long-languages', tests: long('test/languages/'), needs: [go], reads: BUF },
+    {
+      name: 'long-shop',
+      tests: long('test/sql/example/'),
+      needs: [postgresql, java, opensearch],
+      reads: ['connectors/postgresql/', 'connectors/elasticsearch/'],
+    },
     { name: 'long-console', tests: long('test/console/'), needs: [chromium], reads: PLUGINS },
     { name: 'long-worker', tests: long('test/worker/'), reads: PLUGINS },
     { name: 'long-connectors', tests: long('test/connectors/'), needs: [java, postgresql] },
@@ -165,6 +169,8 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'long-snowflake', tests: long('test/connectors/snowflake/') },
     { name: 'long-salesforce', tests: long('test/connectors/salesforce/') },
     { name: 'long-docker', tests: long('test/docker/'), needs: [docker], reads: PLUGINS },
+    // CI itself begins with the same installation.
+    { name: 'long-install', commands: ['node scripts/install-test.ts'] },
     { name: 'long-readme', commands: ['node scripts/readme-test.ts'], needs: [docker], reads: UNIT_TESTS },
     { name: 'long-kubernetes', tests: long('test/kubernetes/'), needs: [helm, kubernetes], reads: [...PLUGINS, 'deploy/'] },
     {

@@ -4,6 +4,7 @@ import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type axe from 'axe-core';
 import { type Browser, type BrowserContextOptions, chromium } from 'playwright-core';
+import { RUNS_VARIANTS } from '../variants.ts';
 
 export const PHONE = { viewport: { width: 390, height: 800 }, hasTouch: true } satisfies BrowserContextOptions;
 
@@ -61,7 +62,8 @@ export async function visit(browser: Browser, url: string, options: BrowserConte
     /** Throws if axe finds something serious or the page is wider than the window. Saves `screenshots/NAME.png`. */
     async check(name: string) {
       await page.locator('.spinner').first().waitFor({ state: 'detached' });
-      await page.screenshot({ path: join(SCREENSHOTS, `${name}.png`) });
+      // The pictures are for people, and CI keeps none.
+      if (RUNS_VARIANTS) await page.screenshot({ path: join(SCREENSHOTS, `${name}.png`) });
       if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(AXE);
       const findings = await page.evaluate(findingsOfPage);
       if (findings.length > 0) throw new Error(`${name}:\n${findings.join('\n')}`);

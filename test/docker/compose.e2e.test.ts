@@ -1,5 +1,7 @@
 /** Uses deploy/docker-compose.yaml from the host and from a container, through broker failures, an upgrade and added brokers. */
+
 import { text } from 'node:stream/consumers';
+import { setTimeout } from 'node:timers/promises';
 import { GenericContainer, Wait } from 'testcontainers';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type Client, connect } from '../../src/client/index.ts';
@@ -55,7 +57,8 @@ class Numbers {
     const ended = work.finally(() => {
       done = true;
     });
-    while (!done) await this.send(100);
+    // Without the pause, this load would take the cores from the containers that are starting.
+    while (!done) await Promise.all([this.send(100), setTimeout(250)]);
     await ended;
   }
 

@@ -96,7 +96,7 @@ test('a request that is refused before its body has ended gets its whole answer,
 });
 
 test('unfinished lines, rows, objects and WebSocket messages count against one limit until they are complete', async () => {
-  const open = vi.spyOn(RequestMemory.prototype, 'open');
+  using open = vi.spyOn(RequestMemory.prototype, 'open');
   onTestFinished(() => open.mockRestore());
   const usedBytes = () => (open.mock.contexts[0] as RequestMemory | undefined)?.usedBytes ?? 0;
   const { request, post } = opened();

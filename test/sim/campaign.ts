@@ -2,20 +2,12 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { usageOf } from '../dev-cluster.ts';
+import { heapFlags } from '../heap-flags.ts';
 import { setCpuTimeout } from './cpu-timeout.ts';
 import { failed, type SeedOrder, type SeedReport } from './seed-report.ts';
 
 const WORKER = fileURLToPath(new URL('worker.ts', import.meta.url));
-/**
- * There is one worker per core, so garbage collection threads would only compete with other workers. A world retains about 100 MB, and its
- * disks are off-heap buffers that would trigger frequent full collections. A large heap makes those rare and saves a third of the time.
- */
-const FLAGS = [
-  '--single-threaded-gc',
-  '--max-semi-space-size=64',
-  '--initial-heap-size=3000',
-  '--external-memory-accounted-in-global-limit',
-];
+const FLAGS = heapFlags(3000);
 /** A seed takes this much CPU time only if it is stuck in a loop. */
 const SEED_TIMEOUT_MS = 300_000;
 /**

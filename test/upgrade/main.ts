@@ -75,7 +75,11 @@ const loads = await Promise.all(
     { topic: 'older-client', open: (bootstrap: string) => flotillaLog(bootstrap, { connect: olderConnect }) },
   ].map(async ({ topic, ...load }) => {
     const gaps = new Gaps();
-    return { topic, gaps, workload: await LogWorkload.start({ bootstrap: cluster.bootstrap, gaps }, { topic, ...load }) };
+    return {
+      topic,
+      gaps,
+      workload: await LogWorkload.start({ bootstrap: cluster.bootstrap, gaps }, { topic, burst: 4, restMs: 16, ...load }),
+    };
   }),
 );
 await using client = await connect({ bootstrap: cluster.bootstrap });

@@ -1,10 +1,11 @@
 /** Tests that the worker threads convert and check records as the event loop does. */
-import { expect, test, vi } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { SchemaQueue } from '../../../src/platform/threads/schema-queue.ts';
 import { MAX_RECORD_SCHEMA_ON_LOOP } from '../../../src/schema/worker-requests.ts';
 import { startRecordsRig } from './records-rig.ts';
 
 const run = vi.spyOn(SchemaQueue.prototype, 'run');
+afterAll(() => run.mockRestore());
 const jobs = () => new Set(run.mock.calls.map(([, request]) => (request() as { kind: string }).kind));
 const JSON_BODY = 'application/json';
 const SCHEMAS = {

@@ -25,4 +25,7 @@ if (RUNS_VARIANTS) {
 
 test(`Java ${KAFKA_VERSION}, classic group`, () => tourOf(KAFKA_VERSION));
 test(`Java ${KAFKA_VERSION}, consumer group`, () => tourOf(KAFKA_VERSION, 'group.protocol=consumer'));
-test(`Java ${KAFKA_VERSION}, cooperative rebalances`, () => tourOf(KAFKA_VERSION, COOPERATIVE));
+// CI has cooperative rebalances with franz-go.
+if (RUNS_VARIANTS) {
+  test(`Java ${KAFKA_VERSION}, cooperative rebalances`, () => tourOf(KAFKA_VERSION, COOPERATIVE));
+}

@@ -114,7 +114,7 @@ export class ProcessWorkload implements ControlledWorkload {
   async #produce(): Promise<void> {
     const producer = this.#client.producer();
     const unanswered = new Set<Promise<unknown>>();
-    for (let count = 0; !this.#stopChanges.signal.aborted; await setTimeout(SEND_EVERY_MS)) {
+    for (let count = 0; !this.#stopChanges.signal.aborted; await setTimeout(this.#setting.restMs ?? SEND_EVERY_MS)) {
       if (unanswered.size >= MOST_UNANSWERED) continue;
       const sending: Promise<unknown> = this.#send(producer, count++).then(() => unanswered.delete(sending));
       unanswered.add(sending);

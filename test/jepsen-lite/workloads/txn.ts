@@ -127,7 +127,7 @@ export class TxnWorkload implements ControlledWorkload {
       slot.successor = undefined;
       while (session.isUsable && slot.successor === undefined && !this.#stop.signal.aborted) {
         await session.transact(this.#interruption(slot, worker));
-        await this.#rest(slot.random.between(0, MOST_REST_MS));
+        await this.#rest(slot.random.between(0, this.#setting.restMs ?? MOST_REST_MS));
       }
       session.close();
       await this.#rest(REOPEN_AFTER_MS);

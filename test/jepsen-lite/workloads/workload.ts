@@ -24,8 +24,9 @@ export interface WorkloadContext {
   /** Receives each operation when it ends or is known to get no response. If not set, operations are checked but not saved. */
   readonly history?: Pick<HistoryWriter, 'write' | 'timeOf'> | undefined;
   readonly random: SeededRandom;
-  /** For the `log` workload: the records that each producer sends in a row, and the pause after them. Default 3 and 4. */
+  /** For the `log` workload: the records that each producer sends in a row. Default: 3. */
   readonly burst?: number | undefined;
+  /** The pause after a burst of `log` (default 4), after an input of `process` (10), and at most after a transaction of `txn` (60). */
   readonly restMs?: number | undefined;
   /** The isolation of the readers in `txn` and `process`. Default: read_committed. read_uncommitted makes the checker fail. */
   readonly isolation?: Isolation | undefined;
