@@ -145,6 +145,8 @@ public class Oracle {
         "dsl.store.suppliers.class", "org.apache.kafka.streams.state.BuiltInDslStoreSuppliers$InMemoryDslStoreSuppliers",
         // Otherwise Kafka looks for unmatched records and closed windows only once a second of the wall clock.
         "__emit.interval.ms.kstreams.outer.join.spurious.results.fix__", 0L, "__emit.interval.ms.kstreams.windowed.aggregation__", 0L));
+    // Joins get Kafka's default stores. Only in the faster ones in memory does a record without a value make others expire.
+    if (name.matches("stream-.*join")) settings.remove("dsl.store.suppliers.class");
     return new TopologyTestDriver(from.build(), settings, Instant.EPOCH);
   }
 
