@@ -27,7 +27,7 @@ export interface Step {
 }
 
 const { cc, cxx, java, python, go, kcat, chromium, nginx, haproxy, caddy, systemd, helm, mount, namespaces, docker, kubernetes } = TOOLS;
-const { postgresql, opensearch, search, redis, mosquitto, rabbitmq, mongodb, moto, seaweedfs, mysql, mariadb } = TOOLS;
+const { postgresql, postgresql18, opensearch, search, redis, mosquitto, rabbitmq, mongodb, moto, seaweedfs, mysql, mariadb } = TOOLS;
 const CLIENTS = [java, python, go, kcat];
 const TEST_FILES = testFiles();
 const UNIT_TESTS = TEST_FILES.filter((path) => tierOf(path) === 'unit');
@@ -155,7 +155,13 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     },
     { name: 'long-console', tests: long('test/console/'), needs: [chromium], reads: PLUGINS },
     { name: 'long-worker', tests: long('test/worker/'), reads: PLUGINS },
-    { name: 'long-connectors', tests: long('test/connectors/'), needs: [java, postgresql] },
+    { name: 'long-connectors', tests: long('test/connectors/'), needs: [java, postgresql, postgresql18] },
+    {
+      name: 'long-copy',
+      tests: long('test/connectors/copy/'),
+      needs: [postgresql18, seaweedfs],
+      reads: ['connectors/postgresql/', 'connectors/jdbc/', 'connectors/s3/'],
+    },
     { name: 'long-search', tests: long('test/connectors/elasticsearch/'), needs: [search] },
     { name: 'long-redis', tests: long('test/connectors/redis/'), needs: [redis] },
     { name: 'long-mqtt', tests: long('test/connectors/mqtt/'), needs: [mosquitto] },

@@ -46,7 +46,9 @@ async function prepare(shared?: string) {
   };
 }
 
-describeSourceQuestions<Awaited<ReturnType<typeof prepare>>>({
+type Place = Awaited<ReturnType<typeof prepare>>;
+
+describeSourceQuestions<Place>({
   source: postgresqlChanges,
   prepare: () => prepare(),
   rowOf: (value) => JSON.parse(value).payload.after,
@@ -59,7 +61,7 @@ describeSourceQuestions<Awaited<ReturnType<typeof prepare>>>({
       },
     },
     history: {
-      async replace({ name, sql }) {
+      async replace({ name, sql }: Place) {
         await sql(`SELECT pg_terminate_backend(active_pid, 10000) FROM pg_replication_slots WHERE slot_name = '${name}'`);
         await sql(`SELECT pg_drop_replication_slot('${name}'), pg_create_logical_replication_slot('${name}', 'pgoutput')`);
       },
