@@ -355,6 +355,7 @@ describe('the house is in order', () => {
       'streams/merge/merge.ts',
       'streams/task/time-bound.ts',
       'streams/task/topic-limits.ts',
+      'worker/aws/keys.ts',
       ...streams.map((path) => `streams/${path}.ts`),
     ];
     const readers = sources

@@ -162,14 +162,20 @@ async function scenario(cluster: TestCluster, random: SeededRandom): Promise<voi
     await random.pick(faults)(1 + random.below(2), random.below(3 * SESSION_MS));
   }
   await producer.close({ deadlineMs: 180_000 });
-  const hasAll = (isWanted: (id: number) => boolean) =>
-    cluster.until(async () => {
+  let ids: number[] = [];
+  await change(async () => {
+    ids = (await cluster.records('rows')).map(({ value }) => JSON.parse(value ?? '').id as number);
+  });
+  expect(ids.length).toBeGreaterThan(500);
+  const hasAll = async (isWanted: (id: number) => boolean) => {
+    let missing = ids.filter(isWanted);
+    for (let waitedMs = 0; missing.length > 0 && waitedMs < 180_000; waitedMs += 5_000) {
       await sleep(5_000);
-      const ids = (await cluster.records('rows')).map(({ value }) => JSON.parse(value ?? '').id as number);
       const stored = new Set(storedIds(store));
-      expect(ids.length).toBeGreaterThan(500);
-      expect(ids.filter((each) => isWanted(each) && !stored.has(each))).toEqual([]);
-    }, '3m');
+      missing = missing.filter((each) => !stored.has(each));
+    }
+    expect(missing.slice(0, 10), 'the first missing records').toEqual([]);
+  };
   await change(() => connect.create('out', { ...SINK, ...partitioner, 'rotate.schedule.interval.ms': 1_000 }));
   await hasAll((each) => each % 3 !== 1);
   // Read from the start, the records that the filter has left out arrive too.
