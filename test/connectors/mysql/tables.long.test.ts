@@ -246,9 +246,9 @@ describe.each(['MySQL', 'MariaDB'] as const)('in %s, the source', (kind) => {
     await hasIds([1, 3, 2]);
     await session.query("UPDATE t SET at = '2020-01-01' WHERE id = 1");
     await hasIds([1, 3, 2, 1]);
-    expect(warnings).toEqual([
-      ['jdbc.rows-without-time', 2],
+    expect(warnings.sort()).toEqual([
       ['connect.warning', undefined],
+      ['jdbc.rows-without-time', 2],
     ]);
   });
 
