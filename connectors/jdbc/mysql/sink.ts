@@ -213,7 +213,7 @@ function isSameValue(name: string): string {
   return `${quoted(name)} <=> VALUES(${quoted(name)})`;
 }
 
-/** An assignment that changes nothing, and sets `@differs` unless all conditions hold. Only there do new values have their columns' types. */
+/** An assignment that only sets `@differs` unless all conditions hold. Only there do new values have their columns' types. */
 function comparison({ key: [first = ''] }: Shape, conditions: readonly string[]): string {
   return `${quoted(first)} = IF((@differs := IF(${conditions.join(' AND ')}, @differs, 1)) >= 0, ${quoted(first)}, NULL)`;
 }

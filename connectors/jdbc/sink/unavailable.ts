@@ -1,4 +1,4 @@
-/** PostgreSQL does not send a large value that an update left alone. Change capture puts a placeholder there, in a form that fits the schema. */
+/** PostgreSQL does not send a large value that an update left alone. Change capture sends a placeholder that fits the schema. */
 
 import type { Data, Struct, Value } from 'flotilla/connect';
 import { nameUuidOf } from '../../common/name-uuid.ts';
