@@ -148,7 +148,14 @@ export class Mirror {
     const unready = all.filter((copy) => copy.leader >= 0 && !isReady(copy));
     if (unready.length > 0) this.#refreshSoon();
     for (const [broker, copies] of Map.groupBy(unready, ({ leader }) => leader)) {
-      await this.#checkEpochs(broker, copies);
+      try {
+        await this.#checkEpochs(broker, copies);
+      } catch (error) {
+        if (!(error instanceof OutageError)) throw error;
+        // It counts as a failed fetch, so that the other brokers keep their turns.
+        if (!this.#fetches.has(broker)) this.#fetches.set(broker, Promise.resolve({ broker, asked: new Map(), error }));
+        continue;
+      }
       const lost = copies.filter((copy) => copy.leader >= 0 && needsOffset(copy));
       if (lost.length > 0) await this.#findOffsets(broker, lost, moves);
     }
