@@ -129,7 +129,8 @@ export function findingsOf(statuses: readonly Jobs[]): HealthFinding[] {
       const [first, ...others] = jobsOf(status).filter(isAffected);
       if (first === undefined) return [];
       const where = `${first.id === undefined ? 'the connector' : `task ${first.id}`}${others.length > 0 ? ` and ${others.length} more` : ''}`;
-      const reason = reasonOf(first)?.split('\n', 1)[0]?.slice(0, MAX_REASON).toWellFormed();
+      const line = reasonOf(first)?.split('\n', 1)[0] ?? '';
+      const reason = line.length > MAX_REASON ? `${line.slice(0, MAX_REASON - 1).toWellFormed()}…` : line;
       return { name: status.name, text: printable(`${status.name} (${where}${reason ? `: ${reason}` : ''})`) };
     });
   const some = (kind: string, severity: Severity, all: readonly { text: string }[], [one, several]: [string, string], remedy: string) => {

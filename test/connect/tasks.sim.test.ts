@@ -37,7 +37,7 @@ it('a warning stands in the status until it is cleared, is logged once, and has 
   expect(logged.slice(23)).toEqual(['[hidden] expires.']);
 });
 
-it('a sink says how many records were deleted before it read them', async () => {
+it('a sink says how many records were deleted before it read them, also on its next worker, until it is stopped', async () => {
   const { cluster, connect, client, send, task, setState } = await start();
   await send(['{"id":0}']);
   await connect.create('out', SINK);
@@ -49,6 +49,12 @@ it('a sink says how many records were deleted before it read them', async () => 
   await setState('out', 'RUNNING');
   const warnings = [expect.stringContaining('missed up to 2 records. The last were at the offsets 1 to 2 of rows-0.')];
   await cluster.until(async () => expect(await task('out')).toMatchObject({ state: 'RUNNING', lag: 0, warnings }));
+  await connect.crash();
+  await cluster.until(async () => expect(await task('out')).toMatchObject({ state: 'RUNNING', records: 0, warnings }));
+  await setState('out', 'STOPPED');
+  await setState('out', 'RUNNING');
+  await cluster.until(async () => expect(await task('out')).toMatchObject({ state: 'RUNNING' }));
+  expect(await task('out')).not.toHaveProperty('warnings');
 });
 
 it("a connector's validate gives problems as a list, or problems and warnings, without secrets", async () => {

@@ -19,7 +19,8 @@ export interface Context<Config> extends System {
   readonly log: Logger;
   /**
    * Shows a warning in the status, and logs it once. It stands until a call with the same `id` replaces it or clears it with undefined, or
-   * until the task is restarted. An outage does not clear it. It has no effect in a preview or in `validate`, which returns its warnings.
+   * until a user restarts, stops or changes the connector. It outlasts an outage, a pause and a move to another worker. It has no effect
+   * in a preview or in `validate`, which returns its warnings.
    */
   warn(id: string, message: string | undefined): void;
   readonly clock: Clock;

@@ -123,7 +123,7 @@ export class Connectors {
       throw new FlotillaError('DUPLICATE_RESOURCE', `Connector ${name} was changed while it was being deleted. Try again.`);
     };
     await configs.update(name, remove, call.signal);
-    await statuses.forget(name, ['connector', 'task', 'topic'], call.signal);
+    await statuses.forget(name, ['connector', 'task', 'topic', 'warnings'], call.signal);
   }
 
   async setState(name: string, state: TargetState, call: Call): Promise<void> {

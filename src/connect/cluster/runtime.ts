@@ -37,9 +37,8 @@ export class ConnectRuntime {
   readonly #group: TaskGroup;
   readonly #closing = new AbortController();
 
-  private constructor(options: RuntimeOptions, configs: ConfigLog, statusStart: number) {
+  private constructor(options: RuntimeOptions, configs: ConfigLog, statuses: StatusLog, statusStart: number) {
     const { client, environment, log, url, host, inspector, sessionTimeoutMs = SESSION_TIMEOUT_MS } = options;
-    const statuses = new StatusLog(options);
     this.workerId = url.replace(/^\w+:\/\//, '');
     this.#statuses = statuses;
     if (options.setLogLevel !== undefined) watchLogLevel(statuses, statusStart, options.setLogLevel);
@@ -59,9 +58,10 @@ export class ConnectRuntime {
   static async start(options: RuntimeOptions): Promise<ConnectRuntime> {
     const topics = { [CONFIGS_TOPIC]: 1, [STATUS_TOPIC]: 1, [OFFSETS_TOPIC]: OFFSETS_PARTITIONS };
     await Promise.all(Object.entries(topics).map(([name, partitions]) => createCompactedTopic(options, name, partitions)));
-    const configs = new ConfigLog(options);
-    const [statusStart] = await Promise.all([statusEnd(options.client, options.signal), configs.sync(options.signal)]);
-    return new ConnectRuntime(options, configs, statusStart);
+    const { client, signal } = options;
+    const [configs, statuses] = [new ConfigLog(options), new StatusLog(options)];
+    const [statusStart] = await Promise.all([statusEnd(client, signal), configs.sync(signal), statuses.sync(signal)]);
+    return new ConnectRuntime(options, configs, statuses, statusStart);
   }
 
   /** Resolves after {@link close}. Rejects if the worker cannot stay in the group, and must then end. */

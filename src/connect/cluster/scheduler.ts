@@ -66,13 +66,14 @@ async function supervise(parts: SchedulerParts, slot: Slot, definition: Definiti
   if (run.isPaused) return statuses.set(key, { ...common, state: 'PAUSED' });
   let last: Partial<Status> = {};
   let lastMs = environment.monotonicMs();
-  const report = ({ topics, ...counts }: Report) => {
+  const report = ({ topics, warningsById, ...counts }: Report) => {
     if (signal.aborted) return;
     const nowMs = environment.monotonicMs();
     const rate = (1_000 * (counts.records - (last.records ?? 0))) / Math.max(1_000, nowMs - lastMs);
     [last, lastMs] = [counts, nowMs];
     statuses.set(key, { ...common, state: 'RUNNING', ...counts, recordsPerSecond: Math.round(rate) });
     statuses.addTopics(connector, topics);
+    statuses.keepWarnings(connector, task, run, warningsById);
   };
   const isCurrent = async () => {
     await configs.sync(signal);
@@ -80,7 +81,8 @@ async function supervise(parts: SchedulerParts, slot: Slot, definition: Definiti
   };
   const plan = (tasks: readonly RawConfig[]) => publishPlan(configs, connector, run.epoch, tasks, signal);
   const share = task === undefined ? undefined : { number: task, share: definition.tasks?.[task] ?? {} };
-  const job: Job = { connector, config: definition.config, owner: definition.owner, task: share };
+  const warningsById = statuses.keptWarnings(connector, task, run);
+  const job: Job = { connector, config: definition.config, owner: definition.owner, task: share, warningsById };
   try {
     await parts.host.run(job, { report, isCurrent, plan }, signal);
   } catch (error) {

@@ -1,6 +1,7 @@
 /**
  * What the workers say about their jobs. A key is the JSON `["connector", NAME]`, `["task", NAME, NUMBER]` or `["topic", NAME, TOPIC]`.
  * The value of the first two is a `Status` as JSON. The third only says that the connector has used the topic.
+ * `["warnings", NAME, NUMBER or null]` has a job's `KeptWarnings`. Unlike a status, they stay when the job leaves its worker.
  *
  * A worker that has lost a job may still write a late status. The job's holder then sees that the log differs, and writes its own again.
  */
@@ -9,11 +10,11 @@ import { type Access, CompactedLog } from '../../admin/compacted-log.ts';
 import { statusKey } from '../../base/connect-state.ts';
 import { pause } from '../../base/pause.ts';
 import type { Producer } from '../../client/index.ts';
-import type { Report } from '../task/job.ts';
+import type { Report, WarningsById } from '../task/job.ts';
 import type { Run } from './definition.ts';
 import { STATUS_TOPIC } from './names.ts';
 
-export interface Status extends Partial<Omit<Report, 'topics'>> {
+export interface Status extends Partial<Omit<Report, 'topics' | 'warningsById'>> {
   readonly version: 1;
   readonly run: Run;
   readonly worker: string;
@@ -23,10 +24,17 @@ export interface Status extends Partial<Omit<Report, 'topics'>> {
   readonly recordsPerSecond?: number | undefined;
 }
 
+interface KeptWarnings extends Pick<Run, 'epoch' | 'restarts'> {
+  readonly version: 1;
+  readonly warningsById: WarningsById;
+}
+
 /** How often changed counts are written. A changed state is written at once. */
 const REFRESH_MS = 2_000;
 
 export { statusKey };
+
+const warningsKey = (connector: string, task: number | undefined) => JSON.stringify(['warnings', connector, task ?? null]);
 
 export class StatusLog extends CompactedLog<Status> {
   /** The statuses of this worker's jobs. */
@@ -55,6 +63,18 @@ export class StatusLog extends CompactedLog<Status> {
     if (status !== undefined && (this.entries.get(key)?.worker ?? status.worker) === status.worker) void this.#write(key, undefined);
   }
 
+  /** A restart by the user, or a new configuration, ends a job's warnings. */
+  keptWarnings(connector: string, task: number | undefined, { epoch, restarts }: Run): WarningsById {
+    const kept = this.entries.get(warningsKey(connector, task)) as KeptWarnings | undefined;
+    return kept?.epoch === epoch && kept.restarts === restarts ? kept.warningsById : [];
+  }
+
+  keepWarnings(connector: string, task: number | undefined, { epoch, restarts }: Run, warningsById: WarningsById | undefined): void {
+    const key = warningsKey(connector, task);
+    const kept: KeptWarnings | undefined = warningsById && { version: 1, epoch, restarts, warningsById };
+    if (JSON.stringify(kept) !== JSON.stringify(this.entries.get(key))) void this.#write(key, kept);
+  }
+
   addTopics(connector: string, topics: readonly string[]): void {
     for (const key of topics.map((topic) => JSON.stringify(['topic', connector, topic])))
       if (!this.entries.has(key)) void this.#write(key, { version: 1 });
@@ -65,7 +85,7 @@ export class StatusLog extends CompactedLog<Status> {
   }
 
   /** Removes a connector's entries of these kinds. */
-  async forget(connector: string, kinds: readonly ('connector' | 'task' | 'topic')[], signal: AbortSignal): Promise<void> {
+  async forget(connector: string, kinds: readonly ('connector' | 'task' | 'topic' | 'warnings')[], signal: AbortSignal): Promise<void> {
     await this.sync(signal);
     const keys = kinds.flatMap((kind) => this.#keysOf(kind, connector));
     await Promise.all(keys.map((key) => this.#producer.send(STATUS_TOPIC, { key, value: null }, { signal })));

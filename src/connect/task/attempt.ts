@@ -73,7 +73,7 @@ export function jobContextOf(attempt: Attempt): Context<Config> {
   const { progress, redact, log } = attempt;
   const warn = (id: string, message: string | undefined) => {
     const warning = message && redact(message).slice(0, MAX_REASON);
-    if (progress.warn(id, warning)) log.warn('connect.warning', { warning });
+    if (progress.warn(redact(id).slice(0, MAX_REASON), warning)) log.warn('connect.warning', { warning });
   };
   return { ...contextOf(attempt), warn };
 }

@@ -10,7 +10,11 @@ export interface Job {
   readonly owner: Caller;
   /** Undefined for the connector's own job. */
   readonly task: { readonly number: number; readonly share: RawConfig } | undefined;
+  /** What it had warned of when it was paused or left its last worker. */
+  readonly warningsById?: WarningsById | undefined;
 }
+
+export type WarningsById = readonly (readonly [id: string, message: string])[];
 
 /** The counts begin at 0 with each job. */
 export interface Report {
@@ -29,6 +33,8 @@ export interface Report {
   readonly waiting?: string | undefined;
   /** What the user must know although the job runs. Undefined if there is nothing. */
   readonly warnings?: readonly string[] | undefined;
+  /** The same warnings, for whoever runs the job next. */
+  readonly warningsById?: WarningsById | undefined;
   /** The topics that it has used since the last report. */
   readonly topics: readonly string[];
 }

@@ -1,6 +1,6 @@
 /** Counts a job's work, and reports it. */
 import type { Environment, Timer } from '../../base/environment.ts';
-import type { Supervisor } from './job.ts';
+import type { Supervisor, WarningsById } from './job.ts';
 
 const REPORT_MS = 1_000;
 /** A status is written every few seconds, so it must stay small. */
@@ -21,12 +21,13 @@ export class Progress {
   /** The failed attempts since the last success. */
   failures = 0;
   #waiting: string | undefined;
-  readonly #warnings = new Map<string, string>();
+  readonly #warnings: Map<string, string>;
   #timer: Timer | undefined;
   readonly #environment: Environment;
   readonly #supervisor: Pick<Supervisor, 'report'>;
 
-  constructor(environment: Environment, supervisor: Pick<Supervisor, 'report'>) {
+  constructor(environment: Environment, supervisor: Pick<Supervisor, 'report'>, earlier: WarningsById = []) {
+    this.#warnings = new Map(earlier);
     this.#environment = environment;
     this.#supervisor = supervisor;
     this.#tick();
@@ -67,17 +68,18 @@ export class Progress {
     this.#timer = this.#environment.after(REPORT_MS, () => this.#tick());
   }
 
-  #shownWarnings(): string[] | undefined {
-    if (this.#warnings.size === 0) return undefined;
-    const shown = [...this.#warnings.values()].slice(0, MAX_SHOWN_WARNINGS);
+  #shownWarnings(): { warnings?: string[]; warningsById?: WarningsById } {
+    if (this.#warnings.size === 0) return {};
+    const warningsById = [...this.#warnings].slice(0, MAX_SHOWN_WARNINGS);
+    const shown = warningsById.map(([, message]) => message);
     const more = this.#warnings.size - shown.length;
-    return more === 0 ? shown : [...shown, `The worker's log has ${more} more.`];
+    return { warningsById, warnings: more === 0 ? shown : [...shown, `The worker's log has ${more} more.`] };
   }
 
   #report(): void {
     const { records, skipped, deadLetters, lagMs, waiting } = this;
     const warnings = this.#shownWarnings();
-    this.#supervisor.report({ records, skipped, deadLetters, lag: this.lag?.(), lagMs, waiting, warnings, topics: [...this.topics] });
+    this.#supervisor.report({ records, skipped, deadLetters, lag: this.lag?.(), lagMs, waiting, ...warnings, topics: [...this.topics] });
     this.topics.clear();
   }
 }
