@@ -1,15 +1,16 @@
 /** One run of the task: decides where to start, takes a snapshot if one is due, and then streams. */
 import { ConnectorError, type SourceBatch, type SourceContext } from 'flotilla/connect';
-import { describeServer, walLevelProblem } from './catalog.ts';
+import { describeServer, listTables, walLevelProblem } from './catalog.ts';
 import { type Config, takesSnapshots } from './config.ts';
 import { Connection } from './connection.ts';
 import { Events } from './events.ts';
 import { failoverWarning } from './failover.ts';
 import { filtersOf, tableListsOf } from './filters.ts';
 import { readHistory } from './history.ts';
-import { type Position, positionOf } from './position.ts';
+import { type Coverage, type Position, positionOf } from './position.ts';
+import { lateTables } from './publication/findings.ts';
 import { preparePublication } from './publication/prepare.ts';
-import { newestEntryOf } from './publication/publication.ts';
+import { newestEntryOf, type Publication } from './publication/publication.ts';
 import { resumePosition } from './resume.ts';
 import type { Session, SlotSession, StreamSession } from './session.ts';
 import { claimSlot, createSlot, currentLsn, dropSlot, enableFailover, type Slot, START_OVER } from './slot.ts';
@@ -19,6 +20,7 @@ import { Watch } from './watch.ts';
 
 /** Each offset has the versions of the lists, so it keeps only the first and the latest. */
 const MAX_LISTS = 4;
+const MAX_LATE_TABLES = 100;
 
 export async function* capture(context: SourceContext<Config>): AsyncGenerator<SourceBatch> {
   const { config, log, warn } = context;
@@ -62,11 +64,15 @@ async function withPublication(session: SlotSession, position: Position | undefi
   const { context, config, history } = session;
   const publication = config['publication.name'];
   const { before, after } = await preparePublication(session, position !== undefined);
-  const isFresh = position === undefined || (config['snapshot.mode'] === 'always' && position.snapshotFrom === undefined);
   const earlier = position?.origin?.publication === publication ? position.origin.newestEntry : newestEntryOf(before);
-  const current = { newestEntry: newestEntryOf(after), lists: [tableListsOf(config)] };
+  const current = { newestEntry: newestEntryOf(after), lists: [tableListsOf(config)], late: [] };
   const lists = [...new Set([...(position?.origin?.lists ?? []), ...current.lists])];
-  const covered = isFresh ? current : { newestEntry: earlier, lists: lists.toSpliced(1, lists.length - MAX_LISTS) };
+  const stored = { newestEntry: earlier, lists: lists.toSpliced(1, lists.length - MAX_LISTS), late: position?.origin?.late ?? [] };
+  let covered: Coverage = position === undefined ? current : stored;
+  if (position !== undefined && position.snapshotFrom === undefined && config['snapshot.mode'] === 'always') {
+    const late = await leftOutOfSnapshot(session, after, stored);
+    if (late.length <= MAX_LATE_TABLES) covered = { ...current, late };
+  }
   // Without snapshots, nothing else would ever end the warning about a table that came later.
   const kept = takesSnapshots(config) ? covered : current;
   return {
@@ -75,6 +81,11 @@ async function withPublication(session: SlotSession, position: Position | undefi
     origin: { timeline: history.current, publication, ...kept },
     watch: new Watch(context, session, covered),
   };
+}
+
+async function leftOutOfSnapshot(session: Session, publication: Publication, coverage: Coverage): Promise<number[]> {
+  const late = lateTables(session, publication, await listTables(session.sql), coverage);
+  return late.filter((table) => !session.filters.snapshot(table)).map(({ oid }) => oid);
 }
 
 /** Returns the position at which the snapshot was taken. */

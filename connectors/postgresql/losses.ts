@@ -98,6 +98,11 @@ export const ROW_SECURITY =
   'The snapshot has only the rows that policies show to database.user. Give it BYPASSRLS, and take a new snapshot.';
 export const TRUNCATE_ADVICE = 'Copies keep the rows. Use DELETE, or set skipped.operations=none for consumers that apply truncates.';
 
+export function placeholderWarning(tables: string): string {
+  const advice = 'The JDBC sink keeps the old value. For other consumers, set REPLICA IDENTITY FULL.';
+  return `An update of ${tables} has a placeholder for each large value that it left alone. ${advice}`;
+}
+
 function warningOf(key: string, names: readonly string[], message: (names: string) => string): Problem[] {
   return names.length === 0 ? [] : [{ key, message: message(named(names)) }];
 }
@@ -120,22 +125,18 @@ export async function valueLosses({ sql, server, config, filters }: Database, ta
 export async function changeLosses({ sql, config }: Database, tables: readonly ListedTable[]): Promise<Problem[]> {
   const signs = await sql.query<{ oid: number; isRewritten: boolean; hasLargeValues: boolean }>(
     'look at the storage of the tables',
-    `SELECT c.oid, c.relfilenode NOT IN (0, c.oid) AS "isRewritten",
-       t.relpages > 0 OR pg_stat_get_tuples_inserted(t.oid) > 0 AS "hasLargeValues"
-     FROM pg_class c LEFT JOIN pg_class t ON t.oid = c.reltoastrelid WHERE c.oid = ANY ($1)`,
+    `SELECT whole.oid, bool_or(c.relfilenode NOT IN (0, c.oid)) AS "isRewritten",
+       bool_or(c.relreplident <> 'f' AND (t.relpages > 0 OR pg_stat_get_tuples_inserted(t.oid) > 0)) AS "hasLargeValues"
+     FROM pg_class c LEFT JOIN pg_class t ON t.oid = c.reltoastrelid,
+       LATERAL (SELECT c.oid UNION SELECT relid::oid FROM pg_partition_ancestors(c.oid)) whole
+     WHERE c.relkind = 'r' AND whole.oid = ANY ($1) GROUP BY whole.oid`,
     [tables.map(({ oid }) => oid)],
   );
   const byOid = new Map(signs.map((each) => [each.oid, each]));
   const truncated = tables.filter(({ oid }) => config['skipped.operations'].includes('t') && byOid.get(oid)?.isRewritten);
-  const large = tables.filter(({ oid, hasFullIdentity }) => !hasFullIdentity && byOid.get(oid)?.hasLargeValues);
+  const large = tables.filter(({ oid }) => byOid.get(oid)?.hasLargeValues);
   return [
-    ...warningOf('skipped.operations', truncated.map(dotted), (names) => `A TRUNCATE of ${names} gives no record. ${TRUNCATE_ADVICE}`),
-    ...warningOf(
-      'unavailable.value.placeholder',
-      large.map(dotted),
-      (names) =>
-        `An update of ${names} has a placeholder for each large value that it left alone. The JDBC sink keeps the old value. ` +
-        'For other consumers, set REPLICA IDENTITY FULL.',
-    ),
+    ...warningOf('skipped.operations', truncated.map(dotted), (names) => `A TRUNCATE of ${names} would give no record. ${TRUNCATE_ADVICE}`),
+    ...warningOf('unavailable.value.placeholder', large.map(dotted), placeholderWarning),
   ];
 }

@@ -18,6 +18,8 @@ export interface Coverage {
   readonly newestEntry: number;
   /** Each version of the include and exclude lists since then, as `tableListsOf` writes it. */
   readonly lists: readonly string[];
+  /** The OIDs of the tables that had a gap at that time, and that the snapshot left out. */
+  readonly late: readonly number[];
 }
 
 /** What a position was read from. */
@@ -77,6 +79,7 @@ export function offsetOf({ commit, partial, snapshotFrom, last, origin }: Positi
       publication: origin.publication,
       publication_entry: origin.newestEntry,
       table_lists: origin.lists.join(' '),
+      ...(origin.late.length > 0 && { late_tables: origin.late.join(' ') }),
       ...(last && { last_record_lsn: last.lsn }),
       ...(last?.timeUs !== undefined && { last_record_usec: last.timeUs }),
     }),
@@ -113,6 +116,7 @@ function originOf(offset: Struct): Pick<Position, 'origin' | 'last'> {
       publication,
       newestEntry: Number(entry),
       lists: String(offset['table_lists'] ?? '').split(' '),
+      late: typeof offset['late_tables'] === 'string' ? offset['late_tables'].split(' ').map(Number) : [],
     },
     last: lsn === undefined ? undefined : { lsn, timeUs: time === undefined ? undefined : Number(time) },
   };

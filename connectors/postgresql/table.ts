@@ -4,6 +4,7 @@ import type { Column, TableDescription } from './catalog.ts';
 import type { Config } from './config.ts';
 import { adjusted, envelopeSchema, topicOf } from './envelope.ts';
 import { dotted, type Filters } from './filters.ts';
+import { placeholderWarning } from './losses.ts';
 import type { Tuple } from './pgoutput.ts';
 import { type Codec, Unfit } from './types/codec.ts';
 import { defaultOf } from './types/defaults.ts';
@@ -44,6 +45,7 @@ export class Table {
   readonly #emptyRow: Struct;
   readonly #constrained: readonly { readonly at: number; readonly isRequired: boolean; readonly labels: Set<string> | undefined }[];
   readonly #warned = new Set<FieldReader>();
+  #hasSentPlaceholder = false;
 
   constructor(description: TableDescription, options: TableOptions) {
     const { config, filters } = options;
@@ -117,14 +119,21 @@ export class Table {
     for (const reader of readers) {
       const text = tuple[reader.at];
       try {
-        struct[reader.name] =
-          typeof text === 'string' ? reader.read(text) : text === null ? reader.absent : (reader.placeholder ?? reader.absent);
+        struct[reader.name] = typeof text === 'string' ? reader.read(text) : text === null ? reader.absent : this.#unsent(reader);
       } catch (error) {
         if (!(error instanceof Unfit)) throw error;
         this.#giveUp(reader, error, readers === this.#key);
       }
     }
     return struct;
+  }
+
+  #unsent({ placeholder, absent }: FieldReader): Value {
+    if (placeholder === undefined) return absent;
+    const table = dotted(this.description);
+    if (!this.#hasSentPlaceholder) this.#options.warn(`placeholder ${table}`, placeholderWarning(table));
+    this.#hasSentPlaceholder = true;
+    return placeholder;
   }
 
   /** Leaves the field null, if that is allowed. */

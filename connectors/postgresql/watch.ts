@@ -9,6 +9,7 @@ import type { Coverage } from './position.ts';
 import { PUBLICATION_FINDINGS, publicationFindings } from './publication/findings.ts';
 import { publicationGone } from './publication/prepare.ts';
 import { type Publication, readPublication } from './publication/publication.ts';
+import { type Layouts, readLayouts, unsentChanges } from './schema-changes.ts';
 import { findSlot } from './slot.ts';
 
 const INTERVAL_MS = 10_000;
@@ -20,6 +21,7 @@ export class Watch {
   readonly #database: Database;
   readonly #coverage: Coverage;
   #seen: unknown;
+  #layouts: Layouts = new Map();
   #shown = new Set<string>();
   #dueMs = -Infinity;
 
@@ -44,6 +46,9 @@ export class Watch {
     // Matching many patterns with many tables is slow.
     if (!isDeepStrictEqual(this.#seen, [publication, tables])) this.#show(publication, tables);
     this.#seen = [publication, tables];
+    const layouts = await readLayouts(this.#database, tables, publication.isViaRoot);
+    for (const message of unsentChanges(this.#layouts, layouts)) warn(message, message);
+    this.#layouts = layouts;
     warn('failover', await failoverWarning(this.#database, await findSlot(sql, config)));
     const endMs = clock.monotonicMs();
     const pauseMs = Math.min(PAUSE.factor * (endMs - startMs), PAUSE.maxMs);

@@ -125,14 +125,27 @@ export function publicationFindings(database: Database, publication: Publication
   return [{ id: 'no-tables', key: 'table.include.list', message: NO_TABLES, logged }, ...findings];
 }
 
+/** The captured tables whose earlier rows or changes may be missing. */
+export function lateTables({ filters }: Database, publication: Publication, tables: readonly ListedTable[], coverage: Coverage) {
+  const isLate = latenessOf(coverage);
+  return withoutOverlap(tables.filter(filters.table), publication.isViaRoot).filter((table) => {
+    const route = routeOf(publication, table);
+    return route !== undefined && isLate(table, route);
+  });
+}
+
+function latenessOf({ newestEntry, lists, late }: Coverage): IsLate {
+  const earlierFilters = lists.map(tableFilterOf);
+  return (table, { since }) => since > newestEntry || late.includes(table.oid) || earlierFilters.some((had) => !had(table));
+}
+
 function* casesOf(
   database: Database,
   publication: Publication,
   tables: readonly ListedTable[],
   coverage: Coverage | undefined,
 ): Generator<Case> {
-  const earlierFilters = coverage?.lists.map(tableFilterOf) ?? [];
-  const isLate: IsLate = (table, { since }) => since > (coverage?.newestEntry ?? Infinity) || earlierFilters.some((had) => !had(table));
+  const isLate = coverage === undefined ? () => false : latenessOf(coverage);
   const { config, filters, server } = database;
   const captured = new Set(withoutOverlap(tables.filter(filters.table), publication.isViaRoot));
   for (const table of tables) {

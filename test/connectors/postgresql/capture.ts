@@ -113,7 +113,8 @@ export async function setUp(server: PostgresqlServer, statements: string, option
     shows: (...messages: RegExp[]) =>
       until(async () => {
         const { state, warnings: shown = [] } = (await connect.status(NAME)).tasks[0] ?? {};
-        expect([state, shown]).toEqual(['RUNNING', messages.map((each) => expect.stringMatching(each))]);
+        expect([state, shown]).toEqual(['RUNNING', expect.arrayContaining(messages.map((each) => expect.stringMatching(each)))]);
+        expect(shown, shown.join('\n')).toHaveLength(messages.length);
       }),
     resume: () => setState('RUNNING'),
     failure: () => connect.failure(NAME, TIMEOUT),

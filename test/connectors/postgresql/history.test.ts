@@ -21,6 +21,7 @@ test('an offset keeps its origin until somebody edits its LSNs', () => {
     timeline: { system: '7400000000000000001', id: 2, start: 2n ** 60n },
     publication: 'p',
     newestEntry: 16_400,
+    late: [16_390, 16_395],
     lists: ['', 'table.include.list=a'],
   };
   const position = { commit: 500, last: { lsn: 400, timeUs: 1_700_000_000_000_001 }, origin };

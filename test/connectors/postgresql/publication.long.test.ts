@@ -142,6 +142,37 @@ describe('while the task runs', () => {
     await shows();
   });
 
+  test('a snapshot of one late table leaves the other in the status', async () => {
+    const { start, stop, create, resume, shows, catchUp } = await setUp(server, `${TABLES} CREATE TABLE v (id int PRIMARY KEY)`);
+    await start({ 'table.include.list': 'public.t' });
+    for (const config of [{ 'snapshot.mode': 'always', 'snapshot.include.collection.list': 'public.u' }, {}]) {
+      await stop();
+      await create(config);
+      await resume();
+      await shows(/got public.v after the capture began/);
+      await catchUp();
+    }
+  });
+
+  const PARTS = `CREATE TABLE p (id int PRIMARY KEY, n numeric, note varchar(5)) PARTITION BY LIST (id);
+    CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1); CREATE TABLE p2 PARTITION OF p FOR VALUES IN (2);
+    CREATE TABLE loose (LIKE p INCLUDING ALL)`;
+  const HARMLESS = 'CREATE TABLE p9 PARTITION OF p FOR VALUES IN (9); ALTER TABLE t ADD extra int';
+  test.each([
+    ['TRUNCATE p1', /partition public.p1 was truncated/],
+    ['DROP TABLE p1', /partition public.p1 was dropped or detached/],
+    ['ALTER TABLE p ATTACH PARTITION loose FOR VALUES IN (3)', /partition public.loose was attached/],
+    ['ALTER TABLE p RENAME n TO m; ALTER TABLE p ALTER note TYPE text', /column public.p.m was called n/],
+    ['ALTER TABLE p ALTER n TYPE int', /column public.p.n has a new type/],
+    ['ALTER TABLE p ADD kind int DEFAULT 7', /column public.p.kind was added with a value/],
+    ['DROP TABLE p; ALTER TABLE loose RENAME TO p', /table public.p was dropped, renamed or replaced/],
+  ])('%s sends no change, so it is in the status', async (statement, warning) => {
+    const { start, sql, shows } = await setUp(server, `${TABLE} ${PARTS}`);
+    await start({ 'table.include.list': 'public.t, public.p', 'publish.via.partition.root': true });
+    await sql(`${HARMLESS}; ${statement}`);
+    await shows(warning);
+  });
+
   test('a table that is created and published in one transaction has missed nothing', async () => {
     const { start, sql, shows } = await setUp(server, TABLE);
     await start(FILTERED);

@@ -39,10 +39,23 @@ test('validation names the column and the key, unless the key is set or the colu
 test('validation names a table that has been truncated, or has large values', async () => {
   const { sql, validate, until } = await setUp(server, `${LARGE} CREATE TABLE u (id int PRIMARY KEY, body text)`);
   await sql('TRUNCATE u');
-  const expected = [/^skipped.operations: A TRUNCATE of public.u gives/, /^unavailable.value.placeholder: An update of public.t has/];
+  const expected = [/^skipped.operations: A TRUNCATE of public.u would give/, /^unavailable.value.placeholder: An update of public.t has/];
   await until(async () => expect((await validate()).warnings).toEqual(expected.map((each) => expect.stringMatching(each))));
   await sql('ALTER TABLE t REPLICA IDENTITY FULL');
   expect((await validate({ 'skipped.operations': 'none' })).warnings).toEqual([]);
+});
+
+test('large values in a partition are named at validation, and in the status once a record has a placeholder', async () => {
+  const { sql, validate, until, start, shows } = await setUp(
+    server,
+    `CREATE TABLE t (id int PRIMARY KEY, n int, body text) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF t DEFAULT;
+     INSERT INTO t SELECT 1, 1, string_agg(md5(n::text), '') FROM generate_series(1, 500) n`,
+  );
+  const [config, warning] = [{ 'publish.via.partition.root': true }, /An update of public.t has a placeholder/];
+  await until(async () => expect((await validate(config)).warnings).toEqual([expect.stringMatching(warning)]));
+  await start(config);
+  await sql('UPDATE t SET n = 2');
+  await shows(warning);
 });
 
 test('text.types and nullable.defaults.enabled keep the values, in a snapshot and in a change', async () => {
@@ -76,13 +89,13 @@ test('an unchanged large value is read from the table if it has no placeholder, 
 });
 
 test.each([
-  ['ALTER TABLE t RENAME body TO text', /column "body" does not exist/],
-  ['ALTER TABLE t ALTER flags TYPE text', /type has changed/],
-])('the status tells of a large value that cannot be read after %s', async (statement, reason) => {
+  ['ALTER TABLE t RENAME body TO text', [/column "body" does not exist/, /was called body/]],
+  ['ALTER TABLE t ALTER flags TYPE text', [/type has changed/, /has a new type/]],
+])('the status tells of a large value that cannot be read after %s', async (statement, reasons) => {
   const { sql, start, shows } = await setUp(server, LARGE);
   await start();
   await sql(`UPDATE t SET id = 2; ${statement}`);
-  await shows(reason);
+  await shows(...reasons, /has a placeholder/);
 });
 
 test('the status tells of a large value whose commit other sessions do not see yet', async () => {
@@ -94,5 +107,5 @@ test('the status tells of a large value whose commit other sessions do not see y
     await server.stop('immediate');
     await Promise.all([update, server.restart({})]);
   });
-  await shows(/waiting for a synchronous standby/);
+  await shows(/waiting for a synchronous standby/, /has a placeholder/);
 });
