@@ -82,7 +82,9 @@ function layoutOf(values: Fields, keys: Fields, config: SinkConfig, dialect: Sin
 function valuesOf({ value, valueSchema }: SinkRecord, config: SinkConfig): Fields {
   if (value === null) {
     if (config['delete.enabled']) return NONE;
-    throw new DataError('The record is a tombstone. Set delete.enabled=true, or drop tombstones with the transform Filter.');
+    throw new DataError(
+      'The record is a tombstone. Set delete.enabled=true. To keep deleted rows, drop tombstones with the transform Filter.',
+    );
   }
   if (typeof value === 'string' && config['pk.mode'] !== 'record_value')
     return new Map([[config['string.output.value.column.name'], { schema: OPTIONAL_TEXT, value }]]);

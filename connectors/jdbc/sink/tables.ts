@@ -24,8 +24,11 @@ export class Tables {
   readonly #context: SinkContext<SinkConfig>;
   readonly #connection: Connection;
   readonly #known = new Map<string, Columns>();
+  readonly #seen: Set<string>;
 
-  constructor(context: SinkContext<SinkConfig>, connection: Connection) {
+  /** @param seen The names of the tables that this session or an earlier one has found. */
+  constructor(context: SinkContext<SinkConfig>, connection: Connection, seen: Set<string>) {
+    this.#seen = seen;
     this.#context = context;
     this.#connection = connection;
   }
@@ -46,9 +49,15 @@ export class Tables {
     if (known !== undefined && hasAll(known)) return known;
     const found = await this.#describe(table);
     if (found === undefined && !config['auto.create']) throw missingTable(table);
+    if (found === undefined && this.#seen.has(quotedName(table))) this.#warnOfDropped(quotedName(table));
     if (found !== undefined && (hasAll(found) || !config['auto.evolve'])) return found;
     await this.#connection.sink.defining(table, () => this.#define(table, written));
     return this.#describe(table);
+  }
+
+  #warnOfDropped(name: string): void {
+    const advice = 'To fill it, stop the connector and delete its offsets.';
+    this.#context.warn(`dropped ${name}`, `The table ${name} was dropped or renamed. The new one lacks the earlier rows. ${advice}`);
   }
 
   async #define(table: TableName, rows: readonly Row[]): Promise<void> {
@@ -91,6 +100,7 @@ export class Tables {
     const columns = { all, get: (name: string) => byName.get(identityOf(name)) };
     if (this.#known.size >= MAX_KNOWN_TABLES) this.forget();
     this.#known.set(quotedName(table), columns);
+    if (this.#seen.size < MAX_KNOWN_TABLES) this.#seen.add(quotedName(table));
     return columns;
   }
 }

@@ -21,6 +21,7 @@ type Bad = Map<SinkRecord, { readonly error: Error; readonly isSkipped?: boolean
 export class Writer {
   readonly #context: SinkContext<SinkConfig>;
   readonly #runner: Runner;
+  readonly #seenTables = new Set<string>();
   #session: { readonly connection: Connection; readonly tables: Tables } | undefined;
 
   private constructor(context: SinkContext<SinkConfig>) {
@@ -65,7 +66,7 @@ export class Writer {
   async #connect() {
     if (this.#session?.connection.isOpen) return this.#session;
     const connection = await openConnection(this.#context, 'primary');
-    this.#session = { connection, tables: new Tables(this.#context, connection) };
+    this.#session = { connection, tables: new Tables(this.#context, connection, this.#seenTables) };
     return this.#session;
   }
 

@@ -270,7 +270,7 @@ describe('tables', () => {
   });
 
   it('may be changed and dropped under the sink', async () => {
-    const { sink, send, sql, expectRows } = await start('CREATE TABLE t (at bigint)');
+    const { sink, send, sql, expectRows, connect, until } = await start('CREATE TABLE t (at bigint)');
     await send([{ at: 1 }]);
     await sink(AUTO);
     await expectRows('TABLE t', ['1']);
@@ -280,6 +280,7 @@ describe('tables', () => {
     await sql('DROP TABLE t');
     await send([{ at: 3 }]);
     await expectRows('TABLE t', ['3']);
+    await until(async () => expect((await connect.status('out')).tasks[0]?.warnings).toEqual([expect.stringContaining('was dropped')]));
   });
 });
 
