@@ -186,10 +186,17 @@ async function configureTopic(session: Session, admin: Admin, name: string, chan
   await session.out.line(all.length === 0 ? `${name}: all settings use the brokers' defaults` : `${name}: ${all.join(' ')}`);
 }
 
+const KEYS_MOVE =
+  'Keys may now go to other partitions. A reader that is behind, or starts over, can get the old value of a key after its new one.\n' +
+  '  If a sink or a table keeps the latest value of each key, let it catch up before producers go on.';
+
 async function resizeTopic(session: Session, admin: Admin, name: string, options: AlterTopicOptions): Promise<void> {
   const { partitions, replicas, wait = false } = options;
   const { call } = session;
-  if (partitions !== undefined) await admin.createPartitions(name, partitions, call);
+  if (partitions !== undefined) {
+    await admin.createPartitions(name, partitions, call);
+    if (!session.json) session.note(KEYS_MOVE);
+  }
   if (replicas !== undefined) await admin.setReplicationFactor(name, replicas, call);
   const ongoing = (await admin.listReassignments([], call)).filter(({ topic }) => topic === name);
   const { failed } = wait ? await executeMoves(session, admin, ongoing, ongoing.length) : { failed: [] };

@@ -36,6 +36,7 @@ describe('topic alter', () => {
     expect(await flotilla(['topic', 'alter', 'orders', '--partitions', '6'], { cluster: fake })).toMatchObject({
       code: 0,
       out: 'orders: 6 partitions\n',
+      err: expect.stringContaining('Keys may now go to other partitions.'),
     });
     expect(fake.topic('orders').logs).toHaveLength(6);
     expect((await flotilla(['topic', 'alter', 'orders', '--partitions', '5'], { cluster: fake })).code).toBe(1);
