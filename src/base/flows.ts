@@ -1,0 +1,63 @@
+/** What moves records through a cluster, and what is wrong with it. Health, the metrics and the console's graph all show this. */
+
+export type ComponentType = 'connector' | 'query' | 'streams' | 'queue' | 'group';
+
+/** A connector, a persistent query, a streams application, a queue's group or a consumer group. */
+export interface ComponentId {
+  readonly type: ComponentType;
+  readonly name: string;
+}
+
+/** A node of the flow graph. Topics connect the nodes. */
+export interface Component extends ComponentId {
+  /** Set for a connector. */
+  readonly direction?: 'source' | 'sink' | undefined;
+  /** `stopped` means that nothing runs it. */
+  readonly state: 'running' | 'paused' | 'stopped' | 'failed';
+  /** The topics that it reads, without its internal ones. */
+  readonly reads: readonly string[];
+  /** The topics that it writes, with that of its dead letters. */
+  readonly writes: readonly string[];
+  /** The groups that belong to it. They are no components of their own. */
+  readonly groups?: readonly string[] | undefined;
+  readonly recordsPerSecond?: number | undefined;
+  /** How many records it is behind. */
+  readonly lag?: number | undefined;
+  readonly findings: readonly ComponentFinding[];
+}
+
+/** A record of a topic, or a place in a source's own system, such as a file and a line. */
+export type RecordPlace = { readonly topic: string; readonly partition: number; readonly offset: number } | { readonly source: string };
+
+/** A component has at most one finding of each kind. */
+export interface ComponentFinding {
+  /** A stable identifier for programs, such as `query-failed`. It begins with the component's type. */
+  readonly kind: string;
+  /** A failure or a loss is `degraded`. */
+  readonly severity: 'notice' | 'degraded';
+  /** How many records, or else how many tasks or partitions. */
+  readonly count: number;
+  /** What happened, with the count, as it would follow the component's name: "skipped 3 bad records". */
+  readonly summary: string;
+  /** The last cause, in complete sentences. It holds no secret, and nothing of a record. */
+  readonly cause: string;
+  /** The last cause in full. It may quote a record or another system, so only those who may read the component's topics see it. */
+  readonly detail?: string | undefined;
+  /** The last affected record. */
+  readonly place?: RecordPlace | undefined;
+  /** When it last happened, in milliseconds since 1970. */
+  readonly atMs?: number | undefined;
+  /** What to do, in complete sentences. */
+  readonly remedy: string;
+  /**
+   * Set for a past event, such as a loss. That stays, also through restarts, until an operator marks it as seen. It names the series that
+   * `count` belongs to, and changes if the count starts again, as when the component is created again.
+   */
+  readonly series?: string | undefined;
+}
+
+/** Looks at the components of one type. It may keep what it has read, so that a later call reads only what is new. */
+export interface Collector {
+  /** Returns none if the cluster has no such component. @throws FlotillaError if it cannot tell */
+  collect(signal: AbortSignal): Promise<Component[]>;
+}
