@@ -1,6 +1,7 @@
 /** What moves records through a cluster, and what is wrong with it. Health, the metrics and the console's graph all show this. */
 
-export type ComponentType = 'connector' | 'query' | 'streams' | 'queue' | 'group';
+export const COMPONENT_TYPES = ['connector', 'query', 'streams', 'queue', 'group'] as const;
+export type ComponentType = (typeof COMPONENT_TYPES)[number];
 
 /** A connector, a persistent query, a streams application, a queue's group or a consumer group. */
 export interface ComponentId {
@@ -20,14 +21,24 @@ export interface Component extends ComponentId {
   readonly writes: readonly string[];
   /** The groups that belong to it. They are no components of their own. */
   readonly groups?: readonly string[] | undefined;
+  /** The oldest record that it still needs in each partition, if no group has that as its committed offset. */
+  readonly positions?: readonly Position[] | undefined;
+  /** It counts as stalled if it runs, and one of its groups leaves a record waiting for this long. Not set: its collector judges that. */
+  readonly stalledAfterMs?: number | undefined;
   readonly recordsPerSecond?: number | undefined;
   /** How many records it is behind. */
   readonly lag?: number | undefined;
   readonly findings: readonly ComponentFinding[];
 }
 
+export interface Position {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
 /** A record of a topic, or a place in a source's own system, such as a file and a line. */
-export type RecordPlace = { readonly topic: string; readonly partition: number; readonly offset: number } | { readonly source: string };
+export type RecordPlace = Position | { readonly source: string };
 
 /** A component has at most one finding of each kind. */
 export interface ComponentFinding {

@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import { byId } from '../../../admin/brokers.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { endpoint } from '../endpoint.ts';
+import { findingItem } from './flow-shapes.ts';
 import { healthOf } from './health.ts';
 import * as s from './shapes.ts';
 
@@ -37,6 +38,7 @@ const finding = v.object({
   mend: s.deprecated(v.string(), 'remedy'),
   count: v.number(),
   named: s.noted(s.strings, 'The first 10 at most.'),
+  items: s.noted(v.optional(v.array(findingItem)), 'Set if it is about components: one item for each of them.'),
 });
 const brokerHealth = v.object({
   ...broker,
