@@ -2,14 +2,40 @@
 import { FlotillaError } from '../base/errors.ts';
 import { quoted, shellArgument } from '../base/format-value.ts';
 import { isWorkersOwn } from '../base/internal-topics.ts';
-import type { AclOperation, SchemaAdmin } from '../client/index.ts';
+import { principalOf } from '../base/principal-text.ts';
+import type { Acl, AclOperation, OwnerCheck, SchemaAdmin } from '../client/index.ts';
 import { topicOfSubject } from '../schema/framing.ts';
 import type { Access } from './compacted-log.ts';
 
-/** A principal, and the address that it called from. */
+/** A principal, and the address that it called from. To make it an owner, store all of it as JSON. */
 export interface Caller {
   readonly principal: string;
   readonly host: string;
+  /**
+   * The brokers' opaque note on the login: the groups of its token, and which removals of users came before it. It is no credential.
+   * Absent without an authorizer, and in what an earlier release stored.
+   */
+  readonly stamp?: string | undefined;
+}
+
+/** Two callers with the same key have the same rights. */
+export function callerKey({ principal, host, stamp }: Caller): string {
+  return JSON.stringify([principal, host, stamp]);
+}
+
+/**
+ * Returns the owner to store when an administrator hands something over. `user` is `alice` or `User:alice`. The owner has the groups of
+ * that user's newest token. It checks no right.
+ * @throws FlotillaError INVALID_REQUEST if the name is a group's, OWNER_REMOVED if the user was removed and cannot log in any more
+ */
+export async function ownerNamed({ client }: Access, user: string, host: string, signal: AbortSignal): Promise<Caller> {
+  const principal = principalOf(user);
+  if (!principal.startsWith('User:') || principal === 'User:*')
+    throw new FlotillaError('INVALID_REQUEST', `${quoted(user)} cannot be an owner. Name one user.`);
+  const { stamp, state: before } = await client.admin.acls.checkOwner({ principal }, { signal });
+  if (before === 'removed' && (await client.admin.acls.checkOwner({ principal, stamp }, { signal })).state !== 'present')
+    throw new FlotillaError('OWNER_REMOVED', `${principal} was removed. Name another user.`);
+  return { principal, host, ...(stamp !== undefined && { stamp }) };
 }
 
 const CODES = {
@@ -17,8 +43,14 @@ const CODES = {
   group: 'GROUP_AUTHORIZATION_FAILED',
   cluster: 'CLUSTER_AUTHORIZATION_FAILED',
   connector: 'CONNECTOR_AUTHORIZATION_FAILED',
+  secret: 'CONNECTOR_AUTHORIZATION_FAILED',
+  path: 'CONNECTOR_AUTHORIZATION_FAILED',
+  'cloud-identity': 'CONNECTOR_AUTHORIZATION_FAILED',
 } as const;
 export type Resource = keyof typeof CODES;
+
+const LENT: readonly Resource[] = ['secret', 'path', 'cloud-identity'];
+const belongsToWorkers = (type: Resource, name = '') => (type === 'topic' || type === 'group') && isWorkersOwn(name);
 
 /** A revoked right takes effect after at most this long. */
 export const RIGHTS_MS = 5_000;
@@ -32,6 +64,7 @@ export class Rights {
   readonly #caller: Caller;
   /** When each right was last confirmed. */
   readonly #confirmedMs = new Map<string, number>();
+  #owner: { readonly check: OwnerCheck; readonly atMs: number } | undefined;
 
   constructor(access: Access, caller: Caller) {
     this.#access = access;
@@ -45,10 +78,12 @@ export class Rights {
     return isFresh(ALL) || isFresh(keyOf(operation, resourceType, name));
   }
 
+  /** Every secret, path and cloud identity is allowed unless the cluster {@link hasGrants}. */
   async allows(operation: AclOperation, resourceType: Resource, name: string | undefined, signal: AbortSignal): Promise<boolean> {
-    if (resourceType !== 'connector' && isWorkersOwn(name ?? '')) return false;
+    if (belongsToWorkers(resourceType, name)) return false;
     const { client, environment } = this.#access;
     if (this.isConfirmed(operation, resourceType, name)) return true;
+    if (LENT.includes(resourceType) && !(await this.hasGrants(signal))) return true;
     const key = keyOf(operation, resourceType, name);
     const nowMs = environment.monotonicMs();
     const { allowed, reason } = await client.admin.acls.check({ ...this.#caller, operation, resourceType, resourceName: name }, { signal });
@@ -62,7 +97,7 @@ export class Rights {
     if (await this.allows(operation, resourceType, name, signal)) return;
     const { principal } = this.#caller;
     const what = name === undefined ? resourceType : `${resourceType} ${quoted(name)}`;
-    if (resourceType !== 'connector' && isWorkersOwn(name ?? ''))
+    if (belongsToWorkers(resourceType, name))
       throw new FlotillaError(CODES[resourceType], `The ${what} belongs to the workers. No connector or query may use it.`);
     const resource = shellArgument(name === undefined ? resourceType : `${resourceType}:${name}`);
     const grant = `flotilla acl add ${shellArgument(principal)} ${operation} ${resource}`;
@@ -70,6 +105,42 @@ export class Rights {
       CODES[resourceType],
       `${principal} needs the right ${operation} on the ${what}. To grant it, run \`${grant}\`.`,
     );
+  }
+
+  /** Whether ACLs on secrets, paths and cloud identities apply. That takes an authorizer and feature level 13. */
+  async hasGrants(signal: AbortSignal): Promise<boolean> {
+    return (await this.#checkOwner(signal)).hasGrants;
+  }
+
+  /** Anybody's ACLs that apply to the resource, or without a name all of the type. None unless the cluster {@link hasGrants}. */
+  async aclsOn(resourceType: Resource, name: string | undefined, signal: AbortSignal): Promise<Acl[]> {
+    if (!(await this.hasGrants(signal))) return [];
+    return this.#access.client.admin.acls.list({ resourceType, resourceName: name, patternType: 'match' }, { signal });
+  }
+
+  /** Whether anybody's ACL applies to the resource. */
+  async isCovered(resourceType: Resource, name: string, signal: AbortSignal): Promise<boolean> {
+    return (await this.aclsOn(resourceType, name, signal)).length > 0;
+  }
+
+  /** The answer is at most {@link RIGHTS_MS} old. */
+  async ownerState(signal: AbortSignal): Promise<OwnerCheck['state']> {
+    return (await this.#checkOwner(signal)).state;
+  }
+
+  /** A removed user's ACLs remain, so whatever runs in a user's name must also call this regularly. @throws FlotillaError OWNER_REMOVED */
+  async requireOwner(signal: AbortSignal): Promise<void> {
+    if ((await this.ownerState(signal)) !== 'removed') return;
+    throw new FlotillaError('OWNER_REMOVED', `The owner ${this.#caller.principal} was removed. An administrator can name a new owner.`);
+  }
+
+  async #checkOwner(signal: AbortSignal): Promise<OwnerCheck> {
+    const { client, environment } = this.#access;
+    const { principal, stamp } = this.#caller;
+    const atMs = environment.monotonicMs();
+    if (this.#owner === undefined || atMs - this.#owner.atMs >= RIGHTS_MS)
+      this.#owner = { check: await client.admin.acls.checkOwner({ principal, stamp }, { signal }), atMs };
+    return this.#owner.check;
   }
 
   /** Returns the schema registry as the caller may use it. A subject has the rights of its topic. */

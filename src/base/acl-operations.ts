@@ -7,6 +7,9 @@ export const operationsOfType = {
   'delegation-token': ['describe'],
   user: ['create-tokens', 'describe-tokens'],
   connector: ['describe', 'create', 'alter', 'delete'],
+  secret: ['read'],
+  path: ['read', 'write'],
+  'cloud-identity': ['read'],
 } as const;
 
 export function hasOperation(resourceType: keyof typeof operationsOfType, operation: string): boolean {

@@ -321,6 +321,8 @@ export const ErrorCodes = {
   INVALID_SQL: { code: 1016, retriable: false },
   /** A SQL query cannot go on, or has reached a limit. The message says why. */
   QUERY_FAILED: { code: 1017, retriable: false },
+  /** The user in whose name a connector, a query or a queue's dead letter topic was set up has been removed. Give it a new owner. */
+  OWNER_REMOVED: { code: 1018, retriable: false },
 } as const satisfies Record<string, { code: number; retriable: boolean }>;
 
 export type ErrorCode = keyof typeof ErrorCodes;

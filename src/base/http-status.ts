@@ -11,6 +11,7 @@ const codesByStatus: Readonly<Record<number, readonly ErrorCode[]>> = {
     'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
     'DELEGATION_TOKEN_AUTHORIZATION_FAILED',
     'CONNECTOR_AUTHORIZATION_FAILED',
+    'OWNER_REMOVED',
   ],
   404: [
     'UNKNOWN_TOPIC_OR_PARTITION',

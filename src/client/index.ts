@@ -7,7 +7,7 @@ export type { SchemaType } from '../schema/types.ts';
 export type { AccessDecision, Acl, AclFilter, AclOperation, PatternType, Permission, ResourceType } from '../security/acl.ts';
 export type { ScramMechanism } from '../security/credential.ts';
 export type { Quota, QuotaEntity, QuotaKey } from '../security/quota.ts';
-export type { AccessCheck, AclSpec, ListedAcl } from './admin/acl-input.ts';
+export type { AccessCheck, AclSpec, ListedAcl, LoginChoice, OwnerCheck } from './admin/acl-input.ts';
 export { normalizeAcl } from './admin/acl-input.ts';
 export type { AclAdmin } from './admin/acls.ts';
 export type { Admin } from './admin/admin.ts';

@@ -13,6 +13,7 @@ import {
   KAFKA_PARITY_LEVEL,
   OPERATIONS_LEVEL,
   SECURITY_LEVEL,
+  TEAMS_LEVEL,
   TRANSACTIONS_LEVEL,
   WORKERS_LEVEL,
 } from '../metadata/feature-levels.ts';
@@ -20,7 +21,7 @@ import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import { hasSchemaId, type SchemaIdsRecord } from '../metadata/schema-ids.ts';
 import type { Configuration } from '../raft/core/types.ts';
-import type { Acl } from '../security/acl.ts';
+import { type Acl, isLent } from '../security/acl.ts';
 import { brokerConfigRecords, type ValidateBrokerConfigs } from './broker-configs.ts';
 import { brokerStateRecords, machineStateRecords } from './broker-state.ts';
 import { groupConfigsRecords } from './group-configs.ts';
@@ -105,6 +106,7 @@ export function checkLevel({ featureLevel }: MetadataImage, needed: number): voi
 /** Throws UNSUPPORTED_VERSION if a broker of the cluster might be unable to read the ACL. */
 export function checkAclLevel(image: MetadataImage, { resourceType }: Acl): void {
   if (resourceType === 'connector') checkLevel(image, WORKERS_LEVEL);
+  if (isLent(resourceType)) checkLevel(image, TEAMS_LEVEL);
 }
 
 /** The feature level is KIP-584's finalized features as one number. It only rises, and only if all brokers are live and support it. */

@@ -1,7 +1,7 @@
 /**
  * The binary encoding of a complete image. It is used by the StateStore, and for followers that are further behind than the log reaches.
  *
- *   u8 format (7, or 6 below feature level 10, 5 below level 9, 4 below level 8, 3 below level 5, 2 below level 3, 1 below level 2)
+ *   u8 format (8, or 7 below feature level 13, 6 below 10, 5 below 9, 4 below 8, 3 below 5, 2 below 3, 1 below 2)
  *   varint index, u8 formed, [uuid clusterId], varint featureLevel, varint nextReplicaId, varint nextProducerId
  *   varint brokers, for each by id:
  *     the body of a registerBroker record, u8 fenced
@@ -38,6 +38,7 @@ import {
   MOVING_REPLICAS_LEVEL,
   OPERATIONS_LEVEL,
   SECURITY_LEVEL,
+  TEAMS_LEVEL,
   WORKERS_LEVEL,
 } from './feature-levels.ts';
 import { noGroupConfigs, readGroupConfigs, writeGroupConfigs } from './group-configs.ts';
@@ -81,6 +82,8 @@ const MACHINES_FORMAT = 5;
 const KAFKA_PARITY_FORMAT = 6;
 /** The layout of format 6. Its ACLs may name connectors, which an earlier release would take for damage. */
 const WORKERS_FORMAT = 7;
+/** The same layout again, with more kinds of security records. */
+const TEAMS_FORMAT = 8;
 
 function formatOf(featureLevel: number): number {
   // Brokers of an earlier release cannot read later formats, and such brokers may exist until the feature level is raised.
@@ -89,7 +92,8 @@ function formatOf(featureLevel: number): number {
   if (featureLevel < SECURITY_LEVEL) return OPERATIONS_FORMAT;
   if (featureLevel < MACHINES_LEVEL) return SECURITY_FORMAT;
   if (featureLevel < KAFKA_PARITY_LEVEL) return MACHINES_FORMAT;
-  return featureLevel < WORKERS_LEVEL ? KAFKA_PARITY_FORMAT : WORKERS_FORMAT;
+  if (featureLevel < WORKERS_LEVEL) return KAFKA_PARITY_FORMAT;
+  return featureLevel < TEAMS_LEVEL ? WORKERS_FORMAT : TEAMS_FORMAT;
 }
 
 export function encodeImage(image: MetadataImage): Uint8Array {
@@ -117,7 +121,7 @@ export function encodeImage(image: MetadataImage): Uint8Array {
 export function decodeImage(bytes: Uint8Array): MetadataImage {
   const r = new ByteReader(bytes);
   const format = r.u8();
-  if (format < FIRST_FORMAT || format > WORKERS_FORMAT)
+  if (format < FIRST_FORMAT || format > TEAMS_FORMAT)
     throw new MalformedRecordError(`Metadata checkpoint format ${format} is newer than this broker supports. Upgrade the broker.`);
   const index = r.varint();
   const clusterId = r.u8() === 0 ? undefined : (r.uuid() as ClusterId);

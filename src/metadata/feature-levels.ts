@@ -28,7 +28,12 @@ export const WORKERS_LEVEL = 10;
 export const SHARED_FILES_LEVEL = 11;
 /** From this level on, queues work. Adds entries of the kind `queue`, partition state 3, group records 18 to 21 and groups format 6. */
 export const QUEUES_LEVEL = 12;
+/**
+ * From this level on, ACLs may name groups of users, secrets, paths and cloud identities, and the metadata records removed users and who
+ * set up a queue's dead letters. Adds records 39 to 44 and image format 8.
+ */
+export const TEAMS_LEVEL = 13;
 /** The feature level that a new cluster starts at, and the highest that this build supports. */
-export const FEATURE_LEVEL = QUEUES_LEVEL;
+export const FEATURE_LEVEL = TEAMS_LEVEL;
 /** The lowest feature level that this build supports. */
 export const MIN_FEATURE_LEVEL = 1;

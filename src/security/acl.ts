@@ -2,10 +2,16 @@
 
 /** Kafka's numbers 2 to 7. */
 export const kafkaResourceTypes = ['topic', 'group', 'cluster', 'transactional-id', 'delegation-token', 'user'] as const;
+/** What a worker holds, and lends to the owners of connectors. `allow.everyone.if.no.acl.found` does not open these. */
+export const lentResourceTypes = ['secret', 'path', 'cloud-identity'] as const;
 /** The types for which Kafka has no number. Its protocol neither shows nor changes their ACLs. */
-export const ownResourceTypes = ['connector'] as const;
+export const ownResourceTypes = ['connector', ...lentResourceTypes] as const;
 export const resourceTypes = [...kafkaResourceTypes, ...ownResourceTypes] as const;
 export type ResourceType = (typeof resourceTypes)[number];
+
+export function isLent(type: ResourceType): boolean {
+  return (lentResourceTypes as readonly ResourceType[]).includes(type);
+}
 
 /** Kafka's numbers 2 to 14. */
 export const aclOperations = [

@@ -2,7 +2,7 @@
  * Decides who may do what, as Kafka's StandardAuthorizer does. ACLs are indexed by resource, then principal, then host, so that a decision
  * looks only at the ACLs that apply to it, however many others there are.
  */
-import { type AccessDecision, type AccessRequest, type Acl, type AclOperation, aclKey, type ResourceType } from './acl.ts';
+import { type AccessDecision, type AccessRequest, type Acl, type AclOperation, aclKey, isLent, type ResourceType } from './acl.ts';
 import { Host, HostAcls } from './host-acls.ts';
 import { PrefixTree } from './prefix-tree.ts';
 import { BROKER } from './principal.ts';
@@ -72,8 +72,8 @@ export class Authorizer {
   decide(question: AccessRequest): AccessDecision {
     if (this.isSuperUser(question.principal)) return SUPER_USER;
     const patterns = this.#patternsOf(question, true);
-    if (patterns.length === 0) return this.#settings.allowsWithoutAcl && !isReserved(question) ? NO_ACL : NO_MATCH;
-    return this.#decideBy(patterns, question);
+    if (patterns.length > 0) return this.#decideBy(patterns, question);
+    return this.#settings.allowsWithoutAcl && !isReserved(question) && !isLent(question.resourceType) ? NO_ACL : NO_MATCH;
   }
 
   /**

@@ -3,7 +3,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import { principalOf } from '../../base/principal-text.ts';
 import { type Acl, type AclFilter, aclOperations, CLUSTER_NAME, patternTypes, permissions, resourceTypes } from '../../security/acl.ts';
-import { looseOneOf, nonEmptyText, type OptionReader, type OptionReaders } from '../options/values.ts';
+import { listOf, looseOneOf, nonEmptyText, type OptionReader, type OptionReaders } from '../options/values.ts';
 import { readStrictly } from './input.ts';
 
 /** Asks whether a principal may perform an operation on a resource. */
@@ -14,6 +14,27 @@ export interface AccessCheck extends Pick<Acl, 'operation' | 'resourceType'> {
   readonly resourceName?: string | undefined;
   /** The address that the principal connects from. Default: this client's address in a check, and `*` (any address) in an ACL. */
   readonly host?: string | undefined;
+}
+
+/** Says which login of a principal a question is about. Default: this client's own, or for another principal its newest OAuth token. */
+export interface LoginChoice {
+  /** From `whoAmI` or `acls.checkOwner`. */
+  readonly stamp?: string | undefined;
+  /** The groups that the login's token claims. Groups whose lists name the principal count in any case. */
+  readonly groups?: readonly string[] | undefined;
+}
+
+/** What the cluster knows of a user in whose name something runs. */
+export interface OwnerCheck {
+  /**
+   * `removed`: since the given stamp, or at any time if none was given. `unknown`: no removal is on record, but the name has no password,
+   * and the broker takes neither tokens nor certificates.
+   */
+  readonly state: 'present' | 'removed' | 'unknown';
+  /** A stamp for the user as it is now. Absent without an authorizer. */
+  readonly stamp?: string;
+  /** Whether ACLs on secrets, paths and cloud identities apply. That takes an authorizer and feature level 13. */
+  readonly hasGrants: boolean;
 }
 
 /** A stored {@link Acl}. */
@@ -56,8 +77,10 @@ function resourceNameOf({ resourceType, resourceName }: AccessCheck, name: strin
   return nonEmptyText(resourceName ?? (resourceType === 'cluster' ? CLUSTER_NAME : undefined), `${name}.resourceName`);
 }
 
-export const readCheck: OptionReader<AccessCheck> = (value, name) => {
-  const check = readStrictly<AccessCheck, (typeof required)[number]>(name, value, checkReads, required);
+const loginReads: OptionReaders<LoginChoice> = { stamp: nonEmptyText, groups: listOf(nonEmptyText, 'groups') };
+
+export const readCheck: OptionReader<AccessCheck & LoginChoice> = (value, name) => {
+  const check = readStrictly<AccessCheck & LoginChoice, (typeof required)[number]>(name, value, { ...checkReads, ...loginReads }, required);
   return { ...check, resourceName: resourceNameOf(check, name) };
 };
 

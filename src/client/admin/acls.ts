@@ -14,7 +14,7 @@ import { selectsAcl } from '../../security/acl-filter.ts';
 import { type CallOptions, callAny, callReads } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { listOf, type OptionReader } from '../options/values.ts';
-import { type AccessCheck, type AclSpec, type ListedAcl, readAcl, readCheck, readDeletion, readFilter, spellingsOf } from './acl-input.ts';
+import { type AccessCheck, type AclSpec, type ListedAcl, type LoginChoice, type OwnerCheck, readAcl, readCheck, readDeletion, readFilter, spellingsOf } from './acl-input.ts';
 import { ChangeQueue } from './changes.ts';
 import { readCall } from './input.ts';
 import { changeEverywhere } from './security-changes.ts';
@@ -72,12 +72,22 @@ export class AclAdmin {
   }
 
   /** Returns whether a broker would allow the operation, and why. */
-  async check(question: AccessCheck, options?: CallOptions): Promise<AccessDecision> {
-    const { host = '', resourceName = '', ...fields } = readCheck(question, 'question');
-    const request = create(CheckAccessRequestSchema, { ...fields, host, resourceName });
-    const call = this.#read('acls.check', options);
-    const { allowed, reason, acl } = await callAny(this.#cluster, Security.method.checkAccess, () => request, errorOf, call);
+  async check(question: AccessCheck & LoginChoice, options?: CallOptions): Promise<AccessDecision> {
+    const { allowed, reason, acl } = await this.#check(readCheck(question, 'question'), this.#read('acls.check', options));
     return { allowed, reason: reason as AccessDecision['reason'], ...(acl && { acl: aclOf(acl) }) };
+  }
+
+  /** Tells a service that acts for a user whether that user still exists. A broker of an earlier release always says `present`. */
+  async checkOwner(owner: { readonly principal: string } & LoginChoice, options?: CallOptions): Promise<OwnerCheck> {
+    const question = readCheck({ ...owner, operation: 'describe', resourceType: 'cluster' }, 'owner');
+    const { ownerState, stamp, hasGrants } = await this.#check(question, this.#read('acls.checkOwner', options));
+    return { state: (ownerState || 'present') as OwnerCheck['state'], ...(stamp && { stamp }), hasGrants };
+  }
+
+  #check({ host = '', resourceName = '', stamp = '', groups, ...fields }: AccessCheck & LoginChoice, call: CallOptions) {
+    const claimed = groups && { claimed: { groups: [...groups] } };
+    const request = create(CheckAccessRequestSchema, { ...fields, host, resourceName, stamp, ...claimed });
+    return callAny(this.#cluster, Security.method.checkAccess, () => request, errorOf, call);
   }
 
   async #list(filter: AclFilter, call: CallOptions): Promise<ListedAcl[]> {

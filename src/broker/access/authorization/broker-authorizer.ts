@@ -44,6 +44,9 @@ const codes: Readonly<Record<ResourceType, ErrorCode>> = {
   'delegation-token': 'DELEGATION_TOKEN_AUTHORIZATION_FAILED',
   user: 'DELEGATION_TOKEN_AUTHORIZATION_FAILED',
   connector: 'CONNECTOR_AUTHORIZATION_FAILED',
+  secret: 'CONNECTOR_AUTHORIZATION_FAILED',
+  path: 'CONNECTOR_AUTHORIZATION_FAILED',
+  'cloud-identity': 'CONNECTOR_AUTHORIZATION_FAILED',
 };
 
 export class BrokerAuthorizer {
