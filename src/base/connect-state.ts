@@ -43,3 +43,6 @@ export function stateWithout(wanted: Run | undefined, reported: Run | undefined)
   if (reported?.epoch !== wanted.epoch) return 'UNASSIGNED';
   return reported.restarts === wanted.restarts ? undefined : 'RESTARTING';
 }
+
+/** In the status topic, the key of `{ version: 1, isOpen: boolean }`: whether placeholders and cloud identities need no grant. */
+export const PLACEHOLDERS_KEY = JSON.stringify(['placeholders']);

@@ -21,6 +21,10 @@ export interface Status extends Partial<Omit<Report, 'topics' | 'warningsById'>>
   readonly state: 'RUNNING' | 'PAUSED' | 'FAILED';
   /** Why it has failed. */
   readonly trace?: string | undefined;
+  /** The same without secrets and records. Earlier releases did not store it. */
+  readonly safeTrace?: string | undefined;
+  /** Set if it has failed because its owner was removed. */
+  readonly isOwnerRemoved?: true | undefined;
   readonly recordsPerSecond?: number | undefined;
 }
 

@@ -1,0 +1,48 @@
+/**
+ * An error's message may quote a record, a URL or another system's answer. Its safe cause has only words that are known to be harmless, so
+ * anybody who may describe the connector may see it.
+ */
+import { FlotillaError } from '../../base/errors.ts';
+import { HIDDEN } from '../../base/secret.ts';
+import { ConnectorError, causesOf, DataError, isOutage, LoginError } from './errors.ts';
+
+const SAFE_CAUSES = new WeakMap<Error, string>();
+
+/** Vouches that `cause` has no secret and nothing of a record. Default: the error's message. */
+export function withSafeCause<Thrown extends Error>(error: Thrown, cause = error.message): Thrown {
+  SAFE_CAUSES.set(error, cause);
+  return error;
+}
+
+/** Returns complete sentences. Unless somebody has vouched for a text, they say only what kind of error it is. */
+export function safeCauseOf(error: unknown): string {
+  const vouched = causesOf(error).find((each) => SAFE_CAUSES.has(each));
+  return (vouched && SAFE_CAUSES.get(vouched)) ?? kindOf(error);
+}
+
+function kindOf(error: unknown): string {
+  if (isOutage(error)) return 'A system that the connector needs is down or busy.';
+  if (!(error instanceof FlotillaError)) return 'The plugin has thrown an error.';
+  const advice = error instanceof ConnectorError && error.key !== undefined ? ` Check ${error.key}.` : '';
+  if (error instanceof LoginError) return `The other system has refused the login.${advice}`;
+  if (error.code.endsWith('_AUTHORIZATION_FAILED') || error.code === 'OWNER_REMOVED') return error.message;
+  if (error.code === 'INVALID_RECORD') return "The record's content was refused.";
+  return error.code === 'CONNECTOR_FAILED' ? `The connector cannot continue.${advice}` : `The error is ${error.code}.`;
+}
+
+interface Harmless {
+  readonly harmless: string;
+}
+
+/** Marks a value of {@link invalidRecord} that comes from the code, such as the name of a type. */
+export function harmless(text: string): Harmless {
+  return { harmless: text };
+}
+
+/** A tag for templates. The error's safe cause has the template's own words, and hides each value that is not {@link harmless}. */
+export function invalidRecord(words: TemplateStringsArray, ...values: readonly (Harmless | string | number | undefined)[]): DataError {
+  const text = (show: (value: unknown) => string) =>
+    String.raw({ raw: words }, ...values.map((value) => (typeof value === 'object' ? value.harmless : show(value))));
+  const cause = text(() => HIDDEN);
+  return withSafeCause(new DataError(text(String)), cause);
+}
