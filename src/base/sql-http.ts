@@ -83,6 +83,17 @@ export function sqlFailure({ code, message }: Pick<SqlFailure, 'code' | 'message
  */
 export type RowValues = readonly unknown[];
 
+/** Flotilla's: why an answer may be wrong. */
+export interface QueryWarning {
+  /**
+   * - stopped: a persistent query that feeds a source is paused, has failed, or was terminated.
+   * - incomplete: a persistent query that feeds a table has skipped or lost records.
+   * - skipped-rows: this query has failed on rows. With details, {@link QuerySummary} says that instead.
+   */
+  readonly kind: 'stopped' | 'incomplete' | 'skipped-rows';
+  readonly message: string;
+}
+
 export interface QueryHeader {
   /** `/close-query` takes it. */
   readonly queryId: string;
@@ -98,6 +109,8 @@ export interface QueryHeader {
   readonly isTable?: boolean | undefined;
   /** Flotilla's, with details: whether the query has EMIT. */
   readonly isPush?: boolean | undefined;
+  /** Flotilla's. Absent if there are none so far. */
+  readonly warnings?: readonly QueryWarning[] | undefined;
 }
 
 /** Flotilla's. The row has its key columns, and the others are null. */
@@ -105,11 +118,13 @@ export interface Tombstone {
   readonly tombstone: RowValues;
 }
 
-/** Flotilla's. It ends a query that has not failed. A push query also sends it when more rows have failed, and after 15 quiet seconds. */
+/** Flotilla's. It ends a query that has not failed. A push query also sends it when it changes, and after 15 quiet seconds. */
 export interface QuerySummary {
   /** How many rows could not be read, or had an expression that failed. */
   readonly failedRows: number;
   readonly firstFailure: string | null;
+  /** They replace the earlier ones. Absent if there are none. */
+  readonly warnings?: readonly QueryWarning[] | undefined;
 }
 
 export interface TypeSchema {
@@ -350,6 +365,8 @@ export interface SqlCatalog {
     readonly statement: string;
     readonly state: QueryState;
     readonly error: string | null;
+    /** The principal whose rights it has. Older workers omit it. */
+    readonly owner?: string | undefined;
     /** Up to 5 seconds old. `failed` counts rows, since each task last started. */
     readonly lag: number;
     readonly recordsPerSecond: number;
