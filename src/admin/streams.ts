@@ -10,7 +10,7 @@ import {
   type StreamsSummary,
   streamsNames,
 } from '../base/streams-state.ts';
-import type { Client, GroupMember, GroupOffset } from '../client/index.ts';
+import type { Client, GroupMember, GroupOffset, TopicInfo } from '../client/index.ts';
 import { readStable } from './committed-records.ts';
 
 /** Each instance reports at least every 5 s and at most twice a second, so these many records have a report of each. */
@@ -36,13 +36,16 @@ export async function readManifest(client: Client, application: string, signal: 
 }
 
 /** Returns the names for which a topic looks like an application's topology topic. */
-async function candidates(client: Client, signal: AbortSignal): Promise<string[]> {
+export function applicationsIn(topics: readonly TopicInfo[]): string[] {
   const suffix = streamsNames.topology('');
-  const topics = await client.admin.listTopics({ signal });
   const found = topics.filter(
     ({ name, partitions, configs }) => name.endsWith(suffix) && partitions.length === 1 && configs['cleanup.policy'] === 'compact',
   );
   return found.map(({ name }) => name.slice(0, -suffix.length)).sort();
+}
+
+async function candidates(client: Client, signal: AbortSignal): Promise<string[]> {
+  return applicationsIn(await client.admin.listTopics({ signal }));
 }
 
 async function manifestOf(client: Client, name: string, signal: AbortSignal): Promise<Manifest | undefined> {
@@ -138,8 +141,8 @@ export async function resetStreams(client: Client, name: string, signal: AbortSi
   if (length > 0)
     throw new FlotillaError('NON_EMPTY_GROUP', `${name} has ${length === 1 ? 'an instance' : `${length} instances`}. Stop them first.`);
   const changelogs = Object.keys(stores).map((store) => streamsNames.changelog(name, store));
-  const progress = await client.admin.listTopics({ names: [streamsNames.progress(name)], signal });
-  const between = [...Object.keys(repartitions), ...progress.map((topic) => topic.name)];
+  const optional = await client.admin.listTopics({ names: [streamsNames.progress(name), streamsNames.incidents(name)], signal });
+  const between = [...Object.keys(repartitions), ...optional.map((topic) => topic.name)];
   // The topology goes last, because it names the others.
   const topics = [...changelogs, ...between, streamsNames.status(name), streamsNames.topology(name)];
   // The application may write its own manifest, and must not make an operator delete the topics of others with it.

@@ -13,6 +13,8 @@ export const streamsNames = {
   changelog: (application: string, store: string) => `${application}-${store}-changelog`,
   /** Holds the watermarks of the tasks. `streams/merge/progress.ts` has its format. */
   progress: (application: string) => `${application}-task-watermarks`,
+  /** Holds what has gone wrong. `incidents.ts` has its format. */
+  incidents: (application: string) => `${application}-task-incidents`,
   /** Holds the records of a user's topic, in the partitions of their state. */
   copy: (application: string, topic: string) => `${application}-${topic}-copy`,
   /** Gathers the records for each partition of an ordered sink. */

@@ -1,11 +1,7 @@
-/** What SQL keeps in the cluster. These names are part of the stored format, and no caller may use them. */
+/** What SQL keeps in the cluster, besides `base/sql-state.ts`. These names are part of the stored format, and no caller may use them. */
 
-/** See `catalog.ts` for its records. */
-export const CATALOG_TOPIC = '__flotilla_sql_catalog';
 /** Whoever changes the catalog takes this transactional id, and so fences any other writer. */
 export const CATALOG_WRITER = '__flotilla_sql_catalog';
-/** Says on which workers lasting queries have failed. */
-export const FAILURES_TOPIC = '__flotilla_sql_failures';
 /** Begins the names of the lasting queries' applications, and so of their topics, groups and folders. */
 export const APPLICATION_PREFIX = '__flotilla_sql_query_';
 

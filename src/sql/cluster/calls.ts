@@ -1,5 +1,6 @@
 /** What the engine's callers pass in, and what they get back. */
 import type { QueryTask } from '../../base/sql-http.ts';
+import type { QueryError } from '../../base/sql-state.ts';
 import type { Owner } from '../catalog/catalog.ts';
 import type { Source } from '../catalog/source.ts';
 import type { Change, TopicFacts } from '../statements/context.ts';
@@ -76,12 +77,6 @@ export interface OpenInsert {
 
 export interface TopicListing extends TopicFacts {
   readonly name: string;
-}
-
-export interface QueryError {
-  readonly worker: string;
-  readonly atMs: number;
-  readonly message: string;
 }
 
 /** The figures are up to 5 seconds old. The counts are since each task last started. */

@@ -1,6 +1,8 @@
 /** What SQL needs from its worker, and the limits that the worker may set. */
 import type { Access } from '../../admin/compacted-log.ts';
 import type { Disk } from '../../base/environment.ts';
+import { INCIDENTS_TOPIC } from '../../base/sql-state.ts';
+import { IncidentLog } from '../../streams/runtime/incident-log.ts';
 import type { StreamsPlatform } from '../../streams/runtime/instance.ts';
 import type { Functions, Host } from '../functions/definition.ts';
 
@@ -34,7 +36,7 @@ export interface EngineOptions extends Access {
   readonly functions: Functions;
   /** Default: {@link DEFAULT_LIMITS}. */
   readonly limits?: { readonly [Name in keyof Limits]?: number | undefined } | undefined;
-  /** The replicas of SQL's own two topics, if this worker creates them. Default: the cluster's. */
+  /** The replicas of SQL's own topics, if this worker creates them. Default: the cluster's. */
   readonly replicas?: number | undefined;
   /** Milliseconds of silence after which this worker's tasks go to others. Default: 6,000. */
   readonly sessionTimeoutMs?: number | undefined;
@@ -46,6 +48,7 @@ export interface EngineOptions extends Access {
 export interface Site extends Omit<EngineOptions, 'limits'> {
   readonly workerId: string;
   readonly host: Host;
+  readonly incidents: IncidentLog;
   readonly limits: Limits;
   readonly sessionTimeoutMs: number;
 }
@@ -64,6 +67,7 @@ export function siteOf(options: EngineOptions, signal: AbortSignal): Site {
     ...options,
     workerId: workerIdOf(url),
     host,
+    incidents: new IncidentLog(options.client, INCIDENTS_TOPIC, options.replicas),
     limits: { ...DEFAULT_LIMITS, ...Object.fromEntries(given) },
     sessionTimeoutMs,
     signal,

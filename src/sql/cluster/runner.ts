@@ -2,7 +2,6 @@
 import { Rights } from '../../admin/rights.ts';
 import { abortable } from '../../base/abort.ts';
 import { exponentialMs, withJitter } from '../../base/backoff.ts';
-import { messageOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import { STATE_PATH } from '../../base/sql-http.ts';
 import { together } from '../../streams/runtime/follower.ts';
@@ -13,12 +12,13 @@ import type { StoredTable } from '../finite/data.ts';
 import { buildTopology } from '../topology/build.ts';
 import type { CatalogLog } from './catalog-log.ts';
 import { delaysOf, upstreamOf } from './chains.ts';
-import { type FailureLog, MAX_RETRY_MS } from './failure-log.ts';
+import type { FailureLog } from './failure-log.ts';
 import type { Site } from './options.ts';
 import { reachOf, requireReach, watchReach } from './rights.ts';
 import { storedTableOf } from './stored.ts';
 
 const FIRST_RETRY_MS = 500;
+const MAX_RETRY_MS = 10_000;
 /** A query that has run for this long is well. */
 const WELL_MS = 5_000;
 
@@ -68,7 +68,7 @@ export class Runner {
         }
         log.error('sql.query-failed', { query: this.query.id, error });
         this.running = undefined;
-        void this.#failures.failed(this.query, messageOf(error));
+        void this.#failures.failed(this.query, error);
       }
       this.running = undefined;
       const waitMs = exponentialMs(this.#failuresInRow++, FIRST_RETRY_MS, MAX_RETRY_MS);
@@ -79,14 +79,14 @@ export class Runner {
 
   async #attempt(signal: AbortSignal): Promise<void> {
     const site = this.#site;
-    const { client, platform, functions, host, directory, limits, url } = site;
+    const { client, platform, functions, host, directory, limits, url, incidents } = site;
     const { plan, application, revision, owner } = this.query;
     const reach = reachOf(plan);
     await requireReach(site, owner, reach, signal);
     const registry = new Rights(site, owner).registry(signal);
     const built = await buildTopology(plan, { application, functions, host, registry, signal, ordersSink: true });
     const writersOf = (topic: string) => upstreamOf(this.#catalogLog.catalog, topic, application);
-    const definition = { ...built.definition, revision, writersOf, delays: delaysOf(this.#catalogLog.catalog, plan.root) };
+    const definition = { ...built.definition, revision, incidents, writersOf, delays: delaysOf(this.#catalogLog.catalog, plan.root) };
     const given = { directory, memory: limits.lastingMemoryBytes, sessionTimeout: site.sessionTimeoutMs };
     const settings = instanceSettings({ ...given, url: new URL(STATE_PATH + application, url).href });
     await using instance = await StreamsInstance.start(definition, client, platform, settings, signal);

@@ -1,15 +1,17 @@
 /**
- * Writes a task's outputs, the changes of its stores, its progress and its offsets in one transaction.
+ * Writes a task's outputs, the changes of its stores, its progress, its losses and its offsets in one transaction.
  *
  * Each task has its own transactional id. Whoever claims it fences the task's previous owner and ends that owner's open transaction, so a
  * takeover never waits for a timeout. The offsets belong to the group with the application's name, which has no members.
  */
 import { abortable } from '../../base/abort.ts';
+import { incidentKey, incidentText, type Losses, sumOfLosses } from '../../base/incidents.ts';
 import { streamsNames } from '../../base/streams-state.ts';
 import { otherTimeUnit } from '../../base/time-units.ts';
 import type { Producer, RecordMetadata, Transaction } from '../../client/index.ts';
 import type { KeyCheck } from '../deploy/key-check.ts';
 import type { Outputs, PackedOutput } from '../task/outputs.ts';
+import { deadLetterTopicsOf } from '../task/policy.ts';
 import { Router } from '../task/router.ts';
 import type { Work } from '../task/task.ts';
 import type { TaskId } from '../topology/plan.ts';
@@ -36,6 +38,9 @@ export class Committer {
   readonly #producer: Producer;
   readonly #router: Router;
   readonly #keyCheck: KeyCheck;
+  /** Those of the task's earlier runs. They are read at the first loss of this one. */
+  #earlierLosses: Losses | undefined;
+  #losses: Losses = {};
 
   constructor(context: Context, id: TaskId, changelogs: readonly Followed[], keyCheck: KeyCheck) {
     this.#keyCheck = keyCheck;
@@ -59,10 +64,11 @@ export class Committer {
   }
 
   /** Resolves when the work is committed and its changes are in the local stores. If it rejects, the work may still have been committed. */
-  async commit({ outputs, changes }: Work, offsets: readonly Position[], progress: ProgressUpdate, signal: AbortSignal): Promise<void> {
-    const { application, state } = this.#context;
+  async commit({ outputs, changes, losses }: Work, offsets: readonly Position[], progress: ProgressUpdate, signal: AbortSignal): Promise<void> {
+    const { application, state, incidents } = this.#context;
     const { partition } = this.#id;
     const lastRecords: (Promise<RecordMetadata> | undefined)[] = [];
+    const totals = losses && (await this.#totalsWith(losses, signal));
     const write = async (tx: Transaction) => {
       const lastOutputs = await this.#writeOutputs(tx, outputs, progress.ends);
       for (const [at, { topic }] of this.#changelogs.entries()) {
@@ -77,6 +83,7 @@ export class Committer {
       await Promise.all(lastOutputs);
       // These go last, because an open transaction keeps every instance from reading further in their topic.
       for (const record of progress.records()) while (!tx.enqueue(streamsNames.progress(application), record)) await tx.ready();
+      while (totals !== undefined && !tx.enqueue(incidents.topic, totals)) await tx.ready();
       if (offsets.length > 0) tx.commitOffsets({ group: application, offsets });
       if (outputs.bytes > 0) await this.#checkSinks(tx);
     };
@@ -96,6 +103,18 @@ export class Committer {
   /** Every record belongs to a transaction that has reported its own failure. */
   async close(): Promise<void> {
     await this.#producer.close({ deadlineMs: 0 }).catch(() => {});
+  }
+
+  /** Returns the record of all the task's losses, or undefined if it cannot be written. */
+  async #totalsWith(losses: Losses, signal: AbortSignal) {
+    const { application, incidents, policies } = this.#context;
+    const key = incidentKey(application, 'losses', this.#id.name);
+    const earlier = this.#earlierLosses ?? (await incidents.lossesOf(key, signal));
+    this.#earlierLosses = earlier;
+    this.#losses = sumOfLosses([this.#losses, losses]);
+    if (earlier === undefined) return undefined;
+    const value = incidentText({ losses: sumOfLosses([earlier, this.#losses]), deadLetterTopics: deadLetterTopicsOf(policies) });
+    return { key, value, partition: 0 };
   }
 
   /** Returns promises that resolve when `ends` are past the records. */

@@ -3,6 +3,7 @@ import type { Environment } from '../../base/environment.ts';
 import type { Client, ClientLogger, TopicInfo } from '../../client/index.ts';
 import type { WritersOf } from '../merge/upstream.ts';
 import type { Plan } from '../topology/plan.ts';
+import type { IncidentLog } from './incident-log.ts';
 import type { LocalState } from './local-state.ts';
 import type { ApplicationSettings, InstanceSettings } from './settings.ts';
 
@@ -13,6 +14,7 @@ export interface InstanceContext extends ApplicationSettings, InstanceSettings {
   readonly environment: Environment;
   readonly log: ClientLogger;
   readonly state: LocalState;
+  readonly incidents: IncidentLog;
   readonly writersOf?: WritersOf | undefined;
 }
 

@@ -4,8 +4,9 @@ import { backoffMs } from '../../base/backoff.ts';
 import { hex } from '../../base/bytes.ts';
 import type { Cryptography } from '../../base/cryptography.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import { incidentKey } from '../../base/incidents.ts';
 import { pause } from '../../base/pause.ts';
-import type { TaskStatus } from '../../base/streams-state.ts';
+import { streamsNames, type TaskStatus } from '../../base/streams-state.ts';
 import type { Client } from '../../client/index.ts';
 import { type Deployment, deploy } from '../deploy/deployment.ts';
 import type { Query } from '../query/answer.ts';
@@ -13,17 +14,20 @@ import { persistently } from '../query/router.ts';
 import { type Asker, type QueriesOf, type QueryOptions, queriesOf } from '../query/stores.ts';
 import { type Fetch, type QueryRequest, type QueryResponse, QueryWire } from '../query/wire.ts';
 import type { Entry, StateDisk } from '../state/disk.ts';
+import { incidentOf } from '../task/losses.ts';
 import { keeperOf } from '../topology/plan.ts';
 import { StalePlanError } from '../topology/stale-plan.ts';
 import type { InstanceContext } from './context.ts';
 import type { Definition } from './definition.ts';
 import { together } from './follower.ts';
+import { IncidentLog } from './incident-log.ts';
 import { LocalState } from './local-state.ts';
 import { isTransient, Member } from './member.ts';
 import { watchPlan } from './plan-watch.ts';
-import { report } from './reports.ts';
+import { report, reportWell } from './reports.ts';
 import type { InstanceSettings } from './settings.ts';
 import { keepUp } from './upkeep.ts';
+import { reportWaits } from './waits.ts';
 
 /** What an instance needs besides its client, whose clock and log it uses. */
 export interface StreamsPlatform {
@@ -66,9 +70,10 @@ export class StreamsInstance<Tables> implements AsyncDisposable {
     const { application } = definition.topology;
     const { environment, log } = client.platform;
     const state = await LocalState.open(await platform.openDisk(settings, application), environment, settings.memory.unsaved);
+    const { incidents = new IncidentLog(client, streamsNames.incidents(application)) } = definition;
     const instance = new StreamsInstance<Tables>(
       definition,
-      { ...definition, ...settings, application, client, environment, log, state },
+      { ...definition, ...settings, application, client, environment, log, state, incidents },
       platform,
     );
     try {
@@ -145,9 +150,15 @@ export class StreamsInstance<Tables> implements AsyncDisposable {
         if (!hasJoined) return joined.reject(error);
         if (isOver) return;
         log.error('streams.instance-failed', { application, error });
+        if (this.#definition.incidents === undefined) await this.#reportFailure(error);
         throw error;
       }
     }
+  }
+
+  async #reportFailure(error: unknown): Promise<void> {
+    const { application, environment, incidents } = this.#base;
+    await incidents.write(new Map([[incidentKey(application, 'failure'), { failure: incidentOf(error, environment.wallMs()) }]]));
   }
 
   async #takePart(joined: () => void): Promise<void> {
@@ -164,7 +175,8 @@ export class StreamsInstance<Tables> implements AsyncDisposable {
       fingerprint: standsAside ?? `version ${version}`,
     });
     this.#member = member;
-    const duties = [keepUp, watchPlan, report].map((duty) => (stop: AbortSignal) => duty(member, stop));
+    const duties = [keepUp, watchPlan, report, reportWaits].map((duty) => (stop: AbortSignal) => duty(member, stop));
+    if (this.#definition.incidents === undefined) duties.push((stop) => reportWell(member, stop));
     await together([(stop) => member.run(stop, joined), ...duties], signal);
   }
 

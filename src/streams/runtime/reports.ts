@@ -1,4 +1,5 @@
 /** Writes the status of an instance's tasks to the cluster, for the command line and the console. */
+import { incidentKey } from '../../base/incidents.ts';
 import { pause } from '../../base/pause.ts';
 import { type InstanceReport, streamsNames } from '../../base/streams-state.ts';
 import type { Member } from './member.ts';
@@ -35,4 +36,16 @@ export async function report(member: Member, signal: AbortSignal): Promise<void>
     });
   }
   await producer.close({ deadlineMs: 0 }).catch(() => {});
+}
+
+/** Once the instance has run for a while, it withdraws the application's last failure, and says if it commits rarely. */
+export async function reportWell({ context, roles }: Member, signal: AbortSignal): Promise<void> {
+  const { application, environment, incidents, commitIntervalMs } = context;
+  const isRestoring = () => [...roles].some(({ isStandby, running }) => !isStandby && running === undefined);
+  const edits = new Map([
+    [incidentKey(application, 'failure'), null],
+    [incidentKey(application, 'commitIntervalMs'), commitIntervalMs > REPORT_MS ? { commitIntervalMs } : null],
+  ]);
+  for (await pause(environment, REPORT_MS, signal); !signal.aborted; await pause(environment, REPORT_MS, signal))
+    if (!isRestoring() && (await incidents.write(edits, signal))) return;
 }

@@ -4,6 +4,7 @@ import type { Exchange } from '../merge/exchange.ts';
 import { PartitionInput } from '../merge/partition-input.ts';
 import { RepartitionInput } from '../merge/repartition-input.ts';
 import type { Cache } from '../state/store.ts';
+import type { PendingLosses } from '../task/losses.ts';
 import type { PartitionTime } from '../task/partition-time.ts';
 import type { SourceRecord } from '../topology/node.ts';
 import { partitionOf } from '../topology/partitioners.ts';
@@ -28,6 +29,7 @@ interface Owner {
   readonly exchange: Exchange;
   readonly cache: Cache;
   readonly id: TaskId;
+  readonly losses: PendingLosses;
   wake(): void;
 }
 
@@ -41,6 +43,7 @@ export class TaskInput implements InputStart {
   misplaced = 0;
   readonly #context: Context;
   readonly #id: TaskId;
+  readonly #losses: PendingLosses;
   readonly #checksKeys: boolean;
 
   constructor(owner: Owner, { index, topic, committed }: InputStart, time: PartitionTime) {
@@ -51,6 +54,7 @@ export class TaskInput implements InputStart {
     this.committed = committed;
     this.#context = owner.context;
     this.#id = owner.id;
+    this.#losses = owner.losses;
     this.#checksKeys = input.isKeyed && partitions > 1 && (partitioner !== 'unknown' || inputs.length > 1);
     this.source = this.#open(owner, input, time);
   }
@@ -104,6 +108,7 @@ export class TaskInput implements InputStart {
     const { application, log } = this.#context;
     const advice = 'These offsets were deleted before the application read them, so its results lack their records. Keep the topic longer.';
     this.lost += to - from;
+    this.#losses.add('lost', { step: 'source', topic: this.topic, partition: this.#id.partition, offset: to - 1 }, undefined, to - from);
     log.warn('streams.input-lost', { application, topic: this.topic, partition: this.#id.partition, from, to, count: to - from, advice });
   };
 }

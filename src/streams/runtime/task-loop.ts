@@ -70,10 +70,8 @@ export class TaskLoop {
     const task = new Task(id, { ...options, wake });
     this.task = task;
     this.#idleClock = new IdleClock(task, idleAfterMs);
-    this.inputs = starts.map(
-      (start) =>
-        new TaskInput({ context, exchange, cache: options.cache, id, wake }, start, task.partitionTimes[start.index] as PartitionTime),
-    );
+    const owner = { context, exchange, cache: options.cache, id, losses: task.losses, wake };
+    this.inputs = starts.map((start) => new TaskInput(owner, start, task.partitionTimes[start.index] as PartitionTime));
     const inputs = this.inputs.map(({ source }) => source);
     // Readers do not pass a task that may hold records, so it must keep up with the others even while it is idle.
     const followed = [...ends.keys()].map((topic) => timing.ofTopic(topic)).filter(({ isHeld }) => isHeld);
@@ -190,7 +188,7 @@ export class TaskLoop {
 
   #hasWork(): boolean {
     const hasMoved = this.#hasTaken || this.inputs.some(({ source, committed }) => source.offset > (committed ?? 0));
-    return hasMoved || this.task.pendingBytes > 0 || this.#progress.hasNews;
+    return hasMoved || this.task.pendingBytes > 0 || this.#progress.hasNews || !this.task.losses.isEmpty;
   }
 
   #beginCommit(): void {

@@ -46,6 +46,16 @@ function failureTextOf({ step, topic, partition, offset, key }: FailurePlace, ca
   return `The step '${step}' failed on a record of ${record}: ${sentenceOf(cause)}${key === undefined ? '' : ` Its key is '${key}'.`}`;
 }
 
+/** A record has stopped a SQL query. `code` is QUERY_FAILED. */
+export class QueryFailedError extends FlotillaError {
+  readonly place: FailurePlace;
+
+  constructor(message: string, place: FailurePlace, cause: unknown) {
+    super('QUERY_FAILED', message, { cause });
+    this.place = place;
+  }
+}
+
 /** A failure that stops a SQL query, as it does in ksqlDB, unless a dead letter keeps the record. */
 export class UnskippableError extends Error {
   constructor(what: string, cause: unknown) {
@@ -54,7 +64,7 @@ export class UnskippableError extends Error {
 
   at(place: FailurePlace): FlotillaError {
     const advice = 'A query with a DEAD_LETTER_TOPIC goes on without such a row.';
-    return new FlotillaError('QUERY_FAILED', `${failureTextOf(place, this)} ${advice}`, { cause: this.cause });
+    return new QueryFailedError(`${failureTextOf(place, this)} ${advice}`, place, this.cause);
   }
 }
 
@@ -87,6 +97,12 @@ export function stopsTask(error: unknown): boolean {
   if (error instanceof ReplayError) return true;
   if (error instanceof StepFailedError || error instanceof StateDiskError || error instanceof InvariantError) return true;
   return error instanceof FlotillaError && (error.code === 'STREAMS_INVALID_TOPOLOGY' || error.code === 'QUERY_FAILED');
+}
+
+/** Gives the place to a query's failure that has none yet. */
+export function withPlace(error: unknown, place: FailurePlace): unknown {
+  const lacksPlace = error instanceof FlotillaError && error.code === 'QUERY_FAILED' && !(error instanceof QueryFailedError);
+  return lacksPlace ? new QueryFailedError(error.message, place, error.cause) : error;
 }
 
 export function checkPolicy(given: unknown, option: string): Policy {

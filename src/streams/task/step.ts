@@ -190,7 +190,6 @@ export class TaskStep implements Step {
   }
 
   failed(error: unknown, item: Item): void {
-    if (stopsTask(error)) throw error;
     this.#owner.reject('onError', this.name, this.origin ?? item, error, item.key);
   }
 

@@ -7,6 +7,7 @@
 
 import { must } from '../../base/assert.ts';
 import { messageOf } from '../../base/errors.ts';
+import type { Losses } from '../../base/incidents.ts';
 import { Slabs } from '../../base/packed-records.ts';
 import type { ClientLogger } from '../../client/index.ts';
 import { type Cache, type Committed, Store, type StoreChange } from '../state/store.ts';
@@ -14,9 +15,10 @@ import type { Item } from '../topology/item.ts';
 import type { Calls, Node, Output, SourceRecord } from '../topology/node.ts';
 import type { TaskId } from '../topology/plan.ts';
 import type { Input, Subtopology } from '../topology/subtopology.ts';
+import { PendingLosses } from './losses.ts';
 import { Outputs } from './outputs.ts';
 import { PartitionTime } from './partition-time.ts';
-import { deadLetterOf, type FailurePlace, keyTextOf, type Policies, StepFailedError, stopsTask, UnskippableError } from './policy.ts';
+import { deadLetterOf, type FailurePlace, keyTextOf, type Policies, StepFailedError, stopsTask, UnskippableError, withPlace } from './policy.ts';
 import { RowOrder } from './row-order.ts';
 import { limitsOf, type StepOwner, type Surroundings, TaskStep } from './step.ts';
 import { TaskWatermarks, type Watermark } from './watermarks.ts';
@@ -45,6 +47,7 @@ export interface Work {
   readonly outputs: Outputs;
   /** For each store of the sub-topology, in order. */
   readonly changes: readonly (readonly StoreChange[])[];
+  readonly losses: Losses | undefined;
 }
 
 /** Each task that writes keeps one, and an instance may have a thousand tasks. */
@@ -57,6 +60,7 @@ export class Task implements StepOwner {
   readonly counts: TaskCounts = { records: 0, dropped: 0, late: 0, failed: 0 };
   /** The message for the first record that `counts.failed` counts. */
   firstFailure: string | undefined;
+  readonly losses = new PendingLosses();
   origin: SourceRecord | undefined;
   /** While this is true, call {@link drain} instead of {@link process}. */
   hasDueWork = true;
@@ -197,7 +201,8 @@ export class Task implements StepOwner {
   /** Once the changes are in the committed state, call {@link commitEnded}. @throws ReplayError; FlotillaError INVALID_RECORD */
   takeWork(): Work {
     for (const { guard } of this.#steps.values()) guard.settleAll();
-    const work = { outputs: this.#outputs, changes: this.#stores.map((store) => store.takeChanges()) };
+    const losses = this.losses.take(this.#options.environment.wallMs());
+    const work = { losses, outputs: this.#outputs, changes: this.#stores.map((store) => store.takeChanges()) };
     this.#outputs = new Outputs(this.#slabs, this.partition);
     return work;
   }
@@ -242,10 +247,13 @@ export class Task implements StepOwner {
     const { application, policies, environment, log } = this.#options;
     const policy = policies[option];
     const place = { ...this.#placeOf(step, 'offset' in record ? record : undefined), key: keyTextOf(key) };
+    if (stopsTask(error)) throw withPlace(error, place);
     if (policy === 'fail') throw new StepFailedError(place, option, error);
     if (policy === 'skip' && error instanceof UnskippableError) throw error.at(place);
     const count = ++this.counts[option === 'onLate' ? 'late' : 'failed'];
     if (option === 'onError') this.firstFailure ??= messageOf(error);
+    if (option === 'onLate') this.losses.add('late', place);
+    else this.losses.add(policy === 'skip' ? 'skipped' : 'dead', place, error);
     if (policy !== 'skip') {
       const failure = { ...place, application, record, error };
       this.send(deadLetterOf(policy.deadLetter, limitsOf(policy.deadLetter, this.#options), failure, Math.floor(environment.wallMs())));
@@ -277,13 +285,13 @@ export class Task implements StepOwner {
   #read({ node }: TaskStep, record: SourceRecord): Item | undefined {
     try {
       const item = node.source?.read(record, this.#stores.length > 0, this.partition);
-      if (item === undefined) this.counts.dropped++;
-      return item;
+      if (item !== undefined) return item;
+      this.counts.dropped++;
+      this.losses.add('keyless', this.#placeOf('source', record));
     } catch (error) {
-      if (stopsTask(error)) throw error;
       this.reject('onError', 'source', record, error, record.key);
-      return undefined;
     }
+    return undefined;
   }
 }
 

@@ -4,7 +4,7 @@ import { silentLogger } from '../../../src/base/environment.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { WORKERS_GROUP } from '../../../src/base/internal-topics.ts';
 import type { Client } from '../../../src/client/index.ts';
-import { CATALOG_TOPIC } from '../../../src/sql/catalog/names.ts';
+import { CATALOG_TOPIC } from '../../../src/base/sql-state.ts';
 import { MAX_CATALOG_BYTES, MAX_ENTRY_BYTES } from '../../../src/sql/cluster/catalog-log.ts';
 import { hasQueries, untilQueries } from '../../../src/sql/cluster/presence.ts';
 import { callOf, sleep, withWorkers } from './workers.ts';

@@ -1,0 +1,35 @@
+/** The findings that queries and streams applications share, because a query runs as an application. */
+import type { ComponentFinding } from '../../base/flows.ts';
+import { many } from '../../base/format-value.ts';
+import { type IncidentEntry, LOSS_KINDS, type LossKind, sumOfLosses, WAIT_REPORT_MS } from '../../base/incidents.ts';
+
+export type Advice = Readonly<Record<LossKind | 'wait', Pick<ComponentFinding, 'kind' | 'remedy'>>>;
+
+export const STALLED_AFTER_MS = 20_000;
+/** An older wait comes from an instance that has died. */
+const WAIT_VALID_MS = 3 * WAIT_REPORT_MS;
+
+const SUMMARIES: Readonly<Record<LossKind, (count: number) => string>> = {
+  skipped: (count) => `skipped ${many(count, 'bad record')}`,
+  dead: (count) => `wrote ${many(count, 'dead letter')}`,
+  late: (count) => `left out ${many(count, 'late record')}`,
+  lost: (count) => `lost up to ${many(count, 'unread record')}`,
+  keyless: (count) => `skipped ${many(count, 'record')} without a key`,
+};
+
+export function lossFindings(entries: readonly IncidentEntry[], advice: Advice, series: string): ComponentFinding[] {
+  const sums = sumOfLosses(entries.map(({ losses }) => losses));
+  return LOSS_KINDS.flatMap((kind): ComponentFinding[] => {
+    const loss = sums[kind];
+    return loss === undefined ? [] : [{ ...advice[kind], ...loss, severity: 'degraded', summary: SUMMARIES[kind](loss.count), series }];
+  });
+}
+
+export function waitFindings(entries: readonly IncidentEntry[], advice: Advice, nowMs: number): ComponentFinding[] {
+  const waits = entries.flatMap(({ wait }) => (wait !== undefined && nowMs - wait.atMs < WAIT_VALID_MS ? wait : []));
+  const worst = waits.find(({ isStuck }) => isStuck) ?? waits[0];
+  if (worst === undefined) return [];
+  const { isStuck, ...incident } = worst;
+  const summary = `holds records back in ${many(waits.length, 'task')}`;
+  return [{ ...advice.wait, ...incident, severity: isStuck ? 'degraded' : 'notice', count: waits.length, summary }];
+}

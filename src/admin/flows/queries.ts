@@ -1,0 +1,202 @@
+/** SQL's persistent queries. It reads three topics that all queries share, so the number of its calls does not grow with theirs. */
+import { concurrently } from '../../base/concurrently.ts';
+import type { Collector, Component, ComponentFinding } from '../../base/flows.ts';
+import { many, shellArgument } from '../../base/format-value.ts';
+import { byApplication, type IncidentEntry, parseIncidentEntry } from '../../base/incidents.ts';
+import { WORKERS_GROUP } from '../../base/internal-topics.ts';
+import {
+  CATALOG_TOPIC,
+  currentErrors,
+  FAILURES_TOPIC,
+  INCIDENTS_TOPIC,
+  type QueryError,
+  type QueryFailure,
+  safeCauseOf,
+} from '../../base/sql-state.ts';
+import { streamsNames } from '../../base/streams-state.ts';
+import type { OwnerCheck } from '../../client/index.ts';
+import type { Access } from '../compacted-log.ts';
+import { LatestValues } from '../latest-values.ts';
+import { type Caller, callerKey, Rights } from '../rights.ts';
+import { type Advice, lossFindings, STALLED_AFTER_MS, waitFindings } from './incidents.ts';
+
+/** The parts of `sql/plan/steps.ts` that name topics. */
+interface Step {
+  readonly source?: { readonly topic: string };
+  readonly input?: Step;
+  readonly left?: Step;
+  readonly right?: Step;
+}
+
+interface Query extends Pick<Component, 'reads' | 'writes'> {
+  readonly id: string;
+  readonly application: string;
+  readonly revision: number;
+  readonly owner: Caller;
+  readonly isPaused: boolean;
+}
+
+interface Facts {
+  readonly errors: readonly QueryError[];
+  readonly incidents: readonly IncidentEntry[];
+  readonly missingTopics: readonly string[];
+  readonly ownerState: OwnerCheck['state'] | undefined;
+  readonly hasWorker: boolean;
+  readonly nowMs: number;
+}
+
+const OWNERS_AT_ONCE = 16;
+const ADVICE: Advice = {
+  skipped: {
+    kind: 'query-skipped',
+    remedy: 'Such rows are missing, or have NULL where an expression failed. Mend the producer or the query. DEAD_LETTER_TOPIC keeps them.',
+  },
+  dead: { kind: 'query-dead-letters', remedy: 'Read its DEAD_LETTER_TOPIC, mend the records, and send them again.' },
+  late: { kind: 'query-late', remedy: "Check the producer's clock and delay, or create the query with a longer GRACE PERIOD." },
+  lost: { kind: 'query-overtaken', remedy: "Raise the topic's retention, and send the records again if their source has them." },
+  keyless: { kind: 'query-keyless', remedy: 'Let the producer set keys, or declare the topic as a stream.' },
+  wait: {
+    kind: 'query-waiting',
+    remedy: "EXPLAIN with the query's id shows what each task waits for. Look there for a backlog, old timestamps or an open transaction.",
+  },
+};
+
+export class QueryCollector implements Collector {
+  readonly #access: Access;
+  readonly #queries: LatestValues<Query>;
+  readonly #failures: LatestValues<QueryFailure>;
+  readonly #incidents: LatestValues<IncidentEntry>;
+
+  constructor(access: Access) {
+    const { client } = access;
+    this.#access = access;
+    this.#queries = new LatestValues(client, parseQuery);
+    this.#failures = new LatestValues(client, (json) => (Object(json).version === 1 ? (json as QueryFailure) : undefined));
+    this.#incidents = new LatestValues(client, parseIncidentEntry);
+  }
+
+  async collect(signal: AbortSignal): Promise<Component[]> {
+    const { client, environment } = this.#access;
+    const own = await client.admin.listTopics({ names: [CATALOG_TOPIC, FAILURES_TOPIC, INCIDENTS_TOPIC], signal });
+    const topicOf = (name: string) => own.find((topic) => topic.name === name);
+    const queries = [...(await this.#queries.read(topicOf(CATALOG_TOPIC), signal)).values()];
+    if (queries.length === 0) return [];
+    const [failures, incidents, topics, groups, owners] = await Promise.all([
+      this.#failures.read(topicOf(FAILURES_TOPIC), signal).then(byApplication),
+      this.#incidents.read(topicOf(INCIDENTS_TOPIC), signal).then(byApplication),
+      client.admin.listTopics({ names: [...new Set(queries.flatMap(({ reads, writes }) => [...reads, ...writes]))], signal }),
+      client.admin.groups.list({ signal }),
+      this.#ownerStates(queries, signal),
+    ]);
+    const existing = new Set(topics.map(({ name }) => name));
+    const live = new Set(groups.flatMap(({ group, members }) => (members > 0 ? group : [])));
+    const nowMs = environment.wallMs();
+    return queries.map((query) => {
+      const { application, revision, reads, writes, owner } = query;
+      return componentOf(query, {
+        errors: currentErrors(failures.get(application) ?? [], revision, nowMs),
+        incidents: incidents.get(application) ?? [],
+        missingTopics: [...reads, ...writes].filter((topic) => !existing.has(topic)),
+        ownerState: owners.get(callerKey(owner)),
+        hasWorker: live.has(WORKERS_GROUP) || live.has(streamsNames.instances(application)),
+        nowMs,
+      });
+    });
+  }
+
+  async #ownerStates(queries: readonly Query[], signal: AbortSignal): Promise<Map<string, OwnerCheck['state']>> {
+    const states = new Map<string, OwnerCheck['state']>();
+    const owners = new Map(queries.map(({ owner }) => [callerKey(owner), owner]));
+    await concurrently([...owners], OWNERS_AT_ONCE, async ([key, owner]) => {
+      states.set(key, await new Rights(this.#access, owner).ownerState(signal));
+    });
+    return states;
+  }
+}
+
+function parseQuery(json: unknown): Query | undefined {
+  const { version, query } = Object(json);
+  if (version !== 1 || query === undefined) return undefined;
+  const { id, application, revision, owner, isPaused, plan } = query;
+  const writes = [plan.sink?.topic ?? [], plan.deadLetterTopic ?? []].flat();
+  return { id, application, revision, owner, isPaused, reads: [...new Set(topicsOf(plan.root))], writes };
+}
+
+function topicsOf(step: Step | undefined): string[] {
+  if (step === undefined) return [];
+  return step.source === undefined ? [step.input, step.left, step.right].flatMap(topicsOf) : [step.source.topic];
+}
+
+function componentOf(query: Query, facts: Facts): Component {
+  const { id, application, reads, writes, isPaused } = query;
+  const { incidents, ownerState, hasWorker, nowMs } = facts;
+  const failure = isPaused || ownerState === 'removed' ? undefined : failureOf(facts);
+  const hasFailed = failure !== undefined || ownerState === 'removed';
+  const state = isPaused ? 'paused' : hasFailed ? 'failed' : hasWorker ? 'running' : 'stopped';
+  const findings = [
+    ownerFindingOf(query, ownerState) ?? [],
+    failure ?? [],
+    state === 'stopped' ? NO_WORKER : [],
+    state === 'running' ? waitFindings(incidents, ADVICE, nowMs) : [],
+    lossFindings(incidents, ADVICE, application),
+  ].flat();
+  const groups = [application, streamsNames.instances(application)];
+  return { type: 'query', name: id, state, reads, writes, groups, stalledAfterMs: STALLED_AFTER_MS, findings };
+}
+
+const NO_WORKER: ComponentFinding = {
+  kind: 'query-no-worker',
+  severity: 'degraded',
+  count: 1,
+  summary: 'has no worker',
+  cause: 'No worker is alive.',
+  remedy: 'Start one with `flotilla worker`.',
+};
+
+function failureOf({ errors, missingTopics }: Facts): ComponentFinding | undefined {
+  const failed = { kind: 'query-failed', severity: 'degraded' } as const;
+  if (missingTopics.length > 0) {
+    return {
+      ...failed,
+      count: missingTopics.length,
+      summary: `lacks ${many(missingTopics.length, 'topic')}`,
+      cause: `The topic ${missingTopics[0]} does not exist.`,
+      remedy: 'Create the topic again, or TERMINATE the query.',
+    };
+  }
+  const [last] = errors;
+  if (last === undefined) return undefined;
+  return {
+    ...failed,
+    count: errors.length,
+    summary: `has failed on ${many(errors.length, 'worker')}`,
+    cause: safeCauseOf(last),
+    detail: last.message,
+    place: last.place,
+    atMs: last.atMs,
+    remedy: 'It goes on by itself once the cause is gone. If that is in its statement, use CREATE OR REPLACE or TERMINATE.',
+  };
+}
+
+function ownerFindingOf({ id, owner: { principal } }: Query, state: Facts['ownerState']): ComponentFinding | undefined {
+  const handOver = `Give it a new owner with \`flotilla sql set-owner ${shellArgument(id)} USER\``;
+  if (state === 'removed') {
+    return {
+      kind: 'query-owner-removed',
+      severity: 'degraded',
+      count: 1,
+      summary: 'has lost its owner',
+      cause: `Its owner ${principal} was removed, so it has stopped.`,
+      remedy: `${handOver}, or TERMINATE it.`,
+    };
+  }
+  if (state !== 'unknown') return undefined;
+  return {
+    kind: 'query-owner-unknown',
+    severity: 'notice',
+    count: 1,
+    summary: 'has an unknown owner',
+    cause: `Nobody can log in as its owner ${principal}.`,
+    remedy: `${handOver}, or stop it with \`flotilla user revoke ${shellArgument(principal.replace(/^User:/, ''))}\`.`,
+  };
+}

@@ -1,0 +1,166 @@
+/** Streams applications. They write their own topics, so all that is read here is checked and bounded. */
+import { concurrently } from '../../base/concurrently.ts';
+import type { Collector, Component, ComponentFinding, Position } from '../../base/flows.ts';
+import { many, shellArgument } from '../../base/format-value.ts';
+import { isTopicName } from '../../base/group-name.ts';
+import { type Incident, type IncidentEntry, parseIncidentEntry } from '../../base/incidents.ts';
+import { isWorkersOwn } from '../../base/internal-topics.ts';
+import { MANIFEST_KEY, type Manifest, streamsNames } from '../../base/streams-state.ts';
+import type { GroupOffset, TopicInfo } from '../../client/index.ts';
+import type { Access } from '../compacted-log.ts';
+import { LatestValues } from '../latest-values.ts';
+import { offsetsAt } from '../offsets-at.ts';
+import { applicationsIn, unless } from '../streams.ts';
+import { type Advice, lossFindings, STALLED_AFTER_MS, waitFindings } from './incidents.ts';
+
+interface Topology extends Pick<Component, 'reads' | 'writes'> {
+  /** The topics for which it commits offsets. */
+  readonly inputs: readonly string[];
+}
+
+interface Logs {
+  readonly topology: LatestValues<Topology>;
+  readonly incidents: LatestValues<IncidentEntry>;
+}
+
+interface Cluster {
+  readonly topics: ReadonlyMap<string, TopicInfo>;
+  /** The groups that have members. */
+  readonly live: ReadonlySet<string>;
+  readonly signal: AbortSignal;
+}
+
+const AT_ONCE = 16;
+const LIMITS = { keys: 2_000, bytes: 4 << 20 };
+const MAX_TOPICS = 200;
+/** An application may be without an instance for this long while it restarts. A failure shows at least as long. */
+const RESTART_MS = 10_000;
+const ADVICE: Advice = {
+  skipped: { kind: 'streams-skipped', remedy: 'Mend the producer or the step. To keep such records, set onError to { deadLetter: TOPIC }.' },
+  dead: { kind: 'streams-dead-letters', remedy: 'Read its dead letters, mend the records, and send them again.' },
+  late: { kind: 'streams-late', remedy: "Check the producer's clock and delay, or raise the grace. onLate can keep such records." },
+  lost: { kind: 'streams-overtaken', remedy: "Raise the topic's retention, and send the records again if their source has them." },
+  keyless: { kind: 'streams-keyless', remedy: 'Let the producer set keys, or read the topic as a stream.' },
+  wait: {
+    kind: 'streams-waiting',
+    remedy: '`flotilla streams describe` shows what each task waits for. Look there for a backlog, old timestamps or an open transaction.',
+  },
+};
+
+export class StreamsCollector implements Collector {
+  readonly #access: Access;
+  #logs = new Map<string, Logs>();
+
+  constructor(access: Access) {
+    this.#access = access;
+  }
+
+  async collect(signal: AbortSignal): Promise<Component[]> {
+    const { client } = this.#access;
+    const topics = await client.admin.listTopics({ signal });
+    const names = applicationsIn(topics).filter((name) => name !== '' && !isWorkersOwn(name));
+    const newLogs = () => ({
+      topology: new LatestValues(client, parseTopology, LIMITS),
+      incidents: new LatestValues(client, parseIncidentEntry, LIMITS),
+    });
+    this.#logs = new Map(names.map((name) => [name, this.#logs.get(name) ?? newLogs()]));
+    if (names.length === 0) return [];
+    const groups = await client.admin.groups.list({ signal });
+    const live = new Set(groups.flatMap(({ group, members }) => (members > 0 ? group : [])));
+    const cluster = { topics: new Map(topics.map((topic) => [topic.name, topic])), live, signal };
+    const found = new Map<string, Component | undefined>();
+    await concurrently([...this.#logs], AT_ONCE, async ([name, logs]) => {
+      // An application's group has no members. So a topic's name cannot claim the group of a running consumer.
+      if (!live.has(name)) found.set(name, await this.#look(name, logs, cluster).catch(unless('UNKNOWN_TOPIC_OR_PARTITION', undefined)));
+    });
+    return names.flatMap((name) => found.get(name) ?? []);
+  }
+
+  async #look(name: string, logs: Logs, cluster: Cluster): Promise<Component | undefined> {
+    const { topics, live, signal } = cluster;
+    const topology = (await logs.topology.read(topics.get(streamsNames.topology(name)), signal)).get(MANIFEST_KEY);
+    if (topology === undefined) return undefined;
+    const incidentsTopic = topics.get(streamsNames.incidents(name));
+    const entries = [...(await logs.incidents.read(incidentsTopic, signal)).values()];
+    const nowMs = this.#access.environment.wallMs();
+    const isRunning = live.has(streamsNames.instances(name));
+    const [lastFailure] = entries.flatMap(({ failure }) => failure ?? []);
+    const offsets = isRunning ? [] : await this.#offsetsOf(name, signal);
+    const isCurrent = (failure: Incident) => (isRunning ? nowMs - failure.atMs < RESTART_MS : !hasGoneOn(failure, offsets));
+    const failure = lastFailure !== undefined && isCurrent(lastFailure) ? lastFailure : undefined;
+    const isDown = !isRunning && failure === undefined && offsets.every(({ committedAt }) => nowMs - committedAt >= RESTART_MS);
+    const findings = [
+      failure === undefined ? [] : failedFinding(failure),
+      isDown ? stoppedFindings(name, await this.#unread(topology, offsets, cluster)) : [],
+      isRunning ? waitFindings(entries, ADVICE, nowMs) : [],
+      lossFindings(entries, ADVICE, incidentsTopic?.topicId ?? ''),
+    ].flat();
+    return {
+      type: 'streams',
+      name,
+      state: isRunning ? 'running' : failure === undefined ? 'stopped' : 'failed',
+      reads: topology.reads,
+      writes: [...new Set([...topology.writes, ...entries.flatMap(({ deadLetterTopics = [] }) => deadLetterTopics)])].slice(0, MAX_TOPICS),
+      groups: [name, streamsNames.instances(name)],
+      stalledAfterMs: Math.max(STALLED_AFTER_MS, ...entries.map(({ commitIntervalMs = 0 }) => 3 * commitIntervalMs)),
+      findings,
+    };
+  }
+
+  async #offsetsOf(name: string, signal: AbortSignal): Promise<readonly GroupOffset[]> {
+    return this.#access.client.admin.groups.describe(name, { signal }).then(({ offsets }) => offsets, unless('GROUP_ID_NOT_FOUND', []));
+  }
+
+  /** A manifest can name any topic. So this looks only at those with a commit, which takes the right to read them. */
+  async #unread({ inputs }: Topology, offsets: readonly GroupOffset[], { topics, signal }: Cluster): Promise<Position[]> {
+    const { admin } = this.#access.client;
+    const committed = new Map(offsets.map(({ topic, partition, offset }) => [`${topic}/${partition}`, offset]));
+    const places = inputs
+      .filter((topic) => offsets.some((each) => each.topic === topic))
+      .flatMap((topic) => topics.get(topic)?.partitions.map(({ partition }) => ({ topic, partition })) ?? []);
+    if (places.length === 0) return [];
+    const ends = await offsetsAt(admin, places, 'end', { signal, isolation: 'read_committed' });
+    return places
+      .map(({ topic, partition }) => ({ topic, partition, offset: committed.get(`${topic}/${partition}`) ?? 0 }))
+      .filter(({ offset }, at) => offset < (ends[at] ?? 0));
+  }
+}
+
+/** It throws on a manifest of the wrong shape. */
+function parseTopology(json: unknown, key: string): Topology | undefined {
+  if (key !== MANIFEST_KEY) return undefined;
+  const { steps, pieces, repartitions } = json as Manifest;
+  const isUsers = (topic: unknown): topic is string => typeof topic === 'string' && isTopicName(topic) && !Object.hasOwn(repartitions, topic);
+  const usersOf = (topics: readonly unknown[]) => [...new Set(topics.filter(isUsers))].slice(0, MAX_TOPICS);
+  return {
+    reads: usersOf(steps.filter(({ kind }) => kind !== 'to').map(({ topic }) => topic)),
+    writes: usersOf(steps.filter(({ kind }) => kind === 'to').map(({ topic }) => topic)),
+    inputs: usersOf(pieces.flatMap(({ inputs }) => inputs)),
+  };
+}
+
+/** Whether the application has worked since, so that the failure is not why it has no instance now. */
+function hasGoneOn({ atMs, place }: Incident, offsets: readonly GroupOffset[]): boolean {
+  if (place === undefined) return offsets.some(({ committedAt }) => committedAt > atMs + RESTART_MS);
+  return offsets.some(
+    ({ topic, partition, offset, committedAt }) =>
+      topic === place.topic && partition === place.partition && offset > place.offset && committedAt > atMs,
+  );
+}
+
+function failedFinding(failure: Incident): ComponentFinding {
+  const remedy = `Fix the cause, and start it again.${failure.place === undefined ? '' : ' onError and onLate can pass over such records.'}`;
+  return { ...failure, kind: 'streams-failed', severity: 'degraded', count: 1, summary: 'has failed', remedy };
+}
+
+function stoppedFindings(name: string, unread: readonly Position[]): ComponentFinding[] {
+  return unread.slice(0, 1).map((place) => ({
+    kind: 'streams-stopped',
+    severity: 'degraded',
+    count: unread.length,
+    summary: `has no instance, and records wait in ${many(unread.length, 'partition')}`,
+    cause: 'Its instances were stopped, have crashed, or cannot reach the cluster.',
+    place,
+    remedy: `Start an instance. If nobody needs the application, delete its state with \`flotilla streams reset ${shellArgument(name)}\`.`,
+  }));
+}

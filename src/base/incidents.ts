@@ -1,0 +1,109 @@
+/**
+ * What has gone wrong in streams applications, in a compacted topic that the first record creates. Each application has its own, and all
+ * SQL queries share one. Values are JSON with `version: 1` and the field that the key names. Add fields, and never change one.
+ *
+ *   APPLICATION/losses/TASK        the task's totals, written in the transaction of the work that they count
+ *   APPLICATION/wait/TASK          written again while it lasts, and deleted afterwards
+ *   APPLICATION/failure            why an instance stopped, until one runs well again
+ *   APPLICATION/commitIntervalMs   only if it is so long that the application would look stalled
+ */
+import type { Position } from './flows.ts';
+import { isTopicName } from './group-name.ts';
+
+/** `lost` records were deleted before the task read them. `keyless` ones are records of a table that have no key. */
+export const LOSS_KINDS = ['skipped', 'dead', 'late', 'lost', 'keyless'] as const;
+export type LossKind = (typeof LOSS_KINDS)[number];
+
+export interface Incident {
+  readonly atMs: number;
+  /** It holds nothing of a record. */
+  readonly cause: string;
+  /** It may quote a record. */
+  readonly detail?: string | undefined;
+  readonly place?: Position | undefined;
+}
+
+/** A count, with the last incident that it counts. */
+export interface Loss extends Incident {
+  readonly count: number;
+}
+
+export type Losses = { readonly [Kind in LossKind]?: Loss | undefined };
+
+/** A task leaves records waiting on purpose. */
+export interface Wait extends Incident {
+  /** True if it has done nothing else for a long time either. */
+  readonly isStuck: boolean;
+}
+
+export interface IncidentEntry {
+  readonly losses?: Losses | undefined;
+  /** Beside `losses`: where the application writes its dead letters. */
+  readonly deadLetterTopics?: readonly string[] | undefined;
+  readonly wait?: Wait | undefined;
+  readonly failure?: Incident | undefined;
+  readonly commitIntervalMs?: number | undefined;
+}
+
+export const MAX_INCIDENT_CHARS = 1_000;
+/** A wait is written this often. */
+export const WAIT_REPORT_MS = 5_000;
+
+export function incidentKey(application: string, field: keyof IncidentEntry, task?: string): string {
+  return `${application}/${field}${task === undefined ? '' : `/${task}`}`;
+}
+
+export function incidentText(entry: IncidentEntry): string {
+  return JSON.stringify({ version: 1, ...entry });
+}
+
+/** Groups the values of keys that begin with `APPLICATION/`. */
+export function byApplication<Entry>(entries: ReadonlyMap<string, Entry>): Map<string, Entry[]> {
+  const groups = Map.groupBy(entries, ([key]) => key.slice(0, key.indexOf('/')));
+  return new Map(Array.from(groups, ([application, own]) => [application, own.map(([, entry]) => entry)]));
+}
+
+/** Adds the counts of each kind up, and keeps its newest incident. */
+export function sumOfLosses(all: readonly (Losses | undefined)[]): Losses {
+  const sums: Partial<Record<LossKind, Loss>> = {};
+  for (const kind of LOSS_KINDS) {
+    for (const loss of all.flatMap((losses) => losses?.[kind] ?? [])) {
+      const sum = sums[kind];
+      sums[kind] = sum === undefined ? loss : { ...(loss.atMs >= sum.atMs ? loss : sum), count: sum.count + loss.count };
+    }
+  }
+  return sums;
+}
+
+/** Keeps only what has the right shape, because an application can write anything. */
+export function parseIncidentEntry(json: unknown): IncidentEntry | undefined {
+  const { version, losses, deadLetterTopics, wait, failure, commitIntervalMs } = Object(json);
+  if (version !== 1) return undefined;
+  const waiting = parseIncident(wait);
+  return {
+    losses: Object.fromEntries(LOSS_KINDS.map((kind) => [kind, parseLoss(losses?.[kind])])),
+    deadLetterTopics: Array.isArray(deadLetterTopics) ? deadLetterTopics.slice(0, 2).filter(isText).filter(isTopicName) : undefined,
+    wait: waiting && { ...waiting, isStuck: wait.isStuck === true },
+    failure: parseIncident(failure),
+    commitIntervalMs: isCount(commitIntervalMs) ? commitIntervalMs : undefined,
+  };
+}
+
+/** The highest time that a Date takes. */
+const MAX_COUNT = 8.64e15;
+const isCount = (value: unknown): value is number => Number.isInteger(value) && Number(value) >= 0 && Number(value) <= MAX_COUNT;
+const isText = (value: unknown): value is string => typeof value === 'string' && value.length <= MAX_INCIDENT_CHARS;
+
+function parseLoss(json: unknown): Loss | undefined {
+  const incident = parseIncident(json);
+  const { count } = Object(json);
+  return incident !== undefined && isCount(count) ? { ...incident, count } : undefined;
+}
+
+function parseIncident(json: unknown): Incident | undefined {
+  const { atMs, cause, detail, place } = Object(json);
+  if (!isCount(atMs) || !isText(cause)) return undefined;
+  const { topic, partition, offset } = Object(place);
+  const isPlace = isText(topic) && isCount(partition) && isCount(offset);
+  return { atMs, cause, detail: isText(detail) ? detail : undefined, place: isPlace ? { topic, partition, offset } : undefined };
+}

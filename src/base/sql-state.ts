@@ -1,0 +1,44 @@
+/** What health reads of SQL's topics, without loading SQL. These names are part of the stored format. */
+import type { Position } from './flows.ts';
+
+/** See `sql/catalog/catalog.ts` for its records. */
+export const CATALOG_TOPIC = '__flotilla_sql_catalog';
+/** Says on which workers persistent queries have failed. A key is `APPLICATION/WORKER`, and its value is a {@link QueryFailure}. */
+export const FAILURES_TOPIC = '__flotilla_sql_failures';
+/** See `incidents.ts` for its records. */
+export const INCIDENTS_TOPIC = '__flotilla_sql_incidents';
+
+export interface QueryError {
+  readonly worker: string;
+  readonly atMs: number;
+  /** It may quote a record. */
+  readonly message: string;
+  /** It holds nothing of a record. Older releases write neither this nor the place. */
+  readonly cause?: string | undefined;
+  readonly place?: Position | undefined;
+}
+
+export interface QueryFailure {
+  readonly version: 1;
+  readonly application: string;
+  readonly revision: number;
+  /** False once the query runs well again, or has stopped on this worker. */
+  readonly isFailing: boolean;
+  /** The newest first. There is at least one. */
+  readonly errors: readonly QueryError[];
+}
+
+/** Every release tries a failing query at least every 30 s. So a failure that is this old comes from a worker that has died. */
+const STALE_MS = 90_000;
+
+/** Returns the last error of each worker on which this revision of a query is failing now, the newest first. */
+export function currentErrors(failures: readonly QueryFailure[], revision: number, nowMs: number): QueryError[] {
+  return failures
+    .flatMap((failure) => (failure.isFailing && failure.revision === revision ? (failure.errors[0] ?? []) : []))
+    .filter(({ atMs }) => nowMs - atMs < STALE_MS)
+    .sort((a, b) => b.atMs - a.atMs);
+}
+
+export function safeCauseOf({ cause = 'It has stopped with an error.' }: QueryError): string {
+  return cause;
+}

@@ -1,0 +1,93 @@
+/** Reads and writes the topic of `base/incidents.ts`. An application without incidents never creates it. */
+import { LatestValues } from '../../admin/latest-values.ts';
+import { abortError } from '../../base/abort.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { type IncidentEntry, incidentText, type Losses, parseIncidentEntry } from '../../base/incidents.ts';
+import { pause } from '../../base/pause.ts';
+import type { Client, TopicInfo } from '../../client/index.ts';
+
+/** Only closed segments are compacted, and health reads the whole topic at its first call. */
+const CONFIGS = { 'cleanup.policy': 'compact', 'segment.bytes': String(1 << 20) };
+const CALL_MS = 5_000;
+const POLL_MS = 100;
+const ASK_AGAIN_MS = 60_000;
+
+export class IncidentLog {
+  readonly topic: string;
+  readonly #client: Client;
+  readonly #replicas: number | undefined;
+  readonly #entries: LatestValues<IncidentEntry>;
+  #refusedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(client: Client, topic: string, replicas?: number) {
+    this.topic = topic;
+    this.#client = client;
+    this.#replicas = replicas;
+    this.#entries = new LatestValues(client, parseIncidentEntry);
+  }
+
+  /**
+   * Returns what the earlier owners of a task have committed, so call it after the claim. Returns undefined if the topic cannot be used,
+   * as with rights that name each topic. The application must then go on without it.
+   */
+  async lossesOf(key: string, signal: AbortSignal): Promise<Losses | undefined> {
+    const { environment } = this.#client.platform;
+    if (environment.monotonicMs() < this.#refusedAtMs + ASK_AGAIN_MS) return undefined;
+    try {
+      const topic = await this.#open(signal);
+      // A refused write must not happen in the task's transaction. This one also marks how far to read.
+      const end = await this.#send(new Map([['probe', null]]), signal);
+      for (;;) {
+        const entries = await this.#entries.read(topic, signal);
+        if (this.#entries.position >= end) return entries.get(key)?.losses ?? {};
+        await pause(environment, POLL_MS, signal, abortError);
+      }
+    } catch (error) {
+      if (signal.aborted || !(error instanceof FlotillaError) || error.retriable || error.code === 'CLOSED') throw error;
+      this.#warn(error);
+      return undefined;
+    }
+  }
+
+  /** Null deletes a key. Resolves with whether the edits are stored, and never rejects. */
+  async write(edits: ReadonlyMap<string, IncidentEntry | null>, signal?: AbortSignal): Promise<boolean> {
+    if (edits.size === 0) return true;
+    try {
+      const topic = await ([...edits.values()].some(Boolean) ? this.#open(signal) : this.#find(signal));
+      if (topic !== undefined) await this.#send(edits, signal);
+      return true;
+    } catch (error) {
+      if (!signal?.aborted && !(error instanceof FlotillaError && (error.retriable || error.code === 'CLOSED'))) this.#warn(error);
+      return false;
+    }
+  }
+
+  async #find(signal: AbortSignal | undefined): Promise<TopicInfo | undefined> {
+    const [topic] = await this.#client.admin.listTopics({ names: [this.topic], signal, timeoutMs: CALL_MS });
+    return topic;
+  }
+
+  async #open(signal: AbortSignal | undefined): Promise<TopicInfo> {
+    const spec = { name: this.topic, partitions: 1, replicas: this.#replicas, configs: CONFIGS, ifNotExists: true };
+    return (await this.#find(signal)) ?? this.#client.admin.createTopic(spec, { signal, timeoutMs: CALL_MS });
+  }
+
+  /** Returns the offset after the last record. */
+  async #send(edits: ReadonlyMap<string, IncidentEntry | null>, signal: AbortSignal | undefined): Promise<number> {
+    const producer = this.#client.producer({ deliveryTimeoutMs: CALL_MS });
+    try {
+      const records = Array.from(edits, ([key, entry]) => ({ key, value: entry && incidentText(entry), partition: 0 }));
+      const written = await Promise.all(records.map((record) => producer.send(this.topic, record, { signal })));
+      return (written.at(-1)?.offset ?? -1) + 1;
+    } finally {
+      await producer.close({ deadlineMs: 0 }).catch(() => {});
+    }
+  }
+
+  #warn(error: unknown): void {
+    const { environment, log } = this.#client.platform;
+    if (environment.monotonicMs() < this.#refusedAtMs + ASK_AGAIN_MS) return;
+    this.#refusedAtMs = environment.monotonicMs();
+    log.warn('streams.incidents-unwritten', { topic: this.topic, error });
+  }
+}

@@ -1,0 +1,51 @@
+/** Tells health why a task's offsets stand still, if that is on purpose. Health takes any other standstill for a stall. */
+import { type IncidentEntry, incidentKey, WAIT_REPORT_MS, type Wait } from '../../base/incidents.ts';
+import { pause } from '../../base/pause.ts';
+import type { Member } from './member.ts';
+import type { Role } from './roles.ts';
+
+const WAITING_MS = 10_000;
+const STUCK_MS = 60_000;
+
+/** Returns for how long something has had this value. */
+type AgeOf = (subject: object, value: number | undefined) => number;
+
+/** Runs until the signal fires. */
+export async function reportWaits(member: Member, signal: AbortSignal): Promise<void> {
+  const { application, environment, incidents } = member.context;
+  const seen = new WeakMap<object, { readonly value: number | undefined; readonly atMs: number }>();
+  const ageOf: AgeOf = (subject, value) => {
+    const [last, atMs] = [seen.get(subject), environment.monotonicMs()];
+    if (last !== undefined && value !== undefined && last.value === value) return atMs - last.atMs;
+    seen.set(subject, { value, atMs });
+    return 0;
+  };
+  let reported: string[] = [];
+  for (await pause(environment, WAIT_REPORT_MS, signal); !signal.aborted; await pause(environment, WAIT_REPORT_MS, signal)) {
+    const atMs = Math.floor(environment.wallMs());
+    const waits = [...member.roles].flatMap((role): [string, IncidentEntry][] => {
+      const wait = role.isStandby ? undefined : waitOf(role, ageOf);
+      return wait === undefined ? [] : [[incidentKey(application, 'wait', role.id.name), { wait: { ...wait, atMs } }]];
+    });
+    await incidents.write(new Map<string, IncidentEntry | null>([...reported.map((key) => [key, null] as const), ...waits]), signal);
+    reported = waits.map(([key]) => key);
+  }
+}
+
+function waitOf(role: Role, ageOf: AgeOf): Omit<Wait, 'atMs'> | undefined {
+  const { id, running, progress } = role;
+  if (running === undefined) {
+    const restored = progress.reduce((sum, { from, offset }) => sum + offset - from, 0);
+    const isStuck = ageOf(progress, restored) >= STUCK_MS;
+    return ageOf(role, 0) > 0 && restored > 0 ? { cause: 'A task is restoring its state.', isStuck } : undefined;
+  }
+  const { task, inputs, waitingFor } = running.loop;
+  const [held] = inputs.filter(({ source }) => ageOf(source, source.lag ? source.offset : undefined) >= WAITING_MS);
+  const idleMs = ageOf(task, inputs.some(({ source }) => source.lag) ? task.counts.records : undefined);
+  if (held === undefined || task.isBlocked || (waitingFor === undefined && idleMs > 0)) return undefined;
+  return {
+    cause: `Records go in the order of event time, and ${waitingFor ?? 'another input'} holds the watermark back.`,
+    place: { topic: held.topic, partition: id.partition, offset: held.source.offset },
+    isStuck: idleMs >= STUCK_MS,
+  };
+}

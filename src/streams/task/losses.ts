@@ -1,0 +1,74 @@
+/** Describes the records that a task has not processed, and the error that has stopped it. */
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import type { Position } from '../../base/flows.ts';
+import { type Incident, type Losses, type LossKind, MAX_INCIDENT_CHARS } from '../../base/incidents.ts';
+import { type FailurePlace, QueryFailedError, StepFailedError } from './policy.ts';
+
+interface Noted {
+  readonly count: number;
+  readonly place: FailurePlace;
+  readonly error: unknown;
+}
+
+/** The losses since the last commit. It makes texts only at a commit, because there may be millions. */
+export class PendingLosses {
+  readonly #noted = new Map<LossKind, Noted>();
+
+  get isEmpty(): boolean {
+    return this.#noted.size === 0;
+  }
+
+  add(kind: LossKind, place: FailurePlace, error?: unknown, count = 1): void {
+    this.#noted.set(kind, { count: count + (this.#noted.get(kind)?.count ?? 0), place, error });
+  }
+
+  /** Returns undefined if there are none. */
+  take(nowMs: number): Losses | undefined {
+    if (this.isEmpty) return undefined;
+    const losses = Array.from(this.#noted, ([kind, { count, place, error }]) => {
+      const detail = error === undefined ? undefined : shortMessageOf(error);
+      return [kind, { count, atMs: Math.floor(nowMs), cause: CAUSES[kind](place), detail, place: positionOf(place) }];
+    });
+    this.#noted.clear();
+    return Object.fromEntries(losses);
+  }
+}
+
+const CAUSES: Readonly<Record<LossKind, (place: FailurePlace) => string>> = {
+  skipped: badRecordCause,
+  dead: badRecordCause,
+  late: ({ step }) => `A record reached the step '${step}' after its window or its history had closed.`,
+  lost: () => 'Records were deleted before they were read, so the results lack them.',
+  keyless: () => 'A record without a key cannot be a row of a table.',
+};
+
+function badRecordCause({ step }: FailurePlace): string {
+  return step === 'source' ? 'A record could not be decoded, or has no valid time.' : `The step '${step}' failed on a record.`;
+}
+
+export function incidentOf(error: unknown, nowMs: number): Incident {
+  const place = error instanceof StepFailedError ? error : error instanceof QueryFailedError ? error.place : undefined;
+  const cause = place === undefined ? causeOf(error) : badRecordCause(place);
+  return { atMs: Math.floor(nowMs), cause, detail: shortMessageOf(error), place: place && positionOf(place) };
+}
+
+/** A message passes only if it is known to quote no record. */
+function causeOf(error: unknown): string {
+  if (!(error instanceof FlotillaError)) return 'Its code has thrown an error.';
+  const { code } = error;
+  if (code.endsWith('_AUTHORIZATION_FAILED') || code === 'OWNER_REMOVED') return shortMessageOf(error);
+  if (code === 'STREAMS_INVALID_TOPOLOGY') return 'Its topology does not fit its topics or its stored state.';
+  return code === 'STORAGE_ERROR' ? 'The disk of its local state has failed.' : `It has stopped with the error ${code}.`;
+}
+
+function shortMessageOf(error: unknown): string {
+  try {
+    return messageOf(error).slice(0, MAX_INCIDENT_CHARS);
+  } catch {
+    return 'A function threw a value that has no text.';
+  }
+}
+
+function positionOf({ topic, partition, offset }: FailurePlace): Position | undefined {
+  return offset === undefined ? undefined : { topic, partition, offset };
+}
