@@ -31,6 +31,7 @@ export const QUEUES_LEVEL = 12;
 /**
  * From this level on, ACLs may name groups of users, secrets, paths and cloud identities, and the metadata records removed users and who
  * set up a queue's dead letters. Adds records 39 to 44 and image format 8.
+ * Queues count their losses, with queue changes 14 and 15 and partition state 4.
  */
 export const TEAMS_LEVEL = 13;
 /** The feature level that a new cluster starts at, and the highest that this build supports. */

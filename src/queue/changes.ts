@@ -16,6 +16,8 @@
  *   11 discarded string groupId, offsets
  *   12 trimmed   varint offset
  *   13 held      varint offset, varint untilMs, varint nowMs
+ *   14 counted   string groupId, varint sinceMs (since feature level 13)
+ *   15 trimmedAt varint offset, varint atMs (since feature level 13)
  *
  * Offsets are ascending: varint runs, and for each: varint offsets skipped since the previous run (or since 0), varint length.
  * Times are milliseconds since the epoch.
@@ -64,11 +66,15 @@ export type RecordsChange =
 
 export type QueueChange =
   | RecordsChange
-  /** The group begins at the offset, and forgets all earlier state. */
+  /** The group begins at the offset, and forgets all earlier state but its losses. */
   | { readonly type: 'started'; readonly groupId: string; readonly offset: number; readonly partitionCount: number }
   | { readonly type: 'removed'; readonly groupId: string }
   /** The log begins at the offset. */
   | { readonly type: 'trimmed'; readonly offset: number }
+  /** The same, with the time for the groups' losses. */
+  | { readonly type: 'trimmedAt'; readonly offset: number; readonly atMs: number }
+  /** The group counts its losses from here on, unless it does already. So all replicas begin at one entry, whenever they were upgraded. */
+  | { readonly type: 'counted'; readonly groupId: string; readonly sinceMs: number }
   /** Retention keeps the records from the offset on until that time. */
   | { readonly type: 'held'; readonly offset: number; readonly untilMs: number; readonly nowMs: number };
 
@@ -122,6 +128,16 @@ const bodies: BodyCodecs<QueueChange> = {
     number: 13,
     write: (w, c) => w.varint(c.offset).varint(c.untilMs).varint(c.nowMs),
     read: (r) => ({ type: 'held', offset: r.varint(), untilMs: r.varint(), nowMs: r.varint() }),
+  },
+  counted: {
+    number: 14,
+    write: (w, c) => w.string(c.groupId).varint(c.sinceMs),
+    read: (r) => ({ type: 'counted', groupId: r.string(), sinceMs: r.varint() }),
+  },
+  trimmedAt: {
+    number: 15,
+    write: (w, c) => w.varint(c.offset).varint(c.atMs),
+    read: (r) => ({ type: 'trimmedAt', offset: r.varint(), atMs: r.varint() }),
   },
 };
 

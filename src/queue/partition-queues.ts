@@ -30,9 +30,14 @@ export class PartitionQueues {
   }
 
   apply(change: QueueChange): void {
-    if (change.type === 'started') this.groups.set(change.groupId, new QueueState(change.offset, change.partitionCount));
-    else if (change.type === 'removed') this.groups.delete(change.groupId);
+    if (change.type === 'started') {
+      const state = new QueueState(change.offset, change.partitionCount);
+      state.losses = this.groups.get(change.groupId)?.lossesAfterReset();
+      this.groups.set(change.groupId, state);
+    } else if (change.type === 'removed') this.groups.delete(change.groupId);
     else if (change.type === 'trimmed') for (const state of this.groups.values()) state.trim(change.offset);
+    else if (change.type === 'trimmedAt') for (const state of this.groups.values()) state.trim(change.offset, change.atMs);
+    else if (change.type === 'counted') this.groups.get(change.groupId)?.countLosses(change.sinceMs);
     else if (change.type === 'held') {
       // A leader whose clock is far ahead would otherwise end the holds for good.
       const kept = this.holds.filter(({ untilMs }, at) => untilMs > change.nowMs || at >= this.holds.length - KEPT_HOLDS);

@@ -8,6 +8,7 @@
 import { assert, must, unreachable } from '../base/assert.ts';
 import type { Cause, RecordsChange } from './changes.ts';
 import { KeyLines } from './key-lines.ts';
+import { knownLosses, type Losses, tallyOf } from './losses.ts';
 import { MAX_DELIVERIES, RecordTable, type Row } from './record-table.ts';
 
 /** Beyond this number, the dead records with the lowest offsets are forgotten. All replicas must use the same number. */
@@ -35,6 +36,8 @@ export class QueueState {
   readonly partitionCount: number;
   /** The number of records that left the log before the group had finished them. */
   lost = 0;
+  /** Undefined until a `counted` change. */
+  losses: Losses | undefined;
   /** A row's time is when it is due. Its cause is 0 unless it was dead before. */
   readonly open = new RecordTable();
   /** A row's time is when it died. */
@@ -78,14 +81,25 @@ export class QueueState {
         for (const offset of change.offsets) this.uncopied.delete(offset);
         break;
       case 'revived':
-        for (const row of change.offsets.flatMap((offset) => this.dead.delete(offset) ?? [])) this.#update(row, 0, 0);
+        for (const row of change.offsets.flatMap((offset) => this.#clear(offset) ?? [])) this.#update(row, 0, 0);
         break;
       case 'discarded':
-        for (const offset of change.offsets) this.dead.delete(offset);
+        for (const offset of change.offsets) this.#clear(offset);
         break;
       default:
         unreachable(change);
     }
+  }
+
+  countLosses(sinceMs: number): void {
+    this.losses ??= knownLosses(this, sinceMs);
+  }
+
+  /** A reset discards the dead records. */
+  lossesAfterReset(): Losses | undefined {
+    if (this.losses === undefined) return undefined;
+    const { died, expired } = this.losses;
+    return { ...this.losses, died: { ...died, cleared: died.count }, expired: { ...expired, cleared: expired.count } };
   }
 
   /** Whether {@link trim} would change something. */
@@ -96,10 +110,14 @@ export class QueueState {
   }
 
   /** Forgets the records that have left the log. A locked one stays, so that its worker can finish it. */
-  trim(logStartOffset: number): void {
+  trim(logStartOffset: number, atMs = 0): void {
     const gone = [...this.#unlockedBelow(logStartOffset)];
     for (const offset of gone) this.open.delete(offset);
-    this.lost += gone.length + Math.max(0, logStartOffset - this.nextOffset);
+    const unread = Math.max(0, logStartOffset - this.nextOffset);
+    const last = unread > 0 ? logStartOffset - 1 : gone.at(-1);
+    const tally = this.losses?.deleted;
+    this.lost += gone.length + unread;
+    if (tally !== undefined && last !== undefined) Object.assign(tally, { count: tally.count + gone.length + unread, offset: last, atMs });
     this.nextOffset = Math.max(this.nextOffset, logStartOffset);
     while ((this.dead.firstOffset ?? NEVER) < logStartOffset) this.dead.delete(this.dead.firstOffset as number);
     if (gone.length > 0)
@@ -153,9 +171,17 @@ export class QueueState {
       const row = this.#close(offset);
       if (row === undefined) continue;
       this.dead.set({ offset, timeMs: atMs, deliveries: row.deliveries, key: row.key, cause });
+      const tally = this.losses && tallyOf(this.losses, cause);
+      if (tally !== undefined) Object.assign(tally, { count: tally.count + 1, offset, atMs, cause, message });
       if (isCopied) this.uncopied.set(offset, { deliveries: row.deliveries, cause, message });
       if (this.dead.size > MAX_DEAD) this.dead.delete(this.dead.firstOffset as number);
     }
+  }
+
+  #clear(offset: number): Row | undefined {
+    const row = this.dead.delete(offset);
+    if (row !== undefined && this.losses !== undefined) tallyOf(this.losses, row.cause).cleared++;
+    return row;
   }
 
   #close(offset: number): Row | undefined {

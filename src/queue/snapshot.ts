@@ -2,7 +2,7 @@
  * The queues of a partition in its log's snapshots, since feature level 12. A partition without queues and holds stores only its producer
  * state, which begins with the byte 1 or 2. The types are those of src/rsm/codec.ts:
  *
- *   u8 3
+ *   u8 3, or 4 if a group counts its losses (since feature level 13)
  *   varint holds, for each: varint offset, varint untilMs
  *   varint groups, for each by id:
  *     string groupId, varint nextOffset, varint partitionCount, varint lost
@@ -11,33 +11,45 @@
  *     varint locks, for each by offset: varint offset, string holder, varint lockMs
  *     varint uncopied records, for each by offset: varint offset, varint deliveries, u8 cause, string message
  *     varint lines, for each by key: varint key, varint records, for each: varint offset
+ *     in version 4: u8 1 if it counts its losses, and then varint sinceMs, and for those that died, expired and were deleted:
+ *       varint count, varint cleared, varint offset, varint atMs, u8 cause, string message
  *   the producer state
  */
 import { ByteReader, ByteWriter } from '../rsm/codec.ts';
 import type { Cause } from './changes.ts';
+import type { Losses, Tally } from './losses.ts';
 import { PartitionQueues } from './partition-queues.ts';
 import { NEVER, QueueState } from './queue-state.ts';
 import type { RecordTable } from './record-table.ts';
 
 const VERSION = 3;
+const WITH_LOSSES = 4;
 
 /** Puts the queues in front of the producer state. */
 export function withQueues(producers: Uint8Array, queues: PartitionQueues | undefined): Uint8Array {
   if (queues === undefined || queues.isEmpty) return producers;
-  const w = new ByteWriter().u8(VERSION).varint(queues.holds.length);
+  const hasLosses = [...queues.groups.values()].some(({ losses }) => losses !== undefined);
+  const w = new ByteWriter().u8(hasLosses ? WITH_LOSSES : VERSION).varint(queues.holds.length);
   for (const { offset, untilMs } of queues.holds) w.varint(offset).varint(untilMs);
   w.varint(queues.groups.size);
-  for (const [groupId, state] of sorted(queues.groups)) writeQueue(w.string(groupId), state);
+  for (const [groupId, state] of sorted(queues.groups)) {
+    writeQueue(w.string(groupId), state);
+    if (hasLosses) writeLosses(w, state.losses);
+  }
   return w.bytes(producers).finish();
 }
 
 /** Splits what {@link withQueues} has joined. */
 export function splitSnapshot(bytes: Uint8Array): { readonly producers: Uint8Array; readonly queues: PartitionQueues | undefined } {
-  if (bytes[0] !== VERSION) return { producers: bytes, queues: undefined };
+  if (bytes[0] !== VERSION && bytes[0] !== WITH_LOSSES) return { producers: bytes, queues: undefined };
   const r = new ByteReader(bytes.subarray(1));
   const queues = new PartitionQueues();
   queues.holds = Array.from({ length: r.count(2) }, () => ({ offset: r.varint(), untilMs: r.varint() }));
-  for (let left = r.count(8); left > 0; left--) queues.groups.set(r.string(), readQueue(r));
+  for (let left = r.count(8); left > 0; left--) {
+    const [groupId, state] = [r.string(), readQueue(r)];
+    if (bytes[0] === WITH_LOSSES) state.losses = readLosses(r);
+    queues.groups.set(groupId, state);
+  }
   return { producers: r.bytes(r.remaining), queues };
 }
 
@@ -70,6 +82,22 @@ function readQueue(r: ByteReader): QueueState {
     for (let left = r.count(1); left > 0; left--) state.lines.join(key, r.varint());
   }
   return state;
+}
+
+function writeLosses(w: ByteWriter, losses: Losses | undefined): void {
+  w.u8(Number(losses !== undefined));
+  if (losses === undefined) return;
+  w.varint(losses.sinceMs);
+  for (const { count, cleared, offset, atMs, cause, message } of [losses.died, losses.expired, losses.deleted])
+    w.varint(count).varint(cleared).varint(offset).varint(atMs).u8(cause).string(message);
+}
+
+function readLosses(r: ByteReader): Losses | undefined {
+  return r.u8() === 0 ? undefined : { sinceMs: r.varint(), died: readTally(r), expired: readTally(r), deleted: readTally(r) };
+}
+
+function readTally(r: ByteReader): Tally {
+  return { count: r.varint(), cleared: r.varint(), offset: r.varint(), atMs: r.varint(), cause: r.u8() as Cause, message: r.string() };
 }
 
 function writeTable(w: ByteWriter, table: RecordTable): void {

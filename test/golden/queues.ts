@@ -1,4 +1,4 @@
-/** The formats of feature level 12: queues and share groups. */
+/** The formats of queues and share groups. */
 import { applyGroupRecords, noGroups } from '../../src/coordinator/group/state/apply.ts';
 import { decodeGroups, encodeGroups } from '../../src/coordinator/group/state/checkpoint.ts';
 import type { GroupsImage } from '../../src/coordinator/group/state/image.ts';
@@ -37,6 +37,23 @@ const queues = new PartitionQueues();
 for (const change of changes) queues.apply(change);
 const producers = Uint8Array.of(2, 0);
 
+const counting: readonly QueueChange[] = [
+  { type: 'started', groupId: 'uncounted', offset: 21, partitionCount: 1 },
+  { type: 'counted', groupId, sinceMs: NOW_MS + 1 },
+  { type: 'died', groupId, offsets: [16], atMs: NOW_MS + 2, cause: Cause.rejected, isCopied: false, message: 'nö' },
+  { type: 'died', groupId, offsets: [20], atMs: NOW_MS + 3, cause: Cause.expired, isCopied: false, message: '' },
+  { type: 'discarded', groupId, offsets: [15] },
+  { type: 'trimmedAt', offset: 14, atMs: NOW_MS + 4 },
+];
+const counted = new PartitionQueues();
+for (const change of [...changes, ...counting]) counted.apply(change);
+const losses = {
+  sinceMs: NOW_MS + 1,
+  died: { count: 2, cleared: 1, offset: 16, atMs: NOW_MS + 2, cause: Cause.rejected, message: 'nö' },
+  expired: { count: 1, cleared: 0, offset: 20, atMs: NOW_MS + 3, cause: Cause.expired, message: '' },
+  deleted: { count: 3, cleared: 0, offset: 13, atMs: NOW_MS + 4, cause: 0, message: '' },
+};
+
 const queuesText = (all: PartitionQueues | undefined) => ({
   holds: all?.holds,
   groups: Array.from(all?.groups ?? [], ([id, { nextOffset, partitionCount, lost, open, dead, locks, uncopied, lines }]) => ({
@@ -71,6 +88,23 @@ export const queueFormats: readonly Format[] = [
     write: () => withQueues(producers, queues),
     read: (bytes) => [[...splitSnapshot(bytes).producers], queuesText(splitSnapshot(bytes).queues)],
     says: [[...producers], queuesText(queues)],
+    uncovered: 'all',
+  },
+  {
+    name: 'queue-loss-changes-v0',
+    write: () => encodeRecords(changeCodec, counting),
+    read: (bytes) => decodeRecords(changeCodec, bytes),
+    says: counting,
+    uncovered: 'all',
+  },
+  {
+    name: 'partition-state-v4',
+    write: () => withQueues(producers, counted),
+    read(bytes) {
+      const { queues: all, producers: rest } = splitSnapshot(bytes);
+      return [[...rest], queuesText(all), Array.from(all?.groups.values() ?? [], (state) => state.losses)];
+    },
+    says: [[...producers], queuesText(counted), [losses, undefined]],
     uncovered: 'all',
   },
   {

@@ -1,7 +1,7 @@
 /** The promises of queues, while brokers and workers fail and the brokers' clocks jump. */
 
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Client, defineTopic, json, type QueueRecordOf, string } from 'flotilla/client';
+import { type Client, type DeadLetter, defineTopic, json, type QueueRecordOf, string } from 'flotilla/client';
 import { type SeededRandom, simulate, type TestCluster } from 'flotilla/testing';
 import { expect, test } from 'vitest';
 import { seeds } from '../seeds.ts';
@@ -104,6 +104,25 @@ async function send(client: Client, random: SeededRandom): Promise<void> {
   }
 }
 
+/** Deletes the dead jobs and some new ones, so that only the counts remember them while brokers go on failing. */
+async function checkLosses(client: Client, letters: readonly DeadLetter[]): Promise<void> {
+  const producer = client.producer();
+  const expected = [];
+  for (const partition of [0, 1]) {
+    const { offset } = await producer.send(jobs, { partition, key: 'late', value: { id: JOBS, dueMs: 0 } });
+    await client.admin.deleteRecords([{ topic: 'jobs', partition, before: offset + 1 }]);
+    const own = letters.filter((letter) => letter.partition === partition);
+    const lasts = own.map((last) => expect.objectContaining({ count: own.length, offset: last.offset, cause: last.cause, at: last.diedAt }));
+    const died = own.length === 0 ? undefined : expect.toBeOneOf(lasts);
+    expected.push({ dead: 0, losses: { died, expired: undefined, deleted: { count: 1, offset } } });
+  }
+  for (;;) {
+    await delay(20_000);
+    const { partitions } = await client.admin.queues.describe(name);
+    if (partitions.every(({ error }) => error === undefined)) return expect(partitions).toMatchObject(expected);
+  }
+}
+
 test.each(seeds([1, 2], further(2)))('seed %i: no job is lost, early, held twice, or repeated after its acknowledgement', async (seed) => {
   // Small segments make a restarted broker begin from a snapshot of the queues.
   const topics = [{ name: 'jobs', partitions: 2, configs: { 'segment.ms': '5000' } }];
@@ -133,6 +152,7 @@ test.each(seeds([1, 2], further(2)))('seed %i: no job is lost, early, held twice
     expect(history.accepted.filter((id) => dead.includes(id))).toEqual([]);
     expect(new Set([...history.accepting, ...dead]).size).toBe(JOBS);
     expect(history.accepted.length).toBeGreaterThan(JOBS / 2);
+    await checkLosses(client, letters);
   });
   expect(faults).toBeGreaterThan(5);
 });

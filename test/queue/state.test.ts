@@ -27,7 +27,9 @@ function nextChange({ nextOffset, open, dead, locks, lines, uncopied }: QueueSta
     return { type: 'died', ...some(locks.keys()), atMs: 5, cause: Cause.rejected, isCopied: random.chance(0.5), message: 'é' };
   if (draw === 8) return { type: random.pick(['revived', 'discarded']), ...some(Array.from(dead.rows(), ({ offset }) => offset)) };
   if (draw === 9) return { type: 'copied', ...some(uncopied.keys()) };
-  if (draw === 10) return { type: 'trimmed', offset: Math.max(0, nextOffset - random.below(80) + 3) };
+  const offset = Math.max(0, nextOffset - random.below(80) + 3);
+  if (draw === 10) return random.chance(0.5) ? { type: 'trimmed', offset } : { type: 'trimmedAt', offset, atMs: nextOffset };
+  if (random.chance(0.01)) return { type: 'counted', groupId, sinceMs: nextOffset };
   const records = some([0, 1, 2, 3]).offsets.map((at) => ({ offset: nextOffset + at, dueMs: random.below(2) * 500, key: random.below(4) }));
   return { type: 'read', groupId, nextOffset: nextOffset + 4, records };
 }

@@ -25,6 +25,8 @@ export interface BrokerQueueContext {
   readonly counts: QueueCounts;
   /** The settings that apply now. */
   readonly settingsOf: (groupId: string) => QueueSettings;
+  /** Whether the feature level lets queues count their losses. */
+  readonly countsLosses: () => boolean;
   readonly partitionCountOf: (topic: string) => number;
   /** Appends a batch to a dead letter topic. `partition` is that of the dead records. Resolves once it is committed. */
   readonly appendDeadLetters: (topic: string, partition: number, batch: Uint8Array, signal: AbortSignal) => Promise<void>;

@@ -1,6 +1,7 @@
 /** What operators see of a queue on one partition. */
 
 import type { Cause } from '../../queue/changes.ts';
+import { knownLosses, type Losses } from '../../queue/losses.ts';
 import { NEVER } from '../../queue/queue-state.ts';
 import type { Row } from '../../queue/record-table.ts';
 import type { Queue } from './queue.ts';
@@ -34,6 +35,18 @@ export interface QueueDescription {
   readonly problem: string;
   /** See QueueState.partitionCount. */
   readonly partitionCount: number;
+  /** Undefined from a broker of an earlier release. */
+  readonly health: QueueHealth | undefined;
+}
+
+/** proto/flotilla/v1/queue.proto describes the fields. */
+export interface QueueHealth extends Losses {
+  readonly idleMs: number;
+  readonly blocked: number;
+  readonly isHeld: boolean;
+  readonly deadLetterTopic: string;
+  readonly uncopied: number;
+  readonly firstUncopied: number;
 }
 
 export interface DeadRecord {
@@ -72,6 +85,20 @@ export async function describeQueue(queue: Queue): Promise<QueueDescription> {
     nextDueMs: nextDueMs === Number.POSITIVE_INFINITY ? undefined : nextDueMs,
     problem: problemOf(queue),
     partitionCount: state.partitionCount,
+    health: healthOf(queue, nowMs),
+  };
+}
+
+function healthOf({ state, context, copier, groupId, activeMs }: Queue, nowMs: number): QueueHealth {
+  const { environment, partition, settingsOf } = context;
+  return {
+    ...(state.losses ?? knownLosses(state, 0)),
+    idleMs: Math.floor(environment.monotonicMs() - activeMs),
+    blocked: state.lines.blocked,
+    isHeld: (partition.state.queues?.heldFrom(nowMs) ?? NEVER) <= state.startOffset,
+    deadLetterTopic: settingsOf(groupId).deadLetterTopic,
+    uncopied: copier.problem === undefined ? 0 : state.uncopied.size,
+    firstUncopied: state.uncopied.keys().next().value ?? 0,
   };
 }
 

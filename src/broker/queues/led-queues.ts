@@ -96,6 +96,7 @@ export class LedQueues {
     const { state, uncommitted } = queue;
     const named = only === undefined ? Array.from(state.dead.rows(), ({ offset }) => offset) : [...new Set(only)].sort((a, b) => a - b);
     const offsets = named.filter((offset) => state.dead.get(offset) !== undefined && !uncommitted.has(offset));
+    if (offsets.length > 0) uncommitted.countLosses();
     for (let at = 0; at < offsets.length; at += CHANGED_TOGETHER)
       uncommitted.write({ type, groupId, offsets: offsets.slice(at, at + CHANGED_TOGETHER) });
     await queue.confirmed(offsets.length > 0, signal);
@@ -163,7 +164,7 @@ export class LedQueues {
 
   /** A locked record outlasts a trim, so it is looked at again until it has ended. */
   #trim(): void {
-    const { partition, writer, log } = this.#context;
+    const { partition, writer, log, clock, countsLosses } = this.#context;
     const { logStartOffset: offset, topic } = partition;
     if (offset <= this.#trimmedTo) return;
     const states = Array.from(this.#queues.values(), ({ groupId, state }) => ({ groupId, state, lost: state.lost }));
@@ -176,6 +177,8 @@ export class LedQueues {
           log.warn('queue.records-lost', { group: groupId, topic, partition: partition.partition, records: state.lost - lost });
       this.#trimmedTo = 0;
     };
-    writer.write({ type: 'trimmed', offset }).then(trimmed, () => undefined);
+    for (const { uncommitted } of this.#queues.values()) uncommitted.countLosses();
+    const atMs = Math.max(0, clock.earliestMs());
+    writer.write(countsLosses() ? { type: 'trimmedAt', offset, atMs } : { type: 'trimmed', offset }).then(trimmed, () => undefined);
   }
 }

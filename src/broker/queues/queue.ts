@@ -34,6 +34,8 @@ export class Queue implements PassedQueue {
   readonly locks: Locks;
   readonly uncommitted: Uncommitted;
   readonly copier: DeadLetterCopier;
+  /** When a record was last handed out or ended, or else when this leader opened the queue. Monotonic milliseconds. */
+  activeMs: number;
   readonly #watchers: Watchers;
   #closed: FlotillaError | undefined;
 
@@ -42,6 +44,7 @@ export class Queue implements PassedQueue {
     this.context = context;
     this.groupId = groupId;
     this.state = state;
+    this.activeMs = environment.monotonicMs();
     this.uncommitted = new Uncommitted(context, groupId, state, () => this.advanced());
     this.copier = new DeadLetterCopier(context, groupId, state);
     this.#watchers = new Watchers(environment, {
@@ -80,11 +83,12 @@ export class Queue implements PassedQueue {
 
   /** Resolves with the selected records once their locks have committed. Errors: NOT_LEADER_OR_FOLLOWER. */
   async deliver(selection: Selection): Promise<Delivery> {
-    const { writer, crc32c, counts } = this.context;
+    const { writer, crc32c, counts, environment } = this.context;
     await writer.committed();
     this.checkOpen();
     const delivery = selection.delivery((lock) => this.locks.has(lock), crc32c);
     counts.delivered += delivery.locks.length;
+    if (delivery.locks.length > 0) this.activeMs = environment.monotonicMs();
     return delivery;
   }
 
@@ -97,6 +101,7 @@ export class Queue implements PassedQueue {
       for (const lock of held) lock.deadlineMs = environment.monotonicMs() + lock.lockMs;
       return;
     }
+    if (held.length > 0) this.activeMs = environment.monotonicMs();
     for (const { offset } of held) this.locks.delete(offset);
     if (outcome.type === 'release') this.#release(held, outcome);
     else if (outcome.type === 'reject') uncommitted.bury(offsetsOf(held), Cause.rejected, outcome.message);

@@ -15,6 +15,7 @@ export class Uncommitted {
   readonly #offsets = new Set<number>();
   /** The number of records that are about to join each key's line. */
   readonly #joining = new Map<number, number>();
+  #isCounting: boolean;
 
   /** `committed` is called after each commit that may have made records available. */
   constructor(context: QueueContext, groupId: string, state: QueueState, committed: () => void) {
@@ -22,6 +23,7 @@ export class Uncommitted {
     this.#groupId = groupId;
     this.#committed = committed;
     this.nextOffset = state.nextOffset;
+    this.#isCounting = state.losses !== undefined;
   }
 
   has(offset: number): boolean {
@@ -59,12 +61,21 @@ export class Uncommitted {
     });
   }
 
+  /** Call it before a change that adds to the queue's losses, or that forgets some. */
+  countLosses(): void {
+    const { writer, clock, countsLosses } = this.#context;
+    if (this.#isCounting || !countsLosses()) return;
+    this.#isCounting = true;
+    void writer.write({ type: 'counted', groupId: this.#groupId, sinceMs: Math.max(1, clock.earliestMs()) });
+  }
+
   bury(offsets: readonly number[], cause: Cause, message = ''): void {
     if (offsets.length === 0) return;
     const { clock, counts, settingsOf } = this.#context;
     const groupId = this.#groupId;
     const isCopied = settingsOf(groupId).deadLetterTopic !== '';
     counts.died += offsets.length;
+    this.countLosses();
     this.write({
       type: 'died',
       groupId,
@@ -72,7 +83,7 @@ export class Uncommitted {
       cause,
       atMs: Math.max(0, clock.earliestMs()),
       isCopied,
-      message: isCopied ? message : '',
+      message: isCopied || this.#isCounting ? message : '',
     });
   }
 

@@ -11,6 +11,7 @@ import {
 } from '../../gen/flotilla/v1/queue_pb.ts';
 import type { Cause } from '../../queue/changes.ts';
 import type { CommandResult, QueueCommand } from '../operations/queues/commands.ts';
+import type { QueueHealth } from '../queues/description.ts';
 import { fromWireError } from './wire.ts';
 
 const { method } = Queues;
@@ -41,7 +42,7 @@ export function resultToWire(
 export function resultFromWire({ partition, error, description, count, dead, chunks }: QueuePartitionResult): CommandResult {
   return {
     ...{ partition, count, chunks, error: error && fromWireError(error) },
-    description: description && { ...description, waitingSinceMs: description.waitingSinceMs, nextDueMs: description.nextDueMs },
+    description: description && { ...description, waitingSinceMs: description.waitingSinceMs, nextDueMs: description.nextDueMs, health: description.health as QueueHealth | undefined },
     dead: dead.map(({ offset, deliveries, cause, diedAtMs }) => ({ offset, deliveries, cause: cause as Cause, diedAtMs })),
   };
 }

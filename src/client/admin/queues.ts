@@ -8,10 +8,12 @@ import {
   ConfigureQueueRequestSchema,
   ListQueuesRequestSchema,
   type ListQueuesResponse,
+  type QueueHealth,
   type QueuePartitionResult,
   QueueRequestSchema,
   type QueueResponse,
   Queues,
+  type QueueTally,
 } from '../../gen/flotilla/v1/queue_pb.ts';
 import { readBatchHeader, splitBatches } from '../../record/batch.ts';
 import type { Record } from '../../record/types.ts';
@@ -64,6 +66,41 @@ export interface QueuePartition extends QueueCounts {
   readonly problem: string | undefined;
   /** Set if the partition's leader did not answer. The counts are 0 then. */
   readonly error: FlotillaError | undefined;
+  /** Milliseconds since its leader last handed out or ended a record. Brokers of earlier releases give neither this nor what follows. */
+  readonly idleMs?: number | undefined;
+  /** The waiting records that are behind another with their key. */
+  readonly blocked?: number | undefined;
+  /** Whether a delayed record keeps retention from `startOffset`. */
+  readonly isHeld?: boolean | undefined;
+  /** The group's `errors.deadletterqueue.topic.name`. */
+  readonly deadLetterTopic?: string | undefined;
+  /** The dead letters that cannot be written to that topic, and the offset of the first. `problem` says why. */
+  readonly uncopied?: { readonly count: number; readonly offset: number } | undefined;
+  readonly losses?: QueueLosses | undefined;
+}
+
+/** The records that a group did not finish. The counts outlast retention and a reset. Each is undefined while it is 0. */
+export interface QueueLosses {
+  /** When the counting began, in milliseconds since the epoch. It needs feature level 13. Until then, the counts follow `dead` and `lost`. */
+  readonly since: number | undefined;
+  /** Without those that expired. */
+  readonly died: QueueLoss | undefined;
+  readonly expired: QueueLoss | undefined;
+  /** Removed from the topic before they were done. */
+  readonly deleted: QueueLoss | undefined;
+}
+
+/** A number of records, and what is known of the last one. */
+export interface QueueLoss {
+  readonly count: number;
+  /** How many of them an operator has retried or discarded. */
+  readonly cleared: number;
+  readonly offset: number | undefined;
+  /** Milliseconds since the epoch. */
+  readonly at: number | undefined;
+  readonly cause: DeadLetterCause | undefined;
+  /** What its worker said. It needs the right to read the topic. */
+  readonly message: string | undefined;
 }
 
 export interface QueueDescription extends QueueName, QueueCounts {
@@ -290,5 +327,23 @@ function partitionOf({ partition, description, error }: QueuePartitionResult): Q
   return {
     ...{ partition, waiting, delayed, inWork, dead, lost, waitingSince: waitingSinceMs, nextDueAt: nextDueMs },
     ...{ startOffset, endOffset, problem: problem || undefined, error: error && fromWire(error) },
+    ...(description?.health && healthOf(description.health)),
   };
+}
+
+function healthOf({ idleMs, blocked, isHeld, deadLetterTopic, uncopied, firstUncopied, sinceMs, died, expired, deleted }: QueueHealth) {
+  return {
+    idleMs,
+    blocked,
+    isHeld,
+    deadLetterTopic: deadLetterTopic || undefined,
+    uncopied: uncopied === 0 ? undefined : { count: uncopied, offset: firstUncopied },
+    losses: { since: sinceMs || undefined, died: lossOf(died), expired: lossOf(expired), deleted: lossOf(deleted) },
+  };
+}
+
+function lossOf(tally: QueueTally | undefined): QueueLoss | undefined {
+  if (tally === undefined || tally.count === 0) return undefined;
+  const { count, cleared, offset: last, atMs, cause, message } = tally;
+  return { count, cleared, offset: atMs === 0 ? undefined : last, at: atMs || undefined, cause: causes[cause - 1], message: message || undefined };
 }

@@ -119,7 +119,9 @@ export class ShareGroupOperations {
     broker.authorizer.require(call.caller, rights[type][1], topic);
     checkNamedGroup(groupId);
     checkQueuesLevel(broker);
-    if (call.forwarded) return { results: await runAtLeaders(this.#context, command, call) };
+    const mayRead = broker.authorizer.allows(call.caller, 'fetch', topic);
+    const shown = (results: readonly CommandResult[]) => (mayRead ? results : results.map(withoutMessages));
+    if (call.forwarded) return { results: shown(await runAtLeaders(this.#context, command, call)) };
     broker.partitions.topicIdOf(topic);
     if (type === 'reset') await this.#atCoordinator(groupId, call, ({ share }) => share.register(groupId, [topic], true));
     const group = await this.#find(groupId, call);
@@ -127,7 +129,7 @@ export class ShareGroupOperations {
     const results = await runAtLeaders(this.#context, command, call);
     if (type === 'delete' && command.partitions.length === 0 && results.every(({ error }) => error === undefined))
       await this.#atCoordinator(groupId, call, ({ share }) => share.forget(groupId, [topic], removesGroup));
-    return { group, results };
+    return { group, results: shown(results) };
   }
 
   /**
@@ -170,4 +172,12 @@ export class ShareGroupOperations {
       throw this.#coordinators.redirected(groupId, error);
     }
   }
+}
+
+/** What a worker says about a record may quote it. */
+function withoutMessages(result: CommandResult): CommandResult {
+  const { description } = result;
+  if (description?.health === undefined) return result;
+  const health = { ...description.health, died: { ...description.health.died, message: '' } };
+  return { ...result, description: { ...description, health } };
 }

@@ -1,0 +1,209 @@
+/** The groups of queues, and what is wrong with them. The partitions' leaders keep all counts and times, so one look is enough. */
+import { FlotillaError } from '../../base/errors.ts';
+import type { Collector, Component, ComponentFinding } from '../../base/flows.ts';
+import { many, shellWord } from '../../base/format-value.ts';
+import type { DeadLetterCause, QueueDescription, QueuePartition } from '../../client/index.ts';
+import type { Access } from '../compacted-log.ts';
+import { describeQueues } from '../queues.ts';
+
+const AT_ONCE = 32;
+/** How long jobs may wait while no worker holds or takes one. */
+const UNTAKEN_MS = 12_000;
+/** How long they may wait behind jobs that are in work. Those may just be long ones. */
+const BUSY_MS = 60_000;
+
+const CAUSES: Readonly<Record<DeadLetterCause, string>> = {
+  rejected: 'A worker rejected the job.',
+  exhausted: 'The job failed as often as share.delivery.count.limit allows.',
+  expired: 'No worker took the job before it expired.',
+  unreadable: "The job's record batch cannot be decoded.",
+};
+
+type Part = QueuePartition & { readonly topic: string };
+
+export class QueueCollector implements Collector {
+  readonly #access: Access;
+  /** The last losses of each partition. They stand in while it has no leader, because a count must not fall. */
+  #losses = new Map<string, QueuePartition['losses']>();
+
+  constructor(access: Access) {
+    this.#access = access;
+  }
+
+  async collect(signal: AbortSignal): Promise<Component[]> {
+    const { client, environment } = this.#access;
+    const listed = await client.admin.queues.list({ signal }).catch((error: unknown) => {
+      // A cluster with a broker that knows no queues has none.
+      if (error instanceof FlotillaError && error.code === 'UNSUPPORTED_VERSION') return [];
+      throw error;
+    });
+    const described = await describeQueues(client.admin, listed, { signal }, AT_ONCE);
+    const byGroup = Map.groupBy(this.#withKnownLosses(described), ({ group }) => group);
+    return Array.from(byGroup, ([group, queues]) => componentOf(group, queues, environment.wallMs()));
+  }
+
+  #withKnownLosses(queues: readonly QueueDescription[]): QueueDescription[] {
+    const before = this.#losses;
+    this.#losses = new Map();
+    return queues.map((queue) => ({
+      ...queue,
+      partitions: queue.partitions.map((each) => {
+        const key = `${queue.topic} ${each.partition} ${queue.group}`;
+        const losses = each.error === undefined ? each.losses : before.get(key);
+        this.#losses.set(key, losses);
+        return { ...each, losses };
+      }),
+    }));
+  }
+}
+
+function componentOf(group: string, queues: readonly QueueDescription[], nowMs: number): Component {
+  const parts = queues.flatMap(partsOf);
+  const findings = [
+    noWorker(queues.filter(({ workers }) => workers.length === 0), nowMs),
+    stalled(queues.filter(({ workers }) => workers.length > 0), nowMs),
+    uncopied(parts),
+    dead(group, parts, 'died'),
+    dead(group, parts, 'expired'),
+    lost(parts),
+  ];
+  return {
+    type: 'queue',
+    name: group,
+    state: queues.some(({ workers, inWork }) => workers.length + inWork > 0) ? 'running' : 'stopped',
+    reads: queues.map(({ topic }) => topic),
+    writes: [...new Set(parts.flatMap(({ deadLetterTopic }) => deadLetterTopic ?? []))],
+    // Retention waits for a job that was sent with a delay.
+    positions: parts.flatMap(({ topic, partition, startOffset: offset, isHeld }) =>
+      offset === undefined || isHeld ? [] : { topic, partition, offset },
+    ),
+    lag: sum(parts, ({ waiting }) => waiting),
+    findings: findings.filter((finding) => finding !== undefined),
+  };
+}
+
+function partsOf({ topic, partitions }: QueueDescription): Part[] {
+  return partitions.map((each) => ({ ...each, topic }));
+}
+
+/** Returns the partitions whose jobs have waited for this long, if no worker has taken or ended a job of the queues in that time. */
+function standing(queues: readonly QueueDescription[], forMs: number, nowMs: number): Part[] {
+  const parts = queues.flatMap(partsOf).filter(({ startOffset }) => startOffset !== undefined);
+  if (parts.some(({ idleMs = 0 }) => idleMs < forMs)) return [];
+  // A job behind a retry of its key is meant to wait.
+  return parts.filter(({ waiting, blocked = 0, inWork, waitingSince = nowMs }) => {
+    return waiting > (inWork > 0 ? 0 : blocked) && Math.abs(nowMs - waitingSince) >= forMs;
+  });
+}
+
+/** A worker that uses REST is no member, and shows only by what it takes. */
+function noWorker(queues: readonly QueueDescription[], nowMs: number): ComponentFinding | undefined {
+  const parts = queues.flatMap((queue) => (queue.inWork > 0 ? [] : standing([queue], UNTAKEN_MS, nowMs)));
+  const [first] = parts;
+  if (first === undefined) return undefined;
+  const count = sum(parts, ({ waiting }) => waiting);
+  return {
+    kind: 'queue-no-worker',
+    severity: 'degraded',
+    count,
+    summary: `has ${many(count, 'waiting job')} and no worker`,
+    cause: `No worker takes the jobs of ${first.topic}.`,
+    place: placeOf(first, first.startOffset),
+    remedy: 'Start a worker. If the queue is not used any more, remove it with `flotilla queue delete`.',
+  };
+}
+
+function stalled(queues: readonly QueueDescription[], nowMs: number): ComponentFinding | undefined {
+  const inWork = sum(queues, (queue) => queue.inWork);
+  const parts = standing(queues, inWork > 0 ? BUSY_MS : UNTAKEN_MS, nowMs);
+  const first = parts.find(({ problem }) => problem !== undefined) ?? parts[0];
+  if (first === undefined) return undefined;
+  const count = sum(parts, ({ waiting }) => waiting);
+  const workers =
+    inWork > 0 ? `Its workers hold ${many(inWork, 'job')}, and have ended none for over a minute.` : 'Its workers are connected, but take no job.';
+  return {
+    kind: 'queue-stalled',
+    severity: inWork > 0 ? 'notice' : 'degraded',
+    count,
+    summary: `has ${many(count, 'waiting job')} and makes no progress`,
+    cause: first.problem ?? workers,
+    place: placeOf(first, first.startOffset),
+    remedy: 'Restart a worker whose handlers hang, or add workers. `flotilla queue describe` lists them.',
+  };
+}
+
+function uncopied(all: readonly Part[]): ComponentFinding | undefined {
+  const parts = all.filter((each) => each.uncopied !== undefined);
+  const [first] = parts;
+  if (first === undefined) return undefined;
+  const count = sum(parts, (each) => each.uncopied?.count ?? 0);
+  return {
+    kind: 'queue-dead-letters-failed',
+    severity: 'degraded',
+    count,
+    summary: `cannot copy ${many(count, 'dead letter')}`,
+    cause: first.problem ?? '',
+    place: placeOf(first, first.uncopied?.offset),
+    remedy: "Mend the cause, or change the group's errors.deadletterqueue.topic.name. Until then, each of them takes up one of the queue's locks.",
+  };
+}
+
+function dead(group: string, parts: readonly Part[], which: 'died' | 'expired'): ComponentFinding | undefined {
+  const total = totalOf(parts, which);
+  if (total === undefined) return undefined;
+  const { count, left, last, series } = total;
+  const cause = CAUSES[last.cause ?? 'rejected'];
+  const queue = `${shellWord(last.topic)} ${shellWord(group)}`;
+  const list = `\`flotilla queue dead ${queue}\` lists them. Mend the cause, then run \`flotilla queue retry ${queue} --all\`, or discard them.`;
+  const gone = 'The queue no longer has them. Send them again, or take them from its dead letter topic if it has one.';
+  return {
+    kind: which === 'died' ? 'queue-dead' : 'queue-expired',
+    severity: 'degraded',
+    count,
+    summary: `has ${many(left, which === 'died' ? 'dead job' : 'expired job')}${left < count ? `, of ${count} so far` : ''}`,
+    cause,
+    detail: last.message && `${cause} ${last.message}`,
+    place: placeOf(last, last.offset),
+    atMs: last.at,
+    remedy: parts.some((each) => each.dead > 0) ? list : gone,
+    // A count of the present rows may fall, so each new death begins a series.
+    series: series || `until ${last.at}`,
+  };
+}
+
+function lost(parts: readonly Part[]): ComponentFinding | undefined {
+  const total = totalOf(parts, 'deleted');
+  if (total === undefined) return undefined;
+  const { count, last, series } = total;
+  return {
+    kind: 'queue-lost',
+    severity: 'degraded',
+    count,
+    summary: `lost ${many(count, 'job')}`,
+    cause: `Jobs were deleted from ${last.topic} before they were done, by retention or on request.`,
+    place: placeOf(last, last.offset),
+    atMs: last.at,
+    remedy: "Send them again. Raise the topic's retention.ms and retention.bytes, or add workers.",
+    series: series || 'uncounted',
+  };
+}
+
+/** Returns undefined if there is none that an operator has not dealt with. The series is empty until a partition counts. */
+function totalOf(parts: readonly Part[], which: 'died' | 'expired' | 'deleted') {
+  const tallies = parts.flatMap(({ topic, partition, losses }) => (losses?.[which] ? { ...losses[which], topic, partition } : []));
+  const [last] = tallies.filter(({ count, cleared }) => count > cleared).sort((a, b) => (b.at ?? 0) - (a.at ?? 0));
+  if (last === undefined) return undefined;
+  const count = sum(tallies, (each) => each.count);
+  const startOf = (topic: string) => Math.min(...parts.flatMap((each) => (each.topic === topic && each.losses?.since) || []));
+  const starts = Array.from(new Set(tallies.map(({ topic }) => topic)), startOf).filter(Number.isFinite);
+  const series = starts.length === 0 ? '' : String(sum(starts, (each) => each));
+  return { count, left: count - sum(tallies, ({ cleared }) => cleared), last, series };
+}
+
+function placeOf({ topic, partition }: Pick<Part, 'topic' | 'partition'>, offset: number | undefined) {
+  return offset === undefined ? undefined : { topic, partition, offset };
+}
+
+function sum<Item>(items: readonly Item[], pick: (item: Item) => number): number {
+  return items.reduce((total, item) => total + pick(item), 0);
+}
