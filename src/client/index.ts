@@ -43,6 +43,8 @@ export type {
   QueueCounts,
   QueueDescription,
   QueueName,
+  QueueLoss,
+  QueueLosses,
   QueuePartition,
   QueueSetting,
   QueueSummary,

@@ -14,6 +14,7 @@ export * from './api/file-store.ts';
 export type * from './api/formats.ts';
 export { Inbox, type Pausable } from './api/inbox.ts';
 export * from './api/keys.ts';
+export type * from './api/loss.ts';
 export * from './api/messages.ts';
 export { compilePattern, type JavaPattern, patternProblem } from './api/pattern.ts';
 export * from './api/plugin.ts';

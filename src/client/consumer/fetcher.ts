@@ -40,7 +40,7 @@ export interface FetchOptions {
    * If this function throws, the reader fails.
    */
   readonly onGap?:
-    | ((gap: { readonly topic: string; readonly partition: number; readonly from: number; readonly to: number }) => void)
+    | ((gap: { readonly topic: string; readonly topicId: string; readonly partition: number; readonly from: number; readonly to: number }) => void)
     | undefined;
   /** Verify each batch's CRC32C. Default: true. */
   readonly checkCrcs?: boolean | undefined;
@@ -394,7 +394,7 @@ export class Fetcher implements FetchStreamOwner {
       if (inRange && !recreated && lostFrom === undefined) return this.#retryLater(partition);
       if (onOutOfRange === undefined) return this.fail(new OffsetOutOfRangeError(partition, start, end, how));
       const [from, to] = [recreated ? 0 : partition.position, onOutOfRange === 'beginning' ? start : end];
-      if (to > from) onGap?.({ topic: partition.topic, partition: partition.partition, from, to });
+      if (to > from) onGap?.({ topic: partition.topic, topicId: partition.id, partition: partition.partition, from, to });
       this.moveTo(partition, to);
     } catch (error) {
       this.fail(error);

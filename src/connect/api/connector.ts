@@ -2,6 +2,7 @@
 import type { Clock, Logger } from '../../base/environment.ts';
 import type { DecodedBatch, KafkaFetch } from '../../client/index.ts';
 import type { Destination, Position } from './destination.ts';
+import type { Loss } from './loss.ts';
 import type { PluginDefinition } from './plugin.ts';
 import type { SinkRecord, SourceRecord, Struct } from './record.ts';
 import type { ConfigOf, Findings, Problem, RawConfig, Settings } from './settings.ts';
@@ -23,6 +24,11 @@ export interface Context<Config> extends System {
    * in a preview or in `validate`, which returns its warnings.
    */
   warn(id: string, message: string | undefined): void;
+  /**
+   * Counts data that is not delivered, for the cluster's health. The count outlasts restarts, changes and moves. It is stored before any
+   * later batch of a source, and before a sink's records are acknowledged. It has no effect in a preview or in `validate`.
+   */
+  reportLoss(loss: Loss): void;
   readonly clock: Clock;
   /** Waits for this many milliseconds. @throws when {@link signal} fires. Let that error pass. */
   sleep(ms: number): Promise<void>;
@@ -82,6 +88,11 @@ export interface SinkContext<Config> extends TaskContext<Config> {
   /** Like {@link reject} with `errors.tolerance=all`, whatever that key and the error are. Use it where a key of the sink's own asks. */
   skip(record: SinkRecord, error: Error): void;
   /**
+   * Counts a sound record of this `write` that a key says to leave out, such as a tombstone. It becomes no dead letter. `cause` is a fixed
+   * sentence that names the key.
+   */
+  ignore(record: SinkRecord, cause: string): void;
+  /**
    * Returns the id of the topic that a record of this `write` was read from. A topic that is created again has another id, and its offsets
    * begin again at 0. So a sink that recognizes repeats by their offsets must store the id with them.
    */
@@ -93,7 +104,7 @@ export interface SinkContext<Config> extends TaskContext<Config> {
   readonly conversion: string;
   /** Whether a partition of this `write` has moved to another task. Ask before you overwrite what that task may have written. */
   isStale(): boolean;
-  /** Counts records as skipped that the other system took and then left out, without saying which. Give the reason with `warn`. */
+  /** Counts records as skipped that the other system took and then left out, without saying which. `reportLoss` also takes the cause. */
   countSkipped(records: number): void;
 }
 

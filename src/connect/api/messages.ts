@@ -35,3 +35,6 @@ export const TOPIC_SETTING = { type: 'string', check: topicProblem, doc: 'The to
 
 /** Accepts the keys that Confluent's commercial connectors need for their licence. */
 export const LICENCE_SETTINGS = { 'confluent.': { type: 'ignored', doc: 'No licence is needed.' } } as const satisfies Settings;
+
+/** The usual cause for `context.ignore`. */
+export const IGNORED_TOMBSTONE = 'The record is a tombstone, and behavior.on.null.values is ignore.';

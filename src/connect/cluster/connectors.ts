@@ -19,6 +19,7 @@ import type { ConfigLog } from './config-log.ts';
 import { type Caller, type Definition, type TargetState, withdrawn } from './definition.ts';
 import { alterOffsets, type OffsetChange, offsetsOf } from './offset-changes.ts';
 import type { StatusLog } from './status-log.ts';
+import { topicWarnings } from './topic-warnings.ts';
 import { type ConnectorView, viewOf } from './view.ts';
 
 export interface Call {
@@ -65,6 +66,11 @@ export class Connectors {
     const validation = await this.#parts.inspector.validate(config, { mayConnect: mayConnect && problems.length === 0 }, call.signal);
     const clashes = claimProblems(config['name']?.trim(), validation.claims, this.#parts.configs.entries);
     return { ...validation, problems: [...problems, ...validation.problems, ...clashes] };
+  }
+
+  /** For a sink's configuration: the topics that do not exist, as far as the caller may know. */
+  topicWarnings(config: RawConfig, { caller, signal }: Call): Promise<Problem[]> {
+    return topicWarnings(this.#parts, config, caller, signal);
   }
 
   /** It needs the rights of {@link validate}, and the right to read the record's topic. @throws INVALID_CONFIG, INVALID_REQUEST */
@@ -123,7 +129,7 @@ export class Connectors {
       throw new FlotillaError('DUPLICATE_RESOURCE', `Connector ${name} was changed while it was being deleted. Try again.`);
     };
     await configs.update(name, remove, call.signal);
-    await statuses.forget(name, ['connector', 'task', 'topic', 'warnings'], call.signal);
+    await statuses.forget(name, ['connector', 'task', 'topic', 'warnings', 'losses'], call.signal);
   }
 
   async setState(name: string, state: TargetState, call: Call): Promise<void> {
@@ -167,6 +173,7 @@ export class Connectors {
   /** Without `changes`, it removes all offsets. @throws INVALID_REQUEST (the connector is not stopped, or an offset is wrong) */
   async alterOffsets(name: string, changes: readonly OffsetChange[] | undefined, call: Call): Promise<void> {
     await alterOffsets(this.#parts, name, await this.#existing(name, 'alter', call), changes, call);
+    await this.#parts.statuses.countAgain(name, call.signal);
   }
 
   /** Validation may take seconds, so it runs outside of the transaction, and again if the connector has changed meanwhile. */
@@ -184,7 +191,7 @@ export class Connectors {
         if (isOvertaken) return current;
         const clashes = claimProblems(name, claims, configs.entries);
         if (clashes.length > 0) throw invalidConfig(clashes);
-        const first = { version: 1, state, generation: stamp, tasks: null, unfenced: 0, restarts: {} } as const;
+        const first = { version: 1, state, created: stamp, generation: stamp, tasks: null, unfenced: 0, restarts: {} } as const;
         return {
           ...(current === undefined ? first : withdrawn(current, stamp)),
           ...checked,

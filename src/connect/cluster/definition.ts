@@ -25,6 +25,8 @@ export interface Definition {
   /** Whoever set the configuration last. */
   readonly owner: Caller;
   readonly state: TargetState;
+  /** Its first revision, which tells it from an earlier connector of this name. Earlier releases did not store it, which counts as 0. */
+  readonly created?: number | undefined;
   /** Changes with the configuration, and with each stop. The connector's own job then starts again, and plans the tasks. */
   readonly revision: number;
   /** Changes whenever the tasks are withdrawn. A task of an earlier generation must not start. */

@@ -4,7 +4,7 @@ import type { Access } from '../../admin/compacted-log.ts';
 import { onAbort } from '../../base/abort.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { RawConfig } from '../api/settings.ts';
-import type { Job, JobHost, Report } from '../task/job.ts';
+import type { Job, JobHost, LossUpdate, Report } from '../task/job.ts';
 import { aborted } from '../task/waits.ts';
 import type { ConfigLog } from './config-log.ts';
 import { type Definition, isSameRun, type Run, runOf, slotCount, withdrawn } from './definition.ts';
@@ -70,8 +70,9 @@ async function supervise(parts: SchedulerParts, slot: Slot, definition: Definiti
     if (signal.aborted) return;
     const nowMs = environment.monotonicMs();
     const rate = (1_000 * (counts.records - (last.records ?? 0))) / Math.max(1_000, nowMs - lastMs);
-    [last, lastMs] = [counts, nowMs];
-    statuses.set(key, { ...common, state: 'RUNNING', ...counts, recordsPerSecond: Math.round(rate) });
+    last = { ...counts, warningIds: warningsById?.map(([id]) => id) };
+    lastMs = nowMs;
+    statuses.set(key, { ...common, ...last, state: 'RUNNING', recordsPerSecond: Math.round(rate) });
     statuses.addTopics(connector, topics);
     statuses.keepWarnings(connector, task, run, warningsById);
   };
@@ -80,16 +81,18 @@ async function supervise(parts: SchedulerParts, slot: Slot, definition: Definiti
     return !signal.aborted && parts.holds(slot.name) && isSameRun(run, runOf(configs.entries.get(connector), task));
   };
   const plan = (tasks: readonly RawConfig[]) => publishPlan(configs, connector, run.epoch, tasks, signal);
+  const { created = 0 } = definition;
+  const countLosses = (updates: readonly LossUpdate[]) => statuses.countLosses(connector, created, updates);
   const share = task === undefined ? undefined : { number: task, share: definition.tasks?.[task] ?? {} };
   const warningsById = statuses.keptWarnings(connector, task, run);
-  const job: Job = { connector, config: definition.config, owner: definition.owner, task: share, warningsById };
+  const job: Job = { connector, config: definition.config, owner: definition.owner, created, task: share, warningsById };
   try {
-    await parts.host.run(job, { report, isCurrent, plan }, signal);
+    await parts.host.run(job, { report, isCurrent, countLosses, plan }, signal);
   } catch (error) {
     if (signal.aborted) return;
     const trace = messageOf(error);
     log.error('connect.failed', { connector, task, trace });
-    statuses.set(key, { ...common, ...last, waiting: undefined, state: 'FAILED', trace });
+    statuses.set(key, { ...common, ...last, waiting: undefined, stalled: undefined, state: 'FAILED', trace });
   }
 }
 

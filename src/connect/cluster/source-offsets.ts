@@ -1,6 +1,7 @@
 /**
  * The offsets of sources. As in Kafka Connect, a key is the JSON `[connector, partition]`, and a value is the offset as JSON. The members
  * of the partition are sorted by name. All offsets of a connector are in one partition of the topic, which its name decides.
+ * There, the key `{"losses":connector,"task":number}` has a task's `TaskLosses` as JSON. Earlier releases pass over it.
  */
 
 import { readStable } from '../../admin/committed-records.ts';
@@ -14,6 +15,7 @@ import type { ConsumerRecord, RecordToSend } from '../../client/index.ts';
 import { parseText } from '../../values/json/format.ts';
 import { utf8Of } from '../../values/primitives.ts';
 import type { Struct } from '../api/record.ts';
+import type { LossUpdate } from '../task/job.ts';
 import { OFFSETS_TOPIC } from './names.ts';
 
 export const OFFSETS_PARTITIONS = 8;
@@ -21,6 +23,21 @@ export const OFFSETS_PARTITIONS = 8;
 export interface SourceOffset {
   readonly partition: Struct;
   readonly offset: Struct;
+}
+
+export type LossTotal = Extract<LossUpdate, { readonly total: number }>;
+
+export interface TaskLosses {
+  /** See `Definition.created`. */
+  readonly created: number;
+  readonly task: number;
+  readonly totals: readonly LossTotal[];
+}
+
+const lossesPrefix = (connector: string) => `{"losses":${JSON.stringify(connector)},"task":`;
+
+export function lossesRecord(connector: string, losses: TaskLosses): RecordToSend {
+  return { key: `${lossesPrefix(connector)}${losses.task}}`, value: JSON.stringify(losses), partition: partitionOf(connector) };
 }
 
 export function offsetKey(connector: string, partition: Struct): string {
@@ -34,18 +51,24 @@ export function offsetRecord(connector: string, partition: Struct, offset: Struc
 }
 
 /** Returns a connector's offsets by their keys. Fence its tasks first, or the result may be out of date. */
-export async function readOffsets(
+export async function readOffsets(access: Access, connector: string, signal: AbortSignal): Promise<Map<string, SourceOffset>> {
+  return (await readSourceState(access, connector, signal)).offsets;
+}
+
+export async function readSourceState(
   { client, environment }: Access,
   connector: string,
   signal: AbortSignal,
-): Promise<Map<string, SourceOffset>> {
+): Promise<{ readonly offsets: Map<string, SourceOffset>; readonly losses: readonly TaskLosses[] }> {
   const place = { topic: OFFSETS_TOPIC, partition: partitionOf(connector) };
   const prefix = `[${JSON.stringify(connector)},`;
   const newest = new Map<string, string>();
+  const [ofLosses, losses] = [lossesPrefix(connector), new Map<string, string>()];
   const apply = ({ key, value }: ConsumerRecord) => {
     const text = key === null ? '' : utf8Of(key);
     if (value === null) newest.delete(text);
     else if (text.startsWith(prefix)) newest.set(text, utf8Of(value));
+    else if (text.startsWith(ofLosses)) losses.set(text, utf8Of(value));
   };
   // Another connector's open transaction hides the committed offsets behind it, so wait until it has ended.
   const [end = 0] = await client.admin.listOffsets([{ ...place, at: 'end' }], { signal, isolation: 'read_uncommitted' });
@@ -57,7 +80,8 @@ export async function readOffsets(
     partition: (parseText(key) as Struct[])[1] as Struct,
     offset: parseText(value) as Struct,
   });
-  return new Map(Array.from(newest, ([key, value]) => [key, parsed(key, value)]));
+  const offsets = new Map(Array.from(newest, ([key, value]) => [key, parsed(key, value)]));
+  return { offsets, losses: Array.from(losses.values(), (value) => JSON.parse(value)) };
 }
 
 /** FNV-1a of the name's UTF-16 code units. */

@@ -2,17 +2,21 @@
  * What the workers say about their jobs. A key is the JSON `["connector", NAME]`, `["task", NAME, NUMBER]` or `["topic", NAME, TOPIC]`.
  * The value of the first two is a `Status` as JSON. The third only says that the connector has used the topic.
  * `["warnings", NAME, NUMBER or null]` has a job's `KeptWarnings`. Unlike a status, they stay when the job leaves its worker.
+ * The keys `["losses", NAME, …]` stay until the connector is deleted. src/base/connect-losses.ts has their format.
  *
  * A worker that has lost a job may still write a late status. The job's holder then sees that the log differs, and writes its own again.
  */
 
 import { type Access, CompactedLog } from '../../admin/compacted-log.ts';
+import type { Tally } from '../../base/connect-losses.ts';
 import { statusKey } from '../../base/connect-state.ts';
 import { pause } from '../../base/pause.ts';
 import type { Producer } from '../../client/index.ts';
-import type { Report, WarningsById } from '../task/job.ts';
+import type { LossUpdate, Report, WarningsById } from '../task/job.ts';
+import { within } from '../task/waits.ts';
 import type { Run } from './definition.ts';
 import { STATUS_TOPIC } from './names.ts';
+import { withUpdate } from './tallies.ts';
 
 export interface Status extends Partial<Omit<Report, 'topics' | 'warningsById'>> {
   readonly version: 1;
@@ -25,6 +29,8 @@ export interface Status extends Partial<Omit<Report, 'topics' | 'warningsById'>>
   readonly safeTrace?: string | undefined;
   /** Set if it has failed because its owner was removed. */
   readonly isOwnerRemoved?: true | undefined;
+  /** In the order of `warnings`. */
+  readonly warningIds?: readonly string[] | undefined;
   readonly recordsPerSecond?: number | undefined;
 }
 
@@ -35,6 +41,7 @@ interface KeptWarnings extends Pick<Run, 'epoch' | 'restarts'> {
 
 /** How often changed counts are written. A changed state is written at once. */
 const REFRESH_MS = 2_000;
+const WRITE_MS = 10_000;
 
 export { statusKey };
 
@@ -51,7 +58,7 @@ export class StatusLog extends CompactedLog<Status> {
   constructor(access: Access) {
     super(access, STATUS_TOPIC);
     this.#access = access;
-    this.#producer = access.client.producer({ deliveryTimeoutMs: 10_000 });
+    this.#producer = access.client.producer({ deliveryTimeoutMs: WRITE_MS });
   }
 
   set(key: string, status: Status): void {
@@ -79,6 +86,30 @@ export class StatusLog extends CompactedLog<Status> {
     if (JSON.stringify(kept) !== JSON.stringify(this.entries.get(key))) void this.#write(key, kept);
   }
 
+  /** It reads to the end first, because another worker may have held the partition until now. A job that is stopping may still call it. */
+  countLosses(connector: string, created: number, updates: readonly LossUpdate[]): Promise<void> {
+    return within(this.#access.environment, WRITE_MS, undefined, async (signal) => {
+      await this.sync(signal);
+      const byKey = Map.groupBy(updates, ({ kind, unit, scope }) => JSON.stringify(['losses', connector, kind, unit, scope]));
+      const writes = Array.from(byKey, ([key, own]) => {
+        const stored = this.#tallyOf(key);
+        const tally = own.reduce((sum, update) => withUpdate(sum, created, update), stored);
+        return tally === stored ? undefined : this.#producer.send(STATUS_TOPIC, { key, value: JSON.stringify(tally) }, { signal });
+      });
+      await Promise.all(writes);
+    });
+  }
+
+  /** A user who has moved the offsets back must learn if the same records are left out again. */
+  async countAgain(connector: string, signal: AbortSignal): Promise<void> {
+    await this.sync(signal);
+    const writes = this.#keysOf('losses', connector).map((key) => {
+      const value = JSON.stringify({ ...this.#tallyOf(key), counted: undefined, events: undefined });
+      return this.#producer.send(STATUS_TOPIC, { key, value }, { signal });
+    });
+    await Promise.all(writes);
+  }
+
   addTopics(connector: string, topics: readonly string[]): void {
     for (const key of topics.map((topic) => JSON.stringify(['topic', connector, topic])))
       if (!this.entries.has(key)) void this.#write(key, { version: 1 });
@@ -89,7 +120,7 @@ export class StatusLog extends CompactedLog<Status> {
   }
 
   /** Removes a connector's entries of these kinds. */
-  async forget(connector: string, kinds: readonly ('connector' | 'task' | 'topic' | 'warnings')[], signal: AbortSignal): Promise<void> {
+  async forget(connector: string, kinds: readonly ('connector' | 'task' | 'topic' | 'warnings' | 'losses')[], signal: AbortSignal): Promise<void> {
     await this.sync(signal);
     const keys = kinds.flatMap((kind) => this.#keysOf(kind, connector));
     await Promise.all(keys.map((key) => this.#producer.send(STATUS_TOPIC, { key, value: null }, { signal })));
@@ -106,6 +137,10 @@ export class StatusLog extends CompactedLog<Status> {
 
   close(deadlineMs: number): Promise<void> {
     return this.#producer.close({ deadlineMs }).catch(() => {});
+  }
+
+  #tallyOf(key: string): Tally | undefined {
+    return this.entries.get(key) as Tally | undefined;
   }
 
   #keysOf(kind: string, connector: string): string[] {

@@ -65,7 +65,9 @@ async function create(asked: Asked): Promise<Reply> {
   return configured(await asked.connectors.create(name, config, state, asked.call), true, asked);
 }
 
-function configured(view: ConnectorView, isNew: boolean, asked: Asked): Reply {
+async function configured(stored: ConnectorView, isNew: boolean, asked: Asked): Promise<Reply> {
+  const missing = stored.type === 'sink' ? await asked.connectors.topicWarnings(stored.config, asked.call) : [];
+  const view = { ...stored, warnings: [...missing, ...stored.warnings] };
   const location = isNew ? `/connectors/${encodeURIComponent(view.name)}` : undefined;
   return { status: isNew ? 201 : 200, body: infoOf(view, asked), location, warnings: view.warnings };
 }

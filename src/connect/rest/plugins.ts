@@ -44,7 +44,8 @@ async function validate(asked: Asked): Promise<Reply> {
     throw new RestError(400, `Included connector type ${quoted(given)} does not match request type ${asked.name}`);
   if (type !== 'source' && type !== 'sink') throw new RestError(400, `${asked.name} is a ${type}. Validate a connector that uses it.`);
   const validation = await asked.connectors.validate(config, asked.call, flagOf(asked.query, 'connect', true));
-  const { problems, warnings, guarantee } = validation;
+  const { problems, guarantee } = validation;
+  const warnings = [...(type === 'sink' ? await asked.connectors.topicWarnings(config, asked.call) : []), ...validation.warnings];
   const keys = keysOf(validation);
   const errors = Map.groupBy(problems, ({ key }) => key);
   const invisible = new Set(keys.filter((info) => !isVisible(info)).map(({ key }) => key));

@@ -13,6 +13,7 @@ import type { System } from '../api/system.ts';
 import type { Resolved } from '../config/resolve.ts';
 import type { Redact } from '../config/secrets.ts';
 import type { Job, Supervisor } from './job.ts';
+import { reportEvent } from './losses.ts';
 import type { Progress } from './progress.ts';
 import { within } from './waits.ts';
 
@@ -56,6 +57,7 @@ export function contextOf(parts: Pick<Attempt, 'resolved' | 'system' | 'environm
     signal,
     log,
     warn: () => {},
+    reportLoss: () => {},
     topics: (resolved.common.transforms.length === 0 && resolved.sink?.topics) || [],
     clock: { monotonicMs: () => environment.monotonicMs(), wallMs: () => environment.wallMs() },
     sleep: (ms) => pause(environment, ms, signal, abortError),
@@ -75,7 +77,7 @@ export function jobContextOf(attempt: Attempt): Context<Config> {
     const warning = message && redact(message).slice(0, MAX_REASON);
     if (progress.warn(redact(id).slice(0, MAX_REASON), warning)) log.warn('connect.warning', { warning });
   };
-  return { ...contextOf(attempt), warn };
+  return { ...contextOf(attempt), warn, reportLoss: (loss) => reportEvent(attempt, loss) };
 }
 
 /** Its functions work without `this`, and a request ends with the attempt. */
@@ -96,6 +98,7 @@ export function taskContextOf(attempt: Attempt, isStale = () => false): TaskCont
     for (let failures = 0; ; failures++) {
       try {
         const result = await work();
+        attempt.progress.stall.moved();
         attempt.progress.waiting = undefined;
         return result;
       } catch (error) {

@@ -7,23 +7,30 @@ import type { SinkRecord } from '../api/record.ts';
 import type { SinkConfig } from '../config/common.ts';
 import type { Attempt } from './attempt.ts';
 import { Destinations, orClusterDefault } from './destinations.ts';
-import { type Failure, tolerate } from './pipeline.ts';
+import { causeOf, type Failure, tolerate } from './pipeline.ts';
+import type { SinkLosses } from './sink-losses.ts';
 
 const MAX_HEADER = 4_000;
 /** A record that just fits its own topic must fit here too, with its new headers. This is the brokers' highest limit. */
 const MAX_MESSAGE_BYTES = String(32 << 20);
 const ADVICE = 'To skip such records and keep them, set errors.tolerance=all and errors.deadletterqueue.topic.name.';
+const REMEDIES = {
+  skipped: 'Correct the data or the configuration, and send the records again. To keep such records, set errors.deadletterqueue.topic.name.',
+  dead: 'Read them in the topic of errors.deadletterqueue.topic.name. Correct the data or the configuration, and send them again.',
+};
 
 export class DeadLetters {
   readonly #attempt: Attempt;
   readonly #sink: SinkConfig;
   readonly #destinations: Destinations;
   readonly #topicIdOf: (origin: SinkRecord['origin']) => string;
+  readonly #losses: SinkLosses;
   #producer: Producer | undefined;
   readonly #unsent: { readonly place: string; readonly letter: RecordToSend }[] = [];
 
-  constructor(attempt: Attempt, topicIdOf: (origin: SinkRecord['origin']) => string) {
+  constructor(attempt: Attempt, losses: SinkLosses, topicIdOf: (origin: SinkRecord['origin']) => string) {
     this.#attempt = attempt;
+    this.#losses = losses;
     this.#topicIdOf = topicIdOf;
     this.#sink = must(attempt.resolved.sink, "a sink's configuration");
     const replicas = orClusterDefault(this.#sink['errors.deadletterqueue.topic.replication.factor']);
@@ -39,10 +46,19 @@ export class DeadLetters {
 
   /** @throws DataError unless `errors.tolerance` is `all` */
   add(origin: SinkRecord['origin'], stored: StoredRecord, failure: Failure): void {
+    const { progress } = this.#attempt;
+    progress.badRecord = origin;
     tolerate(this.#attempt, failure, `the record at offset ${origin.offset} of ${origin.topic}-${origin.partition}`, ADVICE);
-    if (this.#sink['errors.deadletterqueue.topic.name'] === '') return;
+    progress.badRecord = undefined;
+    const kind = this.#sink['errors.deadletterqueue.topic.name'] === '' ? 'skipped' : 'dead';
+    this.#losses.add(kind, this.#topicIdOf(origin), origin, () => ({ ...causeOf(failure), remedy: REMEDIES[kind] }));
     const place = `${this.#topicIdOf(origin)} ${origin.partition} ${origin.offset}`;
-    if (this.#attempt.progress.storedLetters.has(place)) return;
+    if (progress.storedLetters.has(place)) return;
+    if (kind === 'skipped') {
+      progress.storedLetters.add(place);
+      progress.skipped++;
+      return;
+    }
     const context = this.#sink['errors.deadletterqueue.context.headers.enable'] ? this.#headers(origin, failure) : [];
     this.#unsent.push({ place, letter: { ...stored, headers: [...stored.headers, ...context] } });
   }
@@ -59,6 +75,7 @@ export class DeadLetters {
     for (const result of await this.#producer.sendBatch(topic, letters, { signal }))
       if (result.status === 'rejected') throw unstored(topic, result.reason);
     for (const { place } of unsent) progress.storedLetters.add(place);
+    progress.skipped += letters.length;
     progress.deadLetters += letters.length;
   }
 

@@ -1,4 +1,6 @@
 /** The boundary between a worker and the code of a connector. Everything that crosses it is plain data, so it may be a thread's. */
+import type { LastLoss, LossKind, LossUnit, OffsetRun } from '../../base/connect-losses.ts';
+import type { RecordPlace } from '../../base/flows.ts';
 import type { RawConfig } from '../api/settings.ts';
 import type { Caller } from '../cluster/definition.ts';
 
@@ -8,6 +10,8 @@ export interface Job {
   /** With its secrets and placeholders. */
   readonly config: RawConfig;
   readonly owner: Caller;
+  /** See `Definition.created`. */
+  readonly created?: number | undefined;
   /** Undefined for the connector's own job. */
   readonly task: { readonly number: number; readonly share: RawConfig } | undefined;
   /** What it had warned of when it was paused or left its last worker. */
@@ -15,6 +19,26 @@ export interface Job {
 }
 
 export type WarningsById = readonly (readonly [id: string, message: string])[];
+
+/** Losses for one tally: a sink's offsets, an event, or all that a source has left out of its batches so far. */
+export type LossUpdate = {
+  readonly kind: LossKind;
+  readonly unit: LossUnit;
+  readonly scope: string;
+  readonly last: LastLoss;
+  readonly warnings: readonly string[];
+} & (
+  | { readonly topicId: string; readonly runs: readonly OffsetRun[] }
+  | { readonly id: string; readonly count: number }
+  | { readonly total: number }
+);
+
+export interface Stall {
+  /** A fixed sentence. */
+  readonly cause: string;
+  /** Milliseconds since 1970. */
+  readonly sinceMs: number;
+}
 
 /** The counts begin at 0 with each job. */
 export interface Report {
@@ -31,6 +55,12 @@ export interface Report {
   readonly lagMs?: number | undefined;
   /** The outage that the job is waiting out. */
   readonly waiting?: string | undefined;
+  /** The record that fails the job. */
+  readonly badRecord?: RecordPlace | undefined;
+  /** Set while it has work and makes no progress. */
+  readonly stalled?: Stall | undefined;
+  /** Some of a sink's topics that do not exist. Empty if its pattern matches none. */
+  readonly missingTopics?: readonly string[] | undefined;
   /** What the user must know although the job runs. Undefined if there is nothing. */
   readonly warnings?: readonly string[] | undefined;
   /** The same warnings, for whoever runs the job next. */
@@ -45,6 +75,8 @@ export interface Supervisor {
   report(report: Report): void;
   /** Whether this worker still holds the job, and the newest definition still wants it. */
   isCurrent(): Promise<boolean>;
+  /** Resolves once they are stored. A call that fails may be repeated. */
+  countLosses(updates: readonly LossUpdate[]): Promise<void>;
   /** Makes these the connector's tasks. */
   plan(tasks: readonly RawConfig[]): Promise<void>;
 }

@@ -4,6 +4,7 @@ import type { RecordToSend, Record as StoredRecord } from '../../client/index.ts
 import { ConnectorError, DataError, isOutage } from '../api/errors.ts';
 import type { Converter, ConverterContext, Transform } from '../api/plugin.ts';
 import type { ConnectRecord, Data, Header, SinkRecord, SourceRecord } from '../api/record.ts';
+import { safeCauseOf, withSafeCause } from '../api/safe-cause.ts';
 import { classOf } from '../config/plugins.ts';
 import type { Part } from '../config/resolve.ts';
 import { type Attempt, isOutdated, systemOf, waitOut } from './attempt.ts';
@@ -222,7 +223,8 @@ function converterContextOf({ rights, system, signal }: Attempt, part: Part): Co
 }
 
 /**
- * Applies `errors.tolerance` to a bad record. `place` says which record it is, and `advice` what else the user can do.
+ * Applies `errors.tolerance` to a bad record. `place` says which record it is, and `advice` what else the user can do. `safe` has both
+ * without what comes from the other system.
  * @throws DataError unless the record is to be skipped
  */
 export function tolerate(
@@ -230,10 +232,20 @@ export function tolerate(
   { title, error, isTolerated }: Failure,
   place: string,
   advice: string,
+  safe = { place, advice },
 ): void {
   const message = `${title} failed for ${place}: ${sentenceOf(error)}`;
-  if (resolved.common['errors.tolerance'] === 'none' && !isTolerated) throw new DataError(`${message} ${advice}`, { cause: error });
-  if (progress.skipped++ === 0 || resolved.common['errors.log.enable']) log.warn('connect.record-skipped', { reason: message });
+  if (resolved.common['errors.tolerance'] === 'none' && !isTolerated) {
+    const failure = new DataError(`${message} ${advice}`, { cause: error });
+    throw withSafeCause(failure, `${title} failed for ${safe.place}: ${safeCauseOf(error)} ${safe.advice}`);
+  }
+  if (!progress.hasLoggedSkip || resolved.common['errors.log.enable']) log.warn('connect.record-skipped', { reason: message });
+  progress.hasLoggedSkip = true;
+}
+
+/** Why a record was skipped, for its tally. */
+export function causeOf({ title, error }: Failure): { readonly cause: string; readonly detail: string } {
+  return { cause: `${title} failed: ${safeCauseOf(error)}`, detail: `${title} failed: ${sentenceOf(error)}` };
 }
 
 /** Fills in what a source may leave out of its record. */

@@ -87,7 +87,7 @@ const MAX_TOPICS = 20;
 /** The last offsets of a partition may be transaction markers or aborted records. */
 const TAIL = 20;
 const ELSE = 'Paste a record, or pick one from a topic.';
-const NO_SUPERVISOR = { report() {}, isCurrent: async () => false, plan: async () => {} };
+const NO_SUPERVISOR = { report() {}, isCurrent: async () => false, plan: async () => {}, countLosses: async () => {} };
 
 type Input = { readonly topic: string; readonly partition: number; readonly stored: StoredRecord } | { readonly record: ConnectRecord };
 

@@ -1,6 +1,9 @@
 /** Counts a job's work, and reports it. */
 import type { Environment, Timer } from '../../base/environment.ts';
+import type { RecordPlace } from '../../base/flows.ts';
 import type { Supervisor, WarningsById } from './job.ts';
+import { LossWriter } from './losses.ts';
+import { StallWatch } from './stall.ts';
 
 const REPORT_MS = 1_000;
 /** A status is written every few seconds, so it must stay small. */
@@ -13,8 +16,13 @@ export class Progress {
   deadLetters = 0;
   lagMs: number | undefined;
   lag: (() => number) | undefined;
+  missingTopics: readonly string[] | undefined;
+  badRecord: RecordPlace | undefined;
+  hasLoggedSkip = false;
+  readonly losses: LossWriter;
+  readonly stall: StallWatch;
   readonly topics = new Set<string>();
-  /** The places of the records whose dead letters were stored since the sink's last flush. The next attempt meets those records again. */
+  /** The places of the bad records that were dealt with since the sink's last flush. The next attempt meets those records again. */
   readonly storedLetters = new Set<string>();
   /** The offsets that were deleted before the sink had stored them. */
   missed = 0;
@@ -26,8 +34,10 @@ export class Progress {
   readonly #environment: Environment;
   readonly #supervisor: Pick<Supervisor, 'report'>;
 
-  constructor(environment: Environment, supervisor: Pick<Supervisor, 'report'>, earlier: WarningsById = []) {
+  constructor(environment: Environment, supervisor: Pick<Supervisor, 'report' | 'countLosses'>, earlier: WarningsById = []) {
     this.#warnings = new Map(earlier);
+    this.losses = new LossWriter(supervisor);
+    this.stall = new StallWatch(environment);
     this.#environment = environment;
     this.#supervisor = supervisor;
     this.#tick();
@@ -52,6 +62,10 @@ export class Progress {
     return this.#warnings.size > before;
   }
 
+  warningOf(id: string): string | undefined {
+    return this.#warnings.get(id);
+  }
+
   succeeded(records: number): void {
     this.records += records;
     this.failures = 0;
@@ -64,6 +78,7 @@ export class Progress {
   }
 
   #tick(): void {
+    this.losses.start();
     this.#report();
     this.#timer = this.#environment.after(REPORT_MS, () => this.#tick());
   }
@@ -77,9 +92,11 @@ export class Progress {
   }
 
   #report(): void {
-    const { records, skipped, deadLetters, lagMs, waiting } = this;
+    const { records, skipped, deadLetters, lagMs, waiting, missingTopics, badRecord } = this;
+    const lag = this.lag?.();
+    const stalled = this.stall.check(waiting !== undefined, Boolean(lag));
     const warnings = this.#shownWarnings();
-    this.#supervisor.report({ records, skipped, deadLetters, lag: this.lag?.(), lagMs, waiting, ...warnings, topics: [...this.topics] });
+    this.#supervisor.report({ records, skipped, deadLetters, lag, lagMs, waiting, stalled, missingTopics, badRecord, ...warnings, topics: [...this.topics] });
     this.topics.clear();
   }
 }

@@ -1,6 +1,7 @@
 /** A sink's task. It is a member of the connector's consumer group, and acknowledges a record once the sink has written it. */
 import { abortable, onAbort, throwIfAborted } from '../../base/abort.ts';
 import { must } from '../../base/assert.ts';
+import { MISSING_TOPICS } from '../../base/connect-losses.ts';
 import { pause } from '../../base/pause.ts';
 import type { ReceivedBatch, ReceivedRecord, Record as StoredRecord, Subscription } from '../../client/index.ts';
 import type { SinkContext, SinkDefinition } from '../api/connector.ts';
@@ -16,7 +17,8 @@ import { conversionOf } from './conversion.ts';
 import { DeadLetters } from './dead-letters.ts';
 import { HeldRecords } from './held-records.ts';
 import { Pipeline } from './pipeline.ts';
-import { topicsOf } from './sink-topics.ts';
+import { SinkLosses } from './sink-losses.ts';
+import { missingOf, missingWarning, NO_MATCH, topicsOf } from './sink-topics.ts';
 import { aborted } from './waits.ts';
 
 const DEFAULT_BATCH_SIZE = 500;
@@ -29,6 +31,16 @@ const MAX_WRITE_BYTES = 8 << 20;
 const MATCH_MS = 5_000;
 /** How often a sink that holds records is flushed. */
 const HELD_MS = 500;
+/** How often a sink looks for a topic that does not exist. */
+const MISSING_MS = 1_000;
+const MAX_MISSING = 20;
+const IGNORED = 'If the sink should write such records, change that key.';
+const UNNAMED = {
+  kind: 'skipped',
+  place: 'the other system',
+  cause: 'The other system took records, and then left them out.',
+  remedy: "See the connector's warnings, and the other system's log.",
+} as const;
 
 export async function runSink(attempt: Attempt): Promise<void> {
   const { job, resolved, rights, stopping } = attempt;
@@ -52,7 +64,10 @@ export async function runSink(attempt: Attempt): Promise<void> {
 async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer: SinkWriter): Promise<void> {
   const { client, job, environment, progress, stopping, sessionTimeoutMs } = attempt;
   const topics = await topicsOf(attempt, sink);
-  if (topics.length === 0) return pause(environment, MATCH_MS, stopping);
+  if (topics.length === 0) {
+    showMissing(attempt, [], NO_MATCH);
+    return pause(environment, MATCH_MS, stopping);
+  }
   const subscription = client.subscribe(topics, {
     group,
     sessionTimeoutMs,
@@ -62,7 +77,7 @@ async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer
     from: sink['consumer.override.auto.offset.reset'] === 'latest' ? 'end' : 'beginning',
     isolation: sink['consumer.override.isolation.level'],
     // The sink drops the records that it holds, because it expects them to come again.
-    onGap: (gap) => warnOfGap(attempt, `${gap.topic}-${gap.partition}`, Math.min(gap.from, writer.held.firstOf(gap) ?? gap.from), gap.to),
+    onGap: (gap) => writer.losses.overtaken(gap, Math.min(gap.from, writer.held.firstOf(gap) ?? gap.from), gap.to),
   });
   const lag = () => subscription.lag + writer.unwritten + writer.held.count;
   progress.lag = lag;
@@ -75,7 +90,7 @@ async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer
     while (!backlog.isDone) {
       const timer = writer.held.count > 0 ? environment.after(HELD_MS, () => backlog.interrupt()) : undefined;
       const batches = await backlog.take().finally(() => timer?.cancel());
-      if (batches.length > 0 || !backlog.isDone) await writer.write(batches);
+      if (batches.length > 0 || !backlog.isDone) await progress.stall.during('A converter, a transform or a call to the cluster does not return.', writer.write(batches));
     }
     if (!stopping.aborted) await reading;
   } finally {
@@ -90,12 +105,6 @@ async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer
   }
 }
 
-function warnOfGap(attempt: Attempt, partition: string, from: number, to: number): void {
-  attempt.progress.missed += to - from;
-  const missed = `The sink has missed up to ${attempt.progress.missed} records. The last were at the offsets ${from} to ${to - 1} of ${partition}.`;
-  jobContextOf(attempt).warn('input-lost', `${missed} Its place was deleted, as by retention. Keep the topic's records longer.`);
-}
-
 async function receive(subscription: Subscription<ReceivedRecord>, backlog: Backlog<ReceivedBatch>, writer: SinkWriter): Promise<void> {
   for await (const batch of subscription.batches()) {
     writer.unwritten += batch.header.recordCount;
@@ -104,8 +113,25 @@ async function receive(subscription: Subscription<ReceivedRecord>, backlog: Back
 }
 
 async function watchTopics(attempt: Attempt, sink: SinkConfig, topics: readonly string[], done: AbortSignal): Promise<void> {
-  do await pause(attempt.environment, MATCH_MS, done);
-  while (!done.aborted && (await topicsOf(attempt, sink)).join() === topics.join());
+  const { environment, progress } = attempt;
+  do {
+    // The records may flow although this call fails, and the next one comes soon.
+    await checkTopics({ ...attempt, stopping: done }, sink).catch((error: unknown) => isOutage(error) || Promise.reject(error));
+    await pause(environment, progress.missingTopics === undefined ? MATCH_MS : MISSING_MS, done);
+  } while (!done.aborted && (await topicsOf(attempt, sink)).join() === topics.join());
+}
+
+/** One task looks for all. */
+async function checkTopics(attempt: Attempt, sink: SinkConfig): Promise<void> {
+  const missing = attempt.job.task?.number === 0 ? await missingOf(attempt, sink.topics) : [];
+  const shown = missing.slice(0, MAX_MISSING).map(attempt.redact);
+  if (missing.length === 0) showMissing(attempt, undefined, undefined);
+  else if (shown.join() !== attempt.progress.missingTopics?.join()) showMissing(attempt, shown, await missingWarning(attempt, missing));
+}
+
+function showMissing(attempt: Attempt, topics: readonly string[] | undefined, warning: string | undefined): void {
+  attempt.progress.missingTopics = topics;
+  jobContextOf(attempt).warn(MISSING_TOPICS, warning);
 }
 
 /** Converts the batches from the topic, and hands them to the sink in its own batch size. */
@@ -113,6 +139,7 @@ class SinkWriter {
   /** The records that were received and are not acknowledged. */
   unwritten = 0;
   readonly held = new HeldRecords();
+  readonly losses: SinkLosses;
   readonly #attempt: Attempt;
   readonly #pipeline: Pipeline;
   readonly #group: string;
@@ -149,11 +176,11 @@ class SinkWriter {
       topicId: (origin) => this.held.topicIdOf(origin),
       conversion: conversionOf(attempt.resolved),
       isStale: () => this.#isStale(),
-      countSkipped(records) {
-        attempt.progress.skipped += records;
-      },
+      ignore: ({ origin }, cause) => this.losses.add('ignored', this.held.topicIdOf(origin), origin, () => ({ cause, remedy: IGNORED })),
+      countSkipped: (count) => this.#context.reportLoss({ ...UNNAMED, count }),
     };
-    this.#deadLetters = new DeadLetters(attempt, (origin) => this.held.topicIdOf(origin));
+    this.losses = new SinkLosses(attempt);
+    this.#deadLetters = new DeadLetters(attempt, this.losses, (origin) => this.held.topicIdOf(origin));
     const limits = [this.#plugin.batchSize?.(config), sink?.['consumer.override.max.poll.records']].filter((each) => each !== undefined);
     this.#batchSize = limits.length === 0 ? DEFAULT_BATCH_SIZE : Math.max(1, Math.min(...limits));
   }
@@ -161,7 +188,7 @@ class SinkWriter {
   async open(): Promise<void> {
     await this.#deadLetters.open();
     this.#opening = Promise.resolve(this.#plugin.open?.(this.#context));
-    this.#state = await abortable(this.#opening, this.#attempt.stopping);
+    this.#state = await this.#answer('connect', this.#opening, this.#attempt.stopping);
   }
 
   async write(batches: readonly ReceivedBatch[]): Promise<void> {
@@ -189,7 +216,15 @@ class SinkWriter {
 
   async close(): Promise<void> {
     const closing = () => this.#opening?.then((state) => this.#plugin.close?.(state));
-    await Promise.all([this.#deadLetters.close(), cleanUp(this.#attempt, closing)]);
+    const counting = () => this.#attempt.progress.losses.flush();
+    await Promise.all([this.#deadLetters.close(), cleanUp(this.#attempt, closing), cleanUp(this.#attempt, counting)]);
+  }
+
+  async #answer<Result>(verb: string, call: Result | Promise<Result>, signal: AbortSignal): Promise<Result> {
+    const { stall } = this.#attempt.progress;
+    const result = await stall.during(`The sink's call to ${verb} does not return.`, abortable(Promise.resolve(call), signal));
+    stall.moved();
+    return result;
   }
 
   #releaseRevoked(): void {
@@ -231,7 +266,7 @@ class SinkWriter {
     const { signal } = this.#attempt;
     throwIfAborted(signal);
     if (this.#isStale()) throw new OutageError('A partition has moved to another task.');
-    if (this.#records.length > 0) await abortable(Promise.resolve(this.#plugin.write(this.#records, this.#context, this.#state)), signal);
+    if (this.#records.length > 0) await this.#answer('write', this.#plugin.write(this.#records, this.#context, this.#state), signal);
     this.#taken += this.#records.length - this.#rejected.size;
     [this.#records, this.#stored] = [[], undefined];
     this.#rejected.clear();
@@ -243,7 +278,11 @@ class SinkWriter {
     await this.#write();
     // The dead letters go first, because what the sink stores may say that all records up to an offset are dealt with.
     await this.#deadLetters.flush();
-    if (this.#plugin.flush !== undefined) await abortable(Promise.resolve(this.#plugin.flush(this.#context, this.#state)), signal);
+    await this.losses.flush();
+    if (this.#plugin.flush !== undefined) {
+      await this.#answer('flush', this.#plugin.flush(this.#context, this.#state), signal);
+      await this.losses.flush();
+    }
     progress.storedLetters.clear();
     const heldBefore = this.held.count;
     if (this.#plugin.held !== undefined) this.held.update(this.#plugin.held(this.#state));

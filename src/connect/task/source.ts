@@ -10,21 +10,26 @@ import type { Producer, RecordToSend, Transaction } from '../../client/index.ts'
 import type { SourceBatch, SourceContext, SourceDefinition } from '../api/connector.ts';
 import type { Position } from '../api/destination.ts';
 import { ConnectorError, DataError, OutageError } from '../api/errors.ts';
+import type { Loss } from '../api/loss.ts';
 import type { SourceRecord } from '../api/record.ts';
 import type { ConfigOf, Settings } from '../api/settings.ts';
 import { OFFSETS_TOPIC, writerOf } from '../cluster/names.ts';
-import { offsetKey, offsetRecord, readOffsets } from '../cluster/source-offsets.ts';
+import { offsetKey, offsetRecord, readSourceState } from '../cluster/source-offsets.ts';
 import { topicProblem } from '../config/common.ts';
 import { type Attempt, cleanUp, taskContextOf } from './attempt.ts';
 import { Backlog } from './backlog.ts';
 import { isFaultOfRecord } from './blame.ts';
 import { Destinations, specByRules } from './destinations.ts';
-import { complete, type Failure, type Outgoing, Pipeline, tolerate } from './pipeline.ts';
+import { reportEvent } from './losses.ts';
+import { causeOf, complete, type Failure, type Outgoing, Pipeline, tolerate } from './pipeline.ts';
 import { destinationOf } from './source-destination.ts';
+import { addLoss, SourceLosses } from './source-losses.ts';
 
 interface Converted {
   readonly records: PackedRecords<Outgoing>;
   readonly offset: (RecordToSend & { readonly key: string }) | undefined;
+  /** What was left out of it. */
+  readonly left: Loss[];
   readonly onStored: SourceBatch['onStored'];
   readonly onPlaced: SourceBatch['onPlaced'];
   /** Set when it is sent, if it has `onPlaced`. */
@@ -35,6 +40,7 @@ interface Converted {
 interface Queue {
   readonly backlog: Backlog<Converted>;
   readonly slabs: Slabs;
+  readonly losses: SourceLosses;
 }
 
 const MAX_BACKLOG_BYTES = 2 << 20;
@@ -59,10 +65,10 @@ export async function runSource(attempt: Attempt): Promise<void> {
   let batches: AsyncIterator<SourceBatch> | undefined;
   try {
     const destinations = new Destinations(attempt, (topic) => specByRules(source.rules, topic));
-    const context = await takeOver(attempt, producer, destinations);
+    const { context, losses } = await takeOver(attempt, producer, destinations);
     const pipeline = await Pipeline.open(attempt);
     batches = (resolved.plugin as SourceDefinition).read(context)[Symbol.asyncIterator]();
-    const queue = { backlog, slabs: new Slabs() };
+    const queue = { backlog, slabs: new Slabs(), losses };
     const reading = read(attempt, batches, pipeline, queue).finally(() => backlog.end());
     reading.catch(() => {});
     // What was read before a failure is still stored.
@@ -71,12 +77,12 @@ export async function runSource(attempt: Attempt): Promise<void> {
   } finally {
     attempt.end();
     for (const release of releases) release();
-    await Promise.all([cleanUp(attempt, () => batches?.return?.()), producer.close({ deadlineMs: 1_000 }).catch(() => {})]);
+    await Promise.all([cleanUp(attempt, () => batches?.return?.()), cleanUp(attempt, () => attempt.progress.losses.flush()), producer.close({ deadlineMs: 1_000 }).catch(() => {})]);
   }
 }
 
 /** Fences the task's previous holder, and only then reads the offsets. */
-async function takeOver(attempt: Attempt, producer: Producer, destinations: Destinations): Promise<SourceContext<ConfigOf<Settings>>> {
+async function takeOver(attempt: Attempt, producer: Producer, destinations: Destinations) {
   const { supervisor, job, progress, stopping: signal } = attempt;
   const confirm = async () => {
     if (!(await supervisor.isCurrent())) throw new OutageError('This worker may have lost the task.');
@@ -85,9 +91,11 @@ async function takeOver(attempt: Attempt, producer: Producer, destinations: Dest
   await confirm();
   await producer.initTransactions({ signal });
   await confirm();
-  const offsets = await readOffsets(attempt, job.connector, signal);
-  return {
+  const { offsets, losses: stored } = await readSourceState(attempt, job.connector, signal);
+  const losses = new SourceLosses(attempt, stored);
+  const context: SourceContext<ConfigOf<Settings>> = {
     ...taskContextOf(attempt),
+    reportLoss: (loss) => (loss.id === undefined ? addLoss(losses.reported, loss) : reportEvent(attempt, loss)),
     offset: (partition) => offsets.get(offsetKey(job.connector, partition))?.offset,
     offsets: () => [...offsets.values()],
     destination: destinationOf(attempt, destinations),
@@ -96,17 +104,20 @@ async function takeOver(attempt: Attempt, producer: Producer, destinations: Dest
       progress.lagMs = Math.max(0, Math.round(ms));
     },
   };
+  return { context, losses };
 }
 
-async function read(attempt: Attempt, batches: AsyncIterator<SourceBatch>, pipeline: Pipeline, { backlog, slabs }: Queue): Promise<void> {
+async function read(attempt: Attempt, batches: AsyncIterator<SourceBatch>, pipeline: Pipeline, { backlog, slabs, losses }: Queue): Promise<void> {
   for (let next = await batches.next(); !next.done; next = await batches.next()) {
     const batch = next.value;
     if (!Array.isArray(batch?.records)) throw new ConnectorError('The source yielded something other than `{ records: [...], offset }`.');
     const { partition = {}, offset, onStored, onPlaced } = batch;
     const stored = offset === undefined ? undefined : offsetRecord(attempt.job.connector, partition, offset);
     const records = new PackedRecords<Outgoing>(slabs);
-    await convert(attempt, pipeline, batch.records, records, stored);
-    if (!(await backlog.add({ records, offset: stored, onStored, onPlaced }, OVERHEAD + records.weight))) return;
+    const converted = { records, offset: stored, left: losses.reported.splice(0), onStored, onPlaced };
+    const converting = abortable(convert(attempt, pipeline, batch.records, converted), attempt.signal);
+    await attempt.progress.stall.during('A converter or a transform does not return.', converting);
+    if (!(await backlog.add(converted, OVERHEAD + records.weight))) return;
   }
 }
 
@@ -114,8 +125,7 @@ async function convert(
   attempt: Attempt,
   pipeline: Pipeline,
   given: readonly SourceRecord[],
-  into: PackedRecords<Outgoing>,
-  offset: Converted['offset'],
+  { records: into, offset, left }: Converted,
 ) {
   for (const each of given) {
     const record = complete(each);
@@ -125,7 +135,7 @@ async function convert(
       if (outgoing instanceof Promise) outgoing = await outgoing;
     } catch (error) {
       const outcome = await pipeline.recover(error, () => pipeline.toBytes(record));
-      if (!('result' in outcome)) skip(attempt, outcome, record.topic, offset, each.hint);
+      if (!('result' in outcome)) addLoss(left, skip(attempt, outcome, record.topic, offset, each.hint));
       outgoing = 'result' in outcome ? outcome.result : null;
     }
     if (outgoing === null) continue;
@@ -135,26 +145,31 @@ async function convert(
   }
 }
 
-function skip(attempt: Attempt, failure: Failure, topic: string, offset: Converted['offset'], hint?: string): void {
+function skip(attempt: Attempt, failure: Failure, topic: string, offset: Converted['offset'], hint?: string): Loss {
   const place = `a record for the topic ${topic}${offset ? `, in the batch that ends at ${offset.value}` : ''}`;
   const advice = 'Correct the configuration or the data, or set errors.tolerance=all to skip such records.';
-  tolerate(attempt, failure, place, hint === undefined ? advice : `${hint} ${advice}`);
+  tolerate(attempt, failure, place, hint === undefined ? advice : `${hint} ${advice}`, { place: 'a record', advice });
+  const remedy = "Correct the configuration or the data. To read the records again, stop the connector and move its offsets back.";
+  return { kind: 'skipped', place, remedy, ...causeOf(failure) };
 }
 
-async function store(attempt: Attempt, producer: Producer, destinations: Destinations, { backlog, slabs }: Queue): Promise<void> {
+async function store(attempt: Attempt, producer: Producer, destinations: Destinations, { backlog, slabs, losses }: Queue): Promise<void> {
   const { progress, signal } = attempt;
   for (let batches = await backlog.take(); batches.length > 0; batches = await backlog.take()) {
     const limits = new Map<string, number>();
     for (const { records } of batches)
       for (const topic of records.topics)
         if (!limits.has(topic)) limits.set(topic, topicProblem(topic) ? 0 : await destinations.prepare(topic));
-    const isEmpty = limits.size === 0 && batches.every(({ offset }) => offset === undefined);
-    progress.succeeded(isEmpty ? 0 : await producer.transaction((tx) => send(attempt, tx, batches, limits, destinations), { signal }));
+    const isEmpty = limits.size === 0 && batches.every(({ offset, left }) => offset === undefined && left.length === 0);
+    if (progress.losses.isDue) await abortable(progress.losses.flush(), signal);
+    const commit = () => producer.transaction((tx) => send(attempt, tx, batches, limits, destinations, losses), { signal });
+    progress.succeeded(isEmpty ? 0 : await progress.stall.during('The cluster does not take its records.', commit()));
+    losses.committed();
     slabs.release(batches.map(({ records }) => records));
     for (const [topic, limit] of limits) if (limit > 0) progress.topics.add(topic);
     for (const { onStored, onPlaced, sent } of batches) {
       if (sent !== undefined) onPlaced?.(await sent.first, sent.count);
-      if (onStored !== undefined) await abortable(Promise.resolve(onStored()), signal);
+      if (onStored !== undefined) await progress.stall.during('The other system does not answer an acknowledgement.', abortable(Promise.resolve(onStored()), signal));
     }
   }
 }
@@ -166,14 +181,17 @@ async function send(
   batches: readonly Converted[],
   limits: Map<string, number>,
   destinations: Destinations,
+  losses: SourceLosses,
 ): Promise<number> {
   const isCompressed = attempt.resolved.source?.['producer.override.compression.type'] !== 'none';
   const offsets = new Map<string, RecordToSend>();
   const confirmed = new Set<string>();
+  const left: Loss[] = [];
   let count = 0;
   for (const batch of batches) {
     const { records, offset, onPlaced } = batch;
     const before = count;
+    for (const loss of batch.left) addLoss(left, loss);
     let first: Promise<Position> | undefined;
     for (const record of records) {
       let misfit = misfitOf(record, limits, isCompressed);
@@ -196,13 +214,15 @@ async function send(
         count++;
       } catch (error) {
         if (tx.signal.aborted || !(error instanceof FlotillaError && isFaultOfRecord(error))) throw error;
-        skip(attempt, { ...PRODUCER, error }, record.topic, offset);
+        addLoss(left, skip(attempt, { ...PRODUCER, error }, record.topic, offset));
       }
     }
     batch.sent = first && { first, count: count - before };
     if (offset !== undefined) offsets.set(offset.key, offset);
   }
   for (const offset of offsets.values()) while (!tx.enqueue(OFFSETS_TOPIC, offset)) await tx.ready();
+  const totals = losses.stage(left);
+  while (totals !== undefined && !tx.enqueue(OFFSETS_TOPIC, totals)) await tx.ready();
   return count;
 }
 

@@ -36,7 +36,7 @@ export class JobThreads implements JobHost {
         supervisor.report(last);
       };
       try {
-        return await this.#runOnce(job, { report, isCurrent: () => supervisor.isCurrent(), plan: (all) => supervisor.plan(all) }, signal);
+        return await this.#runOnce(job, { ...supervisor, report }, signal);
       } catch (error) {
         if (error !== SIBLING_HUNG && !signal.aborted) throw error;
       }
@@ -75,6 +75,7 @@ export class JobThreads implements JobHost {
     const thread = new PluginThread(`connector ${connector}`, options, {
       report: ({ id, report }) => supervisors.get(id)?.report(report),
       isCurrent: async (id) => (await supervisors.get(id)?.isCurrent()) ?? false,
+      countLosses: async ({ id, updates }) => supervisors.get(id)?.countLosses(updates),
       plan: async ({ id, tasks }) => supervisors.get(id)?.plan(tasks),
     });
     const shared = { thread, supervisors };

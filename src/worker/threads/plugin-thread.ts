@@ -27,7 +27,7 @@ const BEATS_OVER_LIMIT = 3;
 /** A thread that has not begun to beat runs no plugin yet. It may be compiling on a busy machine. */
 const START_MS = 60_000;
 
-const NO_JOBS: SupervisorCalls = { report: () => {}, isCurrent: async () => false, plan: async () => {} };
+const NO_JOBS: SupervisorCalls = { report: () => {}, isCurrent: async () => false, plan: async () => {}, countLosses: async () => {} };
 
 export class PluginThread {
   readonly channel: Channel<WorkerCalls, ThreadCalls>;

@@ -2,7 +2,7 @@
 import type { LogFields, LogLevel } from '../../base/environment.ts';
 import type { AwsKey, AwsKeyRequest, RawConfig } from '../../connect/index.ts';
 import type { Inspector, PluginInfo, Validation } from '../../connect/task/inspector.ts';
-import type { Job, Report } from '../../connect/task/job.ts';
+import type { Job, LossUpdate, Report } from '../../connect/task/job.ts';
 import type { ClusterAccess } from '../cluster.ts';
 import type { PluginModule, PluginPlaces, ScannedModule } from '../plugins/modules.ts';
 import type { SystemLimits } from '../system/system.ts';
@@ -52,6 +52,7 @@ export interface WorkerServices {
 export interface SupervisorCalls {
   report(call: { readonly id: number; readonly report: Report }): void;
   isCurrent(id: number): Promise<boolean>;
+  countLosses(call: { readonly id: number; readonly updates: readonly LossUpdate[] }): Promise<void>;
   plan(call: { readonly id: number; readonly tasks: readonly RawConfig[] }): Promise<void>;
 }
 

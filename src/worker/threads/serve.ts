@@ -92,6 +92,7 @@ class Server {
     const supervisor: Supervisor = {
       report: (report) => this.#worker.notify('report', { id, report }),
       isCurrent: () => this.#worker.call('isCurrent', id),
+      countLosses: (updates) => this.#worker.call('countLosses', { id, updates }),
       plan: (tasks) => this.#worker.call('plan', { id, tasks }),
     };
     const [client] = await abortable(Promise.all([this.#connect(), this.#learn(job.config)]), signal);

@@ -60,12 +60,29 @@ const counts = {
 const queueSummary = v.object({ ...queueInput, workers: v.number(), ...counts });
 export const queueList = v.object({ queues: v.array(queueSummary), total: s.total });
 
+const loss = v.optional(
+  v.object({
+    count: v.number(),
+    cleared: s.noted(v.number(), 'How many of them an operator has retried or discarded.'),
+    offset: s.noted(s.maybeNumber, 'This and the next fields are those of the last record.'),
+    at: s.maybeNumber,
+    cause: s.maybeString,
+    message: s.noted(s.maybeString, 'What its worker said. It needs the right to read the topic.'),
+  }),
+);
+
 const partition = v.object({
   partition: v.number(),
   ...counts,
   startOffset: s.noted(s.maybeNumber, 'All records before it are accepted or dead. Not set if no worker has asked this partition yet.'),
   endOffset: s.maybeNumber,
   problem: s.noted(s.maybeString, 'Why records are held up.'),
+  idleMs: s.noted(s.maybeNumber, 'Milliseconds since its leader last handed out or ended a record.'),
+  blocked: s.noted(s.maybeNumber, 'The waiting records that are behind another with their key.'),
+  isHeld: s.noted(v.optional(v.boolean()), 'Whether a delayed record keeps retention from startOffset.'),
+  deadLetterTopic: s.maybeString,
+  uncopied: s.noted(v.optional(v.object({ count: v.number(), offset: v.number() })), 'Dead letters that cannot be written to that topic.'),
+  losses: v.optional(v.object({ since: s.maybeNumber, died: loss, expired: loss, deleted: loss })),
   error: v.optional(s.failure),
 });
 

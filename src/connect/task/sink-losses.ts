@@ -1,0 +1,64 @@
+/** The records that a sink has left out since its last flush. They are counted by their offsets, so a retry adds nothing. */
+import { abortable } from '../../base/abort.ts';
+import type { LossKind, OffsetRun } from '../../base/connect-losses.ts';
+import type { Position } from '../api/destination.ts';
+import { type Attempt, jobContextOf } from './attempt.ts';
+import { described, type LossText } from './losses.ts';
+
+/** Only the last record's texts are needed. */
+type Explain = () => Omit<LossText, 'place'>;
+
+interface Pending {
+  readonly kind: LossKind;
+  readonly topicId: string;
+  readonly runs: OffsetRun[];
+  readonly place: Position;
+  readonly explain: Explain;
+}
+
+export class SinkLosses {
+  readonly #attempt: Attempt;
+  readonly #pending = new Map<string, Pending>();
+
+  constructor(attempt: Attempt) {
+    this.#attempt = attempt;
+  }
+
+  add(kind: LossKind, topicId: string, place: Position, explain: Explain): void {
+    const key = `${kind} ${topicId} ${place.partition}`;
+    const runs = this.#pending.get(key)?.runs ?? [];
+    const last = runs.at(-1);
+    if (last?.[1] === place.offset) last[1]++;
+    else runs.push([place.offset, place.offset + 1]);
+    this.#pending.set(key, { kind, topicId, runs, place, explain });
+  }
+
+  /** The offsets from `from` to before `to` were deleted. No flush may follow, so it is stored at once. */
+  overtaken({ topic, topicId, partition }: Omit<Position, 'offset'> & { readonly topicId: string }, from: number, to: number): void {
+    const { progress } = this.#attempt;
+    const warning = 'input-lost';
+    progress.missed += to - from;
+    const missed = `The sink has missed up to ${progress.missed} records. The last were at the offsets ${from} to ${to - 1} of ${topic}-${partition}.`;
+    jobContextOf(this.#attempt).warn(warning, `${missed} Its place was deleted, as by retention. Keep the topic's records longer.`);
+    const explain = () => ({
+      cause: 'Records were deleted before the sink had stored them, by retention or on request.',
+      remedy: "Send them again. Raise the topic's retention.ms and retention.bytes, or give the sink more tasks.",
+      warning,
+    });
+    this.#hand({ kind: 'overtaken', topicId, runs: [[from, to]], place: { topic, partition, offset: to - 1 }, explain });
+    progress.losses.start();
+  }
+
+  /** Call it before the records are acknowledged. */
+  async flush(): Promise<void> {
+    const { progress, signal } = this.#attempt;
+    for (const pending of this.#pending.values()) this.#hand(pending);
+    this.#pending.clear();
+    if (progress.losses.isDue) await abortable(progress.losses.flush(), signal);
+  }
+
+  #hand({ kind, topicId, runs, place, explain }: Pending): void {
+    const texts = described(this.#attempt, { ...explain(), place });
+    this.#attempt.progress.losses.add({ kind, unit: 'record', scope: `${place.topic}/${place.partition}`, topicId, runs, ...texts });
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * What a source has left out of its batches. The totals are in the transaction of the offsets, so a batch that is read again counts once.
+ * The status topic gets a copy afterwards, because an open transaction there would hold up every status.
+ */
+import type { RecordToSend } from '../../client/index.ts';
+import type { Loss } from '../api/loss.ts';
+import { type LossTotal, type TaskLosses, lossesRecord } from '../cluster/source-offsets.ts';
+import type { Attempt } from './attempt.ts';
+import { amountOf, described } from './losses.ts';
+
+/** Adds a loss to a list that keeps only the last of each sort, with the sum of their counts. */
+export function addLoss(losses: Loss[], loss: Loss): void {
+  const { count } = amountOf(loss);
+  const at = losses.findIndex(({ kind, unit, warning }) => kind === loss.kind && unit === loss.unit && warning === loss.warning);
+  const [before] = at < 0 ? [] : losses.splice(at, 1);
+  losses.push({ ...loss, count: (before?.count ?? 0) + count });
+}
+
+const MAX_WARNINGS = 20;
+
+export class SourceLosses {
+  /** Those that belong to the next batch. */
+  readonly reported: Loss[] = [];
+  readonly #attempt: Attempt;
+  readonly #own: Omit<TaskLosses, 'totals'>;
+  #totals: readonly LossTotal[] = [];
+  #staged: { readonly totals: readonly LossTotal[]; readonly skipped: number } | undefined;
+
+  /** A task may have died before it made its copy, and may not exist any more. So task 0 copies the totals of all. */
+  constructor(attempt: Attempt, stored: readonly TaskLosses[]) {
+    const { job, progress } = attempt;
+    this.#attempt = attempt;
+    this.#own = { created: job.created ?? 0, task: job.task?.number ?? 0 };
+    for (const { task, totals } of stored.filter(({ created }) => created === this.#own.created)) {
+      if (task === this.#own.task) this.#totals = totals;
+      if (task === this.#own.task || this.#own.task === 0) for (const total of totals) progress.losses.add(total);
+    }
+  }
+
+  /** Returns the record that a transaction with these losses must write, if any. */
+  stage(losses: readonly Loss[]): RecordToSend | undefined {
+    this.#staged = undefined;
+    if (losses.length === 0) return undefined;
+    let [totals, skipped] = [this.#totals, 0];
+    for (const loss of losses) {
+      const { kind, unit, count } = amountOf(loss);
+      const before = totals.find((each) => each.kind === kind && each.unit === unit);
+      const { last, warnings: added } = described(this.#attempt, loss);
+      const warnings = [...new Set([...(before?.warnings ?? []), ...added])].slice(-MAX_WARNINGS);
+      const next = { kind, unit, scope: `batches ${this.#own.task}`, total: (before?.total ?? 0) + count, last, warnings };
+      totals = [...totals.filter((each) => each !== before), next];
+      if (kind === 'skipped' && unit !== 'value') skipped += count;
+    }
+    this.#staged = { totals, skipped };
+    return lossesRecord(this.#attempt.job.connector, { ...this.#own, totals });
+  }
+
+  /** The transaction has committed. */
+  committed(): void {
+    if (this.#staged === undefined) return;
+    const { progress } = this.#attempt;
+    const { totals, skipped } = this.#staged;
+    for (const total of totals) if (!this.#totals.includes(total)) progress.losses.add(total);
+    progress.skipped += skipped;
+    [this.#totals, this.#staged] = [totals, undefined];
+  }
+}
