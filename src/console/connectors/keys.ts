@@ -35,7 +35,7 @@ export function useKeys({ config, validation }: Editing): Key[] {
   const others = [...seen].filter((name) => Object.hasOwn(config, name) || !name.startsWith('transforms.'));
   const other = (name: string): Key => ({
     definition: { name, type: 'STRING', required: false, default_value: null, importance: 'HIGH', documentation: '', group: 'Other' },
-    value: { value: null, recommended_values: [], errors: [] },
+    value: { value: null, recommended_values: [], errors: [], visible: true },
   });
   return [...validation.configs, ...others.map(other)];
 }
