@@ -59,8 +59,13 @@ export function incidentText(entry: IncidentEntry): string {
 
 /** Groups the values of keys that begin with `APPLICATION/`. */
 export function byApplication<Entry>(entries: ReadonlyMap<string, Entry>): Map<string, Entry[]> {
-  const groups = Map.groupBy(entries, ([key]) => key.slice(0, key.indexOf('/')));
-  return new Map(Array.from(groups, ([application, own]) => [application, own.map(([, entry]) => entry)]));
+  const groups = new Map<string, Entry[]>();
+  for (const [key, entry] of entries) {
+    const application = key.slice(0, key.indexOf('/'));
+    if (!groups.has(application)) groups.set(application, []);
+    groups.get(application)?.push(entry);
+  }
+  return groups;
 }
 
 /** Adds the counts of each kind up, and keeps its newest incident. */

@@ -19,6 +19,9 @@ export const DETAILS_PROPERTY = 'flotilla.sql.details';
 /** Marks an answer whose lines each get a frame of HTTP/2. ksqlDB sends them so, and some of its clients parse frames in place of lines. */
 export const BY_LINE_HEADER = 'flotilla-by-line';
 
+/** An answer that is sent in pieces ends with this trailer if it has warnings. Its value is their list as JSON. */
+export const WARNINGS_TRAILER = 'flotilla-warnings';
+
 /** How long a worker works on one statement, or on opening a query. ASSERT and DELETE take as long as they need. */
 export const SQL_CALL_MS = 90_000;
 /** A query's client may read nothing for this long, as in a pager. It holds up only its own query. */
@@ -28,7 +31,7 @@ export const SQL_STALL_MS = 600_000;
 export const STATE_PATH = '/ksql/state/';
 
 const PATHS =
-  /^\/(?:(?:ksql(?:\/catalog|\/terminate)?|query|query-stream|close-query|inserts-stream|ws\/query|info|healthcheck|clusterStatus|status)\/?$|(?:status|is_valid_property)\/.)/;
+  /^\/(?:(?:ksql(?:\/catalog|\/terminate|\/queries\/[^/]+\/owner)?|query|query-stream|close-query|inserts-stream|ws\/query|info|healthcheck|clusterStatus|status)\/?$|(?:status|is_valid_property)\/.)/;
 
 /** `path` has no query. */
 export function isSqlPath(path: string): boolean {
@@ -380,6 +383,12 @@ export interface SqlCatalog {
   readonly topics: readonly string[];
   /** What SET takes. */
   readonly settings: readonly { readonly name: string; readonly doc: string }[];
+}
+
+/** Flotilla's: the answer of `PUT /ksql/queries/ID/owner`, whose request has only `owner`. */
+export interface QueryOwner {
+  readonly id: string;
+  readonly owner: string;
 }
 
 /** `GET /info`. */

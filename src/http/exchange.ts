@@ -226,10 +226,13 @@ export class Exchange {
     headers: OutgoingHttpHeaders,
     chunks: AsyncIterable<string | Uint8Array>,
     stallTimeoutMs?: number,
+    trailer?: { readonly name: string; value(): string | undefined },
   ): Promise<void> {
     const { response } = this;
+    // Node refuses to announce a trailer for an answer without chunks.
+    const announced = trailer !== undefined && this.request.httpVersion !== '1.0' && this.method !== 'HEAD' && { trailer: trailer.name };
     // Without this header, nginx buffers the stream.
-    response.writeHead(status, { ...ALWAYS, 'x-accel-buffering': 'no', ...headers });
+    response.writeHead(status, { ...ALWAYS, 'x-accel-buffering': 'no', ...announced, ...headers });
     response.flushHeaders();
     try {
       for await (const chunk of chunks) {
@@ -242,6 +245,8 @@ export class Exchange {
         await this.#dropBody();
         if (!request.complete) response.once('finish', () => request.socket.destroySoon());
       }
+      const last = trailer?.value();
+      if (announced && last !== undefined) response.addTrailers({ [announced.trailer]: last });
       this.#end('');
     } catch (error) {
       response.destroy();

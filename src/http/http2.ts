@@ -48,6 +48,8 @@ export class StreamResponse extends Writable implements HttpResponse {
   readonly #headers: OutgoingHttpHeaders = {};
   /** The start of a line whose end has not been written yet. Undefined unless each line gets a frame. */
   #partial: Buffer | undefined;
+  /** Undefined unless the header `trailer` has announced some. */
+  #trailers: OutgoingHttpHeaders | undefined;
 
   constructor(stream: ServerHttp2Stream) {
     super();
@@ -61,13 +63,20 @@ export class StreamResponse extends Writable implements HttpResponse {
 
   writeHead(status: number, headers: OutgoingHttpHeaders): this {
     const allowed = Object.entries({ ...this.#headers, ...headers }).filter(([name]) => !OF_A_CONNECTION.has(name));
-    if (!this.#stream.destroyed && !this.#stream.closed) this.#stream.respond({ ...Object.fromEntries(allowed), ':status': status });
+    const waitForTrailers = 'trailer' in headers;
+    if (waitForTrailers) this.#trailers = {};
+    if (!this.#stream.destroyed && !this.#stream.closed)
+      this.#stream.respond({ ...Object.fromEntries(allowed), ':status': status }, { waitForTrailers });
     this.headersSent = true;
     if (BY_LINE_HEADER in headers) this.#partial = Buffer.alloc(0);
     return this;
   }
 
   flushHeaders(): void {}
+
+  addTrailers(trailers: OutgoingHttpHeaders): void {
+    this.#trailers &&= trailers;
+  }
 
   /** The stream has already ended if the response can have no body, as for HEAD. It closes if a write fails. */
   override _write(chunk: Buffer, _: string, done: () => void): void {
@@ -87,7 +96,14 @@ export class StreamResponse extends Writable implements HttpResponse {
 
   override _final(done: () => void): void {
     if (this.#partial?.length && this.#stream.writable) this.#stream.write(this.#partial);
-    this.#stream.end(() => done());
+    const trailers = this.#trailers;
+    if (trailers === undefined || !this.#stream.writable) return void this.#stream.end(() => done());
+    this.#stream.once('wantTrailers', () => {
+      this.#stream.sendTrailers(trailers);
+      // Node sends them in the next turn, and the stream must not close before.
+      setImmediate(done);
+    });
+    this.#stream.end();
   }
 
   override _destroy(_: Error | null, done: () => void): void {

@@ -3,7 +3,7 @@ import type { ClientRequest, IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { CALLER_HEADER, WORKER_HEADER } from '../base/connect-http.ts';
 import { FlotillaError, sentenceOf } from '../base/errors.ts';
-import { BY_LINE_HEADER, DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, SQL_STALL_MS } from '../base/sql-http.ts';
+import { BY_LINE_HEADER, DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, SQL_STALL_MS, WARNINGS_TRAILER } from '../base/sql-http.ts';
 import { crc32 } from '../platform/crc32.ts';
 import { HttpError } from './errors.ts';
 import type { Exchange } from './exchange.ts';
@@ -50,7 +50,8 @@ export async function passSql(exchange: Exchange, context: RequestContext, optio
     if (Number(headers['content-length']) <= MAX_WHOLE_BYTES) return exchange.send(status, shown, await buffer(chunks));
     exchange.release();
     exchange.request.socket.setKeepAlive?.(true, PROBE_AFTER_MS);
-    await exchange.stream(status, shown, chunks, SQL_STALL_MS);
+    const trailer = { name: WARNINGS_TRAILER, value: () => response.trailers[WARNINGS_TRAILER] };
+    await exchange.stream(status, shown, chunks, SQL_STALL_MS, headers.trailer === undefined ? undefined : trailer);
   } finally {
     if (exchange.path.startsWith('/inserts-stream')) ended.abort();
     if (!response.complete) response.destroy();

@@ -35,6 +35,13 @@ export function defineSql(program: Command, choose: Choose): void {
       choose(async (session) => (await import('../commands/sql.ts')).sql(session, inputs, options));
     });
   sql
+    .command('set-owner')
+    .argument('<query>', "The query's id, as SHOW QUERIES gives it", value.filled)
+    .argument('<user>', 'The new owner', value.filled)
+    .description('Lets a persistent query go on with the rights of another user. It keeps its state')
+    .addHelpText('after', examples('flotilla sql set-owner CTAS_TOTALS_0 bob'))
+    .action((query, user) => choose(async (session) => (await import('../commands/sql.ts')).setOwner(session, query, user, sql.opts())));
+  sql
     .command('test')
     .argument('<files...>', 'JSON files with cases, or - for stdin')
     .description('Runs test cases in memory, with no broker. Exits with 1 if one fails')

@@ -32,6 +32,12 @@ export async function sql(session: Session, inputs: readonly SqlInput[], options
   for (const script of await scriptsOf(session, inputs.length === 0 ? [{ file: '-' }] : inputs)) await runner.run(script, session.signal);
 }
 
+export async function setOwner(session: Session, query: string, user: string, { url }: SqlOptions): Promise<void> {
+  const changed = await new SqlApi(new Servers(await session.target(), url)).setOwner(query, user, session.signal);
+  if (session.json) await session.out.json(changed);
+  else await session.out.line(printable(`${changed.id} now belongs to ${changed.owner}`));
+}
+
 function sqlSessionOf({ set = {}, define = {} }: SqlOptions): SqlSession {
   const state = new SqlSession();
   for (const [name, value] of Object.entries(define)) {

@@ -9,6 +9,7 @@ import {
   KSQL_TYPE,
   type KsqlRequest,
   type QueryHeader,
+  type QueryOwner,
   type QueryRequest,
   type QuerySummary,
   type SqlCatalog,
@@ -79,6 +80,13 @@ export class SqlApi {
     );
     if (!Array.isArray(json)) throw this.#foreign(200);
     return json;
+  }
+
+  async setOwner(id: string, owner: string, signal: AbortSignal): Promise<QueryOwner> {
+    const path = `/ksql/queries/${encodeURIComponent(id)}/owner`;
+    const json = await this.#whole(await this.#servers.send({ method: 'PUT', path, headers: { accept: KSQL_TYPE }, json: { owner }, signal }));
+    if (!isObject(json) || typeof json['owner'] !== 'string') throw this.#foreign(200);
+    return json as unknown as QueryOwner;
   }
 
   /** Reads only as fast as the caller asks. The first event is the header. Leaving the loop closes the connection, and so the query. */

@@ -22,8 +22,7 @@ interface Held {
 }
 
 export class LiveTable implements Printer {
-  /** Follows the number of rows in the last line. */
-  remark = '';
+  #remark = '';
   readonly #grid: Grid;
   readonly #keyPlaces: readonly number[];
   readonly #display: Display;
@@ -56,9 +55,19 @@ export class LiveTable implements Printer {
       this.#remove(id);
       this.#hasForgotten = true;
     }
+    this.#drawSoon();
+  }
+
+  /** Sets what follows the number of rows in the last line. */
+  remark(text: string): void {
+    if (text !== this.#remark) this.#drawSoon();
+    this.#remark = text;
+  }
+
+  #drawSoon(): void {
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined;
-      const lines = this.#frame(`${this.remark} Ctrl-C ends the query.`);
+      const lines = this.#frame(`${this.#remark} Ctrl-C ends the query.`);
       // One write that overwrites the old lines does not flicker.
       this.#display.draw(`${this.#back()}${lines.map((line) => `\x1b[2K${line}\n`).join('')}\x1b[J`);
       this.#drawnLines = lines.length;

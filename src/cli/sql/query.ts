@@ -1,7 +1,7 @@
 /** Shows a running query: its rows, that it waits, and how many rows have failed. */
 import { FlotillaError } from '../../base/errors.ts';
 import { printable } from '../../base/format-value.ts';
-import type { QueryHeader, QuerySummary } from '../../base/sql-http.ts';
+import type { QueryHeader, QuerySummary, QueryWarning } from '../../base/sql-http.ts';
 import { count } from '../output/format.ts';
 import type { QueryEvent } from './api.ts';
 import type { Display } from './display.ts';
@@ -22,11 +22,21 @@ export async function showQuery(events: AsyncIterable<QueryEvent>, display: Disp
     warned = summary.failedRows;
     display.note(`${count(warned, 'row')} failed.${summary.firstFailure ? ` The first failure: ${printable(summary.firstFailure)}` : ''}`);
   };
+  const noted = new Set<string>();
+  const noteNew = (warnings: readonly QueryWarning[] = []) => {
+    for (const { message } of warnings) {
+      // A count that grows is no news.
+      const key = message.replace(/\d+ records?/, '');
+      if (!noted.has(key)) display.note(`Warning: ${printable(message)}`);
+      noted.add(key);
+    }
+  };
   const showNone = () => display.note(`Waiting for new records. Ctrl-C ends the query.${advice && `\n${advice}`}`);
   try {
     for await (const event of events) {
       if ('header' in event) {
         ({ header } = event);
+        noteNew(header.warnings);
         printer = isLive(header, display) ? new LiveTable(header, display) : printerOf(header, display);
         if (header.isPush) waiting = setTimeout(showNone, QUIET_MS);
       } else if ('rows' in event) {
@@ -34,11 +44,14 @@ export async function showQuery(events: AsyncIterable<QueryEvent>, display: Disp
         rows += event.rows.length;
         await printer?.add(event.rows);
       } else if ('note' in event) display.note(printable(event.note));
-      else if (event.summary.failedRows > 0) {
+      else {
         ({ summary } = event);
         // A note under a live table would be overwritten.
-        if (printer instanceof LiveTable && rows > 0) printer.remark = ` ${count(summary.failedRows, 'row')} failed.`;
-        else if (header?.isPush && warned === 0) warn();
+        if (printer instanceof LiveTable && rows > 0) printer.remark(remarkOf(summary));
+        else if (header?.isPush) {
+          noteNew(summary.warnings);
+          if (warned === 0) warn();
+        }
       }
     }
   } catch (error) {
@@ -47,10 +60,15 @@ export async function showQuery(events: AsyncIterable<QueryEvent>, display: Disp
   } finally {
     clearTimeout(waiting);
     await printer?.end();
+    noteNew(summary?.warnings);
     warn();
   }
   const hasFooter = display.format === 'table' && display.size !== undefined && !(printer instanceof LiveTable);
   if (hasFooter) await display.lines([display.colours.dim(`${count(rows, 'row')}.`)]);
+}
+
+function remarkOf({ failedRows, warnings = [] }: QuerySummary): string {
+  return (failedRows > 0 ? ` ${count(failedRows, 'row')} failed.` : '') + warnings.map(({ message }) => ` ${printable(message)}`).join('');
 }
 
 function isLive({ isTable, isPush, keyColumns }: QueryHeader, { format, canRedraw }: Display): boolean {

@@ -2,21 +2,19 @@
  * All streams, tables, types and lasting queries. The catalog is a map from keys to JSON, so a compacted topic can hold it:
  *
  *   source/NAME   { version: 1, source }
- *   type/NAME     { version: 1, type }
+ *   type/NAME     { version: 1, type, owner }: earlier releases stored no owner
  *   query/ID      { version: 1, query }
  *   counter       { version: 1, queries }: how many queries were ever made
  *   writer/ID     see `cluster/catalog-log.ts`
  */
+import type { Caller } from '../../admin/rights.ts';
 import { SqlError, suggestion } from '../errors.ts';
 import type { Plan } from '../plan/steps.ts';
 import type { Name } from '../syntax/tree.ts';
 import type { SqlType } from '../types.ts';
 import type { Source } from './source.ts';
 
-export interface Owner {
-  readonly principal: string;
-  readonly host: string;
-}
+export type Owner = Caller;
 
 export interface LastingQuery {
   readonly id: string;
@@ -29,15 +27,17 @@ export interface LastingQuery {
   readonly plan: Plan;
   /** The streams application that runs it. No two queries ever have the same. */
   readonly application: string;
-  /** How often OR REPLACE has changed it. */
+  /** How often OR REPLACE or a new owner has changed it. */
   readonly revision: number;
   readonly owner: Owner;
   readonly isPaused: boolean;
+  /** Never stored. True in the catalog of a caller who must not see the plan's literals. */
+  readonly isRedacted?: boolean;
 }
 
 export type Entry = { readonly version: 1 } & (
   | { readonly source: Source }
-  | { readonly type: SqlType }
+  | { readonly type: SqlType; readonly owner?: string | undefined }
   | { readonly query: LastingQuery }
   | { readonly queries: number }
 );
@@ -47,7 +47,7 @@ export type Edit = readonly [key: string, entry: Entry | null];
 
 export const edits = {
   source: (name: string, source: Source | null): Edit => [`source/${name}`, source && { version: 1, source }],
-  type: (name: string, type: SqlType | null): Edit => [`type/${name}`, type && { version: 1, type }],
+  type: (name: string, type: SqlType | null, owner?: string): Edit => [`type/${name}`, type && { version: 1, type, owner }],
   query: (id: string, query: LastingQuery | null): Edit => [`query/${id}`, query && { version: 1, query }],
   counter: (queries: number): Edit => ['counter', { version: 1, queries }],
 };
@@ -56,6 +56,7 @@ export const edits = {
 export class Catalog {
   readonly sources = new Map<string, Source>();
   readonly types = new Map<string, SqlType>();
+  readonly typeOwners = new Map<string, string | undefined>();
   /** In the order of their creation. */
   readonly queries = new Map<string, LastingQuery>();
   readonly queryCount: number = 0;
@@ -63,8 +64,10 @@ export class Catalog {
   constructor(entries: Iterable<readonly [string, Entry]>) {
     for (const [key, entry] of entries) {
       if ('source' in entry) this.sources.set(entry.source.name, entry.source);
-      else if ('type' in entry) this.types.set(key.slice('type/'.length), entry.type);
-      else if ('query' in entry) this.queries.set(entry.query.id, entry.query);
+      else if ('type' in entry) {
+        this.types.set(key.slice('type/'.length), entry.type);
+        this.typeOwners.set(key.slice('type/'.length), entry.owner);
+      } else if ('query' in entry) this.queries.set(entry.query.id, entry.query);
       else if ('queries' in entry) this.queryCount = entry.queries;
     }
   }

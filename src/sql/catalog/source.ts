@@ -1,4 +1,7 @@
 /** A stream or a table: a topic with columns. It is plain JSON, and the catalog and plans store it. */
+import type { Caller } from '../../admin/rights.ts';
+import { byIdentity } from '../../base/cache.ts';
+import { tokensOf } from '../syntax/lexer.ts';
 import type { FormatChoice, Layout } from '../formats/layout.ts';
 import type { SourceKind } from '../syntax/tree.ts';
 import { BIGINT, type Column, INTEGER } from '../types.ts';
@@ -37,8 +40,10 @@ export interface Source {
   readonly timestamp?: TimestampColumn | undefined;
   /** Made by CREATE SOURCE. */
   readonly isReadOnly?: boolean | undefined;
-  /** The principal that made it. */
+  /** The principal that made it, unless it is a query's result. */
   readonly owner?: string | undefined;
+  /** Whose rights decide what its name may stand for. Use `declarerOf`, because earlier releases did not store it. */
+  readonly declarer?: Caller | undefined;
   /** Empty for a topic that is read without a declaration. */
   readonly statement: string;
 }
@@ -53,6 +58,9 @@ export const WINDOW_BOUNDS: readonly Column[] = [
   { name: 'WINDOWSTART', type: BIGINT },
   { name: 'WINDOWEND', type: BIGINT },
 ];
+
+/** Whether CREATE … AS SELECT has made it. */
+export const isResult = byIdentity(({ statement }: Source) => tokensOf(statement).some(({ kind, value }) => kind === 'word' && value === 'SELECT'));
 
 export function isReserved(name: string): boolean {
   return [...PSEUDO_COLUMNS, ...WINDOW_BOUNDS].some((column) => column.name === name);

@@ -1,5 +1,5 @@
 /** What the engine's callers pass in, and what they get back. */
-import type { QueryTask } from '../../base/sql-http.ts';
+import type { QueryTask, QueryWarning } from '../../base/sql-http.ts';
 import type { QueryError } from '../../base/sql-state.ts';
 import type { Owner } from '../catalog/catalog.ts';
 import type { Source } from '../catalog/source.ts';
@@ -54,6 +54,8 @@ export interface OpenQuery {
   readonly batches: AsyncIterable<Batch>;
   /** So far: the records that could not be read, and the rows on which an expression failed. `first` says why the first did. */
   failures(): { readonly count: number; readonly first?: string | undefined };
+  /** What is wrong with its sources now. */
+  warnings?(): readonly QueryWarning[];
   close(): void;
 }
 

@@ -23,14 +23,19 @@ const LOOK_MS = 25;
 /** How long a worker that has died stays in its groups beyond its session. */
 const MARGIN_MS = 2_000;
 
-/** Resolves when no instance runs a plan that the statement has stopped or replaced, unless its worker does not react in time. */
-export async function applyChange({ site, catalogLog, topics }: Parts, statement: Changing, context: Context): Promise<Change> {
+export function applyStatement(parts: Parts, statement: Changing, context: Context): Promise<Change> {
+  const draft = (current: Context) => changeOf(statement, current, (edits) => parts.catalogLog.checkRoom(edits));
+  return placed('target' in statement ? statement.target : statement, () => applyChange(parts, draft, context));
+}
+
+/** Resolves when no instance runs a plan that the change has stopped or replaced, unless its worker does not react in time. */
+export async function applyChange({ site, catalogLog, topics }: Parts, draft: (context: Context) => Promise<Change>, context: Context): Promise<Change> {
   const make = async (catalog: Catalog) => {
-    const change = await changeOf(statement, { ...context, catalog }, (edits) => catalogLog.checkRoom(edits));
+    const change = await draft({ ...context, catalog });
     await skipToEnd(topics, change, context.signal);
     return { ...change, outdated: await instancesOf(site, outdatedBy(change, catalog), context.signal) };
   };
-  const change = await placed('target' in statement ? statement.target : statement, () => catalogLog.change(make, context.signal));
+  const change = await catalogLog.change(make, context.signal);
   // The change is stored, so the rest goes on if the caller leaves.
   await untilGone(site, change.outdated).catch(() => {});
   if (change.deletedTopic !== undefined) await topics.delete(change.deletedTopic, site.signal);

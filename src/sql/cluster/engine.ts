@@ -1,11 +1,19 @@
 /** SQL on one worker. Every call comes through here. */
+import { principalOf } from '../../base/principal-text.ts';
+import type { IncidentEntry } from '../../base/incidents.ts';
+import { INCIDENTS_TOPIC } from '../../base/sql-state.ts';
+import type { QueryOwner } from '../../base/sql-http.ts';
+import { LateLog } from './late-log.ts';
+import { ownerChange } from './owners.ts';
+import { visibleCatalog, visibleStatus, withoutLiterals } from './visible.ts';
+import { SourceWarnings } from './warnings.ts';
 import { unless } from '../../admin/streams.ts';
 import { abortable, throwIfAborted } from '../../base/abort.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { WORKERS_GROUP } from '../../base/internal-topics.ts';
 import type { QueryRequest, QueryResponse } from '../../streams/query/wire.ts';
 import { Wakeup } from '../../streams/runtime/wakeup.ts';
-import { Catalog, type Entry, edits, type LastingQuery } from '../catalog/catalog.ts';
+import type { LastingQuery } from '../catalog/catalog.ts';
 import { SqlError } from '../errors.ts';
 import { deleteRows, planFinite } from '../finite/query.ts';
 import { isChanging } from '../statements/change.ts';
@@ -25,7 +33,7 @@ import type {
   WorkerListing,
 } from './calls.ts';
 import { CatalogLog } from './catalog-log.ts';
-import { applyChange } from './changes.ts';
+import { applyChange, applyStatement } from './changes.ts';
 import { FailureLog } from './failure-log.ts';
 import { dataOf, isPull, prepareFinite } from './finite.ts';
 import { LastingQueries } from './lasting.ts';
@@ -34,7 +42,6 @@ import { OpenQueries, type Prepared, type Slot } from './open-queries.ts';
 import { type EngineOptions, type Site, siteOf, workerIdOf } from './options.ts';
 import { preparePrint } from './print.ts';
 import { preparePush } from './push.ts';
-import { reachOf } from './rights.ts';
 import { statusesOf } from './statuses.ts';
 import { CallerTopics, ClusterTopics } from './topics.ts';
 import { keepUp } from './upkeep.ts';
@@ -46,7 +53,9 @@ interface Parts {
   readonly site: Site;
   readonly catalogLog: CatalogLog;
   readonly failures: FailureLog;
+  readonly incidents: LateLog<IncidentEntry>;
   readonly lasting: LastingQueries;
+  readonly warnings: SourceWarnings;
   readonly topics: ClusterTopics;
 }
 
@@ -65,15 +74,19 @@ export class SqlEngine {
     const site = siteOf(options, closing.signal);
     const catalogLog = new CatalogLog(site);
     await catalogLog.sync(options.signal);
-    return new SqlEngine(site, catalogLog, closing);
+    // The first answers need their warnings too.
+    const incidents = new LateLog<IncidentEntry>(site, INCIDENTS_TOPIC);
+    if (catalogLog.exists) await incidents.sync(options.signal);
+    return new SqlEngine(site, catalogLog, incidents, closing);
   }
 
-  private constructor(site: Site, catalogLog: CatalogLog, closing: AbortController) {
+  private constructor(site: Site, catalogLog: CatalogLog, incidents: Parts['incidents'], closing: AbortController) {
     const wakeup = new Wakeup(site.environment);
     const failures = new FailureLog(site);
     const lasting = new LastingQueries(site, catalogLog, failures, wakeup.wake);
     this.workerId = site.workerId;
-    this.#parts = { site, catalogLog, failures, lasting, topics: new ClusterTopics(site) };
+    const logs = { site, catalogLog, failures, incidents, lasting };
+    this.#parts = { ...logs, warnings: new SourceWarnings(logs), topics: new ClusterTopics(site) };
     this.#open = new OpenQueries(site);
     this.#lookups = new Lookups(this.#parts, this.#open);
     this.#closing = closing;
@@ -87,7 +100,8 @@ export class SqlEngine {
     };
     catalogLog.watch(changed);
     changed();
-    this.#background = Promise.all([catalogLog.follow(site.signal), failures.follow(site.signal), keepUp(this.#parts, wakeup)]);
+    const following = [catalogLog, failures, incidents].map((log) => log.follow(site.signal));
+    this.#background = Promise.all([...following, keepUp(this.#parts, wakeup)]);
   }
 
   /** Ends the open queries, and hands the lasting ones over to the other workers. It does not close the client. */
@@ -105,7 +119,7 @@ export class SqlEngine {
     throwIfAborted(site.signal);
     this.#totals.statements++;
     if (isChanging(statement)) {
-      const { commandId, message, queryId, isSkipped } = await applyChange(this.#parts, statement, this.#contextOf(call));
+      const { commandId, message, queryId, isSkipped } = await applyStatement(this.#parts, statement, this.#contextOf(call));
       if (!isSkipped) site.log.info('sql.catalog-changed', { command: commandId, query: queryId, principal: call.caller.principal });
       return { kind: 'change', commandId, message, queryId, isSkipped, version: catalogLog.version };
     }
@@ -114,6 +128,16 @@ export class SqlEngine {
     const count = await (statement.kind === 'delete' ? this.#delete(statement, call) : insertValues(statement, this.#contextOf(call)));
     if (statement.kind === 'insertValues') this.#totals.rowsInserted += count;
     return { kind: 'rows', count, version: catalogLog.version };
+  }
+
+  /** The caller needs `alter` on the cluster, and the new owner the rights on the query's topics. @throws as `execute` */
+  async setOwner(id: string, user: string, call: Call): Promise<QueryOwner> {
+    const { site, topics } = this.#parts;
+    const draft = (context: Context) => ownerChange(id, user, context, topics);
+    const { commandId, queryId = id } = await applyChange(this.#parts, draft, this.#contextOf(call));
+    const owner = principalOf(user);
+    site.log.info('sql.catalog-changed', { command: commandId, query: queryId, principal: call.caller.principal, owner });
+    return { id: queryId, owner };
   }
 
   /** A push query sees every record that is written after this resolves. @throws as `execute`, and THROTTLING_QUOTA_EXCEEDED */
@@ -156,7 +180,7 @@ export class SqlEngine {
     const send: OpenInsert['send'] = async (row, timestamp) => {
       throwIfAborted(call.signal);
       const record = recordOf(row, timestamp);
-      checked = checked.then(() => context.topics.require('write', source.topic));
+      checked = checked.then(() => context.topics.rights.requireOwner(call.signal)).then(() => context.topics.require('write', source.topic));
       await checked;
       await abortable(context.topics.write(source.topic, record), call.signal);
       this.#totals.rowsInserted++;
@@ -170,19 +194,7 @@ export class SqlEngine {
     await catalogLog.sync(call.signal);
     const { version } = catalogLog;
     const context = this.#contextOf(call);
-    const { catalog } = context;
-    const [sources, queries] = [[...catalog.sources.values()], [...catalog.queries.values()]];
-    const topicsOf = ({ plan }: LastingQuery) => Object.values(reachOf(plan)).flat();
-    const visible = await context.topics.visible([...sources.map(({ topic }) => topic), ...queries.flatMap(topicsOf)]);
-    const isShown = (query: LastingQuery) =>
-      query.owner.principal === call.caller.principal || topicsOf(query).every((each) => visible.has(each));
-    const shown = [
-      ...sources.filter(({ topic }) => visible.has(topic)).map((source) => edits.source(source.name, source)),
-      ...queries.filter(isShown).map((query) => edits.query(query.id, query)),
-      ...Array.from(catalog.types, ([name, type]) => edits.type(name, type)),
-      edits.counter(catalog.queryCount),
-    ];
-    return { ...context, catalog: new Catalog(shown as [string, Entry][]), version };
+    return { ...context, catalog: await visibleCatalog(context.catalog, call.caller, context.topics), version };
   }
 
   /** The topics that the caller may describe, sorted, without the internal ones. */
@@ -194,7 +206,9 @@ export class SqlEngine {
   async statuses(call: Call, ids?: readonly string[]): Promise<QueryStatus[]> {
     const { catalog } = await this.context(call);
     const queries = [...catalog.queries.values()].filter(({ id }) => ids?.includes(id) ?? true);
-    return statusesOf(this.#parts, queries, call.signal);
+    const { topics } = this.#contextOf(call);
+    const statuses = await statusesOf(this.#parts, queries, call.signal);
+    return Promise.all(statuses.map((status, at) => visibleStatus(status, queries[at] as LastingQuery, topics)));
   }
 
   /** This worker's open push queries: the caller's own, and those whose topics the caller may describe. */
@@ -202,8 +216,13 @@ export class SqlEngine {
     const all = [...this.#open.slots.values()].flatMap(({ id, kind, statement, owner: { principal }, startedMs, prepared }) =>
       kind === 'push' && prepared !== undefined ? { id, statement, principal, startedMs, topics: prepared.topics } : [],
     );
-    const visible = await this.#contextOf(call).topics.visible(all.flatMap(({ topics }) => topics));
-    return all.filter(({ principal, topics }) => principal === call.caller.principal || topics.every((topic) => visible.has(topic)));
+    const { topics } = this.#contextOf(call);
+    const visible = await topics.allowed('describe', new Set(all.flatMap((query) => query.topics)));
+    const readable = await topics.allowed('read', visible);
+    return all.flatMap((query) => {
+      if (query.principal === call.caller.principal || query.topics.every((topic) => readable.has(topic))) return query;
+      return query.topics.every((topic) => visible.has(topic)) ? { ...query, statement: withoutLiterals(query.statement) } : [];
+    });
   }
 
   /** The members of the workers' group, and this worker. */
@@ -229,9 +248,11 @@ export class SqlEngine {
   #contextOf({ caller, settings, signal }: Call, trustsKnown = false): Context & { readonly topics: CallerTopics } {
     const { site, catalogLog, topics } = this.#parts;
     const { functions, host } = site;
+    const own = new CallerTopics(topics, caller, signal, trustsKnown);
     return {
       catalog: catalogLog.catalog,
-      topics: new CallerTopics(topics, caller, signal, trustsKnown),
+      topics: own,
+      authorizer: own,
       functions,
       host,
       settings,
@@ -242,11 +263,11 @@ export class SqlEngine {
 
   /** A statement that changes a running query returns only after every worker has seen it. So a pull query need not read the catalog. */
   async #prepareFinite(query: Query, call: Call, slot: Slot): Promise<Prepared> {
-    const { catalogLog, lasting } = this.#parts;
+    const { catalogLog, lasting, warnings } = this.#parts;
     const prepare = async (context: Context) => {
       const plan = await planFinite(query, context);
       if (call.script !== undefined) this.#lookups.remember(call.script, plan, context.catalog);
-      return prepareFinite(plan, dataOf(this.#parts, context.catalog, slot), slot);
+      return { ...prepareFinite(plan, dataOf(this.#parts, context.catalog, slot), slot), warnings: () => warnings.ofAll(plan.sources) };
     };
     if (catalogLog.version >= (call.version ?? 0) && isPull(query, catalogLog.catalog, lasting)) {
       try {

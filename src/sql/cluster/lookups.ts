@@ -1,7 +1,10 @@
 /** Answers the pull queries by key whose shape this worker has planned before. Whatever is unusual takes the general path. */
+import type { SourceWarnings } from './warnings.ts';
+import type { Source } from '../catalog/source.ts';
+import { declarerOf } from '../statements/namesakes.ts';
 import { BoundedCache, byIdentity } from '../../base/cache.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import type { Catalog } from '../catalog/catalog.ts';
+import type { Catalog, Owner } from '../catalog/catalog.ts';
 import type { Lookup } from '../finite/lookup.ts';
 import type { FinitePlan } from '../finite/query.ts';
 import { shapeOf } from '../syntax/shape.ts';
@@ -16,6 +19,7 @@ interface Parts {
   readonly catalogLog: CatalogLog;
   readonly lasting: LastingQueries;
   readonly topics: ClusterTopics;
+  readonly warnings: SourceWarnings;
 }
 
 const MAX_CHARS = 4_096;
@@ -42,7 +46,7 @@ export class Lookups {
 
   /** Resolves with undefined if the script needs the general path. */
   async find(script: string, { caller, signal, version = 0 }: Call): Promise<Found | undefined> {
-    const { catalogLog, lasting, topics } = this.#parts;
+    const { catalogLog, lasting, topics, warnings } = this.#parts;
     if (!isPlain(script) || catalogLog.version < version) return undefined;
     const { catalog } = catalogLog;
     const shape = shapeOf(script);
@@ -53,9 +57,9 @@ export class Lookups {
     const { name, topic } = lookup.source;
     const [table, rights] = [lasting.storedTable(catalog, name), topics.rightsOf(caller)];
     const mayRead = rights.isConfirmed('read', 'topic', topic) && rights.isConfirmed('describe', 'topic', topic);
-    if (table === undefined || !mayRead || !topics.known.has(topic)) return undefined;
+    if (table === undefined || !mayRead || !topics.known.has(topic) || this.#mayHideTopic(lookup.source, caller)) return undefined;
     const id = this.#open.beginLookup();
-    const query = { id, kind: 'finite', columns, failures: () => NO_FAILURES } as const;
+    const query = { id, kind: 'finite', columns, failures: () => NO_FAILURES, warnings: () => warnings.of(lookup.source) } as const;
     try {
       const [stored] = await table.get(keyOf(key), undefined, signal);
       const row = stored && lookup.rowOf(stored, key);
@@ -67,6 +71,15 @@ export class Lookups {
     } finally {
       this.#open.endLookup();
     }
+  }
+
+  /** All callers share the plans, so one that its owner has left here must not spare the others the check of its name. */
+  #mayHideTopic(source: Source, caller: Owner): boolean {
+    const { catalogLog, topics } = this.#parts;
+    const declarer = declarerOf(source, catalogLog.catalog, caller);
+    if (declarer.principal === caller.principal) return false;
+    const isHarmless = (topic: string) => topic === source.topic || topics.rightsOf(declarer).isConfirmed('write', 'topic', topic);
+    return !topics.knownAs(source.name)?.every(isHarmless);
   }
 }
 

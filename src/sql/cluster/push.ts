@@ -1,4 +1,5 @@
 /** A push query. It runs its whole topology in memory, as one partition, and has no topics or groups of its own. */
+import type { SourceWarnings } from './warnings.ts';
 import { MemoryRun } from '../../streams/memory-run.ts';
 import type { Windowed } from '../../streams/state/keys.ts';
 import { PartitionTime } from '../../streams/task/partition-time.ts';
@@ -6,7 +7,7 @@ import { TimeBound } from '../../streams/task/time-bound.ts';
 import { loaderOf } from '../../streams/topology/plan.ts';
 import type { Host } from '../functions/definition.ts';
 import { type Pushed, planPushed } from '../plan/query.ts';
-import { kindOf, PLAN_VERSION, stepsOf } from '../plan/steps.ts';
+import { kindOf, PLAN_VERSION, sourcesOf, stepsOf } from '../plan/steps.ts';
 import { type Context, dialectOf } from '../statements/context.ts';
 import { resolverOf } from '../statements/resolve.ts';
 import { OFFSET_RESET } from '../statements/settings.ts';
@@ -33,9 +34,10 @@ const LOST = 'Records were deleted before the query read them.';
 interface Parts {
   readonly topics: ClusterTopics;
   readonly catalogLog: CatalogLog;
+  readonly warnings: SourceWarnings;
 }
 
-export async function preparePush(query: Query, context: Context, { topics, catalogLog }: Parts, slot: Slot): Promise<Prepared> {
+export async function preparePush(query: Query, context: Context, { topics, catalogLog, warnings }: Parts, slot: Slot): Promise<Prepared> {
   const { functions, host, settings, signal } = context;
   const pushed = planPushed(query, dialectOf(context), await resolverOf(query, context));
   const { root, columns } = pushed;
@@ -70,7 +72,7 @@ export async function preparePush(query: Query, context: Context, { topics, cata
     }
   }
   const failures = () => ({ count: run.counts.failed + feed.lost, first: run.firstFailure ?? (feed.lost > 0 ? LOST : undefined) });
-  return { columns, keyPlaces, isTable: results.isTable, topics: read, batches: batches(), failures };
+  return { columns, keyPlaces, isTable: results.isTable, topics: read, batches: batches(), failures, warnings: () => warnings.ofAll(sourcesOf(root)) };
 }
 
 /** A window is a part of the key. One of its bounds is enough to tell it from the others. */

@@ -27,14 +27,15 @@ export function refuseHidden(topic: string): void {
     throw new FlotillaError('TOPIC_AUTHORIZATION_FAILED', `The topic ${quoted(topic)} is internal, so SQL cannot use it.`);
 }
 
-/** Asks the brokers, and remembers nothing. @throws FlotillaError TOPIC_AUTHORIZATION_FAILED */
+/** Asks the brokers, and remembers nothing. @throws FlotillaError TOPIC_AUTHORIZATION_FAILED, OWNER_REMOVED */
 export async function requireReach(site: Site, owner: Owner, reach: Reach, signal: AbortSignal): Promise<void> {
   const rights = new Rights(site, owner);
+  await rights.requireOwner(signal);
   for (const operation of ['read', 'write'] as const)
     for (const topic of reach[operation]) await rights.require(operation, 'topic', topic, signal);
 }
 
-/** Resolves when the signal fires. Rejects soon after the owner has lost a right. */
+/** Resolves when the signal fires. Rejects soon after the owner has lost a right, or was removed. */
 export async function watchReach(site: Site, owner: Owner, reach: Reach, signal: AbortSignal): Promise<void> {
   for (await pause(site.environment, RIGHTS_MS, signal); !signal.aborted; await pause(site.environment, RIGHTS_MS, signal)) {
     await requireReach(site, owner, reach, signal).catch((error: unknown) => {

@@ -1,15 +1,15 @@
 /** The cluster's topics, as each caller may use them. The worker calls with its own login, so every method checks the caller first. */
-import { Rights } from '../../admin/rights.ts';
+import { callerKey, RIGHTS_MS, Rights } from '../../admin/rights.ts';
 import { unless } from '../../admin/streams.ts';
 import { abortable } from '../../base/abort.ts';
-import { BoundedCache } from '../../base/cache.ts';
+import { BoundedCache, byIdentity } from '../../base/cache.ts';
 import { concurrently } from '../../base/concurrently.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { Producer } from '../../client/index.ts';
 import { subjectOf } from '../../schema/framing.ts';
 import type { Owner } from '../catalog/catalog.ts';
 import type { Registry } from '../formats/layout.ts';
-import type { NewRecord, NewTopic, TopicFacts, Topics } from '../statements/context.ts';
+import type { Authorizer, NewRecord, NewTopic, TopicFacts, Topics } from '../statements/context.ts';
 import type { TopicListing } from './calls.ts';
 import type { Site } from './options.ts';
 import { isHidden, refuseHidden } from './rights.ts';
@@ -21,6 +21,8 @@ const REFRESH_MS = 10_000;
 const CHECKS_AT_ONCE = 32;
 const RECORDS_AT_ONCE = 10_000;
 
+const namesByUpperCase = byIdentity((listing: Listing) => Map.groupBy(listing.keys(), (name) => name.toUpperCase()));
+
 /** What the calls of one engine share. */
 export class ClusterTopics {
   /** The last listing. It is enough for a query that reads no topic. */
@@ -30,6 +32,7 @@ export class ClusterTopics {
   readonly #rights = new BoundedCache<string, Rights>();
   #listings = 0;
   #knownNumber = 0;
+  #knownMs = Number.NEGATIVE_INFINITY;
   #refreshedMs = Number.NEGATIVE_INFINITY;
 
   constructor(site: Site) {
@@ -38,7 +41,7 @@ export class ClusterTopics {
   }
 
   rightsOf(caller: Owner): Rights {
-    const key = `${caller.host} ${caller.principal}`;
+    const key = callerKey(caller);
     return this.#rights.get(key) ?? this.#rights.set(key, new Rights(this.site, caller), key.length);
   }
 
@@ -49,8 +52,14 @@ export class ClusterTopics {
       topics.map(({ name, partitions }) => [name, { name, partitions: partitions.length, replicas: partitions[0]?.replicas.length ?? 0 }]),
     );
     // Answers may overtake each other.
-    if (number > this.#knownNumber) [this.known, this.#knownNumber] = [listing, number];
+    if (number > this.#knownNumber) [this.known, this.#knownNumber, this.#knownMs] = [listing, number, this.site.environment.monotonicMs()];
     return listing;
+  }
+
+  /** The topics with this name in any case, or undefined if the last listing is older than a confirmed right may be. */
+  knownAs(name: string): readonly string[] | undefined {
+    if (this.site.environment.monotonicMs() - this.#knownMs >= RIGHTS_MS) return undefined;
+    return namesByUpperCase(this.known).get(name.toUpperCase()) ?? [];
   }
 
   /** Lists the topics in the background, unless that was done lately. */
@@ -85,7 +94,7 @@ export class ClusterTopics {
 }
 
 /** For one call. */
-export class CallerTopics implements Topics {
+export class CallerTopics implements Topics, Authorizer {
   readonly rights: Rights;
   readonly #cluster: ClusterTopics;
   readonly #signal: AbortSignal;
@@ -148,17 +157,30 @@ export class CallerTopics implements Topics {
   /** The topics that the caller may describe, by name. */
   async listed(): Promise<TopicListing[]> {
     const listing = await this.#cluster.list(this.#signal);
-    const visible = await this.visible(listing.keys());
+    const visible = await this.allowed('describe', listing.keys());
     return [...listing.values()].filter(({ name }) => visible.has(name)).sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** Returns those of the topics that the caller may describe. */
-  async visible(topics: Iterable<string>): Promise<Set<string>> {
-    const visible = new Set<string>();
+  /** Returns those of the topics on which the caller has the right. */
+  async allowed(operation: 'describe' | 'read' | 'write', topics: Iterable<string>): Promise<Set<string>> {
+    const allowed = new Set<string>();
     await concurrently([...new Set(topics)], CHECKS_AT_ONCE, async (topic) => {
-      if (await this.rights.allows('describe', 'topic', topic, this.#signal)) visible.add(topic);
+      if (await this.rights.allows(operation, 'topic', topic, this.#signal)) allowed.add(topic);
     });
-    return visible;
+    return allowed;
+  }
+
+  async topicsNamed(name: string): Promise<readonly string[]> {
+    const known = this.#trustsKnown ? this.#cluster.knownAs(name) : undefined;
+    return known ?? namesByUpperCase(await this.#cluster.list(this.#signal)).get(name.toUpperCase()) ?? [];
+  }
+
+  allows(user: Owner, operation: 'describe' | 'read' | 'write', topic: string): Promise<boolean> {
+    return this.#cluster.rightsOf(user).allows(operation, 'topic', topic, this.#signal);
+  }
+
+  requireAdministrator(): Promise<void> {
+    return this.rights.require('alter', 'cluster', undefined, this.#signal);
   }
 
   async sample(topic: string) {

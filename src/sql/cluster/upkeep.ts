@@ -4,6 +4,7 @@
  * An application's name has the count of queries that the catalog had when it was drafted. Once the count is higher, the application is in
  * the catalog or never will be. So a sweep cannot hit a query that is being created.
  */
+import type { LateLog } from './late-log.ts';
 import { membersOf, renewOffsets, unless } from '../../admin/streams.ts';
 import { onAbort } from '../../base/abort.ts';
 import { exponentialMs, withJitter } from '../../base/backoff.ts';
@@ -18,6 +19,7 @@ interface Parts {
   readonly site: Site;
   readonly catalogLog: CatalogLog;
   readonly failures: FailureLog;
+  readonly incidents: LateLog<unknown>;
   readonly lasting: LastingQueries;
 }
 
@@ -42,13 +44,13 @@ export async function keepUp(parts: Parts, wakeup: Wakeup): Promise<void> {
 }
 
 /** Returns false if an ended query still has an instance. */
-async function sweep({ site, catalogLog, failures, lasting }: Parts): Promise<boolean> {
+async function sweep({ site, catalogLog, failures, incidents, lasting }: Parts): Promise<boolean> {
   const { client, environment, disk, directory, log, signal } = site;
   const { admin } = client;
   const topics = (await admin.listTopics({ signal })).map(({ name }) => name);
   const groups = (await admin.groups.list({ signal })).map(({ group }) => group);
   const folders = await disk.list(directory);
-  const names = [...topics, ...groups, ...folders, ...failures.entries.keys()];
+  const names = [...topics, ...groups, ...folders, ...failures.entries.keys(), ...incidents.entries.keys()];
   const found = new Map(names.flatMap((name) => applicationIn(name) ?? []).map(({ application, number }) => [application, number]));
   await catalogLog.sync(signal);
   // A query of a newer release is missing from this one's catalog.
@@ -65,6 +67,7 @@ async function sweep({ site, catalogLog, failures, lasting }: Parts): Promise<bo
     const own = (some: Iterable<string>) => [...some].filter((name) => applicationIn(name)?.application === application);
     for (const folder of own(folders)) await disk.removeTree(`${directory}/${folder}`);
     await failures.forget(own(failures.entries.keys()));
+    await site.incidents.write(new Map(own(incidents.entries.keys()).map((key) => [key, null])), signal);
     for (const group of own(groups)) await admin.groups.delete(group, { signal }).catch(unless('GROUP_ID_NOT_FOUND', undefined));
     for (const topic of own(topics)) await admin.deleteTopic(topic, { signal }).catch(unless('UNKNOWN_TOPIC_OR_PARTITION', undefined));
     log.debug('sql.query-swept', { application });

@@ -35,6 +35,7 @@ export interface FiniteRun extends AsyncIterable<Row[]> {
 /** It may be run many times, also at once. It holds its sources as they were declared, and their numbers of partitions. */
 export interface FinitePlan {
   readonly columns: readonly ResultColumn[];
+  readonly sources: readonly Source[];
   /** One line for each step. */
   explain(): string;
   run(data: Data, memory: Memory, signal: AbortSignal): FiniteRun;
@@ -49,6 +50,7 @@ export async function planFinite(query: Query, context: Context): Promise<Finite
   const plan = prunedPlan(step, [...columns.keys()], around.planner.subqueries.values());
   return {
     columns,
+    sources: around.sources,
     explain: () => explainPlan(plan, quietRuntimeOf(context)),
     run: (data, memory, signal) => new Run(plan, new Execution(context, data, memory, signal)),
     lookupOf: (shape) => lookupOf(query, plan, shape),
@@ -77,8 +79,16 @@ class Run implements FiniteRun {
   }
 }
 
-async function surroundingsOf(query: Query, context: Context): Promise<Surroundings> {
-  return { planner: new Planner(dialectOf(context), await resolverOf(query, context)), views: new Map(), outer: [] };
+/** `sources` grows while the planner works. */
+async function surroundingsOf(query: Query, context: Context): Promise<Surroundings & { readonly sources: readonly Source[] }> {
+  const resolve = await resolverOf(query, context);
+  const sources: Source[] = [];
+  const planner = new Planner(dialectOf(context), (item) => {
+    const resolved = resolve(item);
+    sources.push(resolved.source);
+    return resolved;
+  });
+  return { planner, views: new Map(), outer: [], sources };
 }
 
 /**

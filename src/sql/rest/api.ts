@@ -6,7 +6,7 @@ import type { Asked, RestAnswer, RestParts, RestRequest } from './call.ts';
 import { catalog } from './catalog.ts';
 import { failureOf, invalid, refusal } from './failures.ts';
 import { inserts } from './inserts.ts';
-import { closeQuery, query, queryStream, socketQuery } from './queries.ts';
+import { closeQuery, query, queryStream, setOwner, socketQuery } from './queries.ts';
 import { runScript } from './script.ts';
 import { clusterStatus, health, info, isValidProperty } from './server.ts';
 import { commandStatus, commandStatuses } from './status.ts';
@@ -14,10 +14,11 @@ import { commandStatus, commandStatuses } from './status.ts';
 export type { RestAnswer, RestParts, RestRequest } from './call.ts';
 
 /** A path that ends with a slash takes the rest as its argument. */
-const ROUTES = new Map<string, readonly [method: 'GET' | 'POST', handle: (asked: Asked, argument: string) => Promise<RestAnswer>]>([
+const ROUTES = new Map<string, readonly [method: 'GET' | 'POST' | 'PUT', handle: (asked: Asked, argument: string) => Promise<RestAnswer>]>([
   ['/ksql', ['POST', runScript]],
   ['/ksql/catalog', ['GET', catalog]],
   ['/ksql/terminate', ['POST', () => Promise.reject(invalid('No call ends a whole cluster. TERMINATE ALL ends its lasting queries.'))]],
+  ['/ksql/queries/', ['PUT', setOwner]],
   ['/query', ['POST', query]],
   ['/query-stream', ['POST', queryStream]],
   ['/ws/query', ['GET', socketQuery]],
@@ -36,7 +37,7 @@ export async function answer(parts: RestParts, request: RestRequest): Promise<Re
   const asked = { parts, request };
   try {
     const path = request.path.replace(/\/$/, '');
-    const key = ROUTES.has(path) ? path : path.slice(0, path.indexOf('/', 1) + 1);
+    const key = ROUTES.has(path) ? path : ([...ROUTES.keys()].find((each) => each.endsWith('/') && path.startsWith(each)) ?? '');
     const [allow, handle] = ROUTES.get(key) ?? [];
     if (allow === undefined || handle === undefined) throw new FlotillaError('RESOURCE_NOT_FOUND', 'There is no such path.');
     if (allow === (request.method === 'HEAD' ? 'GET' : request.method)) return await handle(asked, decoded(path.slice(key.length)));

@@ -42,6 +42,8 @@ export interface RestAnswer {
   readonly headers: Readonly<Record<string, string>>;
   /** The chunks never throw. A failure is their last line. */
   readonly body: string | AsyncIterable<string>;
+  /** Ask for its value after the last chunk. */
+  readonly trailer?: { readonly name: string; value(): string | undefined };
 }
 
 export interface Asked {

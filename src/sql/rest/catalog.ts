@@ -26,9 +26,10 @@ async function catalogOf(engine: SqlEngine, call: Call): Promise<SqlCatalog> {
       ...{ name: each.name, type: kindOf(each), category: each.category, doc: each.doc },
       signatures: each.overloads.map(({ signature }) => signature),
     })),
-    queries: queries.map(({ id, statement, target, sources, plan, status: { state, errors, lag, recordsPerSecond, failed } }) => ({
+    queries: queries.map(({ id, statement, target, sources, plan, owner, status: { state, errors, lag, recordsPerSecond, failed } }) => ({
       ...{ id, statement, state, error: state === 'ERROR' ? (errors[0]?.message ?? null) : null, target, sources },
       ...{ lag, recordsPerSecond, failed },
+      owner: owner.principal,
       readTopics: reachOf(plan).read,
       writtenTopics: reachOf(plan).write,
     })),

@@ -7,6 +7,8 @@ import type { Form } from './forms.ts';
 const CHUNK_CHARS = 64 << 10;
 /** A query that ends holds its rows back for this long, so that a short answer goes in one piece. */
 const GATHER_MS = 100;
+/** Without a row, its header waits this long. An aggregate has met all its bad records by its first row, so the header can warn of them. */
+const HEADER_MS = 10_000;
 const PROGRESS_MS = 1_000;
 /** Proxies and clients give up on a connection that stays silent, often after a minute. */
 const QUIET_MS = 15_000;
@@ -39,18 +41,23 @@ async function* chunksOf(
   failureOf: (thrown: unknown) => SqlFailure,
 ): AsyncGenerator<string, string> {
   const ends = query.kind === 'finite';
-  let text = form.head;
+  let text = '';
+  let hasHead = false;
   let sentMs = environment.monotonicMs();
   let progressMs = sentMs;
+  const take = () => {
+    const chunk = hasHead ? text : form.head() + text;
+    [text, hasHead] = ['', true];
+    return chunk;
+  };
   function* flush(): Generator<string> {
-    const chunk = text;
-    text = '';
-    yield chunk;
+    yield take();
     sentMs = environment.monotonicMs();
   }
   try {
     if (!ends) yield* flush();
     for await (const batch of withTicks(query.batches, environment, ends ? GATHER_MS : PROGRESS_MS)) {
+      if (hasHead && batch !== undefined) form.beginBatch?.();
       for (const [at, row] of batch?.rows.entries() ?? []) {
         text += form.row(row, batch?.tombstones?.has(at) === true);
         if (text.length >= CHUNK_CHARS) yield* flush();
@@ -60,11 +67,12 @@ async function* chunksOf(
         text += form.progress?.(nowMs - sentMs >= QUIET_MS) ?? '';
         progressMs = nowMs;
       }
-      if (text !== '' && (!ends || batch === undefined || nowMs - sentMs >= GATHER_MS)) yield* flush();
+      const hasNews = text !== '' || (!hasHead && (form.hasSummary || nowMs - sentMs >= HEADER_MS));
+      if (hasNews && (!ends || batch === undefined || nowMs - sentMs >= GATHER_MS)) yield* flush();
     }
-    return text + form.end(undefined);
+    return take() + form.end(undefined);
   } catch (error) {
-    return text + form.end(failureOf(error));
+    return take() + form.end(failureOf(error));
   } finally {
     query.close();
   }

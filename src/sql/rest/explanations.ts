@@ -36,11 +36,12 @@ export async function explain({ statement }: StatementOf<'explain'>, { parts, ca
   return { '@type': 'queryDescription', queryDescription };
 }
 
-export function lastingDescription({ id, statement, plan, status }: Watched): QueryDescription {
+export function lastingDescription({ id, statement, plan, status, isRedacted }: Watched): QueryDescription {
   const isPaused = status.state === 'PAUSED';
   return {
     ...{ id, statementText: statement, queryType: 'PERSISTENT', state: status.state, overriddenProperties: plan.settings },
     ...streaming(plan),
+    ...(isRedacted && { executionPlan: "The plan is hidden. It needs the right read on the query's sources.\n" }),
     ksqlHostQueryStatus: Object.fromEntries(status.workers.map((worker) => [worker.id, isPaused ? 'PAUSED' : worker.state])),
     queryErrors: status.errors.map(({ message, atMs }) => ({ errorMessage: message, timestamp: atMs, type: 'UNKNOWN' })),
     tasks: status.tasks,

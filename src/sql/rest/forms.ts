@@ -1,4 +1,5 @@
 /** The forms in which a query's rows are sent. */
+import { WarningsMember, warningsOf } from './warnings.ts';
 import { toBase64 } from '../../base/base64.ts';
 import { byIdentity } from '../../base/cache.ts';
 import type { QueryHeader, QuerySummary, SqlFailure } from '../../base/sql-http.ts';
@@ -20,7 +21,12 @@ const typeTextsOf = byIdentity((columns: readonly Column[]) => columns.map(({ ty
 
 /** Each method returns the text to send, which may be empty. */
 export interface Form {
-  readonly head: string;
+  /** Call it as late as possible, because it has the warnings so far. */
+  head(): string;
+  /** True if its end tells of failed rows. */
+  readonly hasSummary?: boolean;
+  /** Lets the next row carry the warnings, if they have changed. */
+  beginBatch?(): void;
   row(row: Row, isTombstone: boolean): string;
   /** Called about once a second while a push query runs. */
   progress?(isQuiet: boolean): string;
@@ -31,21 +37,26 @@ export interface Form {
 export function streamForm(query: QueryFacts, { hasDetails, hasTombstones }: Script, isArray: boolean): Form {
   const values = rowWriter(query.columns);
   const item = isArray ? (json: string) => `,${json}` : (json: string) => `${json}\n`;
-  const header = JSON.stringify(headerOf(query, hasDetails));
+  const warnings = new WarningsMember(() => (hasDetails ? (query.warnings?.() ?? []) : warningsOf(query)));
   let reported = 0;
   const summary = () => {
     const { count, first = null } = query.failures();
     reported = count;
-    return item(JSON.stringify({ failedRows: count, firstFailure: first } satisfies QuerySummary));
+    warnings.restart();
+    return item(warnings.addCurrentTo({ failedRows: count, firstFailure: first } satisfies QuerySummary));
   };
   return {
-    head: isArray ? `[${header}` : item(header),
+    hasSummary: hasDetails,
+    head() {
+      const header = warnings.addCurrentTo(headerOf(query, hasDetails));
+      return isArray ? `[${header}` : item(header);
+    },
     row(row, isTombstone) {
       if (!isTombstone) return item(values(row));
       return hasTombstones ? item(`{"tombstone":${values(row)}}`) : '';
     },
     // ksqlDB's clients may take an empty line for a row.
-    progress: (isQuiet) => (hasDetails && (isQuiet || query.failures().count > reported) ? summary() : isArray && isQuiet ? ' ' : ''),
+    progress: (isQuiet) => (hasDetails && (isQuiet || query.failures().count > reported || warnings.refresh()) ? summary() : isArray && isQuiet ? ' ' : ''),
     end: (failure) => (failure ? item(JSON.stringify(failure)) : hasDetails ? summary() : '') + (isArray ? ']' : ''),
   };
 }
@@ -71,25 +82,31 @@ export async function protobufForm(query: QueryFacts, limit: number | undefined,
   return itemsForm(query, limit, { protoSchema: protoFileOf(layout) }, (row) => `"protobufBytes":"${toBase64(write(row) as Uint8Array)}"`);
 }
 
-function itemsForm({ id, kind, columns }: QueryFacts, limit: number | undefined, more: object, member: (row: Row) => string): Form {
+function itemsForm(query: QueryFacts, limit: number | undefined, more: object, member: (row: Row) => string): Form {
+  const { id, kind, columns } = query;
   const isPush = kind === 'push';
   const schema = columns.map((column) => columnText(column) + (column.isKey ? ' KEY' : '')).join(', ');
   // A push query's line must be whole at once. It always has a last item, so each can end with a comma.
   const item = isPush ? (json: string) => `${json},\n` : (json: string) => `,\n${json}`;
-  const header = JSON.stringify({ header: { queryId: id, schema, ...more } });
+  const warnings = new WarningsMember(() => warningsOf(query));
   let rows = 0;
   return {
-    head: `[${isPush ? item(header) : header}`,
+    head() {
+      const header = warnings.addCurrentTo({ header: { queryId: id, schema, ...more } });
+      return `[${isPush ? item(header) : header}`;
+    },
+    beginBatch: () => void warnings.refresh(),
     row(row, isTombstone) {
       rows++;
-      return item(`{"row":{${member(row)}${isTombstone ? ',"tombstone":true' : ''}}}`);
+      return item(warnings.addTo(`{"row":{${member(row)}${isTombstone ? ',"tombstone":true' : ''}}}`));
     },
     progress: (isQuiet) => (isQuiet ? '\n' : ''),
     end(failure) {
-      const last = JSON.stringify(
+      const hasNews = warnings.refresh();
+      const last = warnings.addCurrentTo(
         failure ? { errorMessage: failure } : { finalMessage: rows === limit ? 'Limit Reached' : 'Query Completed' },
       );
-      return `${isPush ? last : failure ? item(last) : ''}]`;
+      return `${isPush ? last : failure || hasNews ? item(last) : ''}]`;
     },
   };
 }
@@ -97,20 +114,25 @@ function itemsForm({ id, kind, columns }: QueryFacts, limit: number | undefined,
 /** `/ws/query`: a line for each message. The first has the fields. */
 export function socketForm(query: QueryFacts): Form {
   const values = rowWriter(query.columns);
+  const warnings = new WarningsMember(() => (query.kind === 'print' ? [] : warningsOf(query)));
   return {
-    head: query.kind === 'print' ? '' : `${JSON.stringify(query.columns.map(fieldOf))}\n`,
+    head: () => (query.kind === 'print' ? '' : `[${query.columns.map((column) => warnings.addCurrentTo(fieldOf(column))).join(',')}]\n`),
+    beginBatch: () => void warnings.refresh(),
     row(row, isTombstone) {
       if (query.kind === 'print') return `${JSON.stringify(printed(row))}\n`;
-      return `{"row":{"columns":${values(row)}${isTombstone ? ',"tombstone":true' : ''}}}\n`;
+      return `${warnings.addTo(`{"row":{"columns":${values(row)}${isTombstone ? ',"tombstone":true' : ''}}}`)}\n`;
     },
-    end: (failure) => (failure ? `${JSON.stringify(failure)}\n` : ''),
+    end(failure) {
+      if (failure) return `${JSON.stringify(failure)}\n`;
+      return warnings.refresh() ? `${warnings.addCurrentTo({ finalMessage: 'Query Completed' })}\n` : '';
+    },
   };
 }
 
 /** PRINT: a line of text for each record. */
 export function printForm({ formats }: QueryFacts, showsFormats: boolean): Form {
   return {
-    head: showsFormats && formats ? `Key format: ${formats.key}\nValue format: ${formats.value}\n` : '',
+    head: () => showsFormats && formats ? `Key format: ${formats.key}\nValue format: ${formats.value}\n` : '',
     row: (row) => `${printed(row)}\n`,
     end: (failure) => (failure ? `${JSON.stringify(failure)}\n` : ''),
   };

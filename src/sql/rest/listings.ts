@@ -1,5 +1,6 @@
 /** SHOW and LIST. */
 
+import { Rights } from '../../admin/rights.ts';
 import { unless } from '../../admin/streams.ts';
 import { concurrently } from '../../base/concurrently.ts';
 import type { QueryInfo, TopicInfo } from '../../base/sql-http.ts';
@@ -77,11 +78,14 @@ async function listTopics(isExtended: boolean, running: Running): Promise<Result
   return { '@type': 'kafka_topics_extended', topics: counted };
 }
 
-/** For each topic, how many members read it in each of its groups. No name of a group leaves here, so the worker's rights will do. */
-async function consumersByTopic({ parts: { client }, call: { signal } }: Running): Promise<Map<string, number[]>> {
+/** For each topic, how many members read it in each of the groups that the caller may describe. */
+async function consumersByTopic({ parts, call: { caller, signal } }: Running): Promise<Map<string, number[]>> {
+  const { client } = parts;
+  const rights = new Rights(parts, caller);
   const sizes = new Map<string, number[]>();
   const active = (await client.admin.groups.list({ signal })).filter(({ members }) => members > 0);
   await concurrently(active, GROUPS_AT_ONCE, async ({ group }) => {
+    if (!(await rights.allows('describe', 'group', group, signal))) return;
     const { members } = await client.admin.groups.describe(group, { signal }).catch(unless('GROUP_ID_NOT_FOUND', { members: [] }));
     const topics = members.flatMap(({ assigned }) => [...new Set(assigned.map(({ topic }) => topic))]);
     for (const [topic, readers] of Map.groupBy(topics, String)) sizes.set(topic, [...(sizes.get(topic) ?? []), readers.length]);

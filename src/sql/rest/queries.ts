@@ -1,15 +1,19 @@
-/** The calls that run SELECT and PRINT, and the one that closes them. */
+/** The calls that run SELECT and PRINT, and those that close a query or give it a new owner. */
+import { warningsOf, warningsText } from './warnings.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
-import { BY_LINE_HEADER, DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, sqlFailure } from '../../base/sql-http.ts';
+import { BY_LINE_HEADER, DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, sqlFailure, WARNINGS_TRAILER } from '../../base/sql-http.ts';
 import type { Call, Found, OpenQuery, QueryFacts } from '../cluster/engine.ts';
 import { SqlError } from '../errors.ts';
 import { decoded, objectIn, type Script, scriptIn, textIn } from './bodies.ts';
-import { type Asked, callInTime, inTime, preferredType, type RestAnswer } from './call.ts';
+import { type Asked, callInTime, inTime, jsonAnswer, preferredType, type RestAnswer } from './call.ts';
 import { bodyOf } from './chunks.ts';
 import { failureOf, invalid, refusal, statementFailure } from './failures.ts';
 import { arrayForm, type Form, printForm, protobufForm, socketForm, streamForm } from './forms.ts';
 import { parseDiscreetly } from './secrets.ts';
+
+/** Clients limit the size of trailers. */
+const MAX_TRAILER_CHARS = 4_000;
 
 type Path = 'query' | 'query-stream' | 'socket';
 
@@ -34,6 +38,13 @@ export async function closeQuery(asked: Asked): Promise<RestAnswer> {
   const id = textIn(objectIn(asked.request.body), 'queryId');
   if (await callInTime(asked, (call) => closeAnywhere(asked, id, call))) return { status: 200, headers: {}, body: '' };
   throw invalid(`No open query has the id ${quoted(id)}. It may have ended. TERMINATE ends a lasting query.`);
+}
+
+/** `rest` is `ID/owner`. */
+export async function setOwner(asked: Asked, rest: string): Promise<RestAnswer> {
+  const owner = textIn(objectIn(asked.request.body), 'owner');
+  const changed = await callInTime(asked, (call) => asked.parts.engine.setOwner(rest.replace(/\/owner$/, ''), owner, call));
+  return jsonAnswer(asked.request, JSON.stringify(changed));
 }
 
 /** Resolves with whether a worker had the query. */
@@ -78,7 +89,7 @@ async function run(asked: Asked, script: Script, path: Path, type: string): Prom
       return jsonForm(opened, limit);
     });
     const body = await bodyOf(opened as OpenQuery, form, environment, (thrown) => failureOf(asked, thrown));
-    return { status: 200, headers, body };
+    return { status: 200, headers, body, trailer: { name: WARNINGS_TRAILER, value: () => trailerOf(opened as OpenQuery) } };
   } catch (error) {
     opened?.close();
     return refusal(statementFailure(asked, error, text, place));
@@ -86,5 +97,12 @@ async function run(asked: Asked, script: Script, path: Path, type: string): Prom
 }
 
 function textOf({ row, failure }: Found, form: Form, asked: Asked): string {
-  return form.head + (row === undefined ? '' : form.row(row, false)) + form.end(failure && failureOf(asked, failure.error));
+  return form.head() + (row === undefined ? '' : form.row(row, false)) + form.end(failure && failureOf(asked, failure.error));
+}
+
+function trailerOf(query: QueryFacts): string | undefined {
+  const warnings = [...warningsOf(query)];
+  // The last one is about skipped rows, which the header could not know.
+  while (warningsText(warnings).length > MAX_TRAILER_CHARS) warnings.shift();
+  return warnings.length === 0 ? undefined : warningsText(warnings);
 }

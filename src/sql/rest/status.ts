@@ -3,9 +3,8 @@ import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import type { CommandStatus } from '../../base/sql-http.ts';
 import type { Catalog } from '../catalog/catalog.ts';
-import type { Source } from '../catalog/source.ts';
+import { isResult, type Source } from '../catalog/source.ts';
 import { commandIdOf } from '../statements/lifecycle.ts';
-import { scan } from '../syntax/lexer.ts';
 import { type Asked, callInTime, jsonAnswer, type RestAnswer } from './call.ts';
 
 export async function commandStatuses(asked: Asked): Promise<RestAnswer> {
@@ -42,10 +41,10 @@ function statusOf(kind: string, name: string, action: string, catalog: Catalog):
   return kind === 'RESUME' ? successIf(areAll(false), 'Query resumed.') : undefined;
 }
 
-function created({ name, kind, statement }: Source, catalog: Catalog): CommandStatus {
+function created(source: Source, catalog: Catalog): CommandStatus {
+  const { name, kind } = source;
   const what = kind === 'STREAM' ? 'Stream' : 'Table';
   const creator = catalog.creatorOf(name);
   if (creator !== undefined) return { status: 'SUCCESS', message: `${what} created and running`, queryId: creator.id };
-  const hadQuery = [...scan(statement)].some((token) => token.kind === 'word' && token.value === 'SELECT');
-  return hadQuery ? { status: 'TERMINATED', message: 'Query terminated.' } : { status: 'SUCCESS', message: `${what} created` };
+  return isResult(source) ? { status: 'TERMINATED', message: 'Query terminated.' } : { status: 'SUCCESS', message: `${what} created` };
 }

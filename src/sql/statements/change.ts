@@ -62,20 +62,22 @@ function usesTopic({ plan }: LastingQuery, topic: string): boolean {
   return plan.deadLetterTopic === topic || sourcesOf(plan.root).some((source) => source.topic === topic);
 }
 
-function createType({ target, type: node, ifNotExists }: StatementOf<'createType'>, { catalog }: Context): Change {
+function createType({ target, type: node, ifNotExists }: StatementOf<'createType'>, { catalog, owner }: Context): Change {
   const { name } = target;
   const commandId = commandIdOf('type', name, 'create');
   if (catalog.types.has(name) && ifNotExists) return { edits: [], commandId, message: `The type ${name} exists already.`, isSkipped: true };
   if (catalog.types.has(name)) throw new SqlError(`The type ${name} exists. Drop it first.`);
   const type = resolveType(node, catalog.types);
   return {
-    edits: [edits.type(name, type)],
+    edits: [edits.type(name, type, owner.principal)],
     commandId,
     message: `Registered custom type with name '${name}' and SQL type ${typeText(type)}`,
   };
 }
 
-function dropType({ target: { name }, ifExists }: StatementOf<'dropType'>, { catalog }: Context): Change {
+async function dropType({ target: { name }, ifExists }: StatementOf<'dropType'>, { catalog, owner, authorizer }: Context): Promise<Change> {
+  // Another type under its name would change what its owner declares next.
+  if ((catalog.typeOwners.get(name) ?? owner.principal) !== owner.principal) await authorizer?.requireAdministrator();
   const commandId = commandIdOf('type', name, 'drop');
   if (catalog.types.has(name)) return { edits: [edits.type(name, null)], commandId, message: `Dropped type '${name}'` };
   if (ifExists) return { edits: [], commandId, message: `Type '${name}' does not exist`, isSkipped: true };

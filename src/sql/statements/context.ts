@@ -31,7 +31,7 @@ export interface Topics {
   /** Resolves with undefined if the topic does not exist. */
   describe(topic: string): Promise<TopicFacts | undefined>;
   /** Rejects if the caller lacks the right. */
-  require(operation: 'read' | 'write' | 'delete', topic: string): Promise<void>;
+  require(operation: 'describe' | 'read' | 'write' | 'delete', topic: string): Promise<void>;
   /** Does nothing if the topic exists. */
   create(topic: NewTopic): Promise<void>;
   send(topic: string, records: readonly NewRecord[]): Promise<void>;
@@ -41,7 +41,18 @@ export interface Topics {
   sample(topic: string): Promise<readonly { readonly key: Uint8Array | null; readonly value: Uint8Array | null }[]>;
 }
 
+/** Knows more than the caller may see. */
+export interface Authorizer {
+  /** All topics that have this name in some letter case. */
+  topicsNamed(name: string): Promise<readonly string[]>;
+  allows(user: Owner, operation: 'describe' | 'read' | 'write', topic: string): Promise<boolean>;
+  /** Rejects unless the caller may alter the cluster. */
+  requireAdministrator(): Promise<void>;
+}
+
 export interface Context {
+  /** A test case has only one user, and so none. */
+  readonly authorizer?: Authorizer;
   readonly catalog: Catalog;
   readonly topics: Topics;
   readonly functions: Functions;

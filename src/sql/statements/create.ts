@@ -1,4 +1,5 @@
 /** CREATE STREAM and CREATE TABLE on a topic, and ALTER. */
+import { checkNewName } from './namesakes.ts';
 import { edits } from '../catalog/catalog.ts';
 import { columnsIn, isReserved, type KeyWindow, layoutOf, type Source, type SourceColumn } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
@@ -25,7 +26,8 @@ export async function create(statement: StatementOf<'create'>, context: Context)
   const { topics, signal } = context;
   if (isReadOnly && statement.orReplace) throw new SqlError('A SOURCE cannot be replaced. Drop it, and create it again.', target);
   const existing = existingOf(statement, context);
-  if (existing !== undefined && statement.ifNotExists) return skipped(statement);
+  if (existing !== undefined && statement.ifNotExists) return skipped(statement, existing, context);
+  if (existing !== undefined) await requireControl(existing, context);
   const properties = new Properties(statement.properties, PROPERTIES.create);
   const topic = properties.topic('KAFKA_TOPIC');
   if (topic === undefined) throw new SqlError("CREATE needs a topic. Add WITH (KAFKA_TOPIC = '…', VALUE_FORMAT = '…').", target);
@@ -37,13 +39,14 @@ export async function create(statement: StatementOf<'create'>, context: Context)
   const source: Source = {
     ...{ name: target.name, kind, topic, columns, key: key.encoding, value: value.encoding, isReadOnly, statement: statement.text },
     ...{ window: windowOf(properties), timestamp: timestampOf(properties, columns), owner: context.owner.principal },
+    declarer: context.owner,
   };
   if (source.window !== undefined && key.columns.length === 0) throw properties.refusal('WINDOW_TYPE', 'A window needs a key column.');
   checkFormats(source);
   if (existing !== undefined) checkReplacement(existing, source, context);
   const missing = await missingTopic(source, properties, context);
   await topics.require('read', topic);
-  if (existing !== undefined) await requireControl(existing, context);
+  if (existing === undefined) await checkNewName(source, context);
   const provision = async () => {
     if (missing !== undefined) await topics.create(missing);
     for (const part of ['key', 'value'] as const) await declareSchema(layoutOf(source, part), topics.registry, signal);
@@ -59,6 +62,7 @@ export async function create(statement: StatementOf<'create'>, context: Context)
 export async function alter(statement: StatementOf<'alter'>, context: Context): Promise<Change> {
   const { target, sourceKind: kind } = statement;
   const old = sourceOfKind(target, kind, context);
+  await requireControl(old, context);
   if (old.isReadOnly) throw new SqlError(`${old.name} is a SOURCE, so it cannot be altered.`, target);
   if (context.catalog.creatorOf(old.name) !== undefined)
     throw new SqlError(`A query decides the columns of ${old.name}. Change it with CREATE OR REPLACE.`, target);
@@ -70,7 +74,6 @@ export async function alter(statement: StatementOf<'alter'>, context: Context): 
     throw new SqlError(`The values of ${old.name} are bare, so they cannot have a second column.`, target);
   const altered = { ...source, value: { ...old.value, isWrapped: true } };
   checkFormats(altered);
-  await requireControl(old, context);
   const message = `${kind === 'TABLE' ? 'Table' : 'Stream'} ${old.name} altered.`;
   return { edits: [edits.source(old.name, altered)], commandId: commandIdOf(kind, old.name, 'alter'), message };
 }

@@ -1,4 +1,5 @@
 /** INSERT VALUES. */
+import { checkInsertTarget } from './namesakes.ts';
 import { columnsIn, PSEUDO_COLUMNS, type Source } from '../catalog/source.ts';
 import { RowError, SqlError, suggestion } from '../errors.ts';
 import { assigned, check } from '../expressions/check.ts';
@@ -20,6 +21,7 @@ export async function openInsert(target: Name, context: Context): Promise<{ read
   const source = writableSource(target, context);
   if (source.window !== undefined) throw new SqlError(`${source.name} has windowed keys, so only a query can write to it.`, target);
   await context.topics.require('write', source.topic);
+  await checkInsertTarget(source, context);
   const encode = await openEncoder(source, context.topics.registry, context.signal);
   const keyColumns = columnsIn(source, 'key');
   const recordOf: RecordMaker = (row, timestamp = Math.floor(context.host.wallMs())) => {

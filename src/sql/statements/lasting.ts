@@ -1,4 +1,5 @@
 /** CREATE … AS SELECT and INSERT INTO … SELECT. */
+import { checkInsertTarget, checkNewName } from './namesakes.ts';
 import { edits } from '../catalog/catalog.ts';
 import { columnsIn, type Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
@@ -11,7 +12,7 @@ import type { Query, StatementOf } from '../syntax/tree.ts';
 import { openEncoder } from '../topology/records.ts';
 import { columnText, isSameType } from '../types.ts';
 import { type Change, type Context, dialectOf, type NewTopic } from './context.ts';
-import { checkReplacement, commandIdOf, existingOf, newQuery, skipped } from './lifecycle.ts';
+import { checkReplacement, commandIdOf, existingOf, newQuery, requireControl, skipped } from './lifecycle.ts';
 import { PROPERTIES, Properties } from './properties.ts';
 import { resolverOf } from './resolve.ts';
 import { OFFSET_RESET, TOPIC_PREFIX } from './settings.ts';
@@ -32,6 +33,9 @@ export async function prepare(statement: Lasting, context: Context): Promise<Pre
   const shared = { version: PLAN_VERSION, settings: context.settings, deadLetterTopic: properties.topic('DEAD_LETTER_TOPIC') };
   if (statement.kind === 'insertSelect') {
     const sink = writableSource(statement.target, context);
+    // A refusal lists the target's columns.
+    await context.topics.require('describe', sink.topic);
+    await checkInsertTarget(sink, context);
     return { plan: { ...shared, sink, root: fitted(stored, sink, statement.query) }, missing: undefined };
   }
   const { root } = stored;
@@ -50,7 +54,8 @@ export async function startQuery(statement: Lasting, context: Context): Promise<
   const { catalog, topics, settings, signal } = context;
   const { name } = statement.target;
   const existing = statement.kind === 'createAs' ? existingOf(statement, context) : undefined;
-  if (existing !== undefined && statement.kind === 'createAs' && statement.ifNotExists) return skipped(statement);
+  if (existing !== undefined && statement.kind === 'createAs' && statement.ifNotExists) return skipped(statement, existing, context);
+  if (existing !== undefined) await requireControl(existing, context);
   const { plan, missing } = await prepare(statement, context);
   const { sink, deadLetterTopic } = plan;
   const replaced = existing && catalog.creatorOf(name);
@@ -63,6 +68,7 @@ export async function startQuery(statement: Lasting, context: Context): Promise<
   checkNoCycle(plan, context);
   const written = deadLetterTopic === undefined ? [sink.topic] : [sink.topic, deadLetterTopic];
   for (const topic of written) await topics.require('write', topic);
+  if (statement.kind === 'createAs' && existing === undefined) await checkNewName(sink, context);
   const provision = async () => {
     await openEncoder(sink, topics.registry, signal);
     if (missing !== undefined) await topics.create(missing);
@@ -77,7 +83,7 @@ export async function startQuery(statement: Lasting, context: Context): Promise<
     sources: read.flatMap((each) => (each.statement === '' ? [] : each.name)),
   };
   const commandId = commandIdOf(sink.kind, name, 'create');
-  const declared = statement.kind === 'createAs' ? [edits.source(name, sink)] : [];
+  const declared = statement.kind === 'createAs' ? [edits.source(name, { ...sink, declarer: context.owner })] : [];
   if (replaced !== undefined) {
     const edit = edits.query(replaced.id, { ...replaced, ...draft, revision: replaced.revision + 1, owner: context.owner });
     return { edits: [...declared, edit], commandId, queryId: replaced.id, message: `Replaced query with ID ${replaced.id}`, provision };

@@ -1,4 +1,7 @@
 /** What the statements that create, replace and drop have in common. */
+import { PROPERTIES, Properties } from './properties.ts';
+import { TOPIC_PREFIX } from './settings.ts';
+import { checkExisting, declarerOf } from './namesakes.ts';
 import { type Edit, edits, type LastingQuery } from '../catalog/catalog.ts';
 import { applicationName } from '../catalog/names.ts';
 import type { Source } from '../catalog/source.ts';
@@ -22,9 +25,11 @@ export function sourceOfKind(name: Name, kind: SourceKind, { catalog }: Context)
   throw new SqlError(`${source.name} is a ${source.kind.toLowerCase()}. Write ${source.kind} instead of ${kind}.`, name);
 }
 
-/** Whoever may read a topic may declare it. Only the owner of that declaration, and whoever may write the topic, may change it. */
-export async function requireControl(source: Source, { topics, owner }: Context): Promise<void> {
-  await topics.require(source.owner === owner.principal ? 'read' : 'write', source.topic);
+/** Whoever drops a name can declare it on another topic. So unless it is theirs, they must be able to both read and write its topic. */
+export async function requireControl(source: Source, { catalog, topics, owner }: Context): Promise<void> {
+  if (source.owner === owner.principal) return topics.require('read', source.topic);
+  await topics.require('write', source.topic);
+  if (declarerOf(source, catalog, owner).principal !== owner.principal) await topics.require('read', source.topic);
 }
 
 /** Returns the source that has the name already. @throws SqlError unless the statement allows that */
@@ -34,7 +39,11 @@ export function existingOf({ target, orReplace, ifNotExists }: Creation, { catal
   throw new SqlError(`The ${existing.kind.toLowerCase()} ${target.name} exists. Drop it first, or write CREATE OR REPLACE.`, target);
 }
 
-export function skipped({ sourceKind, target }: Creation): Change {
+export async function skipped(statement: Creation, existing: Source, context: Context): Promise<Change> {
+  const { kind, sourceKind, target } = statement;
+  const given = statement.properties.filter(({ name }) => name.toUpperCase() === 'KAFKA_TOPIC');
+  const fallback = kind === 'createAs' ? (context.settings[TOPIC_PREFIX] ?? '') + target.name : undefined;
+  await checkExisting(existing, new Properties(given, PROPERTIES[kind]).text('KAFKA_TOPIC') ?? fallback, context);
   return {
     edits: [],
     commandId: commandIdOf(sourceKind, target.name, 'create'),

@@ -1,4 +1,5 @@
 /** Finds what the names in FROM stand for: a stream, a table, or else a topic. Planning is synchronous, so this comes first. */
+import { standInError, topicHiddenBy } from './namesakes.ts';
 import { isTopicName } from '../../base/group-name.ts';
 import type { Source, SourceColumn } from '../catalog/source.ts';
 import { SqlError, suggestion } from '../errors.ts';
@@ -17,7 +18,7 @@ const MAX_NAMES = 100;
 /** It also checks that the caller may read each topic. A name that WITH defines may fail here, so a refusal waits until it is used. */
 export async function resolverOf(root: Query, context: Context): Promise<Resolve> {
   const found = new Map<string, Resolved | Error>();
-  const keyOf = ({ name, spelling }: Named) => (context.catalog.sources.has(name) ? `source ${name}` : `topic ${spelling}`);
+  const keyOf = ({ name, spelling }: Named) => JSON.stringify([name, spelling]);
   for (const { from, joins } of [root, ...queriesIn(root)]) {
     for (const item of [from, ...joins.map(({ right }) => right)]) {
       if (item?.kind !== 'source' || found.has(keyOf(item))) continue;
@@ -33,11 +34,21 @@ export async function resolverOf(root: Query, context: Context): Promise<Resolve
 }
 
 async function resolve(item: Named, context: Context): Promise<Resolved> {
-  const source = context.catalog.sources.get(item.name) ?? (await undeclared(item, context));
+  const source = (await declared(item, context)) ?? (await undeclared(item, context));
   await context.topics.require('read', source.topic);
   const facts = await context.topics.describe(source.topic);
   if (facts === undefined) throw new SqlError(`The topic ${source.topic} of ${source.name} was deleted. Create it again.`, item);
   return { source, partitions: facts.partitions };
+}
+
+/** Returns undefined if the name stands for a topic. */
+async function declared({ name, spelling }: Named, context: Context): Promise<Source | undefined> {
+  const source = context.catalog.sources.get(name);
+  const topic = source && (await topicHiddenBy(source, 'write', context));
+  if (source === undefined || topic === undefined || source.topic === spelling) return source;
+  // A caller who cannot see the declaration means the topic.
+  if (!(await context.authorizer?.allows(context.owner, 'describe', source.topic))) return undefined;
+  throw standInError(source, topic, 'write', context);
 }
 
 /** Returns the stream that a topic without a declaration stands for. */

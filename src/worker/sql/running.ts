@@ -97,7 +97,7 @@ export class RunningSql {
     // A broker holds its client's WebSocket, and asks for the lines.
     if (sockets !== undefined && head === undefined && !(CALLER_HEADER in request.headers)) throw sockets.needsSocket();
     const isSocket = sockets !== undefined && head !== undefined;
-    const { status, headers, body } = await answer(this.#parts, {
+    const { status, headers, body, trailer } = await answer(this.#parts, {
       ...{ method, path, search, caller, signal, accept: request.headers.accept ?? '' },
       body: path.startsWith('/inserts-stream') ? '' : await exchange.text(),
       lines: (reading) => linesIn(exchange, reading),
@@ -107,7 +107,7 @@ export class RunningSql {
     if (typeof body === 'string' && !isSocket) return exchange.send(status, marked, body);
     exchange.release();
     if (isSocket) await sockets.sendLines(exchange, head, typeof body === 'string' ? [body] : body);
-    else await exchange.stream(status, marked, body as AsyncIterable<string>, SQL_STALL_MS);
+    else await exchange.stream(status, marked, body as AsyncIterable<string>, SQL_STALL_MS, trailer);
   }
 
   async close(): Promise<void> {

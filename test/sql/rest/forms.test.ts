@@ -5,7 +5,7 @@ test.each([
   [1, 'Query Completed'],
   [2, 'Limit Reached'],
 ])('a push query with LIMIT 2 that ends after %i rows says %s', (rows, message) => {
-  const form = arrayForm({ id: 'q', kind: 'push', columns: [] } as never, 2);
+  const form = arrayForm({ id: 'q', kind: 'push', columns: [], failures: () => ({ count: 0 }) } as never, 2);
   for (let at = 0; at < rows; at++) form.row([], false);
   expect(form.end(undefined)).toContain(message);
 });

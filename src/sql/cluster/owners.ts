@@ -1,0 +1,23 @@
+/** Gives a persistent query to another user. */
+import { ownerNamed } from '../../admin/rights.ts';
+import { edits } from '../catalog/catalog.ts';
+import type { Change, Context } from '../statements/context.ts';
+import { reachOf, requireReach } from './rights.ts';
+import type { ClusterTopics } from './topics.ts';
+
+/** The query keeps its application, and so its state and offsets. The new revision restarts it, also on workers of older releases. */
+export async function ownerChange(id: string, user: string, context: Context, topics: ClusterTopics): Promise<Change> {
+  const { catalog, owner: caller, signal } = context;
+  await topics.rightsOf(caller).require('alter', 'cluster', undefined, signal);
+  const query = catalog.queries.get(id) ?? catalog.query({ name: id.toUpperCase(), start: 0, end: 0 });
+  const owner = await ownerNamed(topics.site, user, caller.host, signal);
+  await requireReach(topics.site, owner, reachOf(query.plan), signal);
+  const result = query.isInsert ? undefined : catalog.sources.get(query.target);
+  const source = result && edits.source(result.name, { ...result, declarer: owner, owner: result.owner && owner.principal });
+  return {
+    edits: [...(source === undefined ? [] : [source]), edits.query(query.id, { ...query, owner, revision: query.revision + 1 })],
+    commandId: `owner/${query.id}/execute`,
+    message: `${query.id} now belongs to ${owner.principal}.`,
+    queryId: query.id,
+  };
+}

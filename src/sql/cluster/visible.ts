@@ -1,0 +1,59 @@
+/** What a caller sees of the catalog. A statement's literals and comments may hold a secret, and an error may quote a record. */
+import { safeCauseOf } from '../../base/sql-state.ts';
+import { Catalog, type Entry, edits, type LastingQuery, type Owner } from '../catalog/catalog.ts';
+import { isResult, type Source } from '../catalog/source.ts';
+import { declarerOf } from '../statements/namesakes.ts';
+import { scan } from '../syntax/lexer.ts';
+import type { QueryStatus } from './calls.ts';
+import { reachOf } from './rights.ts';
+import type { CallerTopics } from './topics.ts';
+
+/** The caller sees what it owns, and what has only topics that it may describe. */
+export async function visibleCatalog(catalog: Catalog, caller: Owner, topics: CallerTopics): Promise<Catalog> {
+  const [sources, queries] = [[...catalog.sources.values()], [...catalog.queries.values()]];
+  const topicsOf = ({ plan }: LastingQuery) => Object.values(reachOf(plan)).flat();
+  const visible = await topics.allowed('describe', [...sources.map(({ topic }) => topic), ...queries.flatMap(topicsOf)]);
+  const readable = await topics.allowed('read', visible);
+  const owns = ({ principal }: Owner) => principal === caller.principal;
+  const isOpen = ({ owner, plan }: LastingQuery) => owns(owner) || reachOf(plan).read.every((topic) => readable.has(topic));
+  const shownQuery = (query: LastingQuery): LastingQuery =>
+    isOpen(query) ? query : { ...query, statement: withoutLiterals(query.statement), isRedacted: true };
+  const creators = new Map(queries.filter(({ isInsert }) => !isInsert).map((query) => [query.target, query]));
+  // The inputs of a terminated query are not known any more.
+  const ended = sources.filter((source) => readable.has(source.topic) && !creators.has(source.name) && isResult(source));
+  const writable = await topics.allowed('write', new Set(ended.map(({ topic }) => topic)));
+  const shownSource = (source: Source): Source => {
+    const creator = creators.get(source.name);
+    const isAllowed = creator === undefined ? (isResult(source) ? writable : readable).has(source.topic) : isOpen(creator);
+    return isAllowed || owns(declarerOf(source, catalog, caller)) ? source : { ...source, statement: withoutLiterals(source.statement) };
+  };
+  const isShown = (query: LastingQuery) => owns(query.owner) || topicsOf(query).every((topic) => visible.has(topic));
+  const shown = [
+    ...sources.filter(({ topic }) => visible.has(topic)).map((source) => edits.source(source.name, shownSource(source))),
+    ...queries.filter(isShown).map((query) => edits.query(query.id, shownQuery(query))),
+    ...Array.from(catalog.types, ([name, type]) => edits.type(name, type)),
+    edits.counter(catalog.queryCount),
+  ];
+  return new Catalog(shown as [string, Entry][]);
+}
+
+/** Even an owner sees only the causes of errors once it may not read the query's topics any more. */
+export async function visibleStatus(status: QueryStatus, { plan }: LastingQuery, topics: CallerTopics): Promise<QueryStatus> {
+  const { read } = reachOf(plan);
+  if (status.errors.length === 0 || (await topics.allowed('read', read)).size === read.length) return status;
+  return { ...status, errors: status.errors.map((error) => ({ ...error, message: safeCauseOf(error) })) };
+}
+
+/** The properties before the query stay. They are names of topics, formats and counts. */
+export function withoutLiterals(statement: string): string {
+  let shown = '';
+  let at = 0;
+  let isInQuery = false;
+  for (const { kind, value, start, end } of scan(statement)) {
+    isInQuery ||= kind === 'word' && value === 'SELECT';
+    if (kind !== 'comment' && !(isInQuery && (kind === 'string' || kind === 'number'))) continue;
+    shown += statement.slice(at, start) + (kind === 'comment' ? ' ' : "'[hidden]'");
+    at = end;
+  }
+  return shown + statement.slice(at);
+}

@@ -1,0 +1,80 @@
+/** Says why the rows of a source may be old or incomplete. It names no query upstream, because its reader may have no right to see that. */
+import { many } from '../../base/format-value.ts';
+import { byApplication, type IncidentEntry, sumOfLosses } from '../../base/incidents.ts';
+import type { QueryWarning } from '../../base/sql-http.ts';
+import type { LastingQuery } from '../catalog/catalog.ts';
+import { isResult, type Source } from '../catalog/source.ts';
+import type { CatalogLog } from './catalog-log.ts';
+import type { FailureLog } from './failure-log.ts';
+import type { LastingQueries } from './lasting.ts';
+import type { LateLog } from './late-log.ts';
+import type { Site } from './options.ts';
+import { reachOf } from './rights.ts';
+
+interface Parts {
+  readonly site: Site;
+  readonly catalogLog: CatalogLog;
+  readonly failures: FailureLog;
+  readonly incidents: LateLog<IncidentEntry>;
+  readonly lasting: LastingQueries;
+}
+
+/** A failure also ends by its age. */
+const KEEP_MS = 5_000;
+const STATES = { PAUSED: 'is paused', ERROR: 'has failed', RUNNING: undefined };
+
+/** It calls no broker, and a pull query mostly finds its answer cached. */
+export class SourceWarnings {
+  readonly #parts: Parts;
+  #cache = { version: -1, bySource: new WeakMap<Source, readonly QueryWarning[]>() };
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  of(source: Source): readonly QueryWarning[] {
+    const { site, catalogLog, failures, incidents } = this.#parts;
+    // Each term only grows.
+    const version = catalogLog.version + failures.version + incidents.version + Math.floor(site.environment.monotonicMs() / KEEP_MS);
+    if (version !== this.#cache.version) this.#cache = { version, bySource: new WeakMap() };
+    const known = this.#cache.bySource.get(source);
+    if (known !== undefined) return known;
+    const found = this.#find(source);
+    this.#cache.bySource.set(source, found);
+    return found;
+  }
+
+  ofAll(sources: readonly Source[]): QueryWarning[] {
+    return [...new Map(sources.flatMap((source) => this.of(source)).map((warning) => [warning.message, warning])).values()];
+  }
+
+  #find({ name, kind, topic }: Source): QueryWarning[] {
+    const { catalogLog, lasting, incidents } = this.#parts;
+    const { sources, queries } = catalogLog.catalog;
+    const writers = Map.groupBy(queries.values(), ({ plan }) => plan.sink?.topic);
+    const topics = new Set([topic]);
+    // A set's iterator also visits what is added meanwhile.
+    for (const each of topics) for (const { plan } of writers.get(each) ?? []) for (const read of reachOf(plan).read) topics.add(read);
+    const feeding = [...topics].flatMap((each) => writers.get(each) ?? []);
+    const isOwn = ({ target, isInsert }: LastingQuery) => target === name && !isInsert;
+    const subjectOf = (query: LastingQuery) => (isOwn(query) ? `its query ${query.id}` : 'a query upstream');
+    const ended = [...sources.values()].filter((each) => topics.has(each.topic) && !writers.has(each.topic) && isResult(each));
+    const [stopped] = [
+      ...feeding.filter((query) => lasting.stateOf(query) !== 'RUNNING').map((query) => `${subjectOf(query)} ${STATES[lasting.stateOf(query)]}`),
+      ...ended.map((each) => `${each.topic === topic ? 'its query' : 'a query upstream'} was terminated`),
+    ];
+    const warnings: QueryWarning[] = [];
+    if (stopped !== undefined) warnings.push({ kind: 'stopped', message: `${name} may be out of date, because ${stopped}.` });
+    if (kind !== 'TABLE') return warnings;
+    const entries = byApplication(incidents.entries);
+    // The query of a SOURCE TABLE has no sink.
+    for (const query of [...(writers.get(undefined)?.filter(isOwn) ?? []), ...feeding]) {
+      const losses = sumOfLosses(entries.get(query.application)?.map((entry) => entry.losses) ?? []);
+      const count = Object.values(losses).reduce((sum, loss) => sum + (loss?.count ?? 0), 0);
+      if (count === 0) continue;
+      const what = `${subjectOf(query)} has skipped or lost ${isOwn(query) ? many(count, 'record') : 'records'}`;
+      return [...warnings, { kind: 'incomplete', message: `${name} may be incomplete, because ${what}.` }];
+    }
+    return warnings;
+  }
+}
