@@ -14,6 +14,7 @@ export interface HttpResponse extends Writable {
   setHeader(name: string, value: string): unknown;
   writeHead(status: number, headers: OutgoingHttpHeaders): this;
   flushHeaders(): void;
+  addTrailers(trailers: OutgoingHttpHeaders): void;
 }
 
 /** A JSON body, or other `content`. */

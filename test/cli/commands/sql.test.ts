@@ -17,6 +17,12 @@ function refusing({ ksql = '' }: Sent, response: ServerResponse): string {
   return JSON.stringify({ error_code: 40001, code: 'INVALID_SQL', place, message: explained(new SqlError('No.\x1b', place), ksql) });
 }
 
+it('set-owner names the query in the path, and the user in the body', async () => {
+  const { argv, sent } = await mockSql(() => '{"id":"A/1","owner":"User:bob"}');
+  expect(await flotilla([...argv, 'set-owner', 'a/1', 'bob'])).toMatchObject({ code: 0, out: 'A/1 now belongs to User:bob\n' });
+  expect(sent).toEqual([{ path: '/ksql/queries/a%2F1/owner', owner: 'bob' }]);
+});
+
 describe('scripts', () => {
   it('run in the order of the options, with the settings, the variables and the last command', async () => {
     using directory = new TemporaryDirectory();
@@ -130,6 +136,14 @@ describe('rows', () => {
   ])('are kept if %s follows', async (last, code, err) => {
     const { argv } = await mockSql(() => `${header('A INTEGER')}[1]\n${last}\n`);
     expect(await flotilla([...argv, '-e', 'SELECT 1'])).toMatchObject({ code, out: 'A\n1\n', err });
+  });
+
+  it('come with each warning once, on stderr', async () => {
+    const [paused, failed] = ['A is paused.', 'B has\x1b failed.'].map((message) => ({ kind: 'stopped', message }));
+    const last = JSON.stringify({ failedRows: 0, firstFailure: null, warnings: [paused, failed] });
+    const { argv } = await mockSql(() => `${header('A INTEGER', { warnings: [paused] })}[1]\n${last}\n`);
+    const err = 'Warning: A is paused.\nWarning: B has\\u{1b} failed.\n';
+    expect(await flotilla([...argv, '-e', 'SELECT 1'])).toMatchObject({ code: 0, out: 'A\n1\n', err });
   });
 
   it('of PRINT are lines of text, and its formats are notes', async () => {

@@ -49,6 +49,14 @@ it('ksqldb-client for Node', async () => {
   expect(await client.listQueries()).toMatchObject([{ id: 'CTAS_SUMS_0', sinks: ['SUMS'] }]);
   expect(await client.describeSource('words')).toMatchObject({ fields: [{ name: 'WORD', type: 'KEY' }, { schema: { type: 'INTEGER' } }] });
   expect(await client.query('SELECT * FROM nothing;')).toMatchObject({ status: 400, error: { error_code: 40001 } });
+
+  await client.executeStatement('PAUSE CTAS_SUMS_0;');
+  expect(await client.query('SELECT word, total / 0 AS x FROM sums;')).toMatchObject({
+    error: undefined,
+    data: { metadata: { warnings: [{ kind: 'stopped' }, { kind: 'skipped-rows' }] }, rows: [{ WORD: 'a', X: null }] },
+  });
+  const failing = "SET 'auto.offset.reset'='earliest'; SELECT n / 0 AS x FROM words EMIT CHANGES LIMIT 1;";
+  expect(await client.query(failing)).toMatchObject({ error: undefined, data: { rows: [{ X: null }] } });
   await client.disconnect();
 });
 
@@ -61,6 +69,8 @@ it('ksql-python-ng', async () => {
   const rows = ['a 9007199254740993', 'b 2'];
   expect(JSON.parse(out)).toMatchObject({
     ...{ acks: [{ seq: 0 }, { status: 'ok', seq: 1 }], pull: rows, push: rows, error: expect.stringContaining('Did you mean VISITS?') },
+    warned: new Array(2).fill(['a None', 'b None']),
+    warnedItems: [{ header: {}, warnings: [{ kind: 'skipped-rows' }] }, { row: {} }, { row: {} }],
     items: [{ header: { schema: '`PAGE` STRING' } }, { row: { columns: ['a'] } }, { finalMessage: 'Limit Reached' }],
   });
 });

@@ -12,6 +12,12 @@ got = {"acks": client.inserts_stream("visits", [{"page": "a", "n": 2**53 + 1}, {
 for name, sql in {"pull": "SELECT * FROM visits", "push": "SELECT * FROM visits EMIT CHANGES LIMIT 2"}.items():
     got[name] = [f"{row['PAGE']} {row['N']}" for row in client.query(sql, stream_properties=earliest, use_http2=True, parse=True)]
 got["items"] = json.loads("".join(client.query("SELECT page FROM visits EMIT CHANGES LIMIT 1", stream_properties=earliest)))
+failing = "SELECT page, n / 0 AS n FROM visits"
+got["warned"] = [
+    [f"{row['PAGE']} {row['N']}" for row in client.query(sql, stream_properties=earliest, use_http2=True, parse=True)]
+    for sql in (failing, f"{failing} EMIT CHANGES LIMIT 2")
+]
+got["warnedItems"] = json.loads("".join(client.query(failing)))
 try:
     client.ksql("DROP STREAM visit")
 except KSQLError as error:

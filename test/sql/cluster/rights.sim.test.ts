@@ -1,14 +1,19 @@
 /** Two owners on a cluster with an authorizer. The worker's login has only the rights that it needs. */
+import { parseStatement } from '../../../src/sql/syntax/parser.ts';
+import { QueryCollector } from '../../../src/admin/flows/queries.ts';
+import { CATALOG_TOPIC } from '../../../src/base/sql-state.ts';
+import { answer, type RestParts, type RestRequest } from '../../../src/sql/rest/api.ts';
+import { collectorOn } from '../../streams/collector.ts';
 import { expect, it } from 'vitest';
 import { RIGHTS_MS } from '../../../src/admin/rights.ts';
 import { aclsOf } from '../../../src/cli/access/acl-words.ts';
 import type { Client } from '../../../src/client/index.ts';
 import type { TestCluster } from '../../../src/testing/index.ts';
-import { callOf, rowsOf, sleep, type Workers, withWorkers } from './workers.ts';
+import { callOf, EARLIEST, rowsOf, sleep, type Workers, withWorkers } from './workers.ts';
 
 const settings = {
   'listener.security.protocol.map': 'CLIENT:SASL_PLAINTEXT',
-  'sasl.enabled.mechanisms': 'PLAIN',
+  'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256',
   'sasl.jaas.config': 'PlainLoginModule required user_admin="secret" user_worker="secret";',
   'flotilla.cluster.secret': 'the secret of the cluster',
   'authorizer.class.name': 'StandardAuthorizer',
@@ -122,4 +127,104 @@ it('stops the queries of an owner who has lost a right, and no others', () =>
 
     await root.admin.acls.create(rulesOf('alice read,write topic:a-*'));
     await cluster.until(async () => expect(await workers.rows('SELECT v FROM sums;', alice)).toEqual([[3]]), '1m');
+  }));
+
+it("stops a removed user's idle queries, and lets a new owner go on with their state", () =>
+  withOwners(async (workers, root, cluster) => {
+    for (const user of ['alice', 'bob']) await root.admin.users.set(user, 'a long password');
+    const { findings } = collectorOn(QueryCollector, root);
+    const engine = workers.get();
+    await workers.run("INSERT INTO a VALUES ('k', 1);", alice);
+    await cluster.until(async () => expect(await workers.rows('SELECT v FROM sums;', alice)).toEqual([[1]]));
+    const pushed = await workers.open('SELECT v FROM a EMIT CHANGES;', alice);
+    const insert = await engine.openInsert({ name: 'A', start: 0, end: 1 }, callOf(alice));
+    expect(await findings()).toEqual([]);
+    await root.admin.users.remove('alice');
+    await sleep(RIGHTS_MS + 500);
+    await expect(rowsOf(pushed)).rejects.toMatchObject({ code: 'OWNER_REMOVED' });
+    await expect(insert.send(['k', 10])).rejects.toMatchObject({ code: 'OWNER_REMOVED' });
+    expect(await findings()).toMatchObject([{ kind: 'query-owner-removed', remedy: expect.stringContaining('set-owner CTAS_SUMS_0') }]);
+    // The sum can now come only from the state.
+    await root.admin.deleteRecords([{ topic: 'a-in', partition: 0, before: 1 }]);
+    await workers.run("INSERT INTO a VALUES ('k', 2);", admin);
+    await sleep(2_000);
+    expect(await workers.rows('SELECT v FROM sums;', admin)).toEqual([[1]]);
+
+    await expect(engine.setOwner('CTAS_SUMS_0', 'bob', callOf(admin))).rejects.toThrow('User:bob needs the right read');
+    await root.admin.acls.create(rulesOf('bob read,write topic:a-*'));
+    await expect(engine.setOwner('CTAS_SUMS_0', 'bob', callOf(bob))).rejects.toMatchObject({ code: 'CLUSTER_AUTHORIZATION_FAILED' });
+    expect(await engine.setOwner('ctas_sums_0', 'bob', callOf(admin))).toEqual({ id: 'CTAS_SUMS_0', owner: 'User:bob' });
+    await cluster.until(async () => expect(await workers.rows('SELECT v FROM sums;', bob)).toEqual([[3]]));
+    expect(await findings()).toEqual([]);
+  }));
+
+it('lets no name stand in for a topic on which its owner lacks the right', () =>
+  withOwners(async (workers, root, cluster) => {
+    const table = (name: string) => `CREATE TABLE ${name} WITH (KAFKA_TOPIC='b-pay') AS SELECT k, SUM(v) AS v FROM b GROUP BY k;`;
+    for (const text of [stream('`a-in`', 'b-in'), stream('`A-In`', 'b-in'), table('`a-in`')])
+      await expect(workers.run(text, bob), text).rejects.toThrow('may neither read nor write');
+    await workers.run(`${stream('salaries', 'b-in')} ${stream('old', 'b-in')} ${table('pay')} INSERT INTO b VALUES ('k', 7);`, bob);
+    const { declarer: _, ...source } = (await workers.get().context(callOf(bob))).catalog.sources.get('OLD')!;
+    await root.producer().send(CATALOG_TOPIC, { key: 'source/OLD', value: JSON.stringify({ version: 1, source }) });
+    await workers.run('CREATE TYPE money AS INT;', alice);
+    const script = "SELECT v FROM pay WHERE k = 'k';";
+    const lookUp = async (as: typeof bob) => {
+      await workers.rows('SELECT v FROM b;', as);
+      await rowsOf(await workers.get().query(parseStatement(script) as never, { ...callOf(bob), script }));
+      return (await workers.get().lookUp(script, callOf(as)))?.row;
+    };
+    await cluster.until(async () => expect(await lookUp(admin)).toEqual([7]));
+
+    for (const name of ['salaries', 'Pay', 'old']) await root.admin.createTopic({ name, partitions: 1 });
+    await root.producer().send('salaries', { value: '{"v": 1}' });
+    for (const text of ['SELECT * FROM salaries;', 'SELECT * FROM SALARIES EMIT CHANGES;', 'SELECT * FROM old;', script])
+      await expect(workers.open(text, admin), text).rejects.toThrow(/on the topic b-\w+, and not the topic \w+\. Its owner User:bob/);
+    expect([await lookUp(bob), await lookUp(admin)]).toEqual([[7], undefined]);
+    const statements = [
+      "INSERT INTO salaries VALUES ('k', 1);",
+      'INSERT INTO salaries SELECT * FROM a;',
+      'CREATE STREAM x AS SELECT * FROM salaries;',
+      stream('IF NOT EXISTS b', 'a-in'),
+    ];
+    for (const text of statements) await expect(workers.run(text, admin), text).rejects.toThrow('Its owner User:bob may not');
+    await root.admin.acls.create(rulesOf('alice read topic:salaries', 'bob read topic:salaries', 'bob write topic:a-*'));
+    expect(await workers.rows('SELECT v FROM salaries;', alice)).toEqual([[1]]);
+    await workers.run(stream('salaries', 'b-in').replace('CREATE', 'CREATE OR REPLACE'), admin);
+    expect(await workers.rows('SELECT v FROM salaries;', admin)).toEqual([[7]]);
+
+    for (const text of ['DROP TABLE names;', "CREATE OR REPLACE STREAM a WITH (KAFKA_TOPIC='a-in') AS SELECT * FROM b;"])
+      await expect(workers.run(text, bob), text).rejects.toThrow('needs the right read');
+    await expect(workers.run('DROP TYPE money;', bob)).rejects.toThrow('needs the right alter');
+    await workers.run('DROP TYPE money;', alice);
+  }));
+
+it('shows no literal and no record to a user who may only describe', () =>
+  withOwners(async (workers, root, cluster) => {
+    // These refusals would list the columns.
+    for (const text of ['INSERT INTO a SELECT k, v AS w FROM b;', 'ALTER STREAM a ADD COLUMN v INT;'])
+      await expect(workers.run(text, bob), text).rejects.toMatchObject(DENIED);
+    await root.admin.acls.create(rulesOf('bob describe topic:a-*', 'bob read topic:a-out'));
+    await workers.run(
+      `CREATE STREAM timed (t STRING) WITH (KAFKA_TOPIC='a-timed', VALUE_FORMAT='JSON', PARTITIONS=1, TIMESTAMP='t', TIMESTAMP_FORMAT='yyyy');
+      INSERT INTO timed VALUES ('private-row');
+      CREATE STREAM salted /* private-note */ WITH (KAFKA_TOPIC='a-out') AS SELECT CONCAT(t, 'private-salt') AS h FROM timed;`,
+      { ...alice, settings: { ...EARLIEST, 'ksql.timestamp.throw.on.invalid': 'true' } },
+    );
+    await workers.open("SELECT v FROM a WHERE k = 'private-key' EMIT CHANGES;", alice);
+    const seenBy = async (as: typeof bob) => {
+      const ksql = 'SHOW QUERIES; SHOW QUERIES EXTENDED; SHOW STREAMS EXTENDED; DESCRIBE salted; EXPLAIN CSAS_SALTED_2;';
+      const ask = (method: string, path: string) =>
+        answer(
+          workers.processes.get(1) as unknown as RestParts,
+          { ...callOf(as), method, path, accept: '', body: JSON.stringify({ ksql }) } as unknown as RestRequest,
+        );
+      const answers = [await ask('POST', '/ksql'), await ask('GET', '/ksql/catalog')];
+      expect(answers).toMatchObject([{ status: 200 }, { status: 200 }]);
+      return [...new Set(JSON.stringify(answers).match(/(?<=private-)\w+/g))].sort();
+    };
+    await cluster.until(async () => expect(await seenBy(alice)).toEqual(['key', 'note', 'row', 'salt']));
+    expect(await seenBy(bob)).toEqual([]);
+    await expect(workers.open('SELECT * FROM `a-timed`;', bob)).rejects.toMatchObject(DENIED);
+    await workers.run('TERMINATE CSAS_SALTED_2;', alice);
+    expect((await workers.get().context(callOf(bob))).catalog.sources.get('SALTED')?.statement).not.toContain('private');
   }));

@@ -1,4 +1,6 @@
 /** SQL over HTTP on a cluster with TLS, logins and ACLs. The broker and two workers run in this process. */
+import { once } from 'node:events';
+import { connect } from 'node:http2';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
 import { workerConfig } from '../../../src/worker/config/config.ts';
@@ -85,4 +87,19 @@ it('only those who may close a query can do so through another worker', async ()
   });
   expect((await post(other, '/close-query', { queryId }, as('alice'))).status).toBe(200);
   expect(await ended).not.toContain('error');
+});
+
+it('an administrator gives a query a new owner through a broker', async () => {
+  const put = (user: string) => ask(broker, 'PUT /ksql/queries/CTAS_TOTALS_0/owner', { ...as(user), body: { owner: 'worker' } });
+  expect((await put('bob')).status).toBe(403);
+  expect(JSON.parse((await put('alice')).text)).toEqual({ id: 'CTAS_TOTALS_0', owner: 'User:worker' });
+});
+
+it('a warning that arises after the header comes as a trailer, also through a broker', async () => {
+  const session = connect(broker, { ca });
+  const stream = session.request({ ':method': 'POST', ':path': '/query-stream', ...basic('alice', 'alice-password') });
+  stream.end(JSON.stringify({ sql: "SET 'auto.offset.reset'='earliest'; SELECT n / 0 FROM orders EMIT CHANGES LIMIT 1;" })).resume();
+  const [trailers] = await once(stream, 'trailers');
+  session.close();
+  expect(JSON.parse(trailers['flotilla-warnings'])).toMatchObject([{ kind: 'skipped-rows' }]);
 });

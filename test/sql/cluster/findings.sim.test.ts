@@ -1,0 +1,55 @@
+/** What health says about persistent queries. */
+import { expect, it } from 'vitest';
+import { QueryCollector } from '../../../src/admin/flows/queries.ts';
+import { collectorOn } from '../../streams/collector.ts';
+import { EARLIEST, sleep, withWorkers } from './workers.ts';
+
+const EVENTS = `CREATE STREAM events (k STRING KEY, t BIGINT) WITH (KAFKA_TOPIC='events', VALUE_FORMAT='JSON', PARTITIONS=2, TIMESTAMP='t');`;
+const COUNTS = `CREATE TABLE counts AS SELECT t % 2 AS odd, COUNT(*) AS n FROM events
+  WINDOW TUMBLING (SIZE 1 SECOND, GRACE PERIOD 0 SECONDS) GROUP BY t % 2;`;
+
+it('lists failures until they are mended, and losses through a crash', () =>
+  withWorkers(1, async (workers, cluster) => {
+    const client = await cluster.client();
+    const { components, findings } = collectorOn(QueryCollector, client);
+    const producer = client.producer();
+    const send = (value: string) => producer.send('events', { value, partition: 1 });
+    expect(await components()).toEqual([]);
+    await workers.run(EVENTS + COUNTS, { settings: { ...EARLIEST, 'ksql.timestamp.throw.on.invalid': 'true' } });
+    await send('{"t": 9000}');
+    await sleep(22_000);
+    expect(await components()).toMatchObject([{ name: 'CTAS_COUNTS_0', state: 'running', reads: ['events'], writes: ['COUNTS'], findings: [] }]);
+
+    await send('{"t": -5}');
+    const place = { topic: 'events', partition: 1, offset: 1 };
+    await cluster.until(async () => expect(await findings()).toMatchObject([{ kind: 'query-failed', place }]));
+    await workers.run(COUNTS.replace('CREATE', 'CREATE OR REPLACE'));
+    await send('{"t": 1000}');
+    const late = { kind: 'query-late', count: 1 };
+    await cluster.until(async () => expect(await findings()).toMatchObject([{ kind: 'query-skipped', count: 1, place }, late]));
+
+    workers.kill(1);
+    await cluster.until(async () => expect(await findings()).toMatchObject([{ kind: 'query-no-worker' }, { count: 1 }, late]));
+    await send('{');
+    await workers.start(2);
+    await cluster.until(async () => expect(await findings()).toMatchObject([{ kind: 'query-skipped', count: 2 }, late]));
+    await workers.run(`DROP TABLE counts; CREATE SOURCE TABLE rows1 (k STRING PRIMARY KEY, t BIGINT) WITH (KAFKA_TOPIC='events', VALUE_FORMAT='JSON');`, { on: 2 });
+    await cluster.until(async () => expect((await findings()).at(-1)).toMatchObject({ kind: 'query-keyless', count: 3 }));
+    await client.admin.deleteTopic('events');
+    expect((await findings())[0]).toMatchObject({ kind: 'query-failed', cause: 'The topic events does not exist.' });
+  }));
+
+it('names the partition that holds a watermark back', () =>
+  withWorkers(1, async (workers, cluster) => {
+    const client = await cluster.client();
+    const { findings } = collectorOn(QueryCollector, client);
+    await workers.run(EVENTS + COUNTS, { settings: EARLIEST });
+    await client.producer({ transactionalId: 'open' }).transaction(async (tx) => {
+      await tx.send('events', { value: '{"t": 1000}', partition: 0 });
+      await client.producer().send('events', { value: '{"t": 9000}', partition: 1 });
+      await sleep(17_000);
+      expect(await findings()).toMatchObject([{ kind: 'query-waiting', severity: 'notice', cause: expect.stringContaining('events/0') }]);
+    });
+    await sleep(8_000);
+    expect(await findings()).toEqual([]);
+  }));
