@@ -40,7 +40,7 @@ export class Conflicts {
    * lasting harm, because the later records follow. Only a version from a header proves that the document is newer.
    */
   #ofVersions(answers: readonly Answered[]): Map<Action, Action> {
-    const { config, log, skip } = this.#context;
+    const { config, log, skip, ignore } = this.#context;
     const isByHeader = config['external.version.header'] !== '';
     const lastDone = new Map(answers.flatMap(({ action, outcome }, at) => (outcome === 'done' ? [[pathOf(action), at] as const] : [])));
     const replacements = new Map<Action, Action>();
@@ -50,9 +50,9 @@ export class Conflicts {
       const isSuperseded = doneAt !== undefined && (isByHeader || doneAt > at);
       if (outcome !== 'conflict' || isSuperseded || this.#givesUp(action, HIGHER)) continue;
       logged.push(action);
-      if (isByHeader) continue;
       const version = CURRENT_VERSION.exec(error?.reason ?? '')?.[1];
-      if (version === undefined) skip(action.record, new DataError(HIGHER));
+if (isByHeader) ignore(action.record, 'The document has a higher version than the one in external.version.header.');
+else if (version === undefined) skip(action.record, new DataError(HIGHER));
       else replacements.set(action, { ...action, version });
     }
     if (logged.length > 0)
@@ -97,10 +97,11 @@ export class Conflicts {
   }
 
   #givesUp({ record }: Action, reason: string): boolean {
-    const { config, reject, skip } = this.#context;
+    const { config, reject, skip, ignore } = this.#context;
     const behavior = config['behavior.on.version.conflict'];
     if (behavior === 'fail') reject(record, new DataError(reason));
     if (behavior === 'report') skip(record, new DataError(reason));
+if (behavior === 'ignore') ignore(record, 'The record conflicts with a stored document, and behavior.on.version.conflict is ignore.');
     return behavior !== 'warn';
   }
 }

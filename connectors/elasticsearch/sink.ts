@@ -1,5 +1,5 @@
 /** Confluent's ElasticsearchSinkConnector, and Aiven's OpensearchSinkConnector. */
-import { ConnectorError, type Context, convertEach, defineSink, type Problem, type SinkContext, type SinkRecord } from 'flotilla/connect';
+import { ConnectorError, type Context, convertEach, defineSink, type Problem, type SinkContext, type SinkRecord, IGNORED_TOMBSTONE } from 'flotilla/connect';
 import { type Action, actionOf, type Target, targetOf } from './action.ts';
 import { type Cluster, sendAll } from './bulk.ts';
 import { Conflicts } from './conflicts.ts';
@@ -7,6 +7,8 @@ import { Indices } from './indices.ts';
 import { PositionIds } from './position-ids.ts';
 import { Server } from './server.ts';
 import { AIVEN_SETTINGS, type Config, isDataStream, problemsOf, SETTINGS, warningsOf } from './settings.ts';
+
+const NO_DOCUMENT = 'The record is a tombstone that names no document, because it has no key or key.ignore is true.';
 
 const behavior = {
   // A data stream knows only the ids since its last rollover.
@@ -56,12 +58,14 @@ async function checkServer(context: Context<Config>): Promise<Problem[]> {
   }
 }
 
-function actionsOf(records: readonly SinkRecord[], { config, reject, skip, warn }: SinkContext<Config>): Action[] {
+function actionsOf(records: readonly SinkRecord[], { config, reject, skip, ignore, warn }: SinkContext<Config>): Action[] {
   const targets = new Map<string, Target>();
   const onDefault = () => warn('nulls', "A null was stored as its field's default. To keep it, set replace.null.with.default=false.");
   return convertEach(records, { reject: config['drop.invalid.message'] ? skip : reject }, (record) => {
     const target = targets.get(record.topic) ?? targetOf(config, record.topic, onDefault);
     targets.set(record.topic, target);
-    return actionOf(config, target, record);
+const action = actionOf(config, target, record);
+if (action === undefined) ignore(record, config['behavior.on.null.values'] === 'ignore' ? IGNORED_TOMBSTONE : NO_DOCUMENT);
+return action;
   });
 }

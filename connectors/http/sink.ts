@@ -15,6 +15,7 @@ import {
   type SinkRecord,
   type Struct,
   type Value,
+IGNORED_TOMBSTONE,
 } from 'flotilla/connect';
 import { Api, RefusalError } from './api.ts';
 import { hasStatus, headerProblems, headersOf, loginProblems, SHARED, statusesProblem } from './settings.ts';
@@ -121,7 +122,10 @@ function batchesOf(records: readonly SinkRecord[], context: SinkContext<Config>)
   const open = new Map<string, Batch>();
   for (const record of records) {
     const behavior = record.value === null ? config['behavior.on.null.values'] : undefined;
-    if (behavior === 'ignore') continue;
+    if (behavior === 'ignore') {
+context.ignore(record, IGNORED_TOMBSTONE);
+continue;
+}
     try {
       if (behavior === 'fail' || behavior === 'log')
         throw new DataError('The record is a tombstone. Set behavior.on.null.values to ignore or delete.');

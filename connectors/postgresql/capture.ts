@@ -23,7 +23,7 @@ const MAX_LISTS = 4;
 const MAX_LATE_TABLES = 100;
 
 export async function* capture(context: SourceContext<Config>): AsyncGenerator<SourceBatch> {
-  const { config, log, warn } = context;
+  const { config, log, warn, reportLoss } = context;
   const partition = { server: config['topic.prefix'] };
   const offset = context.offset(partition);
   const stored = offset && positionOf(offset);
@@ -31,7 +31,7 @@ export async function* capture(context: SourceContext<Config>): AsyncGenerator<S
   using sql = await Connection.open(context);
   const server = await describeServer(sql);
   const [filters, events] = [filtersOf(config), new Events(context)];
-  const session: Session = { context, config, log, warn, sql, server, partition, filters, events, moneyScale: server.moneyScale };
+  const session: Session = { context, config, log, warn, reportLoss, sql, server, partition, filters, events, moneyScale: server.moneyScale };
   if (config['snapshot.mode'] === 'initial_only') {
     if (stored === undefined || stored.snapshotFrom !== undefined) yield* snapshotOnly(session);
     return;

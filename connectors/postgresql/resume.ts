@@ -23,34 +23,52 @@ const later = (a: Int64, b: Int64) => (a > b ? a : b);
 /** Returns undefined if a new snapshot is due. @throws ConnectorError if changes are lost, unless the configuration allows that */
 export async function resumePosition(session: SlotSession, slot: Slot | undefined, stored: Position): Promise<Position | undefined> {
   const { config } = session;
-  if (slot === undefined || slot.isInvalid) return startOver(session, gapOf(config, slot, stored) as string);
+  if (slot === undefined || slot.isInvalid) return startOver(session, stored, gapOf(config, slot, stored) as string);
   const found = await locate(session, slot, stored);
   if ('reason' in found) {
     const strategy = config['offset.mismatch.strategy'];
     const trustsSlot = strategy === 'trust_slot' || (strategy !== 'trust_offset' && slot.confirmed > stored.commit);
     const reason = `The server's history has changed. ${found.reason} ${PHANTOMS}`;
-    if (config['snapshot.mode'] === 'when_needed') return startOver(session, reason);
+    if (config['snapshot.mode'] === 'when_needed') return startOver(session, stored, reason);
     if (!trustsSlot) throw new ConnectorError(`${reason} ${FOLLOW} ${START_OVER}`);
     return skip(session, reason, stored, { commit: later(slot.confirmed, found.fork ?? 0), snapshotFrom: stored.snapshotFrom });
   }
   const gap = gapOf(config, slot, found);
-  if (gap !== undefined) return startOver(session, gap);
+  if (gap !== undefined) return startOver(session, stored, gap);
   if (slot.confirmed <= found.commit) return found;
   const reason = 'The slot was past the stored offset, so changes may be missing.';
   return skip(session, reason, found, { ...found, commit: slot.confirmed, last: undefined });
 }
 
-function startOver({ config, context, log }: SlotSession, reason: string): undefined {
+function startOver({ config, context, log }: SlotSession, stored: Position, reason: string): undefined {
   if (config['snapshot.mode'] !== 'when_needed') throw new ConnectorError(`${reason} ${START_OVER}`);
   const advice = 'A new snapshot follows. It does not report deletes.';
   log.warn('postgresql.changes-lost', { reason, advice });
   context.warn('changes-lost', `${reason} ${advice}`);
+context.reportLoss({
+kind: 'lost',
+unit: 'gap',
+id: `lost ${stored.commit}`,
+place: `after the LSN ${formatLsn(stored.commit)}`,
+cause: `The server no longer has the changes since the stored offset. ${advice}`,
+remedy: 'Look in each copy for rows that were deleted meanwhile.',
+warning: 'changes-lost',
+});
 }
 
 function skip({ context, log }: SlotSession, reason: string, stored: Position, next: Position): Position {
   const [from, to] = [formatLsn(stored.commit), formatLsn(next.commit)];
   log.warn('postgresql.changes-skipped', { from, to });
   context.warn('changes-skipped', `${reason} The task went on at ${to} and not at ${from}, as offset.mismatch.strategy allows.`);
+context.reportLoss({
+kind: 'lost',
+unit: 'gap',
+id: `skipped ${from}`,
+place: `the LSNs from ${from} to ${to}`,
+cause: 'The task did not go on at its stored offset, as offset.mismatch.strategy allows. Changes may be missing.',
+remedy: START_OVER,
+warning: 'changes-skipped',
+});
   return next;
 }
 

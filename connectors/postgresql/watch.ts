@@ -47,13 +47,27 @@ export class Watch {
     if (!isDeepStrictEqual(this.#seen, [publication, tables])) this.#show(publication, tables);
     this.#seen = [publication, tables];
     const layouts = await readLayouts(this.#database, tables, publication.isViaRoot);
-    for (const message of unsentChanges(this.#layouts, layouts)) warn(message, message);
+    for (const message of unsentChanges(this.#layouts, layouts)) this.#reportUnsent(message);
     this.#layouts = layouts;
     warn('failover', await failoverWarning(this.#database, await findSlot(sql, config)));
     const endMs = clock.monotonicMs();
     const pauseMs = Math.min(PAUSE.factor * (endMs - startMs), PAUSE.maxMs);
     this.#dueMs = endMs + Math.max(pauseMs, Math.min(INTERVAL_MS, config['status.update.interval.ms']));
   }
+
+#reportUnsent(message: string): void {
+const { config, clock, warn, reportLoss } = this.#context;
+warn(message, message);
+reportLoss({
+kind: 'lost',
+unit: 'gap',
+id: `${message} ${clock.wallMs()}`,
+place: `the publication ${config['publication.name']}`,
+cause: 'A statement has changed a table without a record, so a copy may differ now.',
+remedy: 'Make the same change in each copy, or take a new snapshot.',
+warning: message,
+});
+}
 
   #show(publication: Publication, tables: readonly ListedTable[]): void {
     const { log, warn } = this.#context;

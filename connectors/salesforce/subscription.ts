@@ -58,7 +58,7 @@ export class Subscription {
       const lost = 'Salesforce keeps events for three days, so some may be lost.';
       if (start === 'fail') throw new ConnectorError(`${error.message} ${lost} To go on, set invalid.replay.id.behaviour=all.`);
       log.warn('salesforce.events-expired', { channel: this.#channel, advice: `${lost} ${ADVICE}` });
-      this.#noteGap('the last event that was read had expired, so later ones may be lost');
+      this.#noteGap('the last event that was read had expired, so later ones may be lost', `expired ${replayId ?? sinceMs}`);
       yield* this.#begin(start, atMs);
     }
   }
@@ -106,8 +106,19 @@ export class Subscription {
     return changes.flat();
   }
 
-  #noteGap(last: string | undefined): void {
-    if (last !== undefined) this.#place.gaps = { count: (this.#place.gaps?.count ?? 0) + 1, last, atMs: this.#context.clock.wallMs() };
+  #noteGap(last: string | undefined, id?: string): void {
+if (last === undefined) return;
+this.#context.reportLoss({
+kind: 'lost',
+unit: 'gap',
+id,
+place: this.#channel,
+cause: 'Salesforce has not sent some changes, or no longer has them.',
+detail: `The events of ${this.#channel} have a gap: ${last}.`,
+remedy: ADVICE,
+warning: 'gaps',
+});
+this.#place.gaps = { count: (this.#place.gaps?.count ?? 0) + 1, last, atMs: this.#context.clock.wallMs() };
   }
 
   #batch(changes: readonly Change[]): SourceBatch {

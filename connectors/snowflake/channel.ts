@@ -37,6 +37,8 @@ export class Channel {
   /** The rows that Snowflake has left out since the channel was created, and its last reason. */
   #rejected = 0;
   #reason = '';
+  /** The token that it had committed by then. */
+  #committed = '';
 
   constructor(context: SinkContext<Config>, account: Account, origin: SinkPartition, table: string) {
     this.name = plainName(`${context.name}-${origin.topic}-${origin.partition}`).replaceAll('$', '_');
@@ -123,15 +125,25 @@ export class Channel {
     const before = this.#rejected;
     this.#rejected = status.rows_errors ?? status.rows_error_count ?? before;
     this.#reason = status.last_error_message?.replace(/\.$/, '') ?? 'it gives no reason';
+this.#committed = status.last_committed_offset_token ?? '';
     return this.#rejected - before;
   }
 
   #reportRejected(uncounted: number): void {
-    const { countSkipped, warn } = this.#context;
+    const { reportLoss, warn } = this.#context;
     const rows = `${this.#rejected} rows of ${this.table} from ${this.origin.topic}-${this.origin.partition}`;
     const advice = "Take them from the table's error table. Moving the offsets back does not send them again.";
-    countSkipped(uncounted);
-    warn(`rejected ${this.table} ${this.name}`, `${this.#account.place} has left out ${rows} so far: ${this.#reason}. ${advice}`);
+const warning = `rejected ${this.table} ${this.name}`;
+    warn(warning, `${this.#account.place} has left out ${rows} so far: ${this.#reason}. ${advice}`);
+reportLoss({
+kind: 'skipped',
+count: uncounted,
+id: `${warning} ${this.#rejected} ${this.#committed}`,
+place: { ...this.origin, offset: this.#last },
+cause: 'Snowflake took rows and then left them out. It does not say which, so the place is only near them.',
+remedy: advice,
+warning,
+});
   }
 
   #reopened(why: string): OutageError {

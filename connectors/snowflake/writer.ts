@@ -1,5 +1,5 @@
 /** One task. A record is held until Snowflake has committed it, which takes seconds, so more rows are sent meanwhile. */
-import { concurrently, convertEach, type Held, OutageError, type SinkContext, type SinkPartition, type SinkRecord } from 'flotilla/connect';
+import { concurrently, convertEach, type Held, OutageError, type SinkContext, type SinkPartition, type SinkRecord, IGNORED_TOMBSTONE } from 'flotilla/connect';
 import type { Account } from './account.ts';
 import { Channel } from './channel.ts';
 import { MAX_REQUEST_BYTES, rowOf } from './rows.ts';
@@ -28,7 +28,7 @@ export class Writer {
     const { config, retry } = this.#context;
     const rows = convertEach(records, this.#context, (record) =>
       record.value === null && config['behavior.on.null.values'] === 'ignore'
-        ? undefined
+        ? void this.#context.ignore(record, IGNORED_TOMBSTONE)
         : { row: rowOf(record, config), channel: this.#channelOf(record) },
     );
     const closed = [...new Set(rows.map(({ channel }) => channel))].filter(({ isOpen }) => !isOpen);

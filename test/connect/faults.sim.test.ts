@@ -1,10 +1,12 @@
 /** Source, topic and sink, while workers and brokers are killed, frozen and cut off, and while the connectors are changed. */
 
+import { defineTransform } from 'flotilla/connect';
 import { TestConnect } from 'flotilla/connect/testing';
 import { type SeededRandom, simulate, type TestCluster } from 'flotilla/testing';
 import { expect, it } from 'vitest';
 import { seeds } from '../seeds.ts';
 import { further } from '../variants.ts';
+import { untilLosses } from './findings.ts';
 import { MockSystem } from './mock-system.ts';
 
 const TABLES = ['a', 'b', 'c'];
@@ -12,15 +14,26 @@ const WORKERS = [1, 2, 3];
 const SESSION_MS = 2_000;
 const FAULTS = 10;
 const PLAIN = { 'key.converter.schemas.enable': false, 'value.converter.schemas.enable': false };
+/** The sink refuses the first, and the source's transform the second. */
+const BAD_ROWS = ['poison', 'broken'];
+const picky = defineTransform({
+  name: 'picky',
+  doc: 'Refuses some rows.',
+  config: {},
+  create: () => (record) => (record.value === 'broken' ? Promise.reject(new Error('The row is broken.')) : record),
+});
 const sourceOf = (tasks: number) => ({
   'connector.class': 'mock-source',
   topic: 'rows',
   'tasks.max': tasks,
   'batch.size': 3,
   'connect.ms': 700,
+  'errors.tolerance': 'all',
+  transforms: 'picky',
+  'transforms.picky.type': 'picky',
   ...PLAIN,
 });
-const sinkOf = (tasks: number) => ({ 'connector.class': 'mock-sink', topics: 'rows', 'tasks.max': tasks, 'delay.ms': 30, ...PLAIN });
+const sinkOf = (tasks: number) => ({ 'connector.class': 'mock-sink', topics: 'rows', 'tasks.max': tasks, 'delay.ms': 30, 'errors.tolerance': 'all', ...PLAIN });
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 function faultsOf(connect: TestConnect, system: MockSystem, random: SeededRandom): ((worker: number, ms: number) => Promise<unknown>)[] {
@@ -52,14 +65,14 @@ async function scenario(cluster: TestCluster, random: SeededRandom): Promise<voi
   const system = new MockSystem();
   await using connect = await TestConnect.start({
     cluster,
-    plugins: system.plugins,
+    plugins: [...system.plugins, picky],
     workers: WORKERS.length,
     sessionTimeoutMs: SESSION_MS,
   });
   let rows = 0;
   const feed = setInterval(() => {
     for (const table of TABLES) system.insert(table, `${table}${rows}`);
-    rows++;
+    if (rows++ % 10 === 0) system.insert(random.pick(TABLES), ...BAD_ROWS);
   }, 100);
   await cluster.until(() => connect.create('in', sourceOf(3)), '3m');
   await cluster.until(() => connect.create('out', sinkOf(2)), '3m');
@@ -72,16 +85,18 @@ async function scenario(cluster: TestCluster, random: SeededRandom): Promise<voi
     await sleep(random.below(SESSION_MS));
   }
   clearInterval(feed);
+  const bad = Math.ceil(rows / 10);
   await cluster.until(() => expect(new Set(system.values).size).toBe(TABLES.length * rows), '3m');
   await cluster.until(async () => {
     const stored = await cluster.records('rows');
-    expect(stored.length).toBeGreaterThanOrEqual(TABLES.length * rows);
+    expect(stored.length).toBeGreaterThanOrEqual(TABLES.length * rows + bad);
   }, '3m');
   const stored = await cluster.records('rows');
   for (const table of TABLES) {
     const values = stored.filter(({ key }) => key === `"${table}"`).map(({ value }) => JSON.parse(value ?? ''));
-    expect(values).toEqual(system.tables.get(table));
+    expect(values).toEqual(system.tables.get(table)?.filter((row) => row !== 'broken'));
   }
+  await cluster.until(() => untilLosses(cluster, `skipped ${bad} records`, `skipped ${bad} records`), '3m');
   await cluster.until(async () => {
     const views = [await connect.status('in'), await connect.status('out')];
     expect(new Set(views.flatMap(({ connector, tasks }) => [connector, ...tasks]).map(({ state }) => state))).toEqual(new Set(['RUNNING']));
@@ -90,7 +105,7 @@ async function scenario(cluster: TestCluster, random: SeededRandom): Promise<voi
 }
 
 it.each(seeds([1], Number(process.env['CONNECT_SEEDS'] ?? further(1))))(
-  'each row is stored once and in order, and reaches the sink (seed %i)',
+  'each row is stored once and in order, and reaches the sink, or is counted once as bad (seed %i)',
   async (seed) => {
     const { faults } = await simulate({ seeds: [seed], topics: [{ name: 'rows', partitions: 3 }], within: '20m' }, scenario);
     expect(faults).toBeGreaterThan(0);

@@ -39,7 +39,7 @@ export class OffsetCheck {
     const last = await this.#dialect.lastRead(shape.selection, shape.order, position);
     if (!isThorough && this.#seen(shape, position, last).row !== before?.row) await this.#readStorage(shape);
     const now = this.#seen(shape, position, last);
-    if (before !== undefined) this.#report(shape, compare(before, now, this.#isById));
+    if (before !== undefined) this.#report(shape, compare(before, now, this.#isById), seenText(now));
     const isAhead = now.id !== undefined && String(now.id) !== position[0];
     const ahead = `${shape.title} no longer has the last row that was read. If it was restored, new rows with ids up to ${position[0]} are not read.`;
     this.#context.warn(`ahead ${shape.title}`, isAhead && shape.isTable ? `${ahead} ${RESET}` : undefined);
@@ -73,7 +73,7 @@ export class OffsetCheck {
   }
 
   /** With timestamps, new changes arrive all the same. The rows of a view or a query may come and go for other reasons. */
-  #report({ title, isTable }: Ordered, verdict: Verdict): void {
+  #report({ title, isTable }: Ordered, verdict: Verdict, seen: string): void {
     if (verdict === 'same') return;
     const finding =
       verdict === 'other'
@@ -83,5 +83,8 @@ export class OffsetCheck {
     if (verdict === 'other' && this.#isById && isTable)
       throw new ConnectorError(`${message} To go on from an id of your choice, set the offset without its field seen.`);
     this.#context.warn(`history ${title}`, message);
+    if (verdict !== 'other' || !isTable) return;
+    const cause = 'A table has other rows up to its offset than those that were read. Those rows are not read.';
+    this.#context.reportLoss({ kind: 'lost', unit: 'gap', id: `${title} ${seen}`, place: title, cause, remedy: RESET, warning: `history ${title}` });
   }
 }

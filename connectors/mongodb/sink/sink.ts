@@ -4,6 +4,7 @@ import { Connection, checkOn, isPassing } from '../connection.ts';
 import { SINK, type SinkConfig, sinkProblems, sinkWarnings } from './settings.ts';
 import { type Write, Writes } from './writes.ts';
 
+const TOMBSTONE = 'The record is a tombstone, and delete.on.null.values is false.';
 const BATCH_SIZE = 2_000;
 /** The codes that blame the document. Any other may hit good documents too, so it must not be tolerated. */
 const BAD_DOCUMENT = new Set(
@@ -38,7 +39,7 @@ export const mongodbSink = defineSink<typeof SINK, { connection: Connection; wri
     return { connection, writes: new Writes(connection.library, context.config, context.name) };
   },
   async write(records, context, { connection, writes }) {
-    const all = convertEach(records, context, (record) => writes.of(record));
+    const all = convertEach(records, context, (record) => writes.of(record) ?? void context.ignore(record, TOMBSTONE));
     for (const [collection, own] of Map.groupBy(all, (write) => write.collection)) await writeAll(context, connection, collection, own);
   },
   close: ({ connection }) => connection.close(),

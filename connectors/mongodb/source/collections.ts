@@ -1,5 +1,5 @@
 /** Notices the collections whose documents come or go without an event for each. */
-import { ConnectorError, type Problem } from 'flotilla/connect';
+import { ConnectorError, type Loss, type Problem } from 'flotilla/connect';
 import type { Fields } from '../bson.ts';
 import type { Connection } from '../connection.ts';
 import { COPY_AGAIN } from './history.ts';
@@ -33,4 +33,15 @@ export function removalWarning(removed: string | undefined): string | undefined 
   if (removed === undefined) return undefined;
   const what = `${removed} was dropped, renamed or replaced. Its documents got no events for that, so a copy differs now.`;
   return `${what} To copy again, ${COPY_AGAIN}. To accept it, take \`removed\` out of the offset.`;
+}
+
+export function removalLoss(place: string): Loss {
+return ({
+kind: 'lost',
+unit: 'gap',
+place,
+cause: 'A collection was dropped, renamed or replaced. Its documents got no events for that, so a copy differs now.',
+remedy: `To copy again, ${COPY_AGAIN}.`,
+warning: 'removed',
+});
 }

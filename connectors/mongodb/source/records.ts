@@ -1,5 +1,5 @@
 /** Turns an event of a change stream, or a document of the first copy in the same form, into a record. */
-import type { Schema, SourceRecord } from 'flotilla/connect';
+import type { Context, Schema, SourceRecord } from 'flotilla/connect';
 import type { Fields } from '../bson.ts';
 import type { Library } from '../connection.ts';
 import { simpleName } from '../settings.ts';
@@ -8,7 +8,7 @@ import type { SourceConfig } from './settings.ts';
 
 const STRING: Schema = { type: 'string' };
 
-export function recordMaker(library: Library, config: SourceConfig): (event: Fields) => SourceRecord[] {
+export function recordMaker(library: Library, { config, reportLoss }: Context<SourceConfig>): (event: Fields) => SourceRecord[] {
   const json = jsonWriter(library, simpleName(config['output.json.formatter']));
   const names = new Map<string, string>(Object.entries(JSON.parse(config['topic.namespace.map'] || '{}')));
   const topicOf = ({ db = '', coll = '' }: Readonly<Record<string, string>>) => {
@@ -28,6 +28,13 @@ export function recordMaker(library: Library, config: SourceConfig): (event: Fie
     ];
     if (!config['publish.full.document.only']) return record(event);
     if (fullDocument instanceof Map) return record(fullDocument);
-    return operationType === 'delete' && config['publish.full.document.only.tombstone.on.delete'] ? record(null) : [];
+if (operationType === 'delete' && config['publish.full.document.only.tombstone.on.delete']) return record(null);
+reportLoss({
+kind: 'ignored',
+place: `the event for ${topic} with the key ${key}`,
+cause: 'An event, such as a delete, has no document, and publish.full.document.only is true.',
+remedy: 'To keep deletes, set publish.full.document.only.tombstone.on.delete=true.',
+});
+return [];
   };
 }

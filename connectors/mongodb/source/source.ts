@@ -13,7 +13,7 @@ import { decode, type Fields } from '../bson.ts';
 import { Connection, checkOn, Refusal } from '../connection.ts';
 import { parseUri } from '../settings.ts';
 import { ChangeStream } from './change-stream.ts';
-import { checkCollections, removalWarning, removedBy } from './collections.ts';
+import { checkCollections, removalLoss, removalWarning, removedBy } from './collections.ts';
 import { Copy, type Place } from './copy.ts';
 import { COPY_AGAIN, HISTORY_LOST, History } from './history.ts';
 import { recordMaker } from './records.ts';
@@ -52,7 +52,7 @@ export const mongodbSource = defineSource({
     const partition = { ns: partitionName(context.config) };
     const connection = await Connection.open(context);
     try {
-      const recordsOf = recordMaker(connection.library, context.config);
+      const recordsOf = recordMaker(connection.library, context);
       const stored = context.offset(partition) ?? (yield* moveOffset(context, connection, partition));
       const history = new History(context.config, connection, stored);
       await history.require();
@@ -68,6 +68,7 @@ export const mongodbSource = defineSource({
         if (last !== undefined) context.warn('absent', undefined);
         removed = batch.removed ?? removed;
         context.warn('removed', removalWarning(removed));
+if (batch.removed !== undefined) context.reportLoss(removalLoss(batch.removed));
         yield { records: events.flatMap(recordsOf), partition, offset: { ...offset, ...history.marks, ...(removed && { removed }) } };
       }
     } catch (error) {

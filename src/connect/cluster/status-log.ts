@@ -50,6 +50,8 @@ const warningsKey = (connector: string, task: number | undefined) => JSON.string
 export class StatusLog extends CompactedLog<Status> {
   /** The statuses of this worker's jobs. */
   readonly own = new Map<string, Status>();
+  /** The tallies that this worker has written, until the log has later ones. */
+  readonly #tallies = new Map<string, Tally>();
   readonly #access: Access;
   readonly #producer: Producer;
   /** The keys that are being written. Each has one write at a time, so an outage queues nothing. */
@@ -91,10 +93,12 @@ export class StatusLog extends CompactedLog<Status> {
     return within(this.#access.environment, WRITE_MS, undefined, async (signal) => {
       await this.sync(signal);
       const byKey = Map.groupBy(updates, ({ kind, unit, scope }) => JSON.stringify(['losses', connector, kind, unit, scope]));
-      const writes = Array.from(byKey, ([key, own]) => {
-        const stored = this.#tallyOf(key);
+      const writes = Array.from(byKey, async ([key, own]) => {
+        const stored = this.#overwritten(key) ?? this.#tallyOf(key);
         const tally = own.reduce((sum, update) => withUpdate(sum, created, update), stored);
-        return tally === stored ? undefined : this.#producer.send(STATUS_TOPIC, { key, value: JSON.stringify(tally) }, { signal });
+        if (tally === stored || tally === undefined) return;
+        await this.#producer.send(STATUS_TOPIC, { key, value: JSON.stringify(tally) }, { signal });
+        this.#tallies.set(key, tally);
       });
       await Promise.all(writes);
     });
@@ -131,12 +135,22 @@ export class StatusLog extends CompactedLog<Status> {
     while (!signal.aborted) {
       for (const [key, status] of this.own)
         if (JSON.stringify(status) !== JSON.stringify(this.entries.get(key))) void this.#write(key, status);
+      for (const [key, tally] of this.#tallies) {
+        if (this.#overwritten(key) !== undefined) void this.#write(key, tally);
+        else if (this.#tallyOf(key)?.count !== tally.count) this.#tallies.delete(key);
+      }
       await pause(this.#access.environment, REFRESH_MS, signal);
     }
   }
 
   close(deadlineMs: number): Promise<void> {
     return this.#producer.close({ deadlineMs }).catch(() => {});
+  }
+
+  /** Returns this worker's tally if the log has a lower count, as after a late write of the partition's previous holder. */
+  #overwritten(key: string): Tally | undefined {
+    const [own, stored] = [this.#tallies.get(key), this.#tallyOf(key)];
+    return own !== undefined && own.created === stored?.created && own.count > stored.count ? own : undefined;
   }
 
   #tallyOf(key: string): Tally | undefined {

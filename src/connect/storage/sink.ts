@@ -3,7 +3,7 @@ import { concurrently } from '../../base/concurrently.ts';
 import type { Held, SinkContext, SinkPartition } from '../api/connector.ts';
 import { DataError } from '../api/errors.ts';
 import type { FileStore } from '../api/file-store.ts';
-import { convertEach } from '../api/messages.ts';
+import { convertEach, IGNORED_TOMBSTONE } from '../api/messages.ts';
 import type { Data, SinkRecord } from '../api/record.ts';
 import { Envelopes } from './envelope.ts';
 import type { FileFormat } from './formats/format.ts';
@@ -119,7 +119,7 @@ export class StorageSink {
   /** Returns undefined for a record that is left out. @throws DataError */
   #place(record: SinkRecord): Placed | undefined {
     const onNull = this.#config['behavior.on.null.values'] ?? (this.#config['store.envelope'] ? 'write' : 'fail');
-    if (record.value === null && onNull === 'ignore') return undefined;
+    if (record.value === null && onNull === 'ignore') return void this.#target.context.ignore(record, IGNORED_TOMBSTONE);
     if (record.value === null && onNull === 'fail')
       throw new DataError('The record is a tombstone. Set behavior.on.null.values=ignore, or keep it with store.envelope=true.');
     const timeMs = this.#partitioner.timeOf(record);

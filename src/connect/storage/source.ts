@@ -53,7 +53,7 @@ export async function* readFiles(
     const { planned, partitions, isCut, skipped } = await retry(() => search(context, store, stateOf));
     for (const [name, count] of partitions) await destination?.ensureTopic({ name, partitions: count });
     for (const each of planned)
-      for await (const batch of read(context, store, parquet, each, placeOf(each.file)?.records ?? 0)) {
+      for await (const batch of read(context, store, parquet, each, placeOf(each.file))) {
         const { path } = each.file;
         places.set(path, batch.offset.skipped ? { ...batch.offset, retryAtMs: clock.monotonicMs() + ARCHIVE_RETRY_MS } : batch.offset);
         if (batch.offset.skipped) context.warn('skipped', skippedWarning(store, skipped.push(path), path));
@@ -134,7 +134,7 @@ async function* read(
   store: FileStore,
   parquet: () => Promise<ParquetLibrary>,
   { file, format, topic, partition }: Planned,
-  stored: number,
+  before: Place | undefined,
 ): AsyncGenerator<SourceBatch & { readonly offset: Place }> {
   const { config, log } = context;
   const { path, version, size } = file;
@@ -142,6 +142,7 @@ async function* read(
     (config['store.envelope'] ?? (config.mode !== 'GENERIC' && isEnvelope(row)))
       ? { ...unwrap(row), topic, partition }
       : { topic, partition, valueSchema: row.schema, value: row.value };
+  const stored = before?.records ?? 0;
   let records = 0;
   let isArchived = false;
   const readPart = (start: number, end: number) =>
@@ -160,6 +161,16 @@ async function* read(
     const reason = `${store.place} has the file ${path}, which cannot be read after ${records} records. ${messageOf(error)}`;
     if (config['behavior.on.error'] === 'fail') throw new ConnectorError(`${reason} To skip such files, set behavior.on.error=log.`);
     log.warn('storage.file-skipped', { file: path, reason });
+if (!before?.skipped)
+context.reportLoss({
+kind: 'skipped',
+unit: 'file',
+place: `${path}, after record ${records}`,
+cause: isArchived ? 'A file is archived.' : 'A file is damaged, so the rest of it was not read.',
+detail: reason,
+remedy: 'Replace or restore the file.',
+warning: 'skipped',
+});
     // Restoring a file does not change its version.
     const offset = { version, records: Math.max(records, stored), done: !isArchived, skipped: true };
     yield { records: [], partition: { file: path }, offset };
