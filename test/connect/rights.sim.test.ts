@@ -247,3 +247,11 @@ describe('an owner', () => {
     expect(mock.values).toHaveLength(1);
   });
 });
+
+it('the warning about a missing topic tells nothing of topics that the caller may not describe', async () => {
+  const { as } = await start('alice describe topic:rows-secrte');
+  const warning = async (user: string, topics: string) => (await as(user, (all, call) => all.topicWarnings({ topics }, call)))[0]?.message;
+  expect(await warning('admin', 'rows-secrte')).toContain('Did you mean rows-secret?');
+  expect(await warning('alice', 'rows-secrte')).toBe('The topic rows-secrte does not exist, so the sink waits for it.');
+  expect(await warning('alice', 'rows-secret, closed-and-missing')).toBeUndefined();
+});

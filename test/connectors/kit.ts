@@ -9,6 +9,7 @@ import { gunzipSync } from 'node:zlib';
 import { TestConnect, type TestConnectOptions } from 'flotilla/connect/testing';
 import type { Duration } from 'flotilla/testing';
 import { expect, onTestFinished } from 'vitest';
+import { untilLosses } from '../connect/findings.ts';
 
 export const TOLERANT = { 'errors.tolerance': 'all', 'errors.deadletterqueue.topic.name': 'dead' };
 
@@ -51,7 +52,8 @@ export async function startConnect(options: TestConnectOptions) {
   };
   const problems = async (config: Parameters<TestConnect['validate']>[0]) =>
     (await connect.validate(config)).problems.map(({ key, message }) => `${key}: ${message}`).join('\n');
-  return { connect, cluster, send, until, task, done, values, setState, problems };
+  const losses = (...summaries: readonly (string | RegExp)[]) => untilLosses(cluster, ...summaries);
+  return { connect, cluster, losses, send, until, task, done, values, setState, problems };
 }
 
 export function temporaryDirectory(): string {

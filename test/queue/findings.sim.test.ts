@@ -1,8 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from 'flotilla/client';
-import { simulate, type TestCluster, type TestClusterOptions } from 'flotilla/testing';
+import { simulate, TestCluster, type TestClusterOptions } from 'flotilla/testing';
 import { expect, test } from 'vitest';
 import { QueueCollector } from '../../src/admin/flows/queues.ts';
+import { aclsOf } from '../../src/cli/access/acl-words.ts';
 import { silentLogger } from '../../src/base/environment.ts';
 import { nodeEnvironment } from '../../src/platform/environment.ts';
 
@@ -46,8 +47,8 @@ scenario('losses outlast their records and a restart of all brokers', async ({ c
     { kind: 'queue-expired', count: 1, place: at(0) },
     { kind: 'queue-lost', count: 100, place: at(102) },
   ]);
-  for (const id of [1, 2, 3]) await cluster.kill(id);
-  await Promise.all([1, 2, 3].map((id) => cluster.restart(id)));
+  cluster.kill(1, 2, 3);
+  await cluster.restart(1, 2, 3);
   await cluster.until(async () => expect(await findings()).toEqual(before));
   await admin.queues.reset(name, 'end');
   expect(await findings()).toEqual(before.slice(2));
@@ -94,4 +95,28 @@ scenario('waiting jobs are a finding only if they could be done and are not', as
   expect(await findings()).toEqual([]);
   await delay(14_000);
   expect(await findings()).toMatchObject([{ kind: 'queue-stalled', severity: 'degraded', count: 3 }]);
+});
+
+test("a worker's reason is shown only to those who may read the topic", async () => {
+  const settings = {
+    'listener.security.protocol.map': 'CLIENT:SASL_PLAINTEXT',
+    'sasl.enabled.mechanisms': 'PLAIN',
+    'sasl.jaas.config': 'PlainLoginModule required user_admin="secret" user_alice="secret";',
+    'flotilla.cluster.secret': 'the secret of the cluster',
+    'authorizer.class.name': 'StandardAuthorizer',
+    'super.users': 'User:admin',
+  };
+  await using cluster = await TestCluster.start({ time: 'virtual', brokers: 3, settings });
+  const as = (username: string) => cluster.client({ sasl: { username, password: 'secret', allowPlaintext: true } });
+  const { admin, send, worker } = sceneOf(cluster, await as('admin'));
+  await admin.acls.create(aclsOf({ user: 'alice', operations: 'describe', resources: ['topic:jobs', 'group:workers'] }));
+  await admin.createTopic({ name: 'jobs', partitions: 3 });
+  const queue = worker();
+  for (const partition of [0, 1, 2]) {
+    await send(1, { partition });
+    await (await queue.receive({ waitMs: 5_000 }))[0]!.reject({ reason: 'Card 4111.' });
+  }
+  const seenBy = async (user: string) => (await (await as(user)).admin.queues.describe(name)).partitions.map(({ losses }) => losses?.died);
+  expect(await seenBy('admin')).toMatchObject(Array(3).fill({ count: 1, message: 'Card 4111.' }));
+  expect(await seenBy('alice')).toMatchObject(Array(3).fill({ count: 1, message: undefined }));
 });

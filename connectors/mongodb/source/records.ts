@@ -29,6 +29,8 @@ export function recordMaker(library: Library, { config, reportLoss }: Context<So
     if (!config['publish.full.document.only']) return record(event);
     if (fullDocument instanceof Map) return record(fullDocument);
 if (operationType === 'delete' && config['publish.full.document.only.tombstone.on.delete']) return record(null);
+// An event about a whole collection has no document to leave out.
+if (documentKey === undefined) return [];
 reportLoss({
 kind: 'ignored',
 place: `the event for ${topic} with the key ${key}`,

@@ -284,7 +284,7 @@ describe('the source', () => {
   });
 
   it('warns while no file matches, and reads a skipped file once it is replaced', async () => {
-    const { store, source, until, task, arrived } = await start();
+    const { store, source, until, task, arrived, losses } = await start();
     const warns = (pattern: RegExp) => until(async () => expect((await task())?.warnings?.join() ?? '').toMatch(pattern));
     store.put('topics/a.json', '{"id":');
     await source(PLAIN);
@@ -294,6 +294,7 @@ describe('the source', () => {
     await warns(/was skipped/);
     store.put('topics/a.json', '{"id":1}');
     await warns(/^$/);
+await losses('skipped 1 file');
     await arrived('rows', ['{"id":1}']);
   });
 });

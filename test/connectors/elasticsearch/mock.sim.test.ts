@@ -204,9 +204,10 @@ describe('results', () => {
   ])(
     "409 sends a record again with the document's version only if that may be another partition's offset: %j",
     async (config, expected) => {
-      const { run, done, sent } = await start({ item: (item) => below(99, item) });
+      const { run, done, sent, losses } = await start({ item: (item) => below(99, item) });
       await run([{ key: 'a', value: '{}', headers: { v: '7' } }], config);
       await done({ records: 1 });
+await losses(...(expected.length === 1 ? ['ignored 1 record'] : []));
       expect(sent()).toEqual(expected);
     },
   );

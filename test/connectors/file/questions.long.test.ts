@@ -53,14 +53,14 @@ describeSourceQuestions<Place>({
 describe('the file source', () => {
   async function start() {
     const { fileRoots, config, file, topic } = prepareSource();
-    const { connect, until, values, task } = await startConnect({ plugins: [fileSource], fileRoots });
+    const { connect, until, values, task, losses } = await startConnect({ plugins: [fileSource], fileRoots });
     const arrive = (...lines: string[]) => until(async () => expect(await values(topic)).toEqual(lines));
     const warns = (text: string) => until(async () => expect((await task())?.warnings).toEqual([expect.stringContaining(text)]));
     fs.writeFileSync(file, 'first\n');
     fs.utimesSync(file, 1_000, 1_000);
     await connect.create('c', { 'connector.class': 'file-source', ...config });
     await arrive('first');
-    return { file, arrive, warns };
+    return { file, arrive, warns, losses };
   }
 
   it.each([
@@ -68,18 +68,20 @@ describe('the file source', () => {
     ['no longer exists', (file: string) => fs.rmSync(file)],
     ['ends in half a line', (file: string) => fs.appendFileSync(file, 'half')],
   ])('warns that its file %s', async (text, change) => {
-    const { file, warns } = await start();
+    const { file, warns, losses } = await start();
     change(file);
     await warns(text);
+await losses(...(text.includes('cut') ? ['lost records in 1 gap'] : []));
   });
 
   it.each(['.log.1', '-2030-01-31.log'])('reads app%s, which was rotated after its own file was deleted', async (ending) => {
-    const { file, arrive, warns } = await start();
+    const { file, arrive, warns, losses } = await start();
     fs.rmSync(file);
     const files = { '.log.2.gz': 'compressed', '-2.log': 'of another program', [ending]: 'between', '.log': 'last' };
     for (const [each, line] of Object.entries(files)) fs.writeFileSync(file.replace(/\.log$/, each), `${line}\n`);
     await arrive('first', 'between', 'last');
     await warns('app.log.2.gz may have been compressed before it was read');
+await losses('lost records in 1 gap');
   });
 
   it('misses no line of a file that gets its name back', async () => {

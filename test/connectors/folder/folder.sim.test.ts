@@ -168,12 +168,13 @@ describe('a bad file leaves no record', () => {
   });
 
   it('and is moved aside with halt.on.error=false', async () => {
-    const { drop, create, has, namesIn, until } = await start();
+    const { drop, create, has, namesIn, until, losses } = await start();
     drop('1.csv', 'a\n1\n"2\n');
     drop('2.csv', Buffer.from('a\nZoë\n', 'latin1'));
     await create({ 'halt.on.error': false, 'csv.file.charset': 'windows-1252' });
     await has(['{"a":"Zoë"}']);
     await until(() => expect([namesIn('error'), namesIn('finished')]).toEqual([['1.csv'], ['2.csv']]));
+await losses('skipped 1 file');
   });
 });
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { untilLosses } from '../../connect/findings.ts';
 import { PLAIN, type Scene, upTo, withPostgresql } from './scene.ts';
 
 const start = withPostgresql({ max_prepared_transactions: '2' });
@@ -70,12 +71,13 @@ describe('a row that commits late', () => {
   });
 
   it('is given up with a warning after late.commit.wait.ms', async () => {
-    const { source, sql, session, expectIds, warnings } = await start(TABLE);
+    const { source, sql, session, expectIds, warnings, connect } = await start(TABLE);
     await session(`BEGIN; ${INSERT}`);
     await sql(INSERT);
     await source({ ...BY_TIME, 'late.commit.wait.ms': 300 });
     await expectIds([2]);
     expect(warnings).toEqual([expect.stringContaining('jdbc.transaction-passed'), expect.stringContaining('may have been missed')]);
+await untilLosses(connect.cluster, 'lost records in 1 gap');
   });
 
   it('does not hold back older rows, and a reader does not hold back ids', async () => {

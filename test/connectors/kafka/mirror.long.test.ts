@@ -142,7 +142,7 @@ describe.each(['Kafka', 'Flotilla'] as const)('from %s', (kind) => {
   });
 
   it('deleted records are passed over, a topic that is made again is appended, and an offset past the end fails the task', async () => {
-    const { create, produce, has, setState, connect, until, task } = await start(other);
+    const { create, produce, has, setState, connect, until, task, losses } = await start(other);
     const topic = await other.newTopic();
     await produce(topic, ['a']);
     await create(topic);
@@ -161,6 +161,7 @@ describe.each(['Kafka', 'Flotilla'] as const)('from %s', (kind) => {
     await has(topic, [...'abcdef']);
     const warnings = [expect.stringContaining(`deleted up to 1 records of ${topic}-0`), expect.stringContaining(`created ${topic} again`)];
     await until(async () => expect((await task())?.warnings).toEqual(warnings));
+await losses('lost 1 record and records in 1 gap');
     await setState('STOPPED');
     const partition = { cluster: 'source', topic, partition: 0 };
     await connect.ask((all, call) => all.alterOffsets('c', [{ partition, offset: { offset: 99 } }], call));

@@ -218,11 +218,12 @@ it.each([
 ])('with collection=%s, the source warns when %s is renamed to %s', async (collection, from, to) => {
   const { config, database, topic } = prepare();
   for (const name of ['rows', 'other']) await database.collection(name).insertOne({});
-  const { connect, cluster, until, task } = await startConnect({ plugins: [mongodbSource] });
+  const { connect, cluster, until, task, losses } = await startConnect({ plugins: [mongodbSource] });
   await connect.create('c', { ...config, collection, 'publish.full.document.only': true, 'errors.tolerance': 'all' });
   await cluster.records(topic, { count: 1 });
   await database.renameCollection(from, to, { dropTarget: true });
   await until(async () => expect((await task())?.warnings).toEqual([expect.stringContaining(`${topic} was dropped, renamed`)]));
+await losses('lost records in 1 gap');
 });
 
 it('creation and the status say if no changes can come, and creation if deletes are left out', async () => {

@@ -119,7 +119,7 @@ async function startSource(more = {}) {
 }
 
 it('the source says that the broker has lost its session, also after a restart, and goes on', async () => {
-  const { connect, setState, visit, warns, receives, name } = await startSource();
+  const { connect, setState, visit, warns, receives, name, losses } = await startSource();
   // Earlier versions stored the same.
   expect(await connect.offsets('c')).toEqual([{ partition: { clientId: name }, offset: { filters: [name], qos: 1 } }]);
   await setState('STOPPED');
@@ -130,6 +130,7 @@ it('the source says that the broker has lost its session, also after a restart, 
   await setState('STOPPED');
   await setState('RUNNING');
   await warns('had no session');
+await losses('lost records in 1 gap');
 });
 
 it('the source warns of the gap that Mosquitto leaves with an acl_file when the password changes', async () => {

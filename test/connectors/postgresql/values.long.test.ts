@@ -1,6 +1,7 @@
 /** Is the copy equal? What the records would lose is either kept, or named with the key that keeps it. */
 import type { GivenConfig } from 'flotilla/connect/testing';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { untilLosses } from '../../connect/findings.ts';
 import { PostgresqlServer } from '../postgresql-server.ts';
 import { setUp } from './capture.ts';
 
@@ -72,10 +73,11 @@ test('text.types and nullable.defaults.enabled keep the values, in a snapshot an
 });
 
 test('the status tells of a column that is left out, a value that became null, and a truncate', async () => {
-  const { sql, start, shows } = await setUp(server, 'CREATE TABLE t (id int PRIMARY KEY, at pg_lsn, amount numeric)');
+  const { sql, start, shows, connect } = await setUp(server, 'CREATE TABLE t (id int PRIMARY KEY, at pg_lsn, amount numeric)');
   await start();
   await sql(`INSERT INTO t VALUES (1, '0/1', 'NaN'); TRUNCATE t`);
   await shows(/public.t.at has the unknown type/, /became null. The column public.t.amount has NaN/, /TRUNCATE of public.t gave no record/);
+await untilLosses(connect.cluster, 'skipped 1 value', 'ignored 1 record');
 });
 
 test('an unchanged large value is read from the table if it has no placeholder, or if the key is new', async () => {

@@ -137,7 +137,7 @@ describe('the event source', () => {
   });
 
   it('counts gaps, overflows and wildcards in its status, also over a crash', async () => {
-    const { create, change, warns, connect } = await startEvents();
+    const { create, change, warns, connect, losses } = await startEvents();
     change(null, { changeType: 'GAP_UPDATE', recordIds: ['001A', '001B'] });
     await create(ALL);
     await warns(/: 2\. .*GAP_UPDATE of Account 001B/);
@@ -146,6 +146,7 @@ describe('the event source', () => {
     await warns(/: 3\. .*more records of Account/);
     change(null, { recordIds: ['001*'] });
     await warns(/: 4\. .*all records of Account/);
+await losses('lost records in 4 gaps');
   });
 
   it('misses no new event if it stops before it has a replay id', async () => {

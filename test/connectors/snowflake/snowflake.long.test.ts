@@ -134,7 +134,7 @@ it('a backlog goes in requests below the limit, and a row above it is bad', asyn
 });
 
 it('a row that Snowflake leaves out fails the task with its reason, and a restart goes on after it', async () => {
-  const { add, create, has, connect, setState } = await start();
+  const { add, create, has, connect, setState, losses } = await start();
   await add(0, 'text', 1);
   await create();
   expect(await connect.failure('c')).toContain('has left out 1 rows of T: Failed to cast variant value to NUMBER: ID.');
@@ -142,6 +142,7 @@ it('a row that Snowflake leaves out fails the task with its reason, and a restar
   await setState('RUNNING');
   await add(2);
   await has(0, 1, 2);
+await losses('skipped 1 record');
 });
 
 it('validation takes keys as people paste them, and says what is missing', async () => {
