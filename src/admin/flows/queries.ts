@@ -9,6 +9,7 @@ import {
   currentErrors,
   FAILURES_TOPIC,
   INCIDENTS_TOPIC,
+  ownerIn,
   type QueryError,
   type QueryFailure,
   safeCauseOf,
@@ -117,7 +118,8 @@ export class QueryCollector implements Collector {
 function parseQuery(json: unknown): Query | undefined {
   const { version, query } = Object(json);
   if (version !== 1 || query === undefined) return undefined;
-  const { id, application, revision, owner, isPaused, plan } = query;
+  const { id, application, revision, isPaused, plan } = query;
+  const owner = ownerIn<Caller>(query);
   const writes = [plan.sink?.topic ?? [], plan.deadLetterTopic ?? []].flat();
   return { id, application, revision, owner, isPaused, reads: [...new Set(topicsOf(plan.root))], writes };
 }

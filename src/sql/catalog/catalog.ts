@@ -7,6 +7,7 @@
  *   counter       { version: 1, queries }: how many queries were ever made
  *   writer/ID     see `cluster/catalog-log.ts`
  */
+import { ownerIn } from '../../base/sql-state.ts';
 import type { Caller } from '../../admin/rights.ts';
 import { SqlError, suggestion } from '../errors.ts';
 import type { Plan } from '../plan/steps.ts';
@@ -30,6 +31,8 @@ export interface LastingQuery {
   /** How often OR REPLACE or a new owner has changed it. */
   readonly revision: number;
   readonly owner: Owner;
+  /** See `ownerIn`. A catalog's queries have the stamp in `owner`. */
+  readonly stampedOwner?: Owner | undefined;
   readonly isPaused: boolean;
   /** Never stored. True in the catalog of a caller who must not see the plan's literals. */
   readonly isRedacted?: boolean;
@@ -48,9 +51,14 @@ export type Edit = readonly [key: string, entry: Entry | null];
 export const edits = {
   source: (name: string, source: Source | null): Edit => [`source/${name}`, source && { version: 1, source }],
   type: (name: string, type: SqlType | null, owner?: string): Edit => [`type/${name}`, type && { version: 1, type, owner }],
-  query: (id: string, query: LastingQuery | null): Edit => [`query/${id}`, query && { version: 1, query }],
+  query: (id: string, query: LastingQuery | null): Edit => [`query/${id}`, query && { version: 1, query: storedOf(query) }],
   counter: (queries: number): Edit => ['counter', { version: 1, queries }],
 };
+
+function storedOf(query: LastingQuery): LastingQuery {
+  const { stamp, ...owner } = query.owner;
+  return { ...query, owner, stampedOwner: stamp === undefined ? undefined : query.owner };
+}
 
 /** A snapshot. */
 export class Catalog {
@@ -67,7 +75,7 @@ export class Catalog {
       else if ('type' in entry) {
         this.types.set(key.slice('type/'.length), entry.type);
         this.typeOwners.set(key.slice('type/'.length), entry.owner);
-      } else if ('query' in entry) this.queries.set(entry.query.id, entry.query);
+      } else if ('query' in entry) this.queries.set(entry.query.id, { ...entry.query, owner: ownerIn(entry.query) });
       else if ('queries' in entry) this.queryCount = entry.queries;
     }
   }
