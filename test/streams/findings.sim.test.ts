@@ -83,5 +83,7 @@ test('records of the wrong shape are passed over', () =>
     const producer = client.producer();
     for (const value of ['{', 'null', JSON.stringify(wrong)])
       for (const topic of ['other-topology', 'app-task-incidents']) await producer.send(topic, { key: 'manifest', value });
-    expect(await collectorOn(StreamsCollector, client).components()).toMatchObject([{ name: 'app', findings: [], stalledAfterMs: 180_000 }]);
+    expect(await collectorOn(StreamsCollector, client).components()).toMatchObject([
+      { name: 'app', findings: [], stalledAfterMs: 180_000 },
+    ]);
   }));

@@ -36,7 +36,10 @@ const MAX_TOPICS = 200;
 /** An application may be without an instance for this long while it restarts. A failure shows at least as long. */
 const RESTART_MS = 10_000;
 const ADVICE: Advice = {
-  skipped: { kind: 'streams-skipped', remedy: 'Mend the producer or the step. To keep such records, set onError to { deadLetter: TOPIC }.' },
+  skipped: {
+    kind: 'streams-skipped',
+    remedy: 'Mend the producer or the step. To keep such records, set onError to { deadLetter: TOPIC }.',
+  },
   dead: { kind: 'streams-dead-letters', remedy: 'Read its dead letters, mend the records, and send them again.' },
   late: { kind: 'streams-late', remedy: "Check the producer's clock and delay, or raise the grace. onLate can keep such records." },
   lost: { kind: 'streams-overtaken', remedy: "Raise the topic's retention, and send the records again if their source has them." },
@@ -130,7 +133,8 @@ export class StreamsCollector implements Collector {
 function parseTopology(json: unknown, key: string): Topology | undefined {
   if (key !== MANIFEST_KEY) return undefined;
   const { steps, pieces, repartitions } = json as Manifest;
-  const isUsers = (topic: unknown): topic is string => typeof topic === 'string' && isTopicName(topic) && !Object.hasOwn(repartitions, topic);
+  const isUsers = (topic: unknown): topic is string =>
+    typeof topic === 'string' && isTopicName(topic) && !Object.hasOwn(repartitions, topic);
   const usersOf = (topics: readonly unknown[]) => [...new Set(topics.filter(isUsers))].slice(0, MAX_TOPICS);
   return {
     reads: usersOf(steps.filter(({ kind }) => kind !== 'to').map(({ topic }) => topic)),

@@ -84,7 +84,9 @@ export class SqlApi {
 
   async setOwner(id: string, owner: string, signal: AbortSignal): Promise<QueryOwner> {
     const path = `/ksql/queries/${encodeURIComponent(id)}/owner`;
-    const json = await this.#whole(await this.#servers.send({ method: 'PUT', path, headers: { accept: KSQL_TYPE }, json: { owner }, signal }));
+    const json = await this.#whole(
+      await this.#servers.send({ method: 'PUT', path, headers: { accept: KSQL_TYPE }, json: { owner }, signal }),
+    );
     if (!isObject(json) || typeof json['owner'] !== 'string') throw this.#foreign(200);
     return json as unknown as QueryOwner;
   }

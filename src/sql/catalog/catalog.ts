@@ -7,8 +7,9 @@
  *   counter       { version: 1, queries }: how many queries were ever made
  *   writer/ID     see `cluster/catalog-log.ts`
  */
-import { ownerIn } from '../../base/sql-state.ts';
+
 import type { Caller } from '../../admin/rights.ts';
+import { ownerIn } from '../../base/sql-state.ts';
 import { SqlError, suggestion } from '../errors.ts';
 import type { Plan } from '../plan/steps.ts';
 import type { Name } from '../syntax/tree.ts';

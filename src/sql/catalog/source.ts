@@ -1,8 +1,8 @@
 /** A stream or a table: a topic with columns. It is plain JSON, and the catalog and plans store it. */
 import type { Caller } from '../../admin/rights.ts';
 import { byIdentity } from '../../base/cache.ts';
-import { tokensOf } from '../syntax/lexer.ts';
 import type { FormatChoice, Layout } from '../formats/layout.ts';
+import { tokensOf } from '../syntax/lexer.ts';
 import type { SourceKind } from '../syntax/tree.ts';
 import { BIGINT, type Column, INTEGER } from '../types.ts';
 
@@ -60,7 +60,9 @@ export const WINDOW_BOUNDS: readonly Column[] = [
 ];
 
 /** Whether CREATE … AS SELECT has made it. */
-export const isResult = byIdentity(({ statement }: Source) => tokensOf(statement).some(({ kind, value }) => kind === 'word' && value === 'SELECT'));
+export const isResult = byIdentity(({ statement }: Source) =>
+  tokensOf(statement).some(({ kind, value }) => kind === 'word' && value === 'SELECT'),
+);
 
 export function isReserved(name: string): boolean {
   return [...PSEUDO_COLUMNS, ...WINDOW_BOUNDS].some((column) => column.name === name);

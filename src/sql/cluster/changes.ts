@@ -29,7 +29,11 @@ export function applyStatement(parts: Parts, statement: Changing, context: Conte
 }
 
 /** Resolves when no instance runs a plan that the change has stopped or replaced, unless its worker does not react in time. */
-export async function applyChange({ site, catalogLog, topics }: Parts, draft: (context: Context) => Promise<Change>, context: Context): Promise<Change> {
+export async function applyChange(
+  { site, catalogLog, topics }: Parts,
+  draft: (context: Context) => Promise<Change>,
+  context: Context,
+): Promise<Change> {
   const make = async (catalog: Catalog) => {
     const change = await draft({ ...context, catalog });
     await skipToEnd(topics, change, context.signal);

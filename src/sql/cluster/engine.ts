@@ -1,16 +1,13 @@
 /** SQL on one worker. Every call comes through here. */
-import { principalOf } from '../../base/principal-text.ts';
-import type { IncidentEntry } from '../../base/incidents.ts';
-import { INCIDENTS_TOPIC } from '../../base/sql-state.ts';
-import type { QueryOwner } from '../../base/sql-http.ts';
-import { LateLog } from './late-log.ts';
-import { ownerChange } from './owners.ts';
-import { visibleCatalog, visibleStatus, withoutLiterals } from './visible.ts';
-import { SourceWarnings } from './warnings.ts';
+
 import { unless } from '../../admin/streams.ts';
 import { abortable, throwIfAborted } from '../../base/abort.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import type { IncidentEntry } from '../../base/incidents.ts';
 import { WORKERS_GROUP } from '../../base/internal-topics.ts';
+import { principalOf } from '../../base/principal-text.ts';
+import type { QueryOwner } from '../../base/sql-http.ts';
+import { INCIDENTS_TOPIC } from '../../base/sql-state.ts';
 import type { QueryRequest, QueryResponse } from '../../streams/query/wire.ts';
 import { Wakeup } from '../../streams/runtime/wakeup.ts';
 import type { LastingQuery } from '../catalog/catalog.ts';
@@ -37,14 +34,18 @@ import { applyChange, applyStatement } from './changes.ts';
 import { FailureLog } from './failure-log.ts';
 import { dataOf, isPull, prepareFinite } from './finite.ts';
 import { LastingQueries } from './lasting.ts';
+import { LateLog } from './late-log.ts';
 import { Lookups } from './lookups.ts';
 import { OpenQueries, type Prepared, type Slot } from './open-queries.ts';
 import { type EngineOptions, type Site, siteOf, workerIdOf } from './options.ts';
+import { ownerChange } from './owners.ts';
 import { preparePrint } from './print.ts';
 import { preparePush } from './push.ts';
 import { statusesOf } from './statuses.ts';
 import { CallerTopics, ClusterTopics } from './topics.ts';
 import { keepUp } from './upkeep.ts';
+import { visibleCatalog, visibleStatus, withoutLiterals } from './visible.ts';
+import { SourceWarnings } from './warnings.ts';
 
 export type * from './calls.ts';
 export { DEFAULT_LIMITS, type EngineOptions, type Limits } from './options.ts';
@@ -180,7 +181,9 @@ export class SqlEngine {
     const send: OpenInsert['send'] = async (row, timestamp) => {
       throwIfAborted(call.signal);
       const record = recordOf(row, timestamp);
-      checked = checked.then(() => context.topics.rights.requireOwner(call.signal)).then(() => context.topics.require('write', source.topic));
+      checked = checked
+        .then(() => context.topics.rights.requireOwner(call.signal))
+        .then(() => context.topics.require('write', source.topic));
       await checked;
       await abortable(context.topics.write(source.topic, record), call.signal);
       this.#totals.rowsInserted++;

@@ -1,12 +1,12 @@
 /** Answers the pull queries by key whose shape this worker has planned before. Whatever is unusual takes the general path. */
-import type { SourceWarnings } from './warnings.ts';
-import type { Source } from '../catalog/source.ts';
-import { declarerOf } from '../statements/namesakes.ts';
+
 import { BoundedCache, byIdentity } from '../../base/cache.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { Catalog, Owner } from '../catalog/catalog.ts';
+import type { Source } from '../catalog/source.ts';
 import type { Lookup } from '../finite/lookup.ts';
 import type { FinitePlan } from '../finite/query.ts';
+import { declarerOf } from '../statements/namesakes.ts';
 import { shapeOf } from '../syntax/shape.ts';
 import { keyOf } from '../topology/keys.ts';
 import type { Call, Found } from './calls.ts';
@@ -14,6 +14,7 @@ import type { CatalogLog } from './catalog-log.ts';
 import type { LastingQueries } from './lasting.ts';
 import type { OpenQueries } from './open-queries.ts';
 import type { ClusterTopics } from './topics.ts';
+import type { SourceWarnings } from './warnings.ts';
 
 interface Parts {
   readonly catalogLog: CatalogLog;

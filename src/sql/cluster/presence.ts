@@ -1,7 +1,7 @@
 /** Tells a worker whether it must load SQL. It imports no part of the language. */
 import type { Access } from '../../admin/compacted-log.ts';
-import { applicationIn } from '../catalog/names.ts';
 import { CATALOG_TOPIC } from '../../base/sql-state.ts';
+import { applicationIn } from '../catalog/names.ts';
 import { LateLog } from './late-log.ts';
 
 /** Whether the cluster has a lasting query now, or the topics of one that an engine must still delete. */

@@ -1,5 +1,5 @@
 /** A push query. It runs its whole topology in memory, as one partition, and has no topics or groups of its own. */
-import type { SourceWarnings } from './warnings.ts';
+
 import { MemoryRun } from '../../streams/memory-run.ts';
 import type { Windowed } from '../../streams/state/keys.ts';
 import { PartitionTime } from '../../streams/task/partition-time.ts';
@@ -23,6 +23,7 @@ import { Feed, type FeedTopic, type Taker } from './feed.ts';
 import type { Prepared, Slot } from './open-queries.ts';
 import { reachOf } from './rights.ts';
 import type { ClusterTopics } from './topics.ts';
+import type { SourceWarnings } from './warnings.ts';
 
 const BATCH_ROWS = 1_000;
 /** Decoded values of the state. */
@@ -72,7 +73,15 @@ export async function preparePush(query: Query, context: Context, { topics, cata
     }
   }
   const failures = () => ({ count: run.counts.failed + feed.lost, first: run.firstFailure ?? (feed.lost > 0 ? LOST : undefined) });
-  return { columns, keyPlaces, isTable: results.isTable, topics: read, batches: batches(), failures, warnings: () => warnings.ofAll(sourcesOf(root)) };
+  return {
+    columns,
+    keyPlaces,
+    isTable: results.isTable,
+    topics: read,
+    batches: batches(),
+    failures,
+    warnings: () => warnings.ofAll(sourcesOf(root)),
+  };
 }
 
 /** A window is a part of the key. One of its bounds is enough to tell it from the others. */

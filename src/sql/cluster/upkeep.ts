@@ -4,7 +4,7 @@
  * An application's name has the count of queries that the catalog had when it was drafted. Once the count is higher, the application is in
  * the catalog or never will be. So a sweep cannot hit a query that is being created.
  */
-import type { LateLog } from './late-log.ts';
+
 import { membersOf, renewOffsets, unless } from '../../admin/streams.ts';
 import { onAbort } from '../../base/abort.ts';
 import { exponentialMs, withJitter } from '../../base/backoff.ts';
@@ -13,6 +13,7 @@ import { applicationIn } from '../catalog/names.ts';
 import type { CatalogLog } from './catalog-log.ts';
 import type { FailureLog } from './failure-log.ts';
 import type { LastingQueries } from './lasting.ts';
+import type { LateLog } from './late-log.ts';
 import type { Site } from './options.ts';
 
 interface Parts {

@@ -60,7 +60,9 @@ export class SourceWarnings {
     const subjectOf = (query: LastingQuery) => (isOwn(query) ? `its query ${query.id}` : 'a query upstream');
     const ended = [...sources.values()].filter((each) => topics.has(each.topic) && !writers.has(each.topic) && isResult(each));
     const [stopped] = [
-      ...feeding.filter((query) => lasting.stateOf(query) !== 'RUNNING').map((query) => `${subjectOf(query)} ${STATES[lasting.stateOf(query)]}`),
+      ...feeding
+        .filter((query) => lasting.stateOf(query) !== 'RUNNING')
+        .map((query) => `${subjectOf(query)} ${STATES[lasting.stateOf(query)]}`),
       ...ended.map((each) => `${each.topic === topic ? 'its query' : 'a query upstream'} was terminated`),
     ];
     const warnings: QueryWarning[] = [];

@@ -1,5 +1,5 @@
 /** The forms in which a query's rows are sent. */
-import { WarningsMember, warningsOf } from './warnings.ts';
+
 import { toBase64 } from '../../base/base64.ts';
 import { byIdentity } from '../../base/cache.ts';
 import type { QueryHeader, QuerySummary, SqlFailure } from '../../base/sql-http.ts';
@@ -12,6 +12,7 @@ import { protoFileOf } from '../formats/protobuf-schema.ts';
 import { type Column, columnText, type Row, typeText, type Value } from '../types.ts';
 import type { Script } from './bodies.ts';
 import { fieldOf } from './shapes.ts';
+import { WarningsMember, warningsOf } from './warnings.ts';
 
 const YEAR_10000_MS = 253_402_300_800_000;
 
@@ -56,7 +57,8 @@ export function streamForm(query: QueryFacts, { hasDetails, hasTombstones }: Scr
       return hasTombstones ? item(`{"tombstone":${values(row)}}`) : '';
     },
     // ksqlDB's clients may take an empty line for a row.
-    progress: (isQuiet) => (hasDetails && (isQuiet || query.failures().count > reported || warnings.refresh()) ? summary() : isArray && isQuiet ? ' ' : ''),
+    progress: (isQuiet) =>
+      hasDetails && (isQuiet || query.failures().count > reported || warnings.refresh()) ? summary() : isArray && isQuiet ? ' ' : '',
     end: (failure) => (failure ? item(JSON.stringify(failure)) : hasDetails ? summary() : '') + (isArray ? ']' : ''),
   };
 }
@@ -132,7 +134,7 @@ export function socketForm(query: QueryFacts): Form {
 /** PRINT: a line of text for each record. */
 export function printForm({ formats }: QueryFacts, showsFormats: boolean): Form {
   return {
-    head: () => showsFormats && formats ? `Key format: ${formats.key}\nValue format: ${formats.value}\n` : '',
+    head: () => (showsFormats && formats ? `Key format: ${formats.key}\nValue format: ${formats.value}\n` : ''),
     row: (row) => `${printed(row)}\n`,
     end: (failure) => (failure ? `${JSON.stringify(failure)}\n` : ''),
   };

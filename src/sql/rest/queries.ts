@@ -1,5 +1,5 @@
 /** The calls that run SELECT and PRINT, and those that close a query or give it a new owner. */
-import { warningsOf, warningsText } from './warnings.ts';
+
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import { BY_LINE_HEADER, DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, sqlFailure, WARNINGS_TRAILER } from '../../base/sql-http.ts';
@@ -11,6 +11,7 @@ import { bodyOf } from './chunks.ts';
 import { failureOf, invalid, refusal, statementFailure } from './failures.ts';
 import { arrayForm, type Form, printForm, protobufForm, socketForm, streamForm } from './forms.ts';
 import { parseDiscreetly } from './secrets.ts';
+import { warningsOf, warningsText } from './warnings.ts';
 
 /** Clients limit the size of trailers. */
 const MAX_TRAILER_CHARS = 4_000;

@@ -1,5 +1,5 @@
 /** CREATE STREAM and CREATE TABLE on a topic, and ALTER. */
-import { checkNewName } from './namesakes.ts';
+
 import { edits } from '../catalog/catalog.ts';
 import { columnsIn, isReserved, type KeyWindow, layoutOf, type Source, type SourceColumn } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
@@ -11,6 +11,7 @@ import type { ColumnDefinition, SourceKind, StatementOf } from '../syntax/tree.t
 import { arrayOf, BYTES, isSameType, STRING, structOf, typeText } from '../types.ts';
 import type { Change, Context } from './context.ts';
 import { checkReplacement, commandIdOf, existingOf, newQuery, requireControl, skipped, sourceOfKind } from './lifecycle.ts';
+import { checkNewName } from './namesakes.ts';
 import { PROPERTIES, Properties } from './properties.ts';
 import { checkFormats, encodingOf, formatOf, missingTopic, timestampOf, wantsBare } from './storage.ts';
 

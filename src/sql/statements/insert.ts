@@ -1,5 +1,5 @@
 /** INSERT VALUES. */
-import { checkInsertTarget } from './namesakes.ts';
+
 import { columnsIn, PSEUDO_COLUMNS, type Source } from '../catalog/source.ts';
 import { RowError, SqlError, suggestion } from '../errors.ts';
 import { assigned, check } from '../expressions/check.ts';
@@ -12,6 +12,7 @@ import { openEncoder } from '../topology/records.ts';
 import { type Column, type Row, typeText, type Value } from '../types.ts';
 import { type Context, dialectOf, type NewRecord } from './context.ts';
 import { writableSource } from './lasting.ts';
+import { checkInsertTarget } from './namesakes.ts';
 
 /** `row` has all columns of the source. The default time is now. @throws RowError */
 export type RecordMaker = (row: Row, timestamp?: number) => NewRecord;

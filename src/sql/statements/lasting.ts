@@ -1,5 +1,5 @@
 /** CREATE … AS SELECT and INSERT INTO … SELECT. */
-import { checkInsertTarget, checkNewName } from './namesakes.ts';
+
 import { edits } from '../catalog/catalog.ts';
 import { columnsIn, type Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
@@ -13,6 +13,7 @@ import { openEncoder } from '../topology/records.ts';
 import { columnText, isSameType } from '../types.ts';
 import { type Change, type Context, dialectOf, type NewTopic } from './context.ts';
 import { checkReplacement, commandIdOf, existingOf, newQuery, requireControl, skipped } from './lifecycle.ts';
+import { checkInsertTarget, checkNewName } from './namesakes.ts';
 import { PROPERTIES, Properties } from './properties.ts';
 import { resolverOf } from './resolve.ts';
 import { OFFSET_RESET, TOPIC_PREFIX } from './settings.ts';

@@ -1,7 +1,5 @@
 /** What the statements that create, replace and drop have in common. */
-import { PROPERTIES, Properties } from './properties.ts';
-import { TOPIC_PREFIX } from './settings.ts';
-import { checkExisting, declarerOf } from './namesakes.ts';
+
 import { type Edit, edits, type LastingQuery } from '../catalog/catalog.ts';
 import { applicationName } from '../catalog/names.ts';
 import type { Source } from '../catalog/source.ts';
@@ -9,6 +7,9 @@ import { SqlError } from '../errors.ts';
 import type { Name, SourceKind, StatementOf } from '../syntax/tree.ts';
 import { columnText } from '../types.ts';
 import type { Change, Context } from './context.ts';
+import { checkExisting, declarerOf } from './namesakes.ts';
+import { PROPERTIES, Properties } from './properties.ts';
+import { TOPIC_PREFIX } from './settings.ts';
 
 /** Each has tasks, topics and a memory budget on every worker. */
 export const MAX_QUERIES = 200;

@@ -1,5 +1,5 @@
 /** Finds what the names in FROM stand for: a stream, a table, or else a topic. Planning is synchronous, so this comes first. */
-import { standInError, topicHiddenBy } from './namesakes.ts';
+
 import { isTopicName } from '../../base/group-name.ts';
 import type { Source, SourceColumn } from '../catalog/source.ts';
 import { SqlError, suggestion } from '../errors.ts';
@@ -10,6 +10,7 @@ import type { Resolved } from '../plan/relation.ts';
 import type { FromItem, Name, Query } from '../syntax/tree.ts';
 import { queriesIn } from '../syntax/walk.ts';
 import type { Context } from './context.ts';
+import { standInError, topicHiddenBy } from './namesakes.ts';
 
 type Named = FromItem & { readonly kind: 'source' };
 

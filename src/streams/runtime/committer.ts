@@ -64,7 +64,12 @@ export class Committer {
   }
 
   /** Resolves when the work is committed and its changes are in the local stores. If it rejects, the work may still have been committed. */
-  async commit({ outputs, changes, losses }: Work, offsets: readonly Position[], progress: ProgressUpdate, signal: AbortSignal): Promise<void> {
+  async commit(
+    { outputs, changes, losses }: Work,
+    offsets: readonly Position[],
+    progress: ProgressUpdate,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { application, state, incidents } = this.#context;
     const { partition } = this.#id;
     const lastRecords: (Promise<RecordMetadata> | undefined)[] = [];

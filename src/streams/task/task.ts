@@ -18,7 +18,16 @@ import type { Input, Subtopology } from '../topology/subtopology.ts';
 import { PendingLosses } from './losses.ts';
 import { Outputs } from './outputs.ts';
 import { PartitionTime } from './partition-time.ts';
-import { deadLetterOf, type FailurePlace, keyTextOf, type Policies, StepFailedError, stopsTask, UnskippableError, withPlace } from './policy.ts';
+import {
+  deadLetterOf,
+  type FailurePlace,
+  keyTextOf,
+  type Policies,
+  StepFailedError,
+  stopsTask,
+  UnskippableError,
+  withPlace,
+} from './policy.ts';
 import { RowOrder } from './row-order.ts';
 import { limitsOf, type StepOwner, type Surroundings, TaskStep } from './step.ts';
 import { TaskWatermarks, type Watermark } from './watermarks.ts';

@@ -18,7 +18,9 @@ it('lists failures until they are mended, and losses through a crash', () =>
     await workers.run(EVENTS + COUNTS, { settings: { ...EARLIEST, 'ksql.timestamp.throw.on.invalid': 'true' } });
     await send('{"t": 9000}');
     await sleep(22_000);
-    expect(await components()).toMatchObject([{ name: 'CTAS_COUNTS_0', state: 'running', reads: ['events'], writes: ['COUNTS'], findings: [] }]);
+    expect(await components()).toMatchObject([
+      { name: 'CTAS_COUNTS_0', state: 'running', reads: ['events'], writes: ['COUNTS'], findings: [] },
+    ]);
 
     await send('{"t": -5}');
     const place = { topic: 'events', partition: 1, offset: 1 };
@@ -33,7 +35,10 @@ it('lists failures until they are mended, and losses through a crash', () =>
     await send('{');
     await workers.start(2);
     await cluster.until(async () => expect(await findings()).toMatchObject([{ kind: 'query-skipped', count: 2 }, late]));
-    await workers.run(`DROP TABLE counts; CREATE SOURCE TABLE rows1 (k STRING PRIMARY KEY, t BIGINT) WITH (KAFKA_TOPIC='events', VALUE_FORMAT='JSON');`, { on: 2 });
+    await workers.run(
+      `DROP TABLE counts; CREATE SOURCE TABLE rows1 (k STRING PRIMARY KEY, t BIGINT) WITH (KAFKA_TOPIC='events', VALUE_FORMAT='JSON');`,
+      { on: 2 },
+    );
     await cluster.until(async () => expect((await findings()).at(-1)).toMatchObject({ kind: 'query-keyless', count: 3 }));
     await client.admin.deleteTopic('events');
     expect((await findings())[0]).toMatchObject({ kind: 'query-failed', cause: 'The topic events does not exist.' });

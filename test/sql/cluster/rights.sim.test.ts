@@ -1,14 +1,15 @@
 /** Two owners on a cluster with an authorizer. The worker's login has only the rights that it needs. */
-import { parseStatement } from '../../../src/sql/syntax/parser.ts';
-import { QueryCollector } from '../../../src/admin/flows/queries.ts';
-import { CATALOG_TOPIC } from '../../../src/base/sql-state.ts';
-import { answer, type RestParts, type RestRequest } from '../../../src/sql/rest/api.ts';
-import { collectorOn } from '../../streams/collector.ts';
+
 import { expect, it } from 'vitest';
+import { QueryCollector } from '../../../src/admin/flows/queries.ts';
 import { RIGHTS_MS } from '../../../src/admin/rights.ts';
+import { CATALOG_TOPIC } from '../../../src/base/sql-state.ts';
 import { aclsOf } from '../../../src/cli/access/acl-words.ts';
 import type { Client } from '../../../src/client/index.ts';
+import { answer, type RestParts, type RestRequest } from '../../../src/sql/rest/api.ts';
+import { parseStatement } from '../../../src/sql/syntax/parser.ts';
 import type { TestCluster } from '../../../src/testing/index.ts';
+import { collectorOn } from '../../streams/collector.ts';
 import { callOf, EARLIEST, rowsOf, sleep, type Workers, withWorkers } from './workers.ts';
 
 const settings = {

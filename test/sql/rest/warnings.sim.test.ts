@@ -26,7 +26,10 @@ it('says that a table has stopped or lacks rows, and that a query has failed on 
     const pull = "SELECT n FROM sums WHERE id = 'a';";
     await site.ksql(CHAIN);
     await cluster.until(() => expectWarnings(pull));
-    const pushed = await site.follow('POST /query-stream', { sql: 'SELECT * FROM sums EMIT CHANGES;', properties: { [DETAILS_PROPERTY]: true } });
+    const pushed = await site.follow('POST /query-stream', {
+      sql: 'SELECT * FROM sums EMIT CHANGES;',
+      properties: { [DETAILS_PROPERTY]: true },
+    });
     await site.ksql('PAUSE CSAS_COPY_0;');
     await expectWarnings(pull, 'a query upstream is paused');
     await sleep(1_500);
