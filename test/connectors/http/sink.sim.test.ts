@@ -52,6 +52,12 @@ describe('requests', () => {
     expect((await cluster.records('dead')).map(({ value }) => value)).toEqual(['3', '4', '5']);
   });
 
+  it('leave out tombstones by default, and count them', async () => {
+    const { run, losses } = await start();
+    await run([{ key: 'a', value: null }, '1', { key: 'b', value: null }], JSON_BATCHES);
+    await losses('ignored 2 records');
+  });
+
   it('take fields of the value into the URL', async () => {
     const { run, done, requests } = await start();
     await run(['{"a":{"id":9007199254740993},"q":"x&y=z"}', '{"a":1,"q":""}'], { ...JSON_BATCHES, ...TOLERANT }, '/${a.id}?q=${q}');

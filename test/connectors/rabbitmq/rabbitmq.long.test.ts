@@ -107,15 +107,16 @@ async function startFailing(deliveryLimit: number) {
 }
 
 it('restarts of a failing task use up the delivery limit of the bad message alone, and the status says so', async () => {
-  const { restart, hasAll, until, task } = await startFailing(3);
+  const { restart, hasAll, until, task, losses } = await startFailing(3);
   await restart();
   for (let returns = 1; returns <= 3; returns++) expect(await restart()).toContain('max.message.bytes');
   await hasAll();
   await until(async () => expect(await task()).toMatchObject({ state: 'RUNNING', warnings: [expect.stringContaining('delivery limit')] }));
+  await losses('lost 1 record');
 });
 
 it('no warning stays if the message that failed the task comes again and is dealt with', async () => {
-  const { connect, config, restart, hasAll, until, task } = await startFailing(20);
+  const { connect, config, restart, hasAll, until, task, losses } = await startFailing(20);
   for (let returns = 0; returns < 2; returns++) await restart();
   await connect.failure('c');
   expect(await connect.offsets('c')).toHaveLength(1);
@@ -123,6 +124,7 @@ it('no warning stays if the message that failed the task comes again and is deal
   await hasAll();
   await until(async () => expect(await task()).toMatchObject({ skipped: 1 }));
   expect([(await task())?.warnings, await connect.offsets('c')]).toEqual([undefined, []]);
+  await losses('skipped 1 record');
 });
 
 it.each(['classic', 'quorum'])('two tasks read a %s queue with a single active consumer', async (type) => {
