@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Assignor, Client } from '../../src/client/index.ts';
-import { QUEUES_LEVEL, SHARED_FILES_LEVEL, WORKERS_LEVEL } from '../../src/metadata/feature-levels.ts';
+import { QUEUES_LEVEL, SHARED_FILES_LEVEL, TEAMS_LEVEL, WORKERS_LEVEL } from '../../src/metadata/feature-levels.ts';
 import { IDS, type MixedCluster } from './cluster.ts';
 
 const TOPIC = 'left-behind';
@@ -24,6 +24,7 @@ export async function leaveBehind(client: Client): Promise<void> {
 export async function checkFeatures(client: Client, level: number, phase: string): Promise<void> {
   await (level >= WORKERS_LEVEL ? checkGroupsWork(client) : checkGroupsRefuse(client, `refused-${phase}`));
   await (level >= QUEUES_LEVEL ? checkQueueWorks(client) : checkQueueRefuses(client));
+  if (level >= QUEUES_LEVEL) await checkQueueLosses(client, level, `rejecting-${phase}`);
 }
 
 /** The further checks for a cluster whose brokers all run the new release. */
@@ -54,6 +55,18 @@ async function checkGroupsWork(client: Client): Promise<void> {
 }
 
 /** The topic always has one job that is not done. A queue that forgot an acknowledgement would deliver an earlier one. */
+/** An older broker could not apply the change that begins the counting. */
+async function checkQueueLosses(client: Client, level: number, group: string): Promise<void> {
+  const queue = client.queue(TOPIC, { group });
+  const [job] = await queue.receive({ maxRecords: 1, waitMs: 30_000 });
+  assert.equal(await job?.reject(), true);
+  await queue.close();
+  const { dead, partitions } = await client.admin.queues.describe({ topic: TOPIC, group });
+  const losses = partitions[0]?.losses;
+  assert.equal(losses === undefined ? dead : losses.died?.count, 1);
+  assert.equal(losses?.since !== undefined, level >= TEAMS_LEVEL);
+}
+
 async function checkQueueWorks(client: Client): Promise<void> {
   const queue = client.queue(TOPIC, { group: 'workers' });
   const [job] = await queue.receive({ waitMs: 30_000 });
