@@ -51,8 +51,8 @@ export class Conflicts {
       if (outcome !== 'conflict' || isSuperseded || this.#givesUp(action, HIGHER)) continue;
       logged.push(action);
       const version = CURRENT_VERSION.exec(error?.reason ?? '')?.[1];
-if (isByHeader) ignore(action.record, 'The document has a higher version than the one in external.version.header.');
-else if (version === undefined) skip(action.record, new DataError(HIGHER));
+      if (isByHeader) ignore(action.record, 'The document has a higher version than the one in external.version.header.');
+      else if (version === undefined) skip(action.record, new DataError(HIGHER));
       else replacements.set(action, { ...action, version });
     }
     if (logged.length > 0)
@@ -101,7 +101,7 @@ else if (version === undefined) skip(action.record, new DataError(HIGHER));
     const behavior = config['behavior.on.version.conflict'];
     if (behavior === 'fail') reject(record, new DataError(reason));
     if (behavior === 'report') skip(record, new DataError(reason));
-if (behavior === 'ignore') ignore(record, 'The record conflicts with a stored document, and behavior.on.version.conflict is ignore.');
+    if (behavior === 'ignore') ignore(record, 'The record conflicts with a stored document, and behavior.on.version.conflict is ignore.');
     return behavior !== 'warn';
   }
 }

@@ -1,5 +1,14 @@
 /** Confluent's ElasticsearchSinkConnector, and Aiven's OpensearchSinkConnector. */
-import { ConnectorError, type Context, convertEach, defineSink, type Problem, type SinkContext, type SinkRecord, IGNORED_TOMBSTONE } from 'flotilla/connect';
+import {
+  ConnectorError,
+  type Context,
+  convertEach,
+  defineSink,
+  IGNORED_TOMBSTONE,
+  type Problem,
+  type SinkContext,
+  type SinkRecord,
+} from 'flotilla/connect';
 import { type Action, actionOf, type Target, targetOf } from './action.ts';
 import { type Cluster, sendAll } from './bulk.ts';
 import { Conflicts } from './conflicts.ts';
@@ -64,8 +73,8 @@ function actionsOf(records: readonly SinkRecord[], { config, reject, skip, ignor
   return convertEach(records, { reject: config['drop.invalid.message'] ? skip : reject }, (record) => {
     const target = targets.get(record.topic) ?? targetOf(config, record.topic, onDefault);
     targets.set(record.topic, target);
-const action = actionOf(config, target, record);
-if (action === undefined) ignore(record, config['behavior.on.null.values'] === 'ignore' ? IGNORED_TOMBSTONE : NO_DOCUMENT);
-return action;
+    const action = actionOf(config, target, record);
+    if (action === undefined) ignore(record, config['behavior.on.null.values'] === 'ignore' ? IGNORED_TOMBSTONE : NO_DOCUMENT);
+    return action;
   });
 }

@@ -50,16 +50,16 @@ export async function findNext(context: FileContext, path: string, finished: Rea
   const compressed = later.find((each) => COMPRESSED.test(each.path) && isNumbered(path, each.path.replace(COMPRESSED, '')));
   if (self === undefined && compressed !== undefined) {
     context.warn('compressed', `${compressed.path} may have been compressed before it was read. Keep more rotated files uncompressed.`);
-context.reportLoss({
-kind: 'lost',
-unit: 'gap',
-id: `compressed ${compressed.stats.ino} ${compressed.stats.mtimeNs}`,
-place: compressed.path,
-cause: 'A rotated file may have been compressed before it was read.',
-remedy: 'Keep more rotated files uncompressed.',
-warning: 'compressed',
-});
-}
+    context.reportLoss({
+      kind: 'lost',
+      unit: 'gap',
+      id: `compressed ${compressed.stats.ino} ${compressed.stats.mtimeNs}`,
+      place: compressed.path,
+      cause: 'A rotated file may have been compressed before it was read.',
+      remedy: 'Keep more rotated files uncompressed.',
+      warning: 'compressed',
+    });
+  }
   return readerAt(context, between?.path ?? path, { position: 0 });
 }
 

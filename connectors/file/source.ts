@@ -45,7 +45,7 @@ export const fileSource = defineSource({
       for await (const { lines, place } of follow(context, (context.offset(partition) as Place | undefined) ?? { position: 0 })) {
         if (context.config['behavior.on.invalid.text'] === 'replace') reportReplaced(context, lines, place);
         yield { records: lines.map((value) => ({ topic, valueSchema: STRING, value })), partition, offset: place };
-}
+      }
     } catch (error) {
       throw fileError(file, error);
     }
@@ -86,16 +86,16 @@ async function* follow(context: FileContext, stored: Place): AsyncGenerator<{ li
 }
 
 function reportReplaced({ config, reportLoss }: FileContext, lines: readonly string[], { position }: Place): void {
-const count = lines.filter((line) => line.includes('\ufffd')).length;
-if (count === 0) return;
-reportLoss({
-kind: 'ignored',
-unit: 'value',
-count,
-place: `${config.file}, before byte ${position}`,
-cause: 'A line has U+FFFD in place of invalid bytes, and behavior.on.invalid.text is replace.',
-remedy: 'Check file.encoding.',
-});
+  const count = lines.filter((line) => line.includes('\ufffd')).length;
+  if (count === 0) return;
+  reportLoss({
+    kind: 'ignored',
+    unit: 'value',
+    count,
+    place: `${config.file}, before byte ${position}`,
+    cause: 'A line has U+FFFD in place of invalid bytes, and behavior.on.invalid.text is replace.',
+    remedy: 'Check file.encoding.',
+  });
 }
 
 function reportHalfLine({ log, warn }: FileContext, { file }: Reader, idlePolls: number): void {
@@ -113,15 +113,15 @@ async function resume(context: FileContext, place: Place): Promise<Reader> {
     const loss = `Any lines after byte ${place.position} of the old file, or in files that were rotated since, are missing.`;
     context.log.warn('connect.file-replaced', { file: path, position: place.position });
     context.warn('replaced', `${path} was cut or replaced, and no copy was found. ${loss} Rotate it by renaming, and delay compression.`);
-context.reportLoss({
-kind: 'lost',
-unit: 'gap',
-id: JSON.stringify([path, place]),
-place: `${path}, after byte ${place.position}`,
-cause: 'The file was cut or replaced, and no copy was found. Any lines that were not yet read are missing.',
-remedy: 'Rotate it by renaming, and delay compression.',
-warning: 'replaced',
-});
+    context.reportLoss({
+      kind: 'lost',
+      unit: 'gap',
+      id: JSON.stringify([path, place]),
+      place: `${path}, after byte ${place.position}`,
+      cause: 'The file was cut or replaced, and no copy was found. Any lines that were not yet read are missing.',
+      remedy: 'Rotate it by renaming, and delay compression.',
+      warning: 'replaced',
+    });
   }
   return fresh;
 }

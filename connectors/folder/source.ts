@@ -178,15 +178,15 @@ class Spool {
     const advice = 'Give each file its own name, and rename it into the folder when it is complete.';
     log.warn('folder.file-changed', { file: name });
     warn('changed', `${name} changed after ${records} of its records were stored, so it was read again from its beginning. ${advice}`);
-this.#context.reportLoss({
-kind: 'lost',
-unit: 'gap',
-id: `changed ${name} ${hash}`,
-place: `${name}, after record ${records}`,
-cause: 'A file changed while it was stored in part, so the rest of its old content was not read.',
-remedy: advice,
-warning: 'changed',
-});
+    this.#context.reportLoss({
+      kind: 'lost',
+      unit: 'gap',
+      id: `changed ${name} ${hash}`,
+      place: `${name}, after record ${records}`,
+      cause: 'A file changed while it was stored in part, so the rest of its old content was not read.',
+      remedy: advice,
+      warning: 'changed',
+    });
   }
 
   /** Returns the file's hash, or undefined if the file is bad or has changed. */
@@ -210,18 +210,18 @@ warning: 'changed',
       throw new ConnectorError(
         `${arrival.name}: ${problem.message} Correct or remove the file, and restart the task. Or set halt.on.error=false.`,
       );
-this.#context.reportLoss({
-kind: 'skipped',
-unit: 'file',
-id: `${arrival.name} ${arrival.stamp} ${arrival.ctimeMs}`,
-place: arrival.name,
-cause: 'A file is bad, so it was moved to error.path.',
-detail: `${arrival.name}: ${problem.message}`,
-remedy: 'Correct the file, and move it back.',
-warning: 'refused',
-});
-// Once it is moved, no later attempt would count it.
-yield* this.#untilStored();
+    this.#context.reportLoss({
+      kind: 'skipped',
+      unit: 'file',
+      id: `${arrival.name} ${arrival.stamp} ${arrival.ctimeMs}`,
+      place: arrival.name,
+      cause: 'A file is bad, so it was moved to error.path.',
+      detail: `${arrival.name}: ${problem.message}`,
+      remedy: 'Correct the file, and move it back.',
+      warning: 'refused',
+    });
+    // Once it is moved, no later attempt would count it.
+    yield* this.#untilStored();
     if (!(await this.folder.remove(arrival, 'error.path'))) return undefined;
     this.#lastRefusal = { name: arrival.name, reason: problem.message };
     log.warn('folder.file-refused', { file: arrival.name, reason: problem.message });

@@ -5,6 +5,7 @@ import {
   ConnectorError,
   DataError,
   defineSink,
+  IGNORED_TOMBSTONE,
   JsonNumber,
   javaText,
   type Problem,
@@ -15,7 +16,6 @@ import {
   type SinkRecord,
   type Struct,
   type Value,
-IGNORED_TOMBSTONE,
 } from 'flotilla/connect';
 import { Api, RefusalError } from './api.ts';
 import { hasStatus, headerProblems, headersOf, loginProblems, SHARED, statusesProblem } from './settings.ts';
@@ -123,9 +123,9 @@ function batchesOf(records: readonly SinkRecord[], context: SinkContext<Config>)
   for (const record of records) {
     const behavior = record.value === null ? config['behavior.on.null.values'] : undefined;
     if (behavior === 'ignore') {
-context.ignore(record, IGNORED_TOMBSTONE);
-continue;
-}
+      context.ignore(record, IGNORED_TOMBSTONE);
+      continue;
+    }
     try {
       if (behavior === 'fail' || behavior === 'log')
         throw new DataError('The record is a tombstone. Set behavior.on.null.values to ignore or delete.');

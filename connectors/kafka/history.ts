@@ -29,15 +29,15 @@ export class History {
     if (before.topicId === undefined || now.topicId === undefined) return true;
     const effect = 'The new records follow the old ones here, and old ones that were not yet copied are missing.';
     this.#context.warn('created-again', `${this.#place} has created ${listOf(this.#createdAgain.add(topic))} again. ${effect}`);
-this.#context.reportLoss({
-kind: 'lost',
-unit: 'gap',
-id: `created-again ${before.topicId}`,
-place: topic,
-cause: `The other cluster has created a topic again. ${effect}`,
-remedy: 'Let the connector catch up before a topic is deleted there.',
-warning: 'created-again',
-});
+    this.#context.reportLoss({
+      kind: 'lost',
+      unit: 'gap',
+      id: `created-again ${before.topicId}`,
+      place: topic,
+      cause: `The other cluster has created a topic again. ${effect}`,
+      remedy: 'Let the connector catch up before a topic is deleted there.',
+      warning: 'created-again',
+    });
     return false;
   }
 
@@ -60,15 +60,15 @@ warning: 'created-again',
     this.#gone += to - from;
     const where = listOf(this.#trimmed.add(`${topic}-${partition}`));
     this.#context.warn('records-gone', `${this.#place} deleted up to ${this.#gone} records of ${where} before they were copied.`);
-this.#context.reportLoss({
-kind: 'lost',
-count: to - from,
-id: `trimmed ${topic} ${topicId} ${partition} ${from}`,
-place: `the offsets ${from} to ${to - 1} of ${topic}-${partition}`,
-cause: 'The other cluster deleted records before they were copied.',
-remedy: "Raise the topic's retention there, or raise tasks.max.",
-warning: 'records-gone',
-});
+    this.#context.reportLoss({
+      kind: 'lost',
+      count: to - from,
+      id: `trimmed ${topic} ${topicId} ${partition} ${from}`,
+      place: `the offsets ${from} to ${to - 1} of ${topic}-${partition}`,
+      cause: 'The other cluster deleted records before they were copied.',
+      remedy: "Raise the topic's retention there, or raise tasks.max.",
+      warning: 'records-gone',
+    });
   }
 
   /** Call it when the copies have their leaders from the metadata. */

@@ -28,16 +28,16 @@ export async function resumeSession(context: SourceContext<SourceConfig>, connec
     const what = `${place} had no session for ${clientId} at ${lost}, so the messages since the connection before are lost.`;
     warn('session', `${what} Check its persistence, and that no other client has this id. Reset the offsets to clear this warning.`);
   }
-if (isLost)
-context.reportLoss({
-kind: 'lost',
-unit: 'gap',
-id: `session ${lost}`,
-place: `the session of ${clientId}`,
-cause: 'The MQTT broker had lost the session, and with it the messages since the connection before.',
-remedy: 'Check its persistence, and that no other client has this id.',
-warning: 'session',
-});
+  if (isLost)
+    context.reportLoss({
+      kind: 'lost',
+      unit: 'gap',
+      id: `session ${lost}`,
+      place: `the session of ${clientId}`,
+      cause: 'The MQTT broker had lost the session, and with it the messages since the connection before.',
+      remedy: 'Check its persistence, and that no other client has this id.',
+      warning: 'session',
+    });
   const known = Array.isArray(stored?.['filters']) ? stored['filters'].map(String) : [];
   const removed = known.filter((filter) => !filters.includes(filter));
   if (removed.length > 0) await connection.answer(client.unsubscribeAsync(removed).catch(() => {}));

@@ -31,7 +31,19 @@ export async function* capture(context: SourceContext<Config>): AsyncGenerator<S
   using sql = await Connection.open(context);
   const server = await describeServer(sql);
   const [filters, events] = [filtersOf(config), new Events(context)];
-  const session: Session = { context, config, log, warn, reportLoss, sql, server, partition, filters, events, moneyScale: server.moneyScale };
+  const session: Session = {
+    context,
+    config,
+    log,
+    warn,
+    reportLoss,
+    sql,
+    server,
+    partition,
+    filters,
+    events,
+    moneyScale: server.moneyScale,
+  };
   if (config['snapshot.mode'] === 'initial_only') {
     if (stored === undefined || stored.snapshotFrom !== undefined) yield* snapshotOnly(session);
     return;

@@ -117,11 +117,11 @@ export class Events {
     else records.push(this.#record(table, null, 't', null, null, this.source(table.description, transaction, lsn)));
   }
 
-#ignoreTruncate(name: string): void {
-const warning = `truncate ${name}`;
-this.#context.warn(warning, `A TRUNCATE of ${name} gave no record. ${TRUNCATE_ADVICE}`);
-this.#context.reportLoss({ kind: 'ignored', place: name, cause: 'A TRUNCATE gave no record.', remedy: TRUNCATE_ADVICE, warning });
-}
+  #ignoreTruncate(name: string): void {
+    const warning = `truncate ${name}`;
+    this.#context.warn(warning, `A TRUNCATE of ${name} gave no record. ${TRUNCATE_ADVICE}`);
+    this.#context.reportLoss({ kind: 'ignored', place: name, cause: 'A TRUNCATE gave no record.', remedy: TRUNCATE_ADVICE, warning });
+  }
 
   message(prefix: string, content: Buffer, lsn: Int64, transaction: Transaction): SourceRecord {
     const message = { prefix, content: this.#binary.encode(content) };

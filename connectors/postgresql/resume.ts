@@ -45,30 +45,30 @@ function startOver({ config, context, log }: SlotSession, stored: Position, reas
   const advice = 'A new snapshot follows. It does not report deletes.';
   log.warn('postgresql.changes-lost', { reason, advice });
   context.warn('changes-lost', `${reason} ${advice}`);
-context.reportLoss({
-kind: 'lost',
-unit: 'gap',
-id: `lost ${stored.commit}`,
-place: `after the LSN ${formatLsn(stored.commit)}`,
-cause: `The server no longer has the changes since the stored offset. ${advice}`,
-remedy: 'Look in each copy for rows that were deleted meanwhile.',
-warning: 'changes-lost',
-});
+  context.reportLoss({
+    kind: 'lost',
+    unit: 'gap',
+    id: `lost ${stored.commit}`,
+    place: `after the LSN ${formatLsn(stored.commit)}`,
+    cause: `The server no longer has the changes since the stored offset. ${advice}`,
+    remedy: 'Look in each copy for rows that were deleted meanwhile.',
+    warning: 'changes-lost',
+  });
 }
 
 function skip({ context, log }: SlotSession, reason: string, stored: Position, next: Position): Position {
   const [from, to] = [formatLsn(stored.commit), formatLsn(next.commit)];
   log.warn('postgresql.changes-skipped', { from, to });
   context.warn('changes-skipped', `${reason} The task went on at ${to} and not at ${from}, as offset.mismatch.strategy allows.`);
-context.reportLoss({
-kind: 'lost',
-unit: 'gap',
-id: `skipped ${from}`,
-place: `the LSNs from ${from} to ${to}`,
-cause: 'The task did not go on at its stored offset, as offset.mismatch.strategy allows. Changes may be missing.',
-remedy: START_OVER,
-warning: 'changes-skipped',
-});
+  context.reportLoss({
+    kind: 'lost',
+    unit: 'gap',
+    id: `skipped ${from}`,
+    place: `the LSNs from ${from} to ${to}`,
+    cause: 'The task did not go on at its stored offset, as offset.mismatch.strategy allows. Changes may be missing.',
+    remedy: START_OVER,
+    warning: 'changes-skipped',
+  });
   return next;
 }
 

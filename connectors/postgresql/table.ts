@@ -141,16 +141,16 @@ export class Table {
     const mode = this.#options.config['event.converting.failure.handling.mode'];
     const reason = `The column ${dotted(this.description)}.${reader.column.name} has ${error.message}`;
     if (mode === 'fail' || isKey || !reader.schema.optional) throw new ConnectorError(reason);
-const place = `${dotted(this.description)}.${reader.column.name}`;
-this.#options.reportLoss({
-kind: mode === 'skip' ? 'ignored' : 'skipped',
-unit: 'value',
-place,
-cause: 'A value does not fit its schema, and became null, as event.converting.failure.handling.mode allows.',
-detail: reason,
-remedy: "Name the column's type in text.types, and take a new snapshot.",
-warning: `value ${place}`,
-});
+    const place = `${dotted(this.description)}.${reader.column.name}`;
+    this.#options.reportLoss({
+      kind: mode === 'skip' ? 'ignored' : 'skipped',
+      unit: 'value',
+      place,
+      cause: 'A value does not fit its schema, and became null, as event.converting.failure.handling.mode allows.',
+      detail: reason,
+      remedy: "Name the column's type in text.types, and take a new snapshot.",
+      warning: `value ${place}`,
+    });
     if (mode === 'skip' || this.#warned.has(reader)) return;
     this.#options.log.warn('postgresql.value-dropped', { reason });
     this.#options.warn(`value ${place}`, `A value became null. ${reason}`);

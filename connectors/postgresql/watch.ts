@@ -55,19 +55,19 @@ export class Watch {
     this.#dueMs = endMs + Math.max(pauseMs, Math.min(INTERVAL_MS, config['status.update.interval.ms']));
   }
 
-#reportUnsent(message: string): void {
-const { config, clock, warn, reportLoss } = this.#context;
-warn(message, message);
-reportLoss({
-kind: 'lost',
-unit: 'gap',
-id: `${message} ${clock.wallMs()}`,
-place: `the publication ${config['publication.name']}`,
-cause: 'A statement has changed a table without a record, so a copy may differ now.',
-remedy: 'Make the same change in each copy, or take a new snapshot.',
-warning: message,
-});
-}
+  #reportUnsent(message: string): void {
+    const { config, clock, warn, reportLoss } = this.#context;
+    warn(message, message);
+    reportLoss({
+      kind: 'lost',
+      unit: 'gap',
+      id: `${message} ${clock.wallMs()}`,
+      place: `the publication ${config['publication.name']}`,
+      cause: 'A statement has changed a table without a record, so a copy may differ now.',
+      remedy: 'Make the same change in each copy, or take a new snapshot.',
+      warning: message,
+    });
+  }
 
   #show(publication: Publication, tables: readonly ListedTable[]): void {
     const { log, warn } = this.#context;

@@ -56,7 +56,7 @@ export class QueueReader {
     }
     const acknowledge = this.#consumers.acknowledgementOf(run);
     if (returns > 0) return acknowledge();
-this.#reportUnstored();
+    this.#reportUnstored();
     await this.#consumers.connection.ask((channel) => channel.cancel(message.fields.consumerTag));
     acknowledge();
     await this.#consumers.add(this.#queue, config['rabbitmq.prefetch.count'] || PREFETCH, (later) => [this.#batchOf(later)]);
@@ -74,18 +74,18 @@ this.#reportUnstored();
     await this.#context.abortable(promise);
   }
 
-/** Call it when a new message has come, because those that were returned come first. */
-#reportUnstored(): void {
-if (this.#unstored === undefined) return;
-this.#context.reportLoss({
-kind: 'lost',
-id: `${this.#queue} ${this.#unstored['unstored']}`,
-place: `the queue ${this.#queue}`,
-cause: 'A message that the task could not store has not come again. The queue may have dropped it at its delivery limit.',
-remedy: "Look for it in the queue's dead letters, and then remove the connector's offset for that queue.",
-warning: `unstored ${this.#queue}`,
-});
-}
+  /** Call it when a new message has come, because those that were returned come first. */
+  #reportUnstored(): void {
+    if (this.#unstored === undefined) return;
+    this.#context.reportLoss({
+      kind: 'lost',
+      id: `${this.#queue} ${this.#unstored['unstored']}`,
+      place: `the queue ${this.#queue}`,
+      cause: 'A message that the task could not store has not come again. The queue may have dropped it at its delivery limit.',
+      remedy: "Look for it in the queue's dead letters, and then remove the connector's offset for that queue.",
+      warning: `unstored ${this.#queue}`,
+    });
+  }
 
   #warn(): void {
     const what = `The task could not store a message of ${this.#queue}, which has not come again. The queue may have dropped it at its delivery limit.`;

@@ -107,18 +107,18 @@ export class Subscription {
   }
 
   #noteGap(last: string | undefined, id?: string): void {
-if (last === undefined) return;
-this.#context.reportLoss({
-kind: 'lost',
-unit: 'gap',
-id,
-place: this.#channel,
-cause: 'Salesforce has not sent some changes, or no longer has them.',
-detail: `The events of ${this.#channel} have a gap: ${last}.`,
-remedy: ADVICE,
-warning: 'gaps',
-});
-this.#place.gaps = { count: (this.#place.gaps?.count ?? 0) + 1, last, atMs: this.#context.clock.wallMs() };
+    if (last === undefined) return;
+    this.#context.reportLoss({
+      kind: 'lost',
+      unit: 'gap',
+      id,
+      place: this.#channel,
+      cause: 'Salesforce has not sent some changes, or no longer has them.',
+      detail: `The events of ${this.#channel} have a gap: ${last}.`,
+      remedy: ADVICE,
+      warning: 'gaps',
+    });
+    this.#place.gaps = { count: (this.#place.gaps?.count ?? 0) + 1, last, atMs: this.#context.clock.wallMs() };
   }
 
   #batch(changes: readonly Change[]): SourceBatch {

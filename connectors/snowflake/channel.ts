@@ -125,7 +125,7 @@ export class Channel {
     const before = this.#rejected;
     this.#rejected = status.rows_errors ?? status.rows_error_count ?? before;
     this.#reason = status.last_error_message?.replace(/\.$/, '') ?? 'it gives no reason';
-this.#committed = status.last_committed_offset_token ?? '';
+    this.#committed = status.last_committed_offset_token ?? '';
     return this.#rejected - before;
   }
 
@@ -133,17 +133,17 @@ this.#committed = status.last_committed_offset_token ?? '';
     const { reportLoss, warn } = this.#context;
     const rows = `${this.#rejected} rows of ${this.table} from ${this.origin.topic}-${this.origin.partition}`;
     const advice = "Take them from the table's error table. Moving the offsets back does not send them again.";
-const warning = `rejected ${this.table} ${this.name}`;
+    const warning = `rejected ${this.table} ${this.name}`;
     warn(warning, `${this.#account.place} has left out ${rows} so far: ${this.#reason}. ${advice}`);
-reportLoss({
-kind: 'skipped',
-count: uncounted,
-id: `${warning} ${this.#rejected} ${this.#committed}`,
-place: { ...this.origin, offset: this.#last },
-cause: 'Snowflake took rows and then left them out. It does not say which, so the place is only near them.',
-remedy: advice,
-warning,
-});
+    reportLoss({
+      kind: 'skipped',
+      count: uncounted,
+      id: `${warning} ${this.#rejected} ${this.#committed}`,
+      place: { ...this.origin, offset: this.#last },
+      cause: 'Snowflake took rows and then left them out. It does not say which, so the place is only near them.',
+      remedy: advice,
+      warning,
+    });
   }
 
   #reopened(why: string): OutageError {

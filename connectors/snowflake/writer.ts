@@ -1,5 +1,14 @@
 /** One task. A record is held until Snowflake has committed it, which takes seconds, so more rows are sent meanwhile. */
-import { concurrently, convertEach, type Held, OutageError, type SinkContext, type SinkPartition, type SinkRecord, IGNORED_TOMBSTONE } from 'flotilla/connect';
+import {
+  concurrently,
+  convertEach,
+  type Held,
+  IGNORED_TOMBSTONE,
+  OutageError,
+  type SinkContext,
+  type SinkPartition,
+  type SinkRecord,
+} from 'flotilla/connect';
 import type { Account } from './account.ts';
 import { Channel } from './channel.ts';
 import { MAX_REQUEST_BYTES, rowOf } from './rows.ts';

@@ -7,7 +7,12 @@ const AT_ONCE = 8;
 const SKIPPED: ReadonlySet<string> = new Set(['GROUP_ID_NOT_FOUND', 'UNKNOWN_TOPIC_OR_PARTITION', 'GROUP_AUTHORIZATION_FAILED']);
 
 /** Keeps the order of the queues. */
-export async function describeQueues(admin: Admin, queues: readonly QueueName[], call: CallOptions, atOnce = AT_ONCE): Promise<QueueDescription[]> {
+export async function describeQueues(
+  admin: Admin,
+  queues: readonly QueueName[],
+  call: CallOptions,
+  atOnce = AT_ONCE,
+): Promise<QueueDescription[]> {
   const described = new Map<QueueName, QueueDescription>();
   await concurrently(queues, atOnce, async (queue) => {
     try {

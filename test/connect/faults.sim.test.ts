@@ -33,7 +33,14 @@ const sourceOf = (tasks: number) => ({
   'transforms.picky.type': 'picky',
   ...PLAIN,
 });
-const sinkOf = (tasks: number) => ({ 'connector.class': 'mock-sink', topics: 'rows', 'tasks.max': tasks, 'delay.ms': 30, 'errors.tolerance': 'all', ...PLAIN });
+const sinkOf = (tasks: number) => ({
+  'connector.class': 'mock-sink',
+  topics: 'rows',
+  'tasks.max': tasks,
+  'delay.ms': 30,
+  'errors.tolerance': 'all',
+  ...PLAIN,
+});
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 function faultsOf(connect: TestConnect, system: MockSystem, random: SeededRandom): ((worker: number, ms: number) => Promise<unknown>)[] {

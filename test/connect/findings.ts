@@ -19,6 +19,8 @@ export async function connectorsOf(cluster: TestCluster): Promise<Component[]> {
 export async function untilLosses(cluster: TestCluster, ...summaries: readonly (string | RegExp)[]): Promise<void> {
   await cluster.until(async () => {
     const losses = (await connectorsOf(cluster)).flatMap(({ findings }) => findings).filter(({ series }) => series !== undefined);
-    expect(losses.map(({ summary }) => summary)).toEqual(summaries.map((each) => (each instanceof RegExp ? expect.stringMatching(each) : each)));
+    expect(losses.map(({ summary }) => summary)).toEqual(
+      summaries.map((each) => (each instanceof RegExp ? expect.stringMatching(each) : each)),
+    );
   });
 }

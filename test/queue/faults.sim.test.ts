@@ -112,7 +112,9 @@ async function checkLosses(client: Client, letters: readonly DeadLetter[]): Prom
     const { offset } = await producer.send(jobs, { partition, key: 'late', value: { id: JOBS, dueMs: 0 } });
     await client.admin.deleteRecords([{ topic: 'jobs', partition, before: offset + 1 }]);
     const own = letters.filter((letter) => letter.partition === partition);
-    const lasts = own.map((last) => expect.objectContaining({ count: own.length, offset: last.offset, cause: last.cause, at: last.diedAt }));
+    const lasts = own.map((last) =>
+      expect.objectContaining({ count: own.length, offset: last.offset, cause: last.cause, at: last.diedAt }),
+    );
     const died = own.length === 0 ? undefined : expect.toBeOneOf(lasts);
     expected.push({ dead: 0, losses: { died, expired: undefined, deleted: { count: 1, offset } } });
   }

@@ -3,8 +3,8 @@ import type { Client } from 'flotilla/client';
 import { simulate, TestCluster, type TestClusterOptions } from 'flotilla/testing';
 import { expect, test } from 'vitest';
 import { QueueCollector } from '../../src/admin/flows/queues.ts';
-import { aclsOf } from '../../src/cli/access/acl-words.ts';
 import { silentLogger } from '../../src/base/environment.ts';
+import { aclsOf } from '../../src/cli/access/acl-words.ts';
 import { nodeEnvironment } from '../../src/platform/environment.ts';
 
 const name = { topic: 'jobs', group: 'workers' };
@@ -59,23 +59,26 @@ scenario('losses outlast their records and a restart of all brokers', async ({ c
   expect(await findings()).toMatchObject([{ count: 1, series: expect.not.stringMatching(before[2]!.series!) }]);
 });
 
-scenario('dead jobs leave the list when they are retried, and their count goes on', async ({ admin, send, worker, findings, component }) => {
-  const topic = { name: 'dlq.jobs', configs: { 'errors.deadletterqueue.group.enable': 'true' } };
-  await admin.createTopic(topic);
-  await admin.queues.configure(name.group, { set: { 'errors.deadletterqueue.topic.name': topic.name } });
-  await admin.deleteTopic(topic.name);
-  await send(1);
-  const queue = worker();
-  await (await queue.receive())[0]!.reject();
-  const failed = { kind: 'queue-dead-letters-failed', count: 1, place: at(0), cause: expect.stringContaining('Create it first') };
-  expect(await component()).toMatchObject({ reads: ['jobs'], writes: [topic.name], findings: [failed, { kind: 'queue-dead' }] });
-  await admin.createTopic(topic);
-  await delay(3_000);
-  await admin.queues.retryDeadLetters(name, 'all');
-  expect(await findings()).toEqual([]);
-  await (await queue.receive())[0]!.reject();
-  expect(await findings()).toMatchObject([{ count: 2, summary: 'has 1 dead job, of 2 so far' }]);
-});
+scenario(
+  'dead jobs leave the list when they are retried, and their count goes on',
+  async ({ admin, send, worker, findings, component }) => {
+    const topic = { name: 'dlq.jobs', configs: { 'errors.deadletterqueue.group.enable': 'true' } };
+    await admin.createTopic(topic);
+    await admin.queues.configure(name.group, { set: { 'errors.deadletterqueue.topic.name': topic.name } });
+    await admin.deleteTopic(topic.name);
+    await send(1);
+    const queue = worker();
+    await (await queue.receive())[0]!.reject();
+    const failed = { kind: 'queue-dead-letters-failed', count: 1, place: at(0), cause: expect.stringContaining('Create it first') };
+    expect(await component()).toMatchObject({ reads: ['jobs'], writes: [topic.name], findings: [failed, { kind: 'queue-dead' }] });
+    await admin.createTopic(topic);
+    await delay(3_000);
+    await admin.queues.retryDeadLetters(name, 'all');
+    expect(await findings()).toEqual([]);
+    await (await queue.receive())[0]!.reject();
+    expect(await findings()).toMatchObject([{ count: 2, summary: 'has 1 dead job, of 2 so far' }]);
+  },
+);
 
 scenario('waiting jobs are a finding only if they could be done and are not', async ({ admin, send, worker, findings }) => {
   await admin.queues.configure(name.group, { set: { 'share.ordering': 'key' } });

@@ -44,7 +44,12 @@ function start(connector: string, act: string, pin = 'hunter2') {
   const job = { connector, config, owner: { principal: 'User:ANONYMOUS', host: '127.0.0.1' }, task: undefined };
   // A job cannot stop while it waits for this answer.
   const plan = () => new Promise<void>((resolve) => ++seen.plans && act !== 'hang' && resolve());
-  const supervisor = { report: (report: Report) => seen.reports.push(report), isCurrent: async () => true, countLosses: async () => {}, plan };
+  const supervisor = {
+    report: (report: Report) => seen.reports.push(report),
+    isCurrent: async () => true,
+    countLosses: async () => {},
+    plan,
+  };
   const ended = host.run(job, supervisor, stop.signal).then(
     () => 'stopped',
     (error: Error) => error.message,

@@ -58,16 +58,16 @@ export class Tables {
   #warnOfDropped(name: string): void {
     const advice = 'To fill it, stop the connector and delete its offsets.';
     this.#context.warn(`dropped ${name}`, `The table ${name} was dropped or renamed. The new one lacks the earlier rows. ${advice}`);
-this.#context.reportLoss({
-kind: 'lost',
-unit: 'gap',
-place: `the table ${name}`,
-cause: 'A table was dropped or renamed. The new one lacks the earlier rows.',
-remedy: advice,
-warning: `dropped ${name}`,
-});
-// A retry finds it missing again.
-this.#seen.delete(name);
+    this.#context.reportLoss({
+      kind: 'lost',
+      unit: 'gap',
+      place: `the table ${name}`,
+      cause: 'A table was dropped or renamed. The new one lacks the earlier rows.',
+      remedy: advice,
+      warning: `dropped ${name}`,
+    });
+    // A retry finds it missing again.
+    this.#seen.delete(name);
   }
 
   async #define(table: TableName, rows: readonly Row[]): Promise<void> {

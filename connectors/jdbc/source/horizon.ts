@@ -94,16 +94,16 @@ export class Horizon {
     transaction.reported = state;
     if (state === 'passed') log.warn('jdbc.transaction-passed', { ...fields, advice: 'The rows that it commits may be missed.' });
     else log.warn('jdbc.transaction-awaited', { ...fields, advice: 'It holds back new rows. End it, or set late.commit.wait.ms.' });
-if (state !== 'passed') return;
-warn('transaction-passed', PASSED);
-this.#context.reportLoss({
-kind: 'lost',
-unit: 'gap',
-id: `passed ${fields.process} ${transaction.start}`,
-place: `the transaction of the process ${fields.process}`,
-cause: PASSED,
-remedy: "Raise late.commit.wait.ms. To read the rows, stop the connector and move its offsets back.",
-warning: 'transaction-passed',
-});
+    if (state !== 'passed') return;
+    warn('transaction-passed', PASSED);
+    this.#context.reportLoss({
+      kind: 'lost',
+      unit: 'gap',
+      id: `passed ${fields.process} ${transaction.start}`,
+      place: `the transaction of the process ${fields.process}`,
+      cause: PASSED,
+      remedy: 'Raise late.commit.wait.ms. To read the rows, stop the connector and move its offsets back.',
+      warning: 'transaction-passed',
+    });
   }
 }

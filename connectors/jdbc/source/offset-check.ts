@@ -85,6 +85,14 @@ export class OffsetCheck {
     this.#context.warn(`history ${title}`, message);
     if (verdict !== 'other' || !isTable) return;
     const cause = 'A table has other rows up to its offset than those that were read. Those rows are not read.';
-    this.#context.reportLoss({ kind: 'lost', unit: 'gap', id: `${title} ${seen}`, place: title, cause, remedy: RESET, warning: `history ${title}` });
+    this.#context.reportLoss({
+      kind: 'lost',
+      unit: 'gap',
+      id: `${title} ${seen}`,
+      place: title,
+      cause,
+      remedy: RESET,
+      warning: `history ${title}`,
+    });
   }
 }

@@ -36,12 +36,12 @@ export function removalWarning(removed: string | undefined): string | undefined 
 }
 
 export function removalLoss(place: string): Loss {
-return ({
-kind: 'lost',
-unit: 'gap',
-place,
-cause: 'A collection was dropped, renamed or replaced. Its documents got no events for that, so a copy differs now.',
-remedy: `To copy again, ${COPY_AGAIN}.`,
-warning: 'removed',
-});
+  return {
+    kind: 'lost',
+    unit: 'gap',
+    place,
+    cause: 'A collection was dropped, renamed or replaced. Its documents got no events for that, so a copy differs now.',
+    remedy: `To copy again, ${COPY_AGAIN}.`,
+    warning: 'removed',
+  };
 }

@@ -28,15 +28,15 @@ export function recordMaker(library: Library, { config, reportLoss }: Context<So
     ];
     if (!config['publish.full.document.only']) return record(event);
     if (fullDocument instanceof Map) return record(fullDocument);
-if (operationType === 'delete' && config['publish.full.document.only.tombstone.on.delete']) return record(null);
-// An event about a whole collection has no document to leave out.
-if (documentKey === undefined) return [];
-reportLoss({
-kind: 'ignored',
-place: `the event for ${topic} with the key ${key}`,
-cause: 'An event, such as a delete, has no document, and publish.full.document.only is true.',
-remedy: 'To keep deletes, set publish.full.document.only.tombstone.on.delete=true.',
-});
-return [];
+    if (operationType === 'delete' && config['publish.full.document.only.tombstone.on.delete']) return record(null);
+    // An event about a whole collection has no document to leave out.
+    if (documentKey === undefined) return [];
+    reportLoss({
+      kind: 'ignored',
+      place: `the event for ${topic} with the key ${key}`,
+      cause: 'An event, such as a delete, has no document, and publish.full.document.only is true.',
+      remedy: 'To keep deletes, set publish.full.document.only.tombstone.on.delete=true.',
+    });
+    return [];
   };
 }

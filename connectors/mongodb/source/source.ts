@@ -68,7 +68,7 @@ export const mongodbSource = defineSource({
         if (last !== undefined) context.warn('absent', undefined);
         removed = batch.removed ?? removed;
         context.warn('removed', removalWarning(removed));
-if (batch.removed !== undefined) context.reportLoss(removalLoss(batch.removed));
+        if (batch.removed !== undefined) context.reportLoss(removalLoss(batch.removed));
         yield { records: events.flatMap(recordsOf), partition, offset: { ...offset, ...history.marks, ...(removed && { removed }) } };
       }
     } catch (error) {

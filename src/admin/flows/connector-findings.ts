@@ -145,7 +145,14 @@ export function lossFindings(all: readonly Counted[]): ComponentFinding[] {
     const byUnit = Map.groupBy(tallies, ({ unit }) => unit);
     const amounts = Array.from(byUnit, ([unit, own]) => `${unit === 'gap' ? 'records in ' : ''}${many(countOf(own), unit)}`);
     const severity = of === 'ignored' ? 'notice' : 'degraded';
-    return { ...newest.last, kind, severity, count: countOf(tallies), summary: summary(amounts.join(' and ')), series: String(newest.created) };
+    return {
+      ...newest.last,
+      kind,
+      severity,
+      count: countOf(tallies),
+      summary: summary(amounts.join(' and ')),
+      series: String(newest.created),
+    };
   });
 }
 

@@ -135,7 +135,13 @@ async function hasWorker({ admin }: Client, signal: AbortSignal): Promise<boolea
   }
 }
 
-function componentOf(name: string, connector: Connector, entries: readonly Entry[], isServed: boolean, owner: OwnerState | undefined): Component {
+function componentOf(
+  name: string,
+  connector: Connector,
+  entries: readonly Entry[],
+  isServed: boolean,
+  owner: OwnerState | undefined,
+): Component {
   const { type, state, group, created, topics } = connector;
   const tallies = entries.flatMap((each) =>
     each.sort === 'losses' && each.value.created === created ? { ...each.value, kind: each.rest[0], unit: each.rest[1] } : [],
@@ -146,7 +152,8 @@ function componentOf(name: string, connector: Connector, entries: readonly Entry
   const hasFailed = jobs.some((job) => job.state === 'FAILED');
   const running = jobs.filter((job) => job.id !== undefined && job.state === 'RUNNING');
   // A task that does not read knows only its last lag.
-  const knowsLag = running.length === connector.tasks?.length && running.every((job) => job.lag !== undefined && !job.waiting && !job.stalled);
+  const knowsLag =
+    running.length === connector.tasks?.length && running.every((job) => job.lag !== undefined && !job.waiting && !job.stalled);
   return {
     type: 'connector',
     name,
@@ -169,7 +176,9 @@ function componentOf(name: string, connector: Connector, entries: readonly Entry
 /** It takes out the warnings that another finding tells of. */
 function jobsOf(target: Target, entries: readonly Entry[], tallies: readonly Tally[]): Job[] {
   const told = new Set([MISSING_TOPICS, ...tallies.flatMap(({ warnings }) => warnings)]);
-  const statuses = new Map(entries.flatMap((each) => (each.sort === 'connector' || each.sort === 'task' ? [[each.rest[0], each.value] as const] : [])));
+  const statuses = new Map(
+    entries.flatMap((each) => (each.sort === 'connector' || each.sort === 'task' ? [[each.rest[0], each.value] as const] : [])),
+  );
   return [undefined, ...(target.tasks ?? []).keys()].map((id) => {
     const status = statuses.get(id);
     const state = stateWithout(runOf(target, id), status?.run);

@@ -60,8 +60,14 @@ export class QueueCollector implements Collector {
 function componentOf(group: string, queues: readonly QueueDescription[], nowMs: number): Component {
   const parts = queues.flatMap(partsOf);
   const findings = [
-    noWorker(queues.filter(({ workers }) => workers.length === 0), nowMs),
-    stalled(queues.filter(({ workers }) => workers.length > 0), nowMs),
+    noWorker(
+      queues.filter(({ workers }) => workers.length === 0),
+      nowMs,
+    ),
+    stalled(
+      queues.filter(({ workers }) => workers.length > 0),
+      nowMs,
+    ),
     uncopied(parts),
     dead(group, parts, 'died'),
     dead(group, parts, 'expired'),
@@ -120,7 +126,9 @@ function stalled(queues: readonly QueueDescription[], nowMs: number): ComponentF
   if (first === undefined) return undefined;
   const count = sum(parts, ({ waiting }) => waiting);
   const workers =
-    inWork > 0 ? `Its workers hold ${many(inWork, 'job')}, and have ended none for over a minute.` : 'Its workers are connected, but take no job.';
+    inWork > 0
+      ? `Its workers hold ${many(inWork, 'job')}, and have ended none for over a minute.`
+      : 'Its workers are connected, but take no job.';
   return {
     kind: 'queue-stalled',
     severity: inWork > 0 ? 'notice' : 'degraded',
@@ -144,7 +152,8 @@ function uncopied(all: readonly Part[]): ComponentFinding | undefined {
     summary: `cannot copy ${many(count, 'dead letter')}`,
     cause: first.problem ?? '',
     place: placeOf(first, first.uncopied?.offset),
-    remedy: "Mend the cause, or change the group's errors.deadletterqueue.topic.name. Until then, each of them takes up one of the queue's locks.",
+    remedy:
+      "Mend the cause, or change the group's errors.deadletterqueue.topic.name. Until then, each of them takes up one of the queue's locks.",
   };
 }
 

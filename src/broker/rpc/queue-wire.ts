@@ -42,7 +42,12 @@ export function resultToWire(
 export function resultFromWire({ partition, error, description, count, dead, chunks }: QueuePartitionResult): CommandResult {
   return {
     ...{ partition, count, chunks, error: error && fromWireError(error) },
-    description: description && { ...description, waitingSinceMs: description.waitingSinceMs, nextDueMs: description.nextDueMs, health: description.health as QueueHealth | undefined },
+    description: description && {
+      ...description,
+      waitingSinceMs: description.waitingSinceMs,
+      nextDueMs: description.nextDueMs,
+      health: description.health as QueueHealth | undefined,
+    },
     dead: dead.map(({ offset, deliveries, cause, diedAtMs }) => ({ offset, deliveries, cause: cause as Cause, diedAtMs })),
   };
 }

@@ -345,5 +345,12 @@ function healthOf({ idleMs, blocked, isHeld, deadLetterTopic, uncopied, firstUnc
 function lossOf(tally: QueueTally | undefined): QueueLoss | undefined {
   if (tally === undefined || tally.count === 0) return undefined;
   const { count, cleared, offset: last, atMs, cause, message } = tally;
-  return { count, cleared, offset: atMs === 0 ? undefined : last, at: atMs || undefined, cause: causes[cause - 1], message: message || undefined };
+  return {
+    count,
+    cleared,
+    offset: atMs === 0 ? undefined : last,
+    at: atMs || undefined,
+    cause: causes[cause - 1],
+    message: message || undefined,
+  };
 }

@@ -40,7 +40,13 @@ export interface FetchOptions {
    * If this function throws, the reader fails.
    */
   readonly onGap?:
-    | ((gap: { readonly topic: string; readonly topicId: string; readonly partition: number; readonly from: number; readonly to: number }) => void)
+    | ((gap: {
+        readonly topic: string;
+        readonly topicId: string;
+        readonly partition: number;
+        readonly from: number;
+        readonly to: number;
+      }) => void)
     | undefined;
   /** Verify each batch's CRC32C. Default: true. */
   readonly checkCrcs?: boolean | undefined;

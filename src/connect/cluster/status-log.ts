@@ -124,7 +124,11 @@ export class StatusLog extends CompactedLog<Status> {
   }
 
   /** Removes a connector's entries of these kinds. */
-  async forget(connector: string, kinds: readonly ('connector' | 'task' | 'topic' | 'warnings' | 'losses')[], signal: AbortSignal): Promise<void> {
+  async forget(
+    connector: string,
+    kinds: readonly ('connector' | 'task' | 'topic' | 'warnings' | 'losses')[],
+    signal: AbortSignal,
+  ): Promise<void> {
     await this.sync(signal);
     const keys = kinds.flatMap((kind) => this.#keysOf(kind, connector));
     await Promise.all(keys.map((key) => this.#producer.send(STATUS_TOPIC, { key, value: null }, { signal })));

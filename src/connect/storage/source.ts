@@ -161,16 +161,16 @@ async function* read(
     const reason = `${store.place} has the file ${path}, which cannot be read after ${records} records. ${messageOf(error)}`;
     if (config['behavior.on.error'] === 'fail') throw new ConnectorError(`${reason} To skip such files, set behavior.on.error=log.`);
     log.warn('storage.file-skipped', { file: path, reason });
-if (!before?.skipped)
-context.reportLoss({
-kind: 'skipped',
-unit: 'file',
-place: `${path}, after record ${records}`,
-cause: isArchived ? 'A file is archived.' : 'A file is damaged, so the rest of it was not read.',
-detail: reason,
-remedy: 'Replace or restore the file.',
-warning: 'skipped',
-});
+    if (!before?.skipped)
+      context.reportLoss({
+        kind: 'skipped',
+        unit: 'file',
+        place: `${path}, after record ${records}`,
+        cause: isArchived ? 'A file is archived.' : 'A file is damaged, so the rest of it was not read.',
+        detail: reason,
+        remedy: 'Replace or restore the file.',
+        warning: 'skipped',
+      });
     // Restoring a file does not change its version.
     const offset = { version, records: Math.max(records, stored), done: !isArchived, skipped: true };
     yield { records: [], partition: { file: path }, offset };

@@ -15,7 +15,8 @@ const MAX_HEADER = 4_000;
 const MAX_MESSAGE_BYTES = String(32 << 20);
 const ADVICE = 'To skip such records and keep them, set errors.tolerance=all and errors.deadletterqueue.topic.name.';
 const REMEDIES = {
-  skipped: 'Correct the data or the configuration, and send the records again. To keep such records, set errors.deadletterqueue.topic.name.',
+  skipped:
+    'Correct the data or the configuration, and send the records again. To keep such records, set errors.deadletterqueue.topic.name.',
   dead: 'Read them in the topic of errors.deadletterqueue.topic.name. Correct the data or the configuration, and send them again.',
 };
 

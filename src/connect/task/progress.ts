@@ -96,7 +96,19 @@ export class Progress {
     const lag = this.lag?.();
     const stalled = this.stall.check(waiting !== undefined, Boolean(lag));
     const warnings = this.#shownWarnings();
-    this.#supervisor.report({ records, skipped, deadLetters, lag, lagMs, waiting, stalled, missingTopics, badRecord, ...warnings, topics: [...this.topics] });
+    this.#supervisor.report({
+      records,
+      skipped,
+      deadLetters,
+      lag,
+      lagMs,
+      waiting,
+      stalled,
+      missingTopics,
+      badRecord,
+      ...warnings,
+      topics: [...this.topics],
+    });
     this.topics.clear();
   }
 }

@@ -46,7 +46,11 @@ export async function runJob(platform: JobPlatform, job: Job, supervisor: Superv
   const { first, hasPlaceholders, redact, reread } = await readJobConfig(job.config, platform);
   const log = redacting(platform.log.child({ connector: job.connector, task: job.task?.number }), redact);
   const pluginVersion = first.plugin.version ?? RELEASE;
-  const progress = new Progress(environment, { report: (report) => supervisor.report({ ...report, pluginVersion }), countLosses: (updates) => supervisor.countLosses(updates) }, job.warningsById);
+  const progress = new Progress(
+    environment,
+    { report: (report) => supervisor.report({ ...report, pluginVersion }), countLosses: (updates) => supervisor.countLosses(updates) },
+    job.warningsById,
+  );
   const rights = new Rights(platform, job.owner);
   const lasting = { client, environment, log, system, sessionTimeoutMs, job, reread, redact, rights, supervisor, progress, stopping };
   // A wait in vain is followed by one more try, because the other system may have got the secret later than the worker.

@@ -90,7 +90,8 @@ async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer
     while (!backlog.isDone) {
       const timer = writer.held.count > 0 ? environment.after(HELD_MS, () => backlog.interrupt()) : undefined;
       const batches = await backlog.take().finally(() => timer?.cancel());
-      if (batches.length > 0 || !backlog.isDone) await progress.stall.during('A converter, a transform or a call to the cluster does not return.', writer.write(batches));
+      if (batches.length > 0 || !backlog.isDone)
+        await progress.stall.during('A converter, a transform or a call to the cluster does not return.', writer.write(batches));
     }
     if (!stopping.aborted) await reading;
   } finally {

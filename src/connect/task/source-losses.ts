@@ -4,7 +4,7 @@
  */
 import type { RecordToSend } from '../../client/index.ts';
 import type { Loss } from '../api/loss.ts';
-import { type LossTotal, type TaskLosses, lossesRecord } from '../cluster/source-offsets.ts';
+import { type LossTotal, lossesRecord, type TaskLosses } from '../cluster/source-offsets.ts';
 import type { Attempt } from './attempt.ts';
 import { amountOf, described } from './losses.ts';
 

@@ -77,7 +77,11 @@ export async function runSource(attempt: Attempt): Promise<void> {
   } finally {
     attempt.end();
     for (const release of releases) release();
-    await Promise.all([cleanUp(attempt, () => batches?.return?.()), cleanUp(attempt, () => attempt.progress.losses.flush()), producer.close({ deadlineMs: 1_000 }).catch(() => {})]);
+    await Promise.all([
+      cleanUp(attempt, () => batches?.return?.()),
+      cleanUp(attempt, () => attempt.progress.losses.flush()),
+      producer.close({ deadlineMs: 1_000 }).catch(() => {}),
+    ]);
   }
 }
 
@@ -107,7 +111,12 @@ async function takeOver(attempt: Attempt, producer: Producer, destinations: Dest
   return { context, losses };
 }
 
-async function read(attempt: Attempt, batches: AsyncIterator<SourceBatch>, pipeline: Pipeline, { backlog, slabs, losses }: Queue): Promise<void> {
+async function read(
+  attempt: Attempt,
+  batches: AsyncIterator<SourceBatch>,
+  pipeline: Pipeline,
+  { backlog, slabs, losses }: Queue,
+): Promise<void> {
   for (let next = await batches.next(); !next.done; next = await batches.next()) {
     const batch = next.value;
     if (!Array.isArray(batch?.records)) throw new ConnectorError('The source yielded something other than `{ records: [...], offset }`.');
@@ -121,12 +130,7 @@ async function read(attempt: Attempt, batches: AsyncIterator<SourceBatch>, pipel
   }
 }
 
-async function convert(
-  attempt: Attempt,
-  pipeline: Pipeline,
-  given: readonly SourceRecord[],
-  { records: into, offset, left }: Converted,
-) {
+async function convert(attempt: Attempt, pipeline: Pipeline, given: readonly SourceRecord[], { records: into, offset, left }: Converted) {
   for (const each of given) {
     const record = complete(each);
     let outgoing: Outgoing | null | Promise<Outgoing | null>;
@@ -149,7 +153,7 @@ function skip(attempt: Attempt, failure: Failure, topic: string, offset: Convert
   const place = `a record for the topic ${topic}${offset ? `, in the batch that ends at ${offset.value}` : ''}`;
   const advice = 'Correct the configuration or the data, or set errors.tolerance=all to skip such records.';
   tolerate(attempt, failure, place, hint === undefined ? advice : `${hint} ${advice}`, { place: 'a record', advice });
-  const remedy = "Correct the configuration or the data. To read the records again, stop the connector and move its offsets back.";
+  const remedy = 'Correct the configuration or the data. To read the records again, stop the connector and move its offsets back.';
   return { kind: 'skipped', place, remedy, ...causeOf(failure) };
 }
 
@@ -169,7 +173,8 @@ async function store(attempt: Attempt, producer: Producer, destinations: Destina
     for (const [topic, limit] of limits) if (limit > 0) progress.topics.add(topic);
     for (const { onStored, onPlaced, sent } of batches) {
       if (sent !== undefined) onPlaced?.(await sent.first, sent.count);
-      if (onStored !== undefined) await progress.stall.during('The other system does not answer an acknowledgement.', abortable(Promise.resolve(onStored()), signal));
+      if (onStored !== undefined)
+        await progress.stall.during('The other system does not answer an acknowledgement.', abortable(Promise.resolve(onStored()), signal));
     }
   }
 }

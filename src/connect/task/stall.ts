@@ -53,7 +53,11 @@ export class StallWatch {
     const found = [
       { cause: 'An outage has lasted for over a minute.', sinceMs: this.#outageSinceMs ?? nowMs, limitMs: OUTAGE_MS },
       ...Array.from(this.#steps, (step) => ({ ...step, limitMs: stepMs })).reverse(),
-      { cause: 'The task is behind, but gets no records. A transaction may be open.', sinceMs: this.#behindSinceMs ?? nowMs, limitMs: LAG_MS },
+      {
+        cause: 'The task is behind, but gets no records. A transaction may be open.',
+        sinceMs: this.#behindSinceMs ?? nowMs,
+        limitMs: LAG_MS,
+      },
     ].find(({ sinceMs, limitMs }) => nowMs - sinceMs >= limitMs);
     if (found?.cause !== this.#stall?.cause)
       this.#stall = found && { cause: found.cause, sinceMs: Math.round(this.#clock.wallMs() - (nowMs - found.sinceMs)) };

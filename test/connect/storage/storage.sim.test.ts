@@ -294,7 +294,7 @@ describe('the source', () => {
     await warns(/was skipped/);
     store.put('topics/a.json', '{"id":1}');
     await warns(/^$/);
-await losses('skipped 1 file');
+    await losses('skipped 1 file');
     await arrived('rows', ['{"id":1}']);
   });
 });

@@ -207,7 +207,7 @@ describe('results', () => {
       const { run, done, sent, losses } = await start({ item: (item) => below(99, item) });
       await run([{ key: 'a', value: '{}', headers: { v: '7' } }], config);
       await done({ records: 1 });
-await losses(...(expected.length === 1 ? ['ignored 1 record'] : []));
+      await losses(...(expected.length === 1 ? ['ignored 1 record'] : []));
       expect(sent()).toEqual(expected);
     },
   );

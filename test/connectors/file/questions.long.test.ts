@@ -71,7 +71,7 @@ describe('the file source', () => {
     const { file, warns, losses } = await start();
     change(file);
     await warns(text);
-await losses(...(text.includes('cut') ? ['lost records in 1 gap'] : []));
+    await losses(...(text.includes('cut') ? ['lost records in 1 gap'] : []));
   });
 
   it.each(['.log.1', '-2030-01-31.log'])('reads app%s, which was rotated after its own file was deleted', async (ending) => {
@@ -81,7 +81,7 @@ await losses(...(text.includes('cut') ? ['lost records in 1 gap'] : []));
     for (const [each, line] of Object.entries(files)) fs.writeFileSync(file.replace(/\.log$/, each), `${line}\n`);
     await arrive('first', 'between', 'last');
     await warns('app.log.2.gz may have been compressed before it was read');
-await losses('lost records in 1 gap');
+    await losses('lost records in 1 gap');
   });
 
   it('misses no line of a file that gets its name back', async () => {

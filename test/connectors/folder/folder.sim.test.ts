@@ -174,7 +174,7 @@ describe('a bad file leaves no record', () => {
     await create({ 'halt.on.error': false, 'csv.file.charset': 'windows-1252' });
     await has(['{"a":"Zoë"}']);
     await until(() => expect([namesIn('error'), namesIn('finished')]).toEqual([['1.csv'], ['2.csv']]));
-await losses('skipped 1 file');
+    await losses('skipped 1 file');
   });
 });
 

@@ -85,12 +85,14 @@ it('starts an unfinished file again if its records are counted in another way', 
 });
 
 it('stores no half record of a file that is overwritten while it is read, and warns', async () => {
-  const { drop, create, has, warns, input, losses } = await start(interrupted((): void => fs.writeFileSync(join(input, 'a.csv'), 'a\nnew\n')));
+  const { drop, create, has, warns, input, losses } = await start(
+    interrupted((): void => fs.writeFileSync(join(input, 'a.csv'), 'a\nnew\n')),
+  );
   drop('a.csv', `a\n1\n${'x'.repeat(100_000)}\n`);
   await create();
   await has('1', 'new');
   await warns(/a\.csv changed after 1 of its records/);
-await losses('lost records in 1 gap');
+  await losses('lost records in 1 gap');
 });
 
 it('goes on from offsets that have no layout and no ctimeMs', async () => {

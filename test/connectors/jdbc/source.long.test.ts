@@ -77,7 +77,7 @@ describe('a row that commits late', () => {
     await source({ ...BY_TIME, 'late.commit.wait.ms': 300 });
     await expectIds([2]);
     expect(warnings).toEqual([expect.stringContaining('jdbc.transaction-passed'), expect.stringContaining('may have been missed')]);
-await untilLosses(connect.cluster, 'lost records in 1 gap');
+    await untilLosses(connect.cluster, 'lost records in 1 gap');
   });
 
   it('does not hold back older rows, and a reader does not hold back ids', async () => {

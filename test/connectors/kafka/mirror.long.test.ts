@@ -161,7 +161,7 @@ describe.each(['Kafka', 'Flotilla'] as const)('from %s', (kind) => {
     await has(topic, [...'abcdef']);
     const warnings = [expect.stringContaining(`deleted up to 1 records of ${topic}-0`), expect.stringContaining(`created ${topic} again`)];
     await until(async () => expect((await task())?.warnings).toEqual(warnings));
-await losses('lost 1 record and records in 1 gap');
+    await losses('lost 1 record and records in 1 gap');
     await setState('STOPPED');
     const partition = { cluster: 'source', topic, partition: 0 };
     await connect.ask((all, call) => all.alterOffsets('c', [{ partition, offset: { offset: 99 } }], call));

@@ -223,7 +223,7 @@ it.each([
   await cluster.records(topic, { count: 1 });
   await database.renameCollection(from, to, { dropTarget: true });
   await until(async () => expect((await task())?.warnings).toEqual([expect.stringContaining(`${topic} was dropped, renamed`)]));
-await losses('lost records in 1 gap');
+  await losses('lost records in 1 gap');
 });
 
 it('creation and the status say if no changes can come, and creation if deletes are left out', async () => {

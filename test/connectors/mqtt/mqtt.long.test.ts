@@ -130,7 +130,7 @@ it('the source says that the broker has lost its session, also after a restart, 
   await setState('STOPPED');
   await setState('RUNNING');
   await warns('had no session');
-await losses('lost records in 1 gap');
+  await losses('lost records in 1 gap');
 });
 
 it('the source warns of the gap that Mosquitto leaves with an acl_file when the password changes', async () => {

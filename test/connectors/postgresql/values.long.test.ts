@@ -77,7 +77,7 @@ test('the status tells of a column that is left out, a value that became null, a
   await start();
   await sql(`INSERT INTO t VALUES (1, '0/1', 'NaN'); TRUNCATE t`);
   await shows(/public.t.at has the unknown type/, /became null. The column public.t.amount has NaN/, /TRUNCATE of public.t gave no record/);
-await untilLosses(connect.cluster, 'skipped 1 value', 'ignored 1 record');
+  await untilLosses(connect.cluster, 'skipped 1 value', 'ignored 1 record');
 });
 
 test('an unchanged large value is read from the table if it has no placeholder, or if the key is new', async () => {

@@ -146,7 +146,7 @@ describe('the event source', () => {
     await warns(/: 3\. .*more records of Account/);
     change(null, { recordIds: ['001*'] });
     await warns(/: 4\. .*all records of Account/);
-await losses('lost records in 4 gaps');
+    await losses('lost records in 4 gaps');
   });
 
   it('misses no new event if it stops before it has a replay id', async () => {

@@ -142,7 +142,7 @@ it('a row that Snowflake leaves out fails the task with its reason, and a restar
   await setState('RUNNING');
   await add(2);
   await has(0, 1, 2);
-await losses('skipped 1 record');
+  await losses('skipped 1 record');
 });
 
 it('validation takes keys as people paste them, and says what is missing', async () => {

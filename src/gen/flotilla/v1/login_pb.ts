@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/login.proto.
  */
 export const file_flotilla_v1_login: GenFile = /*@__PURE__*/
-  fileDesc("ChdmbG90aWxsYS92MS9sb2dpbi5wcm90bxILZmxvdGlsbGEudjEiDgoMUmVuZXdSZXF1ZXN0IjcKDVJlbmV3UmVzcG9uc2USEQoJcHJpbmNpcGFsGAEgASgJEhMKC2xpZmV0aW1lX21zGAIgASgDMkgKBkxvZ2lucxI+CgVSZW5ldxIZLmZsb3RpbGxhLnYxLlJlbmV3UmVxdWVzdBoaLmZsb3RpbGxhLnYxLlJlbmV3UmVzcG9uc2ViBnByb3RvMw");
+  fileDesc("ChdmbG90aWxsYS92MS9sb2dpbi5wcm90bxILZmxvdGlsbGEudjEiDgoMUmVuZXdSZXF1ZXN0IlYKDVJlbmV3UmVzcG9uc2USEQoJcHJpbmNpcGFsGAEgASgJEhMKC2xpZmV0aW1lX21zGAIgASgDEg4KBmdyb3VwcxgDIAMoCRINCgVzdGFtcBgEIAEoCTJICgZMb2dpbnMSPgoFUmVuZXcSGS5mbG90aWxsYS52MS5SZW5ld1JlcXVlc3QaGi5mbG90aWxsYS52MS5SZW5ld1Jlc3BvbnNlYgZwcm90bzM");
 
 /**
  * @generated from message flotilla.v1.RenewRequest
@@ -44,6 +44,20 @@ export type RenewResponse = Message<"flotilla.v1.RenewResponse"> & {
    * @generated from field: int64 lifetime_ms = 2;
    */
   lifetimeMs: bigint;
+
+  /**
+   * The groups that the caller is in, sorted: those of its token's claim, and those whose lists name it.
+   *
+   * @generated from field: repeated string groups = 3;
+   */
+  groups: string[];
+
+  /**
+   * Describes this login, for CheckAccessRequest.stamp. It is opaque, and no credential. Empty without an authorizer.
+   *
+   * @generated from field: string stamp = 4;
+   */
+  stamp: string;
 };
 
 /**

@@ -17,7 +17,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/queue.proto.
  */
 export const file_flotilla_v1_queue: GenFile = /*@__PURE__*/
-  fileDesc("ChdmbG90aWxsYS92MS9xdWV1ZS5wcm90bxILZmxvdGlsbGEudjEiWgoVUXVldWVIZWFydGJlYXRSZXF1ZXN0EhAKCGdyb3VwX2lkGAEgASgJEhEKCW1lbWJlcl9pZBgCIAEoCRINCgV0b3BpYxgDIAEoCRINCgVsZWF2ZRgEIAEoCCJaChZRdWV1ZUhlYXJ0YmVhdFJlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISHQoVaGVhcnRiZWF0X2ludGVydmFsX21zGAIgASgNIuIBCg5SZWNlaXZlUmVxdWVzdBIQCghncm91cF9pZBgBIAEoCRIQCgh0b3BpY19pZBgCIAEoDBI2ChBhY2tub3dsZWRnZW1lbnRzGAMgAygLMhwuZmxvdGlsbGEudjEuQWNrbm93bGVkZ2VtZW50Eg4KBmhvbGRlchgEIAEoCRISCgpwYXJ0aXRpb25zGAUgAygNEhMKC21heF9yZWNvcmRzGAYgASgNEhEKCW1heF9ieXRlcxgHIAEoDRIQCghmcm9tX2VuZBgIIAEoCBIWCg5tZXRhZGF0YV9pbmRleBgJIAEoAyKqAQoPQWNrbm93bGVkZ2VtZW50EhEKCXBhcnRpdGlvbhgBIAEoDRIOCgZob2xkZXIYAiABKAkSDwoHb2Zmc2V0cxgDIAMoARIuCgR0eXBlGAQgASgOMiAuZmxvdGlsbGEudjEuQWNrbm93bGVkZ2VtZW50VHlwZRIVCghkZWxheV9tcxgFIAEoDUgAiAEBEg8KB21lc3NhZ2UYBiABKAlCCwoJX2RlbGF5X21zIq4BCg9SZWNlaXZlUmVzcG9uc2USIQoFZXJyb3IYASABKAsyEi5mbG90aWxsYS52MS5FcnJvchIzCgdyZXN1bHRzGAIgAygLMiIuZmxvdGlsbGEudjEuQWNrbm93bGVkZ2VtZW50UmVzdWx0Ei4KCmRlbGl2ZXJpZXMYAyADKAsyGi5mbG90aWxsYS52MS5RdWV1ZURlbGl2ZXJ5EhMKC3Rocm90dGxlX21zGAQgASgNIksKFUFja25vd2xlZGdlbWVudFJlc3VsdBIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEg8KB3JlZnVzZWQYAiADKAEikwEKDVF1ZXVlRGVsaXZlcnkSEQoJcGFydGl0aW9uGAEgASgNEiEKBWVycm9yGAIgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISDgoGY2h1bmtzGAMgAygMEisKBnJhbmdlcxgEIAMoCzIbLmZsb3RpbGxhLnYxLkRlbGl2ZXJlZFJhbmdlEg8KB2xvY2tfbXMYBSABKA0iTwoORGVsaXZlcmVkUmFuZ2USFAoMZmlyc3Rfb2Zmc2V0GAEgASgBEhMKC2xhc3Rfb2Zmc2V0GAIgASgBEhIKCmRlbGl2ZXJpZXMYAyABKA0iiQEKE0F3YWl0UmVjb3Jkc1JlcXVlc3QSEAoIZ3JvdXBfaWQYASABKAkSEAoIdG9waWNfaWQYAiABKAwSEgoKcGFydGl0aW9ucxgDIAMoDRITCgttYXhfcmVjb3JkcxgEIAEoDRITCgttYXhfd2FpdF9tcxgFIAEoDRIQCghmcm9tX2VuZBgGIAEoCCJIChRBd2FpdFJlY29yZHNSZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEg0KBXJlYWR5GAIgASgIIhMKEUxpc3RRdWV1ZXNSZXF1ZXN0IokBChJMaXN0UXVldWVzUmVzcG9uc2USIQoFZXJyb3IYASABKAsyEi5mbG90aWxsYS52MS5FcnJvchInCgZncm91cHMYAiADKAsyFy5mbG90aWxsYS52MS5RdWV1ZUdyb3VwEicKCGNvdmVyYWdlGAMgASgLMhUuZmxvdGlsbGEudjEuQ292ZXJhZ2UiRwoKUXVldWVHcm91cBIQCghncm91cF9pZBgBIAEoCRInCgZ0b3BpY3MYAiADKAsyFy5mbG90aWxsYS52MS5RdWV1ZVRvcGljIiwKClF1ZXVlVG9waWMSDQoFdG9waWMYASABKAkSDwoHd29ya2VycxgCIAEoDSJvCgxRdWV1ZVJlcXVlc3QSEAoIZ3JvdXBfaWQYASABKAkSDQoFdG9waWMYAiABKAkSLwoKcGFydGl0aW9ucxgDIAMoCzIbLmZsb3RpbGxhLnYxLlF1ZXVlUGFydGl0aW9uEg0KBWxpbWl0GAQgASgNIjQKDlF1ZXVlUGFydGl0aW9uEhEKCXBhcnRpdGlvbhgBIAEoDRIPCgdvZmZzZXRzGAIgAygBIpQBCg1RdWV1ZVJlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISNQoKcGFydGl0aW9ucxgCIAMoCzIhLmZsb3RpbGxhLnYxLlF1ZXVlUGFydGl0aW9uUmVzdWx0EikKB3dvcmtlcnMYAyADKAsyGC5mbG90aWxsYS52MS5RdWV1ZVdvcmtlciJBCgtRdWV1ZVdvcmtlchIRCgltZW1iZXJfaWQYASABKAkSEQoJY2xpZW50X2lkGAIgASgJEgwKBGhvc3QYAyABKAkixgEKFFF1ZXVlUGFydGl0aW9uUmVzdWx0EhEKCXBhcnRpdGlvbhgBIAEoDRIhCgVlcnJvchgCIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEjIKC2Rlc2NyaXB0aW9uGAMgASgLMh0uZmxvdGlsbGEudjEuUXVldWVEZXNjcmlwdGlvbhINCgVjb3VudBgEIAEoDRIlCgRkZWFkGAUgAygLMhcuZmxvdGlsbGEudjEuRGVhZExldHRlchIOCgZjaHVua3MYBiADKAwiqQIKEFF1ZXVlRGVzY3JpcHRpb24SFAoMc3RhcnRfb2Zmc2V0GAEgASgBEhIKCmVuZF9vZmZzZXQYAiABKAESFAoMbGVhZGVyX2Vwb2NoGAMgASgFEg8KB3dhaXRpbmcYBCABKAESDwoHZGVsYXllZBgFIAEoARIPCgdpbl93b3JrGAYgASgBEgwKBGRlYWQYByABKAESDAoEbG9zdBgIIAEoARIdChB3YWl0aW5nX3NpbmNlX21zGAkgASgBSACIAQESGAoLbmV4dF9kdWVfbXMYCiABKAFIAYgBARIPCgdwcm9ibGVtGAsgASgJEhcKD3BhcnRpdGlvbl9jb3VudBgMIAEoBUITChFfd2FpdGluZ19zaW5jZV9tc0IOCgxfbmV4dF9kdWVfbXMicQoKRGVhZExldHRlchIOCgZvZmZzZXQYASABKAESEgoKZGVsaXZlcmllcxgCIAEoDRIrCgVjYXVzZRgDIAEoDjIcLmZsb3RpbGxhLnYxLkRlYWRMZXR0ZXJDYXVzZRISCgpkaWVkX2F0X21zGAQgASgBIngKFUNvbmZpZ3VyZVF1ZXVlUmVxdWVzdBIQCghncm91cF9pZBgBIAEoCRIlCgNzZXQYAiADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeRIOCgZyZW1vdmUYAyADKAkSFgoObWV0YWRhdGFfaW5kZXgYBCABKAMiggEKFkNvbmZpZ3VyZVF1ZXVlUmVzcG9uc2USIQoFZXJyb3IYASABKAsyEi5mbG90aWxsYS52MS5FcnJvchItCgdjb25maWdzGAIgAygLMhwuZmxvdGlsbGEudjEuRGVzY3JpYmVkQ29uZmlnEhYKDm1ldGFkYXRhX2luZGV4GAMgASgDIk4KGEFwcGVuZERlYWRMZXR0ZXJzUmVxdWVzdBIQCgh0b3BpY19pZBgBIAEoDBIRCglwYXJ0aXRpb24YAiABKA0SDQoFYmF0Y2gYAyABKAwiPgoZQXBwZW5kRGVhZExldHRlcnNSZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yKuABChNBY2tub3dsZWRnZW1lbnRUeXBlEiQKIEFDS05PV0xFREdFTUVOVF9UWVBFX1VOU1BFQ0lGSUVEEAASHwobQUNLTk9XTEVER0VNRU5UX1RZUEVfQUNDRVBUEAESIAocQUNLTk9XTEVER0VNRU5UX1RZUEVfUkVMRUFTRRACEh8KG0FDS05PV0xFREdFTUVOVF9UWVBFX1JFSkVDVBADEh4KGkFDS05PV0xFREdFTUVOVF9UWVBFX1JFTkVXEAQSHwobQUNLTk9XTEVER0VNRU5UX1RZUEVfUkVUVVJOEAUqtgEKD0RlYWRMZXR0ZXJDYXVzZRIhCh1ERUFEX0xFVFRFUl9DQVVTRV9VTlNQRUNJRklFRBAAEh4KGkRFQURfTEVUVEVSX0NBVVNFX1JFSkVDVEVEEAESHwobREVBRF9MRVRURVJfQ0FVU0VfRVhIQVVTVEVEEAISHQoZREVBRF9MRVRURVJfQ0FVU0VfRVhQSVJFRBADEiAKHERFQURfTEVUVEVSX0NBVVNFX1VOUkVBREFCTEUQBDLdBgoGUXVldWVzElkKDlF1ZXVlSGVhcnRiZWF0EiIuZmxvdGlsbGEudjEuUXVldWVIZWFydGJlYXRSZXF1ZXN0GiMuZmxvdGlsbGEudjEuUXVldWVIZWFydGJlYXRSZXNwb25zZRJECgdSZWNlaXZlEhsuZmxvdGlsbGEudjEuUmVjZWl2ZVJlcXVlc3QaHC5mbG90aWxsYS52MS5SZWNlaXZlUmVzcG9uc2USUwoMQXdhaXRSZWNvcmRzEiAuZmxvdGlsbGEudjEuQXdhaXRSZWNvcmRzUmVxdWVzdBohLmZsb3RpbGxhLnYxLkF3YWl0UmVjb3Jkc1Jlc3BvbnNlEk0KCkxpc3RRdWV1ZXMSHi5mbG90aWxsYS52MS5MaXN0UXVldWVzUmVxdWVzdBofLmZsb3RpbGxhLnYxLkxpc3RRdWV1ZXNSZXNwb25zZRJGCg1EZXNjcmliZVF1ZXVlEhkuZmxvdGlsbGEudjEuUXVldWVSZXF1ZXN0GhouZmxvdGlsbGEudjEuUXVldWVSZXNwb25zZRJDCgpSZXNldFF1ZXVlEhkuZmxvdGlsbGEudjEuUXVldWVSZXF1ZXN0GhouZmxvdGlsbGEudjEuUXVldWVSZXNwb25zZRJECgtEZWxldGVRdWV1ZRIZLmZsb3RpbGxhLnYxLlF1ZXVlUmVxdWVzdBoaLmZsb3RpbGxhLnYxLlF1ZXVlUmVzcG9uc2USSAoPTGlzdERlYWRMZXR0ZXJzEhkuZmxvdGlsbGEudjEuUXVldWVSZXF1ZXN0GhouZmxvdGlsbGEudjEuUXVldWVSZXNwb25zZRJJChBSZXRyeURlYWRMZXR0ZXJzEhkuZmxvdGlsbGEudjEuUXVldWVSZXF1ZXN0GhouZmxvdGlsbGEudjEuUXVldWVSZXNwb25zZRJLChJEaXNjYXJkRGVhZExldHRlcnMSGS5mbG90aWxsYS52MS5RdWV1ZVJlcXVlc3QaGi5mbG90aWxsYS52MS5RdWV1ZVJlc3BvbnNlElkKDkNvbmZpZ3VyZVF1ZXVlEiIuZmxvdGlsbGEudjEuQ29uZmlndXJlUXVldWVSZXF1ZXN0GiMuZmxvdGlsbGEudjEuQ29uZmlndXJlUXVldWVSZXNwb25zZTJwCgpRdWV1ZVBlZXJzEmIKEUFwcGVuZERlYWRMZXR0ZXJzEiUuZmxvdGlsbGEudjEuQXBwZW5kRGVhZExldHRlcnNSZXF1ZXN0GiYuZmxvdGlsbGEudjEuQXBwZW5kRGVhZExldHRlcnNSZXNwb25zZWIGcHJvdG8z", [file_flotilla_v1_admin, file_flotilla_v1_common]);
+  fileDesc("ChdmbG90aWxsYS92MS9xdWV1ZS5wcm90bxILZmxvdGlsbGEudjEiWgoVUXVldWVIZWFydGJlYXRSZXF1ZXN0EhAKCGdyb3VwX2lkGAEgASgJEhEKCW1lbWJlcl9pZBgCIAEoCRINCgV0b3BpYxgDIAEoCRINCgVsZWF2ZRgEIAEoCCJaChZRdWV1ZUhlYXJ0YmVhdFJlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISHQoVaGVhcnRiZWF0X2ludGVydmFsX21zGAIgASgNIuIBCg5SZWNlaXZlUmVxdWVzdBIQCghncm91cF9pZBgBIAEoCRIQCgh0b3BpY19pZBgCIAEoDBI2ChBhY2tub3dsZWRnZW1lbnRzGAMgAygLMhwuZmxvdGlsbGEudjEuQWNrbm93bGVkZ2VtZW50Eg4KBmhvbGRlchgEIAEoCRISCgpwYXJ0aXRpb25zGAUgAygNEhMKC21heF9yZWNvcmRzGAYgASgNEhEKCW1heF9ieXRlcxgHIAEoDRIQCghmcm9tX2VuZBgIIAEoCBIWCg5tZXRhZGF0YV9pbmRleBgJIAEoAyKqAQoPQWNrbm93bGVkZ2VtZW50EhEKCXBhcnRpdGlvbhgBIAEoDRIOCgZob2xkZXIYAiABKAkSDwoHb2Zmc2V0cxgDIAMoARIuCgR0eXBlGAQgASgOMiAuZmxvdGlsbGEudjEuQWNrbm93bGVkZ2VtZW50VHlwZRIVCghkZWxheV9tcxgFIAEoDUgAiAEBEg8KB21lc3NhZ2UYBiABKAlCCwoJX2RlbGF5X21zIq4BCg9SZWNlaXZlUmVzcG9uc2USIQoFZXJyb3IYASABKAsyEi5mbG90aWxsYS52MS5FcnJvchIzCgdyZXN1bHRzGAIgAygLMiIuZmxvdGlsbGEudjEuQWNrbm93bGVkZ2VtZW50UmVzdWx0Ei4KCmRlbGl2ZXJpZXMYAyADKAsyGi5mbG90aWxsYS52MS5RdWV1ZURlbGl2ZXJ5EhMKC3Rocm90dGxlX21zGAQgASgNIksKFUFja25vd2xlZGdlbWVudFJlc3VsdBIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEg8KB3JlZnVzZWQYAiADKAEikwEKDVF1ZXVlRGVsaXZlcnkSEQoJcGFydGl0aW9uGAEgASgNEiEKBWVycm9yGAIgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISDgoGY2h1bmtzGAMgAygMEisKBnJhbmdlcxgEIAMoCzIbLmZsb3RpbGxhLnYxLkRlbGl2ZXJlZFJhbmdlEg8KB2xvY2tfbXMYBSABKA0iTwoORGVsaXZlcmVkUmFuZ2USFAoMZmlyc3Rfb2Zmc2V0GAEgASgBEhMKC2xhc3Rfb2Zmc2V0GAIgASgBEhIKCmRlbGl2ZXJpZXMYAyABKA0iiQEKE0F3YWl0UmVjb3Jkc1JlcXVlc3QSEAoIZ3JvdXBfaWQYASABKAkSEAoIdG9waWNfaWQYAiABKAwSEgoKcGFydGl0aW9ucxgDIAMoDRITCgttYXhfcmVjb3JkcxgEIAEoDRITCgttYXhfd2FpdF9tcxgFIAEoDRIQCghmcm9tX2VuZBgGIAEoCCJIChRBd2FpdFJlY29yZHNSZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEg0KBXJlYWR5GAIgASgIIhMKEUxpc3RRdWV1ZXNSZXF1ZXN0IokBChJMaXN0UXVldWVzUmVzcG9uc2USIQoFZXJyb3IYASABKAsyEi5mbG90aWxsYS52MS5FcnJvchInCgZncm91cHMYAiADKAsyFy5mbG90aWxsYS52MS5RdWV1ZUdyb3VwEicKCGNvdmVyYWdlGAMgASgLMhUuZmxvdGlsbGEudjEuQ292ZXJhZ2UiRwoKUXVldWVHcm91cBIQCghncm91cF9pZBgBIAEoCRInCgZ0b3BpY3MYAiADKAsyFy5mbG90aWxsYS52MS5RdWV1ZVRvcGljIiwKClF1ZXVlVG9waWMSDQoFdG9waWMYASABKAkSDwoHd29ya2VycxgCIAEoDSJvCgxRdWV1ZVJlcXVlc3QSEAoIZ3JvdXBfaWQYASABKAkSDQoFdG9waWMYAiABKAkSLwoKcGFydGl0aW9ucxgDIAMoCzIbLmZsb3RpbGxhLnYxLlF1ZXVlUGFydGl0aW9uEg0KBWxpbWl0GAQgASgNIjQKDlF1ZXVlUGFydGl0aW9uEhEKCXBhcnRpdGlvbhgBIAEoDRIPCgdvZmZzZXRzGAIgAygBIpQBCg1RdWV1ZVJlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISNQoKcGFydGl0aW9ucxgCIAMoCzIhLmZsb3RpbGxhLnYxLlF1ZXVlUGFydGl0aW9uUmVzdWx0EikKB3dvcmtlcnMYAyADKAsyGC5mbG90aWxsYS52MS5RdWV1ZVdvcmtlciJBCgtRdWV1ZVdvcmtlchIRCgltZW1iZXJfaWQYASABKAkSEQoJY2xpZW50X2lkGAIgASgJEgwKBGhvc3QYAyABKAkixgEKFFF1ZXVlUGFydGl0aW9uUmVzdWx0EhEKCXBhcnRpdGlvbhgBIAEoDRIhCgVlcnJvchgCIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEjIKC2Rlc2NyaXB0aW9uGAMgASgLMh0uZmxvdGlsbGEudjEuUXVldWVEZXNjcmlwdGlvbhINCgVjb3VudBgEIAEoDRIlCgRkZWFkGAUgAygLMhcuZmxvdGlsbGEudjEuRGVhZExldHRlchIOCgZjaHVua3MYBiADKAwi0wIKEFF1ZXVlRGVzY3JpcHRpb24SFAoMc3RhcnRfb2Zmc2V0GAEgASgBEhIKCmVuZF9vZmZzZXQYAiABKAESFAoMbGVhZGVyX2Vwb2NoGAMgASgFEg8KB3dhaXRpbmcYBCABKAESDwoHZGVsYXllZBgFIAEoARIPCgdpbl93b3JrGAYgASgBEgwKBGRlYWQYByABKAESDAoEbG9zdBgIIAEoARIdChB3YWl0aW5nX3NpbmNlX21zGAkgASgBSACIAQESGAoLbmV4dF9kdWVfbXMYCiABKAFIAYgBARIPCgdwcm9ibGVtGAsgASgJEhcKD3BhcnRpdGlvbl9jb3VudBgMIAEoBRIoCgZoZWFsdGgYDSABKAsyGC5mbG90aWxsYS52MS5RdWV1ZUhlYWx0aEITChFfd2FpdGluZ19zaW5jZV9tc0IOCgxfbmV4dF9kdWVfbXMikgIKC1F1ZXVlSGVhbHRoEg8KB2lkbGVfbXMYASABKAESDwoHYmxvY2tlZBgCIAEoARIPCgdpc19oZWxkGAMgASgIEhkKEWRlYWRfbGV0dGVyX3RvcGljGAQgASgJEhAKCHVuY29waWVkGAUgASgBEhYKDmZpcnN0X3VuY29waWVkGAYgASgBEhAKCHNpbmNlX21zGAcgASgBEiUKBGRpZWQYCCABKAsyFy5mbG90aWxsYS52MS5RdWV1ZVRhbGx5EigKB2V4cGlyZWQYCSABKAsyFy5mbG90aWxsYS52MS5RdWV1ZVRhbGx5EigKB2RlbGV0ZWQYCiABKAsyFy5mbG90aWxsYS52MS5RdWV1ZVRhbGx5IokBCgpRdWV1ZVRhbGx5Eg0KBWNvdW50GAEgASgBEg8KB2NsZWFyZWQYAiABKAESDgoGb2Zmc2V0GAMgASgBEg0KBWF0X21zGAQgASgBEisKBWNhdXNlGAUgASgOMhwuZmxvdGlsbGEudjEuRGVhZExldHRlckNhdXNlEg8KB21lc3NhZ2UYBiABKAkicQoKRGVhZExldHRlchIOCgZvZmZzZXQYASABKAESEgoKZGVsaXZlcmllcxgCIAEoDRIrCgVjYXVzZRgDIAEoDjIcLmZsb3RpbGxhLnYxLkRlYWRMZXR0ZXJDYXVzZRISCgpkaWVkX2F0X21zGAQgASgBIngKFUNvbmZpZ3VyZVF1ZXVlUmVxdWVzdBIQCghncm91cF9pZBgBIAEoCRIlCgNzZXQYAiADKAsyGC5mbG90aWxsYS52MS5Db25maWdFbnRyeRIOCgZyZW1vdmUYAyADKAkSFgoObWV0YWRhdGFfaW5kZXgYBCABKAMiggEKFkNvbmZpZ3VyZVF1ZXVlUmVzcG9uc2USIQoFZXJyb3IYASABKAsyEi5mbG90aWxsYS52MS5FcnJvchItCgdjb25maWdzGAIgAygLMhwuZmxvdGlsbGEudjEuRGVzY3JpYmVkQ29uZmlnEhYKDm1ldGFkYXRhX2luZGV4GAMgASgDIk4KGEFwcGVuZERlYWRMZXR0ZXJzUmVxdWVzdBIQCgh0b3BpY19pZBgBIAEoDBIRCglwYXJ0aXRpb24YAiABKA0SDQoFYmF0Y2gYAyABKAwiPgoZQXBwZW5kRGVhZExldHRlcnNSZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yKuABChNBY2tub3dsZWRnZW1lbnRUeXBlEiQKIEFDS05PV0xFREdFTUVOVF9UWVBFX1VOU1BFQ0lGSUVEEAASHwobQUNLTk9XTEVER0VNRU5UX1RZUEVfQUNDRVBUEAESIAocQUNLTk9XTEVER0VNRU5UX1RZUEVfUkVMRUFTRRACEh8KG0FDS05PV0xFREdFTUVOVF9UWVBFX1JFSkVDVBADEh4KGkFDS05PV0xFREdFTUVOVF9UWVBFX1JFTkVXEAQSHwobQUNLTk9XTEVER0VNRU5UX1RZUEVfUkVUVVJOEAUqtgEKD0RlYWRMZXR0ZXJDYXVzZRIhCh1ERUFEX0xFVFRFUl9DQVVTRV9VTlNQRUNJRklFRBAAEh4KGkRFQURfTEVUVEVSX0NBVVNFX1JFSkVDVEVEEAESHwobREVBRF9MRVRURVJfQ0FVU0VfRVhIQVVTVEVEEAISHQoZREVBRF9MRVRURVJfQ0FVU0VfRVhQSVJFRBADEiAKHERFQURfTEVUVEVSX0NBVVNFX1VOUkVBREFCTEUQBDLdBgoGUXVldWVzElkKDlF1ZXVlSGVhcnRiZWF0EiIuZmxvdGlsbGEudjEuUXVldWVIZWFydGJlYXRSZXF1ZXN0GiMuZmxvdGlsbGEudjEuUXVldWVIZWFydGJlYXRSZXNwb25zZRJECgdSZWNlaXZlEhsuZmxvdGlsbGEudjEuUmVjZWl2ZVJlcXVlc3QaHC5mbG90aWxsYS52MS5SZWNlaXZlUmVzcG9uc2USUwoMQXdhaXRSZWNvcmRzEiAuZmxvdGlsbGEudjEuQXdhaXRSZWNvcmRzUmVxdWVzdBohLmZsb3RpbGxhLnYxLkF3YWl0UmVjb3Jkc1Jlc3BvbnNlEk0KCkxpc3RRdWV1ZXMSHi5mbG90aWxsYS52MS5MaXN0UXVldWVzUmVxdWVzdBofLmZsb3RpbGxhLnYxLkxpc3RRdWV1ZXNSZXNwb25zZRJGCg1EZXNjcmliZVF1ZXVlEhkuZmxvdGlsbGEudjEuUXVldWVSZXF1ZXN0GhouZmxvdGlsbGEudjEuUXVldWVSZXNwb25zZRJDCgpSZXNldFF1ZXVlEhkuZmxvdGlsbGEudjEuUXVldWVSZXF1ZXN0GhouZmxvdGlsbGEudjEuUXVldWVSZXNwb25zZRJECgtEZWxldGVRdWV1ZRIZLmZsb3RpbGxhLnYxLlF1ZXVlUmVxdWVzdBoaLmZsb3RpbGxhLnYxLlF1ZXVlUmVzcG9uc2USSAoPTGlzdERlYWRMZXR0ZXJzEhkuZmxvdGlsbGEudjEuUXVldWVSZXF1ZXN0GhouZmxvdGlsbGEudjEuUXVldWVSZXNwb25zZRJJChBSZXRyeURlYWRMZXR0ZXJzEhkuZmxvdGlsbGEudjEuUXVldWVSZXF1ZXN0GhouZmxvdGlsbGEudjEuUXVldWVSZXNwb25zZRJLChJEaXNjYXJkRGVhZExldHRlcnMSGS5mbG90aWxsYS52MS5RdWV1ZVJlcXVlc3QaGi5mbG90aWxsYS52MS5RdWV1ZVJlc3BvbnNlElkKDkNvbmZpZ3VyZVF1ZXVlEiIuZmxvdGlsbGEudjEuQ29uZmlndXJlUXVldWVSZXF1ZXN0GiMuZmxvdGlsbGEudjEuQ29uZmlndXJlUXVldWVSZXNwb25zZTJwCgpRdWV1ZVBlZXJzEmIKEUFwcGVuZERlYWRMZXR0ZXJzEiUuZmxvdGlsbGEudjEuQXBwZW5kRGVhZExldHRlcnNSZXF1ZXN0GiYuZmxvdGlsbGEudjEuQXBwZW5kRGVhZExldHRlcnNSZXNwb25zZWIGcHJvdG8z", [file_flotilla_v1_admin, file_flotilla_v1_common]);
 
 /**
  * @generated from message flotilla.v1.QueueHeartbeatRequest
@@ -723,6 +723,11 @@ export type QueueDescription = Message<"flotilla.v1.QueueDescription"> & {
    * @generated from field: int32 partition_count = 12;
    */
   partitionCount: number;
+
+  /**
+   * @generated from field: flotilla.v1.QueueHealth health = 13;
+   */
+  health?: QueueHealth | undefined;
 };
 
 /**
@@ -731,6 +736,134 @@ export type QueueDescription = Message<"flotilla.v1.QueueDescription"> & {
  */
 export const QueueDescriptionSchema: GenMessage<QueueDescription> = /*@__PURE__*/
   messageDesc(file_flotilla_v1_queue, 19);
+
+/**
+ * @generated from message flotilla.v1.QueueHealth
+ */
+export type QueueHealth = Message<"flotilla.v1.QueueHealth"> & {
+  /**
+   * Milliseconds since this leader last handed out or ended a record, or else since it opened the queue.
+   *
+   * @generated from field: double idle_ms = 1;
+   */
+  idleMs: number;
+
+  /**
+   * The waiting records that are behind another with their key.
+   *
+   * @generated from field: double blocked = 2;
+   */
+  blocked: number;
+
+  /**
+   * Whether a delayed record keeps retention from start_offset.
+   *
+   * @generated from field: bool is_held = 3;
+   */
+  isHeld: boolean;
+
+  /**
+   * Empty if the group has none.
+   *
+   * @generated from field: string dead_letter_topic = 4;
+   */
+  deadLetterTopic: string;
+
+  /**
+   * The dead records that cannot be written to that topic, and the offset of the first.
+   *
+   * @generated from field: double uncopied = 5;
+   */
+  uncopied: number;
+
+  /**
+   * @generated from field: double first_uncopied = 6;
+   */
+  firstUncopied: number;
+
+  /**
+   * When the counting of the next three began. 0: they have only what `dead` and `lost` have, as always below feature level 13.
+   *
+   * @generated from field: double since_ms = 7;
+   */
+  sinceMs: number;
+
+  /**
+   * Without those that expired.
+   *
+   * @generated from field: flotilla.v1.QueueTally died = 8;
+   */
+  died?: QueueTally | undefined;
+
+  /**
+   * @generated from field: flotilla.v1.QueueTally expired = 9;
+   */
+  expired?: QueueTally | undefined;
+
+  /**
+   * Removed from the log before they were done.
+   *
+   * @generated from field: flotilla.v1.QueueTally deleted = 10;
+   */
+  deleted?: QueueTally | undefined;
+};
+
+/**
+ * Describes the message flotilla.v1.QueueHealth.
+ * Use `create(QueueHealthSchema)` to create a new message.
+ */
+export const QueueHealthSchema: GenMessage<QueueHealth> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_queue, 20);
+
+/**
+ * A count that only grows, and the last record in it.
+ *
+ * @generated from message flotilla.v1.QueueTally
+ */
+export type QueueTally = Message<"flotilla.v1.QueueTally"> & {
+  /**
+   * @generated from field: double count = 1;
+   */
+  count: number;
+
+  /**
+   * How many of them an operator has retried or discarded.
+   *
+   * @generated from field: double cleared = 2;
+   */
+  cleared: number;
+
+  /**
+   * @generated from field: double offset = 3;
+   */
+  offset: number;
+
+  /**
+   * 0 if the time and the offset are unknown.
+   *
+   * @generated from field: double at_ms = 4;
+   */
+  atMs: number;
+
+  /**
+   * @generated from field: flotilla.v1.DeadLetterCause cause = 5;
+   */
+  cause: DeadLetterCause;
+
+  /**
+   * What its worker said. Empty for a caller who may not read the topic.
+   *
+   * @generated from field: string message = 6;
+   */
+  message: string;
+};
+
+/**
+ * Describes the message flotilla.v1.QueueTally.
+ * Use `create(QueueTallySchema)` to create a new message.
+ */
+export const QueueTallySchema: GenMessage<QueueTally> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_queue, 21);
 
 /**
  * @generated from message flotilla.v1.DeadLetter
@@ -762,7 +895,7 @@ export type DeadLetter = Message<"flotilla.v1.DeadLetter"> & {
  * Use `create(DeadLetterSchema)` to create a new message.
  */
 export const DeadLetterSchema: GenMessage<DeadLetter> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_queue, 20);
+  messageDesc(file_flotilla_v1_queue, 22);
 
 /**
  * @generated from message flotilla.v1.ConfigureQueueRequest
@@ -796,7 +929,7 @@ export type ConfigureQueueRequest = Message<"flotilla.v1.ConfigureQueueRequest">
  * Use `create(ConfigureQueueRequestSchema)` to create a new message.
  */
 export const ConfigureQueueRequestSchema: GenMessage<ConfigureQueueRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_queue, 21);
+  messageDesc(file_flotilla_v1_queue, 23);
 
 /**
  * @generated from message flotilla.v1.ConfigureQueueResponse
@@ -825,7 +958,7 @@ export type ConfigureQueueResponse = Message<"flotilla.v1.ConfigureQueueResponse
  * Use `create(ConfigureQueueResponseSchema)` to create a new message.
  */
 export const ConfigureQueueResponseSchema: GenMessage<ConfigureQueueResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_queue, 22);
+  messageDesc(file_flotilla_v1_queue, 24);
 
 /**
  * @generated from message flotilla.v1.AppendDeadLettersRequest
@@ -852,7 +985,7 @@ export type AppendDeadLettersRequest = Message<"flotilla.v1.AppendDeadLettersReq
  * Use `create(AppendDeadLettersRequestSchema)` to create a new message.
  */
 export const AppendDeadLettersRequestSchema: GenMessage<AppendDeadLettersRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_queue, 23);
+  messageDesc(file_flotilla_v1_queue, 25);
 
 /**
  * @generated from message flotilla.v1.AppendDeadLettersResponse
@@ -869,7 +1002,7 @@ export type AppendDeadLettersResponse = Message<"flotilla.v1.AppendDeadLettersRe
  * Use `create(AppendDeadLettersResponseSchema)` to create a new message.
  */
 export const AppendDeadLettersResponseSchema: GenMessage<AppendDeadLettersResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_queue, 24);
+  messageDesc(file_flotilla_v1_queue, 26);
 
 /**
  * @generated from enum flotilla.v1.AcknowledgementType

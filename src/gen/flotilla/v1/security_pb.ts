@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/security.proto.
  */
 export const file_flotilla_v1_security: GenFile = /*@__PURE__*/
-  fileDesc("ChpmbG90aWxsYS92MS9zZWN1cml0eS5wcm90bxILZmxvdGlsbGEudjEiEgoQTGlzdFVzZXJzUmVxdWVzdCJYChFMaXN0VXNlcnNSZXNwb25zZRIgCgV1c2VycxgBIAMoCzIRLmZsb3RpbGxhLnYxLlVzZXISIQoFZXJyb3IYAiABKAsyEi5mbG90aWxsYS52MS5FcnJvciJECgRVc2VyEgwKBG5hbWUYASABKAkSLgoKbWVjaGFuaXNtcxgCIAMoCzIaLmZsb3RpbGxhLnYxLlVzZXJNZWNoYW5pc20iNgoNVXNlck1lY2hhbmlzbRIRCgltZWNoYW5pc20YASABKAkSEgoKaXRlcmF0aW9ucxgCIAEoDSJRChFBbHRlclVzZXJzUmVxdWVzdBIoCgdjaGFuZ2VzGAEgAygLMhcuZmxvdGlsbGEudjEuVXNlckNoYW5nZRISCgp0aW1lb3V0X21zGAIgASgNIkoKClVzZXJDaGFuZ2USDAoEbmFtZRgBIAEoCRIuCglwYXNzd29yZHMYAiADKAsyGy5mbG90aWxsYS52MS5TYWx0ZWRQYXNzd29yZCJeCg5TYWx0ZWRQYXNzd29yZBIRCgltZWNoYW5pc20YASABKAkSEgoKaXRlcmF0aW9ucxgCIAEoDRIMCgRzYWx0GAMgASgMEhcKD3NhbHRlZF9wYXNzd29yZBgEIAEoDCJPChJBbHRlclVzZXJzUmVzcG9uc2USFgoObWV0YWRhdGFfaW5kZXgYASABKAMSIQoFZXJyb3IYAiABKAsyEi5mbG90aWxsYS52MS5FcnJvciKRAQoDQWNsEhUKDXJlc291cmNlX3R5cGUYASABKAkSFQoNcmVzb3VyY2VfbmFtZRgCIAEoCRIUCgxwYXR0ZXJuX3R5cGUYAyABKAkSEQoJcHJpbmNpcGFsGAQgASgJEgwKBGhvc3QYBSABKAkSEQoJb3BlcmF0aW9uGAYgASgJEhIKCnBlcm1pc3Npb24YByABKAkiMwoPTGlzdEFjbHNSZXF1ZXN0EiAKBmZpbHRlchgBIAEoCzIQLmZsb3RpbGxhLnYxLkFjbCLFAQoQTGlzdEFjbHNSZXNwb25zZRIeCgRhY2xzGAEgAygLMhAuZmxvdGlsbGEudjEuQWNsEiEKBWVycm9yGAIgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISPQoIcHJvYmxlbXMYAyADKAsyKy5mbG90aWxsYS52MS5MaXN0QWNsc1Jlc3BvbnNlLlByb2JsZW1zRW50cnkaLwoNUHJvYmxlbXNFbnRyeRILCgNrZXkYASABKA0SDQoFdmFsdWUYAiABKAk6AjgBIkcKEUNyZWF0ZUFjbHNSZXF1ZXN0Eh4KBGFjbHMYASADKAsyEC5mbG90aWxsYS52MS5BY2wSEgoKdGltZW91dF9tcxgCIAEoDSJPChJDcmVhdGVBY2xzUmVzcG9uc2USFgoObWV0YWRhdGFfaW5kZXgYASABKAMSIQoFZXJyb3IYAiABKAsyEi5mbG90aWxsYS52MS5FcnJvciJKChFEZWxldGVBY2xzUmVxdWVzdBIhCgdmaWx0ZXJzGAEgAygLMhAuZmxvdGlsbGEudjEuQWNsEhIKCnRpbWVvdXRfbXMYAiABKA0icgoSRGVsZXRlQWNsc1Jlc3BvbnNlEiEKB2RlbGV0ZWQYASADKAsyEC5mbG90aWxsYS52MS5BY2wSFgoObWV0YWRhdGFfaW5kZXgYAiABKAMSIQoFZXJyb3IYAyABKAsyEi5mbG90aWxsYS52MS5FcnJvciJ2ChJDaGVja0FjY2Vzc1JlcXVlc3QSEQoJcHJpbmNpcGFsGAEgASgJEgwKBGhvc3QYAiABKAkSEQoJb3BlcmF0aW9uGAMgASgJEhUKDXJlc291cmNlX3R5cGUYBCABKAkSFQoNcmVzb3VyY2VfbmFtZRgFIAEoCSJ4ChNDaGVja0FjY2Vzc1Jlc3BvbnNlEg8KB2FsbG93ZWQYASABKAgSDgoGcmVhc29uGAIgASgJEh0KA2FjbBgDIAEoCzIQLmZsb3RpbGxhLnYxLkFjbBIhCgVlcnJvchgEIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yIoIBCgtRdW90YUVudGl0eRIkCgR1c2VyGAEgASgLMhYuZmxvdGlsbGEudjEuUXVvdGFOYW1lEikKCWNsaWVudF9pZBgCIAEoCzIWLmZsb3RpbGxhLnYxLlF1b3RhTmFtZRIiCgJpcBgDIAEoCzIWLmZsb3RpbGxhLnYxLlF1b3RhTmFtZSInCglRdW90YU5hbWUSEQoEbmFtZRgBIAEoCUgAiAEBQgcKBV9uYW1lIpABCgVRdW90YRIoCgZlbnRpdHkYASABKAsyGC5mbG90aWxsYS52MS5RdW90YUVudGl0eRIuCgZ2YWx1ZXMYAiADKAsyHi5mbG90aWxsYS52MS5RdW90YS5WYWx1ZXNFbnRyeRotCgtWYWx1ZXNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAE6AjgBIhMKEUxpc3RRdW90YXNSZXF1ZXN0IlsKEkxpc3RRdW90YXNSZXNwb25zZRIiCgZxdW90YXMYASADKAsyEi5mbG90aWxsYS52MS5RdW90YRIhCgVlcnJvchgCIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yIlMKEkFsdGVyUXVvdGFzUmVxdWVzdBIpCgdjaGFuZ2VzGAEgAygLMhguZmxvdGlsbGEudjEuUXVvdGFDaGFuZ2USEgoKdGltZW91dF9tcxgCIAEoDSKjAQoLUXVvdGFDaGFuZ2USKAoGZW50aXR5GAEgASgLMhguZmxvdGlsbGEudjEuUXVvdGFFbnRpdHkSLgoDc2V0GAIgAygLMiEuZmxvdGlsbGEudjEuUXVvdGFDaGFuZ2UuU2V0RW50cnkSDgoGcmVtb3ZlGAMgAygJGioKCFNldEVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoAToCOAEiUAoTQWx0ZXJRdW90YXNSZXNwb25zZRIWCg5tZXRhZGF0YV9pbmRleBgBIAEoAxIhCgVlcnJvchgCIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yMv8ECghTZWN1cml0eRJKCglMaXN0VXNlcnMSHS5mbG90aWxsYS52MS5MaXN0VXNlcnNSZXF1ZXN0Gh4uZmxvdGlsbGEudjEuTGlzdFVzZXJzUmVzcG9uc2USTQoKQWx0ZXJVc2VycxIeLmZsb3RpbGxhLnYxLkFsdGVyVXNlcnNSZXF1ZXN0Gh8uZmxvdGlsbGEudjEuQWx0ZXJVc2Vyc1Jlc3BvbnNlEkcKCExpc3RBY2xzEhwuZmxvdGlsbGEudjEuTGlzdEFjbHNSZXF1ZXN0Gh0uZmxvdGlsbGEudjEuTGlzdEFjbHNSZXNwb25zZRJNCgpDcmVhdGVBY2xzEh4uZmxvdGlsbGEudjEuQ3JlYXRlQWNsc1JlcXVlc3QaHy5mbG90aWxsYS52MS5DcmVhdGVBY2xzUmVzcG9uc2USTQoKRGVsZXRlQWNscxIeLmZsb3RpbGxhLnYxLkRlbGV0ZUFjbHNSZXF1ZXN0Gh8uZmxvdGlsbGEudjEuRGVsZXRlQWNsc1Jlc3BvbnNlElAKC0NoZWNrQWNjZXNzEh8uZmxvdGlsbGEudjEuQ2hlY2tBY2Nlc3NSZXF1ZXN0GiAuZmxvdGlsbGEudjEuQ2hlY2tBY2Nlc3NSZXNwb25zZRJNCgpMaXN0UXVvdGFzEh4uZmxvdGlsbGEudjEuTGlzdFF1b3Rhc1JlcXVlc3QaHy5mbG90aWxsYS52MS5MaXN0UXVvdGFzUmVzcG9uc2USUAoLQWx0ZXJRdW90YXMSHy5mbG90aWxsYS52MS5BbHRlclF1b3Rhc1JlcXVlc3QaIC5mbG90aWxsYS52MS5BbHRlclF1b3Rhc1Jlc3BvbnNlYgZwcm90bzM", [file_flotilla_v1_common]);
+  fileDesc("ChpmbG90aWxsYS92MS9zZWN1cml0eS5wcm90bxILZmxvdGlsbGEudjEiEgoQTGlzdFVzZXJzUmVxdWVzdCJYChFMaXN0VXNlcnNSZXNwb25zZRIgCgV1c2VycxgBIAMoCzIRLmZsb3RpbGxhLnYxLlVzZXISIQoFZXJyb3IYAiABKAsyEi5mbG90aWxsYS52MS5FcnJvciJECgRVc2VyEgwKBG5hbWUYASABKAkSLgoKbWVjaGFuaXNtcxgCIAMoCzIaLmZsb3RpbGxhLnYxLlVzZXJNZWNoYW5pc20iNgoNVXNlck1lY2hhbmlzbRIRCgltZWNoYW5pc20YASABKAkSEgoKaXRlcmF0aW9ucxgCIAEoDSJRChFBbHRlclVzZXJzUmVxdWVzdBIoCgdjaGFuZ2VzGAEgAygLMhcuZmxvdGlsbGEudjEuVXNlckNoYW5nZRISCgp0aW1lb3V0X21zGAIgASgNIkoKClVzZXJDaGFuZ2USDAoEbmFtZRgBIAEoCRIuCglwYXNzd29yZHMYAiADKAsyGy5mbG90aWxsYS52MS5TYWx0ZWRQYXNzd29yZCJeCg5TYWx0ZWRQYXNzd29yZBIRCgltZWNoYW5pc20YASABKAkSEgoKaXRlcmF0aW9ucxgCIAEoDRIMCgRzYWx0GAMgASgMEhcKD3NhbHRlZF9wYXNzd29yZBgEIAEoDCJPChJBbHRlclVzZXJzUmVzcG9uc2USFgoObWV0YWRhdGFfaW5kZXgYASABKAMSIQoFZXJyb3IYAiABKAsyEi5mbG90aWxsYS52MS5FcnJvciKRAQoDQWNsEhUKDXJlc291cmNlX3R5cGUYASABKAkSFQoNcmVzb3VyY2VfbmFtZRgCIAEoCRIUCgxwYXR0ZXJuX3R5cGUYAyABKAkSEQoJcHJpbmNpcGFsGAQgASgJEgwKBGhvc3QYBSABKAkSEQoJb3BlcmF0aW9uGAYgASgJEhIKCnBlcm1pc3Npb24YByABKAkiMwoPTGlzdEFjbHNSZXF1ZXN0EiAKBmZpbHRlchgBIAEoCzIQLmZsb3RpbGxhLnYxLkFjbCLFAQoQTGlzdEFjbHNSZXNwb25zZRIeCgRhY2xzGAEgAygLMhAuZmxvdGlsbGEudjEuQWNsEiEKBWVycm9yGAIgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISPQoIcHJvYmxlbXMYAyADKAsyKy5mbG90aWxsYS52MS5MaXN0QWNsc1Jlc3BvbnNlLlByb2JsZW1zRW50cnkaLwoNUHJvYmxlbXNFbnRyeRILCgNrZXkYASABKA0SDQoFdmFsdWUYAiABKAk6AjgBIkcKEUNyZWF0ZUFjbHNSZXF1ZXN0Eh4KBGFjbHMYASADKAsyEC5mbG90aWxsYS52MS5BY2wSEgoKdGltZW91dF9tcxgCIAEoDSJPChJDcmVhdGVBY2xzUmVzcG9uc2USFgoObWV0YWRhdGFfaW5kZXgYASABKAMSIQoFZXJyb3IYAiABKAsyEi5mbG90aWxsYS52MS5FcnJvciJKChFEZWxldGVBY2xzUmVxdWVzdBIhCgdmaWx0ZXJzGAEgAygLMhAuZmxvdGlsbGEudjEuQWNsEhIKCnRpbWVvdXRfbXMYAiABKA0icgoSRGVsZXRlQWNsc1Jlc3BvbnNlEiEKB2RlbGV0ZWQYASADKAsyEC5mbG90aWxsYS52MS5BY2wSFgoObWV0YWRhdGFfaW5kZXgYAiABKAMSIQoFZXJyb3IYAyABKAsyEi5mbG90aWxsYS52MS5FcnJvciKyAQoSQ2hlY2tBY2Nlc3NSZXF1ZXN0EhEKCXByaW5jaXBhbBgBIAEoCRIMCgRob3N0GAIgASgJEhEKCW9wZXJhdGlvbhgDIAEoCRIVCg1yZXNvdXJjZV90eXBlGAQgASgJEhUKDXJlc291cmNlX25hbWUYBSABKAkSDQoFc3RhbXAYBiABKAkSKwoHY2xhaW1lZBgHIAEoCzIaLmZsb3RpbGxhLnYxLkNsYWltZWRHcm91cHMiHwoNQ2xhaW1lZEdyb3VwcxIOCgZncm91cHMYASADKAkisAEKE0NoZWNrQWNjZXNzUmVzcG9uc2USDwoHYWxsb3dlZBgBIAEoCBIOCgZyZWFzb24YAiABKAkSHQoDYWNsGAMgASgLMhAuZmxvdGlsbGEudjEuQWNsEiEKBWVycm9yGAQgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISEwoLb3duZXJfc3RhdGUYBSABKAkSDQoFc3RhbXAYBiABKAkSEgoKaGFzX2dyYW50cxgHIAEoCCKCAQoLUXVvdGFFbnRpdHkSJAoEdXNlchgBIAEoCzIWLmZsb3RpbGxhLnYxLlF1b3RhTmFtZRIpCgljbGllbnRfaWQYAiABKAsyFi5mbG90aWxsYS52MS5RdW90YU5hbWUSIgoCaXAYAyABKAsyFi5mbG90aWxsYS52MS5RdW90YU5hbWUiJwoJUXVvdGFOYW1lEhEKBG5hbWUYASABKAlIAIgBAUIHCgVfbmFtZSKQAQoFUXVvdGESKAoGZW50aXR5GAEgASgLMhguZmxvdGlsbGEudjEuUXVvdGFFbnRpdHkSLgoGdmFsdWVzGAIgAygLMh4uZmxvdGlsbGEudjEuUXVvdGEuVmFsdWVzRW50cnkaLQoLVmFsdWVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgBOgI4ASITChFMaXN0UXVvdGFzUmVxdWVzdCJbChJMaXN0UXVvdGFzUmVzcG9uc2USIgoGcXVvdGFzGAEgAygLMhIuZmxvdGlsbGEudjEuUXVvdGESIQoFZXJyb3IYAiABKAsyEi5mbG90aWxsYS52MS5FcnJvciJTChJBbHRlclF1b3Rhc1JlcXVlc3QSKQoHY2hhbmdlcxgBIAMoCzIYLmZsb3RpbGxhLnYxLlF1b3RhQ2hhbmdlEhIKCnRpbWVvdXRfbXMYAiABKA0iowEKC1F1b3RhQ2hhbmdlEigKBmVudGl0eRgBIAEoCzIYLmZsb3RpbGxhLnYxLlF1b3RhRW50aXR5Ei4KA3NldBgCIAMoCzIhLmZsb3RpbGxhLnYxLlF1b3RhQ2hhbmdlLlNldEVudHJ5Eg4KBnJlbW92ZRgDIAMoCRoqCghTZXRFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAE6AjgBIlAKE0FsdGVyUXVvdGFzUmVzcG9uc2USFgoObWV0YWRhdGFfaW5kZXgYASABKAMSIQoFZXJyb3IYAiABKAsyEi5mbG90aWxsYS52MS5FcnJvcjL/BAoIU2VjdXJpdHkSSgoJTGlzdFVzZXJzEh0uZmxvdGlsbGEudjEuTGlzdFVzZXJzUmVxdWVzdBoeLmZsb3RpbGxhLnYxLkxpc3RVc2Vyc1Jlc3BvbnNlEk0KCkFsdGVyVXNlcnMSHi5mbG90aWxsYS52MS5BbHRlclVzZXJzUmVxdWVzdBofLmZsb3RpbGxhLnYxLkFsdGVyVXNlcnNSZXNwb25zZRJHCghMaXN0QWNscxIcLmZsb3RpbGxhLnYxLkxpc3RBY2xzUmVxdWVzdBodLmZsb3RpbGxhLnYxLkxpc3RBY2xzUmVzcG9uc2USTQoKQ3JlYXRlQWNscxIeLmZsb3RpbGxhLnYxLkNyZWF0ZUFjbHNSZXF1ZXN0Gh8uZmxvdGlsbGEudjEuQ3JlYXRlQWNsc1Jlc3BvbnNlEk0KCkRlbGV0ZUFjbHMSHi5mbG90aWxsYS52MS5EZWxldGVBY2xzUmVxdWVzdBofLmZsb3RpbGxhLnYxLkRlbGV0ZUFjbHNSZXNwb25zZRJQCgtDaGVja0FjY2VzcxIfLmZsb3RpbGxhLnYxLkNoZWNrQWNjZXNzUmVxdWVzdBogLmZsb3RpbGxhLnYxLkNoZWNrQWNjZXNzUmVzcG9uc2USTQoKTGlzdFF1b3RhcxIeLmZsb3RpbGxhLnYxLkxpc3RRdW90YXNSZXF1ZXN0Gh8uZmxvdGlsbGEudjEuTGlzdFF1b3Rhc1Jlc3BvbnNlElAKC0FsdGVyUXVvdGFzEh8uZmxvdGlsbGEudjEuQWx0ZXJRdW90YXNSZXF1ZXN0GiAuZmxvdGlsbGEudjEuQWx0ZXJRdW90YXNSZXNwb25zZWIGcHJvdG8z", [file_flotilla_v1_common]);
 
 /**
  * @generated from message flotilla.v1.ListUsersRequest
@@ -218,7 +218,8 @@ export const AlterUsersResponseSchema: GenMessage<AlterUsersResponse> = /*@__PUR
  */
 export type Acl = Message<"flotilla.v1.Acl"> & {
   /**
-   * topic, group, cluster, transactional-id, delegation-token, user or connector. Creating an ACL on a connector needs feature level 10.
+   * topic, group, cluster, transactional-id, delegation-token, user, connector (from feature level 10), or secret, path or cloud-identity
+   * (from level 13).
    *
    * @generated from field: string resource_type = 1;
    */
@@ -239,7 +240,7 @@ export type Acl = Message<"flotilla.v1.Acl"> & {
   patternType: string;
 
   /**
-   * `User:alice`, or `User:*`.
+   * `User:alice`, `User:*`, or from feature level 13 `Group:ops`.
    *
    * @generated from field: string principal = 4;
    */
@@ -446,6 +447,21 @@ export type CheckAccessRequest = Message<"flotilla.v1.CheckAccessRequest"> & {
    * @generated from field: string resource_name = 5;
    */
   resourceName: string;
+
+  /**
+   * From RenewResponse or CheckAccessResponse: asks about that login of the principal.
+   *
+   * @generated from field: string stamp = 6;
+   */
+  stamp: string;
+
+  /**
+   * Asks about a login whose token claims these groups. Without this and a stamp, the question is about the caller's own login, or for
+   * another principal about its newest token.
+   *
+   * @generated from field: flotilla.v1.ClaimedGroups claimed = 7;
+   */
+  claimed?: ClaimedGroups | undefined;
 };
 
 /**
@@ -454,6 +470,23 @@ export type CheckAccessRequest = Message<"flotilla.v1.CheckAccessRequest"> & {
  */
 export const CheckAccessRequestSchema: GenMessage<CheckAccessRequest> = /*@__PURE__*/
   messageDesc(file_flotilla_v1_security, 15);
+
+/**
+ * @generated from message flotilla.v1.ClaimedGroups
+ */
+export type ClaimedGroups = Message<"flotilla.v1.ClaimedGroups"> & {
+  /**
+   * @generated from field: repeated string groups = 1;
+   */
+  groups: string[];
+};
+
+/**
+ * Describes the message flotilla.v1.ClaimedGroups.
+ * Use `create(ClaimedGroupsSchema)` to create a new message.
+ */
+export const ClaimedGroupsSchema: GenMessage<ClaimedGroups> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_security, 16);
 
 /**
  * @generated from message flotilla.v1.CheckAccessResponse
@@ -482,6 +515,27 @@ export type CheckAccessResponse = Message<"flotilla.v1.CheckAccessResponse"> & {
    * @generated from field: flotilla.v1.Error error = 4;
    */
   error?: Error | undefined;
+
+  /**
+   * present, removed (since the request's stamp, or at any time if there is none) or unknown (no listener could log the principal in).
+   *
+   * @generated from field: string owner_state = 5;
+   */
+  ownerState: string;
+
+  /**
+   * A stamp for the principal as it is now. Empty without an authorizer.
+   *
+   * @generated from field: string stamp = 6;
+   */
+  stamp: string;
+
+  /**
+   * Whether ACLs on secrets, paths and cloud identities apply: the cluster has an authorizer, and feature level 13.
+   *
+   * @generated from field: bool has_grants = 7;
+   */
+  hasGrants: boolean;
 };
 
 /**
@@ -489,7 +543,7 @@ export type CheckAccessResponse = Message<"flotilla.v1.CheckAccessResponse"> & {
  * Use `create(CheckAccessResponseSchema)` to create a new message.
  */
 export const CheckAccessResponseSchema: GenMessage<CheckAccessResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_security, 16);
+  messageDesc(file_flotilla_v1_security, 17);
 
 /**
  * A user, a client id, both, or an address.
@@ -518,7 +572,7 @@ export type QuotaEntity = Message<"flotilla.v1.QuotaEntity"> & {
  * Use `create(QuotaEntitySchema)` to create a new message.
  */
 export const QuotaEntitySchema: GenMessage<QuotaEntity> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_security, 17);
+  messageDesc(file_flotilla_v1_security, 18);
 
 /**
  * @generated from message flotilla.v1.QuotaName
@@ -537,7 +591,7 @@ export type QuotaName = Message<"flotilla.v1.QuotaName"> & {
  * Use `create(QuotaNameSchema)` to create a new message.
  */
 export const QuotaNameSchema: GenMessage<QuotaName> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_security, 18);
+  messageDesc(file_flotilla_v1_security, 19);
 
 /**
  * @generated from message flotilla.v1.Quota
@@ -561,7 +615,7 @@ export type Quota = Message<"flotilla.v1.Quota"> & {
  * Use `create(QuotaSchema)` to create a new message.
  */
 export const QuotaSchema: GenMessage<Quota> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_security, 19);
+  messageDesc(file_flotilla_v1_security, 20);
 
 /**
  * @generated from message flotilla.v1.ListQuotasRequest
@@ -574,7 +628,7 @@ export type ListQuotasRequest = Message<"flotilla.v1.ListQuotasRequest"> & {
  * Use `create(ListQuotasRequestSchema)` to create a new message.
  */
 export const ListQuotasRequestSchema: GenMessage<ListQuotasRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_security, 20);
+  messageDesc(file_flotilla_v1_security, 21);
 
 /**
  * @generated from message flotilla.v1.ListQuotasResponse
@@ -596,7 +650,7 @@ export type ListQuotasResponse = Message<"flotilla.v1.ListQuotasResponse"> & {
  * Use `create(ListQuotasResponseSchema)` to create a new message.
  */
 export const ListQuotasResponseSchema: GenMessage<ListQuotasResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_security, 21);
+  messageDesc(file_flotilla_v1_security, 22);
 
 /**
  * @generated from message flotilla.v1.AlterQuotasRequest
@@ -618,7 +672,7 @@ export type AlterQuotasRequest = Message<"flotilla.v1.AlterQuotasRequest"> & {
  * Use `create(AlterQuotasRequestSchema)` to create a new message.
  */
 export const AlterQuotasRequestSchema: GenMessage<AlterQuotasRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_security, 22);
+  messageDesc(file_flotilla_v1_security, 23);
 
 /**
  * @generated from message flotilla.v1.QuotaChange
@@ -645,7 +699,7 @@ export type QuotaChange = Message<"flotilla.v1.QuotaChange"> & {
  * Use `create(QuotaChangeSchema)` to create a new message.
  */
 export const QuotaChangeSchema: GenMessage<QuotaChange> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_security, 23);
+  messageDesc(file_flotilla_v1_security, 24);
 
 /**
  * @generated from message flotilla.v1.AlterQuotasResponse
@@ -667,7 +721,7 @@ export type AlterQuotasResponse = Message<"flotilla.v1.AlterQuotasResponse"> & {
  * Use `create(AlterQuotasResponseSchema)` to create a new message.
  */
 export const AlterQuotasResponseSchema: GenMessage<AlterQuotasResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_security, 24);
+  messageDesc(file_flotilla_v1_security, 25);
 
 /**
  * @generated from service flotilla.v1.Security
