@@ -1,8 +1,9 @@
 /** Prints rows as they come: as a table, JSON lines or CSV. */
+
+import { spreadsheetCell } from '../../base/csv-cells.ts';
 import { printable } from '../../base/format-value.ts';
 import { type JsonNode, JsonNumber, printJson } from '../../base/json/tree.ts';
 import type { QueryHeader } from '../../base/sql-http.ts';
-import { quotedCell, withoutFormulas } from '../../values/csv/rows.ts';
 import { printableJson } from '../io.ts';
 import { PRINT_HEADER, type Row } from './api.ts';
 import type { Display } from './display.ts';
@@ -55,8 +56,7 @@ function jsonLines(names: readonly string[]): (row: Row) => string {
 function csvCell(value: JsonNode): string {
   if (value === null) return '';
   if (value instanceof JsonNumber) return value.text;
-  const text = withoutFormulas(typeof value === 'string' ? value : printJson(value));
-  return /^$|^\s|\s$|[",;\t\r\n]/.test(text) ? quotedCell(text) : text;
+  return spreadsheetCell(typeof value === 'string' ? value : printJson(value));
 }
 
 class TablePrinter implements Printer {

@@ -1,7 +1,9 @@
 /** The format DELIMITED: one line of CSV. */
+
+import { quotedCell } from '../../base/csv-cells.ts';
 import { many } from '../../base/format-value.ts';
 import { within } from '../../schema/mismatch.ts';
-import { quotedCell, RowSplitter } from '../../values/csv/rows.ts';
+import { RowSplitter } from '../../values/csv/rows.ts';
 import { RowError } from '../errors.ts';
 import type { Layout, Reader, Writer } from './layout.ts';
 import { lenientText, scalarParser, scalarPrinter } from './scalars.ts';

@@ -2,6 +2,8 @@
  * One row of CSV, with a cell for each field of a struct, and no line end. Null is an empty cell without quotes. A scalar is in the
  * readable form, and anything else is JSON.
  */
+
+import { quotedCell } from '../../base/csv-cells.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
 import { Mismatch, within } from '../../schema/mismatch.ts';
@@ -13,7 +15,7 @@ import { fromJson } from '../json/read.ts';
 import { toJson } from '../json/write.ts';
 import { utf8Bytes, utf8Of } from '../primitives.ts';
 import { acceptsNull, type Field, type Format, required, type Struct, type StructType, type Type, type Value } from '../types.ts';
-import { type Cell, quotedCell, RowSplitter } from './rows.ts';
+import { type Cell, RowSplitter } from './rows.ts';
 
 export function csvFormat(type: StructType, separator = ','): Format {
   const fields = [...type.fields.values()];

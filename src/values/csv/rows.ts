@@ -59,14 +59,3 @@ export class RowSplitter {
 export function badCsv(message: string): FlotillaError {
   return new FlotillaError('INVALID_REQUEST', message);
 }
-
-export function quotedCell(cell: Cell): string {
-  return cell === null ? '' : `"${cell.replaceAll('"', '""')}"`;
-}
-
-/** Returns text that a spreadsheet does not run as a formula. It gets an apostrophe wherever a formula could begin. */
-export function withoutFormulas(text: string): string {
-  const isFormula = /^(?:[\t\r\n]|\s*[=+\-@＝＋－＠])/.test(text) && !/^-\d+(?:\.\d+)?$/.test(text);
-  // A spreadsheet that splits at semicolons starts a new cell after each semicolon and a new row on each line.
-  return (isFormula ? "'" : '') + text.replaceAll(/(?<=[;\t\r\n])(?="*(?:[=+@]|-[^\s-]))/g, "'");
-}

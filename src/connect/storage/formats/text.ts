@@ -1,8 +1,8 @@
 /** The formats with a line for each row: JSON, CSV and plain bytes. A whole file may be compressed with gzip. */
 import { concat } from '../../../base/bytes.ts';
 import { BoundedCache, byIdentity } from '../../../base/cache.ts';
+import { quotedCell, withoutFormulas } from '../../../base/csv-cells.ts';
 import { FlotillaError, messageOf } from '../../../base/errors.ts';
-import { quotedCell, withoutFormulas } from '../../../values/csv/rows.ts';
 import { parseText } from '../../../values/json/format.ts';
 import { utf8Bytes } from '../../../values/primitives.ts';
 import { DataError } from '../../api/errors.ts';

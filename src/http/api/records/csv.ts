@@ -1,9 +1,11 @@
 /** Records as CSV: the rows of a download, and the records of an upload. */
+
+import { quotedCell, withoutFormulas } from '../../../base/csv-cells.ts';
 import { quoted } from '../../../base/format-value.ts';
 import type { ConsumerRecord } from '../../../client/index.ts';
 import type { RecordPart } from '../../../schema/framing.ts';
 import { CsvFile, type CsvOptions } from '../../../values/csv/file.ts';
-import { badCsv, type Cell, quotedCell, withoutFormulas } from '../../../values/csv/rows.ts';
+import { badCsv, type Cell } from '../../../values/csv/rows.ts';
 import { JSON_TYPE, STRING, type Type } from '../../../values/types.ts';
 import { bufferOf, textOf } from './decoding.ts';
 import { parseBody } from './json-body.ts';
