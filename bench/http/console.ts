@@ -24,6 +24,7 @@ const numbered = (prefix: string, count: string) => Array.from({ length: Number(
 /** Each page, with a selector that matches once its data is shown. */
 const pages = {
   '#/': 'main:not(:has(.spinner)) tbody',
+  '#/flows': '.node',
   '#/topics': 'tbody',
   '#/topics/topic-0': 'main:not(:has(.spinner)) h1',
   '#/groups': 'tbody',

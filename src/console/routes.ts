@@ -21,6 +21,7 @@ function route<Path extends string>(path: Path, load: () => Promise<ComponentTyp
 /** The first matching route wins. */
 export const routes: readonly Route[] = [
   route('', async () => (await import('./overview/overview.ts')).OverviewPage),
+  route('flows', async () => (await import('./flows/page.ts')).FlowsPage),
   route('topics', async () => (await import('./topics/list.ts')).TopicsPage),
   route('topics/:topic', async () => (await import('./topics/topic.ts')).TopicPage),
   route('topics/:topic/:partition/:offset', async () => (await import('./records/detail.ts')).RecordPage),
@@ -55,6 +56,7 @@ interface MenuItem extends Guarded {
 
 export const menu: readonly MenuItem[] = [
   { path: '', label: 'Overview', icon: 'M1.5 8h3l2-5 3 10 2-5h3' },
+  { path: 'flows', label: 'Flows', icon: 'M1.5 6.5h3v3h-3zM11.5 2h3v3h-3zM11.5 11h3v3h-3zM4.5 8H8M11.5 3.5H8v9h3.5' },
   { path: 'topics', label: 'Topics', icon: 'M2 4h12M2 8h12M2 12h7' },
   { path: 'groups', label: 'Groups', icon: 'M2 4h3l3 4h6M2 12h3l3-4M11.5 5.5 14 8l-2.5 2.5' },
   { path: 'queues', label: 'Queues', icon: 'M2 5v6M5.5 5v6M9 8h5.5M12 5.5 14.5 8 12 10.5' },

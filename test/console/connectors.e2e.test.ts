@@ -18,7 +18,11 @@ test('a user fills in the form of a sink, previews a transform, and sees the sin
   await tab.open('#/connectors/new/mock-sink');
   await user.fill({ name: 'out', topics: 'no such topic' });
   await user.sees("is not a topic's name");
-  await user.fill({ topics: 'rows' });
+  await user.press('Choose topics');
+  await user.dialog.getByLabel('no such topic').uncheck();
+  await user.field('rows').check();
+  await user.confirm('Choose');
+  expect(await user.field('topics').inputValue()).toBe('rows');
   await user.field('New transform').selectOption('hoist-field-value');
   await user.press('Add');
   await user.fill({ field: 'wrapped' });

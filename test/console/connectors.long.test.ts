@@ -4,6 +4,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fileSink, fileSource } from '../../connectors/file/index.ts';
 import { aclsOf } from '../../src/cli/access/acl-words.ts';
+import { CATEGORIES } from '../../src/console/connectors/categories.ts';
 import { CLUSTER_SECRET, initialUsers } from '../broker/access/secured-broker.ts';
 import { MockSystem } from '../connect/mock-system.ts';
 import { basic, startWebCluster } from '../http/web-cluster.ts';
@@ -40,7 +41,21 @@ test('`flotilla dev` starts its worker only for a new connector, and that worker
 
   await user.press('New connector');
   await user.sees('Sinks read topics');
+  await tab.check('connector-catalogue');
+  // Each of Flotilla's own plugins has a group.
+  expect(await tab.page.locator('main h2').allInnerTexts()).toEqual(CATEGORIES.slice(0, -1));
+  const plugins = () => tab.page.locator('.plugins a').allInnerTexts();
+  await user.fill({ 'Search plugins': 'debezium' });
+  await expect.poll(plugins).toEqual(['postgresql-changes']);
+  await user.fill({ 'Search plugins': 'FileStream' });
+  await user.choose('Type', 'Sources');
+  await expect.poll(plugins).toEqual(['file-source']);
   await user.follow('file-source');
+  await user.press('Choose value.converter');
+  await user.dialog.getByRole('radio', { name: /^string/ }).check();
+  await tab.check('connector-picker');
+  await user.confirm('Choose');
+  expect(await user.field('value.converter').inputValue()).toBe('string');
   await user.fill({ name: 'in', file: 'in.txt', topic: 'lines' });
   await user.sees('Valid.');
   await user.press('Show preview');
@@ -125,11 +140,12 @@ test('a user finds a failed sink, repairs it, and reads its dead letters', async
     'value.converter': 'LongConverter',
   });
   await tab.open();
-  await user.sees('1 connector has failed.');
+  await user.sees(/^Connector out .*failed/);
   expect(await tab.page.getByText('Available, but at risk').count()).toBe(0);
   expect(await (await fetch(`${url}/api/health`)).json()).toMatchObject({ status: 'degraded', findings: [{ kind: 'connector-failed' }] });
   await tab.check('connector-finding');
-  await user.follow('Show the connectors');
+  await user.follow('out');
+  await user.follow('Connectors');
   await expect.poll(() => user.column('connectors', 2)).toEqual(['failed']);
   await tab.check('connectors');
   await user.follow('out');
@@ -147,6 +163,9 @@ test('a user finds a failed sink, repairs it, and reads its dead letters', async
   await user.follow('Dead letters');
   await expect.poll(() => tab.page.locator('table.records .toned.bad').count()).toBe(2);
   await tab.check('connector-dead-letters');
+  await tab.open();
+  await user.press('Mark as seen');
+  await user.confirm('Mark as seen');
   await expect.poll(async () => (await (await fetch(`${url}/api/health`)).json()).findings).toEqual([]);
 });
 

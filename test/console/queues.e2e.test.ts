@@ -21,7 +21,13 @@ test('a person finds a dead letter, and sends it back', async () => {
 
   await using tab = await visit(browser, cluster.url);
   const { page } = tab;
+  await tab.open();
+  await page.getByRole('link', { name: 'jobs, partition 0, offset 0' }).waitFor();
+  await page.locator('[data-kind^=queue-dead]').getByRole('link', { name: 'Show its flow' }).click();
+  await expect.poll(() => page.locator('.node strong').allInnerTexts()).toEqual(['jobs', 'mailers']);
+  await tab.check('flow');
   await tab.open('#/queues');
+  await page.getByRole('table', { name: 'queues' }).waitFor();
   await page.getByRole('link', { name: 'mailers' }).waitFor();
   await tab.check('queues');
   await page.getByRole('link', { name: 'mailers' }).click();

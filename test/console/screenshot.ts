@@ -1,8 +1,12 @@
-/** Creates docs/console.png: `node test/console/screenshot.ts`. A small shop runs on three brokers for 40 seconds to fill the charts. */
+/**
+ * Creates the manual's pictures: `node test/console/screenshot.ts`. A small shop runs on three brokers for 40 seconds to fill the charts.
+ * The graph shows mock components.
+ */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startWebCluster } from '../http/web-cluster.ts';
 import { launchChromium, visit } from './chromium.ts';
+import { mockComponent, mockFlows } from './mock-flows.ts';
 
 const SECONDS = 40;
 /** Records per second, and how fast the topic's group reads them. */
@@ -42,3 +46,19 @@ for (let second = 0; second < SECONDS; second++) {
   await Promise.all([...work, sleep(1_000)]);
 }
 await tab.page.screenshot({ path: join(import.meta.dirname, '../../docs/console.png') });
+
+const failure = { kind: 'connector-failed', severity: 'degraded', count: 1, summary: '', cause: '', remedy: '' } as const;
+await using graph = await visit(browser, cluster.url, { viewport: { width: 1280, height: 620 } });
+await mockFlows(graph.page, [
+  mockComponent('source', 'shop-changes', { writes: ['customers', 'orders'], recordsPerSecond: 240 }),
+  mockComponent('query', 'CTAS_SALES_3', { reads: ['customers', 'orders'], writes: ['sales'], recordsPerSecond: 240, lag: 12 }),
+  mockComponent('sink', 'shop-search', { reads: ['sales'], state: 'failed', lag: 8_400, findings: [failure] }),
+  mockComponent('streams', 'billing', { reads: ['orders'], writes: ['invoices'] }),
+  mockComponent('queue', 'mailers', { reads: ['invoices'], lag: 3 }),
+  mockComponent('group', 'ledger', { reads: ['invoices'] }),
+  mockComponent('group', 'analytics', { reads: ['clicks'], lag: 35 }),
+  mockComponent('sink', 'click-archive', { reads: ['clicks'] }),
+]);
+await graph.open('#/flows');
+await graph.page.getByText('shop-search').waitFor();
+await graph.page.screenshot({ path: join(import.meta.dirname, '../../docs/console-flows.png') });

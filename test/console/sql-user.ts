@@ -1,4 +1,5 @@
 /** A user's actions on the SQL page. */
+import { readFileSync } from 'node:fs';
 import type { Page } from 'playwright-core';
 import { userAt } from './user-actions.ts';
 
@@ -28,6 +29,12 @@ export function sqlUserAt(page: Page) {
         .first()
         .waitFor();
       if ((await latest.locator('.badge').first().innerText()) !== state) throw new Error(await latest.innerText());
+    },
+    /** Completes the dialog of "Download". */
+    async save(format: 'CSV' | 'JSON') {
+      await user.choose('Format', format);
+      const [file] = await Promise.all([page.waitForEvent('download'), user.confirm('Download')]);
+      return { name: file.suggestedFilename(), text: readFileSync(await file.path(), 'utf8') };
     },
     /** The cells of each row of the latest result, with a space between them. */
     rows: async () => (await latest.locator('tbody tr').allInnerTexts()).map((row) => row.trim().replaceAll(/\s*\t\s*/g, ' ')),

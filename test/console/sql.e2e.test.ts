@@ -26,4 +26,6 @@ test("a user goes from a topic's page to its rows, and only that page loads the 
   await tab.page.keyboard.press('ControlOrMeta+Enter');
   await expect.poll(user.rows).toEqual([expect.stringContaining(`9007199254740993 ${MARKUP}`)]);
   await tab.check('sql');
+  await user.press('Download');
+  expect(await user.save('JSON')).toEqual({ name: 'result.jsonl', text: expect.stringContaining('"ID":9007199254740993,') });
 });

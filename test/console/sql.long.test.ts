@@ -171,6 +171,11 @@ test('it keeps a bounded number of rows, and draws lines over time', async () =>
   const { user } = tab;
   await user.run('SELECT n FROM readings;');
   await user.sees('the first 10,000 rows');
+  await user.press('Download');
+  await user.sees('The file has only the first 10,000 rows.');
+  await tab.check('sql-download-dark');
+  const { name, text } = await user.save('CSV');
+  expect([name, text.trim().split('\r\n').length]).toEqual(['result-partial.csv', 10_001]);
   await user.run("SET 'auto.offset.reset' = 'earliest'; SELECT n FROM readings EMIT CHANGES;", 'running');
   expect(await user.field('From the beginning').isChecked()).toBe(true);
   await user.sees('the newest 10,000 of 12,000 rows');
@@ -224,17 +229,17 @@ CREATE SOURCE CONNECTOR \`log-file\` WITH ('connector.class' = 'file-source', 'f
   'value.converter' = 'org.apache.kafka.connect.storage.StringConverter');
 CREATE TABLE levels AS SELECT level, COUNT(*) AS n FROM logs GROUP BY level;`);
   await user.follow('Graph');
-  const boxes = () => user.field('The flow from log-file').locator('title').allTextContents();
   await expect
-    .poll(boxes)
+    .poll(() => user.field('The flow from log-file').getByRole('link').allInnerTexts())
     .toEqual([
-      'log-file: source connector, running',
-      'logs: stream LOGS',
-      expect.stringMatching(/^CTAS_LEVELS_\d+: query, 0 behind/),
-      'LEVELS: table LEVELS',
+      expect.stringMatching(/^source\nlog-file\n/),
+      expect.stringMatching(/^stream LOGS\nlogs\n/),
+      expect.stringMatching(/^query\nCTAS_LEVELS_\d+\n.* 0 behind\n1 finding$/),
+      expect.stringMatching(/^table LEVELS\nLEVELS\n/),
     ]);
   await tab.check('sql-graph');
-  await page.getByRole('link', { name: /^CTAS_LEVELS/ }).click();
+  await page.getByRole('link', { name: /CTAS_LEVELS/ }).click();
+  await user.follow('Open its page');
   await expect.poll(() => user.column('queries', 7)).toEqual(['1']);
   const [id = ''] = await page.locator('summary').allInnerTexts();
   await page.locator('summary').click();
@@ -242,7 +247,7 @@ CREATE TABLE levels AS SELECT level, COUNT(*) AS n FROM logs GROUP BY level;`);
 
   await using phone = await visit(browser, dev.url, { ...PHONE, ...DARK });
   await phone.open('#/sql?tab=graph');
-  await phone.page.getByRole('link', { name: /^log-file/ }).waitFor();
+  await phone.page.getByRole('link', { name: /log-file/ }).waitFor();
   await phone.check('sql-graph-phone');
   await phone.open('#/streams');
   await sqlUserAt(phone.page).sees('No streams applications.');
@@ -259,6 +264,10 @@ CREATE TABLE levels AS SELECT level, COUNT(*) AS n FROM logs GROUP BY level;`);
   await user.fill({ [`Type ${id} to confirm`]: id });
   await user.confirm('Terminate');
   await user.sees('No lasting queries.');
+  await user.follow('Editor');
+  await user.run('SELECT * FROM levels;');
+  expect(await user.latest.locator('.notice.warn').first().innerText()).toContain('terminated');
+  await tab.check('sql-warning');
 });
 
 test("with logins and behind a proxy, the page has the user's rights, and says when its worker is lost", async () => {

@@ -8,6 +8,7 @@ import { ActionDialog } from '../parts/action.ts';
 import { openDialog } from '../parts/dialog.ts';
 import { CheckField } from '../parts/fields.ts';
 import { Button } from '../parts/layout.ts';
+import { ChangeOwner, ifMayChangeOwners } from '../parts/owner.ts';
 import { useConnectorRight } from './calls.ts';
 
 const CHANGES = {
@@ -22,11 +23,13 @@ export function Actions({ status, mayAlter }: { readonly status: ConnectorStatus
   const isStopped = connector.state === 'STOPPED';
   const hasFailed = jobsOf(status).some(({ state }) => state === 'FAILED');
   const change = (to: keyof typeof CHANGES) => h(Button, { onClick: () => openDialog(h(ChangeState, { name, to })) }, CHANGES[to].verb);
+  const changeOwner = () => openDialog(h(ChangeOwner, { name, to: path`connectors/${name}/owner`, words: 'connect set-owner' }));
   return h(
     Fragment,
     null,
     mayAlter && change(isStopped || connector.state === 'PAUSED' ? 'resume' : 'pause'),
     mayAlter && !isStopped && [change('stop'), h(Button, { onClick: () => openDialog(h(Restart, { name, hasFailed })) }, 'Restart')],
+    mayAlter && ifMayChangeOwners(h(Button, { onClick: changeOwner }, 'Change owner')),
     mayDelete && h(Button, { look: 'danger', onClick: () => openDialog(h(Delete, { name })) }, 'Delete'),
   );
 }

@@ -9,6 +9,7 @@ import { plural } from '../parts/format.ts';
 import { Card } from '../parts/layout.ts';
 import type { Key, Plugin, Validation } from './calls.ts';
 import { aliasOf, type Config, listOf, textOf, withKey } from './config.ts';
+import { CONVERTER, pickerButton } from './pickers.ts';
 
 export interface Editing {
   readonly config: Config;
@@ -21,7 +22,6 @@ export interface Editing {
   readonly isNew: boolean;
 }
 
-const CONVERTER = /^(?:key|value|header)\.converter$/;
 /** The worker's own groups. The connector's come before all but the first. */
 const LATE_GROUPS = /^(?:Converters|Error Handling|Topic Creation|Predicates|Other)/;
 
@@ -62,7 +62,7 @@ interface FieldsProps {
 }
 
 const isImportant = ({ definition: { name, importance, group } }: Key) =>
-  (importance !== 'LOW' || group === 'Other') && name !== 'connector.class';
+  (importance !== 'LOW' || group === 'Other' || name === 'key.converter' || name === 'value.converter') && name !== 'connector.class';
 
 /** The minor keys are folded away, unless they were set at the start. An error unfolds them. */
 export function Fields({ keys, editing, prefix = '', isMain = isImportant }: FieldsProps) {
@@ -111,12 +111,11 @@ function KeyField({ field, editing, prefix }: { readonly field: Key; readonly ed
   // An input would drop the line breaks of a query or a template.
   if (value.includes('\n')) return h(TextField, { ...props, rows: 4 });
   const suggestions = suggestionsFor(name, editing);
-  return h(TextField, { ...props, placeholder: fallback ?? '', ...(suggestions && { suggestions }) });
+  const button = pickerButton(name, editing.config, editing.plugins, onChange);
+  return h(TextField, { ...props, placeholder: fallback ?? '', button, ...(suggestions && { suggestions }) });
 }
 
 function suggestionsFor(key: string, { plugins, config }: Editing): string[] | undefined {
-  const named = (kind: Plugin['type']) => plugins.filter(({ type }) => type === kind).map(({ name }) => name);
-  if (CONVERTER.test(key)) return named('converter');
-  if (/^predicates\..+\.type$/.test(key)) return named('predicate');
+  if (/^predicates\..+\.type$/.test(key)) return plugins.filter(({ type }) => type === 'predicate').map(({ name }) => name);
   return /^transforms\..+\.predicate$/.test(key) ? listOf(config, 'predicates') : undefined;
 }

@@ -11,6 +11,7 @@ import { Failure, Notice, Spinner } from '../parts/states.ts';
 import { Code, coloured, visible } from '../records/code.ts';
 import type { Plugin } from './calls.ts';
 import { type Config, textOf } from './config.ts';
+import { topicButton } from './pickers.ts';
 
 interface Shown {
   readonly topic: string;
@@ -84,14 +85,15 @@ export function Preview({ config, isValid, isCurrent, type }: PreviewProps) {
     Card,
     { title: 'Preview' },
     h(Choice, { label: 'Record', value: choices.origin, onChange: set('origin'), options }),
-    choices.origin === 'topic' &&
+    choices.origin === 'topic' && [
+      field('topic', 'Topic', { button: topicButton({ title: 'Choose a topic', initial: [], onChange: set('topic') }) }),
       h(
         'div',
         { class: 'fields' },
-        field('topic', 'Topic'),
         field('partition', 'Partition', { placeholder: 'any' }),
         field('offset', 'Offset', { placeholder: 'newest' }),
       ),
+    ],
     choices.origin === 'pasted' && [
       field('topic', 'Topic', { placeholder: 'preview' }),
       json('key', 'Key as JSON', 1, ''),

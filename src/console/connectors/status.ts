@@ -6,7 +6,7 @@ import { Badge, type Tone } from '../parts/layout.ts';
 import { Empty } from '../parts/states.ts';
 import type { Column } from '../parts/table.ts';
 
-export const CONNECTOR_TONES: Readonly<Record<ShownState, Tone>> = {
+const CONNECTOR_TONES: Readonly<Record<ShownState, Tone>> = {
   failed: 'bad',
   waiting: 'warn',
   unassigned: 'info',

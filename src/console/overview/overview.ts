@@ -1,20 +1,22 @@
-/** The overview page. It shows whether the data is safe, whether any group is lagging, and which topics are busiest. */
+/** The overview page. It shows whether the data is safe and flowing, whether any group is lagging, and which topics are busiest. */
 import { h } from 'preact';
 import type { ClusterHealth } from '../../http/api/admin/cluster.ts';
+import type { FindingList } from '../../http/api/admin/flow-shapes.ts';
 import type { GroupLag, Overview, TopicLoad } from '../../http/api/live/shapes.ts';
 import { BrokerTable } from '../cluster/broker-table.ts';
 import { href } from '../frame/address.ts';
+import { api } from '../frame/api.ts';
 import { useLive } from '../frame/live.ts';
+import { usePolled } from '../frame/poll.ts';
 import { groupColumn, lagColumns, lagTime } from '../groups/lag.ts';
 import { Chart, column, Sparkline } from '../parts/chart.ts';
-import { Finding, UnreachableBrokers } from '../parts/finding.ts';
-import { byteRate, bytes, count } from '../parts/format.ts';
+import { UnreachableBrokers } from '../parts/finding.ts';
+import { byteRate, bytes } from '../parts/format.ts';
 import { Card, Page } from '../parts/layout.ts';
 import { Empty } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
-import { isAboutConnectors, SummaryCards } from './summary-cards.ts';
-
-const tones = { notice: 'info', degraded: 'warn', unavailable: 'bad' } as const;
+import { Findings } from './findings.ts';
+import { SummaryCards } from './summary-cards.ts';
 
 const topicColumns: readonly Column<TopicLoad>[] = [
   { title: 'Topic', cell: ({ topic }) => h('a', { href: href(['topics', topic]) }, topic) },
@@ -27,29 +29,16 @@ const groupColumns = [groupColumn, ...lagColumns];
 export function OverviewPage() {
   const health = useLive<ClusterHealth>('health');
   const activity = useLive<Overview>('overview');
+  // A busy broker samples a feed only once a minute, which is too late for a failure.
+  const findings = usePolled((signal) => api<FindingList>('GET', 'api/findings', { signal }));
   return h(
     Page,
     { title: 'Overview' },
-    h(SummaryCards, { health, activity }),
-    health.data?.findings.map(finding),
+    h(SummaryCards, { health, findings, activity }),
+    h(Findings, { ofCluster: health.data?.findings ?? [], ofComponents: findings.data?.findings ?? [] }),
     activity.data && figures(activity.data),
     health.data && h(Card, { title: 'Brokers' }, h(BrokerTable, { brokers: health.data.brokers })),
   );
-}
-
-function finding({ kind, severity, message, remedy, named, count: all }: ClusterHealth['findings'][number]) {
-  const isConnectors = isAboutConnectors({ kind });
-  const linked = (text: string) => {
-    if (isConnectors) return text;
-    const [place, topic = '', partition = ''] = /^([\w.-]+)\/(\d+)(?![\w/])/.exec(text) ?? [];
-    return place === undefined ? text : [h('a', { href: href(['raft', topic, partition]) }, place), text.slice(place.length)];
-  };
-  const items = [...named.map(linked), ...(all > named.length && named.length > 0 ? [`and ${count(all - named.length)} more`] : [])];
-  const list = items.map((item) => h('li', null, item));
-  // The message of a finding about brokers already contains their ids.
-  const addsSomething = named.some((text) => isConnectors || !/^\d+$/.test(text));
-  const link = isConnectors && h('a', { href: href(['connectors']) }, 'Show the connectors');
-  return h(Finding, { key: kind, tone: tones[severity], message, remedy }, addsSomething && h('ul', { class: 'named' }, list), link);
 }
 
 function figures({ history, furthestBehind, busiest, silent, groups }: Overview) {

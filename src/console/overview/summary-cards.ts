@@ -1,7 +1,9 @@
-/** The three questions on the overview page, each with a one-line answer. */
+/** The four questions on the overview page, each with a one-line answer. */
 import { type ComponentChildren, h } from 'preact';
 import type { ClusterHealth } from '../../http/api/admin/cluster.ts';
+import type { FindingItem, FindingList } from '../../http/api/admin/flow-shapes.ts';
 import type { Overview } from '../../http/api/live/shapes.ts';
+import { nodeId } from '../flows/graph.ts';
 import { href } from '../frame/address.ts';
 import { ApiError } from '../frame/api.ts';
 import type { Loading } from '../frame/load.ts';
@@ -21,20 +23,33 @@ interface Summary {
 const ofYours = () => (session().hasAuthorizer ? ' that you may see' : '');
 const link = (section: string, name: string) => h('a', { href: href([section, name]) }, name);
 
-export const isAboutConnectors = ({ kind }: { readonly kind: string }) => kind === 'no-worker' || kind.startsWith('connector');
-
 function safety({ status, partitions, brokers, findings }: ClusterHealth, singleCopies = 0): Summary {
   const up = brokers.filter(({ state }) => state !== 'down' && state !== 'silent').length;
   const whole = `${count(partitions.healthy)} of ${plural(partitions.total, 'partition')} ${partitions.total === 1 ? 'has' : 'have'} all replicas in sync.`;
   const detail = `${partitions.total === 0 ? 'There are no partitions yet.' : whole} ${up} of ${plural(brokers.length, 'broker')} up.`;
   if (status === 'unavailable') return { tone: 'bad', verdict: 'Some is unavailable', detail };
-  // A connector that does not run puts no stored record at risk.
+  // A component that does not run puts no stored record at risk.
   const degraded = findings.filter(({ severity }) => severity === 'degraded');
-  const isOnlyConnectors = degraded.length > 0 && degraded.every(isAboutConnectors);
-  if (status === 'degraded' && !isOnlyConnectors) return { tone: 'warn', verdict: 'Available, but at risk', detail };
+  const isOnlyComponents = degraded.length > 0 && degraded.every(({ items }) => items !== undefined);
+  if (status === 'degraded' && !isOnlyComponents) return { tone: 'warn', verdict: 'Available, but at risk', detail };
   if (singleCopies === 0) return { tone: 'good', verdict: 'Yes', detail };
   const single = `${plural(singleCopies, 'partition has', 'partitions have')} only one replica, and would be lost in a disk failure.`;
   return { tone: 'info', verdict: 'Unless a disk fails', detail: `${single} ${up} of ${plural(brokers.length, 'broker')} up.` };
+}
+
+function flow({ findings }: FindingList): Summary {
+  const components = (some: readonly FindingItem[]) => new Set(some.map(({ component }) => nodeId(component))).size;
+  const degraded = findings.filter(({ severity, component }) => severity === 'degraded' && component.name !== '');
+  const current = components(degraded.filter(({ series }) => series === undefined));
+  const troubled = (amount: number) => h('a', { href: href(['flows'], { findings: 'yes' }) }, plural(amount, 'component'));
+  if (current > 0)
+    return { tone: 'bad', verdict: 'Not all of it', detail: [troubled(current), ` need${current === 1 ? 's' : ''} attention.`] };
+  if (findings.some(({ kind, component }) => kind === `${component.type}-unknown`))
+    return { tone: 'plain', verdict: 'Not known', detail: 'Some components could not be checked.' };
+  if (degraded.length > 0)
+    return { tone: 'warn', verdict: 'With losses', detail: [troubled(components(degraded)), ' did not process every record.'] };
+  if (findings.length > 0) return { tone: 'info', verdict: 'No failures', detail: 'The findings below are advice.' };
+  return { tone: 'good', verdict: 'Yes', detail: ['No ', h('a', { href: href(['flows']) }, 'flow'), `${ofYours()} has a finding.`] };
 }
 
 function lag({ groups, groupsBehind, groupsUnknown, furthestBehind: [worst], silent }: Overview): Summary {
@@ -81,11 +96,18 @@ function card<T>(question: string, { data, error }: Loading<T>, answer: (data: T
   return h('section', { class: `card answer ${shown ? shown.tone : ''}` }, h('h2', null, question), body);
 }
 
-export function SummaryCards({ health, activity }: { readonly health: Loading<ClusterHealth>; readonly activity: Loading<Overview> }) {
+interface SummaryProps {
+  readonly health: Loading<ClusterHealth>;
+  readonly findings: Loading<FindingList>;
+  readonly activity: Loading<Overview>;
+}
+
+export function SummaryCards({ health, findings, activity }: SummaryProps) {
   return h(
     'div',
     { class: 'answers' },
     card('Is the data safe?', health, (cluster) => safety(cluster, activity.data?.singleCopies)),
+    card('Is the data flowing?', findings, flow),
     card('Is anybody behind?', activity, lag),
     card('What grows or runs hot?', activity, (overview) => loadSummary(overview, health.data)),
   );

@@ -23,6 +23,8 @@ interface TextProps extends FieldProps {
   readonly suggestions?: readonly string[];
   /** Makes it a text area in a fixed-width font. */
   readonly rows?: number;
+  /** Drawn to the right of the input. */
+  readonly button?: ComponentChildren;
 }
 
 /** Values with their labels, or values that are their own labels. */
@@ -37,7 +39,7 @@ function field(id: string, label: string, hint: ComponentChildren, ...control: C
   return h('div', { class: 'field' }, h('label', { for: id }, label), ...control, hint && h('small', { id: `${id}-hint` }, hint));
 }
 
-export function TextField({ label, hint, onChange, suggestions, isInvalid, ...rest }: TextProps) {
+export function TextField({ label, hint, onChange, suggestions, isInvalid, button, ...rest }: TextProps) {
   const id = useId();
   const offered = suggestions?.filter((each) => each.includes(rest.value)).slice(0, MAX_SUGGESTIONS);
   const control = h(rest.rows === undefined ? 'input' : 'textarea', {
@@ -53,7 +55,14 @@ export function TextField({ label, hint, onChange, suggestions, isInvalid, ...re
     ...rest,
   });
   const list = offered?.map((value) => h('option', { value }));
-  return field(id, label, hint, control, list && h('datalist', { id: `${id}-list` }, list));
+  const line = button === undefined ? control : h('div', { class: 'with-button' }, control, button);
+  return field(id, label, hint, line, list && h('datalist', { id: `${id}-list` }, list));
+}
+
+/** The key `/` moves to a page's first such field. */
+export function SearchField({ label, value, onChange }: Pick<FieldProps, 'label' | 'value' | 'onChange'>) {
+  const onInput = (event: Event) => onChange(textOf(event));
+  return h('input', { type: 'search', 'aria-label': label, placeholder: `${label}  ( / )`, value, onInput });
 }
 
 export function SelectField({ label, hint, value, onChange, options, disabled, isInvalid }: FieldProps & { readonly options: Options }) {

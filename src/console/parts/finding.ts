@@ -1,12 +1,13 @@
 /** A problem and how to fix it. */
 import { type ComponentChildren, h } from 'preact';
+import { visible } from '../records/code.ts';
 import type { Parent, Tone } from './layout.ts';
 import { Notice } from './states.ts';
 
 /** Formats the broker's text as a sentence. Text between backticks becomes code. */
 export function sentence(text: string): ComponentChildren {
   const whole = text.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase()).replace(/(?<![.!?])$/, '.');
-  return whole.split('`').map((part, at) => (at % 2 === 0 ? part : h('code', null, part)));
+  return whole.split('`').map((part, at) => (at % 2 === 0 ? visible(part) : h('code', null, visible(part))));
 }
 
 interface FindingProps extends Parent {

@@ -2,8 +2,10 @@
 import { type ComponentChildren, h } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { setParameters, useAddress } from '../frame/address.ts';
+import { SearchField } from './fields.ts';
 import { count } from './format.ts';
 import { Button } from './layout.ts';
+import { matcherOf } from './matcher.ts';
 import { Empty } from './states.ts';
 
 export interface Column<Row> {
@@ -63,7 +65,6 @@ export function Table<Row>(props: TableProps<Row>) {
   const page = Math.min(pages, Math.max(1, Math.floor(Number(query.get(`${prefix}page`))) || 1));
   const set = (name: string, value: string | number) =>
     isFixed ? setOwnPage(Number(value)) : setParameters({ [`${prefix}page`]: undefined, [prefix + name]: value });
-  const onInput = (event: Event) => set('q', (event.currentTarget as HTMLInputElement).value);
   const first = (page - 1) * pageSize;
   const shown = found.slice(first, first + pageSize);
   const cellsOf = (row: Row) => columns.map((column) => h('td', { class: classOf(column) }, cellOf(column, row)));
@@ -73,7 +74,6 @@ export function Table<Row>(props: TableProps<Row>) {
   const none =
     rows.length > 0 ? h(Empty, { title: `No ${label} match the search.` }) : (props.empty ?? h(Empty, { title: `No ${label}.` }));
   const total = found.length === rows.length ? count(rows.length) : `${count(found.length)} of ${count(rows.length)}`;
-  const name = `Search ${label}`;
   return h(
     'div',
     { class: 'table' },
@@ -81,7 +81,7 @@ export function Table<Row>(props: TableProps<Row>) {
       h(
         'div',
         { class: 'row tools' },
-        hasSearch && h('input', { type: 'search', 'aria-label': name, placeholder: `${name}  ( / )`, value: search, onInput }),
+        hasSearch && h(SearchField, { label: `Search ${label}`, value: search, onChange: (text) => set('q', text) }),
         tools,
         hasSearch && h('span', { class: 'muted total' }, total),
       ),
@@ -128,13 +128,8 @@ function inOrder<Row>(rows: readonly Row[], columns: readonly Column<Row>[], sor
   return keyed.map(({ row }) => row);
 }
 
-/** Every word must occur in some column, ignoring case. */
 function matching<Row>(rows: readonly Row[], columns: readonly Column<Row>[], search: string): readonly Row[] {
-  const words = search.toLowerCase().match(/\S+/g);
-  if (words === null) return rows;
-  return rows.filter((row) => {
-    const texts = columns.map(({ value }) => value?.(row)).filter((each) => typeof each === 'string');
-    const text = texts.join(' ').toLowerCase();
-    return words.every((word) => text.includes(word));
-  });
+  if (search.trim() === '') return rows;
+  const matches = matcherOf(search);
+  return rows.filter((row) => matches(...columns.map(({ value }) => value?.(row)).filter((each) => typeof each === 'string')));
 }

@@ -2,6 +2,7 @@
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import { indented } from '../../base/json/text.ts';
+import { session } from '../frame/session.ts';
 import { closeDialog, Dialog, openDialog } from '../parts/dialog.ts';
 import { Choice } from '../parts/fields.ts';
 import { count, duration, plural } from '../parts/format.ts';
@@ -10,6 +11,7 @@ import { Empty, Failure, Notice } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
 import { Code, coloured, visible } from '../records/code.ts';
 import { answerOf } from './answers.ts';
+import { DownloadRows } from './download.ts';
 import { ResultChart } from './result-chart.ts';
 import { isNumeric, type ResultColumn, type Row, type Rows, textOf } from './rows.ts';
 import type { Outcome } from './runner.ts';
@@ -18,7 +20,7 @@ const TONES = { running: 'info', done: 'good', stopped: 'plain', failed: 'bad' }
 const MAX_CELL_CHARS = 200;
 
 export function OutcomeCard({ outcome, isFromBeginning }: { readonly outcome: Outcome; readonly isFromBeginning: boolean }) {
-  const { title, state, elapsedMs, rows, summary, entities, error } = outcome;
+  const { title, state, elapsedMs, rows, summary, warnings, entities, error } = outcome;
   const [view, setView] = useState('table');
   const hasRows = rows !== undefined && rows.shown.length > 0;
   const figures = [rows && sizeOf(rows), elapsedMs !== undefined && duration(Math.max(1, elapsedMs))].filter(Boolean).join(' · ');
@@ -34,11 +36,13 @@ export function OutcomeCard({ outcome, isFromBeginning }: { readonly outcome: Ou
       h('h2', { class: 'mono', title }, visible(title)),
       h('span', { class: 'muted figures' }, figures),
       rows && h(Choice, { label: 'Show as', value: view, onChange: setView, options: { table: 'Table', chart: 'Chart' } }),
+      hasRows && session().hasDownloads && h(Button, { onClick: () => openDialog(h(DownloadRows, { outcome, rows })) }, 'Download'),
     ),
     error && h(Failure, { error }),
     state === 'stopped' &&
       rows === undefined &&
       h(Notice, null, 'The page no longer waits for the statement. A change may still take effect.'),
+    warnings?.map(({ message }) => h(Notice, { tone: 'warn' }, visible(message))),
     summary &&
       summary.failedRows > 0 &&
       h(Notice, { tone: 'warn' }, h('strong', null, `${plural(summary.failedRows, 'row')} failed.`), visible(summary.firstFailure ?? '')),

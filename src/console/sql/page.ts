@@ -1,7 +1,9 @@
 /** The SQL page. Its query goes on while another of its tabs is shown, and ends when the page is left. */
 import { h } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
+import type { SqlCatalog } from '../../base/sql-http.ts';
 import { lacksWorker } from '../connectors/calls.ts';
+import { Flows } from '../flows/page.ts';
 import { reload } from '../frame/load.ts';
 import { usePolled } from '../frame/poll.ts';
 import { Page } from '../parts/layout.ts';
@@ -9,7 +11,6 @@ import { Empty, Failure, Spinner } from '../parts/states.ts';
 import { type Tab, Tabs } from '../parts/tabs.ts';
 import { loadCatalog } from './calls.ts';
 import { Editor } from './editor.ts';
-import { Graph } from './graph.ts';
 import { Queries } from './queries.ts';
 import { Runner } from './runner.ts';
 import { Workbench } from './workbench.ts';
@@ -30,10 +31,16 @@ export function SqlPage() {
   const tabs: Tab[] = [
     { id: 'editor', label: 'Editor', draw: () => h(Workbench, { editor, runner, catalog, waiting }) },
     { id: 'queries', label: 'Queries', draw: () => (catalog ? h(Queries, { catalog }) : waiting) },
-    { id: 'graph', label: 'Graph', draw: () => (catalog ? h(Graph, { catalog }) : waiting) },
+    { id: 'graph', label: 'Graph', draw: () => h(Flows, { notes: catalog && sourceNames(catalog) }) },
   ];
   const problem = error && (lacksWorker(error) ? h(NoWorker, null) : h(Failure, { error, retry: reload }));
   return h(Page, { title: 'SQL' }, problem, h(Tabs, { tabs }));
+}
+
+/** The streams and tables of each topic. */
+function sourceNames({ sources }: SqlCatalog): Map<string, string> {
+  const byTopic = [...Map.groupBy(sources, ({ topic }) => topic)];
+  return new Map(byTopic.map(([topic, own]) => [topic, own.map(({ type, name }) => `${type.toLowerCase()} ${name}`).join(', ')]));
 }
 
 function NoWorker() {

@@ -2,11 +2,15 @@
 import { h } from 'preact';
 import type { QueryState, SqlCatalog } from '../../base/sql-http.ts';
 import { nameText } from '../../sql/syntax/names.ts';
+import { componentHref } from '../flows/components.ts';
 import { href } from '../frame/address.ts';
+import { path } from '../frame/api.ts';
+import { session } from '../frame/session.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { openDialog } from '../parts/dialog.ts';
 import { count, rate } from '../parts/format.ts';
 import { Badge, Button } from '../parts/layout.ts';
+import { ChangeOwner, ifMayChangeOwners } from '../parts/owner.ts';
 import { Empty } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
 import { Code, visible } from '../records/code.ts';
@@ -14,10 +18,9 @@ import { execute } from './calls.ts';
 
 type Query = SqlCatalog['queries'][number];
 
-export const QUERY_TONES = { RUNNING: 'good', PAUSED: 'plain', ERROR: 'bad', UNRESPONSIVE: 'warn' } as const;
+const QUERY_TONES = { RUNNING: 'good', PAUSED: 'plain', ERROR: 'bad', UNRESPONSIVE: 'warn' } as const;
 export const queryBadge = (state: QueryState) => h(Badge, { tone: QUERY_TONES[state] }, state.toLowerCase());
-export const queryHref = (id: string) => href(['sql'], { tab: 'queries', q: id });
-export const queryLink = (id: string) => h('a', { href: queryHref(id) }, id);
+export const queryLink = (id: string) => h('a', { href: componentHref({ type: 'query', name: id }) }, id);
 export const topicLink = (topic: string) => h('a', { href: href(['topics', topic]) }, topic);
 
 const ACTIONS = {
@@ -44,10 +47,18 @@ function buttons({ id, state }: Query) {
   return [button(state === 'PAUSED' ? 'Resume' : 'Pause', 'small'), button('Terminate', 'small danger')];
 }
 
+function ownerLine({ id, owner }: Query) {
+  if (owner === undefined || !session().hasAuthorizer) return null;
+  const onClick = () => openDialog(h(ChangeOwner, { name: id, to: path`ksql/queries/${id}/owner`, words: 'sql set-owner' }));
+  const button = h(Button, { look: 'small', label: `Change owner of ${id}`, onClick }, 'Change owner');
+  return h('div', { class: 'row' }, h('small', { class: 'anywhere' }, `runs as ${owner.replace(/^User:/, '')}`), ifMayChangeOwners(button));
+}
+
 function details(query: Query) {
   const { id, statement, error } = query;
   return [
     h('details', null, h('summary', null, id), h(Code, { text: statement, label: `The statement of ${id}` })),
+    ownerLine(query),
     error !== null && h('p', { class: 'toned bad' }, visible(error)),
     h('div', { class: 'row phone-buttons' }, buttons(query)),
   ];

@@ -29,6 +29,7 @@ export interface Outcome {
   elapsedMs?: number;
   rows?: Rows;
   summary?: QuerySummary;
+  warnings?: QuerySummary['warnings'];
   entities?: readonly Entity[];
   error?: Error;
   /** Where the error is in the script. */
@@ -153,6 +154,7 @@ function readLines(lines: readonly string[], outcome: Outcome): void {
     if ('columnNames' in other) outcome.rows = new Rows(other);
     else if ('failedRows' in other) outcome.summary = other;
     else failure = other;
+    if (!('error_code' in other)) outcome.warnings = other.warnings;
   }
   outcome.rows?.add(lines.filter(isRow));
   if (failure !== undefined) throw errorOf(failure);

@@ -40,18 +40,17 @@ function textsOf(
   return [title, inputs.length === 0 ? 'not being read' : `${rate(perSecond)}, ${compact(lag)} behind`];
 }
 
-export interface Caption {
+interface Caption {
   readonly title: string;
   readonly detail: string;
   /** Classes. A `topic` has round ends. */
   readonly look: string | undefined;
   /** It replaces the detail in the tooltip. */
   readonly tip?: string | undefined;
-  readonly link?: string;
 }
 
-function box(each: Box, { title, detail, look, tip = detail, link }: Caption) {
-  const drawn = h(
+function box(each: Box, { title, detail, look, tip = detail }: Caption) {
+  return h(
     'g',
     { class: look, transform: `translate(${leftOf(each)} ${topOf(each)})` },
     h('title', null, [title, tip].filter(Boolean).join(': ')),
@@ -59,16 +58,9 @@ function box(each: Box, { title, detail, look, tip = detail, link }: Caption) {
     h('text', { x: WIDTH / 2, y: detail === '' ? 27 : 19 }, shortened(title)),
     h('text', { x: WIDTH / 2, y: 35, class: 'detail' }, shortened(detail)),
   );
-  return link === undefined ? drawn : h('a', { href: link }, drawn);
 }
 
-interface DrawingProps {
-  readonly label: string;
-  readonly boxes: readonly Box[];
-  readonly captionOf: (box: Box) => Caption;
-}
-
-export function Drawing({ label, boxes, captionOf }: DrawingProps) {
+function drawingOf(boxes: readonly Box[], captionOf: (box: Box) => Caption) {
   const width = Math.max(0, ...boxes.map(leftOf)) + WIDTH + MARGIN;
   const height = Math.max(0, ...boxes.map(topOf)) + HEIGHT + MARGIN;
   const lines = boxes.flatMap((to) => [
@@ -81,7 +73,7 @@ export function Drawing({ label, boxes, captionOf }: DrawingProps) {
     lines,
     boxes.map((each) => box(each, captionOf(each))),
   );
-  return h('div', { class: 'topology', role: 'group', 'aria-label': label, tabIndex: 0 }, drawing);
+  return h('div', { class: 'topology', role: 'group', 'aria-label': 'Topology', tabIndex: 0 }, drawing);
 }
 
 export function Topology({ application }: { readonly application: StreamsDescription }) {
@@ -92,5 +84,5 @@ export function Topology({ application }: { readonly application: StreamsDescrip
     const look = kind === 'source' || kind === 'to' ? 'topic' : Object.hasOwn(stores, name) ? 'stored' : undefined;
     return { title, detail, look, tip: look === 'stored' ? stores[name]?.layout : undefined };
   };
-  return h(Drawing, { label: 'Topology', boxes: boxesOf(application.topology), captionOf });
+  return drawingOf(boxesOf(application.topology), captionOf);
 }

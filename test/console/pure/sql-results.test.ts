@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { flowsOf } from '../../../src/console/sql/flows.ts';
+import { csvOf, jsonLinesOf } from '../../../src/console/sql/files.ts';
 import { barsOf, defaultPlot, linesOf, NONE } from '../../../src/console/sql/plot.ts';
 import { MAX_CHARS, MAX_ROWS, Rows } from '../../../src/console/sql/rows.ts';
 
@@ -72,16 +72,20 @@ test('lines are sorted by time, bars sum their rows, and both skip what is no nu
   ]);
 });
 
-test.each([
-  ['dcbaxy', 'ac bc cd xy', ['a b c(0,1) d(2)', 'x y(0)']],
-  ['ab', 'ab ba', ['a b(0) a(1)']],
-  ['a', '', ['a']],
-])('the nodes %s with the edges %j are the flows %j', (nodes, edges, expected) => {
-  const pairs = edges.match(/\w\w/g)?.map((edge) => [edge.charAt(0), edge.charAt(1)] as const) ?? [];
-  const texts = flowsOf(nodes, pairs).map((flow) =>
-    flow.map(({ node, parents }) => node + (parents.length > 0 ? `(${parents})` : '')).join(' '),
-  );
-  expect(texts).toEqual(expected);
+test('a CSV file keeps digits, tells null from an empty text, and has no formula', () => {
+  const lines = ['[9007199254740993,"=1+1",[1.50,2]]', '[-1.0E-7,"a\\"b\\n@c",null]', '[null,"",true]'];
+  expect(csvOf(rowsOf('N:DOUBLE =T:STRING L:ARRAY', 'finite', lines)).split('\r\n')).toEqual([
+    "\ufeffN,'=T,L",
+    `9007199254740993,'=1+1,"[1.50,2]"`,
+    `-1.0E-7,"a""b\n'@c",`,
+    ',"",true',
+    '',
+  ]);
+});
+
+test("a JSON file keeps digits, and has a stream's oldest row first", () => {
+  const rows = rowsOf('N:DECIMAL __proto__:STRING', 'stream', ['[12345678901234567890.10,"=a"]', '[2,null]']);
+  expect(jsonLinesOf(rows)).toBe('{"N":12345678901234567890.10,"__proto__":"=a"}\n{"N":2,"__proto__":null}\n');
 });
 
 test('a full table drops the key that is unchanged for longest', () => {

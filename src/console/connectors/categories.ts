@@ -1,0 +1,16 @@
+/** The groups of the catalogue. A plugin's name begins with its system, as `jdbc-sink` does. */
+
+const SYSTEMS: Readonly<Record<string, readonly string[]>> = {
+  Databases: ['jdbc', 'mongodb', 'postgresql', 'redis'],
+  'Search and analytics': ['elasticsearch', 'opensearch', 'snowflake'],
+  'Files and object stores': ['file', 'folder', 'hdfs', 's3'],
+  Messaging: ['kafka', 'mqtt', 'rabbitmq', 'sqs'],
+  'Web services': ['http', 'salesforce'],
+};
+const OTHER = 'Other plugins';
+
+export const CATEGORIES: readonly string[] = [...Object.keys(SYSTEMS), OTHER];
+
+export function categoryOf(plugin: string): string {
+  return CATEGORIES.find((category) => SYSTEMS[category]?.some((system) => plugin.startsWith(`${system}-`))) ?? OTHER;
+}

@@ -1,0 +1,78 @@
+/** Draws one flow: from left to right, or downwards if only that fits. The boxes are HTML, and the lines are an SVG behind them. */
+import { type ComponentChildren, h } from 'preact';
+import type { FlowNode } from './graph.ts';
+import { type Cell, type Layout, type Line, layoutOf } from './layout.ts';
+
+const BOX = { minWidth: 150, maxWidth: 230, height: 68 };
+const LAYER_GAP = 36;
+const LANE_GAP = 12;
+const ARROW = 6;
+/** A line that closes a cycle runs beside the one that it answers. */
+const BACKWARD_SHIFT = 14;
+
+interface Grid {
+  readonly isDownward: boolean;
+  /** A box's size in the direction of the flow, and across it. */
+  readonly length: number;
+  readonly breadth: number;
+}
+
+function gridOf({ layers, lanes }: Layout, room: number): Grid {
+  const widthFor = (boxes: number, gap: number) => Math.min(BOX.maxWidth, Math.floor((room + gap) / boxes) - gap);
+  const [rightward, downward] = [widthFor(layers, LAYER_GAP), widthFor(lanes, LANE_GAP)];
+  if (rightward >= BOX.minWidth || rightward >= downward)
+    return { isDownward: false, length: Math.max(BOX.minWidth, rightward), breadth: BOX.height };
+  return { isDownward: true, length: BOX.height, breadth: Math.max(BOX.minWidth, downward) };
+}
+
+const pointOf = ({ isDownward }: Grid, along: number, across: number) => (isDownward ? [across, along] : [along, across]);
+const startOf = ({ length }: Grid, layer: number) => layer * (length + LAYER_GAP);
+const sideOf = ({ breadth }: Grid, lane: number) => lane * (breadth + LANE_GAP);
+
+function arrow({ cells, isBackward }: Line, grid: Grid) {
+  const at = (along: number, { lane }: Cell, aside = 0) =>
+    pointOf(grid, along, sideOf(grid, lane) + grid.breadth / 2 + (isBackward ? BACKWARD_SHIFT : 0) + aside).join(' ');
+  const curves = cells.slice(1).map((to, index) => {
+    const from = cells[index] as Cell;
+    const end = startOf(grid, to.layer);
+    const middle = end - (LAYER_GAP + ARROW) / 2;
+    return `${at(end - LAYER_GAP, from)}C${at(middle, from)} ${at(middle, to)} ${at(end - ARROW, to)}L${at(end, to)}`;
+  });
+  const target = cells.at(isBackward ? 0 : -1) as Cell;
+  const tip = startOf(grid, target.layer) + (isBackward ? grid.length : 0);
+  const base = isBackward ? tip + ARROW : tip - ARROW;
+  return [
+    h('path', { class: isBackward ? 'backward' : undefined, d: `M${curves.join('L')}` }),
+    h('polygon', { points: [at(tip, target), at(base, target, 4), at(base, target, -4)].join(' ') }),
+  ];
+}
+
+interface DrawingProps {
+  readonly flow: readonly FlowNode[];
+  /** The width that it may take, in pixels. A wider drawing scrolls. */
+  readonly room: number;
+  readonly drawBox: (node: FlowNode) => ComponentChildren;
+}
+
+export function Drawing({ flow, room, drawBox }: DrawingProps) {
+  const layout = layoutOf(flow);
+  const grid = gridOf(layout, room);
+  const pixels = (along: number, across: number) => pointOf(grid, along, across).map((value) => `${value}px`);
+  const boxes = layout.cells.flatMap(({ node, layer, lane }) => {
+    const [left, top] = pixels(startOf(grid, layer), sideOf(grid, lane));
+    const [width, height] = pixels(grid.length, grid.breadth);
+    return node === undefined ? [] : h('li', { key: node.id, style: { left, top, width, height } }, drawBox(node));
+  });
+  const [width, height] = pixels(startOf(grid, layout.layers) - LAYER_GAP, sideOf(grid, layout.lanes) - LANE_GAP);
+  const lines = layout.lines.map((line) => arrow(line, grid));
+  return h(
+    'div',
+    { class: grid.isDownward ? 'card flow downward' : 'card flow' },
+    h(
+      'div',
+      null,
+      h('svg', { width, height, 'aria-hidden': true }, lines),
+      h('ul', { 'aria-label': `The flow from ${layout.cells[0]?.node?.name}` }, boxes),
+    ),
+  );
+}

@@ -1,0 +1,85 @@
+/** One finding about a component, and marking it as seen. */
+import { h } from 'preact';
+import type { RecordPlace } from '../../base/flows.ts';
+import type { FindingItem, SeenMark } from '../../http/api/admin/flow-shapes.ts';
+import { href } from '../frame/address.ts';
+import { api } from '../frame/api.ts';
+import { ActionDialog } from '../parts/action.ts';
+import { openDialog } from '../parts/dialog.ts';
+import { sentence } from '../parts/finding.ts';
+import { ago, count, time } from '../parts/format.ts';
+import { Button, Facts, type Tone } from '../parts/layout.ts';
+import { Code, visible } from '../records/code.ts';
+import { componentHref, flowHref, NOUNS, PLURALS } from './components.ts';
+
+const MAX_DETAIL_CHARS = 400;
+
+/** Red is for what is broken now, amber for a past loss, and blue for advice. */
+export function toneOf(findings: readonly Pick<FindingItem, 'severity' | 'series'>[]): Tone {
+  const degraded = findings.filter(({ severity }) => severity === 'degraded');
+  if (degraded.length === 0) return 'info';
+  return degraded.some(({ series }) => series === undefined) ? 'bad' : 'warn';
+}
+
+export function FindingRow({ finding, isInFlow = false }: { readonly finding: FindingItem; readonly isInFlow?: boolean }) {
+  const { component, summary, cause, detail, place, atMs, remedy, series, mayMark } = finding;
+  const isNamed = component.name !== '';
+  const link = h('a', { href: componentHref(component, place && 'topic' in place ? place.topic : undefined) }, visible(component.name));
+  const facts = {
+    Cause: sentence(cause),
+    Detail: detail === undefined || detail === cause ? undefined : detailOf(detail),
+    Record: place && placeOf(place),
+    'What to do': sentence(remedy),
+  };
+  const mark =
+    mayMark === true &&
+    series !== undefined &&
+    h(Button, { look: 'small', onClick: () => openDialog(h(MarkAsSeen, { finding, series })) }, 'Mark as seen');
+  return h(
+    'li',
+    { class: `finding ${toneOf([finding])}`, 'data-kind': finding.kind },
+    h(
+      'div',
+      { class: 'card-head' },
+      h('h3', null, isNamed ? [NOUNS[component.type], ' ', link] : PLURALS[component.type], ' ', visible(summary)),
+      h(
+        'div',
+        { class: 'row' },
+        atMs !== undefined && h('span', { class: 'muted', title: time(atMs) }, ago(atMs)),
+        isNamed && !isInFlow && h('a', { href: flowHref(component) }, 'Show its flow'),
+        mark,
+      ),
+    ),
+    h(Facts, { facts }),
+  );
+}
+
+/** A trace shows its first line, and folds the rest away. */
+function detailOf(text: string) {
+  const [first = ''] = text.slice(0, MAX_DETAIL_CHARS).split('\n', 1);
+  if (first === text) return visible(text);
+  return h('details', null, h('summary', null, visible(first), '…'), h(Code, { text, label: 'The whole detail' }));
+}
+
+function placeOf(place: RecordPlace) {
+  if ('source' in place) return visible(place.source);
+  const { topic, partition, offset } = place;
+  return h('a', { href: href(['topics', topic, partition, offset]) }, visible(topic), `, partition ${partition}, offset ${count(offset)}`);
+}
+
+/** It marks the count that the user has read, so a loss that comes meanwhile stays in the list. */
+function MarkAsSeen({ finding, series }: { readonly finding: FindingItem; readonly series: string }) {
+  const { component, kind, summary } = finding;
+  const body: SeenMark = { type: component.type, name: component.name, kind, count: finding.count, series };
+  const run = async () => {
+    await api('POST', 'api/findings/seen', { body });
+    return 'Marked the finding as seen.';
+  };
+  const command = { words: 'finding seen', args: [`${component.type}/${component.name}`], options: { kind } };
+  return h(
+    ActionDialog,
+    { title: 'Mark as seen', verb: 'Mark as seen', command, run },
+    h('strong', { class: 'anywhere' }, visible(`${NOUNS[component.type]} ${component.name} ${summary}.`)),
+    h('p', null, 'The finding leaves the list for everybody, and returns if it happens again. This brings no record back.'),
+  );
+}

@@ -1,0 +1,74 @@
+/** The graph of components and topics, and the parts of it that a page shows. */
+import type { Component } from '../../base/flows.ts';
+
+export interface FlowNode {
+  /** `TYPE:NAME`, where the type is that of a component or `topic`. */
+  readonly id: string;
+  readonly name: string;
+  /** Undefined for a topic. */
+  readonly component: Component | undefined;
+  readonly inputs: FlowNode[];
+  readonly outputs: FlowNode[];
+}
+
+export const nodeId = ({ type, name }: { readonly type: string; readonly name: string }) => `${type}:${name}`;
+
+/** The order does not depend on that of `components`, so the boxes stay in their places from one poll to the next. */
+export function graphOf(components: readonly Component[]): FlowNode[] {
+  const nodes = new Map<string, FlowNode>();
+  const nodeOf = (name: string, component?: Component) => {
+    const id = nodeId(component ?? { type: 'topic', name });
+    const node = nodes.get(id) ?? { id, name, component, inputs: [], outputs: [] };
+    nodes.set(id, node);
+    return node;
+  };
+  const connect = (from: FlowNode, to: FlowNode) => {
+    from.outputs.push(to);
+    to.inputs.push(from);
+  };
+  const { compare } = new Intl.Collator('en', { numeric: true });
+  for (const component of components.toSorted((a, b) => compare(nodeId(a), nodeId(b)))) {
+    const inputs = [...new Set(component.reads)].sort(compare).map((topic) => nodeOf(topic));
+    const node = nodeOf(component.name, component);
+    for (const input of inputs) connect(input, node);
+    for (const topic of [...new Set(component.writes)].sort(compare)) connect(node, nodeOf(topic));
+  }
+  return [...nodes.values()];
+}
+
+/** The nearest come first. */
+function reachable(starts: readonly FlowNode[], next: (node: FlowNode) => readonly FlowNode[]): Set<FlowNode> {
+  const found = new Set(starts);
+  for (const node of found) for (const other of next(node)) found.add(other);
+  return found;
+}
+
+/** The nodes, with all that feed them and all that they feed. Other readers of the same topics are left out. */
+export function lineageOf(nodes: readonly FlowNode[]): Set<FlowNode> {
+  return new Set([...reachable(nodes, ({ inputs }) => inputs), ...reachable(nodes, ({ outputs }) => outputs)]);
+}
+
+export const hasFindings = ({ component }: FlowNode): boolean => component !== undefined && component.findings.length > 0;
+
+/**
+ * Splits nodes into connected flows, and puts those with findings first. Each flow keeps the order of `nodes`.
+ * Beyond `limit` nodes, it keeps the `wanted` ones, then those with findings, then those nearest to them.
+ */
+export function flowsOf(nodes: readonly FlowNode[], limit: number, wanted: readonly FlowNode[] = []): FlowNode[][] {
+  const places = new Map(nodes.map((node, at) => [node, at]));
+  const neighbours = ({ inputs, outputs }: FlowNode) => [...inputs, ...outputs].filter((node) => places.has(node));
+  const troubled = nodes.filter(hasFindings);
+  const flowOf = new Map<FlowNode, FlowNode>();
+  for (const first of [...troubled, ...nodes]) {
+    if (flowOf.has(first)) continue;
+    for (const node of reachable([first], neighbours)) flowOf.set(node, first);
+  }
+  // Half of the room stays for their neighbours, or no line would be left.
+  const important = reachable([...new Set([...wanted, ...troubled])].slice(0, limit / 2), neighbours);
+  const kept = new Set([...new Set([...important, ...flowOf.keys()])].slice(0, limit));
+  const flows = Map.groupBy(
+    [...flowOf.keys()].filter((node) => kept.has(node)),
+    (node) => flowOf.get(node),
+  );
+  return [...flows.values()].map((flow) => flow.sort((a, b) => (places.get(a) ?? 0) - (places.get(b) ?? 0)));
+}

@@ -1,0 +1,38 @@
+/** Giving a connector or a query a new owner. */
+import { type ComponentChildren, h } from 'preact';
+import { useState } from 'preact/hooks';
+import { principalOf } from '../../base/principal-text.ts';
+import type { UserList } from '../../http/api/admin/access.ts';
+import { api } from '../frame/api.ts';
+import { useGet } from '../frame/load.ts';
+import { ifAllowed } from '../frame/rights.ts';
+import { session } from '../frame/session.ts';
+import { ActionDialog } from './action.ts';
+import { TextField } from './fields.ts';
+
+/** Owners matter only with an authorizer. Changing one needs `alter` on the cluster, as changing an ACL does. */
+export const ifMayChangeOwners = (button: ComponentChildren) => session().hasAuthorizer && ifAllowed(['alter-acls'], button);
+
+interface OwnerProps {
+  readonly name: string;
+  /** The path of the PUT, and the words of the command that does the same. */
+  readonly to: string;
+  readonly words: string;
+}
+
+export function ChangeOwner({ name, to, words }: OwnerProps) {
+  const [typed, setTyped] = useState('');
+  const user = typed.trim();
+  const suggestions = useGet<UserList>('api/users').data?.users.map((each) => each.name) ?? [];
+  const run = async () => {
+    await api('PUT', to, { body: { owner: principalOf(user) } });
+    return `${name} now runs as ${user}.`;
+  };
+  const hint = "It goes on from where it is, with this user's rights.";
+  const command = { words, args: [name, user || 'USER'] };
+  return h(
+    ActionDialog,
+    { title: `Change the owner of ${name}`, verb: 'Change owner', command, disabled: user === '', run },
+    h(TextField, { label: 'New owner', value: typed, onChange: setTyped, suggestions, hint }),
+  );
+}
