@@ -153,6 +153,12 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       needs: [postgresql, java, opensearch],
       reads: ['connectors/postgresql/', 'connectors/elasticsearch/'],
     },
+    {
+      name: 'long-findings',
+      tests: long('test/findings/'),
+      needs: [postgresql, java, opensearch, chromium],
+      reads: ['connectors/postgresql/', 'connectors/elasticsearch/'],
+    },
     { name: 'long-console', tests: long('test/console/'), needs: [chromium], reads: PLUGINS },
     { name: 'long-worker', tests: long('test/worker/'), reads: PLUGINS },
     { name: 'long-connectors', tests: long('test/connectors/'), needs: [java, postgresql, postgresql18] },

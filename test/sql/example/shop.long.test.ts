@@ -1,48 +1,17 @@
 /** Runs examples/sql/shop with real processes: PostgreSQL, three brokers, two workers and OpenSearch. */
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { expect, onTestFailed, test } from 'vitest';
-import { root } from '../../../scripts/repository.ts';
 import { PostgresqlServer } from '../../connectors/postgresql-server.ts';
 import { DevCluster } from '../../dev-cluster.ts';
 import { freePorts, TemporaryDirectory } from '../../processes.ts';
 import { SEED } from '../../seeds.ts';
 import { Running, statusOf } from '../../worker/processes.ts';
 import { OpenSearchServer } from './opensearch-server.ts';
+import { createShop, expectSameSales, SALES, type Sales, SHOP, SLOWLY, startTraffic, variablesOf } from './shop.ts';
 
-const SHOP = join(root, 'examples/sql/shop');
-const SLOWLY = { interval: 400, timeout: 120_000 };
 /** They take less time to create, and to move when a broker dies. */
 const FEW_COORDINATORS = { FLOTILLA_OFFSETS_TOPIC_NUM_PARTITIONS: '3', FLOTILLA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '3' };
-const SALES = `SELECT city, count(*)::int AS orders, sum(amount)::float8 AS revenue
-  FROM orders JOIN customers ON customer_id = customers.id WHERE status <> 'cancelled' GROUP BY city`;
-
-type Sales = { city: string; orders: number; revenue: number };
-
-async function createShop({ host, port, user, password }: PostgresqlServer): Promise<void> {
-  const url = `postgresql://${user}:${password}@${host}:${port}/postgres`;
-  const script = ['--command', `SELECT setseed(0.${SEED})`, '--file', join(SHOP, 'schema.sql')];
-  await promisify(execFile)('psql', ['--no-psqlrc', '--set=ON_ERROR_STOP=1', ...script, url]);
-}
-
-/** Changes rows until it is disposed. */
-function startTraffic(database: PostgresqlServer): AsyncDisposable {
-  let isWanted = true;
-  const ended = (async () => {
-    const client = await database.connect();
-    await client.query(`SELECT setseed(-0.${SEED})`);
-    while (isWanted) await client.query('CALL traffic(10, 0.02)');
-    await client.end();
-  })();
-  return {
-    [Symbol.asyncDispose]() {
-      isWanted = false;
-      return ended;
-    },
-  };
-}
 
 test('the index equals what PostgreSQL computes, after a worker and a broker were killed', async () => {
   await using opened = new AsyncDisposableStack();
@@ -51,10 +20,7 @@ test('the index equals what PostgreSQL computes, after a worker and a broker wer
   const database = opened.use(await PostgresqlServer.start());
   const cluster = opened.use(await DevCluster.start({ quiet: true, env: FEW_COORDINATORS }));
   const directory = opened.use(new TemporaryDirectory());
-  const env = {
-    ...{ SHOP_DB_HOST: database.host, SHOP_DB_PORT: String(database.port), SHOP_DB_PASSWORD: database.password },
-    ...{ SHOP_SEARCH_URL: search.url, FLOTILLA_CONNECT_ALLOWED_VARIABLES: 'SHOP_*', FLOTILLA_BOOTSTRAP: cluster.bootstrap },
-  };
+  const env = { ...variablesOf(database, search), FLOTILLA_BOOTSTRAP: cluster.bootstrap };
   const workers = [0, 1].map((at) => {
     const keys = [
       `listeners=http://127.0.0.1:${port + at}`,
@@ -72,10 +38,6 @@ test('the index equals what PostgreSQL computes, after a worker and a broker wer
     return shell.said;
   };
   const indexed = () => search.documents<Sales>('sales');
-  const expectSame = async () => {
-    const rows = await database.query<Sales>(SALES);
-    await expect.poll(indexed, SLOWLY).toEqual(Object.fromEntries(rows.map((row) => [row.city, row])));
-  };
   /** Waits until the index counts clearly more orders than PostgreSQL does now, so that changes from after this call have arrived. */
   const expectFlow = async () => {
     const count = (rows: readonly Sales[]) => rows.reduce((sum, { orders }) => sum + orders, 0);
@@ -84,7 +46,7 @@ test('the index equals what PostgreSQL computes, after a worker and a broker wer
   };
 
   await sql('--file', join(SHOP, 'pipeline.sql'));
-  await expectSame();
+  await expectSameSales(database, search);
   {
     await using _traffic = startTraffic(database);
     await sql('--file', join(SHOP, 'pipeline.sql'));
@@ -99,6 +61,6 @@ test('the index equals what PostgreSQL computes, after a worker and a broker wer
   }
   // The document of a city without orders must go.
   await database.query('DELETE FROM customers WHERE city = (SELECT min(city) FROM customers)');
-  await expectSame();
+  await expectSameSales(database, search);
   expect(existsSync(join(cluster.directory, 'worker.log')), '`flotilla dev` has started a third worker').toBe(false);
 });
