@@ -13,7 +13,7 @@ export interface Caller {
   readonly host: string;
   /**
    * The brokers' opaque note on the login: the groups of its token, and which removals of users came before it. It is no credential.
-   * Absent without an authorizer, and in what an earlier release stored.
+   * Absent without an authorizer, below feature level 13, and in what an earlier release stored.
    */
   readonly stamp?: string | undefined;
 }

@@ -2,9 +2,17 @@
 
 /**
  * `alice`, `user:alice` and `system:serviceaccount:shop:default` are the names of users. Text that begins like another type of principal,
- * such as `Group:ops`, is returned unchanged, so that a broker refuses it instead of storing a rule for a user that does not exist.
+ * such as `Group:ops`, is returned unchanged. A broker refuses the types that it does not know.
  */
 export function principalOf(text: string): string {
   const name = text.replace(/^user:/i, '');
   return name === text && /^[A-Z][A-Za-z]*:/.test(text) ? text : `User:${name}`;
+}
+
+/** The `problem` of a listed rule that awaits confirmation. Clients recognize such rules by it, so it must not change. */
+export const UNCONFIRMED_RULE = 'A release without groups stored it. To put it in force, run `flotilla acl confirm GROUP`.';
+
+/** Says why a rule for a group applies to a user. */
+export function membershipText({ name, source }: { readonly name: string; readonly source: 'list' | 'claim' }): string {
+  return source === 'list' ? `the user is on the list of the group ${name}` : `the user's token claims the group ${name}`;
 }

@@ -9,11 +9,19 @@ export interface TokenRules {
   readonly audiences: readonly string[];
   readonly audienceClaim: string;
   readonly subjectClaim: string;
+  /** The claim with the user's groups. Undefined if tokens give no groups. */
+  readonly groupsClaim?: string | undefined;
   readonly clockSkewMs: number;
 }
 
-/** `expiresMs` is in milliseconds since the epoch. `refused` is the reason, and is safe to show to the token's holder. */
-export type TokenVerification = { readonly subject: string; readonly expiresMs: number } | { readonly refused: string };
+/** Times are in milliseconds since the epoch. `refused` is the reason, and is safe to show to the token's holder. */
+export type TokenVerification =
+  | {
+      readonly subject: string;
+      readonly expiresMs: number;
+      readonly claim?: { readonly groups: readonly string[]; readonly issuedMs: number };
+    }
+  | { readonly refused: string };
 
 export interface TokenVerifier {
   /** `nowMs` is in milliseconds since the epoch. Throws BROKER_NOT_AVAILABLE if the issuer's keys cannot be fetched. */

@@ -67,7 +67,7 @@ export type { BrokerScrub, ScrubFinding } from './admin/scrub.ts';
 export type { RecordTime, Survey, SurveyedGroup, SurveyedLog, SurveyedPosition } from './admin/survey.ts';
 export type { OpenTransactionInfo, PartitionInfo, TopicDescription, TopicInfo, TopicPartitionInfo } from './admin/topic-info.ts';
 export type { TransactionDescription, TransactionPartition, TransactionStateName } from './admin/transactions.ts';
-export type { SetUserOptions, UserAdmin, UserInfo } from './admin/users.ts';
+export type { MemberChange, OwnLogin, SetUserOptions, UserAdmin, UserGroup, UserInfo, WhoAmIOptions } from './admin/users.ts';
 export { Client, type ClientPlatform } from './client.ts';
 export type { CallOptions } from './cluster/calls.ts';
 export { UnreachableBrokerError } from './cluster/reachability.ts';

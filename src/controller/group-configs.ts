@@ -2,6 +2,7 @@
 import { FlotillaError } from '../base/errors.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
+import { applySecurityRecord } from '../metadata/security-apply.ts';
 import { checkBefore } from './topics.ts';
 import type { SetGroupConfigs } from './types.ts';
 
@@ -9,7 +10,19 @@ import type { SetGroupConfigs } from './types.ts';
 export const MAX_CONFIGURED_GROUPS = 100_000;
 
 /** Throws INVALID_UPDATE_VERSION or INVALID_REQUEST. */
-export function groupConfigsRecords({ groupConfigs }: MetadataImage, { groupId, ...change }: SetGroupConfigs): MetadataRecord[] {
+export function groupConfigsRecords(image: MetadataImage, change: SetGroupConfigs): MetadataRecord[] {
+  return [...valueRecords(image, change), ...ownerRecords(image, change)];
+}
+
+function ownerRecords({ groupConfigs, security }: MetadataImage, { groupId, configs, owners = {} }: SetGroupConfigs): MetadataRecord[] {
+  const owned = [...(security.settingOwners.get(groupId)?.keys() ?? [])];
+  const changed = owned.filter((key) => configs[key] !== groupConfigs.get(groupId)?.get(key));
+  return [...new Set([...changed, ...Object.keys(owners)])]
+    .map((key) => ({ type: 'setSettingOwner', groupId, key, owner: owners[key] }) as const)
+    .filter((record) => applySecurityRecord(security, record) !== security);
+}
+
+function valueRecords({ groupConfigs }: MetadataImage, { groupId, ...change }: SetGroupConfigs): MetadataRecord[] {
   const current = groupConfigs.get(groupId) ?? new Map<string, string>();
   const configs = new Map(Object.entries(change.configs));
   if (configs.size === current.size && [...configs].every(([key, value]) => current.get(key) === value)) return [];

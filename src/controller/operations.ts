@@ -15,13 +15,12 @@ import {
   SECURITY_LEVEL,
   TEAMS_LEVEL,
   TRANSACTIONS_LEVEL,
-  WORKERS_LEVEL,
 } from '../metadata/feature-levels.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import { hasSchemaId, type SchemaIdsRecord } from '../metadata/schema-ids.ts';
+import { levelOfRecord } from '../metadata/security-records.ts';
 import type { Configuration } from '../raft/core/types.ts';
-import { type Acl, isLent } from '../security/acl.ts';
 import { brokerConfigRecords, type ValidateBrokerConfigs } from './broker-configs.ts';
 import { brokerStateRecords, machineStateRecords } from './broker-state.ts';
 import { groupConfigsRecords } from './group-configs.ts';
@@ -80,8 +79,8 @@ export function operationRecords(image: MetadataImage, operation: Operation, inp
     case 'placePartitions':
       return placePartitionsRecords(image, operation);
     case 'changeSecurity':
-      for (const change of operation.changes) if (change.type === 'addAcl') checkAclLevel(image, change.acl);
-      return securityRecords(image.security, operation);
+      for (const change of operation.changes) checkLevel(image, levelOfRecord(change));
+      return securityRecords(image.security, operation, image.featureLevel >= TEAMS_LEVEL);
     case 'keepSchemaId':
       checkLevel(image, KAFKA_PARITY_LEVEL);
       return schemaIdRecords(image, operation);
@@ -101,12 +100,6 @@ export function checkLevel({ featureLevel }: MetadataImage, needed: number): voi
   if (featureLevel >= needed) return;
   const advice = 'When all brokers are upgraded, raise it with flotilla feature upgrade.';
   throw new FlotillaError('UNSUPPORTED_VERSION', `This needs feature level ${needed}, but the cluster is at ${featureLevel}. ${advice}`);
-}
-
-/** Throws UNSUPPORTED_VERSION if a broker of the cluster might be unable to read the ACL. */
-export function checkAclLevel(image: MetadataImage, { resourceType }: Acl): void {
-  if (resourceType === 'connector') checkLevel(image, WORKERS_LEVEL);
-  if (isLent(resourceType)) checkLevel(image, TEAMS_LEVEL);
 }
 
 /** The feature level is KIP-584's finalized features as one number. It only rises, and only if all brokers are live and support it. */

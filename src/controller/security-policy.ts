@@ -10,6 +10,7 @@ import { type Acl, CLUSTER_NAME } from '../security/acl.ts';
 import { addressBytes, plainAddress } from '../security/address.ts';
 import { MAX_ITERATIONS, MIN_ITERATIONS, type ScramCredential, scramHashes } from '../security/credential.ts';
 import type { DelegationToken } from '../security/delegation-token.ts';
+import { isGroup } from '../security/groups.ts';
 import { principalName } from '../security/principal.ts';
 import type { QuotaEntity, QuotaKey } from '../security/quota.ts';
 
@@ -42,6 +43,21 @@ export function checkSecurityRecord(record: SecurityRecord): void {
       return;
     case 'addAcl':
       checkAcl(record.acl);
+      checkPrincipal(record.acl.principal);
+      return;
+    case 'addGroupAcl':
+      checkAcl(record.acl);
+      if (!isGroup(record.acl.principal)) fail(`${quoted(record.acl.principal)} is not a group. Write Group:NAME.`);
+      checkGroupName(principalName(record.acl.principal));
+      return;
+    case 'setMember':
+      checkGroupName(record.group);
+      checkName("A user's name", record.user);
+      if (record.user === '*' || isGroup(record.user)) fail(`${quoted(record.user)} cannot be a member. A group lists single users.`);
+      return;
+    case 'revokeUser':
+    case 'setClaim':
+      checkName("A user's name", record.user);
       return;
     case 'setQuota':
       checkQuotaEntity(record.entity);
@@ -51,6 +67,8 @@ export function checkSecurityRecord(record: SecurityRecord): void {
       checkToken(record.token);
       return;
     case 'removeAcl':
+    case 'setTokenClaim':
+    case 'setSettingOwner':
     case 'setTokenExpiry':
     case 'removeToken':
       return;
@@ -71,10 +89,15 @@ export function checkQuotaEntity({ user, clientId, ip }: QuotaEntity): void {
 
 /** Throws INVALID_REQUEST if the principal is invalid. */
 export function checkPrincipal(principal: string): void {
-  // Kafka accepts `user:alice` and `Group:ops`, but every login has the type User, so such a rule would match nobody.
+  // Kafka accepts `user:alice` too, but every login has the type User, so such a rule would match nobody.
   if (!/^User:./s.test(principal))
-    fail(`${quoted(principal)} is not a principal. Write User:NAME, with a capital U, also if the name has colons.`);
+    fail(`${quoted(principal)} is not a principal. Write User:NAME, with a capital U, also if the name has colons, or Group:NAME.`);
   checkName("A principal's name", principalName(principal));
+}
+
+function checkGroupName(name: string): void {
+  checkName("A group's name", name);
+  if (name.endsWith('*')) fail(`${quoted(name)} is not the name of a group. Name one group in full, or write User:* for all users.`);
 }
 
 function checkCredential({ mechanism, iterations, salt, storedKey, serverKey }: ScramCredential): void {
@@ -86,10 +109,9 @@ function checkCredential({ mechanism, iterations, salt, storedKey, serverKey }: 
   if (storedKey.length !== bytes || serverKey.length !== bytes) refuse(`The keys of ${mechanism} must have ${bytes} bytes.`);
 }
 
-function checkAcl({ resourceType, resourceName, principal, host }: Acl): void {
+function checkAcl({ resourceType, resourceName, host }: Acl): void {
   checkName("A resource's name", resourceName);
   if (resourceType === 'cluster' && resourceName !== CLUSTER_NAME) fail(`The only valid name for the cluster resource is ${CLUSTER_NAME}.`);
-  checkPrincipal(principal);
   if (host !== '*' && !isAddressOrRange(host))
     fail(
       `The host ${quoted(host)} is not valid. Write an IP address, a range such as 10.0.0.0/8, or *. Brokers do not look up host names.`,

@@ -15,13 +15,21 @@ export const MAX_SECURITY_CHANGES = 10_000;
 export const MAX_TOTALS = { users: 10_000, acls: 50_000, quotas: 10_000, tokens: 10_000 } as const;
 /** Every user may create tokens, so no single user may use up the cluster's limit. */
 export const MAX_TOKENS_PER_REQUESTER = 1_000;
+/** Counts a user once for each group whose list names it. */
+export const MAX_MEMBERS = 50_000;
+/** The limit for the names in all users' newest claims together, and again for those in delegation tokens. */
+export const MAX_CLAIM_CHARS = 4_000_000;
 
 const kinds = { users: 'users', acls: 'ACLs', quotas: 'entities with quotas', tokens: 'delegation tokens' } as const;
 
-/** Throws the errors of checkSecurityRecord, INVALID_REQUEST, RESOURCE_NOT_FOUND or DELEGATION_TOKEN_NOT_FOUND. */
+/**
+ * With `revokesRemoved`, a user who loses its last password is revoked too. Throws the errors of checkSecurityRecord, INVALID_REQUEST,
+ * RESOURCE_NOT_FOUND or DELEGATION_TOKEN_NOT_FOUND.
+ */
 export function securityRecords(
   before: SecurityImage,
   { changes, onlyAsFirstUsers, requiredUsers = [], requiredAdministrator }: ChangeSecurity,
+  revokesRemoved = false,
 ): SecurityRecord[] {
   if (onlyAsFirstUsers === true && before.hadUsers) return [];
   checkChangeCount(changes.length);
@@ -32,13 +40,20 @@ export function securityRecords(
   for (const change of changes) {
     checkSecurityRecord(change);
     checkTokenChange(after, change);
+    if (change.type === 'revokeUser') continue;
     const next = applySecurityRecord(after, change);
     if (next !== after) records.push(change);
     after = next;
   }
   checkTotals(before, after);
   if (requiredAdministrator !== undefined) checkAdministrator(after, requiredAdministrator);
-  return [...records, ...orphanedTokens(after, records)];
+  const removed = records.flatMap((record) => (record.type === 'removeCredential' && !after.users.has(record.user) ? record.user : []));
+  const named = changes.flatMap((change) => (change.type === 'revokeUser' ? change.user : []));
+  const revocations = Array.from(
+    new Set([...named, ...(revokesRemoved ? removed : [])]),
+    (user, at): SecurityRecord => ({ type: 'revokeUser', user, serial: before.lastRevocation + 1 + at }),
+  );
+  return [...records, ...orphanedTokens(after, removed, named), ...revocations];
 }
 
 /** Throws INVALID_REQUEST if there are too many changes. */
@@ -64,21 +79,41 @@ function checkTotals(before: SecurityImage, after: SecurityImage): void {
     if (after[kind].size > Math.max(MAX_TOTALS[kind], before[kind].size))
       throw new FlotillaError('INVALID_REQUEST', `A cluster can have at most ${MAX_TOTALS[kind]} ${kinds[kind]}. Remove some first.`);
   }
+  if (after.memberships !== before.memberships && [...after.memberships.values()].flat().length > MAX_MEMBERS)
+    throw new FlotillaError('INVALID_REQUEST', `All groups together can have at most ${MAX_MEMBERS} members. Remove some first.`);
+  if (after.claims !== before.claims && claimChars(after) > MAX_CLAIM_CHARS)
+    throw new FlotillaError(
+      'INVALID_REQUEST',
+      'The cluster has no room for more claims. Run `flotilla user revoke` for users who have left.',
+    );
+  if (after.tokens.size > before.tokens.size && tokenClaimChars(after) > MAX_CLAIM_CHARS)
+    throw new FlotillaError('INVALID_REQUEST', 'The cluster has no room for more delegation tokens with groups. Expire some first.');
 }
 
-function checkAdministrator({ acls }: SecurityImage, required: NonNullable<ChangeSecurity['requiredAdministrator']>): void {
-  const { principal, host, allowsWithoutAcl } = required;
-  if (administratorTest({ superUsers: new Set(), allowsWithoutAcl }, acls.values(), host)(principal)) return;
+function tokenClaimChars({ tokens }: SecurityImage): number {
+  return [...tokens.values()].reduce((sum, { claim }) => sum + (claim?.groups.join('').length ?? 0), 0);
+}
+
+function claimChars({ claims }: SecurityImage): number {
+  let chars = 0;
+  for (const [user, { groups }] of claims) chars += groups.reduce((sum, { length }) => sum + length, user.length);
+  return chars;
+}
+
+function checkAdministrator(security: SecurityImage, required: NonNullable<ChangeSecurity['requiredAdministrator']>): void {
+  const { principal, host, allowsWithoutAcl, claimedGroups } = required;
+  if (administratorTest({ superUsers: new Set(), allowsWithoutAcl }, security, host)(principal, claimedGroups)) return;
   throw new FlotillaError(
     'INVALID_REQUEST',
     `Another change has just taken the right to alter the cluster from ${principal}, so this one could lock everybody out. Look at \`flotilla acl list\`, and try again.`,
   );
 }
 
-/** A token logs in as its owner, so it is removed together with the owner's last credential. */
-function orphanedTokens({ users, tokens }: SecurityImage, records: readonly SecurityRecord[]): SecurityRecord[] {
-  const removed = records.flatMap((record) => (record.type === 'removeCredential' && !users.has(record.user) ? [record.user] : []));
-  if (removed.length === 0) return [];
-  const owners = new Set(removed.map(userPrincipal));
-  return [...tokens.values()].flatMap(({ tokenId, owner }) => (owners.has(owner) ? [{ type: 'removeToken', tokenId }] : []));
+/** A token logs in as its owner, so it ends with its owner. A user who is revoked by name also loses those that it requested for others. */
+function orphanedTokens({ tokens }: SecurityImage, removed: readonly string[], revoked: readonly string[]): SecurityRecord[] {
+  const owners = new Set([...removed, ...revoked].map(userPrincipal));
+  if (owners.size === 0) return [];
+  const requesters = new Set(revoked.map(userPrincipal));
+  const orphans = [...tokens.values()].filter(({ owner, requester }) => owners.has(owner) || requesters.has(requester));
+  return orphans.map(({ tokenId }) => ({ type: 'removeToken', tokenId }));
 }

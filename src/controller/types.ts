@@ -6,6 +6,7 @@ import type { BrokerId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
 import type { BrokerState, ProcessRoles, ReplicaAssignment } from '../metadata/image.ts';
 import type { SchemaIdsRecord } from '../metadata/schema-ids.ts';
 import type { SecurityRecord } from '../metadata/security-records.ts';
+import type { Owner } from '../security/owner.ts';
 import type { QuorumStatus } from './quorum-status.ts';
 
 export interface Controller {
@@ -90,7 +91,14 @@ export interface ChangeSecurity {
   /** Refused if one of these users does not exist, so that nobody gets a token while being removed. */
   readonly requiredUsers?: readonly string[];
   /** Refused if afterwards the ACLs would not let this principal alter the cluster from this host. */
-  readonly requiredAdministrator?: { readonly principal: string; readonly host: string; readonly allowsWithoutAcl: boolean } | undefined;
+  readonly requiredAdministrator?: RequiredAdministrator | undefined;
+}
+
+interface RequiredAdministrator {
+  readonly principal: string;
+  readonly host: string;
+  readonly allowsWithoutAcl: boolean;
+  readonly claimedGroups?: string[];
 }
 
 /** A topic whose replicas the user places explicitly. */
@@ -153,6 +161,8 @@ export interface SetGroupConfigs {
   readonly groupId: string;
   readonly configs: Readonly<Record<string, string>>;
   readonly before: Readonly<Record<string, string>>;
+  /** The new owners of settings, by key. Any other setting loses its owner if it changes. */
+  readonly owners?: Readonly<Record<string, Owner>>;
 }
 
 export interface Reassignment {

@@ -8,6 +8,8 @@ import type {
   OperateRequestSchema,
   PlacedPartition,
   RecoverPartition as RecoverPartitionOnWire,
+  RequiredAdministrator,
+  SetGroupConfigs,
 } from '../gen/flotilla/v1/admin_pb.ts';
 import { type ConfigEntry, ErrorSchema, type Error as WireError, BrokerState as WireState } from '../gen/flotilla/v1/common_pb.ts';
 import {
@@ -123,7 +125,7 @@ export function operationToWire(operation: Operation): NonNullable<MessageInitSh
     case 'setGroupConfigs': {
       const { groupId, configs, before } = operation;
       const value = { groupId, configs: configsToWire(Object.entries(configs)), before: configsToWire(Object.entries(before)) };
-      return { case: 'setGroupConfigs', value };
+      return { case: 'setGroupConfigs', value: { ...value, owners: { ...operation.owners } } };
     }
     case 'placeTopic': {
       const { topicId, name, configs, partitions } = operation;
@@ -200,10 +202,8 @@ export function operationFromWire({ operation }: OperateRequest): Operation {
       const of = brokerId === 0 ? undefined : (brokerId as BrokerId);
       return { type: 'alterBrokerConfigs', brokerId: of, set: settingsOf(set), remove, before: before && settingsOf(before.configs) };
     }
-    case 'setGroupConfigs': {
-      const { groupId, configs, before } = operation.value;
-      return { type: 'setGroupConfigs', groupId, configs: settingsOf(configs), before: settingsOf(before) };
-    }
+    case 'setGroupConfigs':
+      return groupConfigsFromWire(operation.value);
     case 'placeTopic': {
       const { topicId, name, configs, partitions } = operation.value;
       return {
@@ -226,7 +226,7 @@ export function operationFromWire({ operation }: OperateRequest): Operation {
     }
     case 'changeSecurity': {
       const { changes, onlyAsFirstUsers, requiredUsers, requiredAdministrator: given } = operation.value;
-      const requiredAdministrator = given && { principal: given.principal, host: given.host, allowsWithoutAcl: given.allowsWithoutAcl };
+      const requiredAdministrator = given && administratorFromWire(given);
       return { type: 'changeSecurity', changes: securityChangesOf(changes), onlyAsFirstUsers, requiredUsers, requiredAdministrator };
     }
     case undefined:
@@ -237,6 +237,16 @@ export function operationFromWire({ operation }: OperateRequest): Operation {
     default:
       return unreachable(operation);
   }
+}
+
+function groupConfigsFromWire({ groupId, configs, before, owners }: SetGroupConfigs): Operation {
+  const plain = Object.entries(owners).map(([key, { principal, host, stamp }]) => [key, { principal, host, stamp }] as const);
+  const change = { type: 'setGroupConfigs', groupId, configs: settingsOf(configs), before: settingsOf(before) } as const;
+  return plain.length === 0 ? change : { ...change, owners: Object.fromEntries(plain) };
+}
+
+function administratorFromWire({ principal, host, allowsWithoutAcl, claimedGroups }: RequiredAdministrator) {
+  return { principal, host, allowsWithoutAcl, ...(claimedGroups.length > 0 && { claimedGroups }) };
 }
 
 function recoveryFromWire(wire: RecoverPartitionOnWire): Operation {

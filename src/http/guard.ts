@@ -44,9 +44,10 @@ export class HttpGuard {
       return () => refusal(403, `${HTTP_LISTENER} has no login, so it serves only the probes. Use one of the broker's listeners.`);
     return async (request) => {
       try {
-        const { principal } = listener === HTTP_LISTENER ? { principal: ANONYMOUS } : await this.loginOf(listener, request);
+        const { principal, claim } =
+          listener === HTTP_LISTENER ? { principal: ANONYMOUS, claim: undefined } : await this.loginOf(listener, request);
         if (hasAuthorizer && this.authorizer === undefined) throw unavailable('The broker is starting and cannot check permissions yet.');
-        this.authorizer?.require({ principal, host: request.caller.host, clientId: '', listener }, action);
+        this.authorizer?.require({ principal, claim, host: request.caller.host, clientId: '', listener }, action);
       } catch (error) {
         if (error instanceof FlotillaError) return this.#refusalFor(listener, error);
         throw error;

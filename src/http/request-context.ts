@@ -41,8 +41,8 @@ export async function authenticate(exchange: Exchange, options: SiteOptions): Pr
     const isRefused = error instanceof FlotillaError && error.code === 'SASL_AUTHENTICATION_FAILED';
     throw isRefused ? challenge(error, guard.challengesOf(listener), headers) : error;
   });
-  const { principal, byDelegationToken } = login;
-  const caller = { principal, byDelegationToken, host: origin.host, listener, clientId: clientIdOf(headers) };
+  const { principal, byDelegationToken, claim } = login;
+  const caller = { principal, byDelegationToken, claim, host: origin.host, listener, clientId: clientIdOf(headers) };
   return { caller, login, served, [Symbol.dispose]: endWith(login, origin, exchange, served) };
 }
 

@@ -13,6 +13,7 @@ import { pause } from '../base/pause.ts';
 import { liveWorkers } from '../broker/operations/workers.ts';
 import { within } from '../broker/time/deadline.ts';
 import { isEncrypted } from '../port/tls.ts';
+import { groupPrincipal, groupsOf } from '../security/groups.ts';
 import { HttpError } from './errors.ts';
 import type { Exchange } from './exchange.ts';
 import type { RequestContext } from './request-context.ts';
@@ -88,14 +89,15 @@ export async function findWorkers(
   }
 }
 
-export function refuseUnseen({ caller: { principal }, login, served }: RequestContext, workers: readonly URL[]): void {
+export function refuseUnseen({ caller: { principal, claim }, login, served }: RequestContext, workers: readonly URL[]): void {
   const { config, metadata } = served.broker;
   const refused = (why: string) =>
     new HttpError(403, 'CLUSTER_AUTHORIZATION_FAILED', `${why} Call a worker's own port, such as ${workers[0]?.origin}.`);
   if (login.mechanism === 'certificate') throw refused('A broker cannot pass a client certificate on to a worker.');
   if (!config.security.hasAuthorizer || config.security.superUsers.has(principal)) return;
+  const own = new Set([principal, 'User:*', ...groupsOf(metadata.image.security, { principal, claim }).map(groupPrincipal)]);
   for (const [, acl] of metadata.image.security.acls)
-    if (acl.host !== '*' && (acl.principal === principal || acl.principal === 'User:*'))
+    if (acl.host !== '*' && own.has(acl.principal))
       throw refused(`An ACL of ${acl.principal} names a host, and a worker would see this broker's address in place of yours.`);
 }
 

@@ -20,10 +20,10 @@ export function authorizedOperations(
   resourceType: keyof typeof supported,
   resourceName: string,
 ): number {
-  const { principal, host } = caller;
+  const { principal, host, claim } = caller;
   const all: readonly AclOperation[] = supported[resourceType];
   return all
-    .filter((operation) => operations.broker.authorizer.decide({ principal, host, operation, resourceType, resourceName }).allowed)
+    .filter((operation) => operations.broker.authorizer.decide({ principal, host, claim, operation, resourceType, resourceName }).allowed)
     .reduce((bits, operation) => bits | bitOf(operation), 0);
 }
 

@@ -397,10 +397,11 @@ export class KafkaSession implements SessionState {
 
   #callerOf(clientId: string): Caller {
     // Only ApiVersions and SASL requests come before the login.
-    const { principal = ANONYMOUS, byDelegationToken = false } = this.login.current ?? {};
+    const { principal = ANONYMOUS, byDelegationToken = false, claim } = this.login.current ?? {};
     const known = this.#caller;
-    if (known?.clientId === clientId && known.principal === principal && known.byDelegationToken === byDelegationToken) return known;
-    this.#caller = { principal, byDelegationToken, host: this.#host, clientId, listener: this.#options.listener };
+    const isSameLogin = known?.principal === principal && known.byDelegationToken === byDelegationToken && known.claim === claim;
+    if (isSameLogin && known.clientId === clientId) return known;
+    this.#caller = { principal, byDelegationToken, claim, host: this.#host, clientId, listener: this.#options.listener };
     return this.#caller;
   }
 }

@@ -47,6 +47,7 @@
  *   36    schemaIds            uuid registryTopicId, string context, varint lastId. From feature level 9. See schema-ids.ts.
  *   37    laggingReplicas      From feature level 9. See lagging.ts, which also adds an effect to records 3 and 4 from that level.
  *   38    groupConfigs         From feature level 9. See group-configs.ts.
+ *   39 to 44                   From feature level 13: groups of users, revocations and owners (see security-records.ts)
  *
  * `replicas` is: varint count, for each: varint replicaId, varint brokerId, uuid directoryId.
  *

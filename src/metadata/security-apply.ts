@@ -10,6 +10,11 @@ import { PersistentMap } from './persistent-map.ts';
 import type { SecurityImage } from './security.ts';
 import type { SecurityRecord, SetQuotaRecord } from './security-records.ts';
 
+type RecordOf<Type> = Extract<SecurityRecord, { readonly type: Type }>;
+
+/** A revocation is remembered during at least this many later ones. Older ones are dropped in one pass, at each multiple of this number. */
+export const KEPT_REVOCATIONS = 25_000;
+
 /** Returns `security` itself if the record changes nothing. */
 export function applySecurityRecord(security: SecurityImage, record: SecurityRecord): SecurityImage {
   const { acls, tokens } = security;
@@ -38,6 +43,26 @@ export function applySecurityRecord(security: SecurityImage, record: SecurityRec
     }
     case 'removeToken':
       return tokens.has(record.tokenId) ? { ...security, tokens: put(tokens, record.tokenId, undefined) } : security;
+    case 'addGroupAcl': {
+      const key = aclKey(record.acl);
+      return acls.get(key)?.isConfirmed ? security : { ...security, acls: put(acls, key, { ...record.acl, isConfirmed: true as const }) };
+    }
+    case 'setMember':
+      return withMember(security, record);
+    case 'setClaim': {
+      const { user, claim } = record;
+      const isNewer = claim.issuedMs > (security.claims.get(user)?.issuedMs ?? 0);
+      return isNewer ? { ...security, claims: put(security.claims, user, claim) } : security;
+    }
+    case 'setTokenClaim': {
+      const token = tokens.get(record.tokenId);
+      if (token === undefined || token.claim !== undefined) return security;
+      return { ...security, tokens: put(tokens, token.tokenId, { ...token, claim: record.claim }) };
+    }
+    case 'revokeUser':
+      return withRevocation(security, record);
+    case 'setSettingOwner':
+      return withSettingOwner(security, record);
     default:
       return unreachable(record);
   }
@@ -62,6 +87,30 @@ function withQuota(security: SecurityImage, { entity, key, value }: SetQuotaReco
   if (before === value) return security;
   const values = value === undefined ? others : { ...others, [key]: value };
   return { ...security, quotas: put(security.quotas, name, Object.keys(values).length > 0 ? { entity, values } : undefined) };
+}
+
+function withMember(security: SecurityImage, { group, user, isMember }: RecordOf<'setMember'>): SecurityImage {
+  const before = security.memberships.get(user) ?? [];
+  if (before.includes(group) === isMember) return security;
+  const groups = isMember ? [...before, group].sort() : before.filter((each) => each !== group);
+  return { ...security, memberships: put(security.memberships, user, groups.length > 0 ? groups : undefined) };
+}
+
+function withRevocation(security: SecurityImage, { user, serial }: RecordOf<'revokeUser'>): SecurityImage {
+  let revocations = put(security.revocations, user, serial);
+  if (serial % KEPT_REVOCATIONS === 0)
+    for (const [name, old] of [...revocations]) if (old < serial - KEPT_REVOCATIONS) revocations = put(revocations, name, undefined);
+  const lastRevocation = Math.max(serial, security.lastRevocation);
+  return { ...security, revocations, lastRevocation, claims: put(security.claims, user, undefined) };
+}
+
+function withSettingOwner(security: SecurityImage, { groupId, key, owner }: RecordOf<'setSettingOwner'>): SecurityImage {
+  const owners = new Map(security.settingOwners.get(groupId));
+  const before = owners.get(key);
+  if (before?.principal === owner?.principal && before?.host === owner?.host && before?.stamp === owner?.stamp) return security;
+  if (owner === undefined) owners.delete(key);
+  else owners.set(key, owner);
+  return { ...security, settingOwners: put(security.settingOwners, groupId, owners.size > 0 ? owners : undefined) };
 }
 
 /** `undefined` removes the key. */

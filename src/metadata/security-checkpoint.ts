@@ -3,7 +3,8 @@
  *
  *   u8 hadUsers, varint length, then that many bytes of records that rebuild the state (security-records.ts), framed as in an entry
  *
- * Users come first, then ACLs, quotas and tokens. Each kind is sorted by its key in the image, so equal states encode to equal bytes.
+ * Users come first, then ACLs, quotas and tokens, and from format 8 on revocations, members, claims and the owners of settings.
+ * Each kind is sorted by its key in the image, so equal states encode to equal bytes.
  */
 import { must } from '../base/assert.ts';
 import { type ByteReader, ByteWriter, decodeRecords, encodeRecords } from '../rsm/codec.ts';
@@ -32,13 +33,22 @@ export function sameSecurity(a: SecurityImage, b: SecurityImage): boolean {
   return one.length === other.length && one.every((byte, at) => byte === other[at]);
 }
 
-function* recordsOf({ users, acls, quotas, tokens }: SecurityImage): Generator<SecurityRecord> {
+function* recordsOf(security: SecurityImage): Generator<SecurityRecord> {
+  const { users, acls, quotas, tokens, revocations, memberships, claims, settingOwners } = security;
   for (const [user, credentials] of sorted(users)) for (const credential of credentials) yield { type: 'setCredential', user, credential };
-  for (const [, acl] of sorted(acls)) yield { type: 'addAcl', acl };
+  for (const [, acl] of sorted(acls)) yield { type: acl.isConfirmed ? 'addGroupAcl' : 'addAcl', acl };
   for (const [, { entity, values }] of sorted(quotas)) {
     for (const key of quotaKeys) if (values[key] !== undefined) yield { type: 'setQuota', entity, key, value: values[key] };
   }
-  for (const [, token] of sorted(tokens)) yield { type: 'addToken', token };
+  for (const [tokenId, token] of sorted(tokens)) {
+    yield { type: 'addToken', token };
+    if (token.claim !== undefined) yield { type: 'setTokenClaim', tokenId, claim: token.claim };
+  }
+  for (const [user, serial] of sorted(revocations)) yield { type: 'revokeUser', user, serial };
+  for (const [user, groups] of sorted(memberships)) for (const group of groups) yield { type: 'setMember', group, user, isMember: true };
+  for (const [user, claim] of sorted(claims)) yield { type: 'setClaim', user, claim };
+  for (const [groupId, owners] of sorted(settingOwners))
+    for (const [key, owner] of sorted(owners)) yield { type: 'setSettingOwner', groupId, key, owner };
 }
 
 function sorted<V>(map: ReadonlyMap<string, V>): (readonly [string, V])[] {

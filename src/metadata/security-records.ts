@@ -1,6 +1,6 @@
 /**
  * The records of the metadata log that hold users, ACLs, quotas and delegation tokens. All are version 0, and are written from feature
- * level 5 on. See src/rsm/codec.ts for framing, integers and strings.
+ * level 5 on, or from level 13 for 39 to 44. See src/rsm/codec.ts for framing, integers and strings.
  *
  *   type  record            body
  *   27    setCredential     string user, u8 mechanism, varint iterations, blob salt, blob storedKey, blob serverKey
@@ -13,19 +13,29 @@
  *                           varint issuedMs, varint expiresMs, varint maxExpiresMs
  *   33    setTokenExpiry    string tokenId, varint expiresMs
  *   34    removeToken       string tokenId
+ *   39    addGroupAcl       as addAcl. It adds a rule for a group, or confirms one that addAcl has added.
+ *   40    setMember         string group, string user, u8 isMember
+ *   41    setClaim          string user, claim. It has no effect unless it is newer than the user's claim.
+ *   42    setTokenClaim     string tokenId, claim
+ *   43    revokeUser        string user, varint serial. It also removes the user's claim.
+ *   44    setSettingOwner   string groupId, string key, u8 present, [string principal, string host, string stamp]
  *
  * A `blob` is a varint length followed by the bytes. An `f64` is IEEE 754, big-endian.
+ * A `claim` is varint issuedMs, varint groups, for each: string name.
  * A `name` is u8 0 (not part of the entity), 1 (the default), or 2 followed by a string.
  * Mechanisms, resource types, pattern types, operations and permissions have Kafka's numbers. Since feature level 10, the resource
- * type 128 is a connector.
+ * type 128 is a connector. Since level 13, 129 is a secret, 130 a path and 131 a cloud identity.
  */
 import { copyOf } from '../base/bytes.ts';
 import { type BodyCodecs, type ByteReader, type ByteWriter, MalformedRecordError, recordCodec } from '../rsm/codec.ts';
-import type { Acl } from '../security/acl.ts';
+import { type Acl, isLent } from '../security/acl.ts';
 import type { ScramCredential, ScramMechanism } from '../security/credential.ts';
 import type { DelegationToken } from '../security/delegation-token.ts';
+import type { Claim } from '../security/groups.ts';
 import { kafkaNumbers, type Numbering, storedResourceTypes as resourceType } from '../security/kafka-numbers.ts';
+import type { Owner } from '../security/owner.ts';
 import { type QuotaEntity, type QuotaKey, quotaKeys } from '../security/quota.ts';
+import { SECURITY_LEVEL, TEAMS_LEVEL, WORKERS_LEVEL } from './feature-levels.ts';
 
 export type SecurityRecord =
   | { readonly type: 'setCredential'; readonly user: string; readonly credential: ScramCredential }
@@ -35,7 +45,13 @@ export type SecurityRecord =
   | SetQuotaRecord
   | { readonly type: 'addToken'; readonly token: DelegationToken }
   | { readonly type: 'setTokenExpiry'; readonly tokenId: string; readonly expiresMs: number }
-  | { readonly type: 'removeToken'; readonly tokenId: string };
+  | { readonly type: 'removeToken'; readonly tokenId: string }
+  | { readonly type: 'addGroupAcl'; readonly acl: Acl }
+  | { readonly type: 'setMember'; readonly group: string; readonly user: string; readonly isMember: boolean }
+  | { readonly type: 'setClaim'; readonly user: string; readonly claim: Claim }
+  | { readonly type: 'setTokenClaim'; readonly tokenId: string; readonly claim: Claim }
+  | { readonly type: 'revokeUser'; readonly user: string; readonly serial: number }
+  | { readonly type: 'setSettingOwner'; readonly groupId: string; readonly key: string; readonly owner: Owner | undefined };
 
 export interface SetQuotaRecord {
   readonly type: 'setQuota';
@@ -68,7 +84,41 @@ export const securityBodies: BodyCodecs<SecurityRecord> = {
     read: (r) => ({ type: 'setTokenExpiry', tokenId: r.string(), expiresMs: r.varint() }),
   },
   removeToken: { number: 34, write: (w, r) => w.string(r.tokenId), read: (r) => ({ type: 'removeToken', tokenId: r.string() }) },
+  addGroupAcl: { number: 39, write: (w, r) => writeAcl(w, r.acl), read: (r) => ({ type: 'addGroupAcl', acl: readAcl(r) }) },
+  setMember: {
+    number: 40,
+    write: (w, r) => w.string(r.group).string(r.user).u8(Number(r.isMember)),
+    read: (r) => ({ type: 'setMember', group: r.string(), user: r.string(), isMember: r.u8() === 1 }),
+  },
+  setClaim: {
+    number: 41,
+    write: (w, r) => writeClaim(w.string(r.user), r.claim),
+    read: (r) => ({ type: 'setClaim', user: r.string(), claim: readClaim(r) }),
+  },
+  setTokenClaim: {
+    number: 42,
+    write: (w, r) => writeClaim(w.string(r.tokenId), r.claim),
+    read: (r) => ({ type: 'setTokenClaim', tokenId: r.string(), claim: readClaim(r) }),
+  },
+  revokeUser: {
+    number: 43,
+    write: (w, r) => w.string(r.user).varint(r.serial),
+    read: (r) => ({ type: 'revokeUser', user: r.string(), serial: r.varint() }),
+  },
+  setSettingOwner: {
+    number: 44,
+    write: (w, r) => writeOwner(w.string(r.groupId).string(r.key), r.owner),
+    read: (r) => ({ type: 'setSettingOwner', groupId: r.string(), key: r.string(), owner: readOwner(r) }),
+  },
 };
+
+/** The feature level from which all brokers can read the record. */
+export function levelOfRecord(record: SecurityRecord): number {
+  if (securityBodies[record.type].number >= securityBodies.addGroupAcl.number) return TEAMS_LEVEL;
+  if (record.type !== 'addAcl') return SECURITY_LEVEL;
+  if (isLent(record.acl.resourceType)) return TEAMS_LEVEL;
+  return record.acl.resourceType === 'connector' ? WORKERS_LEVEL : SECURITY_LEVEL;
+}
 
 /** Reads these records and no others. */
 export const securityCodec = recordCodec(securityBodies, 0);
@@ -163,4 +213,22 @@ function readToken(r: ByteReader): DelegationToken {
     expiresMs: r.varint(),
     maxExpiresMs: r.varint(),
   };
+}
+
+function writeClaim(w: ByteWriter, { issuedMs, groups }: Claim): void {
+  w.varint(issuedMs).varint(groups.length);
+  for (const group of groups) w.string(group);
+}
+
+function readClaim(r: ByteReader): Claim {
+  return { issuedMs: r.varint(), groups: Array.from({ length: r.count(1) }, () => r.string()) };
+}
+
+function writeOwner(w: ByteWriter, owner: Owner | undefined): void {
+  if (owner === undefined) w.u8(0);
+  else w.u8(1).string(owner.principal).string(owner.host).string(owner.stamp);
+}
+
+function readOwner(r: ByteReader): Owner | undefined {
+  return r.u8() === 0 ? undefined : { principal: r.string(), host: r.string(), stamp: r.string() };
 }

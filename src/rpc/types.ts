@@ -136,7 +136,7 @@ export interface CallContext {
   /** The broker calls this with `peer` once the caller has logged in. If a login is required, a connection without one times out. */
   readonly loggedIn?: ((peer: string) => void) | undefined;
   /** The authenticated identity of the caller. The broker adds it before a handler sees the call. Undefined without authentication. */
-  readonly login?: { readonly principal: string; readonly byDelegationToken: boolean } | undefined;
+  readonly login?: CallLogin | undefined;
   /** Aborts when the caller is gone or its deadline has passed. */
   readonly signal: AbortSignal;
 }
@@ -153,4 +153,11 @@ export function streamHandler<M extends DescMethod>(
   open: (responder: RpcStream<Output<M>>, context: CallContext) => StreamReceiver<Input<M>>,
 ): [string, StreamHandler] {
   return [methodKey(method), { method, open: open as unknown as StreamHandler['open'] }];
+}
+
+interface CallLogin {
+  readonly principal: string;
+  readonly byDelegationToken: boolean;
+  /** A `HeldClaim` of src/security/groups.ts. */
+  readonly claim?: { readonly groups: readonly string[]; readonly issuedMs: number; readonly isKept?: boolean } | 'newest' | undefined;
 }

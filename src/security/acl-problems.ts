@@ -1,14 +1,24 @@
 /** Finds stored ACLs that seem to have no effect. A DENY of that kind is dangerous, because it looks like a protection. */
 import { hasOperation } from '../base/acl-operations.ts';
-import type { Acl } from './acl.ts';
+import { UNCONFIRMED_RULE } from '../base/principal-text.ts';
+import type { Acl, StoredAcl } from './acl.ts';
+import { isGroup } from './groups.ts';
 import { principalName } from './principal.ts';
 
-/** `users` are the names that have a password. Returns a function that gives an ACL's problem as a sentence, or undefined. */
-export function aclProblemFinder(users: Iterable<string>, superUsers: ReadonlySet<string>): (acl: Acl) => string | undefined {
+/**
+ * `users` are the names that have a password. `groups` are all groups that have members, or undefined if tokens may claim any group. Returns
+ * a function that gives an ACL's problem as a sentence, or undefined.
+ */
+export function aclProblemFinder(
+  users: Iterable<string>,
+  superUsers: ReadonlySet<string>,
+  groups?: ReadonlySet<string>,
+): (acl: StoredAcl) => string | undefined {
   const names = new Set(users);
   const byLowerCase = new Map(Array.from(names, (name) => [name.toLowerCase(), name]));
   return (acl) => {
     const { principal, permission } = acl;
+    if (isGroup(principal)) return groupProblem(acl, groups) ?? resourceProblem(acl);
     if (!principal.startsWith('User:')) return `No login gives this principal. Add the rule for User:${principal} instead.`;
     if (permission === 'deny' && superUsers.has(principal)) return 'The user is in super.users, so no rule can deny it anything.';
     const name = principalName(principal);
@@ -16,10 +26,18 @@ export function aclProblemFinder(users: Iterable<string>, superUsers: ReadonlySe
   };
 }
 
+function groupProblem({ principal, isConfirmed }: StoredAcl, groups: ReadonlySet<string> | undefined): string | undefined {
+  const name = principalName(principal);
+  if (name === '' || name.endsWith('*')) return 'A rule names one group in full. For all users, write User:*.';
+  if (!isConfirmed) return UNCONFIRMED_RULE;
+  return groups === undefined || groups.has(name) ? undefined : 'The group has no members. Add some with `flotilla user group add`.';
+}
+
 /** Tokens and certificates can have any name, so a name that is only unknown is no problem. */
 function nameProblem(name: string, byLowerCase: ReadonlyMap<string, string>): string | undefined {
   const similar = byLowerCase.get(name.toLowerCase());
   if (similar !== undefined) return `The user with a password is spelled ${similar}, and case matters.`;
+  if (name.startsWith('group:')) return 'This names a user. A group is written Group:NAME, with a capital G.';
   if (name !== name.trim()) return 'The name begins or ends with white space.';
   if (name !== '*' && name.endsWith('*')) return 'A * stands for all users only if it is the whole name.';
   if (/^[A-Z]+=.*[^\\], [A-Z]+=/.test(name)) return "A certificate's name has no space after its commas.";

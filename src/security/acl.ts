@@ -48,12 +48,17 @@ export interface Acl {
   /** A literal `*` stands for all resources of the type. */
   readonly resourceName: string;
   readonly patternType: PatternType;
-  /** `User:alice`. `User:*` means all users. */
+  /** `User:alice`, `User:*` for all users, or `Group:ops` for the members of a group. */
   readonly principal: string;
   /** An IP address, a CIDR range, or `*` for all. */
   readonly host: string;
   readonly operation: AclOperation;
   readonly permission: Permission;
+}
+
+export interface StoredAcl extends Acl {
+  /** A rule for a group applies only if this is set. Releases without groups stored such rules too, and ignored them. */
+  readonly isConfirmed?: true;
 }
 
 /** Selects ACLs. A field that is absent selects all. */
@@ -71,6 +76,8 @@ export interface AclFilter {
 /** Asks whether this principal, calling from this host, may perform this operation. */
 export interface AccessRequest {
   readonly principal: string;
+  /** The names of the groups that the principal is in. */
+  readonly groups?: readonly string[] | undefined;
   readonly host: string;
   readonly operation: AclOperation;
   readonly resourceType: ResourceType;
@@ -88,6 +95,8 @@ export interface AccessDecision {
   readonly reason: (typeof decisionReasons)[number];
   /** The rule that decided, if the reason is `acl`. */
   readonly acl?: Acl | undefined;
+  /** Present if that rule names a group of the user. `source` says whether the group's list or a token's claim makes it a member. */
+  readonly group?: { readonly name: string; readonly source: 'list' | 'claim' } | undefined;
 }
 
 /** Two ACLs have the same key if and only if they are equal. */

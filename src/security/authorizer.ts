@@ -2,10 +2,20 @@
  * Decides who may do what, as Kafka's StandardAuthorizer does. ACLs are indexed by resource, then principal, then host, so that a decision
  * looks only at the ACLs that apply to it, however many others there are.
  */
-import { type AccessDecision, type AccessRequest, type Acl, type AclOperation, aclKey, isLent, type ResourceType } from './acl.ts';
+import {
+  type AccessDecision,
+  type AccessRequest,
+  type Acl,
+  type AclOperation,
+  aclKey,
+  isLent,
+  type ResourceType,
+  type StoredAcl,
+} from './acl.ts';
+import { groupPrincipal, isGroup } from './groups.ts';
 import { Host, HostAcls } from './host-acls.ts';
 import { PrefixTree } from './prefix-tree.ts';
-import { BROKER } from './principal.ts';
+import { BROKER, principalName } from './principal.ts';
 import { isReserved } from './reserved-names.ts';
 
 export interface AuthorizerSettings {
@@ -22,9 +32,14 @@ interface TypeAcls {
   readonly literal: Map<string, PatternAcls>;
   readonly prefixed: PrefixTree<PatternAcls>;
   readonly byPrincipal: Map<string, Map<string, Acl>>;
+  /** The names of the groups among those principals. */
+  readonly groups: Set<string>;
 }
 
 const EVERYBODY = 'User:*';
+/** Indexes the rules that await confirmation. They match nobody, but their resource still has an ACL. */
+const NOBODY = '';
+const NO_GROUPS: readonly string[] = [];
 const MAX_KNOWN_HOSTS = 10_000;
 
 const SUPER_USER: AccessDecision = { allowed: true, reason: 'super-user' };
@@ -45,24 +60,24 @@ export class Authorizer {
   readonly #types = new Map<ResourceType, TypeAcls>();
   readonly #hosts = new Map<string, Host>();
 
-  constructor(settings: AuthorizerSettings, acls: Iterable<Acl> = []) {
+  constructor(settings: AuthorizerSettings, acls: Iterable<StoredAcl> = []) {
     this.#settings = settings;
     for (const acl of acls) this.add(acl);
   }
 
   /** Adding an existing ACL has no effect. */
-  add(acl: Acl): void {
+  add(acl: StoredAcl): void {
     this.#put(acl, true);
   }
 
   /** Removing a missing ACL has no effect. */
-  remove(acl: Acl): void {
+  remove(acl: StoredAcl): void {
     this.#put(acl, false);
   }
 
   /** Whether no ACL can stop the principal. */
   isSuperUser(principal: string): boolean {
-    return principal === BROKER || this.#settings.superUsers.has(principal);
+    return principal === BROKER || (this.#settings.superUsers.has(principal) && !isGroup(principal));
   }
 
   /**
@@ -85,7 +100,8 @@ export class Authorizer {
     if (this.isSuperUser(principal)) return SUPER_USER;
     const { literal, byPrincipal } = this.#ofType(resourceType);
     if (this.#settings.allowsWithoutAcl && !literal.has('*')) return NO_ACL;
-    for (const acl of [...(byPrincipal.get(principal)?.values() ?? []), ...(byPrincipal.get(EVERYBODY)?.values() ?? [])]) {
+    const principals = [principal, ...(question.groups ?? []).map(groupPrincipal), EVERYBODY];
+    for (const acl of principals.flatMap((each) => [...(byPrincipal.get(each)?.values() ?? [])])) {
       if (acl.permission === 'deny' || !covers(acl, operation)) continue;
       const isAll = acl.patternType === 'literal' && acl.resourceName === '*';
       const probe = { ...question, resourceName: isAll ? '' : acl.resourceName };
@@ -109,10 +125,12 @@ export class Authorizer {
 
   #decideBy(patterns: readonly PatternAcls[], question: AccessRequest): AccessDecision {
     const { principal, host, operation } = question;
+    const groups = this.#namedAmong(question);
     const from = this.#hostOf(host);
     const applying: (readonly Acl[])[] = [];
     for (const pattern of patterns) {
       pattern.get(EVERYBODY)?.collect(from, applying);
+      for (const group of groups) pattern.get(group)?.collect(from, applying);
       pattern.get(principal)?.collect(from, applying);
     }
     let allowing: Acl | undefined;
@@ -124,6 +142,13 @@ export class Authorizer {
       }
     }
     return allowing === undefined ? NO_MATCH : { allowed: true, reason: 'acl', acl: allowing };
+  }
+
+  /** The principals of those groups that some rule names. A token may claim hundreds of others. */
+  #namedAmong({ groups = NO_GROUPS, resourceType }: AccessRequest): readonly string[] {
+    if (groups.length === 0) return NO_GROUPS;
+    const named = this.#ofType(resourceType).groups;
+    return groups.filter((name) => named.has(name)).map(groupPrincipal);
   }
 
   #hostOf(text: string): Host {
@@ -138,19 +163,21 @@ export class Authorizer {
   #ofType(type: ResourceType): TypeAcls {
     const known = this.#types.get(type);
     if (known !== undefined) return known;
-    const made: TypeAcls = { literal: new Map(), prefixed: new PrefixTree(), byPrincipal: new Map() };
+    const made: TypeAcls = { literal: new Map(), prefixed: new PrefixTree(), byPrincipal: new Map(), groups: new Set() };
     this.#types.set(type, made);
     return made;
   }
 
-  #put(acl: Acl, isPresent: boolean): void {
-    const { resourceName, principal } = acl;
-    const { literal, prefixed, byPrincipal } = this.#ofType(acl.resourceType);
+  #put(acl: StoredAcl, isPresent: boolean): void {
+    const { resourceName } = acl;
+    const principal = isGroup(acl.principal) && !acl.isConfirmed ? NOBODY : acl.principal;
+    const { literal, prefixed, byPrincipal, groups } = this.#ofType(acl.resourceType);
     const key = aclKey(acl);
     const own = byPrincipal.get(principal) ?? new Map<string, Acl>();
     const before = own.get(key);
     keep(own, key, isPresent ? acl : undefined);
     keep(byPrincipal, principal, own.size > 0 ? own : undefined);
+    if (isGroup(principal)) groups[own.size > 0 ? 'add' : 'delete'](principalName(principal));
     const changed = (pattern: PatternAcls = new Map()) => {
       const hosts = pattern.get(principal) ?? new HostAcls();
       hosts.update(acl.host, (acls) => acls.filter((each) => each !== before).concat(isPresent ? [acl] : []));

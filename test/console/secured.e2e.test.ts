@@ -69,6 +69,13 @@ test('an administrator adds a read-only user, who sees what the role allows and 
   await admin.page.getByLabel('Operation').selectOption('read');
   await see(admin.page, 'allow User:bob read topic:shop-*');
   await admin.check('check');
+  await admin.open('#/access?tab=groups');
+  await press(admin.page, 'Add a member');
+  await type(admin.page, 'Group', 'auditors');
+  await type(admin.page, 'User', 'bob');
+  await submit(admin.page);
+  await admin.page.getByRole('button', { name: 'Remove bob from auditors' }).waitFor();
+  await admin.check('user-groups');
 
   await using bob = await visit(browser, proxy.url, { ...PHONE, colorScheme: 'dark' });
   await bob.open();

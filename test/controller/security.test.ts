@@ -8,7 +8,7 @@ import { operationFromWire, operationToWire } from '../../src/controller/wire.ts
 import { OperateRequestSchema } from '../../src/gen/flotilla/v1/admin_pb.ts';
 import { emptyImage } from '../../src/metadata/apply.ts';
 import { emptySecurity, type SecurityImage } from '../../src/metadata/security.ts';
-import { applySecurityRecord } from '../../src/metadata/security-apply.ts';
+import { applySecurityRecord, KEPT_REVOCATIONS } from '../../src/metadata/security-apply.ts';
 import type { SecurityRecord } from '../../src/metadata/security-records.ts';
 import type { Acl } from '../../src/security/acl.ts';
 import type { ScramCredential } from '../../src/security/credential.ts';
@@ -120,4 +120,16 @@ test('limits apply per request, per requester and per cluster', () => {
   const full = stateOf(...Array.from({ length: MAX_TOTALS.users }, (_, at) => ({ ...user('a'), user: `${at}` })));
   expect(decided(full, [user('more')])).toMatch(/at most 10000 users/);
   expect(decided(full, [user('7', { iterations: 8192 })])).toHaveLength(1);
+});
+
+test('a removal is recorded only from feature level 13 on, and old revocations make room', () => {
+  const added = user('ann');
+  const revoked = (name: string, serial: number) => ({ type: 'revokeUser', user: name, serial }) as const;
+  const security = stateOf(added, revoked('old', 1), revoked('recent', 2 * KEPT_REVOCATIONS - 1));
+  const removal = { type: 'removeCredential', user: 'ann', mechanism: added.credential.mechanism } as const;
+  const at = (featureLevel: number) =>
+    operationRecords({ ...emptyImage, featureLevel, security }, { type: 'changeSecurity', changes: [removal] }, {} as OperationInput);
+  const revocation = revoked('ann', 2 * KEPT_REVOCATIONS);
+  expect([at(12), at(13)]).toEqual([[removal], [removal, revocation]]);
+  expect([...applySecurityRecord(security, revocation).revocations.keys()].sort()).toEqual(['ann', 'recent']);
 });

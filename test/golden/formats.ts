@@ -61,6 +61,7 @@ import { offsetsLogFormats } from './offsets-log.ts';
 import { queueFormats } from './queues.ts';
 import { SHARED_FILES } from './shared-files.ts';
 import { snapshotFormats } from './snapshots.ts';
+import { teamsFormats } from './teams.ts';
 import { transactionFormats } from './transactions.ts';
 import { workersFormats } from './workers.ts';
 
@@ -176,6 +177,7 @@ export const formats: readonly Format[] = [
   ...transactionFormats,
   ...offsetsLogFormats,
   ...workersFormats,
+  ...teamsFormats,
   ...queueFormats,
   {
     name: 'record-batch-v2',

@@ -14,6 +14,7 @@ export const BASES: ReadonlyMap<number, string> = new Map([
   [9, 'ba718760d102b0c6dbdee37f0be1b46036daa154'],
   [10, '0ee13786dfb4cb10152fe68bb5dc61697cbb1a5a'],
   [11, 'f7e1cba66d29f87a010b2ec13707abf57b8589ca'],
+  [12, '892765b6d0d6ce55640eaf6e21dce01477a18250'],
 ]);
 /** CI upgrades from this level. */
 export const PREVIOUS_LEVEL = FEATURE_LEVEL - 1;

@@ -25,6 +25,7 @@ export async function checkFeatures(client: Client, level: number, phase: string
   await (level >= WORKERS_LEVEL ? checkGroupsWork(client) : checkGroupsRefuse(client, `refused-${phase}`));
   await (level >= QUEUES_LEVEL ? checkQueueWorks(client) : checkQueueRefuses(client));
   if (level >= QUEUES_LEVEL) await checkQueueLosses(client, level, `rejecting-${phase}`);
+  assert.equal((await client.admin.acls.checkOwner({ principal: 'alice' })).state, 'present');
 }
 
 /** The further checks for a cluster whose brokers all run the new release. */
@@ -34,6 +35,19 @@ export async function checkNewerBrokers(client: Client, cluster: MixedCluster, l
   if (level >= WORKERS_LEVEL) await client.admin.acls.create(RULE);
   else await assert.rejects(client.admin.acls.create(RULE), TOO_EARLY);
   assert.equal((await client.admin.acls.check(RULE)).allowed, true);
+  await checkTeams(client, level);
+}
+
+async function checkTeams({ admin: { acls, users } }: Client, level: number): Promise<void> {
+  const changes = [
+    () => acls.create({ ...RULE, principal: 'Group:ops' }),
+    () => acls.create({ ...RULE, operation: 'read', resourceType: 'secret' }),
+    () => users.alterGroup('ops', { add: ['alice'] }),
+    () => users.revoke('bob'),
+  ];
+  const works = level >= TEAMS_LEVEL;
+  for (const change of changes) await (works ? change() : assert.rejects(change, { ...TOO_EARLY, message: /feature level 13/ }));
+  assert.deepEqual(await users.listGroups(), works ? [{ name: 'ops', members: ['alice'], claimedBy: [] }] : []);
 }
 
 async function checkGroupsWork(client: Client): Promise<void> {

@@ -72,6 +72,7 @@ function addParts({ assemblyContext, hosted, membership, upkeep, security, schem
   parts.add('expired producers', upkeep.producerExpiry);
   parts.add('initial users', security.initialUsers);
   parts.add('expired tokens', security.tokenSweeper);
+  parts.add('claims', security.claims);
   parts.add('warnings about ACLs', security.aclWarnings);
   parts.add('reassignments', membership.reassignments);
   parts.add('lag reports', membership.lagReports);

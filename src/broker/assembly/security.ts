@@ -1,6 +1,7 @@
 /** Assembles the parts that maintain the cluster's users, ACLs, quotas and delegation tokens. */
 import { AclWarnings } from '../operations/security/acl-warnings.ts';
 import type { SecurityContext } from '../operations/security/change.ts';
+import { ClaimRecorder } from '../operations/security/claim-recorder.ts';
 import { InitialUsers } from '../operations/security/initial-users.ts';
 import { TokenSweeper } from '../operations/security/token-sweeper.ts';
 import type { AssemblyContext } from './context.ts';
@@ -11,6 +12,7 @@ export interface SecurityComponents {
   readonly context: SecurityContext;
   readonly initialUsers: InitialUsers;
   readonly tokenSweeper: TokenSweeper;
+  readonly claims: ClaimRecorder;
   readonly aclWarnings: AclWarnings;
 }
 
@@ -24,6 +26,7 @@ export function assembleSecurity(
     context,
     initialUsers: new InitialUsers(context),
     tokenSweeper: new TokenSweeper(context, clock),
+    claims: new ClaimRecorder(context),
     aclWarnings: new AclWarnings(broker),
   };
 }

@@ -79,7 +79,7 @@ export function serveHealth({ assemblyContext, hosted, quorum, upkeep }: BrokerC
 export function serveClients(all: BrokerComponents, logins: Logins, stopping: AbortSignal): BrokerOperations {
   const { assemblyContext, hosted, quorum, membership, security, callerChannels } = all;
   const { dynamic } = assemblyContext;
-  logins.follow(assemblyContext.metadata);
+  logins.follow(assemblyContext.metadata, all.security.claims.seen);
   const { broker: context, coordinators } = hosted;
   const queues = { broker: context, host: hosted.queues, others: hosted.others };
   const groupOptions = { context, coordinators, topic: membership.offsetsTopic };

@@ -138,6 +138,12 @@ const loginKeys = [
     default: 'aud',
     doc: 'The OAuth claim that is compared with sasl.oauthbearer.expected.audience. Use client_id for tokens without `aud`.',
   },
+  {
+    key: 'flotilla.oauthbearer.groups.claim.name',
+    ...text,
+    ...ofListener,
+    doc: "The OAuth claim with the user's groups, such as groups or realm_access.roles. If it is not set, tokens give no groups.",
+  },
   { key: 'sasl.oauthbearer.sub.claim.name', ...text, ...ofListener, default: 'sub', doc: 'The OAuth claim with the user name.' },
   {
     key: 'sasl.oauthbearer.clock.skew.seconds',

@@ -236,6 +236,7 @@ function oauthSettings(value: ValueOf, listener: string): OAuthSettings {
     audiences: audiences ?? [],
     audienceClaim: (value('flotilla.oauthbearer.audience.claim.name') as string | undefined) || 'aud',
     subjectClaim: (value('sasl.oauthbearer.sub.claim.name') as string | undefined) || 'sub',
+    groupsClaim: (value('flotilla.oauthbearer.groups.claim.name') as string | undefined) || undefined,
     clockSkewMs: (value('sasl.oauthbearer.clock.skew.seconds') as number) * 1000,
   };
 }

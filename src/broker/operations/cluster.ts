@@ -11,6 +11,7 @@ import { type Call, withCallTimeout } from './call.ts';
 import type { BrokerContext } from './context.ts';
 import { type ControllerContext, controllerFor, decide } from './decisions.ts';
 import { checkGroupConfigs } from './group-configs.ts';
+import { withOwners } from './queues/dead-letter-rights.ts';
 import { guardCreation, guardGrowth } from './topic-guard.ts';
 import { hasLeaders, nameOf, partitionCount, refuseHiddenCollision, targetOf } from './topics.ts';
 
@@ -119,15 +120,16 @@ function ongoing(image: MetadataImage, topicId: TopicId): readonly OngoingReassi
 /**
  * Asks the controller to run an operator's request. Resolves once this broker knows of the change, so that a later request to it sees the
  * change. For new or recovered partitions, also waits until they have leaders. Errors: INVALID_TOPIC_EXCEPTION, those of
- * Controller.operate, UnseenDecisionError.
+ * Controller.operate, UnseenDecisionError. `namedKeys` are the settings of a group that the caller has set, even if to the same value.
  */
 export async function operate(
   context: ControllerContext,
   call: Call,
-  operation: Operation,
-  options: { readonly validateOnly: boolean },
+  requested: Operation,
+  { namedKeys, ...options }: { readonly validateOnly: boolean; readonly namedKeys?: readonly string[] },
 ): Promise<{ readonly index: number }> {
-  context.broker.authorizer.require(call.caller, actionOf[operation.type], resourceOf(operation));
+  context.broker.authorizer.require(call.caller, actionOf[requested.type], resourceOf(requested));
+  const operation = requested.type === 'setGroupConfigs' ? withOwners(context.broker, call, requested, namedKeys) : requested;
   if (operation.type === 'setGroupConfigs') checkGroupConfigs(context.broker, operation);
   if (operation.type === 'placeTopic') {
     const { name, partitions, configs } = operation;

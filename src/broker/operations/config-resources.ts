@@ -217,7 +217,7 @@ async function decideOn(
   if (owner.type === 'group') {
     const configs = Object.fromEntries([...(before ?? []), ...set].filter(([key]) => !remove.includes(key)));
     const operation = { type: 'setGroupConfigs', groupId: owner.groupId, configs, before: Object.fromEntries(before ?? []) } as const;
-    await operate(context, call, operation, { validateOnly });
+    await operate(context, call, operation, { validateOnly, namedKeys: [...set.keys()] });
     return;
   }
   const brokerId = owner.type === 'broker' ? owner.brokerId : undefined;

@@ -6,9 +6,15 @@ import type { Caller } from '../access/caller.ts';
 import { isUnprotected, needsText, type ProtectedTopic, protectedTopics, unmetNeeds } from '../config/protected-topics.ts';
 import { imageOfTopic } from '../coordinators/topic.ts';
 import type { BrokerContext } from './context.ts';
+import { groupsWithoutOwner } from './queues/dead-letter-rights.ts';
 
 export interface Flaw {
-  readonly kind: 'internal-topic-damaged' | 'internal-topic-unprotected' | 'schemas-lost' | 'acl-matches-nobody';
+  readonly kind:
+    | 'internal-topic-damaged'
+    | 'internal-topic-unprotected'
+    | 'schemas-lost'
+    | 'acl-matches-nobody'
+    | 'dead-letters-without-owner';
   readonly detail: string;
 }
 
@@ -30,7 +36,7 @@ export function flawsOf(broker: BrokerContext, caller: Caller): Flaw[] {
     ];
   });
   const acls = Array.from(authorizer.problems().values(), ({ acl, problem }) => `${aclText(acl)}: ${problem}`);
-  return [...ofTopics, ...ofKind('acl-matches-nobody', acls)];
+  return [...ofTopics, ...ofKind('acl-matches-nobody', acls), ...ofKind('dead-letters-without-owner', groupsWithoutOwner(broker))];
 }
 
 function damageOf({ config }: BrokerContext, row: ProtectedTopic, { name, configs, partitions: { length } }: TopicImage): string[] {

@@ -6,9 +6,8 @@ import { groupConfigWith, validateGroupSettings } from '../config/group-settings
 import type { GroupConfig } from '../config/groups.ts';
 import type { BrokerContext } from './context.ts';
 import { checkGroupId } from './group-input.ts';
+import { DEAD_LETTER_TOPIC } from './queues/dead-letter-rights.ts';
 import { deadLetterTopic } from './queues/dead-letter-topic.ts';
-
-const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name';
 
 /** The settings that apply to the group now. */
 export function configOfGroup({ config, metadata }: Pick<BrokerContext, 'config' | 'metadata'>, groupId: string): GroupConfig {

@@ -7,6 +7,7 @@
  */
 
 import type { PartitionKey } from '../../coordinator/group/state/partition-key.ts';
+import { claimKey } from '../../security/groups.ts';
 import type { Caller } from '../access/caller.ts';
 import type { GroupMember, JoinInput, MemberMessage, MemberProtocol } from './group-member.ts';
 
@@ -98,9 +99,9 @@ export class HeartbeatMember implements MemberProtocol {
   }
 
   /** Reports whether the member was opened with this caller's rights. */
-  isOf({ principal, host }: Caller): boolean {
+  isOf({ principal, host, claim }: Caller): boolean {
     const { caller } = this.#member;
-    return caller.principal === principal && caller.host === host;
+    return caller.principal === principal && caller.host === host && claimKey(caller.claim) === claimKey(claim);
   }
 
   acknowledge(): void {

@@ -16,6 +16,17 @@ export class QueueCounts {
   died = 0;
 }
 
+/** Where a batch of dead letters comes from, and where it goes. */
+export interface DeadLetterRoute {
+  readonly groupId: string;
+  /** The topic and the partition of the dead records. */
+  readonly source: string;
+  readonly partition: number;
+  readonly target: string;
+  /** Whether the batch has the records' keys, values and headers. */
+  readonly hasContent: boolean;
+}
+
 /** What all queues of a broker share. */
 export interface BrokerQueueContext {
   readonly environment: Environment;
@@ -28,8 +39,8 @@ export interface BrokerQueueContext {
   /** Whether the feature level lets queues count their losses. */
   readonly countsLosses: () => boolean;
   readonly partitionCountOf: (topic: string) => number;
-  /** Appends a batch to a dead letter topic. `partition` is that of the dead records. Resolves once it is committed. */
-  readonly appendDeadLetters: (topic: string, partition: number, batch: Uint8Array, signal: AbortSignal) => Promise<void>;
+  /** Appends a batch to a dead letter topic. Resolves once it is committed. */
+  readonly appendDeadLetters: (route: DeadLetterRoute, batch: Uint8Array, signal: AbortSignal) => Promise<void>;
 }
 
 export interface QueueContext extends BrokerQueueContext {

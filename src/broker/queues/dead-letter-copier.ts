@@ -95,7 +95,8 @@ export class DeadLetterCopier {
     }
     const { count } = builder;
     try {
-      await appendDeadLetters(topic, partition.partition, builder.build(), this.#closing.signal);
+      const from = { groupId: this.#groupId, source: partition.topic, partition: partition.partition };
+      await appendDeadLetters({ ...from, target: topic, hasContent: copiesRecords }, builder.build(), this.#closing.signal);
       return count;
     } catch (error) {
       if (!(error instanceof FlotillaError) || error.code !== 'MESSAGE_TOO_LARGE' || (count === 1 && !copiesRecords)) throw error;

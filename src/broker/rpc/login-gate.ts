@@ -33,7 +33,7 @@ export interface LoginGateOptions {
   /** The service that admitted callers reach. */
   readonly service: RpcService;
   readonly security: SecurityConfig;
-  readonly logins: Pick<Logins, 'byHeader' | 'watch' | 'auditLoginEvent'>;
+  readonly logins: Pick<Logins, 'byHeader' | 'describe' | 'watch' | 'auditLoginEvent'>;
   readonly brokers: BrokerCheck;
   readonly refusals: RefusalLog;
   readonly environment: Environment;
@@ -152,13 +152,13 @@ export class LoginGate implements RpcService {
 
   async #renew(context: CallContext) {
     const admitted = this.#withoutUser(LoginService.method.renew, context);
-    if (admitted !== undefined) return create(RenewResponseSchema, { principal: admitted.login?.principal ?? ANONYMOUS });
+    if (admitted !== undefined) return create(RenewResponseSchema, this.#options.logins.describe(admitted.login ?? AS_ANONYMOUS));
     const login = await this.#logIn(context);
     context.loggedIn?.(context.peer);
     this.#loggedIn.renew(context, login);
     // 0 would mean that the login never expires.
     const lifetimeMs = login.lifetimeMs === undefined ? 0 : Math.max(1, Math.floor(login.lifetimeMs));
-    return create(RenewResponseSchema, { principal: login.principal, lifetimeMs: BigInt(lifetimeMs) });
+    return create(RenewResponseSchema, { ...this.#options.logins.describe(login), lifetimeMs: BigInt(lifetimeMs) });
   }
 
   #proveHandler(): [string, StreamHandler] {

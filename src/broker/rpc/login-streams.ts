@@ -4,15 +4,16 @@ import { InvariantError } from '../../base/assert.ts';
 import type { Scheduler, Timer } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { type CallContext, LOGIN_ID_HEADER, type RpcStream, type StreamHandler, type StreamReceiver } from '../../rpc/types.ts';
+import { claimKey } from '../../security/groups.ts';
 import type { Login, Logins, Origin } from '../access/logins/logins.ts';
 import { hostOf } from './wire.ts';
 
 /** A paused transport still delivers the few messages that it has already read. */
 const MAX_HELD_MESSAGES = 16;
 
-export function withLogin(context: CallContext, { principal, byDelegationToken }: NonNullable<CallContext['login']>): CallContext {
+export function withLogin(context: CallContext, { principal, byDelegationToken, claim }: NonNullable<CallContext['login']>): CallContext {
   context.loggedIn?.(context.peer);
-  return { ...context, login: { principal, byDelegationToken } };
+  return { ...context, login: { principal, byDelegationToken, claim } };
 }
 
 export function originOf(context: CallContext): Origin {
@@ -66,6 +67,7 @@ class LoginStream implements StreamReceiver<never> {
   /** Deliveries that are held back during the login. Undefined if the stream is not waiting. */
   #held: (() => void)[] | undefined;
   #key: string | undefined;
+  #claimKey = '';
   #expiry: Timer | undefined;
   #unwatch: (() => void) | undefined;
 
@@ -103,11 +105,16 @@ class LoginStream implements StreamReceiver<never> {
     const { renewable } = this.#options;
     this.#key = renewalKey(this.#context, login);
     if (this.#key !== undefined) renewable.set(this.#key, (renewable.get(this.#key) ?? new Set()).add(this));
+    this.#claimKey = claimKey(login.claim);
     this.follow(login);
   }
 
-  /** Ties the stream's lifetime to this login. */
+  /** Ties the stream's lifetime to this login. A handler keeps the caller that it began with, so other groups end the stream. */
   follow(login: Login): void {
+    if (claimKey(login.claim) !== this.#claimKey) {
+      this.#end(new FlotillaError('LOGIN_EXPIRED', 'The new token claims other groups. Open a new stream.'));
+      return;
+    }
     const { logins, scheduler } = this.#options;
     this.#expiry?.cancel();
     this.#unwatch?.();

@@ -2,10 +2,12 @@
 import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import type * as wire from '../../gen/flotilla/v1/security_pb.ts';
-import { type AccessRequest, type Acl, type AclFilter, patternTypes } from '../../security/acl.ts';
+import { type Acl, type AclFilter, patternTypes } from '../../security/acl.ts';
 import { kafkaNumbers, type Numbering, storedResourceTypes } from '../../security/kafka-numbers.ts';
+import { readStamp } from '../../security/owner.ts';
 import type { Quota } from '../../security/quota.ts';
 import type { Caller } from '../access/caller.ts';
+import type { AccessQuestion } from '../operations/security/check-access.ts';
 import type { QuotaChange } from '../operations/security/quotas.ts';
 import type { UserChange } from '../operations/security/users.ts';
 
@@ -38,13 +40,15 @@ export function filterFromWire(filter: wire.Acl): AclFilter {
   };
 }
 
-export function accessRequestFromWire(request: wire.CheckAccessRequest, caller: Caller): AccessRequest {
+export function accessRequestFromWire(request: wire.CheckAccessRequest, caller: Caller): AccessQuestion {
   return {
     principal: request.principal || caller.principal,
     host: request.host || caller.host,
     operation: oneOf(kafkaNumbers.operation, request.operation),
     resourceType: oneOf(storedResourceTypes, request.resourceType),
     resourceName: request.resourceName,
+    stamp: request.stamp === '' ? undefined : readStamp(request.stamp),
+    groups: request.claimed?.groups,
   };
 }
 

@@ -7,10 +7,12 @@ import { aclKey } from '../../security/acl.ts';
 import type { Call } from '../operations/call.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { awaitMetadata } from '../operations/decisions.ts';
-import { checkAccess, createAcls, deleteAcls, listAcls } from '../operations/security/acls.ts';
+import { createAcls, deleteAcls, listAcls } from '../operations/security/acls.ts';
 import { type Batch, orRefusal, type SecurityContext } from '../operations/security/change.ts';
+import { checkAccess } from '../operations/security/check-access.ts';
 import { alterQuotas, listQuotas } from '../operations/security/quotas.ts';
-import { alterUsers, listUsers } from '../operations/security/users.ts';
+import { alterUserGroup, listUserGroups } from '../operations/security/user-groups.ts';
+import { alterUsers, listUsers, revokeUser } from '../operations/security/users.ts';
 import { callOf } from './call.ts';
 import {
   accessRequestFromWire,
@@ -32,6 +34,9 @@ export function securityHandlers(context: SecurityContext): [string, UnaryHandle
     handler(broker, method.alterUsers, async ({ changes }, call) =>
       decidedAt(await alterUsers(context, call, batchOf(changes, userChangeFromWire))),
     ),
+    handler(broker, method.revokeUser, async ({ name }, call) => decidedAt(await revokeUser(context, call, name))),
+    handler(broker, method.listUserGroups, (_request, { caller }) => ({ groups: listUserGroups(broker, caller) })),
+    handler(broker, method.alterUserGroup, async (change, call) => decidedAt(await alterUserGroup(context, call, change))),
     handler(broker, method.listAcls, ({ filter }, { caller }) => {
       const selecting = filter === undefined ? {} : orRefusal(() => filterFromWire(filter));
       const acls = listAcls(broker, caller, selecting);
@@ -50,8 +55,8 @@ export function securityHandlers(context: SecurityContext): [string, UnaryHandle
     }),
     handler(broker, method.checkAccess, (request, { caller }) => {
       const accessRequest = orRefusal(() => accessRequestFromWire(request, caller));
-      const { allowed, reason, acl } = checkAccess(broker, caller, accessRequest);
-      return { allowed, reason, ...(acl && { acl }) };
+      const { acl, group, ...answer } = checkAccess(broker, caller, accessRequest);
+      return { ...answer, groupSource: group?.source ?? '', ...(acl && { acl }) };
     }),
     handler(broker, method.listQuotas, (_request, { caller }) => ({ quotas: listQuotas(broker, caller).map(quotaToWire) })),
     handler(broker, method.alterQuotas, async ({ changes }, call) =>

@@ -4,7 +4,7 @@ import { type Choose, examples } from './choose.ts';
 import { filled } from './options.ts';
 
 export function defineUser(program: Command, choose: Choose): void {
-  const user = program.command('user').description('Manages users who log in with a password');
+  const user = program.command('user').description('Manages users, their passwords and their groups');
   const load = () => import('../commands/user.ts');
   user
     .command('list')
@@ -30,9 +30,16 @@ export function defineUser(program: Command, choose: Choose): void {
   user
     .command('remove')
     .argument('<name>', 'User name, with or without the User: prefix', filled)
-    .description('Removes a user and closes the user’s connections. The user’s ACLs and quotas remain')
+    .description('Removes a user, closes its connections and stops what it owns. Its ACLs, groups and quotas remain')
     .addHelpText('after', examples('flotilla user remove alice'))
     .action((name) => choose(async (session) => (await load()).removeUser(session, name)));
+  user
+    .command('revoke')
+    .argument('<name>', 'User name, with or without the User: prefix. It need not have a password', filled)
+    .description('Stops the connectors, queries and copies of dead letters that a user owns, and removes its delegation tokens')
+    .addHelpText('after', examples('flotilla user revoke alice@example.com'))
+    .action((name) => choose(async (session) => (await load()).revokeUser(session, name)));
+  defineUserGroup(user, choose);
   user
     .command('whoami')
     .description('Shows which user you are logged in as')
@@ -40,8 +47,30 @@ export function defineUser(program: Command, choose: Choose): void {
     .action(() => choose(async (session) => (await load()).whoAmI(session)));
 }
 
+function defineUserGroup(user: Command, choose: Choose): void {
+  const group = user.command('group').description('Manages groups of users, which ACLs name as Group:NAME');
+  const load = () => import('../commands/user-group.ts');
+  group
+    .command('list')
+    .description('Lists the groups and their members')
+    .addHelpText('after', examples('flotilla user group list'))
+    .action(() => choose(async (session) => (await load()).listUserGroups(session)));
+  const members = (verb: string) =>
+    group
+      .command(verb)
+      .argument('<group>', 'Group name, with or without the Group: prefix', filled)
+      .argument('<users...>', 'User names, with or without the User: prefix')
+      .addHelpText('after', examples(`flotilla user group ${verb} payments alice bob`));
+  members('add')
+    .description('Adds users to a group, and creates the group if needed')
+    .action((name, users) => choose(async (session) => (await load()).addMembers(session, name, users)));
+  members('remove')
+    .description('Removes users from a group')
+    .action((name, users) => choose(async (session) => (await load()).removeMembers(session, name, users)));
+}
+
 const RESOURCE =
-  "Resources: topic:NAME, topic:'PREFIX*', group:NAME, cluster, transactional-id:NAME, connector:NAME, delegation-token:ID or user:NAME";
+  "Resources: topic:NAME, topic:'PREFIX*', group:NAME, cluster, transactional-id:NAME, connector:NAME, secret:NAME, path:PATH, cloud-identity:NAME, delegation-token:ID or user:NAME";
 const OPERATIONS =
   'A role (producer, consumer) or comma-separated operations: read, write, create, delete, alter, describe, describe-configs, alter-configs, all, …';
 
@@ -51,7 +80,7 @@ export function defineAcl(program: Command, choose: Choose): void {
   const rules = (name: string) =>
     acl
       .command(name)
-      .argument('<user>', "User name, with or without the User: prefix, or '*' for all users", filled)
+      .argument('<user>', "User name, with or without the User: prefix, Group:NAME, or '*' for all users", filled)
       .argument('<operations>', OPERATIONS)
       .argument('<resources...>', RESOURCE)
       .option('--deny', 'Denies instead of allowing. A deny rule overrides every allow rule')
@@ -83,11 +112,18 @@ export function defineAcl(program: Command, choose: Choose): void {
       choose(async (session) => (await load()).removeAcls(session, { ...options, user, operations, resources })),
     );
   acl
+    .command('confirm')
+    .argument('<group>', 'Group name, with or without the Group: prefix', filled)
+    .description('Puts the rules for a group in force that a release without groups stored')
+    .addHelpText('after', examples('flotilla acl list --for-user Group:ops', 'flotilla acl confirm ops'))
+    .action((group) => choose(async (session) => (await load()).confirmAcls(session, group)));
+  acl
     .command('check')
     .argument('<user>', 'User name, with or without the User: prefix', filled)
     .argument('<operation>', 'Operation, such as read or write')
     .argument('<resource>', 'Resource, such as topic:orders')
     .option('--host <address>', 'IP address that the user connects from (default: yours)', filled)
+    .option('--groups <names...>', 'Groups that the user’s OAuth token claims (default: those of its newest token)')
     .description('Checks whether an operation is allowed, and shows the deciding rule. Exits with 0 if allowed, 1 if not')
     .addHelpText('after', examples('flotilla acl check alice write topic:orders', 'flotilla acl check bob alter cluster --json'))
     .action((user, operation, resource, options) =>

@@ -1,27 +1,39 @@
 /** `flotilla acl` */
 
 import { printable } from '../../base/format-value.ts';
-import { principalOf } from '../../base/principal-text.ts';
+import { membershipText, principalOf, UNCONFIRMED_RULE } from '../../base/principal-text.ts';
 import type { AccessDecision, Acl, AclFilter, Admin, ListedAcl } from '../../client/index.ts';
-import { ANONYMOUS } from '../../security/principal.ts';
+import { groupPrincipal, isGroup } from '../../security/groups.ts';
+import { ANONYMOUS, principalName } from '../../security/principal.ts';
 import { type AclWords, aclsOf, aclText, assertMeaningful, operationOf, resourceOf, resourceText } from '../access/acl-words.ts';
 import { Exit, Failure, UsageError } from '../failures.ts';
 import { count } from '../output/format.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
+import { groupNameOf } from './user-group.ts';
 
 const NO_AUTHORIZER = 'the brokers have no authorizer (authorizer.class.name), so everything is allowed';
 
 export async function listAcls(session: Session, resource: string | undefined, { forUser }: { readonly forUser?: string }): Promise<void> {
   const filter = resource === undefined ? {} : filterOf(resource);
-  const principals = forUser === undefined ? undefined : [forUser, principalOf(forUser), principalOf('*')];
   await using client = await session.connect();
-  const acls = (await client.admin.acls.list(filter, session.call)).filter(({ principal }) => principals?.includes(principal) ?? true);
+  const all = await client.admin.acls.list(filter, session.call);
+  const principals = forUser === undefined ? undefined : await principalsOf(session, client.admin, forUser, all);
+  const acls = all.filter(({ principal }) => principals?.includes(principal) ?? true);
   if (session.json) return void (await session.out.json(acls));
   if (acls.length > 0) await session.out.line(aclTable(session, acls));
   else session.note(resource === undefined && forUser === undefined ? 'There are no ACLs.' : 'There are no such ACLs.');
   noteProblems(session, acls);
   await noteIfUnused(session, client.admin);
+}
+
+/** A cluster of an earlier release cannot list groups, but all its rules for groups have a problem. */
+async function principalsOf(session: Session, admin: Admin, user: string, acls: readonly ListedAcl[]): Promise<string[]> {
+  const own = principalOf(user);
+  const hasGroups = !isGroup(own) && acls.some(({ principal, problem }) => isGroup(principal) && problem === undefined);
+  const groups = hasGroups ? await admin.users.listGroups(session.call) : [];
+  const joined = groups.filter(({ members, claimedBy }) => [...members, ...claimedBy].includes(principalName(own)));
+  return [user, own, principalOf('*'), ...joined.map(({ name }) => groupPrincipal(name))];
 }
 
 function noteProblems(session: Session, acls: readonly ListedAcl[]): void {
@@ -67,11 +79,24 @@ export async function removeAcls(session: Session, words: AclWords): Promise<voi
   if (removed.length < acls.length) session.note(`${count(acls.length - removed.length, 'rule')} did not exist.`);
 }
 
+export async function confirmAcls(session: Session, group: string): Promise<void> {
+  const principal = groupPrincipal(groupNameOf(group));
+  await using client = await session.connect();
+  const stored = await client.admin.acls.list({ principal }, session.call);
+  if (stored.length === 0) throw new Failure(`No rule names ${printable(principal)}. See \`flotilla acl list\`.`);
+  const confirmed = stored.flatMap(({ problem, ...acl }) => (problem === UNCONFIRMED_RULE ? acl : []));
+  await client.admin.acls.create(confirmed, session.call);
+  if (session.json) return void (await session.out.json({ confirmed }));
+  if (confirmed.length === 0) return session.note(`No rule for ${printable(principal)} awaits confirmation.`);
+  await session.out.line(`Confirmed ${count(confirmed.length, 'rule')}:\n${aclTable(session, confirmed)}`);
+}
+
 export interface AccessCheckOptions {
   readonly user: string;
   readonly operation: string;
   readonly resource: string;
   readonly host?: string;
+  readonly groups?: readonly string[];
 }
 
 export async function checkAccess(session: Session, question: AccessCheckOptions): Promise<void> {
@@ -80,12 +105,16 @@ export async function checkAccess(session: Session, question: AccessCheckOptions
   if (patternType === 'prefixed') throw new UsageError('A check applies to one resource. Give its full name, without a *.');
   assertMeaningful({ operation, ...resource });
   await using client = await session.connect();
-  const decision = await client.admin.acls.check({ principal: question.user, operation, ...resource, host: question.host }, session.call);
+  const { user: principal, host, groups } = question;
+  const decision = await client.admin.acls.check({ principal, operation, ...resource, host, groups }, session.call);
   if (!decision.allowed) session.exitCode = Exit.failed;
   await (session.json ? session.out.json(decision) : session.out.line(`${decision.allowed ? 'yes' : 'no'}: ${reasonOf(decision)}`));
+  if (!session.json && resource.resourceType === 'path' && decision.reason === 'no-match')
+    session.note("A path needs a rule only once an ACL, another owner's connector or a placeholder claims it.");
 }
 
-function reasonOf({ reason, acl }: AccessDecision): string {
+function reasonOf({ reason, acl, group }: AccessDecision): string {
+  if (acl !== undefined && group !== undefined) return `the rule "${aclText(acl)}" applies, because ${printable(membershipText(group))}`;
   if (acl !== undefined) return `the rule "${aclText(acl)}" applies`;
   if (reason === 'no-authorizer') return NO_AUTHORIZER;
   if (reason === 'super-user') return 'the user is in super.users';

@@ -54,12 +54,22 @@ export async function removeUser(session: Session, user: string): Promise<void> 
     : session.out.line(`Removed the user ${printable(name)}. Its ACLs and quotas stay.`));
 }
 
+export async function revokeUser(session: Session, user: string): Promise<void> {
+  const name = nameOf(user);
+  await using client = await session.connect();
+  await client.admin.users.revoke(name, session.call);
+  if (session.json) return void (await session.out.json({ revoked: name }));
+  await session.out.line(`Revoked ${printable(name)}. With an authorizer, what it owns stops, and \`flotilla cluster health\` lists that.`);
+  session.note('The user can still log in, until you take away its password, its tokens or its certificate.');
+}
+
 export async function whoAmI(session: Session): Promise<void> {
   await using client = await session.connect();
   const me = await client.admin.whoAmI(session.call);
   await (session.json ? session.out.json(me) : session.out.line(printable(me.principal)));
+  if (!session.json && me.groups !== undefined) session.note(`Groups: ${printable(me.groups.join(', '))}`);
 }
 
-function nameOf(user: string): string {
+export function nameOf(user: string): string {
   return user.replace(/^user:/i, '');
 }

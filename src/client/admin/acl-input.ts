@@ -8,7 +8,7 @@ import { readStrictly } from './input.ts';
 
 /** Asks whether a principal may perform an operation on a resource. */
 export interface AccessCheck extends Pick<Acl, 'operation' | 'resourceType'> {
-  /** `User:alice`, or just `alice`. */
+  /** `User:alice` or just `alice`, or `Group:ops`. */
   readonly principal: string;
   /** Required for every resource type except `cluster`. */
   readonly resourceName?: string | undefined;
@@ -31,7 +31,7 @@ export interface OwnerCheck {
    * and the broker takes neither tokens nor certificates.
    */
   readonly state: 'present' | 'removed' | 'unknown';
-  /** A stamp for the user as it is now. Absent without an authorizer. */
+  /** A stamp for the user as it is now. Absent unless the cluster `hasGrants`. */
   readonly stamp?: string;
   /** Whether ACLs on secrets, paths and cloud identities apply. That takes an authorizer and feature level 13. */
   readonly hasGrants: boolean;

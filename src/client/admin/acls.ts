@@ -11,10 +11,22 @@ import {
 } from '../../gen/flotilla/v1/security_pb.ts';
 import type { AccessDecision, Acl, AclFilter } from '../../security/acl.ts';
 import { selectsAcl } from '../../security/acl-filter.ts';
+import { principalName } from '../../security/principal.ts';
 import { type CallOptions, callAny, callReads } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { listOf, type OptionReader } from '../options/values.ts';
-import { type AccessCheck, type AclSpec, type ListedAcl, type LoginChoice, type OwnerCheck, readAcl, readCheck, readDeletion, readFilter, spellingsOf } from './acl-input.ts';
+import {
+  type AccessCheck,
+  type AclSpec,
+  type ListedAcl,
+  type LoginChoice,
+  type OwnerCheck,
+  readAcl,
+  readCheck,
+  readDeletion,
+  readFilter,
+  spellingsOf,
+} from './acl-input.ts';
 import { ChangeQueue } from './changes.ts';
 import { readCall } from './input.ts';
 import { changeEverywhere } from './security-changes.ts';
@@ -41,7 +53,7 @@ export class AclAdmin {
   }
 
   /**
-   * Adds ACLs atomically. Adding an ACL that already exists is not an error.
+   * Adds ACLs atomically. Adding an ACL that already exists is not an error. It confirms a rule for a group that an earlier release stored.
    *
    * ```ts
    * await admin.acls.create({ principal: 'alice', operation: 'write', resourceType: 'topic', resourceName: 'orders' });
@@ -73,8 +85,9 @@ export class AclAdmin {
 
   /** Returns whether a broker would allow the operation, and why. */
   async check(question: AccessCheck & LoginChoice, options?: CallOptions): Promise<AccessDecision> {
-    const { allowed, reason, acl } = await this.#check(readCheck(question, 'question'), this.#read('acls.check', options));
-    return { allowed, reason: reason as AccessDecision['reason'], ...(acl && { acl: aclOf(acl) }) };
+    const { allowed, reason, acl, groupSource } = await this.#check(readCheck(question, 'question'), this.#read('acls.check', options));
+    const group = acl && groupSource && { name: principalName(acl.principal), source: groupSource as 'list' | 'claim' };
+    return { allowed, reason: reason as AccessDecision['reason'], ...(acl && { acl: aclOf(acl) }), ...(group && { group }) };
   }
 
   /** Tells a service that acts for a user whether that user still exists. A broker of an earlier release always says `present`. */

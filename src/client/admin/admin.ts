@@ -93,7 +93,7 @@ import { type BrokerScrub, scrub } from './scrub.ts';
 import { Survey } from './survey.ts';
 import { configsOf, idOf, type TopicDescription, type TopicInfo, topicInfo } from './topic-info.ts';
 import { abortTransaction, describeTransaction, listTransactions, type TransactionDescription } from './transactions.ts';
-import { UserAdmin } from './users.ts';
+import { type OwnLogin, UserAdmin, type WhoAmIOptions } from './users.ts';
 
 /**
  * Administers a cluster through any broker. Each call takes `signal` and `timeoutMs` (default 30,000) and retries retriable errors. It
@@ -128,12 +128,12 @@ export class Admin {
     this.schemas = new SchemaAdmin(cluster);
   }
 
-  /** Returns this client's principal, such as `User:alice`, or `User:ANONYMOUS` without a login. Needs no permission. */
-  async whoAmI(options?: CallOptions): Promise<{ readonly principal: string }> {
+  /** Returns this client's principal and groups. Needs no permission. */
+  async whoAmI(options?: WhoAmIOptions): Promise<OwnLogin> {
     const request = () => create(RenewRequestSchema);
-    const call = this.#read('whoAmI', options, callReads);
-    const { principal } = await callAny(this.#cluster, Logins.method.renew, request, () => undefined, call);
-    return { principal };
+    const { withStamp, ...call } = this.#read<WhoAmIOptions>('whoAmI', options, { ...callReads, withStamp: flag });
+    const { principal, groups, stamp } = await callAny(this.#cluster, Logins.method.renew, request, () => undefined, call);
+    return { principal, ...(groups.length > 0 && { groups }), ...(withStamp && stamp !== '' && { stamp }) };
   }
 
   /**

@@ -1,6 +1,13 @@
 import { create } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
-import { AlterUsersRequestSchema, ListUsersRequestSchema, Security } from '../../gen/flotilla/v1/security_pb.ts';
+import {
+  AlterUserGroupRequestSchema,
+  AlterUsersRequestSchema,
+  ListUserGroupsRequestSchema,
+  ListUsersRequestSchema,
+  RevokeUserRequestSchema,
+  Security,
+} from '../../gen/flotilla/v1/security_pb.ts';
 import { MAX_ITERATIONS, MIN_ITERATIONS, type ScramMechanism, saltPassword, scramMechanisms } from '../../security/credential.ts';
 import { type CallOptions, callAny, callReads } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -8,13 +15,45 @@ import { passwordText, userName } from '../options/sasl.ts';
 import { integer, invalidOption, listOf, looseOneOf, nonEmptyText, type OptionReader, type OptionReaders } from '../options/values.ts';
 import { ChangeQueue } from './changes.ts';
 import { ignoreCode } from './final-error.ts';
-import { readCall } from './input.ts';
+import { readCall, readStrictly } from './input.ts';
 import { changeEverywhere } from './security-changes.ts';
 
 /** A user who logs in with a password. */
 export interface UserInfo {
   readonly name: string;
   readonly mechanisms: readonly { readonly mechanism: ScramMechanism; readonly iterations: number }[];
+}
+
+/** What an ACL names as `Group:NAME`. */
+export interface UserGroup {
+  readonly name: string;
+  /** The users on the group's list. */
+  readonly members: readonly string[];
+  /** The users whose newest OAuth token claims the group. */
+  readonly claimedBy: readonly string[];
+}
+
+/** The names of users, with or without `User:`. They need not have a password. */
+export interface MemberChange {
+  readonly add?: readonly string[] | undefined;
+  readonly remove?: readonly string[] | undefined;
+}
+
+export interface WhoAmIOptions extends CallOptions {
+  /** Also returns a stamp. Default: false. */
+  readonly withStamp?: boolean | undefined;
+}
+
+export interface OwnLogin {
+  /** Such as `User:alice`, or `User:ANONYMOUS` without a login. */
+  readonly principal: string;
+  /** Sorted. Absent if the user is in no group, or if the brokers have no authorizer. */
+  readonly groups?: readonly string[];
+  /**
+   * Lets a service that acts for this login ask about it later, with `acls.check`. It is no credential. Absent without an authorizer, and
+   * below feature level 13.
+   */
+  readonly stamp?: string;
 }
 
 export interface SetUserOptions extends CallOptions {
@@ -30,10 +69,12 @@ const mechanisms: OptionReader<readonly ScramMechanism[]> = (value, name) => {
   return [...new Set(all)];
 };
 
+const bareName: OptionReader<string> = (value, name) => nonEmptyText(value, name).replace(/^user:/i, '');
+const memberReads: OptionReaders<MemberChange> = { add: listOf(bareName, 'users'), remove: listOf(bareName, 'users') };
 const setReads: OptionReaders<SetUserOptions> = { ...callReads, mechanisms, iterations: integer(MIN_ITERATIONS, MAX_ITERATIONS) };
 
 /**
- * Manages users with passwords. Each call takes `signal` and `timeoutMs`, and throws CLUSTER_AUTHORIZATION_FAILED if the caller lacks
+ * Manages users and their groups. Each call takes `signal` and `timeoutMs`, and throws CLUSTER_AUTHORIZATION_FAILED if the caller lacks
  * permission.
  */
 export class UserAdmin {
@@ -71,7 +112,41 @@ export class UserAdmin {
     });
   }
 
-  /** Removes a user and its delegation tokens, and closes its connections. Its ACLs and quotas remain. @throws RESOURCE_NOT_FOUND */
+  /** Lists the groups that have members, sorted by name. */
+  async listGroups(options?: CallOptions): Promise<UserGroup[]> {
+    const call = readCall(this.#cluster.observer, 'users.listGroups', options, callReads);
+    const request = () => create(ListUserGroupsRequestSchema);
+    const { groups } = await callAny(this.#cluster, Security.method.listUserGroups, request, ({ error }) => error, call);
+    return groups.map(({ name, members, claimedBy }) => ({ name, members, claimedBy }));
+  }
+
+  /**
+   * Changes a group's list atomically. A group exists while it has members. It is not an error if a user is already in or out.
+   * @throws INVALID_REQUEST, also if the last administrator would lose its rights; UNSUPPORTED_VERSION below feature level 13
+   */
+  async alterGroup(group: string, change: MemberChange, options?: CallOptions): Promise<void> {
+    const name = nonEmptyText(group, 'group').replace(/^Group:/, '');
+    const { add = [], remove = [] } = readStrictly<MemberChange>('change', change, memberReads);
+    const request = (timeoutMs: number) => create(AlterUserGroupRequestSchema, { name, add: [...add], remove: [...remove], timeoutMs });
+    await this.#changes.make(`group ${name}`, readCall(this.#cluster.observer, 'users.alterGroup', options, callReads), (left) =>
+      changeEverywhere(this.#cluster, Security.method.alterUserGroup, request, ({ error }) => error, left),
+    );
+  }
+
+  /**
+   * Ends what a user has set up so far: connectors, queries, copies of dead letters and delegation tokens. Use it for users who have no
+   * password in the cluster. It does not keep the user from logging in.
+   * @throws UNSUPPORTED_VERSION below feature level 13
+   */
+  async revoke(user: string, options?: CallOptions): Promise<void> {
+    const name = bareName(user, 'user');
+    const request = (timeoutMs: number) => create(RevokeUserRequestSchema, { name, timeoutMs });
+    await this.#changes.make(`user ${name}`, readCall(this.#cluster.observer, 'users.revoke', options, callReads), (left) =>
+      changeEverywhere(this.#cluster, Security.method.revokeUser, request, ({ error }) => error, left),
+    );
+  }
+
+  /** Removes a user, closes its connections and revokes it. Its ACLs, groups and quotas remain. @throws RESOURCE_NOT_FOUND */
   async remove(name: string, options?: CallOptions): Promise<void> {
     nonEmptyText(name, 'name');
     await this.#changes.make(`user ${name}`, readCall(this.#cluster.observer, 'users.remove', options, callReads), (left) =>

@@ -23,11 +23,17 @@ const texts: Readonly<
     describe: (count) => `Clients can delete or overwrite ${many(count, 'internal topic')}.`,
     remedy: 'When you are done, run `flotilla config unset cluster flotilla.unprotected.topics`.',
   },
+  'dead-letters-without-owner': {
+    severity: 'notice',
+    describe: (count) => `The dead letter topic of ${many(count, 'queue')} has no owner, so no user's rights limit what is copied there.`,
+    remedy:
+      "Check each group's errors.deadletterqueue settings with `flotilla queue config GROUP`, and set them again to become their owner.",
+  },
   'acl-matches-nobody': {
     severity: 'notice',
     describe: (count) =>
       `${many(count, 'ACL')} ${count === 1 ? 'seems' : 'seem'} to have no effect. Such a rule neither allows nor denies anything.`,
-    remedy: 'Run `flotilla acl list`. Add each rule as it was meant, and remove the old one.',
+    remedy: 'Run `flotilla acl list`. Confirm a rule if it says so. Otherwise add the rule as it was meant, and remove the old one.',
   },
 };
 

@@ -3,6 +3,7 @@
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import { operationsOfType } from '../../base/acl-operations.ts';
+import { UNCONFIRMED_RULE } from '../../base/principal-text.ts';
 import type { Acl, AclList } from '../../http/api/admin/access.ts';
 import { api } from '../frame/api.ts';
 import { useGet } from '../frame/load.ts';
@@ -49,9 +50,11 @@ const columns: readonly Column<Listed>[] = [
   {
     title: 'Actions',
     isUntitled: true,
-    cell: ({ problem: _, ...acl }) =>
+    cell: ({ problem, ...acl }) =>
       ifAllowed(
         ['alter-acls'],
+        problem === UNCONFIRMED_RULE &&
+          h(Button, { look: 'small', label: `Confirm ${aclText(acl)}`, onClick: () => openDialog(h(ConfirmAcl, { acl })) }, 'Confirm'),
         h(Button, { look: 'small danger', label: `Remove ${aclText(acl)}`, onClick: () => openDialog(h(RemoveAcl, { acl })) }, 'Remove'),
       ),
   },
@@ -126,7 +129,7 @@ function AddAcl() {
   return h(
     AddDialog,
     { title: 'Add an ACL', acls: [acl] },
-    h(TextField, { label: 'User', ...field('user'), hint: 'Use * for all users.' }),
+    h(TextField, { label: 'User', ...field('user'), hint: 'Use * for all users, or Group:NAME for a group.' }),
     h(
       'div',
       { class: 'fields' },
@@ -136,6 +139,18 @@ function AddAcl() {
     ),
     type !== 'cluster' && h(TextField, { label: 'Name', ...field('name'), hint: PATTERN }),
     h(TextField, { label: 'From', ...field('host'), hint: 'An IP address or a CIDR range. Leave empty for any address.' }),
+  );
+}
+
+function ConfirmAcl({ acl }: { readonly acl: Acl }) {
+  const run = async () => {
+    await api('POST', 'api/acls', { body: { acls: [acl] } });
+    return 'Confirmed the ACL.';
+  };
+  return h(
+    ActionDialog,
+    { title: 'Confirm an ACL', verb: 'Confirm', command: commandsOf('add', [acl]), run },
+    h('p', null, 'This rule will apply to all members of the group: ', h('code', null, aclText(acl))),
   );
 }
 

@@ -2,6 +2,7 @@
 
 import { h } from 'preact';
 import { operationsOfType } from '../../base/acl-operations.ts';
+import { membershipText } from '../../base/principal-text.ts';
 import type { AccessDecision } from '../../http/api/admin/access.ts';
 import { useParameter } from '../frame/address.ts';
 import { api } from '../frame/api.ts';
@@ -14,8 +15,8 @@ import { aclText, patternOf, principalOf, type ResourceType, resourceText } from
 
 const types = Object.keys(operationsOfType) as ResourceType[];
 
-function why({ reason, acl, allowed }: AccessDecision) {
-  if (acl !== undefined) return ['This ACL decides: ', h('code', null, aclText(acl))];
+function why({ reason, acl, allowed, group }: AccessDecision) {
+  if (acl !== undefined) return ['This ACL decides: ', h('code', null, aclText(acl)), group && `, because ${membershipText(group)}.`];
   if (reason === 'no-authorizer') return 'The broker has no authorizer.';
   if (reason === 'super-user') return 'The user is in super.users.';
   if (reason === 'no-acl') return `The resource has no ACL at all, and allow.everyone.if.no.acl.found is ${allowed}.`;

@@ -49,7 +49,11 @@ export function Users() {
   const empty = h(Empty, { title: 'No users.' }, "Users from tokens, certificates and the brokers' files are not listed here.");
   return loaded(useGet<UserList>('api/users'), ({ users }) => {
     const onClick = () => openDialog(h(SetPassword, { taken: users.map(({ name }) => name) }));
-    const tools = ifAllowed(['alter-users'], h(Button, { look: 'primary', onClick }, 'Add a user'));
+    const tools = ifAllowed(
+      ['alter-users'],
+      h(Button, { look: 'primary', onClick }, 'Add a user'),
+      h(Button, { onClick: () => openDialog(h(RevokeUser, null)) }, 'Revoke a user'),
+    );
     return h(Table<User>, { label: 'users', rows: users, columns, keyOf: ({ name }) => name, sort: 'User', tools, empty });
   });
 }
@@ -84,13 +88,28 @@ function SetPassword({ name: given, taken }: { readonly name?: string; readonly 
   );
 }
 
+function RevokeUser() {
+  const [typed, setTyped] = useState('');
+  const name = typed.trim();
+  const run = async () => {
+    await api('POST', path`api/users/${name}/revoke`);
+    return `Revoked ${name}.`;
+  };
+  return h(
+    ActionDialog,
+    { title: 'Revoke a user', verb: 'Revoke', command: { words: 'user revoke', args: [name || 'NAME'] }, disabled: name === '', run },
+    h(TextField, { label: 'Name', value: typed, onChange: setTyped, hint: 'Also a user who logs in with a token or a certificate.' }),
+    h(Notice, { tone: 'warn' }, 'What the user owns stops until it gets a new owner, and its delegation tokens end. It can still log in.'),
+  );
+}
+
 function RemoveUser({ name }: { readonly name: string }) {
   const run = async () => {
     await api('DELETE', path`api/users/${name}`);
     return `Removed ${name}.`;
   };
   const own = session().principal === `User:${name}` ? ' This is your own user: you will be logged out.' : '';
-  const loses = `The password is deleted and the user's connections are closed. The user's ACLs and quotas are kept.${own}`;
+  const loses = `The password is deleted, connections are closed, and what the user owns stops. Its ACLs, groups and quotas are kept.${own}`;
   return h(ActionDialog, {
     title: `Remove ${name}`,
     verb: 'Remove',

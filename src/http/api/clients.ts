@@ -8,6 +8,7 @@ import type { BrokerOperations } from '../../broker/operations/broker-operations
 import { checkSchemasLevel } from '../../broker/schemas/level.ts';
 import { Client } from '../../client/index.ts';
 import { MAX_INSPECTED_BYTES } from '../../record/cleaning.ts';
+import { claimKey } from '../../security/groups.ts';
 
 export const MAX_CLIENTS = 1_024;
 const IDLE_MS = 60_000;
@@ -36,7 +37,8 @@ export class Clients {
 
   /** Throws BROKER_NOT_AVAILABLE, THROTTLING_QUOTA_EXCEEDED or UNSUPPORTED_VERSION. */
   async lease(caller: Caller): Promise<Lease> {
-    const key = JSON.stringify([caller.principal, caller.byDelegationToken, caller.host, caller.listener, caller.clientId]);
+    const { principal, byDelegationToken, claim, host, listener, clientId } = caller;
+    const key = JSON.stringify([principal, byDelegationToken, claimKey(claim), host, listener, clientId]);
     const entry = this.#entries.get(key) ?? this.#open(caller);
     this.#entries.delete(key);
     this.#entries.set(key, entry);

@@ -131,6 +131,8 @@ async function fetchRecords(fetch: Fetch, call: KafkaCall): Promise<Fetched[]> {
       return fetched;
     }
     if (!(await deliveries.untilAvailable(queues as Queue[], requested.maxRecords, leftMs, signal))) return fetched;
+    // The caller may have lost its right on the group while it waited. Its next request is refused.
+    if (!broker.authorizer.allows(worker.caller, 'work-in-queue', worker.groupId)) return fetched;
   }
 }
 

@@ -3,6 +3,7 @@ import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose'
 import type { Logger } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TokenRules, TokenVerification, TokenVerifier } from '../../base/token-verifier.ts';
+import { groupsIn } from './groups-claim.ts';
 import { IssuerKeys, type KeySet } from './keys.ts';
 
 /** Excludes `none` and HMAC, because anyone who knows the public keys could sign with those. */
@@ -23,7 +24,7 @@ export class JwtVerifier implements TokenVerifier {
   }
 
   async verify(token: string, nowMs: number): Promise<TokenVerification> {
-    const { issuer, subjectClaim, clockSkewMs } = this.#rules;
+    const { issuer, subjectClaim, groupsClaim, clockSkewMs } = this.#rules;
     try {
       const claims = await this.#claimsOf(token, {
         algorithms: ALGORITHMS,
@@ -37,7 +38,10 @@ export class JwtVerifier implements TokenVerifier {
       const { [subjectClaim]: subject, iat = 0, exp = 0 } = claims;
       if (iat * 1000 > nowMs + clockSkewMs) return { refused: `it was issued in the future; ${CLOCKS}` };
       if (typeof subject !== 'string' || subject.trim() === '') return { refused: `it has no name in its claim ${subjectClaim}` };
-      return { subject, expiresMs: exp * 1000 };
+      if (groupsClaim === undefined) return { subject, expiresMs: exp * 1000 };
+      const groups = groupsIn(claims, groupsClaim);
+      if ('refused' in groups) return groups;
+      return { subject, expiresMs: exp * 1000, claim: { groups, issuedMs: Math.max(1, Math.floor(iat * 1000)) } };
     } catch (error) {
       if (error instanceof FlotillaError) throw error;
       return { refused: reasonOf(error) };

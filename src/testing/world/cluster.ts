@@ -2,6 +2,7 @@ import { must } from '../../base/assert.ts';
 import { concat } from '../../base/bytes.ts';
 import { type Logger, silentLogger } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import type { BrokerOptions } from '../../broker/assembly/options.ts';
 import { type Broker, type ServedTransport, startBroker } from '../../broker/broker.ts';
 import { type BrokerConfig, loadConfig } from '../../broker/config/config.ts';
 import { nodeCompressions } from '../../platform/compression/codecs.ts';
@@ -51,6 +52,8 @@ export interface SimClusterOptions {
   readonly log?: Logger;
   /** Creates the Raft cores of all brokers, for example instrumented ones. */
   readonly makeCore?: MakeCore;
+  /** Required if a listener accepts OAUTHBEARER. */
+  readonly openTokenVerifier?: BrokerOptions['openTokenVerifier'];
 }
 
 /** Runs several production brokers on a virtual clock, network and disks. Each seed gives one schedule. */
@@ -165,6 +168,7 @@ export class SimCluster {
         machine.operations = options.operations;
         return this.network.serve(host, environment, options);
       },
+      openTokenVerifier: this.#options.openTokenVerifier,
       crc32,
       crc32c: nativeCrc32c,
       compression,

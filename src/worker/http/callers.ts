@@ -1,5 +1,6 @@
 /** Finds out who is calling. A worker has no users of its own, so it tries the caller's login at the cluster. */
 import { createHash } from 'node:crypto';
+import type { Caller } from '../../admin/rights.ts';
 import { abortable } from '../../base/abort.ts';
 import { fromBase64 } from '../../base/base64.ts';
 import { FlotillaError } from '../../base/errors.ts';
@@ -27,6 +28,8 @@ const MAX_ASKED = 3;
 const ASK_MS = 10_000;
 const CHALLENGES = { 'www-authenticate': ['Basic realm="flotilla", charset="UTF-8"', 'Bearer realm="flotilla"'] };
 
+type Login = Omit<Caller, 'host'>;
+
 interface Entry {
   readonly answer: Promise<unknown>;
   untilMs: number;
@@ -47,30 +50,38 @@ export class Callers {
   }
 
   /** `client` is the worker's own. @throws HttpError 401 or 403, or a retriable error if the cluster does not answer */
-  principalOf(credentials: Credentials, client: Client, signal: AbortSignal): Promise<string> {
+  loginOf(credentials: Credentials, client: Client, signal: AbortSignal): Promise<Login> {
     return abortable(this.#identify(credentials, client), signal);
   }
 
-  async #identify({ authorization, certificate }: Credentials, client: Client): Promise<string> {
+  async #identify({ authorization, certificate }: Credentials, client: Client): Promise<Login> {
     if (authorization === undefined && certificate !== undefined) {
       const name = this.#mapper(certificate);
-      if (name && userPrincipal(name) !== ANONYMOUS) return userPrincipal(name);
+      if (name && userPrincipal(name) !== ANONYMOUS) return this.#stamped(userPrincipal(name), client);
       throw forbidden('listeners.https.ssl.principal.mapping.rules give the certificate no user name.');
     }
-    const own = await this.#ask('own', async (signal) => (await client.admin.whoAmI({ signal })).principal);
-    const principal = own === ANONYMOUS ? own : await this.#whoIs(authorization);
-    if (principal === ANONYMOUS) {
-      if (!(await this.#ask('listeners', (signal) => hasLogins(client, signal)))) return ANONYMOUS;
+    const own = await this.#ask('own', (signal) => loginOfClient(client, signal));
+    const login = own.principal === ANONYMOUS ? own : await this.#whoIs(authorization);
+    if (login.principal === ANONYMOUS) {
+      if (!(await this.#ask('listeners', (signal) => hasLogins(client, signal)))) return login;
       throw forbidden('The cluster needs logins, but this worker uses a listener that does not. Connect it to one that does.');
     }
-    if (principal !== own) return principal;
+    if (login.principal !== own.principal) return login;
     // The broker may have ignored the login, and gone by the worker's certificate. It then gives the same answer without a login.
     const needsLogin = await this.#whoIs(undefined).then(() => false, isRefusal);
-    if (needsLogin) return principal;
+    if (needsLogin) return login;
     throw forbidden(NEEDS_CERTIFICATE);
   }
 
-  #whoIs(authorization: string | undefined): Promise<string> {
+  /** A certificate claims no groups. */
+  #stamped(principal: string, { admin }: Client): Promise<Login> {
+    return this.#ask(`certificate ${principal}`, async (signal) => {
+      const { stamp } = await admin.acls.checkOwner({ principal, groups: [] }, { signal });
+      return { principal, ...(stamp !== undefined && { stamp }) };
+    });
+  }
+
+  #whoIs(authorization: string | undefined): Promise<Login> {
     const login = authorization === undefined ? undefined : loginIn(authorization);
     return this.#ask(
       `login ${createHash('sha256')
@@ -80,7 +91,7 @@ export class Callers {
         let client: Client | undefined;
         try {
           client = await this.#connectAs(login, signal);
-          return (await client.admin.whoAmI({ signal })).principal;
+          return await loginOfClient(client, signal);
         } catch (error) {
           throw explained(error);
         } finally {
@@ -135,6 +146,11 @@ export class Callers {
 
 const NEEDS_CERTIFICATE =
   "The cluster knows its users by their certificates. Set the worker's listeners.https.ssl.client.auth, and call its own port with a certificate.";
+
+async function loginOfClient({ admin }: Client, signal: AbortSignal): Promise<Login> {
+  const { principal, stamp } = await admin.whoAmI({ withStamp: true, signal });
+  return { principal, ...(stamp !== undefined && { stamp }) };
+}
 
 /** Whether a listener of the cluster needs a login. The worker's port must not be a way around it. */
 async function hasLogins({ admin }: Client, signal: AbortSignal): Promise<boolean> {

@@ -93,14 +93,14 @@ export class WorkerSite implements Site {
     const host = plainAddress(socket.remoteAddress ?? '');
     if (expected === undefined)
       return {
-        principal: await this.#callers.principalOf({ authorization, certificate: certificateSubjectOf(socket) }, client, signal),
+        ...(await this.#callers.loginOf({ authorization, certificate: certificateSubjectOf(socket) }, client, signal)),
         host,
       };
     // The certificate of a call that was passed on is the broker's.
-    const principal = await this.#callers.principalOf({ authorization, certificate: undefined }, client, signal).catch((error: unknown) => {
+    const login = await this.#callers.loginOf({ authorization, certificate: undefined }, client, signal).catch((error: unknown) => {
       if (!(error instanceof HttpError && error.status === 401)) throw error;
     });
-    if (principal !== undefined && expected === encodeURIComponent(principal)) return { principal, host };
+    if (login !== undefined && expected === encodeURIComponent(login.principal)) return { ...login, host };
     throw forbidden(
       "The worker's listener does not know you as the broker's does. Call a listener that has the same logins as the worker's.",
     );

@@ -352,6 +352,9 @@ const ofAdmin = [
   grpc(Security.method.alterUsers, 'alter cluster', () => ({
     changes: [{ name: 'dan', passwords: [{ mechanism: 'SCRAM-SHA-256', ...password }] }],
   })),
+  grpc(Security.method.revokeUser, 'alter cluster', () => ({ name: 'erin' })),
+  grpc(Security.method.alterUserGroup, 'alter cluster', () => ({ name: 'ops', add: ['dan'] })),
+  grpc(Security.method.listUserGroups, 'describe cluster', none),
   grpc(Security.method.listUsers, 'describe cluster', none),
   grpc(Security.method.listAcls, 'describe cluster', () => ({ filter: carolReads })),
   grpc(Security.method.createAcls, 'alter cluster', () => ({ acls: [carolReads] })),

@@ -5,6 +5,7 @@ import { Client } from '../../../src/client/client.ts';
 import { AUTHORIZATION_HEADER, type RpcChannel } from '../../../src/rpc/types.ts';
 import { hostOf, SimCluster } from '../../../src/testing/world/cluster.ts';
 import { stopAll } from '../../sim/resource-leaks.ts';
+import { mockVerifier } from './mock-issuer.ts';
 
 export type Settings = Readonly<Record<string, string | number>>;
 
@@ -37,6 +38,7 @@ export class ClosedCluster implements AsyncDisposable {
     this.cluster = new SimCluster({
       ...{ seed: 26, brokers, clientListener, log: this.#logger({}) },
       settings: { 'flotilla.wal.file.bytes': '1MiB', 'offsets.topic.num.partitions': 1 },
+      openTokenVerifier: async () => mockVerifier,
       settingsOf: (id) => this.#settings.get(id) ?? {},
     });
   }

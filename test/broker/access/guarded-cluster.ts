@@ -8,6 +8,9 @@ import { createTopic } from '../../../src/broker/operations/topics.ts';
 import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import { saslAuthenticate } from '../../../src/kafka/api/sasl-authenticate.ts';
 import { saslHandshake } from '../../../src/kafka/api/sasl-handshake.ts';
+import { applyRecords } from '../../../src/metadata/apply.ts';
+import type { MetadataRecord } from '../../../src/metadata/records.ts';
+import type { MetadataStore } from '../../../src/metadata/view.ts';
 import type { RpcChannel } from '../../../src/rpc/types.ts';
 import { type Acl, CLUSTER_NAME } from '../../../src/security/acl.ts';
 import { KafkaCaller } from '../../kafka/caller.ts';
@@ -55,8 +58,8 @@ export class GuardedCluster extends ClosedCluster {
   kafka!: KafkaCaller;
   #channel!: RpcChannel;
 
-  static async open(brokers = 1): Promise<GuardedCluster> {
-    const guarded = await new GuardedCluster(brokers, () => GUARDED).start();
+  static async open(brokers = 1, settings: Settings = {}): Promise<GuardedCluster> {
+    const guarded = await new GuardedCluster(brokers, () => ({ ...GUARDED, ...settings })).start();
     guarded.served = await guarded.settle(guarded.cluster.machine(1).operations as Promise<BrokerOperations>);
     guarded.kafka = await guarded.logIn();
     guarded.#channel = guarded.channel(1);
@@ -77,6 +80,12 @@ export class GuardedCluster extends ClosedCluster {
     const others = [...this.served.broker.metadata.image.security.acls.values()].filter((acl) => !isWanted(acl));
     if (wanted.length > 0) await this.settle(createAcls(this.served, asBob, { items: wanted, allOrNothing: true }));
     if (others.length > 0) await this.settle(deleteAcls(this.served, asBob, { items: others, allOrNothing: true }));
+  }
+
+  /** Changes only broker 1's copy of the metadata, for what no broker of this release stores. */
+  storeAsBefore(...records: readonly MetadataRecord[]): void {
+    const store = this.served.broker.metadata as MetadataStore;
+    Object.assign(store.image, applyRecords(store.image, store.image.index, records).image);
   }
 
   /** Returns the topic with this name, and creates it if needed. */

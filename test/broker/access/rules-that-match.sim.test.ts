@@ -29,7 +29,7 @@ test('a name with colons is a user to the SDK, and a principal that no login giv
   expect(await guarded.settle(acls.delete({ principal: ACCOUNT }))).toHaveLength(1);
 
   const refused = { code: 'INVALID_REQUEST' };
-  await expect(guarded.settle(acls.create({ ...ORDERS, principal: 'Group:ops' }))).rejects.toMatchObject(refused);
+  await expect(guarded.settle(acls.create({ ...ORDERS, principal: 'Team:ops' }))).rejects.toMatchObject(refused);
   await expect(guarded.settle(acls.check({ ...ORDERS, principal: 'Broker:cluster' }))).rejects.toMatchObject(refused);
   const items = [{ ...aclOf('write topic orders'), principal: ACCOUNT }];
   const { result } = await guarded.settle(createAcls(guarded.served, asBob, { items, allOrNothing: false }));

@@ -84,6 +84,23 @@ it('ACLs are added, checked and removed with the same syntax', async () => {
   expect((await run('acl list --for-user dave --json')).json).toMatchObject([{ permission: 'deny' }, { permission: 'deny' }]);
 });
 
+it('a group gives its members rights, and a check names it', async () => {
+  expect((await run('acl add Group:hr read topic:payslips secret:file:/run/hr:*')).err).toContain('The group has no members.');
+  await run('user group add hr gina User:hal');
+  expect((await run('user group list')).out).toMatch(/hr +gina, hal/);
+  expect((await run('acl check gina read secret:file:/run/hr:key')).out).toMatch(/^yes: .*on the list of the group hr/);
+  expect((await run('acl check ian read topic:payslips --groups a hr')).out).toContain('token claims the group hr');
+  expect((await run('acl list --for-user gina')).out).toContain('Group:hr');
+  expect((await run('acl confirm hr --json')).json).toEqual({ confirmed: [] });
+  expect((await run('acl confirm rh')).code).toBe(1);
+  expect((await run('user group remove hr gnia')).err).toContain('is not on the list');
+  await run('user group remove hr gina');
+  expect((await run('acl check gina read topic:payslips')).code).toBe(1);
+  await run('user revoke hal');
+  expect(await world.settle(admin.acls.checkOwner({ principal: 'hal' }))).toMatchObject({ state: 'removed' });
+  expect((await run('acl remove Group:hr read topic:payslips secret:file:/run/hr:*')).code).toBe(0);
+});
+
 it('a connector is a resource, with its own operations', async () => {
   await run('acl add frank alter connector:orders');
   expect((await run('acl check frank describe connector:orders')).out).toContain('"allow User:frank alter connector:orders" applies');

@@ -231,6 +231,9 @@ describe('access', () => {
     expect(await api.get('/api/users')).toEqual({
       users: [{ name: 'bob', mechanisms: [{ mechanism: 'SCRAM-SHA-256', iterations: 4096 }] }],
     });
+    await api.patch('/api/user-groups/ops', { add: ['bob'] });
+    expect(await api.get('/api/user-groups')).toEqual({ groups: [{ name: 'ops', members: ['bob'], claimedBy: [] }] });
+    await api.post('/api/users/bob/revoke');
     await api.delete('/api/users/bob');
     await expect(api.delete('/api/users/bob')).rejects.toMatchObject({ status: 404 });
   });

@@ -72,6 +72,7 @@ test('a user without rights changes nothing and reads nothing', async () => {
     ['POST', '/api/reassignments/cancel', { partitions: [place] }],
     ['POST', '/api/recoveries', { plan, acceptDataLoss: true, force: true }],
     ['PUT', '/api/users/admin', { password: 'taken over' }],
+    ['PATCH', '/api/user-groups/ops', { add: ['eve'] }],
     ['POST', '/api/acls', { acls: [write] }],
     ['PATCH', '/api/quotas', { entity: { user: 'admin' }, set: { producer_byte_rate: 1 } }],
     ['DELETE', `${v3}/topics/orders`],

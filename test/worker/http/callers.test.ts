@@ -17,7 +17,9 @@ function principalWith(down: readonly number[], listeners: string): Promise<stri
   };
   const callers = new Callers({ connectAs: () => Promise.reject(new Error('No login is tried.')), tls: undefined });
   const credentials = { authorization: undefined, certificate: undefined };
-  return callers.principalOf(credentials, { admin: mockAdmin } as unknown as Client, new AbortController().signal);
+  return callers
+    .loginOf(credentials, { admin: mockAdmin } as unknown as Client, new AbortController().signal)
+    .then(({ principal }) => principal);
 }
 
 test('a broker that has just gone down does not decide whether callers need a login', async () => {
@@ -37,7 +39,8 @@ test('a login in use is checked again before it expires, so no call waits, and a
   const connectAs = vi.fn(() => renewal.promise).mockResolvedValueOnce(clientOf('User:alice'));
   const callers = new Callers({ connectAs, tls: undefined });
   const credentials = { authorization: 'Bearer token', certificate: undefined };
-  const identify = () => callers.principalOf(credentials, clientOf('User:worker'), new AbortController().signal);
+  const identify = () =>
+    callers.loginOf(credentials, clientOf('User:worker'), new AbortController().signal).then(({ principal }) => principal);
   await identify();
   clock.mockReturnValue(REMEMBER_MS - 10);
   expect([await identify(), await identify(), connectAs.mock.calls.length]).toEqual(['User:alice', 'User:alice', 2]);

@@ -211,8 +211,13 @@ const table = {
     note: 'Needed to forward a change of users, ACLs, quotas or tokens, or to choose the id of a new topic.',
   },
 
-  'describe-users': { ...cluster('describe'), kafka: ['DescribeUserScramCredentials'], grpc: ['ListUsers'] },
-  'alter-users': { ...cluster('alter'), isChange, kafka: ['AlterUserScramCredentials'], grpc: ['AlterUsers'] },
+  'describe-users': { ...cluster('describe'), kafka: ['DescribeUserScramCredentials'], grpc: ['ListUsers', 'ListUserGroups'] },
+  'alter-users': {
+    ...cluster('alter'),
+    isChange,
+    kafka: ['AlterUserScramCredentials'],
+    grpc: ['AlterUsers', 'AlterUserGroup', 'RevokeUser'],
+  },
   'describe-acls': { ...cluster('describe'), kafka: ['DescribeAcls'], grpc: ['ListAcls', 'CheckAccess'] },
   'alter-acls': { ...cluster('alter'), isChange, kafka: ['CreateAcls', 'DeleteAcls'], grpc: ['CreateAcls', 'DeleteAcls'] },
   'describe-quotas': { ...cluster('describe-configs'), kafka: ['DescribeClientQuotas'], grpc: ['ListQuotas'] },

@@ -11,6 +11,7 @@ import { PersistentMap } from '../../../metadata/persistent-map.ts';
 import { type AccessDecision, type AccessRequest, type Acl, CLUSTER_NAME, type ResourceType } from '../../../security/acl.ts';
 import { aclProblemFinder } from '../../../security/acl-problems.ts';
 import { Authorizer } from '../../../security/authorizer.ts';
+import { groupsOf, type Identity, isSuperseded, type KnownGroups } from '../../../security/groups.ts';
 import { BROKER } from '../../../security/principal.ts';
 import { isReserved, RESERVED_PREFIX } from '../../../security/reserved-names.ts';
 import { configuredUsers, type SecurityConfig } from '../../config/security.ts';
@@ -27,6 +28,8 @@ export interface BrokerAuthorizerOptions {
 
 /** The name of a resource, or the id of a topic. Actions on the cluster need none. */
 export type Target = string | { readonly topicId: TopicId };
+
+export type Question = Omit<AccessRequest, 'groups'> & Identity;
 
 export interface AclProblem {
   readonly acl: Acl;
@@ -59,14 +62,17 @@ export class BrokerAuthorizer {
   readonly #watchers = new Set<() => void>();
   /** The ACLs that {@link #authorizer} has indexed. */
   #indexed = PersistentMap.empty<string, Acl>();
+  /** The groups that the watchers know of. */
+  #groups: KnownGroups;
   #isNotifyScheduled = false;
-  #examined: { readonly acls: unknown; readonly users: unknown; readonly problems: ReadonlyMap<string, AclProblem> } | undefined;
+  #examined: { readonly inputs: readonly unknown[]; readonly problems: ReadonlyMap<string, AclProblem> } | undefined;
 
   constructor(options: BrokerAuthorizerOptions) {
     this.#options = options;
     this.isEnforced = options.security.hasAuthorizer;
     this.#authorizer = new Authorizer(options.security);
-    if (this.isEnforced) options.metadata.subscribe(() => this.#current());
+    this.#groups = options.metadata.image.security;
+    if (this.isEnforced) options.metadata.subscribe(() => this.#follow());
   }
 
   /**
@@ -90,52 +96,57 @@ export class BrokerAuthorizer {
   }
 
   /** Filters lists, which omit what the caller may not see. Nothing is audited. */
-  allows(caller: Pick<Caller, 'principal' | 'host'>, action: Action, target?: Target): boolean {
+  allows(caller: Identity, action: Action, target?: Target): boolean {
     if (!this.isEnforced || this.#authorizer.isSuperUser(caller.principal)) return true;
     const name = this.#nameOf(target);
     return name !== undefined && this.#decideRow(caller, actions[action], name).allowed;
   }
 
   /** Whether the action is allowed on some resource, which need not exist. Nothing is audited. */
-  allowsAny({ principal, host }: Pick<Caller, 'principal' | 'host'>, action: Action): boolean {
+  allowsAny(who: Identity, action: Action): boolean {
+    const { principal, host, claim } = who;
     const { operation, resourceType, orOnCluster } = actions[action];
-    if (!this.isEnforced || resourceType === 'cluster') return this.allows({ principal, host }, action);
-    if (this.#current().decideAny({ principal, host, operation, resourceType }).allowed) return true;
-    const onCluster = { principal, host, resourceType: 'cluster', resourceName: CLUSTER_NAME } as const;
+    if (!this.isEnforced || resourceType === 'cluster') return this.allows(who, action);
+    if (this.#withGroups(who, (groups) => this.#current().decideAny({ principal, groups, host, operation, resourceType })).allowed)
+      return true;
+    const onCluster = { principal, host, claim, resourceType: 'cluster', resourceName: CLUSTER_NAME } as const;
     return orOnCluster !== undefined && this.decide({ ...onCluster, operation: orOnCluster }).allowed;
   }
 
   /** Whether an ACL denies the action, as opposed to none allowing it. Nothing is audited. */
-  forbids(caller: Pick<Caller, 'principal' | 'host'>, action: Action, name: string): boolean {
+  forbids(caller: Identity, action: Action, name: string): boolean {
     return this.isEnforced && this.#decideRow(caller, actions[action], name).acl?.permission === 'deny';
   }
 
   /** Returns the decision on exactly this right, as Kafka's authorized operations show it. Nothing is audited. */
-  decide(request: AccessRequest): AccessDecision {
-    return this.isEnforced ? this.#current().decide(request) : NO_AUTHORIZER;
+  decide(request: Question): AccessDecision {
+    return this.isEnforced ? this.#withGroups(request, (groups) => this.#current().decide({ ...request, groups })) : NO_AUTHORIZER;
   }
 
   /** Like {@link decide}, but returns what the request would get, which another right may allow too. */
-  decideRequest(request: AccessRequest): AccessDecision {
+  decideRequest(request: Question): AccessDecision {
     return this.isEnforced ? this.#decideRow(request, rowOfPermission(request), request.resourceName) : NO_AUTHORIZER;
   }
 
   /** The stored ACLs that seem to have no effect, by `aclKey`. Also without an authorizer, while ACLs are being prepared. */
   problems(): ReadonlyMap<string, AclProblem> {
-    const { acls, users } = this.#options.metadata.image.security;
-    if (this.#examined?.acls === acls && this.#examined.users === users) return this.#examined.problems;
+    const { acls, users, memberships } = this.#options.metadata.image.security;
+    const inputs = [acls, users, memberships];
+    if (this.#examined?.inputs.every((input, at) => input === inputs[at])) return this.#examined.problems;
     const { security } = this.#options;
-    const problemOf = aclProblemFinder([...users.keys(), ...configuredUsers(security)], security.superUsers);
+    const takesClaims = [...security.listeners.values()].some(({ sasl }) => sasl?.oauth?.groupsClaim !== undefined);
+    const groups = takesClaims ? undefined : new Set([...memberships.values()].flat());
+    const problemOf = aclProblemFinder([...users.keys(), ...configuredUsers(security)], security.superUsers, groups);
     const problems = new Map<string, AclProblem>();
     for (const [key, acl] of acls) {
       const problem = problemOf(acl);
       if (problem !== undefined) problems.set(key, { acl, problem });
     }
-    this.#examined = { acls, users, problems };
+    this.#examined = { inputs, problems };
     return problems;
   }
 
-  /** Calls `changed` after ACLs have changed, before any more I/O is done. Returns a function that stops the watch. */
+  /** Calls `changed` after ACLs or groups have changed, before any more I/O is done. Returns a function that stops the watch. */
   watch(changed: () => void): () => void {
     if (this.isEnforced) this.#watchers.add(changed);
     return () => this.#watchers.delete(changed);
@@ -154,21 +165,41 @@ export class BrokerAuthorizer {
     return refused(caller, row, target);
   }
 
-  #decideRow({ principal, host }: Pick<Caller, 'principal' | 'host'>, row: ActionRow, resourceName: string): AccessDecision {
+  /** A kept claim gives a right only if the user's newest claim gives it too. */
+  #withGroups(who: Identity, decide: (groups: readonly string[]) => AccessDecision): AccessDecision {
+    const { security } = this.#options.metadata.image;
+    const decision = decide(groupsOf(security, who));
+    if (!decision.allowed || !isSuperseded(security, who)) return decision;
+    return decide(groupsOf(security, { principal: who.principal, claim: 'newest' }));
+  }
+
+  #decideRow(who: Identity, row: ActionRow, resourceName: string): AccessDecision {
+    return this.#withGroups(who, (groups) => this.#decideAsMember(who, groups, row, resourceName));
+  }
+
+  #decideAsMember({ principal, host }: Identity, groups: readonly string[], row: ActionRow, resourceName: string): AccessDecision {
     const { operation, resourceType, orOnCluster, orOnAnyTopic } = row;
     const authorizer = this.#current();
-    const own = authorizer.decide({ principal, host, operation, resourceType, resourceName });
+    const own = authorizer.decide({ principal, groups, host, operation, resourceType, resourceName });
     if (own.allowed || isReserved({ resourceType, resourceName })) return own;
     const other =
       (orOnCluster &&
-        authorizer.decide({ principal, host, operation: orOnCluster, resourceType: 'cluster', resourceName: CLUSTER_NAME })) ??
-      (orOnAnyTopic && authorizer.decideAny({ principal, host, operation: orOnAnyTopic, resourceType: 'topic' }));
+        authorizer.decide({ principal, groups, host, operation: orOnCluster, resourceType: 'cluster', resourceName: CLUSTER_NAME })) ??
+      (orOnAnyTopic && authorizer.decideAny({ principal, groups, host, operation: orOnAnyTopic, resourceType: 'topic' }));
     return other?.allowed ? other : own;
   }
 
   /** Returns undefined if no topic has the id. */
   #nameOf(target: Target = CLUSTER_NAME): string | undefined {
     return typeof target === 'string' ? target : this.#options.metadata.image.topics.get(target.topicId)?.name;
+  }
+
+  #follow(): void {
+    this.#current();
+    const { memberships, claims, tokens } = this.#options.metadata.image.security;
+    // Among open connections, only those with a delegation token depend on the stored claims.
+    if (memberships !== this.#groups.memberships || (claims !== this.#groups.claims && tokens.size > 0)) this.#notifyWatchers();
+    this.#groups = { memberships, claims };
   }
 
   /** Indexes only the changed ACLs, so that many small changes in a row stay cheap. */

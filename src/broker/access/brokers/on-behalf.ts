@@ -2,13 +2,14 @@
  * Calls that a broker makes on behalf of an HTTP caller. The header names that caller, so the responding broker applies the caller's rights
  * and quotas. Only brokers may send it (src/broker/rpc/login-gate.ts).
  *
- *   flotilla-on-behalf-of: percent-encoded JSON [principal, host, listener, byDelegationToken]
+ *   flotilla-on-behalf-of: percent-encoded JSON [principal, host, listener, byDelegationToken], followed by the claim if there is one
  */
 import type { Environment } from '../../../base/environment.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { pause } from '../../../base/pause.ts';
 import type { MetadataView } from '../../../metadata/image.ts';
 import type { CallContext, Connect, RpcChannel, RpcStream, StreamOptions } from '../../../rpc/types.ts';
+import { isHeldClaim } from '../../../security/groups.ts';
 import { BROKER } from '../../../security/principal.ts';
 import type { BrokerConfig } from '../../config/config.ts';
 import type { Caller } from '../caller.ts';
@@ -17,15 +18,21 @@ export const ON_BEHALF_HEADER = 'flotilla-on-behalf-of';
 
 /** Returns the context as if the named caller had made the call directly. `listeners` are this broker's. Throws INVALID_REQUEST. */
 export function onBehalf(context: CallContext, header: string, listeners: ReadonlyMap<string, unknown>): CallContext {
-  const [principal, host, listener, byDelegationToken] = fieldsOf(header);
-  if (typeof principal !== 'string' || typeof host !== 'string' || typeof listener !== 'string' || principal === BROKER)
+  const [principal, host, listener, byDelegationToken, claim] = fieldsOf(header);
+  if (
+    typeof principal !== 'string' ||
+    typeof host !== 'string' ||
+    typeof listener !== 'string' ||
+    principal === BROKER ||
+    !isHeldClaim(claim)
+  )
     throw new FlotillaError('INVALID_REQUEST', `The header ${ON_BEHALF_HEADER} names no caller. Only brokers should send it.`);
   context.loggedIn?.(context.peer);
   return {
     ...context,
     peer: `${host}:0`,
     listener: listeners.has(listener) ? listener : context.listener,
-    login: { principal, byDelegationToken: byDelegationToken === true },
+    login: { principal, byDelegationToken: byDelegationToken === true, claim },
   };
 }
 
@@ -84,7 +91,8 @@ export class CallerChannels {
     const own = metadata.image.brokers.get(config.nodeId);
     if (own === undefined) throw new FlotillaError('BROKER_NOT_AVAILABLE', 'This broker has left the cluster. Use another broker.');
     const listener = own.listeners.has(caller.listener) ? caller.listener : config.interBrokerListener;
-    const header = encodeURIComponent(JSON.stringify([caller.principal, caller.host, listener, caller.byDelegationToken === true]));
+    const fields = [caller.principal, caller.host, listener, caller.byDelegationToken === true];
+    const header = encodeURIComponent(JSON.stringify(caller.claim === undefined ? fields : [...fields, caller.claim]));
     return {
       bootstrap: own.listeners.get(listener) ?? own.peerAddress,
       connect: (address) => {

@@ -9,6 +9,8 @@ import type { Environment, Timer } from '../../../base/environment.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import type { TokenRules, TokenVerifier } from '../../../base/token-verifier.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
+import { claimOfToken } from '../../../security/delegation-token.ts';
+import type { Claim } from '../../../security/groups.ts';
 import { ANONYMOUS, userPrincipal } from '../../../security/principal.ts';
 import type { OAuthSettings, SaslSettings, SecurityConfig } from '../../config/security.ts';
 import type { Audit } from '../authorization/audit.ts';
@@ -28,6 +30,8 @@ export interface LoginChecksOptions {
   readonly image: () => MetadataImage;
   /** Milliseconds since the epoch. */
   readonly nowMs: () => number;
+  /** Gets the claim of each token that is verified. */
+  readonly claimed: (user: string, claim: Claim) => void;
 }
 
 /** A login attempt, with the SASL settings of its listener. */
@@ -177,7 +181,9 @@ export class LoginChecks {
     const verdict = await (await this.#verifierOf(oauth)).verify(token, nowMs());
     if ('refused' in verdict) return openRefusal(`the token is refused, because ${verdict.refused}`);
     if (actsAs !== undefined && actsAs !== verdict.subject) return openRefusal("the authorization id is not the token's subject");
-    return { kind: 'bearer token', name: verdict.subject, expiresMs: verdict.expiresMs, checkedMs: environment.monotonicMs() };
+    const { subject: name, expiresMs, claim } = verdict;
+    if (claim !== undefined) this.#options.claimed(name, claim);
+    return { kind: 'bearer token', name, expiresMs, claim, checkedMs: environment.monotonicMs() };
   }
 
   #verifierOf(oauth: OAuthSettings): Promise<TokenVerifier> {
@@ -197,7 +203,7 @@ export class LoginChecks {
   #loginOf({ mechanism, sasl }: SaslAttempt, proof: Proof): Login | Refusal {
     const holder = this.#holderOf(proof, sasl);
     if ('reason' in holder) return holder;
-    const { principal, lifeMs } = holder;
+    const { principal, lifeMs, claim } = holder;
     if (principal === ANONYMOUS || !/^User:./s.test(principal)) return wrongPassword(`logging in as ${principal} is not allowed`);
     const lifetimeMs = Math.min(Math.ceil(lifeMs), sasl.maxReauthMs || Number.POSITIVE_INFINITY);
     const byDelegationToken = proof.kind === 'delegation token';
@@ -205,25 +211,28 @@ export class LoginChecks {
       principal,
       mechanism,
       byDelegationToken,
+      claim,
       lifetimeMs: Number.isFinite(lifetimeMs) ? Math.min(lifetimeMs, MAX_LIFETIME_MS) : undefined,
       proof,
     };
   }
 
-  #holderOf(proof: Proof, { oauth }: SaslSettings): { readonly principal: string; readonly lifeMs: number } | Refusal {
+  #holderOf(proof: Proof, { oauth }: SaslSettings): (Pick<Login, 'principal' | 'claim'> & { readonly lifeMs: number }) | Refusal {
     const { image, nowMs, cryptography } = this.#options;
     const { users, tokens } = image().security;
     if (proof.kind === 'delegation token') {
       const token = tokens.get(proof.tokenId);
       if (token === undefined) return wrongPassword('unknown delegation token');
       const lifeMs = token.expiresMs - nowMs();
-      return lifeMs > 0 ? { principal: token.owner, lifeMs } : openRefusal('the delegation token has expired');
+      return lifeMs > 0 ? { principal: token.owner, lifeMs, claim: claimOfToken(token) } : openRefusal('the delegation token has expired');
     }
     const principal = userPrincipal(proof.name);
     if (proof.kind === 'bearer token') {
       const leftMs = proof.expiresMs - nowMs();
       const lifeMs = leftMs >= MIN_LIFETIME_MS ? leftMs : leftMs + (oauth?.clockSkewMs ?? 0);
-      return lifeMs > 0 ? { principal, lifeMs } : openRefusal('the token is refused, because it has expired; get a new one');
+      return lifeMs > 0
+        ? { principal, lifeMs, claim: proof.claim }
+        : openRefusal('the token is refused, because it has expired; get a new one');
     }
     const isCurrent =
       proof.kind !== 'user' || users.get(proof.name)?.some(({ storedKey }) => cryptography.equal(storedKey, proof.credential.storedKey));

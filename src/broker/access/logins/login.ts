@@ -1,6 +1,7 @@
 /** The login types that the modules behind `logins.ts` share. */
 import { FlotillaError } from '../../../base/errors.ts';
 import type { SaslMechanism, ScramCredential } from '../../../security/credential.ts';
+import type { Claim, HeldClaim } from '../../../security/groups.ts';
 
 /** The origin of a connection. */
 export interface Origin {
@@ -16,6 +17,7 @@ export interface Login {
   /** `Basic` counts as PLAIN, and `Bearer` as OAUTHBEARER. */
   readonly mechanism: SaslMechanism | 'certificate' | 'none';
   readonly byDelegationToken: boolean;
+  readonly claim?: HeldClaim;
   /** The remaining lifetime in whole milliseconds, at least 1. Undefined if the login never expires. */
   readonly lifetimeMs: number | undefined;
   /** The credential behind the login, for `Logins.watch`. */
@@ -27,7 +29,13 @@ export type Proof =
   | { readonly kind: 'user'; readonly name: string; readonly credential: ScramCredential }
   | { readonly kind: 'configured user'; readonly name: string }
   | { readonly kind: 'delegation token'; readonly tokenId: string }
-  | { readonly kind: 'bearer token'; readonly name: string; readonly expiresMs: number; readonly checkedMs: number };
+  | {
+      readonly kind: 'bearer token';
+      readonly name: string;
+      readonly expiresMs: number;
+      readonly checkedMs: number;
+      readonly claim?: Claim | undefined;
+    };
 
 export interface Refusal {
   /** The true reason, for the audit log. */

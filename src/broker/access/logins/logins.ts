@@ -2,8 +2,11 @@
 import { must } from '../../../base/assert.ts';
 import { fromBase64 } from '../../../base/base64.ts';
 import { FlotillaError } from '../../../base/errors.ts';
+import { TEAMS_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { MetadataImage, MetadataView } from '../../../metadata/image.ts';
 import type { SaslMechanism } from '../../../security/credential.ts';
+import { groupsOf } from '../../../security/groups.ts';
+import { stampOf } from '../../../security/owner.ts';
 import { ANONYMOUS, userPrincipal } from '../../../security/principal.ts';
 import { type PrincipalMapper, principalMapper } from '../../../security/principal-mapping.ts';
 import { bearerToken } from '../../../security/sasl.ts';
@@ -18,7 +21,7 @@ import { LoginWatches } from './watches.ts';
 
 export type { Login, Origin } from './login.ts';
 
-export type LoginsOptions = Omit<LoginChecksOptions, 'image' | 'nowMs'>;
+export type LoginsOptions = Omit<LoginChecksOptions, 'image' | 'nowMs' | 'claimed'>;
 
 /** How long a login may take, from its first message or from the start of the connection. */
 export const LOGIN_TIMEOUT_MS = 30_000;
@@ -34,6 +37,7 @@ export class Logins {
   /** Certificate logins, by listener, address and subject. */
   readonly #certified = new BoundedMap<Login>(MAX_CERTIFICATES);
   #metadata: MetadataView | undefined;
+  #claimed: LoginChecksOptions['claimed'] | undefined;
   #unsubscribe: (() => void) | undefined;
 
   /** Throws INVALID_CONFIG if the mapping rules are invalid. */
@@ -41,7 +45,12 @@ export class Logins {
     const { security, environment } = options;
     const nowMs = () => environment.wallMs();
     this.#options = options;
-    this.#checks = new LoginChecks({ ...options, image: () => this.#image(), nowMs });
+    this.#checks = new LoginChecks({
+      ...options,
+      image: () => this.#image(),
+      nowMs,
+      claimed: (user, claim) => this.#claimed?.(user, claim),
+    });
     this.#watches = new LoginWatches(environment, nowMs);
     for (const [name, { tls }] of security.listeners)
       if (tls !== undefined && tls.clientAuth !== 'none') this.#mappers.set(name, principalMapper(tls.principalMappingRules));
@@ -56,7 +65,8 @@ export class Logins {
    * Called when the broker starts to serve clients. Until then, passwords and tokens get BROKER_NOT_AVAILABLE, because stale metadata may
    * contain deleted users.
    */
-  follow(metadata: MetadataView): void {
+  follow(metadata: MetadataView, claimed?: LoginChecksOptions['claimed']): void {
+    this.#claimed = claimed;
     this.#metadata = metadata;
     this.#unsubscribe = metadata.subscribe(({ image }) => this.#watches.follow(image.security));
   }
@@ -128,6 +138,15 @@ export class Logins {
    */
   watch({ proof }: Login, ended: () => void): () => void {
     return proof?.kind === 'user' || proof?.kind === 'delegation token' ? this.#watches.add(proof, ended) : () => {};
+  }
+
+  /** What a caller is told about its own login. Throws BROKER_NOT_AVAILABLE. */
+  describe(login: Pick<Login, 'principal' | 'claim'>): { principal: string; groups: string[]; stamp: string } {
+    const { principal } = login;
+    if (!this.#options.security.hasAuthorizer) return { principal, groups: [], stamp: '' };
+    const { security, featureLevel } = this.#image();
+    if (featureLevel < TEAMS_LEVEL) return { principal, groups: [], stamp: '' };
+    return { principal, groups: [...new Set(groupsOf(security, login))].sort(), stamp: stampOf(security, login) };
   }
 
   /** Audits the renewal or expiry of the login of an open connection or stream. */

@@ -1,11 +1,13 @@
-/** The topic that gets a copy of a queue's dead records. The broker writes to it with its own rights, so the topic must allow that. */
+/** The topic that gets a copy of a queue's dead records. The topic must allow that, and dead-letter-rights.ts says who may ask for it. */
 import { FlotillaError } from '../../../base/errors.ts';
 import type { BrokerId, TopicId } from '../../../base/ids.ts';
 import type { TopicImage } from '../../../metadata/image.ts';
 import { effectiveTopicConfig } from '../../config/dynamic-config.ts';
+import type { DeadLetterRoute } from '../../queues/context.ts';
 import { type CallLimits, withCallTimeout } from '../call.ts';
 import type { BrokerContext } from '../context.ts';
 import { findLeader } from '../leaders.ts';
+import { checkCopy } from './dead-letter-rights.ts';
 
 export interface DeadLetterBatch {
   readonly topicId: TopicId;
@@ -33,19 +35,19 @@ export function deadLetterTopic({ config, metadata }: Pick<BrokerContext, 'confi
   return topic;
 }
 
-/** `source` is the partition of the dead records. Errors: INVALID_CONFIG, those of findLeader and Partition.produce. */
+/** Errors: INVALID_CONFIG, those of checkCopy, findLeader and Partition.produce. */
 export async function writeDeadLetters(
   { broker, others }: DeadLetterContext,
-  name: string,
-  source: number,
+  route: DeadLetterRoute,
   batch: Uint8Array,
   signal: AbortSignal,
 ): Promise<void> {
-  const { topicId, partitions } = deadLetterTopic(broker, name);
-  const letters = { topicId, partition: source % partitions.length, batch };
+  checkCopy(broker, route);
+  const { topicId, partitions } = deadLetterTopic(broker, route.target);
+  const letters = { topicId, partition: route.partition % partitions.length, batch };
   const { there } = findLeader(broker, letters, { forwarded: false });
   if (there === undefined) return appendDeadLetters(broker, letters);
-  await withCallTimeout(broker, { signal, timeoutMs: 0 }, `writing dead letters to ${name}`, (limits) =>
+  await withCallTimeout(broker, { signal, timeoutMs: 0 }, `writing dead letters to ${route.target}`, (limits) =>
     others.appendDeadLetters(there, letters, limits),
   );
 }

@@ -1,13 +1,10 @@
-/** Lists, creates, deletes and evaluates ACLs. This also works without an authorizer, so that operators can prepare ACLs. */
+/** Lists, creates and deletes ACLs. This also works without an authorizer, so that operators can prepare ACLs. */
 import { FlotillaError } from '../../../base/errors.ts';
-import { quoted } from '../../../base/format-value.ts';
-import { checkAclLevel } from '../../../controller/operations.ts';
 import { checkChangeCount } from '../../../controller/security.ts';
-import { checkPrincipal } from '../../../controller/security-policy.ts';
 import type { SecurityImage } from '../../../metadata/security.ts';
-import { type AccessDecision, type AccessRequest, type Acl, CLUSTER_NAME } from '../../../security/acl.ts';
+import type { Acl } from '../../../security/acl.ts';
 import { type AclSelection, selectsAcl } from '../../../security/acl-filter.ts';
-import { addressBytes, plainAddress } from '../../../security/address.ts';
+import { isGroup } from '../../../security/groups.ts';
 import type { Caller } from '../../access/caller.ts';
 import type { Call } from '../call.ts';
 import type { BrokerContext } from '../context.ts';
@@ -26,16 +23,12 @@ export function listAcls(broker: BrokerContext, caller: Caller, filter: AclSelec
 }
 
 /**
- * An ACL that already exists is not an error. Errors: CLUSTER_AUTHORIZATION_FAILED, those of changeSecurity. Errors per item:
- * INVALID_REQUEST, UNSUPPORTED_VERSION.
+ * An ACL that already exists is not an error, and is confirmed if it names a group. Errors: CLUSTER_AUTHORIZATION_FAILED, those of
+ * changeSecurity. Errors per item: INVALID_REQUEST, UNSUPPORTED_VERSION.
  */
 export async function createAcls(context: ControllerContext, call: Call, batch: Batch<Acl>): Promise<Changed<Outcomes>> {
   context.broker.authorizer.require(call.caller, 'alter-acls');
-  return changeEach(context, call, 'creating ACLs', batch, (acl) => {
-    // The controller checks this too, but one of an earlier release could not even read the request.
-    checkAclLevel(context.broker.metadata.image, acl);
-    return [{ type: 'addAcl', acl }];
-  });
+  return changeEach(context, call, 'creating ACLs', batch, (acl) => [{ type: isGroup(acl.principal) ? 'addGroupAcl' : 'addAcl', acl }]);
 }
 
 /**
@@ -74,21 +67,4 @@ function selectorOf({ acls }: SecurityImage): (filter: AclSelection) => Acl[] {
     count += selected.length;
     return selected;
   };
-}
-
-/** Anybody may ask about their own access from their own address. Errors: CLUSTER_AUTHORIZATION_FAILED, INVALID_REQUEST. */
-export function checkAccess(broker: BrokerContext, caller: Caller, requested: AccessRequest | FlotillaError): AccessDecision {
-  const isOwn =
-    !(requested instanceof FlotillaError) && requested.principal === caller.principal && plainAddress(requested.host) === caller.host;
-  if (!isOwn) broker.authorizer.require(caller, 'describe-acls');
-  if (requested instanceof FlotillaError) throw requested;
-  const { principal, host, resourceType, resourceName } = requested;
-  checkPrincipal(principal);
-  if (host !== caller.host && addressBytes(host) === undefined)
-    throw new FlotillaError('INVALID_REQUEST', `The host ${quoted(host)} is not an IP address. Use an address such as 10.0.0.7.`);
-  return broker.authorizer.decideRequest({
-    ...requested,
-    host: plainAddress(host),
-    resourceName: resourceType === 'cluster' ? CLUSTER_NAME : resourceName,
-  });
 }

@@ -10,7 +10,7 @@ import { checkSecurityRecord } from '../../../controller/security-policy.ts';
 import type { ChangeSecurity, Controller } from '../../../controller/types.ts';
 import { SECURITY_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { SecurityImage } from '../../../metadata/security.ts';
-import { type SecurityRecord, withoutSecrets } from '../../../metadata/security-records.ts';
+import { levelOfRecord, type SecurityRecord, withoutSecrets } from '../../../metadata/security-records.ts';
 import type { Call } from '../call.ts';
 import { type ControllerContext, decide } from '../decisions.ts';
 import { remainingAdministrator } from './last-administrator.ts';
@@ -51,6 +51,12 @@ const auditNames: Readonly<Record<SecurityRecord['type'], string>> = {
   addToken: 'token-created',
   setTokenExpiry: 'token-expiry-changed',
   removeToken: 'token-removed',
+  addGroupAcl: 'acl-created',
+  setMember: 'member-changed',
+  setClaim: 'claim-changed',
+  setTokenClaim: 'token-claim-set',
+  revokeUser: 'user-revoked',
+  setSettingOwner: 'owner-changed',
 };
 
 /**
@@ -88,6 +94,14 @@ export function changeEach<Item>(
   recordsOf: (item: Item, security: SecurityImage) => readonly SecurityRecord[],
 ): Promise<Changed<Outcomes>> {
   checkChangeCount(items.length);
+  const checked = (records: readonly SecurityRecord[]) => {
+    for (const record of records) {
+      // The controller checks the level too, but one of an earlier release could not even read the request.
+      checkLevel(context.broker.metadata.image, levelOfRecord(record));
+      checkSecurityRecord(record);
+    }
+    return records;
+  };
   return changeSecurity(context, call, { what, validateOnly }, (security) => {
     const result = items.map((item) => (item instanceof FlotillaError ? item : orRefusal(() => checked(recordsOf(item, security)))));
     const refusal = result.find((outcome) => outcome instanceof FlotillaError);
@@ -121,11 +135,6 @@ export function duplicateKeys<Item>(items: Batch<Item>['items'], keyOf: (item: I
     (seen.has(key) ? doubled : seen).add(key);
   }
   return doubled;
-}
-
-function checked(records: readonly SecurityRecord[]): readonly SecurityRecord[] {
-  for (const record of records) checkSecurityRecord(record);
-  return records;
 }
 
 /**

@@ -4,7 +4,9 @@
  */
 import { toBase64 } from '../../../base/base64.ts';
 import { FlotillaError } from '../../../base/errors.ts';
+import { TEAMS_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { SecurityImage } from '../../../metadata/security.ts';
+import type { SecurityRecord } from '../../../metadata/security-records.ts';
 import { type DelegationToken, tokenHmac } from '../../../security/delegation-token.ts';
 import { ANONYMOUS, principalName } from '../../../security/principal.ts';
 import type { Caller } from '../../access/caller.ts';
@@ -46,7 +48,7 @@ export class DelegationTokens {
   /** Errors: DELEGATION_TOKEN_AUTHORIZATION_FAILED, INVALID_PRINCIPAL_TYPE. */
   async create(call: Call, { owner, renewers, maxLifetimeMs }: TokenRequest): Promise<IssuedToken> {
     const { broker } = this.#context;
-    const { principal: requester } = call.caller;
+    const { principal: requester, claim } = call.caller;
     const settings = this.#settingsFor(call.caller);
     if (owner !== requester) broker.authorizer.require(call.caller, 'create-token-for', owner);
     // Read this before any await, because the next metadata update may remove the user.
@@ -55,7 +57,9 @@ export class DelegationTokens {
     const maxExpiresMs = Math.min(issuedMs + atMost(maxLifetimeMs, settings.maxLifetimeMs), Number.MAX_SAFE_INTEGER);
     const times = { issuedMs, expiresMs: Math.min(maxExpiresMs, issuedMs + settings.expiryMs), maxExpiresMs };
     const token = { tokenId: this.#newId(), owner, requester, renewers, ...times };
-    const changes = [{ type: 'addToken', token }] as const;
+    const changes: SecurityRecord[] = [{ type: 'addToken', token }];
+    if (owner === requester && typeof claim === 'object' && broker.metadata.image.featureLevel >= TEAMS_LEVEL)
+      changes.push({ type: 'setTokenClaim', tokenId: token.tokenId, claim });
     await changeSecurity(this.#context, call, { what: 'creating a delegation token' }, () => ({
       changes,
       requiredUsers,

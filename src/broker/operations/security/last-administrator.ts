@@ -5,6 +5,7 @@ import type { SecurityImage } from '../../../metadata/security.ts';
 import { applySecurityRecord } from '../../../metadata/security-apply.ts';
 import type { SecurityRecord } from '../../../metadata/security-records.ts';
 import { administratorTest } from '../../../security/administrators.ts';
+import { claimedGroups } from '../../../security/groups.ts';
 import { ANONYMOUS, principalName, userPrincipal } from '../../../security/principal.ts';
 import type { Caller } from '../../access/caller.ts';
 import { configuredUsers, type SecurityConfig } from '../../config/security.ts';
@@ -25,14 +26,16 @@ export function remainingAdministrator(
   if (!config.protectsLastAdministrator || !changes.some(mayLockOut)) return {};
   const after = changes.reduce(applySecurityRecord, before);
   const { host } = caller;
-  const mayAlter = config.hasAuthorizer ? administratorTest(config, after.acls.values(), host) : () => true;
-  const keepsRight = (principal: string) =>
+  const mayAlter = config.hasAuthorizer ? administratorTest(config, after, host) : () => true;
+  const keepsRight = (principal: string, claimed: readonly string[] = []) =>
     config.hasAuthorizer && !config.superUsers.has(principal)
-      ? { requiredAdministrator: { principal, host, allowsWithoutAcl: config.allowsWithoutAcl } }
+      ? { requiredAdministrator: { principal, host, allowsWithoutAcl: config.allowsWithoutAcl, claimedGroups: [...claimed] } }
       : {};
   const [had, have] = [passwordUsers(config, before), passwordUsers(config, after)];
   const own = principalName(caller.principal);
-  if ((caller.principal === ANONYMOUS || !had.has(own)) && mayAlter(caller.principal)) return keepsRight(caller.principal);
+  const needsNoPassword = caller.principal === ANONYMOUS || !had.has(own) || (caller.claim !== undefined && !caller.byDelegationToken);
+  const claimed = claimedGroups(before, caller);
+  if (needsNoPassword && mayAlter(caller.principal, claimed)) return keepsRight(caller.principal, claimed);
   const remaining = [...(have.has(own) ? [own] : []), ...have].find((name) => mayAlter(userPrincipal(name)));
   if (remaining !== undefined)
     return { requiredUsers: before.users.has(remaining) ? [remaining] : [], ...keepsRight(userPrincipal(remaining)) };
@@ -44,7 +47,7 @@ export function remainingAdministrator(
 
 /** Even an ALLOW can lock out, because it ends `allow.everyone.if.no.acl.found` for its resource. */
 function mayLockOut(change: SecurityRecord): boolean {
-  return change.type === 'removeCredential' || ('acl' in change && change.acl.resourceType === 'cluster');
+  return change.type === 'removeCredential' || change.type === 'setMember' || ('acl' in change && change.acl.resourceType === 'cluster');
 }
 
 /** The names that have a password which some listener accepts. */

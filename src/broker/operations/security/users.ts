@@ -57,6 +57,18 @@ export async function alterUsers(context: SecurityContext, call: Call, batch: Ba
   });
 }
 
+/**
+ * Ends what runs in a user's name, however that user logs in. Errors: CLUSTER_AUTHORIZATION_FAILED, INVALID_REQUEST, UNSUPPORTED_VERSION,
+ * those of changeSecurity.
+ */
+export async function revokeUser(context: SecurityContext, call: Call, name: string): Promise<Changed<Outcomes>> {
+  context.broker.authorizer.require(call.caller, 'alter-users');
+  // The controller chooses the serial number.
+  return changeEach(context, call, 'revoking a user', { items: [name], allOrNothing: true }, (user) => [
+    { type: 'revokeUser', user, serial: 0 },
+  ]);
+}
+
 /** Only the derived keys leave this broker, because anyone who has the salted password can log in. */
 function credentialRecord({ cryptography }: SecurityContext, user: string, password: SaltedPassword): SecurityRecord {
   const { mechanism, saltedPassword } = password;

@@ -247,7 +247,8 @@ export const UnlistedTroublesSchema: GenMessage<UnlistedTroubles> = /*@__PURE__*
  */
 export type Flaw = Message<"flotilla.v1.Flaw"> & {
   /**
-   * internal-topic-damaged, internal-topic-unprotected, schemas-lost or acl-matches-nobody. Newer brokers may send other kinds.
+   * internal-topic-damaged, internal-topic-unprotected, schemas-lost, acl-matches-nobody or dead-letters-without-owner. Newer brokers
+   * may send other kinds.
    *
    * @generated from field: string kind = 1;
    */

@@ -53,7 +53,8 @@ export type RenewResponse = Message<"flotilla.v1.RenewResponse"> & {
   groups: string[];
 
   /**
-   * Describes this login, for CheckAccessRequest.stamp. It is opaque, and no credential. Empty without an authorizer.
+   * Describes this login, for CheckAccessRequest.stamp. It is opaque, and no credential. Empty unless the cluster has an
+   * authorizer and feature level 13.
    *
    * @generated from field: string stamp = 4;
    */

@@ -11,6 +11,16 @@ export const userList = v.object({
   users: v.array(v.object({ name: v.string(), mechanisms: v.array(v.object({ mechanism, iterations: v.number() })) })),
 });
 
+export const userGroupList = v.object({
+  groups: v.array(
+    v.object({
+      name: v.string(),
+      members: s.noted(s.strings, "The users on the group's list."),
+      claimedBy: s.noted(s.strings, 'The users whose newest OAuth token claims the group.'),
+    }),
+  ),
+});
+
 export const acl = v.object({
   principal: v.string(),
   permission: v.picklist(permissions),
@@ -24,7 +34,7 @@ const problem = s.noted(s.maybeString, 'Present if the rule seems to have no eff
 export const aclList = v.object({ acls: v.array(v.object({ ...acl.entries, problem })) });
 
 const accessRequest = {
-  principal: s.noted(v.string(), '`User:alice`, or just `alice`.'),
+  principal: s.noted(v.string(), '`User:alice` or just `alice`, or `Group:ops`.'),
   operation: acl.entries.operation,
   resourceType: acl.entries.resourceType,
   resourceName: s.noted(s.maybeString, 'Required, except for the cluster.'),
@@ -44,6 +54,10 @@ export const accessDecision = v.object({
   allowed: v.boolean(),
   reason: v.picklist(decisionReasons),
   acl: s.noted(v.optional(acl), 'The ACL that decided.'),
+  group: s.noted(
+    v.optional(v.object({ name: v.string(), source: v.picklist(['list', 'claim']) })),
+    'The group of the user that this ACL names.',
+  ),
 });
 
 const entityPart = v.optional(v.nullable(v.string()));
@@ -56,6 +70,7 @@ export const quota = v.strictObject({ entity, values: quotaValues });
 export const quotaList = v.object({ quotas: v.array(quota) });
 
 export type UserList = v.InferOutput<typeof userList>;
+export type UserGroupList = v.InferOutput<typeof userGroupList>;
 export type Acl = v.InferOutput<typeof acl>;
 export type AclSpec = v.InferInput<typeof aclSpec>;
 export type AclList = v.InferOutput<typeof aclList>;
@@ -104,9 +119,39 @@ export const accessEndpoints = [
     path: '/api/users/{name}',
     tag,
     summary: 'Remove a user and end its connections',
-    description: "The user's ACLs and quotas are kept.",
+    description: "It also revokes the user. The user's ACLs, groups and quotas are kept.",
     input: { name: v.string() },
     handle: ({ client, input, signal }) => client.admin.users.remove(input.name, { signal }),
+  }),
+  endpoint({
+    id: 'revokeUser',
+    method: 'POST',
+    path: '/api/users/{name}/revoke',
+    tag,
+    summary: "End what runs in a user's name",
+    description: 'Ends the connectors, queries, copies of dead letters and delegation tokens of any user. The user can still log in.',
+    input: { name: v.string() },
+    handle: ({ client, input, signal }) => client.admin.users.revoke(input.name, { signal }),
+  }),
+  endpoint({
+    id: 'listUserGroups',
+    method: 'GET',
+    path: '/api/user-groups',
+    tag,
+    summary: 'List the groups of users',
+    response: userGroupList,
+    handle: async ({ client, signal }) => ({ groups: await client.admin.users.listGroups({ signal }) }),
+  }),
+  endpoint({
+    id: 'alterUserGroup',
+    method: 'PATCH',
+    path: '/api/user-groups/{name}',
+    tag,
+    summary: 'Add and remove members of a group, all or none',
+    description: 'A group exists while it has members.',
+    input: { name: v.string() },
+    body: v.strictObject({ add: v.optional(s.listOf(v.string())), remove: v.optional(s.listOf(v.string())) }),
+    handle: ({ client, input, body, signal }) => client.admin.users.alterGroup(input.name, body, { signal }),
   }),
   endpoint({
     id: 'listAcls',
@@ -124,7 +169,7 @@ export const accessEndpoints = [
     path: '/api/acls',
     tag,
     summary: 'Add ACLs, all or none',
-    description: 'It is not an error if an ACL already exists.',
+    description: 'It is not an error if an ACL already exists. That confirms a rule for a group that an earlier release stored.',
     body: v.strictObject({ acls: s.listOf(aclSpec) }),
     handle: ({ client, body, signal }) => client.admin.acls.create(body.acls, { signal }),
   }),
@@ -145,7 +190,10 @@ export const accessEndpoints = [
     path: '/api/acls/check',
     tag,
     summary: 'Check whether a principal may perform an operation, and why',
-    input: accessRequest,
+    input: {
+      ...accessRequest,
+      groups: s.noted(v.optional(v.array(v.string())), "The groups that the user's token claims. Default: those of its newest token."),
+    },
     response: accessDecision,
     handle: ({ client, input, signal }) => client.admin.acls.check(input, { signal }),
   }),

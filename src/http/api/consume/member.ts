@@ -9,6 +9,7 @@ import {
   type ReceivedRecord,
   type Subscription,
 } from '../../../client/index.ts';
+import { claimKey } from '../../../security/groups.ts';
 import { Decoder, sizeOf } from '../records/decoding.ts';
 import type { Gateway } from '../records/gateway.ts';
 import { CREDIT_BYTES, inChunks } from '../records/scan.ts';
@@ -58,8 +59,10 @@ export class Member implements AsyncDisposable {
     return new Member(gateway, input, await Decoder.open(gateway, input));
   }
 
-  get principal(): string {
-    return this.#gateway.caller.principal;
+  /** The member commits with the rights that it joined with, so a token with other groups may not use it. */
+  isOf({ principal, claim }: Gateway['caller']): boolean {
+    const { caller } = this.#gateway;
+    return caller.principal === principal && claimKey(caller.claim) === claimKey(claim);
   }
 
   /**

@@ -28,7 +28,7 @@ export async function acknowledge(
   positions: readonly RecordPosition[],
 ): Promise<number> {
   const member = streams.get(broker)?.get(stream);
-  if (member?.principal !== caller.principal) {
+  if (!member?.isOf(caller)) {
     const own = broker.id;
     const named = Number(/^\d{1,9}(?=\.)/.exec(stream)?.[0] ?? own);
     const message =

@@ -1,0 +1,78 @@
+/** Answers questions about a principal's rights, for administrators and for the workers that act in its name. */
+import { FlotillaError } from '../../../base/errors.ts';
+import { quoted } from '../../../base/format-value.ts';
+import { checkPrincipal } from '../../../controller/security-policy.ts';
+import { TEAMS_LEVEL } from '../../../metadata/feature-levels.ts';
+import { type AccessDecision, type AccessRequest, CLUSTER_NAME } from '../../../security/acl.ts';
+import { addressBytes, plainAddress } from '../../../security/address.ts';
+import { claimedGroups, groupsOf, type HeldClaim, isGroup } from '../../../security/groups.ts';
+import { type Stamp, stampOf, wasRemoved } from '../../../security/owner.ts';
+import { ANONYMOUS, principalName } from '../../../security/principal.ts';
+import type { Caller } from '../../access/caller.ts';
+import type { BrokerContext } from '../context.ts';
+
+/** `groups` are only the claimed ones here. proto/flotilla/v1/security.proto describes the fields. */
+export interface AccessQuestion extends AccessRequest {
+  readonly stamp?: Stamp | undefined;
+}
+
+export interface AccessAnswer extends AccessDecision {
+  readonly ownerState: 'present' | 'removed' | 'unknown';
+  readonly stamp: string;
+  readonly hasGrants: boolean;
+}
+
+/** Anybody may ask about their own access from their own address. Errors: CLUSTER_AUTHORIZATION_FAILED, INVALID_REQUEST. */
+export function checkAccess(broker: BrokerContext, caller: Caller, question: AccessQuestion | FlotillaError): AccessAnswer {
+  const { authorizer } = broker;
+  const { security, featureLevel } = broker.metadata.image;
+  if (question instanceof FlotillaError || !isOwn(broker, caller, question)) authorizer.require(caller, 'describe-acls');
+  if (question instanceof FlotillaError) throw question;
+  const { principal, host, operation, resourceType } = question;
+  if (!isGroup(principal)) checkPrincipal(principal);
+  if (host !== caller.host && addressBytes(host) === undefined)
+    throw new FlotillaError('INVALID_REQUEST', `The host ${quoted(host)} is not an IP address. Use an address such as 10.0.0.7.`);
+  const who = { principal, host: plainAddress(host), claim: claimOf(caller, question) };
+  const resourceName = resourceType === 'cluster' ? CLUSTER_NAME : question.resourceName;
+  const decision = authorizer.decideRequest({ ...who, operation, resourceType, resourceName });
+  if (!authorizer.isEnforced || featureLevel < TEAMS_LEVEL) return { ...decision, ownerState: 'present', stamp: '', hasGrants: false };
+  return {
+    ...decision,
+    group: decidingGroup(broker, principal, decision),
+    ownerState: ownerStateOf(broker, question),
+    stamp: stampOf(security, who),
+    hasGrants: true,
+  };
+}
+
+function claimOf(caller: Caller, { principal, stamp, groups }: AccessQuestion): HeldClaim {
+  if (stamp !== undefined) return stamp.claim;
+  if (groups !== undefined) return { groups, issuedMs: 0 };
+  return principal === caller.principal ? caller.claim : 'newest';
+}
+
+/** A question about other groups would show their rules. */
+function isOwn({ metadata: { image } }: BrokerContext, caller: Caller, question: AccessQuestion): boolean {
+  const { principal, host } = question;
+  if (principal !== caller.principal || plainAddress(host) !== caller.host) return false;
+  const own = new Set(groupsOf(image.security, caller));
+  return claimedGroups(image.security, { principal, claim: claimOf(caller, question) }).every((group) => own.has(group));
+}
+
+function decidingGroup({ metadata }: BrokerContext, principal: string, { acl }: AccessDecision): AccessDecision['group'] {
+  if (acl === undefined || !isGroup(acl.principal) || isGroup(principal)) return undefined;
+  const name = principalName(acl.principal);
+  return { name, source: groupsOf(metadata.image.security, { principal }).includes(name) ? 'list' : 'claim' };
+}
+
+function ownerStateOf({ metadata, config }: BrokerContext, { principal, stamp }: AccessQuestion): AccessAnswer['ownerState'] {
+  const { security } = metadata.image;
+  if (wasRemoved(security, principal, stamp)) return 'removed';
+  const name = principalName(principal);
+  // A stamp with its own claim is from a token, or from a certificate at a worker's port.
+  if (principal === ANONYMOUS || security.users.has(name) || typeof stamp?.claim === 'object') return 'present';
+  const mayLogIn = [...config.security.listeners.values()].some(({ sasl, tls }) =>
+    sasl === undefined ? tls !== undefined && tls.clientAuth !== 'none' : sasl.oauth !== undefined || sasl.plainUsers.has(name),
+  );
+  return mayLogIn ? 'present' : 'unknown';
+}

@@ -1,0 +1,70 @@
+/**
+ * Stores each user's newest claim in the metadata, so that what the user owns loses a group when the user does. No login waits for it, so
+ * users can log in while there is no controller.
+ */
+import { FlotillaError } from '../../../base/errors.ts';
+import { pause } from '../../../base/pause.ts';
+import { TEAMS_LEVEL } from '../../../metadata/feature-levels.ts';
+import { type Claim, claimKey } from '../../../security/groups.ts';
+import { withCallTimeout } from '../call.ts';
+import type { ControllerContext } from '../decisions.ts';
+
+/** A claim beyond this is left for the user's next login. */
+const MAX_WAITING = 10_000;
+const RETRY_MS = 1_000;
+
+export class ClaimRecorder {
+  readonly #context: ControllerContext;
+  readonly #waiting = new Map<string, Claim>();
+  readonly #stopping = new AbortController();
+  #running: Promise<void> | undefined;
+
+  constructor(context: ControllerContext) {
+    this.#context = context;
+  }
+
+  /** Writes nothing unless the groups have changed. */
+  readonly seen = (user: string, claim: Claim): void => {
+    const { authorizer, metadata } = this.#context.broker;
+    if (!authorizer.isEnforced || metadata.image.featureLevel < TEAMS_LEVEL || this.#stopping.signal.aborted) return;
+    const known = this.#waiting.get(user) ?? metadata.image.security.claims.get(user);
+    if (claim.issuedMs <= (known?.issuedMs ?? 0) || claimKey(known) === claimKey(claim) || this.#waiting.size >= MAX_WAITING) return;
+    this.#waiting.set(user, claim);
+    this.#running ??= this.#run();
+  };
+
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    await this.#running;
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#stopping;
+    while (this.#waiting.size > 0 && !signal.aborted) {
+      for (const [user, claim] of this.#waiting) {
+        if (signal.aborted) break;
+        if (!(await this.#write(user, claim))) await pause(this.#context.broker.environment, RETRY_MS, signal);
+        else if (this.#waiting.get(user) === claim) this.#waiting.delete(user);
+      }
+    }
+    this.#running = undefined;
+  }
+
+  /** Resolves with false if another attempt may succeed. */
+  async #write(user: string, claim: Claim): Promise<boolean> {
+    const { broker, controller } = this.#context;
+    const operation = { type: 'changeSecurity', changes: [{ type: 'setClaim', user, claim }] } as const;
+    try {
+      await withCallTimeout(broker, { signal: this.#stopping.signal, timeoutMs: 0 }, 'storing a claim', async ({ signal }) => {
+        const { index } = await controller.operate(operation, { validateOnly: false }, signal);
+        await broker.metadata.reached(index, signal);
+      });
+    } catch (error) {
+      if (this.#stopping.signal.aborted) return false;
+      if (!(error instanceof FlotillaError)) throw error;
+      if (error.retriable) return false;
+      broker.log.warn('oauth.claim-not-stored', { user, reason: error.message });
+    }
+    return true;
+  }
+}

@@ -1,0 +1,70 @@
+/** Groups of users. A user is in a group if the group's list names the user, or if the user's OAuth token claims the group. */
+import { principalName } from './principal.ts';
+
+/** The groups that an OAuth token claims. */
+export interface Claim {
+  /** Sorted, without duplicates. */
+  readonly groups: readonly string[];
+  /** When the token was issued, in milliseconds since the epoch. 0 if the groups are not from a token. */
+  readonly issuedMs: number;
+  /** True if the claim outlives its token, in an owner or a delegation token. A newer claim of the user then limits it. */
+  readonly isKept?: boolean;
+}
+
+/** `newest` stands for the newest claim that the cluster has seen of the user. */
+export type HeldClaim = Claim | 'newest' | undefined;
+
+/** All that a decision depends on, apart from the cluster's metadata. */
+export interface Identity {
+  readonly principal: string;
+  readonly host: string;
+  readonly claim?: HeldClaim;
+}
+
+/** Both maps are keyed by the name of a user. */
+export interface KnownGroups {
+  /** The groups whose lists name the user, sorted. */
+  readonly memberships: ReadonlyMap<string, readonly string[]>;
+  /** The user's newest claim. */
+  readonly claims: ReadonlyMap<string, Claim>;
+}
+
+const NONE: readonly string[] = [];
+
+export function isGroup(principal: string): boolean {
+  return principal.startsWith('Group:');
+}
+
+export function groupPrincipal(name: string): string {
+  return `Group:${name}`;
+}
+
+export function claimedGroups({ claims }: KnownGroups, { principal, claim }: Omit<Identity, 'host'>): readonly string[] {
+  return (claim === 'newest' ? claims.get(principalName(principal)) : claim)?.groups ?? NONE;
+}
+
+/** The listed and the claimed groups. A name may occur twice. */
+export function groupsOf(known: KnownGroups, who: Omit<Identity, 'host'>): readonly string[] {
+  if (isGroup(who.principal)) return NONE;
+  const claimed = claimedGroups(known, who);
+  const listed = known.memberships.size === 0 ? undefined : known.memberships.get(principalName(who.principal));
+  if (listed === undefined) return claimed;
+  return claimed.length === 0 ? listed : [...listed, ...claimed];
+}
+
+/** Whether the user has shown a newer token since this claim was kept. */
+export function isSuperseded({ claims }: KnownGroups, { principal, claim }: Identity): boolean {
+  if (typeof claim !== 'object' || claim.isKept !== true || claim.issuedMs === 0) return false;
+  return (claims.get(principalName(principal))?.issuedMs ?? 0) > claim.issuedMs;
+}
+
+/** Two logins of a user have the same rights if their claims have the same key. */
+export function claimKey(claim: HeldClaim): string {
+  return typeof claim === 'object' ? JSON.stringify([claim.groups, claim.isKept === true && claim.issuedMs]) : (claim ?? '');
+}
+
+export function isHeldClaim(value: unknown): value is HeldClaim {
+  if (value === undefined || value === 'newest') return true;
+  const { groups, issuedMs } = Object(value);
+  return Array.isArray(groups) && groups.every((group) => typeof group === 'string') && Number.isSafeInteger(issuedMs);
+}
