@@ -73,15 +73,8 @@ async function expectHealthy(): Promise<void> {
 
 /** Waits until both pages have a finding for each pattern. Carol, who is in no team, must learn nothing. */
 async function expectShown(picture: string, ...patterns: RegExp[]): Promise<void> {
-  const t0 = Date.now(); // DEBUG
   const wanted = expect.arrayContaining(patterns.map((pattern) => expect.stringMatching(pattern)));
-  try {
-    // DEBUG
-    await Promise.all([operator, bob].map(async (viewer) => await expect.poll(() => findingsOn(viewer), SHOWN).toEqual(wanted)));
-  } catch {
-    console.log('NOT SHOWN', await findingsOn(operator));
-  } // DEBUG
-  console.log(picture, Date.now() - t0, await findingsOn(bob)); // DEBUG
+  await expect.poll(() => Promise.all([operator, bob].map(findingsOn)), SHOWN).toEqual([wanted, wanted]);
   expect(await (await fetch(`${shop.url}/api/findings`, { headers: basic('carol', PASSWORD) })).json()).toEqual({ findings: [] });
   await bob.check(`shop-${picture}`);
 }
