@@ -77,7 +77,6 @@ test.each([
 
   await user.follow('Show all flows');
   await expect.poll(() => page.locator('.node:not(.topic)').count()).toBe(200);
-  await tab.check(`flows-${look}`);
   await page.keyboard.press('/');
   await page.keyboard.type('sink out-17');
   await expect.poll(boxes).toEqual(['in-17', 'raw-17', 'CLEAN_17', 'clean-17', 'out-17']);
@@ -89,6 +88,7 @@ test.each([
   await user.follow('Show all flows');
   await user.field('Only with findings').check();
   await user.sees('33 of 200 components');
+  await tab.check(`flows-${look}`);
 });
 
 test('the pages do not say that the data flows while some components cannot be checked', async () => {

@@ -3,35 +3,41 @@ import { type ComponentChildren, h } from 'preact';
 import type { FlowNode } from './graph.ts';
 import { type Cell, type Layout, type Line, layoutOf } from './layout.ts';
 
-const BOX = { minWidth: 150, maxWidth: 230, height: 68 };
+const BOX = { minWidth: 146, maxWidth: 230, height: 72 };
 const LAYER_GAP = 36;
 const LANE_GAP = 12;
 const ARROW = 6;
 /** A line that closes a cycle runs beside the one that it answers. */
-const BACKWARD_SHIFT = 14;
+const BACKWARD_SHIFT = 8;
 
 interface Grid {
   readonly isDownward: boolean;
   /** A box's size in the direction of the flow, and across it. */
   readonly length: number;
   readonly breadth: number;
+  /** For each lane and for the far edge, how many lanes before it have a box. The other lanes have only lines, and take no room. */
+  readonly wideLanes: readonly number[];
 }
 
-function gridOf({ layers, lanes }: Layout, room: number): Grid {
-  const widthFor = (boxes: number, gap: number) => Math.min(BOX.maxWidth, Math.floor((room + gap) / boxes) - gap);
-  const [rightward, downward] = [widthFor(layers, LAYER_GAP), widthFor(lanes, LANE_GAP)];
+function gridOf({ cells, layers, lanes }: Layout, room: number): Grid {
+  const withBox = new Set(cells.flatMap(({ node, lane }) => (node === undefined ? [] : lane)));
+  const wideLanes = [0];
+  for (let lane = 0; lane < lanes; lane++) wideLanes.push((wideLanes[lane] ?? 0) + Number(withBox.has(lane)));
+  const widthFor = (boxes: number, gaps: number) => Math.min(BOX.maxWidth, Math.floor((room - gaps) / boxes));
+  const [rightward, downward] = [widthFor(layers, (layers - 1) * LAYER_GAP), widthFor(withBox.size, (lanes - 1) * LANE_GAP)];
   if (rightward >= BOX.minWidth || rightward >= downward)
-    return { isDownward: false, length: Math.max(BOX.minWidth, rightward), breadth: BOX.height };
-  return { isDownward: true, length: BOX.height, breadth: Math.max(BOX.minWidth, downward) };
+    return { isDownward: false, length: Math.max(BOX.minWidth, rightward), breadth: BOX.height, wideLanes };
+  return { isDownward: true, length: BOX.height, breadth: Math.max(BOX.minWidth, downward), wideLanes };
 }
 
 const pointOf = ({ isDownward }: Grid, along: number, across: number) => (isDownward ? [across, along] : [along, across]);
 const startOf = ({ length }: Grid, layer: number) => layer * (length + LAYER_GAP);
-const sideOf = ({ breadth }: Grid, lane: number) => lane * (breadth + LANE_GAP);
+const sideOf = ({ breadth, wideLanes }: Grid, lane: number) => (wideLanes[lane] ?? 0) * breadth + lane * LANE_GAP;
+const middleOf = (grid: Grid, lane: number) => (sideOf(grid, lane) + sideOf(grid, lane + 1) - LANE_GAP) / 2;
 
 function arrow({ cells, isBackward }: Line, grid: Grid) {
   const at = (along: number, { lane }: Cell, aside = 0) =>
-    pointOf(grid, along, sideOf(grid, lane) + grid.breadth / 2 + (isBackward ? BACKWARD_SHIFT : 0) + aside).join(' ');
+    pointOf(grid, along, middleOf(grid, lane) + (isBackward ? BACKWARD_SHIFT : 0) + aside).join(' ');
   const curves = cells.slice(1).map((to, index) => {
     const from = cells[index] as Cell;
     const end = startOf(grid, to.layer);
