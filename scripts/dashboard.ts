@@ -109,6 +109,31 @@ const rows: readonly (readonly [title: string, height: number, panels: readonly 
     ],
   ],
   [
+    'Findings',
+    8,
+    [
+      {
+        title: 'Failures and losses',
+        what: 'Findings that make the cluster degraded. `flotilla finding list` has their causes.',
+        targets: [['sum(max by (type) (flotilla_findings{severity="degraded"}))', 'findings']],
+        steps: zeroIsGood,
+        width: 4,
+      },
+      {
+        title: 'Failing or waiting',
+        what: 'The tasks, partitions or records of each finding that leaves once its cause is mended.',
+        targets: [['max by (name, kind) (flotilla_finding_affected{past="false"})', '{{name}} {{kind}}']],
+        width: 10,
+      },
+      {
+        title: 'Skipped, late, dead or lost',
+        what: 'The records of each past event that nobody has marked as seen.',
+        targets: [['max by (name, kind) (flotilla_finding_affected{past="true"})', '{{name}} {{kind}}']],
+        width: 10,
+      },
+    ],
+  ],
+  [
     'Records',
     8,
     [

@@ -9,14 +9,16 @@ export interface WorkerOptions {
   /** For the local state of its queries. */
   readonly directory: string;
   readonly nodeFlags: readonly string[];
+  /** Each is KEY=VALUE. */
+  readonly settings?: readonly string[];
 }
 
 export class SqlWorker implements AsyncDisposable {
   readonly url: string;
   readonly #process: Running;
 
-  private constructor(url: string, { bootstrap, directory, nodeFlags }: WorkerOptions) {
-    const keys = [`listeners=${url}`, `flotilla.sql.state.dir=${directory}`].map((key) => `--set=${key}`);
+  private constructor(url: string, { bootstrap, directory, nodeFlags, settings = [] }: WorkerOptions) {
+    const keys = [`listeners=${url}`, `flotilla.sql.state.dir=${directory}`, ...settings].map((key) => `--set=${key}`);
     const main = join(import.meta.dirname, '../../bin/flotilla.js');
     this.url = url;
     this.#process = new Running(process.execPath, [...nodeFlags, main, 'worker', '--bootstrap', bootstrap, ...keys]);
@@ -35,6 +37,10 @@ export class SqlWorker implements AsyncDisposable {
   /** Runs statements. The queries that they start read from the beginning. */
   async execute(ksql: string): Promise<void> {
     await this.#post('/ksql', { ksql, streamsProperties: { 'auto.offset.reset': 'earliest' } });
+  }
+
+  async createConnector(name: string, config: object): Promise<void> {
+    await this.#post('/connectors', { name, config });
   }
 
   /** Returns the rows of a query that ends. */

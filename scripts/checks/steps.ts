@@ -213,6 +213,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         'node bench/connect/mirror.ts --records 200000 --rounds 1 --warm-up 0',
         'node bench/streams/main.ts --smoke',
         'node bench/sql/main.ts --smoke',
+        'node bench/connect/health.ts --smoke',
         'node bench/queues/main.ts --systems flotilla --jobs 2000 --waiting 2000 --rounds 1 --warm-up 0',
       ],
       needs: [chromium, java, go, postgresql, redis, mosquitto, rabbitmq, mongodb, mysql, seaweedfs],

@@ -1,6 +1,7 @@
 /** What moves records through a cluster, and what is wrong with it. Health, the metrics and the console's graph all show this. */
 
 export const COMPONENT_TYPES = ['connector', 'query', 'streams', 'queue', 'group'] as const;
+/** `streams` is a streams application, and `group` a consumer group. */
 export type ComponentType = (typeof COMPONENT_TYPES)[number];
 
 /** A connector, a persistent query, a streams application, a queue's group or a consumer group. */
@@ -31,6 +32,7 @@ export interface Component extends ComponentId {
   readonly findings: readonly ComponentFinding[];
 }
 
+/** A record of a topic. */
 export interface Position {
   readonly topic: string;
   readonly partition: number;
@@ -65,6 +67,66 @@ export interface ComponentFinding {
    * `count` belongs to, and changes if the count starts again, as when the component is created again.
    */
   readonly series?: string | undefined;
+  /** Whether the caller may mark the past event as seen. The broker sets it. */
+  readonly mayMark?: boolean | undefined;
+}
+
+/** A finding with its component. The name is empty if the finding is about all components of the type. */
+export interface FindingItem extends ComponentFinding {
+  readonly component: ComponentId;
+}
+
+/** A topic of the flow graph. */
+export interface FlowTopic {
+  readonly name: string;
+  readonly partitions: number;
+  /** What is produced, as an average over about the last minute. */
+  readonly recordsPerSecond: number;
+}
+
+/** The flow graph. */
+export interface Flows {
+  readonly components: readonly Component[];
+  /** The topics that the components read or write, if they exist. */
+  readonly topics: readonly FlowTopic[];
+  /** One finding for each type whose components may be missing or out of date. */
+  readonly unknown: readonly FindingItem[];
+  /** Findings about settings, for those who may describe the cluster. */
+  readonly advice: readonly FindingItem[];
+}
+
+/** Says that somebody has seen a past event. The fields are those of the component and its finding. */
+export interface SeenMark extends ComponentId {
+  readonly kind: string;
+  readonly count: number;
+  readonly series: string;
+}
+
+/** The offsets from `from` up to `to` were deleted before the group had committed them. */
+export interface GroupLoss {
+  readonly group: string;
+  readonly topic: string;
+  readonly topicId: string;
+  readonly partition: number;
+  readonly from: number;
+  readonly to: number;
+}
+
+/** The worst come first. */
+export function findingsIn({ components, unknown = [], advice = [] }: Pick<Flows, 'components'> & Partial<Flows>): FindingItem[] {
+  const items = components.flatMap(({ type, name, findings }) => findings.map((finding) => ({ component: { type, name }, ...finding })));
+  return [...unknown, ...advice, ...items].sort((a, b) => Number(a.severity === 'notice') - Number(b.severity === 'notice'));
+}
+
+/** The survey, as a broker uses it. It checks no rights. */
+export interface FlowSource {
+  /** Answers within seconds. What it cannot tell by then is in `unknown`. */
+  describe(): Promise<Flows>;
+  /** @throws FlotillaError INVALID_REQUEST if the component has no such past event */
+  markSeen(mark: SeenMark, signal: AbortSignal): Promise<void>;
+  /** A loss that is recorded twice counts once. */
+  recordLosses(losses: readonly GroupLoss[], signal: AbortSignal): Promise<void>;
+  close(): Promise<void>;
 }
 
 /** Looks at the components of one type. It may keep what it has read, so that a later call reads only what is new. */

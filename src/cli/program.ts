@@ -4,7 +4,7 @@ import { Command, CommanderError } from 'commander';
 import type { Flags } from './access/settings.ts';
 import { defineAccessOptions } from './arguments/access-options.ts';
 import { type Choose, examples, type Run } from './arguments/choose.ts';
-import { defineBalance, defineCluster, defineFeature } from './arguments/cluster-commands.ts';
+import { defineBalance, defineCluster, defineFeature, defineFinding } from './arguments/cluster-commands.ts';
 import { defineConnect, defineWorker } from './arguments/connect-commands.ts';
 import { defineController } from './arguments/controller-commands.ts';
 import { defineBench, defineConsume, defineLog, defineProduce, defineRaft } from './arguments/data-commands.ts';
@@ -81,6 +81,7 @@ export function defineProgram(streams: Pick<Streams, 'stdout' | 'stderr' | 'env'
   defineWorker(program, choose);
   defineSecuritySetup(program, choose);
   defineCluster(program, choose);
+  defineFinding(program, choose);
   defineFeature(program, choose);
   defineBroker(program, choose);
   defineController(program, choose);

@@ -1,6 +1,18 @@
 /** `@flotilla/client`: the SDK's public exports. */
 export type { LogFields } from '../base/environment.ts';
 export { type ErrorCode, FlotillaError } from '../base/errors.ts';
+export type {
+  Component,
+  ComponentFinding,
+  ComponentId,
+  ComponentType,
+  FindingItem,
+  Flows,
+  FlowTopic,
+  Position,
+  RecordPlace,
+  SeenMark,
+} from '../base/flows.ts';
 export { partitionForKey } from '../record/partitioner.ts';
 export type { BatchHeader, Compression, CompressionName, Record, RecordHeader } from '../record/types.ts';
 export type { SchemaType } from '../schema/types.ts';
@@ -23,6 +35,7 @@ export type {
 export { configSources } from './admin/configs.ts';
 export type { TopicSpec } from './admin/create-topic.ts';
 export type { BrokerFeatures, FeatureDescription } from './admin/features.ts';
+export type { FlowAdmin } from './admin/flows.ts';
 export type { PartitionLag } from './admin/group-lag.ts';
 export type {
   GroupAdmin,
@@ -64,7 +77,7 @@ export type {
   SchemaVersion,
 } from './admin/schemas.ts';
 export type { BrokerScrub, ScrubFinding } from './admin/scrub.ts';
-export type { RecordTime, Survey, SurveyedGroup, SurveyedLog, SurveyedPosition } from './admin/survey.ts';
+export type { GroupActivity, RecordTime, Survey, SurveyedGroup, SurveyedLog, SurveyedPosition, WaitingRecord } from './admin/survey.ts';
 export type { OpenTransactionInfo, PartitionInfo, TopicDescription, TopicInfo, TopicPartitionInfo } from './admin/topic-info.ts';
 export type { TransactionDescription, TransactionPartition, TransactionStateName } from './admin/transactions.ts';
 export type { MemberChange, OwnLogin, SetUserOptions, UserAdmin, UserGroup, UserInfo, WhoAmIOptions } from './admin/users.ts';

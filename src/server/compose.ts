@@ -99,6 +99,7 @@ export async function composeBroker(
     compute: new WorkerCompute(),
     schemaWorker: new SchemaThread(),
     cryptography: threadedCryptography(),
+    openFlows: async (...given) => (await import('../admin/flows/open.ts')).openFlows(...given),
     openTokenVerifier: async (rules) => new (await import('../platform/tokens/verifier.ts')).JwtVerifier(rules, log),
   });
   probes.watch(broker);

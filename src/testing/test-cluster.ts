@@ -1,3 +1,4 @@
+import { openFlows } from '../admin/flows/open.ts';
 import type { Environment, Logger } from '../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../base/errors.ts';
 import type { TopicSpec } from '../client/admin/create-topic.ts';
@@ -105,6 +106,7 @@ export class TestCluster implements AsyncDisposable {
       seed: isVirtual ? seed : nodeEnvironment.uint32(),
       brokers,
       controllers,
+      openFlows,
       settings: { ...SMALL, 'default.replication.factor': controllers, ...settings },
       ...(log && { log }),
     });

@@ -148,7 +148,11 @@ export class FakeCluster {
       this.closed++;
     };
     return standIn<Client>({
-      admin: standIn<Admin>({ ...this.#admin(), groups: standIn<GroupAdmin>(this.#groupAdmin()) }),
+      admin: standIn<Admin>({
+        ...this.#admin(),
+        groups: standIn<GroupAdmin>(this.#groupAdmin()),
+        flows: standIn<Admin['flows']>({ findings: async () => [] }),
+      }),
       producer: (options?: ProducerOptions) => this.#producer(options),
       consumer: (options: ConsumerOptions) => this.#consumer(options),
       subscribe: (topic: string, options: SubscribeOptions) => this.#subscribe(topic, options),
@@ -335,6 +339,7 @@ export class FakeCluster {
       keyof Admin,
       | 'groups'
       | 'queues'
+      | 'flows'
       | 'metadata'
       | 'users'
       | 'acls'

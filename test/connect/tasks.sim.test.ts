@@ -1,7 +1,6 @@
 import { defineSource, defineTransform } from 'flotilla/connect';
 import type { GivenConfig } from 'flotilla/connect/testing';
 import { describe, expect, it } from 'vitest';
-import { ConnectorHealth } from '../../src/admin/connector-health.ts';
 import { type LogFields, type Logger, silentLogger } from '../../src/base/environment.ts';
 import { SINK, SOURCE, start, TOLERANT } from './scene.ts';
 
@@ -30,7 +29,7 @@ it('a warning stands in the status until it is cleared, is logged once, and has 
   await connect.create('in', { 'connector.class': 'worried', login: 'hunter2' });
   await cluster.until(async () => expect(await task('in')).toMatchObject({ state: 'RUNNING', warnings: ['[hidden] expires.'] }));
   expect((await connect.status('in')).connector.warnings?.slice(19)).toEqual(['Table 19 is left out.', "The worker's log has 3 more."]);
-  const findings = await cluster.clock.waitedFor(new ConnectorHealth(client).findings(new AbortController().signal));
+  const findings = await client.admin.flows.findings();
   expect(findings).toMatchObject([{ kind: 'connector-warning', severity: 'notice' }]);
   isWorried = false;
   await cluster.until(async () => expect(await task('in')).not.toHaveProperty('warnings'));

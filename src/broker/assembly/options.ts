@@ -2,6 +2,7 @@
 import type { Compute } from '../../base/compute.ts';
 import type { Cryptography } from '../../base/cryptography.ts';
 import type { AuditOutput, Disk, Environment, Logger, LogLevel, StateStore } from '../../base/environment.ts';
+import type { FlowSource } from '../../base/flows.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import type { TokenRules, TokenVerifier } from '../../base/token-verifier.ts';
 import type { MakeCore, PeerIdentity, PeerTransport } from '../../raft/types.ts';
@@ -52,6 +53,8 @@ export interface BrokerOptions {
   readonly cryptography: Cryptography & { close?(): Promise<void> };
   /** Required if a listener accepts OAUTHBEARER. Called for the first token. */
   readonly openTokenVerifier?: ((rules: TokenRules) => Promise<TokenVerifier>) | undefined;
+  /** Opens the survey of components, at its first use. Without it the broker has no findings, like one of an older release. */
+  readonly openFlows?: ((platform: OwnPlatform, bootstrap: string, log: Logger) => Promise<FlowSource>) | undefined;
   /** Listeners that other machines can reach and that lack TLS or a login, for `cluster health`. Default: none, as in a simulation. */
   readonly exposedListeners?: readonly string[] | undefined;
   /** Returns the certificates in use. Not set if there is no TLS. */
@@ -67,6 +70,12 @@ export interface BrokerOptions {
   readonly makeCore?: MakeCore | undefined;
   /** Ends the process when storage is lost, an invariant is broken, or the directory cannot be used. Called at most once. */
   readonly fatal: (error: Error) => void;
+}
+
+/** What a client of the SDK needs to call the cluster with this broker's own rights. */
+export interface OwnPlatform extends Pick<BrokerOptions, 'environment' | 'compression' | 'crc32c' | 'cryptography'> {
+  readonly connect: Connect;
+  readonly maxDecompressedBytes: number;
 }
 
 export type Serve = (options: {

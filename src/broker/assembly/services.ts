@@ -1,5 +1,7 @@
 /** Registers the services that a broker provides over each protocol. */
 
+import { FlotillaError } from '../../base/errors.ts';
+import { MAX_INSPECTED_BYTES } from '../../record/cleaning.ts';
 import type { CallerChannels } from '../access/brokers/on-behalf.ts';
 import type { Logins } from '../access/logins/logins.ts';
 import { controllerIds } from '../membership/controllers.ts';
@@ -8,6 +10,8 @@ import { LEADERS_WITHIN_MS, type Readiness, readinessOf } from '../membership/re
 import { type ObservedComponents, observe } from '../metrics/observation.ts';
 import type { BrokerOperations } from '../operations/broker-operations.ts';
 import { ClassicGroupOperations } from '../operations/classic-groups.ts';
+import { FlowOperations } from '../operations/flows/flows.ts';
+import { OvertakenGroups } from '../operations/flows/overtaken.ts';
 import { GroupOperations } from '../operations/groups.ts';
 import { HeartbeatMembers } from '../operations/heartbeat-members.ts';
 import { ProducerIds } from '../operations/producer-ids.ts';
@@ -20,6 +24,7 @@ import { TransactionOperations } from '../operations/transactions.ts';
 import { adminHandlers } from '../rpc/admin.ts';
 import { describeConfigsHandler } from '../rpc/describe-configs.ts';
 import { fetchHandler } from '../rpc/fetch-stream.ts';
+import { flowHandlers } from '../rpc/flows.ts';
 import { groupHandlers } from '../rpc/groups.ts';
 import { healthHandler } from '../rpc/health.ts';
 import { listOffsetsHandler } from '../rpc/list-offsets.ts';
@@ -115,7 +120,27 @@ export function serveClients(all: BrokerComponents, logins: Logins, stopping: Ab
     stopping,
   };
   addHandlers(all, operations);
+  serveFlows(all, operations);
   return operations;
+}
+
+function serveFlows({ assemblyContext: { options, dispatcher }, callerChannels }: BrokerComponents, operations: BrokerOperations): void {
+  const { openFlows, environment, compression, crc32c, cryptography, log } = options;
+  const open = async () => {
+    if (openFlows === undefined) throw new FlotillaError('UNSUPPORTED_VERSION', 'This broker was built without findings.');
+    const { bootstrap, connect } = callerChannels.own();
+    return openFlows(
+      { environment, connect, compression, crc32c, cryptography, maxDecompressedBytes: MAX_INSPECTED_BYTES },
+      bootstrap,
+      log,
+    );
+  };
+  const { broker: context, stopping } = operations;
+  const flows = new FlowOperations(context, open, stopping);
+  dispatcher.addUnary(...flowHandlers(context, flows));
+  if (openFlows === undefined) return;
+  context.findings = flows;
+  context.overtaken = new OvertakenGroups(operations, flows);
 }
 
 function addHandlers(all: BrokerComponents, operations: BrokerOperations): void {

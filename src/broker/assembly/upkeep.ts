@@ -28,6 +28,9 @@ export function assembleUpkeep(assemblyContext: AssemblyContext, hosted: HostedP
     environment,
     clock,
     log,
+    get overtaken() {
+      return broker.overtaken;
+    },
     get intervalMs() {
       return dynamic.now.retentionCheckIntervalMs;
     },

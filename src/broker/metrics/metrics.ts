@@ -8,6 +8,7 @@ import type { LatencyHistogram } from '../../base/latency-histogram.ts';
 import { RELEASE } from '../../base/release.ts';
 import { LIMITS } from '../operations/held-time.ts';
 import { MAX_TOPICS, OTHER_TOPICS, type TopicTotals } from '../partition/topic-totals.ts';
+import { findingCounts, findingTotals, MAX_FINDINGS } from './findings.ts';
 import { MAX_GROUPS } from './groups.ts';
 import type { Observation, ObservedComponents } from './observation.ts';
 import { recordsOfQueues } from './queues.ts';
@@ -545,6 +546,20 @@ export const metrics: readonly Metric[] = [
     read: whenJoined(({ context }) =>
       [...context.metadata.image.topics.values()].reduce((sum, { partitions }) => sum + partitions.length, 1),
     ),
+  },
+  {
+    name: 'flotilla_findings',
+    type: 'gauge',
+    help: "Findings about the cluster's connectors, queries, streams applications, queues and groups. Only the controller reports them, as of its previous scrape.",
+    labels: ['type', 'severity'],
+    read: ({ components }) => (components?.findings === undefined ? [] : findingTotals(components.findings)),
+  },
+  {
+    name: 'flotilla_finding_affected',
+    type: 'gauge',
+    help: `The records, tasks or partitions that a finding is about. \`past\` is \`true\` if it stays until it is marked as seen. The controller reports the worst ${MAX_FINDINGS}.`,
+    labels: ['type', 'name', 'kind', 'severity', 'past'],
+    read: ({ components }) => findingCounts(components?.findings ?? []),
   },
   {
     name: 'flotilla_controllers',

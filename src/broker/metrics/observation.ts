@@ -1,5 +1,6 @@
 /** A snapshot of the state that a broker's metrics are computed from. The other modules only keep counters, and this module reads them. */
 
+import type { FindingItem } from '../../base/flows.ts';
 import type { TopicId } from '../../base/ids.ts';
 import type { RaftHost } from '../../raft/types.ts';
 import type { WriteAheadLog } from '../../storage/types.ts';
@@ -65,6 +66,8 @@ export interface ObservedComponents extends MetricSources {
   readonly transactions: TransactionCounts;
   /** Oldest first. */
   readonly held: readonly HeldPartition[];
+  /** Those of the whole cluster. Only the controller has them, from its second scrape on. */
+  readonly findings: readonly FindingItem[] | undefined;
 }
 
 export async function observe(sources: MetricSources): Promise<ObservedComponents> {
@@ -85,7 +88,18 @@ export async function observe(sources: MetricSources): Promise<ObservedComponent
   const replication = replicationOf(context.assignedReplicas, host);
   const transactions = sources.transactionCoordinators.counts();
   const held = heldPartitions(partitions.all());
-  return { ...sources, replication, logBytes, groupCount: groups.length, groups: progress, fetchedPartitions, transactions, held };
+  const findings = sources.controllerId() === context.config.nodeId ? context.findings?.scrape() : undefined;
+  return {
+    ...sources,
+    replication,
+    logBytes,
+    groupCount: groups.length,
+    groups: progress,
+    fetchedPartitions,
+    transactions,
+    held,
+    findings,
+  };
 }
 
 async function endsElsewhere({ context, others }: MetricSources, topicId: TopicId): Promise<ReadonlyMap<number, number>> {

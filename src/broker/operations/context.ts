@@ -1,6 +1,7 @@
 /** The state that all operations of a broker share. */
 
 import type { Environment, Logger } from '../../base/environment.ts';
+import type { FindingItem } from '../../base/flows.ts';
 import type { MetadataView } from '../../metadata/image.ts';
 import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
@@ -13,6 +14,7 @@ import type { HotKeys } from '../partition/hot-keys.ts';
 import type { Partitions } from '../partition/partitions.ts';
 import type { SchemaIds } from '../schemas/ids.ts';
 import type { TransactionRouter } from '../transactions/router.ts';
+import type { BeforeDeletion } from '../upkeep/retention.ts';
 import type { Admission } from './admission.ts';
 import type { BatchValidator } from './batch-validator.ts';
 import type { ProduceLoad } from './catch-up-reads.ts';
@@ -29,6 +31,9 @@ export interface BrokerContext {
   readonly validator: BatchValidator;
   /** Set before the broker serves clients. */
   schemaIds?: Pick<SchemaIds, 'keepAll' | 'ambiguous'>;
+  /** Both are set before the broker serves clients, if it has a survey. */
+  findings?: { scrape(): readonly FindingItem[] | undefined };
+  overtaken?: { beforeDeletion: BeforeDeletion };
   readonly metadata: MetadataView;
   /** Every operation checks these before it changes or returns anything. */
   readonly authorizer: BrokerAuthorizer;

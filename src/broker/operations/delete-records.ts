@@ -21,7 +21,15 @@ export async function deleteRecords({ broker, others }: ClusterContext, call: Ca
   await guardDeletion(broker, call, records.topic, 'records');
   const { partition, beforeOffset } = records;
   const { topic, here, there } = findLeader(broker, { topicId: partitions.topicIdOf(records.topic), partition }, call);
-  if (here !== undefined) return here.startAt(beforeOffset, environment.monotonicMs() + timeoutOf(broker, call));
+  if (here !== undefined) {
+    const deadlineMs = environment.monotonicMs() + timeoutOf(broker, call);
+    // Streams applications purge these topics all the time, up to their committed offsets.
+    const overtaken = topic.endsWith('-repartition') ? undefined : broker.overtaken;
+    const deleted = overtaken && (await overtaken.beforeDeletion(here, beforeOffset === -1 ? here.highWatermark : beforeOffset, 0));
+    const start = await here.startAt(beforeOffset, deadlineMs);
+    await deleted?.(start);
+    return start;
+  }
   return withCallTimeout(broker, call, `deleting records of ${topic}-${partition}`, (limits) =>
     others.deleteRecords(there, records, limits),
   );

@@ -1,8 +1,12 @@
 /** The committed offsets of many groups at once, for a list that shows their lag. */
-import type { CommittedOffset, Group } from '../../coordinator/group/state/image.ts';
+import type { TopicId } from '../../base/ids.ts';
+import type { Activity } from '../../coordinator/group/activity.ts';
+import { consumption } from '../../coordinator/group/offsets/offsets.ts';
+import { type CommittedOffset, sizeOf } from '../../coordinator/group/state/image.ts';
 import { numberOf, topicOf } from '../../coordinator/group/state/partition-key.ts';
 import type { Caller } from '../access/caller.ts';
 import type { BrokerContext } from './context.ts';
+import type { ListedGroup } from './groups.ts';
 
 /** Limit per response. It bounds how long the event loop is blocked. */
 export const MAX_POSITIONS = 100_000;
@@ -12,27 +16,49 @@ export interface TopicPositions {
   readonly partitions: number[];
   readonly offsets: number[];
   readonly doneBeyond: number[];
+  readonly stillMs: number[];
+  readonly unsubscribed: boolean;
+}
+
+/** See `GroupPositions` in group.proto. */
+export interface GroupPositions {
+  readonly topics: TopicPositions[];
+  readonly activity: Omit<Activity, 'stillMs'> & { readonly idleMs: number; readonly membersLeft: boolean };
 }
 
 /** Returns one entry per group, in order. An entry is undefined if the caller may not see the group's offsets or the response is full. */
-export function positionsOf(context: BrokerContext, caller: Caller, groups: readonly Group[]): (TopicPositions[] | undefined)[] {
-  const { authorizer, metadata } = context;
+export function positionsOf(context: BrokerContext, caller: Caller, groups: readonly ListedGroup[]): (GroupPositions | undefined)[] {
+  const { authorizer, metadata, environment } = context;
+  const nameOf = (topicId: TopicId) => metadata.image.topics.get(topicId)?.name;
   let remaining = MAX_POSITIONS;
-  return groups.map(({ groupId, offsets }) => {
+  return groups.map(({ group, state, size, activity: { stillMs, ...activity } }) => {
+    const { groupId, offsets, emptySinceMs } = group;
     if (offsets.size > remaining || !authorizer.allows(caller, 'fetch-offsets', groupId)) return undefined;
     remaining -= offsets.size;
+    const isConsumed = sizeOf(group) > 0 && state !== 'assigning' ? consumption(group, nameOf) : () => true;
     const topics = new Map<string, TopicPositions>();
+    let activeMs = emptySinceMs;
     for (const [key, committed] of offsets) {
-      const topic = metadata.image.topics.get(topicOf(key))?.name;
+      const topic = nameOf(topicOf(key));
       if (topic === undefined) continue;
-      const positions = topics.get(topic) ?? { topic, partitions: [], offsets: [], doneBeyond: [] };
+      const positions = topics.get(topic) ?? noPositions(topic, isConsumed(topicOf(key)) === false);
       topics.set(topic, positions);
       positions.partitions.push(numberOf(key));
       positions.offsets.push(committed.offset);
       positions.doneBeyond.push(doneBeyond(committed));
+      positions.stillMs.push(stillMs(key));
+      activeMs = Math.max(activeMs, committed.committedAtMs);
     }
-    return [...topics.values()].filter(({ topic }) => authorizer.allows(caller, 'see-topic-offsets', topic));
+    const idleMs = size > 0 ? 0 : Math.max(0, environment.wallMs() - activeMs);
+    return {
+      topics: [...topics.values()].filter(({ topic }) => authorizer.allows(caller, 'see-topic-offsets', topic)),
+      activity: { ...activity, idleMs, membersLeft: size === 0 && emptySinceMs > 0 && activeMs === emptySinceMs },
+    };
   });
+}
+
+function noPositions(topic: string, unsubscribed: boolean): TopicPositions {
+  return { topic, partitions: [], offsets: [], doneBeyond: [], stillMs: [], unsubscribed };
 }
 
 /** The number of records above the committed offset that are already processed. */

@@ -4,6 +4,7 @@ import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
+import type { Activity } from '../../coordinator/group/activity.ts';
 import type { ClassicDescription } from '../../coordinator/group/classic/requests.ts';
 import type { GroupCoordinator } from '../../coordinator/group/coordinator.ts';
 import {
@@ -23,6 +24,7 @@ import {
   type GroupsImage,
   type Member,
   revokedOf,
+  sizeOf,
   usesClassicProtocol,
 } from '../../coordinator/group/state/image.ts';
 import { type PartitionKey, partitionKey, topicOf } from '../../coordinator/group/state/partition-key.ts';
@@ -64,6 +66,7 @@ export interface ListedGroup {
   readonly size: number;
   /** Undefined if the group has no classic-protocol members. */
   readonly classic: ClassicDescription | undefined;
+  readonly activity: Activity;
 }
 
 export interface DescribedGroup extends ListedGroup, VisibleGroup {}
@@ -325,10 +328,11 @@ export class GroupOperations {
   }
 }
 
-function listed(group: Group, { classic: ofClassic }: GroupCoordinator): ListedGroup {
+function listed(group: Group, { classic: ofClassic, activities }: GroupCoordinator): ListedGroup {
   const classic = ofClassic.describe(group.groupId);
-  if (classic === undefined) return { group, state: stateOf(group), size: group.members.size, classic };
-  return { group, state: classicStates[classic.phase], size: classic.members.length, classic };
+  const activity = activities.of(group, sizeOf(group) === 0 && (classic?.members.length ?? 0) > 0);
+  if (classic === undefined) return { group, state: stateOf(group), size: group.members.size, classic, activity };
+  return { group, state: classicStates[classic.phase], size: classic.members.length, classic, activity };
 }
 
 const classicStates = { empty: 'empty', preparing: 'reconciling', completing: 'assigning', stable: 'stable' } as const;

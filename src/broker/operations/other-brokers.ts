@@ -8,6 +8,7 @@ import type { ConfigSource } from '../config/sources.ts';
 import type { SegmentSize } from '../upkeep/topic-retention.ts';
 import type { CallLimits } from './call.ts';
 import type { BrokerContext } from './context.ts';
+import type { TopicPositions } from './group-positions.ts';
 import type { LedLoad } from './led-load.ts';
 
 /**
@@ -34,6 +35,8 @@ export interface OtherBrokers {
   ): Promise<void>;
   /** The client ids of a group's connected members. The broker is the group's coordinator. */
   connectedClients(broker: BrokerId, groupId: string, limits: CallLimits): Promise<readonly string[]>;
+  /** The committed offsets of the groups that the broker coordinates. */
+  groupOffsets(broker: BrokerId, limits: CallLimits): Promise<readonly GroupOffsets[]>;
   /** That broker's own settings. */
   describeConfigs(broker: BrokerId, limits: CallLimits): Promise<readonly DescribedSetting[]>;
   /**
@@ -45,6 +48,11 @@ export interface OtherBrokers {
     replica: { readonly topic: string; readonly partition: number; readonly replicaId: ReplicaId },
     limits: CallLimits,
   ): Promise<number>;
+}
+
+export interface GroupOffsets {
+  readonly group: string;
+  readonly topics: readonly TopicPositions[];
 }
 
 /** The context of operations that may need another broker. */

@@ -1,5 +1,6 @@
 /** The load on a local partition, as rates over about the last minute. It needs no timer and no allocation per batch. */
 import type { Clock } from '../../base/environment.ts';
+import { Arrivals } from './arrivals.ts';
 import { TopicTotals } from './topic-totals.ts';
 
 /** An event of this age has the weight 1/e. */
@@ -31,6 +32,8 @@ export class PartitionLoad {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   #sinceMs: number;
   #decayedMs: number;
+  /** Created for the first batch. */
+  #arrivals: Arrivals | undefined;
   // Sums that decay.
   #producedBytes = 0;
   #producedRecords = 0;
@@ -45,8 +48,11 @@ export class PartitionLoad {
     this.#decayedMs = this.#sinceMs;
   }
 
-  produced(bytes: number, records: number): void {
-    this.#decay();
+  produced(bytes: number, records: number, baseOffset = 0): void {
+    const now = this.#clock.monotonicMs();
+    this.#decay(now);
+    this.#arrivals ??= new Arrivals(this.#sinceMs);
+    this.#arrivals.appended(baseOffset, now);
     this.#producedBytes += bytes;
     this.#producedRecords += records;
     this.totals.producedBytes += bytes;
@@ -67,7 +73,13 @@ export class PartitionLoad {
   restart(): void {
     this.#sinceMs = this.#clock.monotonicMs();
     this.#decayedMs = this.#sinceMs;
+    this.#arrivals = undefined;
     this.#scale(0);
+  }
+
+  /** The record has been in the leader's log for at least this long. */
+  waitedMs(offset: number): number {
+    return this.#clock.monotonicMs() - (this.#arrivals?.latestMs(offset) ?? this.#sinceMs);
   }
 
   rates(): LoadRates {
@@ -84,8 +96,7 @@ export class PartitionLoad {
     };
   }
 
-  #decay(): void {
-    const now = this.#clock.monotonicMs();
+  #decay(now = this.#clock.monotonicMs()): void {
     const passedMs = now - this.#decayedMs;
     if (passedMs < STEP_MS) return;
     this.#decayedMs = now;

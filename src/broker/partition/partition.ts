@@ -331,7 +331,7 @@ export class Partition implements Participant {
     if (appendTime) stampLogAppendTime(batch, logAppendTimeMs, this.#crc32c);
     const baseOffset = this.replica.nextOffset;
     const index = this.#propose(batch, header.recordCount);
-    this.load.produced(batch.length, header.recordCount);
+    this.load.produced(batch.length, header.recordCount, baseOffset);
     this.#hotKeys?.appended(this, batch);
     const { logStartOffset } = this;
     if (acks === 'none') return Promise.resolve({ baseOffset: -1, leaderEpoch, logAppendTimeMs, logStartOffset });

@@ -39,10 +39,10 @@ function handlersOfGroups(context: BrokerContext, groups: GroupOperations): [str
     })),
     operationHandler(context, method.listGroups, async ({ includePositions }, call) => {
       const { groups: listed, coverage } = await groups.listGroupsWithCoverage(call);
-      const positions = positionsOf(context, call.caller, includePositions ? listed.map(({ group }) => group) : []);
+      const positions = positionsOf(context, call.caller, includePositions ? listed : []);
       return {
         coverage: { ...coverage, partitions: [...coverage.partitions] },
-        groups: listed.map((each, at) => ({ ...listingToWire(each), ...(positions[at] && { positions: { topics: positions[at] } }) })),
+        groups: listed.map((each, at) => ({ ...listingToWire(each), ...(positions[at] && { positions: positions[at] }) })),
       };
     }),
     operationHandler(context, method.describeGroup, async ({ groupId }, call) => {

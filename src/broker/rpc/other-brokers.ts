@@ -14,7 +14,7 @@ import {
   TransferLeaderRequestSchema,
 } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
-import { DescribeGroupRequestSchema, Groups } from '../../gen/flotilla/v1/group_pb.ts';
+import { DescribeGroupRequestSchema, Groups, ListGroupsRequestSchema } from '../../gen/flotilla/v1/group_pb.ts';
 import { AppendDeadLettersRequestSchema, QueuePeers, QueueRequestSchema } from '../../gen/flotilla/v1/queue_pb.ts';
 import { DescribeReplicasRequestSchema } from '../../gen/flotilla/v1/raft_groups_pb.ts';
 import type { CallOptions, Connect, RpcChannel } from '../../rpc/types.ts';
@@ -95,6 +95,12 @@ export class BrokerChannels implements OtherBrokers {
       channel.unary(Groups.method.describeGroup, request, options),
     );
     return members.filter(({ connected }) => connected).map(({ clientId }) => clientId);
+  };
+
+  groupOffsets: OtherBrokers['groupOffsets'] = async (broker, limits) => {
+    const request = create(ListGroupsRequestSchema, { includePositions: true });
+    const { groups } = await this.#forward(broker, limits, (channel, options) => channel.unary(Groups.method.listGroups, request, options));
+    return groups.map(({ groupId, positions }) => ({ group: groupId, topics: positions?.topics ?? [] }));
   };
 
   describeConfigs: OtherBrokers['describeConfigs'] = async (broker, limits) => {

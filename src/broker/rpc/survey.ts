@@ -10,6 +10,9 @@ export function surveyHandlers(context: BrokerContext): [string, UnaryHandler][]
     operationHandler(context, Admin.method.surveyLogs, async ({ topics }, call) => {
       const led = ledPartitions(context, topics, call);
       const rates = led.map(({ load }) => load.rates());
+      const limits = led.map(({ topic, retention }) =>
+        context.authorizer.allows(call.caller, 'describe-topic-configs', topic) ? retention : undefined,
+      );
       return {
         topics: led.map(({ topic }) => topic),
         partitions: led.map(({ partition }) => partition),
@@ -21,11 +24,14 @@ export function surveyHandlers(context: BrokerContext): [string, UnaryHandler][]
         producedBytes: rates.map(({ producedBytes }) => producedBytes),
         producedRecords: rates.map(({ producedRecords }) => producedRecords),
         fetchedBytes: rates.map(({ fetchedBytes }) => fetchedBytes),
+        retentionMs: limits.map((each) => each?.retentionMs ?? -1),
+        retentionBytes: limits.map((each) => each?.retentionBytes ?? -1),
+        retentionTopicBytes: limits.map((each) => each?.retentionTopicBytes ?? -1),
       };
     }),
-    operationHandler(context, Admin.method.recordTimes, async ({ topics, partitions, offsets }, call) => {
+    operationHandler(context, Admin.method.recordTimes, async ({ topics, partitions, offsets, skipAborted }, call) => {
       const positions = topics.map((topic, at) => ({ topic, partition: partitions[at] ?? 0, offset: offsets[at] ?? 0 }));
-      return { timesMs: await recordTimes(context, positions, call) };
+      return recordTimes(context, positions, skipAborted, call);
     }),
   ];
 }

@@ -49,7 +49,16 @@ async function isTimedBefore(log: RetainedLog, from: number, end: number): Promi
   return ((await log.offsetForTime(0, from)) ?? end) < end;
 }
 
+/** The partitions of one check share the groups' offsets for this long. */
+const OFFSETS_AGE_MS = 1_000;
+
+type AfterDeletion = (start: number) => Promise<void>;
+/** Looks which groups would lose records if the log started at `wanted`. See operations/flows/overtaken.ts. */
+export type BeforeDeletion = (partition: Partition, wanted: number, maxAgeMs: number) => Promise<AfterDeletion>;
+
 export interface RetentionOptions {
+  /** Read at each use. */
+  readonly overtaken?: { beforeDeletion: BeforeDeletion } | undefined;
   readonly partitions: { all(): Iterable<Partition> };
   /** Returns a topic's segments by partition, from the leaders that can be reached. */
   readonly segmentsOf: (topic: string, signal: AbortSignal) => Promise<ReadonlyMap<number, readonly SegmentSize[]>>;
@@ -111,9 +120,7 @@ export class Retention {
       if (role !== 'leader' || !ready) continue;
       if (retention.retentionTopicBytes >= 0) boundByTopic.push(partition);
       await this.#tried({ topic, partition: number }, [partition], async () => {
-        const start = await retainedFrom(replica.log, retention, nowMs);
-        // The topic's settings may have changed while the log was being read. The next check then decides.
-        if (partition.retention === retention) this.#startAt(partition, start);
+        await this.#delete(partition, await retainedFrom(replica.log, retention, nowMs), retention);
       });
     }
     for (const [topic, led] of Map.groupBy(boundByTopic, ({ topic }) => topic))
@@ -128,13 +135,20 @@ export class Retention {
     const bytes = led[0]?.retention.retentionTopicBytes ?? -1;
     if (bytes < 0) return;
     const starts = retainedOfTopic(segments, bytes);
-    for (const partition of led) {
+    for (const [partition, retention] of led.map((each) => [each, each.retention] as const)) {
       const start = starts.get(partition.partition);
-      if (start !== undefined) this.#startAt(partition, start);
+      if (start !== undefined) await this.#delete(partition, start, retention);
     }
   }
 
-  #startAt(partition: Partition, wanted: number): void {
+  async #delete(partition: Partition, start: number, decidedBy: RetentionBounds): Promise<void> {
+    const { overtaken } = this.#options;
+    const deleted = overtaken && (await overtaken.beforeDeletion(partition, start, OFFSETS_AGE_MS));
+    // The topic's settings may have changed meanwhile. The next check then decides.
+    if (partition.retention === decidedBy) this.#startAt(partition, start, deleted);
+  }
+
+  #startAt(partition: Partition, wanted: number, deleted: AfterDeletion | undefined): void {
     const heldFrom = partition.state.queues?.heldFrom(this.#options.clock.nowMs() ?? 0) ?? wanted;
     // read_committed readers have not been able to read past an open transaction yet. The transaction's timeout limits the wait.
     const start = Math.min(wanted, partition.lastStableOffset, heldFrom);
@@ -149,6 +163,7 @@ export class Retention {
         const countedTo = Math.max(from, this.#countedTo.get(partition) ?? 0);
         this.#droppedRecords += Math.max(0, start - countedTo);
         this.#countedTo.set(partition, Math.max(start, countedTo));
+        return deleted?.(start);
       },
       (error: unknown) => this.#options.log.debug('retention.undecided', { topic, partition: number, error: messageOf(error) }),
     );

@@ -18,7 +18,7 @@ function defineHealth(cluster: Command, choose: Choose): void {
     .command('health')
     .description('Lists problems and how to fix them. Exits with 0 if healthy, 1 if degraded, 2 if unavailable')
     .option('--watch', 'Repeats the check until you press Ctrl-C')
-    .option('--wait', 'Waits until the cluster is healthy, and ignores connectors')
+    .option('--wait', 'Waits until the cluster is healthy, and ignores connectors, queries and other components')
     .option('--timeout <seconds>', 'How long --wait waits before it exits with the current status', value.integer(0, 86_400), 300)
     .addHelpText(
       'after',
@@ -49,6 +49,25 @@ function defineHealth(cluster: Command, choose: Choose): void {
       ),
     )
     .action((options) => choose(async (session) => (await import('../commands/roll.ts')).rollCluster(session, options)));
+}
+
+export function defineFinding(program: Command, choose: Choose): void {
+  const finding = program.command('finding').description('Lists what has failed, stalled or lost records');
+  finding
+    .command('list')
+    .description('Lists the problems of your connectors, queries, streams applications, queues and groups. Exits with 1 if one is degraded')
+    .addHelpText('after', examples('flotilla finding list', "flotilla finding list --json | jq '.findings[].kind'"))
+    .action(() => choose(async (session) => (await import('../commands/finding.ts')).listFindings(session)));
+  finding
+    .command('seen')
+    .description('Marks the past losses of a component as seen. A later loss shows again')
+    .argument('<component>', 'TYPE/NAME, as `finding list` shows it')
+    .option('--kind <kind>', 'Marks only the finding of this kind')
+    .addHelpText(
+      'after',
+      examples('flotilla finding seen group/billing', 'flotilla finding seen connector/orders --kind connector-skipped'),
+    )
+    .action((id, options) => choose(async (session) => (await import('../commands/finding.ts')).markSeen(session, id, options)));
 }
 
 export function defineFeature(program: Command, choose: Choose): void {

@@ -1,23 +1,18 @@
 /**
  * `flotilla cluster health [--watch] [--wait [--timeout S]]`: shows the cluster's problems on one screen. Exit codes:
  * - 0: healthy.
- * - 1: degraded. Everything is served, but some protection is missing.
+ * - 1: degraded. Everything is served, but some protection is missing, or a component has failed or lost records.
  * - 2: unavailable. Something is not served, or no broker answers.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createColors } from 'picocolors';
+import type { HealthReport, ReportedFinding } from '../../admin/flows/report.ts';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
-import {
-  type Admin,
-  type Client,
-  type ClusterHealth,
-  type HealthFinding,
-  type HealthStatus,
-  UnreachableBrokerError,
-} from '../../client/index.ts';
+import { type Admin, type Client, type HealthStatus, UnreachableBrokerError } from '../../client/index.ts';
 import { machineColumn } from '../cluster/brokers.ts';
-import { withConnectors } from '../connectors/health.ts';
+import { itemLines, severityMark } from '../cluster/findings.ts';
+import { withComponents } from '../connectors/health.ts';
 import { byteSize, count } from '../output/format.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
@@ -34,6 +29,8 @@ export const healthExit: Readonly<Record<HealthStatus, number>> = { healthy: 0, 
 /** The interval between polls. */
 const POLL_INTERVAL_MS = 1_000;
 const DEFAULT_WAIT_SECONDS = 300;
+/** Of one kind. */
+const MAX_ITEMS = 10;
 const CLEAR = '\x1b[H\x1b[2J';
 
 /** The result when no broker could be reached. */
@@ -43,7 +40,7 @@ interface Unreachable {
   readonly remedy: string;
 }
 
-type PollResult = ClusterHealth | Unreachable;
+type PollResult = HealthReport | Unreachable;
 
 export async function clusterHealth(session: Session, options: HealthOptions): Promise<void> {
   const looks = options.watch === true ? watch(session) : options.wait === true ? waitFor(session, options) : once(session);
@@ -60,13 +57,13 @@ export async function clusterHealth(session: Session, options: HealthOptions): P
 
 async function* once(session: Session): AsyncGenerator<PollResult> {
   await using cluster = new HealthPoller(session);
-  yield await cluster.pollWithConnectors();
+  yield await cluster.pollWithComponents();
 }
 
 async function* watch(session: Session): AsyncGenerator<PollResult> {
   await using cluster = new HealthPoller(session);
   while (!session.signal.aborted) {
-    yield await cluster.pollWithConnectors();
+    yield await cluster.pollWithComponents();
     await paused(session);
   }
 }
@@ -115,10 +112,10 @@ export class HealthPoller implements AsyncDisposable {
     }
   }
 
-  /** Those who wait use {@link poll}, because a failed connector must not hold up the restart of a broker. */
-  async pollWithConnectors(): Promise<PollResult> {
-    const result = await this.poll();
-    return result.status === 'unavailable' ? result : withConnectors(result, await this.#connected(), this.#session);
+  /** Those who wait use {@link poll}, because a failed component must not hold up the restart of a broker. */
+  async pollWithComponents(): Promise<PollResult> {
+    const result = await this.poll().catch(adviseTeam);
+    return result.status === 'unavailable' ? result : withComponents(result, await this.#connected(), this.#session);
   }
 
   async admin(): Promise<Admin> {
@@ -137,6 +134,11 @@ export class HealthPoller implements AsyncDisposable {
     const client = await this.#client?.catch(() => undefined);
     await client?.close();
   }
+}
+
+function adviseTeam(error: unknown): never {
+  if (!(error instanceof FlotillaError && error.code === 'CLUSTER_AUTHORIZATION_FAILED')) throw error;
+  throw new FlotillaError(error.code, `${error.message} \`flotilla finding list\` shows your own components without it.`, { cause: error });
 }
 
 /** Returns one line with the status and the worst findings. */
@@ -168,16 +170,21 @@ export function healthScreen(result: PollResult, colour: boolean): string {
   return lines.join('\n');
 }
 
-function summary({ clusterId, controllerId, featureLevel, partitions, topics, brokers }: ClusterHealth): string {
+function summary({ clusterId, controllerId, featureLevel, partitions, topics, brokers }: HealthReport): string {
   const leads = controllerId === undefined ? 'the metadata quorum has no leader' : `broker ${controllerId} is the controller`;
   const size = `${count(brokers.length, 'broker')}, ${count(topics, 'topic')}, ${count(partitions.total, 'partition')}`;
   return `cluster ${clusterId}: ${size}; ${leads}; feature level ${featureLevel ?? 'not known'}`;
 }
 
-function findingLines({ severity, message, remedy, count: all, named }: HealthFinding, colour: boolean): string[] {
-  const { yellow, red, dim } = createColors(colour);
-  const mark = { unavailable: red('UNAVAILABLE'), degraded: yellow('DEGRADED'), notice: dim('NOTE') }[severity];
+function findingLines({ severity, message, remedy, count: all, named, items }: ReportedFinding, colour: boolean): string[] {
+  const mark = severityMark(severity, colour);
   const lines = [`${mark}  ${message}`];
+  if (items !== undefined) {
+    const shown = items.slice(0, MAX_ITEMS).flatMap(itemLines);
+    if (all === 0) return [`${mark}  ${shown.join('\n')}`];
+    if (items.length > MAX_ITEMS) shown.push(`\`flotilla finding list\` shows ${items.length - MAX_ITEMS} more.`);
+    return [...lines, ...shown.map((line) => `  ${line}`)];
+  }
   // Skip broker ids, which the message already names.
   const more = named.filter((name) => !/^\d+$/.test(name));
   if (more.length > 0) lines.push(`  ${more.join(', ')}${all > more.length ? `, and ${all - more.length} more` : ''}`);

@@ -1,21 +1,37 @@
 /**
- * Adds the connectors' problems to a cluster's health. Whoever may read the workers' topics gets them from there, which needs no worker.
- * Whoever may only describe all connectors asks a worker. Anybody else learns nothing.
+ * Adds the findings about components to a cluster's health. Brokers of an older release have none. Whoever may read the workers' topics
+ * then gets those about connectors from there, and whoever may only describe all connectors asks a worker.
  */
-import { ConnectorHealth, findingsOf, LOOK_MS, withFindings } from '../../admin/connector-health.ts';
+import { allUnknown, type HealthReport, LOOK_MS, unknownItem, withFindings } from '../../admin/flows/report.ts';
 import { CONFIGS_TOPIC } from '../../base/connect-state.ts';
-import { FlotillaError } from '../../base/errors.ts';
-import type { AccessCheck, Client, ClusterHealth, HealthFinding } from '../../client/index.ts';
+import { jobsOf } from '../../base/connect-status.ts';
+import { silentLogger } from '../../base/environment.ts';
+import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { findingsIn } from '../../base/flows.ts';
+import type { AccessCheck, Client, ClusterHealth, FindingItem } from '../../client/index.ts';
+import { nodeEnvironment } from '../../platform/environment.ts';
 import type { Session } from '../session.ts';
 
-export async function withConnectors(health: ClusterHealth, client: Client, session: Session): Promise<ClusterHealth> {
-  const signal = AbortSignal.any([session.signal, AbortSignal.timeout(LOOK_MS)]);
-  const source = await sourceFor(client, session, signal).catch((error: unknown) => {
+export async function withComponents(health: ClusterHealth, client: Client, session: Session): Promise<HealthReport> {
+  const found = await client.admin.flows.findings({ signal: session.signal, timeoutMs: LOOK_MS }).catch((error: unknown) => {
     if (!(error instanceof FlotillaError)) throw error;
+    return error.code === 'UNSUPPORTED_VERSION' ? ofConnectors(client, session) : allUnknown(sentenceOf(error));
   });
-  if (source === undefined) return health;
-  const found = await (source === 'topics' ? new ConnectorHealth(client).findings(signal) : fromWorker(session, signal));
   return session.signal.aborted ? health : withFindings(health, found);
+}
+
+async function ofConnectors(client: Client, session: Session): Promise<FindingItem[]> {
+  const signal = AbortSignal.any([session.signal, AbortSignal.timeout(LOOK_MS)]);
+  try {
+    const source = await sourceFor(client, session, signal);
+    if (source !== 'topics') return source === undefined ? [] : await fromWorker(session, signal);
+    const { ConnectorCollector } = await import('../../admin/flows/connectors.ts');
+    const collector = new ConnectorCollector({ client, environment: nodeEnvironment, log: silentLogger });
+    return findingsIn({ components: await collector.collect(signal) });
+  } catch (error) {
+    if (!(error instanceof FlotillaError)) throw error;
+    return [unknownItem('connector', sentenceOf(error))];
+  }
 }
 
 /** It asks for the rights first, because a refused call would count as a denial in the audit log and the metrics. */
@@ -29,8 +45,14 @@ async function sourceFor({ admin }: Client, session: Session, signal: AbortSigna
 }
 
 /** A failure gives no finding, because this caller cannot tell whether the cluster has connectors at all. */
-async function fromWorker(session: Session, signal: AbortSignal): Promise<HealthFinding[]> {
+async function fromWorker(session: Session, signal: AbortSignal): Promise<FindingItem[]> {
   const { ConnectApi } = await import('./api.ts');
   const statuses = ConnectApi.of(session, {}, { signal, isPassive: true }).then((api) => api.statuses());
-  return findingsOf(await statuses.catch(() => []));
+  const { jobFindings } = await import('../../admin/flows/connector-findings.ts');
+  return (await statuses.catch(() => [])).flatMap((status) =>
+    jobFindings(status.name, jobsOf(status)).map((finding) => ({
+      component: { type: 'connector' as const, name: status.name },
+      ...finding,
+    })),
+  );
 }

@@ -56,6 +56,7 @@ import { deleteRecords } from './delete-records.ts';
 import { describeTopic } from './describe-topic.ts';
 import { type FeatureDescription, featuresOf } from './features.ts';
 import { ignoreCode, throwIfFinal } from './final-error.ts';
+import { FlowAdmin } from './flows.ts';
 import { GroupAdmin } from './groups.ts';
 import {
   brokerIds,
@@ -105,6 +106,8 @@ export class Admin {
   readonly groups: GroupAdmin;
   /** Queues, their settings and their dead letters. */
   readonly queues: QueueAdmin;
+  /** What moves records through the cluster, and what is wrong with it. */
+  readonly flows: FlowAdmin;
   /** Users with passwords. */
   readonly users: UserAdmin;
   /** Access control lists. */
@@ -122,6 +125,7 @@ export class Admin {
     this.#changes = new ChangeQueue(cluster);
     this.groups = new GroupAdmin(cluster);
     this.queues = new QueueAdmin(cluster);
+    this.flows = new FlowAdmin(cluster);
     this.users = new UserAdmin(cluster);
     this.acls = new AclAdmin(cluster);
     this.quotas = new QuotaAdmin(cluster);

@@ -3,7 +3,7 @@ import { create } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
 import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { BrokerNode } from '../../gen/flotilla/v1/common_pb.ts';
-import { Groups, ListGroupsRequestSchema } from '../../gen/flotilla/v1/group_pb.ts';
+import { Groups, ListGroupsRequestSchema, type GroupActivity as WireActivity } from '../../gen/flotilla/v1/group_pb.ts';
 import { RecordTimesRequestSchema, SurveyLogsRequestSchema } from '../../gen/flotilla/v1/survey_pb.ts';
 import type { RpcChannel } from '../../rpc/types.ts';
 import { type CallOptions, fromWire } from '../cluster/calls.ts';
@@ -29,6 +29,8 @@ export interface SurveyedLog extends GroupPartition {
   readonly producedBytes: number;
   readonly producedRecords: number;
   readonly fetchedBytes: number;
+  /** `retention.ms`, `retention.bytes` and `retention.topic.bytes` in effect. -1: there is no limit, or it is not known. */
+  readonly retention?: { readonly ms: number; readonly bytes: number; readonly topicBytes: number } | undefined;
 }
 
 /** A group's committed offset in one partition. */
@@ -36,11 +38,41 @@ export interface SurveyedPosition extends GroupPartition {
   readonly offset: number;
   /** The number of records above the offset that are already processed. */
   readonly acknowledgedAbove: number;
+  /** For how long the offset has not changed, at most since the group got its first member or its coordinator. */
+  readonly stillMs?: number | undefined;
+  /** True if the group has members, and none of them consumes the topic. */
+  readonly unsubscribed?: boolean | undefined;
+}
+
+/** What a coordinator has seen of a group. */
+export interface GroupActivity {
+  readonly sinceRebalanceMs: number;
+  /** In the last minute. */
+  readonly rebalances: number;
+  /** The shorter of the last two pauses between commits that changed an offset. */
+  readonly commitGapMs: number;
+  /** True if the last commit is known to have come from this SDK. */
+  readonly usesSdk: boolean;
+  /** How fast its offsets advance, over about the last minute. */
+  readonly recordsPerSecond: number;
+  /** For how long it has had neither a member nor a commit. */
+  readonly idleMs: number;
+  /** True if its last member has left, and nobody has committed since. */
+  readonly membersLeft: boolean;
+}
+
+/** The next record of a reader. */
+export interface WaitingRecord {
+  readonly time: RecordTime;
+  /** It has been in the log for at least this long. A leader remembers two minutes or more, back to its election. */
+  readonly waitedMs: number | undefined;
 }
 
 export interface SurveyedGroup extends GroupSummary {
   /** Undefined if the coordinator did not report them. */
   readonly positions: readonly SurveyedPosition[] | undefined;
+  /** Undefined without `positions`, or if the coordinator runs an older release. */
+  readonly activity?: GroupActivity | undefined;
 }
 
 /** Milliseconds since the epoch, `none` if only markers follow the offset, or undefined if it is not known. */
@@ -88,6 +120,11 @@ export class Survey {
         producedBytes: response.producedBytes[at] ?? 0,
         producedRecords: response.producedRecords[at] ?? 0,
         fetchedBytes: response.fetchedBytes[at] ?? 0,
+        retention: {
+          ms: response.retentionMs[at] ?? -1,
+          bytes: response.retentionBytes[at] ?? -1,
+          topicBytes: response.retentionTopicBytes[at] ?? -1,
+        },
       }));
     });
   }
@@ -100,8 +137,16 @@ export class Survey {
       if (response.error !== undefined) throw fromWire(response.error);
       return response.groups.map((listing) => ({
         ...summaryOf(listing),
-        positions: listing.positions?.topics.flatMap(({ topic, partitions, offsets, doneBeyond }) =>
-          partitions.map((partition, at) => ({ topic, partition, offset: offsets[at] ?? 0, acknowledgedAbove: doneBeyond[at] ?? 0 })),
+        activity: listing.positions?.activity && activityOf(listing.positions.activity),
+        positions: listing.positions?.topics.flatMap(({ topic, partitions, offsets, doneBeyond, stillMs, unsubscribed }) =>
+          partitions.map((partition, at) => ({
+            topic,
+            partition,
+            offset: offsets[at] ?? 0,
+            acknowledgedAbove: doneBeyond[at] ?? 0,
+            stillMs: stillMs[at],
+            unsubscribed,
+          })),
         ),
       }));
     });
@@ -114,18 +159,32 @@ export class Survey {
   async timestamps<Query extends { readonly log: SurveyedLog; readonly offset: number }>(
     queries: readonly Query[],
   ): Promise<Map<Query, RecordTime>> {
-    const timed = await this.#queryAll(async (channel, options, brokerId) => {
+    return new Map((await this.#nextRecords(queries, false)).map(([query, { time }]) => [query, time]));
+  }
+
+  /** Like {@link timestamps}, but it skips aborted records, and adds how long each has waited. Unanswered queries are left out. */
+  async waiting<Query extends { readonly log: SurveyedLog; readonly offset: number }>(
+    queries: readonly Query[],
+  ): Promise<Map<Query, WaitingRecord>> {
+    const answered = (await this.#nextRecords(queries, true)).filter(([, { isAnswered }]) => isAnswered);
+    return new Map(answered.map(([query, { time, waitedMs }]) => [query, { time, waitedMs: waitedMs < 0 ? undefined : waitedMs }]));
+  }
+
+  #nextRecords<Query extends { readonly log: SurveyedLog; readonly offset: number }>(queries: readonly Query[], skipAborted: boolean) {
+    return this.#queryAll(async (channel, options, brokerId) => {
       const own = queries.filter(({ log }) => log.leader === brokerId);
       if (own.length === 0) return [];
       const request = create(RecordTimesRequestSchema, {
         topics: own.map(({ log }) => log.topic),
         partitions: own.map(({ log }) => log.partition),
         offsets: own.map(({ offset }) => offset),
+        skipAborted,
       });
-      const { timesMs } = await channel.unary(Admin.method.recordTimes, request, options);
-      return own.map((query, at) => [query, timeOf(timesMs[at])] as const);
+      const { timesMs, waitedMs } = await channel.unary(Admin.method.recordTimes, request, options);
+      return own.map(
+        (query, at) => [query, { time: timeOf(timesMs[at]), waitedMs: waitedMs[at] ?? -1, isAnswered: at < timesMs.length }] as const,
+      );
     });
-    return new Map(timed);
   }
 
   async #queryAll<T>(query: (channel: RpcChannel, options: BrokerCallOptions, brokerId: number) => Promise<T[]>): Promise<T[]> {
@@ -139,6 +198,10 @@ export class Survey {
     };
     return (await Promise.all(this.#brokers.map(queryBroker))).flat();
   }
+}
+
+function activityOf({ $typeName, $unknown, ...activity }: WireActivity): GroupActivity {
+  return activity;
 }
 
 function timeOf(wire: number | undefined): RecordTime {

@@ -15,6 +15,7 @@ import type { Marker, ProducerIdentity } from '../../record/marker.ts';
 import { MAX_OPERATION_BYTES, StateMachineRuntime } from '../../rsm/runtime.ts';
 import type { Operation, StateMachineReplica } from '../../rsm/types.ts';
 import type { OpenTransaction, Participant } from '../transaction/participant.ts';
+import { GroupActivities } from './activity.ts';
 import { type Assignment, type AssignmentData, CLIENT_ASSIGNOR, TASKS_ASSIGNOR } from './assignors/assignment.ts';
 import { assignWith } from './assignors/assignors.ts';
 import { ClientAssignments } from './assignors/client-assignment.ts';
@@ -75,6 +76,7 @@ export class GroupCoordinator implements Participant {
   readonly partition: number;
   /** What clients read from the partition. */
   readonly records = new OffsetsLogReader(() => this.#runtime);
+  readonly activities: GroupActivities;
   readonly #options: GroupCoordinatorOptions;
   readonly #sessions = new Map<string, MemberSession>();
   /** Each member's newest stream, until its join is answered. */
@@ -125,6 +127,7 @@ export class GroupCoordinator implements Participant {
     this.#options = options;
     this.partition = options.partition;
     const { environment, log } = options;
+    this.activities = new GroupActivities(environment);
     this.#watch = new ImageWatch(environment);
     const adapter = new ClassicAdapter({
       ...{ random: environment, wallClockMs: options.wallClockMs, metadata: () => options.metadata.image },
@@ -138,6 +141,7 @@ export class GroupCoordinator implements Participant {
       newest: () => this.#runtime.newest,
       write: (records) => this.#write(records),
       confirmed: () => this.confirmed(),
+      onRebalance: (groupId) => this.#runtime.newest.groups.has(groupId) && this.activities.preparing(groupId),
     });
     this.share = new ShareCoordinator({
       ...{ environment, log, metadata: () => options.metadata.image, limitsOf: options.shareLimits },
@@ -190,6 +194,7 @@ export class GroupCoordinator implements Participant {
     const { metadata, wallClockMs } = this.#options;
     const logged: typeof operation = (image) => {
       const { records, response } = operation(image);
+      this.activities.decided(image, records);
       return { records: withLogRecord(image, records, metadata.image, wallClockMs), response };
     };
     return (await this.#runtime.run(logged, this.#signal)).response;
@@ -291,6 +296,7 @@ export class GroupCoordinator implements Participant {
 
   /** For errors, see {@link CommitQueue}. */
   commit(commit: Commit): Promise<Committing['response']> {
+    this.activities.committing(commit.groupId, commit.kafkaInstanceId === undefined);
     return this.#commits.commit(commit);
   }
 
@@ -371,6 +377,7 @@ export class GroupCoordinator implements Participant {
   }
 
   #begin(): void {
+    this.activities.restart();
     this.classic.begin();
     this.share.begin();
     for (const group of this.#runtime.state.groups.values())
@@ -394,6 +401,7 @@ export class GroupCoordinator implements Participant {
   }
 
   #end(): void {
+    this.activities.restart();
     this.#clientAssignments.clear();
     this.#due.clear();
     this.#ahead.clear();

@@ -54,6 +54,8 @@ export interface SimClusterOptions {
   readonly makeCore?: MakeCore;
   /** Required if a listener accepts OAUTHBEARER. */
   readonly openTokenVerifier?: BrokerOptions['openTokenVerifier'];
+  /** Gives the brokers findings about components. */
+  readonly openFlows?: BrokerOptions['openFlows'];
 }
 
 /** Runs several production brokers on a virtual clock, network and disks. Each seed gives one schedule. */
@@ -176,6 +178,7 @@ export class SimCluster {
       cryptography: seededCryptography(environment),
       log: (this.#options.log ?? silentLogger).child({ broker: id, ...(this.copies.has(machine) && { host }) }),
       makeCore: machine.apart ? undefined : this.#options.makeCore,
+      openFlows: this.#options.openFlows,
       fatal: (error) => this.#endedItself(machine, error),
     });
     void this.#leave(machine, machine.broker, environment);

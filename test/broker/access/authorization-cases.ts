@@ -419,6 +419,8 @@ export const exceptions: Readonly<Record<string, string>> = {
   'kafka RenewDelegationToken': "is for the token's owner, requester and renewers, whatever the ACLs say",
   'kafka ExpireDelegationToken': 'the same',
   'kafka DescribeDelegationToken': 'tells callers their own tokens; those of others have a test of their own',
+  'grpc DescribeFlows': 'needs rights that depend on the component; test/admin/flows/survey.sim.test.ts has its cases',
+  'grpc MarkFindingSeen': 'the same',
   'grpc Renew': 'is the login',
   'grpc CallRegistry': 'refuses by an HTTP status; schemas.test.ts has its cases',
 };

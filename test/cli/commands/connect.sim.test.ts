@@ -2,9 +2,11 @@
 import { PassThrough } from 'node:stream';
 import { TestConnect } from 'flotilla/connect/testing';
 import { TestCluster } from 'flotilla/testing';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { PASSIVE_HEADER } from '../../../src/base/connect-http.ts';
 import { silentLogger } from '../../../src/base/environment.ts';
+import { FlotillaError } from '../../../src/base/errors.ts';
+import { FlowOperations } from '../../../src/broker/operations/flows/flows.ts';
 import { aclsOf } from '../../../src/cli/access/acl-words.ts';
 import { installed } from '../../../src/connect/config/plugins.ts';
 import { answer } from '../../../src/connect/rest/api.ts';
@@ -89,8 +91,16 @@ it("sets and resets offsets, and keeps a number's digits", async () => {
   for (const usage of ['rows=0', 'rows/0=0 --reset']) expect((await run(`offsets out ${usage}`)).code).toBe(2);
 });
 
+function mockOlderBroker(): void {
+  const mock = vi
+    .spyOn(FlowOperations.prototype, 'describe')
+    .mockRejectedValue(new FlotillaError('UNSUPPORTED_VERSION', 'No such method.'));
+  onTestFinished(() => mock.mockRestore());
+}
+
 describe('cluster health', () => {
-  it('reports a failed task, an outage and the lack of a worker, and `--wait` ignores them', async () => {
+  it.each(['current', 'older'])('reports a failure, an outage and no worker, and `--wait` ignores them (%s broker)', async (release) => {
+    if (release === 'older') mockOlderBroker();
     const { system, cluster, connect, run, health, received } = await start();
     expect(await health()).toMatchObject({ code: 0, out: expect.not.stringMatching(/connector|worker/) });
     system.insert('a', 'poison');
@@ -101,8 +111,9 @@ describe('cluster health', () => {
     const calls = received.length;
     const { code, out } = await health();
     expect([code, received.length]).toEqual([1, calls]);
-    expect(out).toMatch(/DEGRADED {2}1 connector has failed\.\n {2}out \(task 0: .*\n.*`flotilla connect restart --only-failed out`/);
-    expect(out).toMatch(/NOTE {2}1 connector waits out an outage\.\n {2}in \(task 0: .*The mock system is down/);
+    expect(out).toMatch(/DEGRADED {2}1 connector has failed\.\n {2}connector\/out .*task 0.*`flotilla connect restart --only-failed out`/s);
+    expect(out).toMatch(/NOTE {2}1 connector waits out an outage\.\n {2}connector\/in .*task 0.*The mock system is down/s);
+    expect((await health('--json')).out).toContain('"named":["out (task 0: ');
     expect((await health('--wait', '--timeout', '0')).code).toBe(0);
 
     await run('stop in');
@@ -112,7 +123,9 @@ describe('cluster health', () => {
     await (await cluster.client()).admin.deleteRecords([{ topic: 'rows', partition: 0, before: 'end' }]);
     expect(await run('restart out')).toMatchObject({ code: 0, out: 'Restarted connector out.\n1 task is running.\n' });
     expect((await run('restart out --only-failed')).out).toContain('Nothing has failed');
-    expect((await health()).code).toBe(0);
+    await cluster.clock.advance(2_000);
+    const { out: after } = await health();
+    expect([after.includes('has failed'), after.includes('connector/out lost up to')]).toEqual([false, true]);
 
     connect.kill(1);
     await cluster.clock.advance(10_000);
@@ -120,7 +133,8 @@ describe('cluster health', () => {
     expect((await health('--json')).json).toMatchObject({ status: 'degraded', findings: expect.arrayContaining([lack]) });
   });
 
-  it('asks a worker for a user who may describe connectors, and nobody for one who may not', async () => {
+  it('with an older broker, asks a worker for a user who may describe connectors, and nobody for one who may not', async () => {
+    mockOlderBroker();
     const settings = {
       'listener.security.protocol.map': 'CLIENT:SASL_PLAINTEXT',
       'sasl.enabled.mechanisms': 'PLAIN',
@@ -144,7 +158,10 @@ describe('cluster health', () => {
     };
     for (const user of ['admin', 'eve']) expect(await health(user)).toMatchObject({ code: 0, err: '' });
     expect(received).toEqual([]);
-    expect(await health('monitor')).toMatchObject({ code: 1, out: expect.stringContaining('out (the connector: First line)') });
+    expect(await health('monitor')).toMatchObject({
+      code: 1,
+      out: expect.stringMatching(/out has failed \(the connector\).*First line\n/s),
+    });
     expect(received).toMatchObject([{ headers: { [PASSIVE_HEADER]: '1' } }]);
     reply = { status: 503, body: '{"message": "No worker is running."}' };
     expect(await health('monitor')).toMatchObject({ code: 0, err: '' });

@@ -21,6 +21,8 @@ export const restOfCommands: Readonly<Record<string, readonly string[] | string>
   ...Object.fromEntries(['produce', 'consume', 'latency'].map((what) => [`bench ${what}`, MEASURES])),
   'cluster roll': 'It runs a shell command for each broker. Its other steps are changeBrokerState and clusterHealth.',
   'cluster describe': ['describeCluster'],
+  'finding list': ['listFindings'],
+  'finding seen': ['markFindingSeen'],
   'cluster health': ['clusterHealth'],
   'cluster balance': ['planBalance', 'reassignPartitions', 'electPreferredLeaders'],
   'feature list': ['listFeatures'],

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { FindingList } from '../../../src/http/api/admin/flow-shapes.ts';
 import type { GroupLags, GroupProgress, Overview, TopicLoads, TopicRates } from '../../../src/http/api/live/shapes.ts';
 import { type LiveMessage, MAX_SUBSCRIPTIONS } from '../../../src/http/api/live/socket.ts';
 import { until } from '../../processes.ts';
@@ -74,4 +75,29 @@ test.each(['too many', 'no JSON'])('%s: the socket closes with the reason', asyn
   else for (let id = 0; id <= MAX_SUBSCRIPTIONS; id++) live.send({ type: 'subscribe', id, feed: 'health' });
   await once(live.socket, 'close');
   expect(live.messages.at(-1)).toMatchObject({ type: 'error', code: 'INVALID_REQUEST' });
+});
+
+test('a loss shows in health, the list, the graph, their feeds and the metrics, until it is marked', async () => {
+  const { admin } = cluster.client;
+  await admin.createTopic({ name: 'short', partitions: 1 });
+  await cluster.client.producer().send('short', { value: 'x' });
+  await admin.groups.resetOffsets('slow', [{ topic: 'short', partition: 0, offset: 0 }]);
+  await admin.deleteRecords([{ topic: 'short', partition: 0, before: 'end' }]);
+  const findings = async () => (await api.get<FindingList>('/api/findings')).findings;
+  await until(async () => (await findings()).length > 0);
+  const [item] = await findings();
+  const { component, ...finding } = item!;
+  const entry = expect.objectContaining({ kind: 'group-overtaken', count: 1, items: [item] });
+  expect(await api.get('/api/health')).toMatchObject({ status: 'degraded', findings: expect.arrayContaining([entry]) });
+  const graph = { components: expect.arrayContaining([expect.objectContaining({ name: 'slow', reads: ['short'], findings: [finding] })]) };
+  expect(await api.get('/api/flows')).toMatchObject(graph);
+  using live = await openSocket();
+  expect(await live.ask(1, 'findings')).toMatchObject({ data: { value: { findings: [item] } } });
+  expect(await live.ask(2, 'flows')).toMatchObject({ data: { value: graph } });
+  const line = 'flotilla_finding_affected{type="group",name="slow",kind="group-overtaken",severity="degraded",past="true"} 1';
+  await until(async () => (await (await fetch(`${cluster.url}/metrics`)).text()).includes(line));
+  const mark = { ...component, kind: finding.kind, count: 1, series: finding.series };
+  const statusOf = async (change: object) => (await api.call('POST', '/api/findings/seen', { ...mark, ...change })).status;
+  expect([await statusOf({ name: 'nobody' }), await statusOf({ count: 2 }), await statusOf({})]).toEqual([404, 400, 204]);
+  expect(await findings()).toEqual([]);
 });

@@ -133,7 +133,7 @@ const table = {
   'describe-group': {
     ...group('describe'),
     kafka: ['DescribeGroups', 'ConsumerGroupDescribe', 'ShareGroupDescribe'],
-    grpc: ['DescribeGroup'],
+    grpc: ['DescribeGroup', 'DescribeFlows'],
   },
   'describe-group-configs': { ...group('describe-configs'), kafka: ['DescribeConfigs'], grpc: ['ConfigureQueue'] },
   'alter-group-configs': {
@@ -143,6 +143,28 @@ const table = {
     grpc: ['SetGroupConfigs', 'ConfigureQueue', 'Operate'],
   },
   'delete-group': { ...group('delete'), isChange, kafka: ['DeleteGroups'], grpc: ['DeleteGroup'] },
+
+  'see-connector-findings': {
+    operation: 'describe',
+    resourceType: 'connector',
+    grpc: ['DescribeFlows'],
+    note: 'The list omits the connectors for which the caller lacks this right.',
+  },
+  'see-connector-traces': {
+    operation: 'alter',
+    resourceType: 'connector',
+    grpc: ['DescribeFlows'],
+    note: "A finding's detail is omitted without this right, or without read on the connector's topics.",
+  },
+  'mark-connector-finding': { operation: 'alter', resourceType: 'connector', orOnCluster: 'alter', isChange, grpc: ['MarkFindingSeen'] },
+  'mark-query-finding': { ...topic('write'), orOnCluster: 'alter', isChange, grpc: ['MarkFindingSeen'] },
+  'mark-group-finding': {
+    ...group('read'),
+    orOnCluster: 'alter',
+    isChange,
+    grpc: ['MarkFindingSeen'],
+    note: 'Also for a queue or a streams application.',
+  },
 
   'find-transaction-coordinator': { ...transactionalId('describe'), kafka: ['FindCoordinator'], grpc: ['FindTransactionCoordinator'] },
   transact: {

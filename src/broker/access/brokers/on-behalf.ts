@@ -36,6 +36,11 @@ export function onBehalf(context: CallContext, header: string, listeners: Readon
   };
 }
 
+function headerOf(caller: Caller, listener: string): string {
+  const fields = [caller.principal, caller.host, listener, caller.byDelegationToken === true];
+  return encodeURIComponent(JSON.stringify(caller.claim === undefined ? fields : [...fields, caller.claim]));
+}
+
 function fieldsOf(header: string): readonly unknown[] {
   try {
     const fields: unknown = JSON.parse(decodeURIComponent(header));
@@ -87,12 +92,20 @@ export class CallerChannels {
    * inter-broker addresses.
    */
   of(caller: Caller): CallerRoute {
+    return this.#route(caller);
+  }
+
+  /** Returns what a client needs to act as this broker, with all rights. */
+  own(): CallerRoute {
+    return this.#route(undefined);
+  }
+
+  #route(caller: Caller | undefined): CallerRoute {
     const { config, metadata } = this.#options;
     const own = metadata.image.brokers.get(config.nodeId);
     if (own === undefined) throw new FlotillaError('BROKER_NOT_AVAILABLE', 'This broker has left the cluster. Use another broker.');
-    const listener = own.listeners.has(caller.listener) ? caller.listener : config.interBrokerListener;
-    const fields = [caller.principal, caller.host, listener, caller.byDelegationToken === true];
-    const header = encodeURIComponent(JSON.stringify(caller.claim === undefined ? fields : [...fields, caller.claim]));
+    const listener = caller !== undefined && own.listeners.has(caller.listener) ? caller.listener : config.interBrokerListener;
+    const header = caller && headerOf(caller, listener);
     return {
       bootstrap: own.listeners.get(listener) ?? own.peerAddress,
       connect: (address) => {
@@ -151,9 +164,10 @@ function ownAddress({ listeners, interBrokerListener, security }: BrokerConfig):
 }
 
 /** Closing this channel ends its own streams and leaves the connection open. */
-function callerChannel(address: string, header: string, shared: () => Shared | undefined, onClosed: () => void): RpcChannel {
+function callerChannel(address: string, header: string | undefined, shared: () => Shared | undefined, onClosed: () => void): RpcChannel {
   const streams = new Set<Pick<RpcStream<never>, 'cancel'>>();
-  const named = <O extends StreamOptions>(options: O): O => ({ ...options, headers: { ...options.headers, [ON_BEHALF_HEADER]: header } });
+  const named = <O extends StreamOptions>(options: O): O =>
+    header === undefined ? options : { ...options, headers: { ...options.headers, [ON_BEHALF_HEADER]: header } };
   const gone = () => new FlotillaError('NETWORK_EXCEPTION', `No broker is at ${address} any more. Try again.`);
   return {
     address,

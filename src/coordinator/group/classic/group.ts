@@ -43,6 +43,8 @@ export interface ClassicGroupOptions {
   readonly write: (records: readonly GroupRecord[]) => Promise<void>;
   /** Called when the group has no members and none that are about to join. */
   readonly onEmpty: () => void;
+  /** Called when a rebalance begins, which may write no record until it ends. */
+  readonly onRebalance?: (groupId: string) => void;
 }
 
 /** Read at each use. */
@@ -309,6 +311,7 @@ export class ClassicGroup {
 
   #prepareRebalance(): void {
     this.#phase = 'preparing';
+    this.#options.onRebalance?.(this.#options.groupId);
     if (this.#isInitial) this.#awaitNewMembers(this.#roster.rebalanceTimeoutMs);
     else this.#within(this.#roster.rebalanceTimeoutMs, () => this.#complete());
   }

@@ -33,6 +33,7 @@ export interface ClassicGroupsOptions {
   readonly write: (records: readonly GroupRecord[]) => Promise<void>;
   /** Resolves once all earlier decisions have committed and a majority has confirmed that this broker is still the coordinator. */
   readonly confirmed: () => Promise<void>;
+  readonly onRebalance?: (groupId: string) => void;
 }
 
 /** Every request can throw NOT_COORDINATOR, ABORTED, or an error from the state machine runtime. */

@@ -279,7 +279,10 @@ export function expireOffsets(
  * Returns a test for whether the group consumes a topic. All topics count as consumed if the subscriptions cannot be parsed. The test
  * returns undefined if this broker does not know the topic's name.
  */
-function consumption({ members, classic, protocolType, assignor }: Group, topicName: TopicName): (topicId: TopicId) => boolean | undefined {
+export function consumption(
+  { members, classic, protocolType, assignor }: Group,
+  topicName: TopicName,
+): (topicId: TopicId) => boolean | undefined {
   if (classic === undefined || members.size > 0) {
     const topics = new Set([...members.values()].flatMap(({ target, held }) => [...target, ...held.keys()].map(topicOf)));
     return (topicId) => topics.has(topicId);

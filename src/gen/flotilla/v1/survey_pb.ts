@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/survey.proto.
  */
 export const file_flotilla_v1_survey: GenFile = /*@__PURE__*/
-  fileDesc("ChhmbG90aWxsYS92MS9zdXJ2ZXkucHJvdG8SC2Zsb3RpbGxhLnYxIiMKEVN1cnZleUxvZ3NSZXF1ZXN0Eg4KBnRvcGljcxgBIAMoCSKDAgoSU3VydmV5TG9nc1Jlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISDgoGdG9waWNzGAIgAygJEhIKCnBhcnRpdGlvbnMYAyADKA0SDgoGc3RhcnRzGAQgAygBEgwKBGVuZHMYBSADKAESGwoTbGFzdF9zdGFibGVfb2Zmc2V0cxgGIAMoARISCgpzaXplX2J5dGVzGAcgAygBEhYKDnByb2R1Y2VkX2J5dGVzGAggAygCEhgKEHByb2R1Y2VkX3JlY29yZHMYCSADKAISFQoNZmV0Y2hlZF9ieXRlcxgKIAMoAhIOCgZ2b3RlcnMYCyADKA0iSQoSUmVjb3JkVGltZXNSZXF1ZXN0Eg4KBnRvcGljcxgBIAMoCRISCgpwYXJ0aXRpb25zGAIgAygNEg8KB29mZnNldHMYAyADKAEiSgoTUmVjb3JkVGltZXNSZXNwb25zZRIhCgVlcnJvchgBIAEoCzISLmZsb3RpbGxhLnYxLkVycm9yEhAKCHRpbWVzX21zGAIgAygBYgZwcm90bzM", [file_flotilla_v1_common]);
+  fileDesc("ChhmbG90aWxsYS92MS9zdXJ2ZXkucHJvdG8SC2Zsb3RpbGxhLnYxIiMKEVN1cnZleUxvZ3NSZXF1ZXN0Eg4KBnRvcGljcxgBIAMoCSLRAgoSU3VydmV5TG9nc1Jlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISDgoGdG9waWNzGAIgAygJEhIKCnBhcnRpdGlvbnMYAyADKA0SDgoGc3RhcnRzGAQgAygBEgwKBGVuZHMYBSADKAESGwoTbGFzdF9zdGFibGVfb2Zmc2V0cxgGIAMoARISCgpzaXplX2J5dGVzGAcgAygBEhYKDnByb2R1Y2VkX2J5dGVzGAggAygCEhgKEHByb2R1Y2VkX3JlY29yZHMYCSADKAISFQoNZmV0Y2hlZF9ieXRlcxgKIAMoAhIOCgZ2b3RlcnMYCyADKA0SFAoMcmV0ZW50aW9uX21zGAwgAygBEhcKD3JldGVudGlvbl9ieXRlcxgNIAMoARIdChVyZXRlbnRpb25fdG9waWNfYnl0ZXMYDiADKAEiXwoSUmVjb3JkVGltZXNSZXF1ZXN0Eg4KBnRvcGljcxgBIAMoCRISCgpwYXJ0aXRpb25zGAIgAygNEg8KB29mZnNldHMYAyADKAESFAoMc2tpcF9hYm9ydGVkGAQgASgIIl0KE1JlY29yZFRpbWVzUmVzcG9uc2USIQoFZXJyb3IYASABKAsyEi5mbG90aWxsYS52MS5FcnJvchIQCgh0aW1lc19tcxgCIAMoARIRCgl3YWl0ZWRfbXMYAyADKAFiBnByb3RvMw", [file_flotilla_v1_common]);
 
 /**
  * @generated from message flotilla.v1.SurveyLogsRequest
@@ -104,6 +104,23 @@ export type SurveyLogsResponse = Message<"flotilla.v1.SurveyLogsResponse"> & {
    * @generated from field: repeated uint32 voters = 11;
    */
   voters: number[];
+
+  /**
+   * The limits in effect. -1: there is none, or the caller may not describe the topic's settings.
+   *
+   * @generated from field: repeated double retention_ms = 12;
+   */
+  retentionMs: number[];
+
+  /**
+   * @generated from field: repeated double retention_bytes = 13;
+   */
+  retentionBytes: number[];
+
+  /**
+   * @generated from field: repeated double retention_topic_bytes = 14;
+   */
+  retentionTopicBytes: number[];
 };
 
 /**
@@ -133,6 +150,13 @@ export type RecordTimesRequest = Message<"flotilla.v1.RecordTimesRequest"> & {
    * @generated from field: repeated double offsets = 3;
    */
   offsets: number[];
+
+  /**
+   * Aborted batches count as markers.
+   *
+   * @generated from field: bool skip_aborted = 4;
+   */
+  skipAborted: boolean;
 };
 
 /**
@@ -158,6 +182,13 @@ export type RecordTimesResponse = Message<"flotilla.v1.RecordTimesResponse"> & {
    * @generated from field: repeated double times_ms = 2;
    */
   timesMs: number[];
+
+  /**
+   * That batch has been in the log for at least this long, or -1. A leader remembers the last two minutes or more, back to its election.
+   *
+   * @generated from field: repeated double waited_ms = 3;
+   */
+  waitedMs: number[];
 };
 
 /**

@@ -120,7 +120,7 @@ export const clusterEndpoints = [
     summary: "Report the cluster's problems and how to fix them",
     description: 'Asks every broker. The HTTP status is 200 regardless of the findings.',
     response: clusterHealth,
-    handle: (request) => healthOf(request, { signal: request.signal }),
+    handle: ({ client, signal }) => healthOf(client.admin, { signal }),
   }),
   endpoint({
     id: 'listBrokers',

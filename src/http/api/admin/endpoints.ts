@@ -4,6 +4,7 @@ import { accessEndpoints } from './access.ts';
 import { clusterEndpoints } from './cluster.ts';
 import { configEndpoints } from './configs.ts';
 import { definitionEndpoints } from './definitions.ts';
+import { flowEndpoints } from './flows.ts';
 import { groupEndpoints } from './groups.ts';
 import { raftEndpoints } from './raft.ts';
 import { recoveryEndpoints } from './recovery.ts';
@@ -19,6 +20,7 @@ export const adminEndpoints: readonly Endpoint[] = [
   ...transactionEndpoints,
   ...streamsEndpoints,
   ...clusterEndpoints,
+  ...flowEndpoints,
   ...replicaEndpoints,
   ...recoveryEndpoints,
   ...raftEndpoints,

@@ -46,6 +46,7 @@ export const flowGraph = v.object({
   components: v.array(component),
   topics: s.noted(v.array(topic), 'The topics that the components read or write, if they exist.'),
   unknown: s.noted(v.array(findingItem), 'One finding for each type whose components may be missing or out of date.'),
+  advice: s.noted(v.optional(v.array(findingItem)), 'Findings about settings, for callers who may describe the cluster.'),
 });
 
 export const seenMark = v.strictObject({ ...componentId.entries, kind: v.string(), count: s.offset, series: v.string() });

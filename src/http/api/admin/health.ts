@@ -1,20 +1,15 @@
-/** A cluster's health with its connectors, for the route and for the feed. */
-import { ConnectorHealth, LOOK_MS, withFindings } from '../../../admin/connector-health.ts';
-import { CONFIGS_TOPIC } from '../../../base/connect-state.ts';
-import type { Client, ClusterHealth } from '../../../client/index.ts';
-import type { ApiRequest } from '../endpoint.ts';
+/** A cluster's health with the findings about its components, for the route and for the feed. */
+import { allUnknown, type HealthReport, LOOK_MS, withFindings } from '../../../admin/flows/report.ts';
+import { FlotillaError, sentenceOf } from '../../../base/errors.ts';
+import type { Admin, CallOptions } from '../../../client/index.ts';
 
-/** Each ends with its caller's client. */
-const readers = new WeakMap<Client, ConnectorHealth>();
-
-export async function healthOf(
-  { client, asCaller }: Pick<ApiRequest<unknown>, 'client' | 'asCaller'>,
-  call: { readonly signal: AbortSignal; readonly timeoutMs?: number },
-): Promise<ClusterHealth> {
-  const health = await client.admin.clusterHealth(call);
-  // A refused call would count as a denial in the audit log and the metrics.
-  if (health.status === 'unavailable' || !asCaller.may('fetch', CONFIGS_TOPIC)) return health;
-  const reader = readers.get(client) ?? new ConnectorHealth(client);
-  readers.set(client, reader);
-  return withFindings(health, await reader.findings(AbortSignal.any([call.signal, AbortSignal.timeout(LOOK_MS)])));
+export async function healthOf(admin: Admin, call: CallOptions): Promise<HealthReport> {
+  const health = await admin.clusterHealth(call);
+  // The survey would only wait for the partitions that are missing.
+  if (health.status === 'unavailable') return health;
+  const items = await admin.flows.findings({ ...call, timeoutMs: LOOK_MS }).catch((error: unknown) => {
+    if (!(error instanceof FlotillaError)) throw error;
+    return allUnknown(sentenceOf(error));
+  });
+  return withFindings(health, items);
 }

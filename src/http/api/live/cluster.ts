@@ -5,7 +5,7 @@ import type { Admin } from '../../../client/index.ts';
 import { healthOf } from '../admin/health.ts';
 import { raftGroupJson } from '../admin/raft.ts';
 import { activity, ratesOf } from './activity.ts';
-import { type FeedRequest, feed } from './feed.ts';
+import { feed } from './feed.ts';
 import { progressOf } from './group.ts';
 import { type Source, sampled } from './sampled.ts';
 
@@ -16,14 +16,18 @@ function adminSource<T>(key: string, query: (admin: Admin, call: { signal: Abort
   return { key, start: (client) => (signal) => query(client.admin, { signal, timeoutMs: TIMEOUT_MS }) };
 }
 
-const health = ({ client, asCaller }: FeedRequest<unknown>) => adminSource('health', (_, call) => healthOf({ client, asCaller }, call));
+const health = adminSource('health', healthOf);
+const findings = adminSource('findings', async (admin, call) => ({ findings: await admin.flows.findings(call) }));
+const flows = adminSource('flows', (admin, call) => admin.flows.describe(call));
 const moves = adminSource('reassignments', async (admin, call) => ({ partitions: await reassignmentProgress(admin, call) }));
 const transactions = adminSource('transactions', (admin, call) => admin.listTransactions({ ...call, openOnly: true }));
 const raft = (group: string) =>
   adminSource(`raft ${group}`, async (admin, call) => raftGroupJson(await admin.describeRaftGroup(group, call)));
 
 export const clusterFeeds = [
-  feed({ name: 'health', input: {}, open: (request) => sampled(request, health(request)) }),
+  feed({ name: 'health', input: {}, open: (request) => sampled(request, health) }),
+  feed({ name: 'findings', input: {}, open: (request) => sampled(request, findings) }),
+  feed({ name: 'flows', input: {}, open: (request) => sampled(request, flows) }),
   feed({ name: 'overview', input: {}, open: (request) => sampled(request, activity, ({ overview }) => overview) }),
   feed({ name: 'groups', input: {}, open: (request) => sampled(request, activity, ({ groups }) => groups) }),
   feed({ name: 'topics', input: {}, open: (request) => sampled(request, activity, ({ topics }) => topics) }),

@@ -1,0 +1,86 @@
+/** Consumer groups, of the SDK and of Kafka's clients. One look serves the groups that belong to other components too. */
+import type { Component, ComponentFinding } from '../../base/flows.ts';
+import { many, shellArgument } from '../../base/format-value.ts';
+import type { Access } from '../compacted-log.ts';
+import { type Measured, measure } from './progress.ts';
+import { ABANDONED_MS, type GroupProgress, placeOf, stalledIn, sum } from './readers.ts';
+
+/** The SDK commits every second. */
+const STALLED_MS = 15_000;
+/** Kafka Streams commits every 30 s, and Kafka Connect every 60 s. */
+const KAFKA_STALLED_MS = 90_000;
+/** Longer than the session of a member that has died. */
+const REBALANCE_MS = 60_000;
+const MANY_REBALANCES = 4;
+
+export interface MeasuredGroups extends Omit<Measured, 'progress'> {
+  readonly groups: ReadonlyMap<string, GroupProgress>;
+}
+
+export async function measureGroups({ client, environment }: Access, signal: AbortSignal): Promise<MeasuredGroups> {
+  const survey = await client.admin.survey({ signal });
+  // If not all offsets can be checked, those of active groups are.
+  const listed = (await survey.groups()).sort((a, b) => (a.activity?.idleMs ?? 0) - (b.activity?.idleMs ?? 0));
+  const consumed = listed.flatMap(({ positions = [] }) => positions.filter(({ unsubscribed }) => !unsubscribed));
+  const { logs, progress, problem } = await measure(survey, consumed, environment.wallMs());
+  const groups = listed.map(({ positions = [], activity, ...summary }) => {
+    return [summary.group, { ...summary, activity, partitions: positions.flatMap((position) => progress.get(position) ?? []) }] as const;
+  });
+  const isCut = listed.some(({ positions }) => positions === undefined);
+  return { logs, groups: new Map(groups), problem: isCut ? 'A broker coordinates more offsets than it can list.' : problem };
+}
+
+/** The rules of readers.ts add the rest. */
+export function groupComponent(group: GroupProgress): Component {
+  const stalledAfterMs = group.activity?.usesSdk ? STALLED_MS : KAFKA_STALLED_MS;
+  const isRunning = group.members > 0 || (group.activity?.membersLeft === false && group.activity.idleMs < KAFKA_STALLED_MS);
+  return {
+    type: 'group',
+    name: group.group,
+    state: isRunning ? 'running' : 'stopped',
+    reads: [...new Set(group.partitions.map(({ topic }) => topic))].sort(),
+    writes: [],
+    groups: [group.group],
+    // A reader that only commits, such as Flink, may do so at any interval.
+    stalledAfterMs: group.members > 0 ? stalledAfterMs : undefined,
+    findings: group.members > 0 ? rebalancing(group, stalledAfterMs) : stopped(group),
+  };
+}
+
+function rebalancing(group: GroupProgress, stalledAfterMs: number): ComponentFinding[] {
+  const { rebalances = 0, sinceRebalanceMs = 0 } = group.activity ?? {};
+  const [stalled] = stalledIn([group], stalledAfterMs);
+  const isStuck = group.state !== 'stable' && sinceRebalanceMs >= REBALANCE_MS;
+  // A rolling deploy rebalances often too, but its records flow.
+  if (!isStuck && (rebalances < MANY_REBALANCES || stalled === undefined)) return [];
+  const describe = `\`flotilla group describe ${shellArgument(group.group)}\` shows the members.`;
+  return [
+    {
+      kind: 'group-rebalancing',
+      severity: 'degraded',
+      count: isStuck ? 1 : rebalances,
+      summary: isStuck ? 'is stuck in a rebalance' : 'keeps rebalancing',
+      cause: isStuck
+        ? 'For over a minute, a member has not joined again or has not given up its partitions.'
+        : 'Its members keep leaving and joining, and records wait.',
+      place: stalled && placeOf(stalled),
+      remedy: `${describe} Look for one that crashes, or whose handler hangs.`,
+    },
+  ];
+}
+
+/** Only a notice, because a consumer may be meant to run now and then. */
+function stopped({ group, activity, partitions }: GroupProgress): ComponentFinding[] {
+  if (!activity?.membersLeft || activity.idleMs < STALLED_MS || activity.idleMs > ABANDONED_MS) return [];
+  const waiting = partitions.filter(({ next }) => next !== undefined);
+  const count = sum(waiting, ({ lag }) => lag);
+  return waiting.slice(0, 1).map((first) => ({
+    kind: 'group-stopped',
+    severity: 'notice',
+    count,
+    summary: `has no member, and is ${many(count, 'record')} behind`,
+    cause: 'Its consumers were stopped, have crashed, or cannot reach the cluster.',
+    place: placeOf(first),
+    remedy: `Start a consumer. If nobody needs the group, run \`flotilla group delete ${shellArgument(group)}\`.`,
+  }));
+}

@@ -1,0 +1,107 @@
+/**
+ * What health stores: the marks of "seen", and what groups have lost. The topic is compacted, has one partition, and is created for its
+ * first record. Keys and values are JSON:
+ *
+ *   ["seen", type, name, kind]            {"version": 1, "series", "count"}
+ *   ["lost", group, topicId, partition]   {"version": 1, "topic", "count", "from", "to", "firstMs", "atMs"}
+ *
+ * A loss is written by the leader of its partition. `count` is the total since `firstMs`. `from`, `to` and `atMs` describe the last one.
+ */
+import type { ComponentFinding, ComponentId, GroupLoss, SeenMark } from '../../base/flows.ts';
+import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
+import { type Access, createCompactedTopic } from '../compacted-log.ts';
+import { LatestValues } from '../latest-values.ts';
+
+export const FINDINGS_TOPIC = '__flotilla_findings';
+
+export interface StoredLoss extends Omit<GroupLoss, 'topicId'> {
+  readonly count: number;
+  readonly firstMs: number;
+  readonly atMs: number;
+}
+
+export type Entry = SeenMark | StoredLoss;
+
+export class Ledger {
+  readonly #access: Access;
+  readonly #log: LatestValues<Entry>;
+
+  constructor(access: Access) {
+    this.#access = access;
+    this.#log = new LatestValues(access.client, parseEntry);
+  }
+
+  /** Reads what is new. Returns whether the topic exists. */
+  async sync(signal: AbortSignal): Promise<boolean> {
+    const [topic] = await this.#access.client.admin.listTopics({ names: [FINDINGS_TOPIC], signal });
+    await this.#log.read(topic, signal);
+    return topic !== undefined;
+  }
+
+  lossesByGroup(): ReadonlyMap<string, readonly StoredLoss[]> {
+    return Map.groupBy(
+      [...this.#log.values.values()].filter((entry) => 'group' in entry),
+      ({ group }) => group,
+    );
+  }
+
+  isSeen(component: ComponentId, { kind, series, count }: Pick<ComponentFinding, 'kind' | 'series' | 'count'>): boolean {
+    const mark = series === undefined ? undefined : this.#log.values.get(markKey(component, kind));
+    return mark !== undefined && 'series' in mark && mark.series === series && mark.count >= count;
+  }
+
+  async mark(mark: SeenMark, signal: AbortSignal): Promise<void> {
+    const { kind, series, count } = mark;
+    await this.#prepare(signal);
+    if (!this.isSeen(mark, mark)) await this.#write(new Map([[markKey(mark, kind), { series, count }]]), signal);
+  }
+
+  async addLosses(losses: readonly GroupLoss[], signal: AbortSignal): Promise<void> {
+    await this.#prepare(signal);
+    const atMs = Math.floor(this.#access.environment.wallMs());
+    const changes = new Map<string, Omit<StoredLoss, 'group' | 'partition'>>();
+    for (const { group, topicId, topic, partition, from, to } of losses) {
+      const key = JSON.stringify(['lost', group, topicId, partition]);
+      const before = changes.get(key) ?? (this.#log.values.get(key) as StoredLoss | undefined);
+      const added = to - Math.max(from, before?.to ?? 0);
+      if (added > 0) changes.set(key, { topic, count: (before?.count ?? 0) + added, from, to, firstMs: before?.firstMs ?? atMs, atMs });
+    }
+    await this.#write(changes, signal);
+  }
+
+  async forget(isGone: (entry: Entry) => boolean, signal: AbortSignal): Promise<void> {
+    await this.#write(new Map([...this.#log.values].filter(([, entry]) => isGone(entry)).map(([key]) => [key, null])), signal);
+  }
+
+  async #prepare(signal: AbortSignal): Promise<void> {
+    if (await this.sync(signal)) return;
+    const { client } = this.#access;
+    const offsets = (await client.admin.listTopics({ names: [OFFSETS_TOPIC], internal: true, signal }))[0];
+    // It is as safe as the offsets that it speaks of, whatever default.replication.factor says.
+    await createCompactedTopic({ client, replicas: offsets?.partitions[0]?.replicas.length, signal }, FINDINGS_TOPIC, 1);
+    await this.sync(signal);
+  }
+
+  async #write(changes: ReadonlyMap<string, object | null>, signal: AbortSignal): Promise<void> {
+    if (changes.size === 0) return;
+    await using producer = this.#access.client.producer({ deliveryTimeoutMs: 20_000 });
+    const send = ([key, value]: [string, object | null]) =>
+      producer.send(FINDINGS_TOPIC, { partition: 0, key, value: value && JSON.stringify({ version: 1, ...value }) }, { signal });
+    await Promise.all([...changes].map(send));
+    await this.sync(signal);
+  }
+}
+
+function markKey({ type, name }: ComponentId, kind: string): string {
+  return JSON.stringify(['seen', type, name, kind]);
+}
+
+function parseEntry(json: unknown, key: string): Entry | undefined {
+  const [what, ...names] = JSON.parse(key);
+  const { version, series, count, topic, from, to, firstMs, atMs } = json as SeenMark & StoredLoss & { readonly version: number };
+  if (version !== 1 || !Number.isFinite(count)) return undefined;
+  if (what === 'seen') return { type: names[0], name: names[1], kind: names[2], series, count };
+  const [group, , partition] = names;
+  const isLoss = what === 'lost' && typeof topic === 'string' && [partition, from, to, firstMs, atMs].every(Number.isFinite);
+  return isLoss ? { group, topic, partition, count, from, to, firstMs, atMs } : undefined;
+}

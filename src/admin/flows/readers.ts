@@ -1,0 +1,180 @@
+/** The rules for whatever reads a topic: it is stalled, retention is about to overtake it, or retention has done so. */
+import type { Component, ComponentFinding, ComponentType, Position } from '../../base/flows.ts';
+import { many, percent } from '../../base/format-value.ts';
+import type { GroupActivity, GroupSummary } from '../../client/index.ts';
+import type { StoredLoss } from './ledger.ts';
+import type { Progress } from './progress.ts';
+
+/** A group without a member or a commit for this long makes no cluster degraded. */
+export const ABANDONED_MS = 86_400_000;
+/** The share of a retention limit from which a reader is in danger. */
+const NEAR_SHARE = 0.8;
+/** A reader gets this long for a new record, whatever its timestamp. */
+const GRACE_MS = 10_000;
+/** Leaders know at least this far back when their records came. Beyond that, timestamps must tell. */
+const REMEMBERED_MS = 100_000;
+/** A slow reader is stalled after this many of its usual pauses between commits, and at the latest after Kafka's max.poll.interval.ms. */
+const GAPS = 3;
+const MAX_GAP_MS = 300_000;
+
+export interface GroupProgress extends GroupSummary {
+  readonly activity: GroupActivity | undefined;
+  /** Without the topics that its members no longer consume. */
+  readonly partitions: readonly Progress[];
+}
+
+/** What is known about the reading of one component. */
+export interface Reading {
+  readonly groups: readonly GroupProgress[];
+  /** Of its `positions`. */
+  readonly others: readonly Progress[];
+  readonly losses: readonly StoredLoss[];
+}
+
+/** Adds the lag, the rate and the findings that the component's collector has left out. */
+export function withReading({ positions, stalledAfterMs, ...component }: Component, { groups, others, losses }: Reading): Component {
+  const { type, state, findings } = component;
+  const reads = new Set(component.reads);
+  const all = [...groups.flatMap((group) => group.partitions), ...others];
+  const partitions = all.filter(({ topic }) => reads.has(topic));
+  const isAbandoned = state === 'stopped' && groups.length > 0 && groups.every(({ activity }) => (activity?.idleMs ?? 0) > ABANDONED_MS);
+  const isExplained = findings.some(({ kind }) => /-(?:failed|waiting|rebalancing|unassigned)$/.test(kind));
+  const stalled = state === 'running' && stalledAfterMs !== undefined && !isExplained ? stalledIn(groups, stalledAfterMs) : [];
+  const ownLosses = losses.filter(({ topic }) => type === 'group' || reads.has(topic));
+  const added = [
+    ...stall(
+      type,
+      stalled.filter(({ topic }) => reads.has(topic)),
+    ),
+    ...nearRetention(type, partitions, stalledAfterMs ?? GRACE_MS),
+    ...overtaken(type, ownLosses),
+    ...outOfRange(type, positions === undefined ? partitions : [], ownLosses),
+  ]
+    .filter(({ kind }) => !findings.some((own) => own.kind === kind))
+    .map((finding) => (isAbandoned ? { ...finding, severity: 'notice' as const } : finding));
+  const isMeasured = partitions.length > 0 && groups.length > 0;
+  // A group's rate includes its internal topics.
+  const share = sum(partitions, ({ log }) => log.producedRecords) / sum(all, ({ log }) => log.producedRecords) || 1;
+  const rate = share * sum(groups, ({ activity }) => activity?.recordsPerSecond ?? 0);
+  return {
+    ...component,
+    lag: component.lag ?? (isMeasured ? sum(partitions, ({ lag }) => lag) : undefined),
+    recordsPerSecond: component.recordsPerSecond ?? (isMeasured ? rate : undefined),
+    findings: [...findings, ...added],
+  };
+}
+
+/** The partitions in which a record has waited for `afterMs`, while the offset stood still. */
+export function stalledIn(groups: readonly GroupProgress[], afterMs: number): Progress[] {
+  // An application's instances are members of another group than the one with its offsets.
+  const runningMs = Math.min(...groups.filter(({ members }) => members > 0).map(({ activity }) => activity?.sinceRebalanceMs ?? 0));
+  return groups.flatMap(({ members, activity, partitions }) =>
+    partitions.filter(({ next, stillMs = 0, offset, log }) => {
+      // An open transaction holds the reader, and health reports that itself. The last one may have left its marker.
+      const isHeld = log.lastStableOffset < log.end && offset + 1 >= log.lastStableOffset;
+      if (next === undefined || isHeld || (members === 0 && runningMs < afterMs)) return false;
+      const waitedMs = next.waitedMs < REMEMBERED_MS ? next.waitedMs : Math.max(next.waitedMs, next.ageMs ?? 0);
+      // The pauses of a reader that had caught up say nothing about its speed.
+      const usualMs = waitedMs > stillMs ? Math.min(MAX_GAP_MS, GAPS * (activity?.commitGapMs ?? 0)) : 0;
+      return waitedMs >= afterMs && stillMs >= Math.max(afterMs, usualMs);
+    }),
+  );
+}
+
+export function placeOf({ topic, partition, offset }: Position): Position {
+  return { topic, partition, offset };
+}
+
+export function sum<Item>(items: readonly Item[], of: (item: Item) => number): number {
+  return items.reduce((total, item) => total + of(item), 0);
+}
+
+function stall(type: ComponentType, stalled: readonly Progress[]): ComponentFinding[] {
+  const [worst] = stalled.toSorted((a, b) => b.lag - a.lag);
+  if (worst === undefined) return [];
+  const skip = type === 'group' ? ' To skip the record, use `flotilla group reset`.' : '';
+  return [
+    {
+      kind: `${type}-stalled`,
+      severity: 'degraded',
+      count: stalled.length,
+      summary: `is stalled in ${many(stalled.length, 'partition')}`,
+      cause: `It is ${many(worst.lag, 'record')} behind in ${worst.topic}/${worst.partition}, and its committed offset does not move.`,
+      place: placeOf(worst),
+      remedy: `It may hang or fail on that record, or it does not commit. Read the log of its process.${skip}`,
+    },
+  ];
+}
+
+/** How much of each limit the unread records take. Their size is an estimate, from their share of the log's offsets. */
+function usedLimits({ log, offset, topicBytes, next }: Progress) {
+  const { ms = -1, bytes = -1, topicBytes: topicLimit = -1 } = log.retention ?? {};
+  const unread = (log.end - Math.max(offset, log.start)) / (log.end - log.start);
+  const shareOf = (used: number, limit: number) => (limit < 0 ? 0 : used / Math.max(1, limit));
+  return [
+    { setting: 'retention.ms', share: shareOf(next?.ageMs ?? 0, ms) },
+    { setting: 'retention.bytes', share: shareOf(unread * log.sizeBytes, bytes) },
+    { setting: 'retention.topic.bytes', share: shareOf(unread * topicBytes, topicLimit) },
+  ];
+}
+
+function nearRetention(type: ComponentType, partitions: readonly Progress[], stalledAfterMs: number): ComponentFinding[] {
+  const near = partitions
+    .filter(({ next }) => next !== undefined && next.waitedMs >= GRACE_MS)
+    .flatMap((progress) => usedLimits(progress).map((limit) => ({ progress, ...limit })))
+    .filter(({ share }) => share >= NEAR_SHARE)
+    .sort((a, b) => b.share - a.share);
+  if (near[0] === undefined) return [];
+  const { progress, setting, share } = near[0];
+  const count = new Set(near.map((each) => each.progress)).size;
+  return [
+    {
+      kind: `${type}-near-retention`,
+      // Whoever reads a full topic from its beginning starts at the limit.
+      severity: near.some((each) => (each.progress.stillMs ?? Infinity) >= stalledAfterMs) ? 'degraded' : 'notice',
+      count,
+      summary: `is about to lose records to retention in ${many(count, 'partition')}`,
+      cause: `Its unread records in ${progress.topic}/${progress.partition} have reached ${percent(Math.min(1, share))} of ${setting}.`,
+      place: placeOf(progress),
+      remedy: `Let it catch up, or keep the records for longer with \`flotilla config set topic/${progress.topic} ${setting}=VALUE\`.`,
+    },
+  ];
+}
+
+function overtaken(type: ComponentType, losses: readonly StoredLoss[]): ComponentFinding[] {
+  const [last] = losses.toSorted((a, b) => b.atMs - a.atMs);
+  if (last === undefined) return [];
+  const { topic, partition, from, to, atMs } = last;
+  const count = sum(losses, (loss) => loss.count);
+  return [
+    {
+      kind: `${type}-overtaken`,
+      severity: 'degraded',
+      count,
+      summary: `lost up to ${many(count, 'record')}`,
+      cause: `The offsets ${from} to ${to - 1} of ${topic}/${partition} were deleted before it had committed them.`,
+      place: { topic, partition, offset: to - 1 },
+      atMs,
+      remedy: "Raise the topic's retention, and send the records again if their source has them.",
+      // The count falls if a topic is no longer read, and an earlier mark must then not hide a new loss.
+      series: `${losses.reduce((first, { firstMs }) => Math.min(first, firstMs), atMs)}/${losses.length}`,
+    },
+  ];
+}
+
+/** A deletion that no broker has recorded, as under an older release. A gap of one offset is most likely a marker. */
+function outOfRange(type: ComponentType, partitions: readonly Progress[], losses: readonly StoredLoss[]): ComponentFinding[] {
+  const recordedTo = new Map(losses.map(({ topic, partition, to }) => [`${topic}/${partition}`, to]));
+  const below = partitions.filter(
+    ({ topic, partition, offset, log }) => Math.max(offset, recordedTo.get(`${topic}/${partition}`) ?? 0) + 1 < log.start,
+  );
+  return below.slice(0, 1).map((first) => ({
+    kind: `${type}-out-of-range`,
+    severity: 'notice',
+    count: below.length,
+    summary: `may have lost records in ${many(below.length, 'partition')}`,
+    cause: `Its offset in ${first.topic}/${first.partition} is before the log's start, ${first.log.start}.`,
+    place: placeOf(first),
+    remedy: 'It goes on according to auto.offset.reset, or fails. Reset its offsets, or delete it if nobody needs it.',
+  }));
+}

@@ -1,0 +1,109 @@
+/** Adds the findings about components to a cluster's health, with one entry for each kind. */
+import { COMPONENT_TYPES, type ComponentType, type FindingItem } from '../../base/flows.ts';
+import { printable } from '../../base/format-value.ts';
+import type { ClusterHealth, HealthFinding, Severity } from '../../client/index.ts';
+
+/** How long a report should wait for the findings. */
+export const LOOK_MS = 10_000;
+const MAX_NAMED = 10;
+const MAX_REASON = 200;
+const SEVERITIES: readonly Severity[] = ['unavailable', 'degraded', 'notice'];
+
+const NOUNS: Readonly<Record<ComponentType, readonly [one: string, several: string]>> = {
+  connector: ['connector', 'connectors'],
+  query: ['query', 'queries'],
+  streams: ['streams application', 'streams applications'],
+  queue: ['queue', 'queues'],
+  group: ['consumer group', 'consumer groups'],
+};
+
+/** Programs match on the names that these kinds had first. */
+const FIRST_NAMES: Readonly<Record<string, string>> = { 'connector-unknown': 'connectors-unknown' };
+
+/** By what follows the type in a kind. */
+const PREDICATES: Readonly<Record<string, readonly [one: string, several?: string]>> = {
+  failed: ['has failed', 'have failed'],
+  stalled: ['is stalled', 'are stalled'],
+  stopped: ['is stopped while records wait', 'are stopped while records wait'],
+  waiting: ['is waiting', 'are waiting'],
+  warning: ['has a warning', 'have warnings'],
+  unassigned: ['has no worker yet', 'have no worker yet'],
+  rebalancing: ['is stuck in rebalances', 'are stuck in rebalances'],
+  'no-worker': ['cannot run, because no worker is alive'],
+  'near-retention': ['may soon lose records to retention'],
+  'out-of-range': ['may have lost records'],
+  'dead-letters': ['wrote dead letters'],
+  overtaken: ['lost records to retention'],
+  lost: ['lost records'],
+  skipped: ['skipped records'],
+  late: ['got records too late'],
+};
+const OUTAGE = ['waits out an outage', 'wait out an outage'] as const;
+
+export interface ReportedFinding extends HealthFinding {
+  /** Set if it is about components. */
+  readonly items?: readonly FindingItem[];
+}
+
+export interface HealthReport extends ClusterHealth {
+  readonly findings: readonly ReportedFinding[];
+}
+
+export function withFindings(health: ClusterHealth, items: readonly FindingItem[]): HealthReport {
+  const byKind = Map.groupBy(items, ({ kind, severity }) => `${severity} ${kind}`);
+  const findings = [...health.findings, ...Array.from(byKind.values(), entryOf)];
+  findings.sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
+  const isWorse = health.status === 'healthy' && items.some(({ severity }) => severity === 'degraded');
+  return { ...health, status: isWorse ? 'degraded' : health.status, findings };
+}
+
+/** `problem` may name any topic. */
+export function unknownItem(type: ComponentType, problem: string): FindingItem {
+  return {
+    component: { type, name: '' },
+    kind: `${type}-unknown`,
+    severity: 'notice',
+    count: 1,
+    summary: 'cannot be checked',
+    cause: `The findings about ${NOUNS[type][1]} may be missing or out of date.`,
+    detail: problem,
+    remedy: "Ask again in a few seconds. If this persists, mend the cluster's other findings first.",
+  };
+}
+
+/** What stands in for the findings if no broker gives them. */
+export function allUnknown(problem: string): FindingItem[] {
+  return COMPONENT_TYPES.map((type) => unknownItem(type, problem));
+}
+
+function entryOf(items: readonly FindingItem[]): ReportedFinding {
+  const first = items[0] as FindingItem;
+  const { kind, severity, component } = first;
+  const remedy = items.every((item) => item.remedy === first.remedy) ? first.remedy : '`flotilla finding list` says what to do about each.';
+  const named = component.name === '' ? [] : items;
+  return {
+    kind: FIRST_NAMES[kind] ?? kind,
+    severity,
+    message: component.name === '' ? first.cause : messageOf(first, items.length),
+    remedy,
+    mend: remedy,
+    count: named.length,
+    named: named.slice(0, MAX_NAMED).map(nameOf),
+    items,
+  };
+}
+
+function messageOf({ kind, summary, component: { type } }: FindingItem, count: number): string {
+  const known = kind === 'connector-waiting' ? OUTAGE : PREDICATES[kind.replace(`${type}-`, '')];
+  const [one, several = one] = known ?? [summary, `have the finding ${kind}`];
+  const [noun, nouns] = NOUNS[type] ?? [type, 'components'];
+  return printable(count === 1 ? `1 ${noun} ${one}.` : `${count} ${nouns} ${several}.`);
+}
+
+function nameOf({ component: { name }, kind, summary, cause, detail = cause }: FindingItem): string {
+  const line = detail.split('\n', 1)[0] ?? '';
+  const reason = line.length > MAX_REASON ? `${line.slice(0, MAX_REASON - 1).toWellFormed()}…` : line;
+  // A connector's summary ends with its task.
+  const task = /\(([^()]+)\)$/.exec(summary)?.[1];
+  return printable(kind === 'no-worker' ? name : `${name} (${task === undefined ? '' : `${task}: `}${reason})`);
+}

@@ -1,0 +1,140 @@
+/** Joins what the collectors see into one graph. A part that fails or is slow keeps its last result, and becomes a finding itself. */
+import { FlotillaError } from '../../base/errors.ts';
+import {
+  COMPONENT_TYPES,
+  type Collector,
+  type Component,
+  type ComponentId,
+  type ComponentType,
+  type FindingItem,
+  type FlowSource,
+  type Flows,
+  type FlowTopic,
+  type GroupLoss,
+  type SeenMark,
+} from '../../base/flows.ts';
+import { quoted } from '../../base/format-value.ts';
+import { isWorkersOwn } from '../../base/internal-topics.ts';
+import type { SurveyedLog } from '../../client/index.ts';
+import type { Access } from '../compacted-log.ts';
+import { groupComponent, type MeasuredGroups, measureGroups } from './groups.ts';
+import { Ledger } from './ledger.ts';
+import { placeholderAdvice } from './placeholders.ts';
+import { type Measured, measure } from './progress.ts';
+import { sum, withReading } from './readers.ts';
+import { unknownItem } from './report.ts';
+import { SharedLook } from './shared-look.ts';
+
+/** Of one type. Those with findings are kept first. */
+export const MAX_COMPONENTS = 5_000;
+
+interface Collected extends Partial<Measured> {
+  readonly components: readonly Component[];
+}
+
+export class FlowSurvey implements FlowSource {
+  readonly #access: Access;
+  readonly #ledger: Ledger;
+  readonly #collectors: ReadonlyMap<ComponentType, SharedLook<Collected>>;
+  readonly #groups: SharedLook<MeasuredGroups>;
+  readonly #stored: SharedLook<unknown>;
+  readonly #advice: SharedLook<FindingItem[]>;
+
+  /** It owns the client. */
+  constructor(access: Access, collectors: ReadonlyMap<ComponentType, Collector>) {
+    const shared = <Value>(look: (signal: AbortSignal) => Promise<Value>) => new SharedLook(access.environment, look);
+    this.#access = access;
+    this.#ledger = new Ledger(access);
+    this.#collectors = new Map([...collectors].map(([type, collector]) => [type, shared((signal) => this.#collect(collector, signal))]));
+    this.#groups = shared((signal) => measureGroups(access, signal));
+    this.#stored = shared((signal) => this.#ledger.sync(signal));
+    this.#advice = shared(placeholderAdvice(access));
+  }
+
+  async describe(): Promise<Flows> {
+    const [{ components, logs, problems }, advice] = await Promise.all([this.#look(), this.#advice.get()]);
+    const unseen = components.map((each) => ({
+      ...each,
+      findings: each.findings.filter((finding) => !this.#ledger.isSeen(each, finding)),
+    }));
+    const kept = COMPONENT_TYPES.flatMap((type) => {
+      const all = unseen.filter((component) => component.type === type);
+      if (all.length > MAX_COMPONENTS) all.sort((a, b) => b.findings.length - a.findings.length);
+      if (all.length > MAX_COMPONENTS) problems.set(type, `There are ${all.length}, and only ${MAX_COMPONENTS} are listed.`);
+      return all.slice(0, MAX_COMPONENTS).sort((a, b) => (a.name < b.name ? -1 : 1));
+    });
+    const unknown = [...problems].flatMap(([type, problem]) => (problem === undefined ? [] : unknownItem(type, problem)));
+    return { components: kept, topics: topicsOf(logs), unknown, advice: advice.value ?? [] };
+  }
+
+  async markSeen(mark: SeenMark, signal: AbortSignal): Promise<void> {
+    // The caller may have its count from a broker with a newer result.
+    for (const look of [this.#collectors.get(mark.type), this.#groups, this.#stored]) look?.expire();
+    const { components, problems } = await this.#look();
+    const byId = new Map(components.map((component) => [idOf(component), component]));
+    const finding = byId.get(idOf(mark))?.findings.find(({ kind }) => kind === mark.kind);
+    // A mark above the count would hide losses that are still to come.
+    if (finding?.series !== mark.series || !(mark.count >= 0 && mark.count <= finding.count)) {
+      const advice = 'List the findings again. One that has no series leaves by itself, once its cause is mended.';
+      throw new FlotillaError('INVALID_REQUEST', `${quoted(idOf(mark))} has no past event of this kind, series and count. ${advice}`);
+    }
+    await this.#ledger.mark(mark, signal);
+    // The look at groups misses those whose coordinator is being elected, so their marks leave with their losses.
+    if (mark.type !== 'group' && problems.get(mark.type) === undefined)
+      await this.#ledger.forget((entry) => 'type' in entry && entry.type === mark.type && !byId.has(idOf(entry)), signal);
+  }
+
+  async recordLosses(losses: readonly GroupLoss[], signal: AbortSignal): Promise<void> {
+    await this.#ledger.addLosses(losses, signal);
+    const groups = new Set((await this.#access.client.admin.groups.list({ signal })).map(({ group }) => group));
+    await this.#ledger.forget(
+      (entry) => ('group' in entry ? !groups.has(entry.group) : entry.type === 'group' && !groups.has(entry.name)),
+      signal,
+    );
+  }
+
+  close(): Promise<void> {
+    return this.#access.client.close({ deadlineMs: 0 });
+  }
+
+  async #collect(collector: Collector, signal: AbortSignal): Promise<Collected> {
+    const { client, environment } = this.#access;
+    const components = await collector.collect(signal);
+    const positions = components.flatMap((component) => component.positions ?? []);
+    if (positions.length === 0) return { components };
+    return { components, ...(await measure(await client.admin.survey({ signal }), positions, environment.wallMs())) };
+  }
+
+  /** The components have their seen findings too. */
+  async #look() {
+    const [measured, stored, collected] = await Promise.all([
+      this.#groups.get(),
+      this.#stored.get(),
+      Promise.all([...this.#collectors].map(async ([type, look]) => ({ type, ...(await look.get()) }))),
+    ]);
+    const problems = new Map(collected.map(({ type, value, problem }) => [type, problem ?? value?.problem]));
+    problems.set('group', measured.problem ?? measured.value?.problem ?? stored.problem);
+    const { groups, logs = [] } = measured.value ?? {};
+    const losses = this.#ledger.lossesByGroup();
+    const complete = (component: Component, progress?: Measured['progress']) =>
+      withReading(component, {
+        groups: (component.groups ?? []).flatMap((name) => groups?.get(name) ?? []),
+        others: (component.positions ?? []).flatMap((position) => progress?.get(position) ?? []),
+        losses: (component.groups ?? []).flatMap((name) => losses.get(name) ?? []),
+      });
+    const owners = collected.flatMap(({ value }) => value?.components.map((component) => complete(component, value.progress)) ?? []);
+    const owned = new Set(owners.flatMap((component) => component.groups ?? []));
+    const plain = [...(groups?.values() ?? [])].filter(({ group }) => group !== '' && !owned.has(group) && !isWorkersOwn(group));
+    return { components: [...owners, ...plain.map((group) => complete(groupComponent(group)))], logs, problems };
+  }
+}
+
+function idOf({ type, name }: ComponentId): string {
+  return `${type}/${name}`;
+}
+
+function topicsOf(logs: readonly SurveyedLog[]): FlowTopic[] {
+  return [...Map.groupBy(logs, ({ topic }) => topic)]
+    .map(([name, own]) => ({ name, partitions: own.length, recordsPerSecond: sum(own, ({ producedRecords }) => producedRecords) }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+}

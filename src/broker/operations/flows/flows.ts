@@ -1,0 +1,97 @@
+/**
+ * The cluster's components and their findings (ADR 39). The survey is an application of the SDK with this broker's own rights. It is loaded
+ * at its first use, and dropped when nobody asks any more.
+ */
+import { abortable } from '../../../base/abort.ts';
+import type { Timer } from '../../../base/environment.ts';
+import { FlotillaError, messageOf } from '../../../base/errors.ts';
+import { type FindingItem, type FlowSource, type Flows, findingsIn, type GroupLoss, type SeenMark } from '../../../base/flows.ts';
+import { quoted } from '../../../base/format-value.ts';
+import { OFFSETS_TOPIC } from '../../../base/internal-topics.ts';
+import { type Call, withCallTimeout } from '../call.ts';
+import type { BrokerContext } from '../context.ts';
+import { FlowRights } from './rights.ts';
+
+const IDLE_MS = 300_000;
+/** Scrapes start a survey at most this often. */
+const SCRAPE_MS = 5_000;
+
+export class FlowOperations {
+  readonly #context: BrokerContext;
+  readonly #open: () => Promise<FlowSource>;
+  readonly #stopping: AbortSignal;
+  #source: Promise<FlowSource> | undefined;
+  #idle: Timer | undefined;
+  #scraped: { readonly findings: readonly FindingItem[]; readonly atMs: number } | undefined;
+  #nextScrapeMs = 0;
+
+  constructor(context: BrokerContext, open: () => Promise<FlowSource>, stopping: AbortSignal) {
+    this.#context = context;
+    this.#open = open;
+    this.#stopping = stopping;
+    stopping.addEventListener('abort', () => this.#close(), { once: true });
+  }
+
+  /** Returns what the caller may see. Errors: BROKER_NOT_AVAILABLE, ABORTED. */
+  async describe(findingsOnly: boolean, { caller, signal }: Call): Promise<Flows> {
+    const all = await abortable(this.#survey(), signal);
+    const wanted = findingsOnly ? { ...all, topics: [], components: all.components.filter(({ findings }) => findings.length > 0) } : all;
+    return new FlowRights(this.#context.authorizer, caller).visible(wanted);
+  }
+
+  /** Errors: RESOURCE_NOT_FOUND, INVALID_REQUEST, TOPIC_, GROUP_ or CONNECTOR_AUTHORIZATION_FAILED, REQUEST_TIMED_OUT. */
+  markSeen(mark: SeenMark, call: Call): Promise<void> {
+    return withCallTimeout(this.#context, call, 'marking a finding as seen', async ({ signal }) => {
+      const rights = new FlowRights(this.#context.authorizer, call.caller);
+      const component = (await this.#survey()).components.find(({ type, name }) => type === mark.type && name === mark.name);
+      if (component === undefined || !rights.sees(component))
+        throw new FlotillaError('RESOURCE_NOT_FOUND', `${quoted(`${mark.type}/${mark.name}`)} does not exist, or you may not describe it.`);
+      rights.requireMark(component);
+      await (await this.#opened()).markSeen(mark, signal);
+    });
+  }
+
+  async recordLosses(losses: readonly GroupLoss[], signal: AbortSignal): Promise<void> {
+    await (await this.#opened()).recordLosses(losses, signal);
+  }
+
+  /** Returns the findings that the last scrape asked for, and starts a survey for the next one. */
+  scrape(): readonly FindingItem[] | undefined {
+    const { environment, log } = this.#context;
+    const nowMs = environment.monotonicMs();
+    if (nowMs >= this.#nextScrapeMs) {
+      this.#nextScrapeMs = nowMs + SCRAPE_MS;
+      this.#survey().then(
+        (flows) => {
+          this.#scraped = { findings: findingsIn(flows), atMs: nowMs };
+        },
+        (error: unknown) => log.warn('findings.survey-failed', { reason: messageOf(error) }),
+      );
+    }
+    return this.#scraped !== undefined && nowMs - this.#scraped.atMs < 2 * IDLE_MS ? this.#scraped.findings : undefined;
+  }
+
+  async #survey(): Promise<Flows> {
+    // Every component needs a group, so such a cluster need not even load the survey.
+    if (!this.#context.metadata.image.topicIds.has(OFFSETS_TOPIC)) return { components: [], topics: [], unknown: [], advice: [] };
+    return (await this.#opened()).describe();
+  }
+
+  #opened(): Promise<FlowSource> {
+    if (this.#stopping.aborted) throw new FlotillaError('BROKER_NOT_AVAILABLE', 'This broker is stopping. Ask another one.');
+    this.#idle?.cancel();
+    this.#idle = this.#context.environment.after(IDLE_MS, () => this.#close());
+    this.#source ??= this.#open().catch((error: unknown) => {
+      this.#source = undefined;
+      throw error;
+    });
+    return this.#source;
+  }
+
+  #close(): void {
+    this.#idle?.cancel();
+    // Those who waited for it have got the error.
+    this.#source?.then((source) => source.close()).catch(() => undefined);
+    this.#source = undefined;
+  }
+}

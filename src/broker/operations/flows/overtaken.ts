@@ -1,0 +1,132 @@
+/**
+ * Notices when a deletion takes records that a group has not committed. It looks before the deletion: afterwards nobody can tell records
+ * from markers, and the consumer soon resets its offset.
+ */
+import { FlotillaError, messageOf } from '../../../base/errors.ts';
+import type { GroupLoss } from '../../../base/flows.ts';
+import { formatGroupName } from '../../../base/group-name.ts';
+import { OFFSETS_TOPIC } from '../../../base/internal-topics.ts';
+import { pause } from '../../../base/pause.ts';
+import { BROKER } from '../../../security/principal.ts';
+import type { Partition } from '../../partition/partition.ts';
+import { within } from '../../time/deadline.ts';
+import type { CallLimits } from '../call.ts';
+import { positionsOf } from '../group-positions.ts';
+import type { GroupOperations } from '../groups.ts';
+import type { ClusterContext, GroupOffsets } from '../other-brokers.ts';
+import { nextBatch } from '../survey.ts';
+import type { FlowOperations } from './flows.ts';
+
+/** A deletion frees the disk, so it waits no longer than this for the coordinators, or for the record of its losses. */
+const WAIT_MS = 2_000;
+const WRITE_MS = 30_000;
+const RETRY_MS = 10_000;
+const MAX_UNRECORDED = 100_000;
+
+/** By `TOPIC/PARTITION`. */
+type Readers = ReadonlyMap<string, readonly { readonly group: string; readonly offset: number }[]>;
+
+interface Parts extends ClusterContext {
+  readonly groups: Pick<GroupOperations, 'listGroups'>;
+  readonly stopping: AbortSignal;
+}
+
+export class OvertakenGroups {
+  readonly #parts: Parts;
+  readonly #flows: Pick<FlowOperations, 'recordLosses'>;
+  readonly #unrecorded: GroupLoss[] = [];
+  #recording: Promise<void> | undefined;
+  #asking: Promise<Readers> | undefined;
+  #known: { readonly readers: Readers; readonly atMs: number } | undefined;
+
+  constructor(parts: Parts, flows: Pick<FlowOperations, 'recordLosses'>) {
+    this.#parts = parts;
+    this.#flows = flows;
+  }
+
+  /**
+   * Call it before a log's start moves to at most `wanted`, and call its result with the new start afterwards. The groups' offsets may be
+   * `maxAgeMs` old.
+   */
+  async beforeDeletion(log: Partition, wanted: number, maxAgeMs: number): Promise<(start: number) => Promise<void>> {
+    const { topic, topicId, partition } = log;
+    const readers = wanted > log.logStartOffset ? (await this.#readers(maxAgeMs)).get(formatGroupName({ topic, partition })) : undefined;
+    const behind: { group: string; from: number }[] = [];
+    for (const [offset, groups] of Map.groupBy(readers ?? [], (reader) => Math.max(reader.offset, log.logStartOffset))) {
+      const next = offset < wanted ? await nextBatch(log, offset, true) : 'none';
+      if (next !== 'none') for (const { group } of groups) behind.push({ group, from: next?.offset ?? offset });
+    }
+    return (to) => this.#record(behind.filter(({ from }) => from < to).map((each) => ({ ...each, topic, topicId, partition, to })));
+  }
+
+  async #readers(maxAgeMs: number): Promise<Readers> {
+    if (this.#known !== undefined && this.#parts.broker.environment.monotonicMs() - this.#known.atMs < maxAgeMs) return this.#known.readers;
+    // A question that is under way may miss a commit that came before this call. All who wait for it share the next one.
+    await this.#asking;
+    this.#asking ??= this.#ask().finally(() => {
+      this.#asking = undefined;
+    });
+    return this.#asking;
+  }
+
+  async #ask(): Promise<Readers> {
+    const { broker, others, stopping } = this.#parts;
+    const { environment, metadata, config } = broker;
+    if (!metadata.image.topicIds.has(OFFSETS_TOPIC)) return new Map();
+    const live = [...metadata.image.brokers.values()].filter(({ fenced }) => !fenced);
+    const answers = live.map(({ brokerId }) =>
+      within(environment, WAIT_MS, stopping, "asking for the groups' offsets", (signal) => {
+        const limits = { signal, timeoutMs: WAIT_MS };
+        return brokerId === config.nodeId ? this.#ownGroups(limits) : others.groupOffsets(brokerId, limits);
+      }).catch(ignoreRefusal),
+    );
+    const positions = (await Promise.all(answers))
+      .flatMap((groups) => groups ?? [])
+      .flatMap(({ group, topics }) =>
+        topics.flatMap(({ topic, partitions, offsets, unsubscribed }) =>
+          unsubscribed ? [] : partitions.map((partition, at) => ({ group, topic, partition, offset: offsets[at] ?? 0 })),
+        ),
+      );
+    const readers = Map.groupBy(positions, ({ topic, partition }) => formatGroupName({ topic, partition }));
+    this.#known = { readers, atMs: environment.monotonicMs() };
+    return readers;
+  }
+
+  async #ownGroups(limits: CallLimits): Promise<GroupOffsets[]> {
+    const caller = { principal: BROKER, host: '', clientId: '', listener: '' };
+    const listed = await this.#parts.groups.listGroups({ ...limits, caller, forwarded: false });
+    const positions = positionsOf(this.#parts.broker, caller, listed);
+    return listed.map(({ group }, at) => ({ group: group.groupId, topics: positions[at]?.topics ?? [] }));
+  }
+
+  async #record(losses: readonly GroupLoss[]): Promise<void> {
+    if (losses.length === 0) return;
+    const { broker, stopping } = this.#parts;
+    for (const loss of losses) {
+      const { group, topic, partition, from, to } = loss;
+      broker.log.info('group.overtaken', { group, topic, partition, from, to });
+      if (this.#unrecorded.length < MAX_UNRECORDED) this.#unrecorded.push(loss);
+    }
+    this.#recording ??= this.#writeAll();
+    await within(broker.environment, WAIT_MS, stopping, 'recording a loss', async () => this.#recording).catch(ignoreRefusal);
+  }
+
+  async #writeAll(): Promise<void> {
+    const { broker, stopping } = this.#parts;
+    do {
+      const losses = [...this.#unrecorded];
+      try {
+        await within(broker.environment, WRITE_MS, stopping, 'recording losses', (signal) => this.#flows.recordLosses(losses, signal));
+        this.#unrecorded.splice(0, losses.length);
+      } catch (error) {
+        broker.log.warn('findings.write-failed', { losses: losses.length, reason: messageOf(error) });
+        await pause(broker.environment, RETRY_MS, stopping);
+      }
+    } while (this.#unrecorded.length > 0 && !stopping.aborted);
+    this.#recording = undefined;
+  }
+}
+
+function ignoreRefusal(error: unknown): undefined {
+  if (!(error instanceof FlotillaError)) throw error;
+}

@@ -1,0 +1,132 @@
+/**
+ * When each group last moved and rebalanced, so that a single look can tell a stall. A commit's time cannot, because Kafka's clients commit
+ * the same offset again and again. This is soft state: a new coordinator counts from its own start.
+ */
+import type { Clock } from '../../base/environment.ts';
+import { type Group, type GroupsImage, sizeOf } from './state/image.ts';
+import type { PartitionKey } from './state/partition-key.ts';
+import type { GroupRecord, WrittenOffsets } from './state/records.ts';
+
+/** Rates and rebalances are those of about this time. */
+const WINDOW_MS = 60_000;
+const LEAST_MEASURED_MS = 5_000;
+const MAX_REBALANCES = 20;
+
+/** The fields are those of `GroupActivity` and `TopicPositions` in group.proto. */
+export interface Activity {
+  readonly sinceRebalanceMs: number;
+  readonly rebalances: number;
+  readonly commitGapMs: number;
+  readonly usesSdk: boolean;
+  readonly recordsPerSecond: number;
+  stillMs(partition: PartitionKey): number;
+}
+
+class History {
+  readonly moves = new Map<PartitionKey, { readonly offset: number; readonly atMs: number }>();
+  /** When the group last got its first member. */
+  startedMs: number | undefined;
+  movedMs: number | undefined;
+  /** The last two pauses between moves. */
+  gapsMs: readonly [number, number] = [0, 0];
+  rebalancesMs: readonly number[] = [];
+  preparedMs = Number.NEGATIVE_INFINITY;
+  usesSdk = false;
+  /** A sum that decays, as of `movedMs`. */
+  records = 0;
+
+  recordsAt(nowMs: number): number {
+    return this.records * Math.exp(((this.movedMs ?? nowMs) - nowMs) / WINDOW_MS);
+  }
+}
+
+export class GroupActivities {
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #histories = new Map<string, History>();
+  #sinceMs = 0;
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock;
+  }
+
+  restart(): void {
+    this.#histories.clear();
+    this.#sinceMs = this.#clock.monotonicMs();
+  }
+
+  /** `image` is the one that the records were decided on. */
+  decided({ groups }: GroupsImage, records: readonly GroupRecord[]): void {
+    for (const record of records) {
+      if (!('groupId' in record)) continue;
+      const { groupId } = record;
+      const group = groups.get(groupId);
+      if (record.type === 'offsets' || record.type === 'pendingOffsets') this.#committed(group, record);
+      else if (record.type === 'group' && record.epoch > (group?.epoch ?? 0)) this.#rebalanced(groupId, group);
+      else if (record.type === 'groupRemoved') this.#histories.delete(groupId);
+      else if (record.type === 'offsetsRemoved') for (const key of record.partitions) this.#histories.get(groupId)?.moves.delete(key);
+    }
+  }
+
+  /** A classic group has begun a rebalance. Its epoch rises only at the end. */
+  preparing(groupId: string): void {
+    this.#historyOf(groupId).preparedMs = this.#clock.monotonicMs();
+  }
+
+  /** Notes the protocol of a commit. */
+  committing(groupId: string, usesSdk: boolean): void {
+    const history = this.#histories.get(groupId);
+    if (history !== undefined) history.usesSdk = usesSdk;
+  }
+
+  /** `isJoining`: its first members are of the classic protocol, and have no record yet. */
+  of(group: Group, isJoining: boolean): Activity {
+    const nowMs = this.#clock.monotonicMs();
+    const history = this.#histories.get(group.groupId) ?? new History();
+    const { moves, rebalancesMs, gapsMs, usesSdk, startedMs = this.#sinceMs } = history;
+    const measuredMs = Math.max(LEAST_MEASURED_MS, nowMs - startedMs);
+    return {
+      sinceRebalanceMs: isJoining ? 0 : nowMs - Math.max(history.preparedMs, rebalancesMs.at(-1) ?? this.#sinceMs),
+      rebalances: rebalancesMs.filter((atMs) => nowMs - atMs < WINDOW_MS).length,
+      commitGapMs: Math.min(...gapsMs),
+      usesSdk,
+      recordsPerSecond: history.recordsAt(nowMs) / ((WINDOW_MS / 1000) * (1 - Math.exp(-measuredMs / WINDOW_MS))),
+      stillMs: (partition) => (isJoining ? 0 : nowMs - Math.max(startedMs, moves.get(partition)?.atMs ?? startedMs)),
+    };
+  }
+
+  #committed(group: Group | undefined, { groupId, offsets }: WrittenOffsets): void {
+    const history = this.#historyOf(groupId);
+    const atMs = this.#clock.monotonicMs();
+    if (group === undefined) history.startedMs = atMs;
+    let records: number | undefined;
+    for (const [key, { offset }] of offsets) {
+      const before = (history.moves.get(key) ?? group?.offsets.get(key))?.offset;
+      if (offset === before) continue;
+      history.moves.set(key, { offset, atMs });
+      records = (records ?? 0) + Math.max(0, offset - (before ?? offset));
+    }
+    if (records === undefined) return;
+    history.records = history.recordsAt(atMs) + records;
+    history.gapsMs = [history.gapsMs[1], atMs - (history.movedMs ?? atMs)];
+    history.movedMs = atMs;
+  }
+
+  #rebalanced(groupId: string, before: Group | undefined): void {
+    const history = this.#historyOf(groupId);
+    const nowMs = this.#clock.monotonicMs();
+    const { startedMs, movedMs = -Infinity, rebalancesMs } = history;
+    // A consumer that crashes on a record and starts again must not get a new grace period each time.
+    const isCrashLoop = startedMs !== undefined && movedMs < startedMs && nowMs - (rebalancesMs.at(-1) ?? 0) < WINDOW_MS;
+    if ((before === undefined || sizeOf(before) === 0) && !isCrashLoop) {
+      history.startedMs = nowMs;
+      history.records = 0;
+    }
+    history.rebalancesMs = [...rebalancesMs, nowMs].slice(-MAX_REBALANCES);
+  }
+
+  #historyOf(groupId: string): History {
+    const history = this.#histories.get(groupId) ?? new History();
+    this.#histories.set(groupId, history);
+    return history;
+  }
+}

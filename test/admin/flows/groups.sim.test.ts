@@ -1,0 +1,217 @@
+/** The findings about consumer groups. Unless a test says otherwise, nobody has asked before the finding is due. */
+import { TestCluster } from 'flotilla/testing';
+import { expect, it, onTestFinished } from 'vitest';
+import type { FindingItem } from '../../../src/client/index.ts';
+import { offsetCommit } from '../../../src/kafka/api/offset-commit.ts';
+import { flotilla } from '../../cli/command-line.ts';
+import { ClassicMember } from '../../kafka/classic-member.ts';
+import { Ledger } from '../../sim/group-member.ts';
+
+const PLACE = { topic: 'orders', partition: 0 };
+
+async function start(configs: Record<string, string> = {}, brokers = 1) {
+  const settings = { 'offsets.topic.num.partitions': brokers, 'log.retention.check.interval.ms': 5_000 };
+  const cluster = await TestCluster.start({ time: 'virtual', brokers, settings, topics: [{ name: 'orders', partitions: 1, configs }] });
+  onTestFinished(() => cluster.close());
+  const client = await cluster.client();
+  const { admin } = client;
+  const producer = client.producer({ compression: 'none' });
+  const findings = () => cluster.clock.advance(500).then(() => admin.flows.findings());
+  return {
+    cluster,
+    client,
+    admin,
+    producer,
+    findings,
+    kinds: async () => (await findings()).map(({ component, kind, severity }) => `${component.name} ${kind} ${severity}`),
+    pass: (seconds: number) => cluster.clock.advance(1_000 * seconds),
+    send: (count: number, more = {}) => Promise.all(Array.from({ length: count }, () => producer.send('orders', { value: 'x', ...more }))),
+    commit: (group: string, offset: number) => admin.groups.resetOffsets(group, [{ ...PLACE, offset }]),
+    /** A consumer that takes a record, and so acknowledges the one before, only when the test says so. */
+    consumer: (topic = 'orders') => {
+      const subscription = client.subscribe(topic, { group: 'billing' });
+      const records = subscription[Symbol.asyncIterator]();
+      return { next: () => records.next(), close: () => subscription.close() };
+    },
+  };
+}
+
+const markOf = ({ component, kind, count, series = '' }: FindingItem) => ({ ...component, kind, count, series });
+
+it('finds a consumer that hangs, clears it when it goes on, and notes when it has left', async () => {
+  const { send, consumer, pass, findings, kinds, admin } = await start();
+  await send(3);
+  const billing = consumer();
+  await billing.next();
+  await pass(20);
+  expect(await findings()).toMatchObject([{ kind: 'group-stalled', severity: 'degraded', count: 1, place: { ...PLACE, offset: 0 } }]);
+  await billing.next();
+  await pass(2);
+  const { components, topics } = await admin.flows.describe();
+  expect(components).toMatchObject([{ name: 'billing', state: 'running', reads: ['orders'], lag: 2, findings: [] }]);
+  expect(components[0]?.recordsPerSecond).toBeGreaterThan(0);
+  expect(topics).toMatchObject([{ name: 'orders', partitions: 1 }]);
+  await billing.close();
+  expect(await kinds()).toEqual([]);
+  await pass(20);
+  expect(await kinds()).toEqual(['billing group-stopped notice']);
+  await consumer().next();
+  expect(await kinds()).toEqual([]);
+});
+
+it('counts from the arrival of a record, whatever its timestamp', async () => {
+  const { send, consumer, pass, kinds } = await start({ 'retention.ms': '-1' });
+  consumer();
+  await pass(30);
+  await send(1, { timestamp: 1_000 });
+  expect(await kinds()).toEqual([]);
+  await pass(20);
+  expect(await kinds()).toEqual(['billing group-stalled degraded']);
+});
+
+it('gives a slow consumer its usual time', async () => {
+  const { send, consumer, pass, kinds } = await start();
+  await send(9);
+  const billing = consumer();
+  for (let record = 0; record < 3; record++) await billing.next().then(() => pass(20));
+  expect(await kinds()).toEqual([]);
+  await pass(45);
+  expect(await kinds()).toEqual(['billing group-stalled degraded']);
+});
+
+it('finds a consumer that crashes on a record again and again', async () => {
+  const { send, client, pass, kinds } = await start();
+  await send(1);
+  const found: string[][] = [];
+  for (let crashes = 0; crashes < 5; crashes++) {
+    await using _subscription = client.subscribe('orders', { group: 'billing' });
+    await pass(6);
+    found.push(await kinds());
+  }
+  expect([found[0], found[4]]).toEqual([[], ['billing group-rebalancing degraded']]);
+});
+
+it('finds a Kafka client that commits the same offset again and again, and one that holds up a rebalance', async () => {
+  const { cluster, send, pass, kinds } = await start();
+  await send(2);
+  const options = { groupId: 'java', ledger: new Ledger(), partitions: ['a'], sessionTimeoutMs: 120_000, rebalanceTimeoutMs: 300_000 };
+  const join = (memberId: string) =>
+    new ClassicMember(cluster.world, { ...options, memberId, lettingGoMs: 100_000, failed: (error) => expect.unreachable(String(error)) });
+  const member = join('first');
+  await cluster.until(() => member.held.size > 0);
+  const commitFor = async (rounds: number, committedOffset: number) => {
+    const { memberId, epoch } = member.identity;
+    const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: null }] }];
+    for (let round = 0; round < rounds; round++) {
+      await cluster.clock.waitedFor(
+        member.link.ask(offsetCommit, 8, { groupId: 'java', memberId, generationIdOrMemberEpoch: epoch, topics }),
+      );
+      await pass(10);
+    }
+    return kinds();
+  };
+  expect(await commitFor(7, 1)).toEqual([]);
+  expect(await commitFor(3, 1)).toEqual(['java group-stalled degraded']);
+  expect(await commitFor(1, 2)).toEqual([]);
+  join('second');
+  await pass(5);
+  expect(await kinds()).toEqual([]);
+  await pass(60);
+  expect(await kinds()).toEqual(['java group-rebalancing degraded']);
+});
+
+it('takes neither markers nor aborted records for lag or for a loss', async () => {
+  const { producer, commit, pass, admin, findings } = await start();
+  await producer.transaction((tx) => tx.send('orders', { value: 'x' }));
+  const aborted = producer.transaction((tx) => tx.send('orders', { value: 'x' }).then(() => Promise.reject(new Error('abort'))));
+  await expect(aborted).rejects.toThrow('abort');
+  await commit('billing', 1);
+  await pass(1);
+  expect((await admin.flows.describe()).components).toMatchObject([{ lag: 0 }]);
+  expect(await admin.deleteRecords([{ ...PLACE, before: 2 }])).toEqual([2]);
+  expect(await findings()).toEqual([]);
+  expect(await admin.deleteRecords([{ ...PLACE, before: 'end' }])).toEqual([4]);
+  expect(await findings()).toMatchObject([{ kind: 'group-out-of-range', severity: 'notice' }]);
+});
+
+it('ignores an open transaction, and a topic that the members no longer consume', async () => {
+  const { send, commit, admin, consumer, pass, kinds, producer } = await start();
+  await send(3);
+  await commit('billing', 0);
+  await admin.createTopic({ name: 'other', partitions: 1 });
+  consumer('other');
+  await producer.transaction(async (tx) => {
+    await tx.send('other', { value: 'x' });
+    await pass(25);
+    expect(await kinds()).toEqual([]);
+    await admin.deleteRecords([{ ...PLACE, before: 'end' }]);
+    expect(await kinds()).toEqual([]);
+  });
+});
+
+it.each(['retention.bytes', 'retention.topic.bytes'])('warns of %s, but not a reader that is near the end', async (setting) => {
+  const { send, commit, pass, findings, admin } = await start({ [setting]: '110000' });
+  await send(10, { value: 'x'.repeat(10_000) });
+  await commit('behind', 0);
+  await commit('close', 5);
+  await pass(15);
+  const cause = expect.stringContaining(setting);
+  expect(await findings()).toMatchObject([{ component: { name: 'behind' }, kind: 'group-near-retention', severity: 'degraded', cause }]);
+  await admin.alterTopicConfigs('orders', { set: { 'cleanup.policy': 'compact' } });
+  expect(await findings()).toEqual([]);
+});
+
+it('warns of retention.ms, then counts the loss, and gives an abandoned group only a notice', async () => {
+  const { cluster, send, commit, pass, kinds } = await start({ 'retention.ms': '30000' });
+  await send(3);
+  await commit('billing', 1);
+  await pass(20);
+  expect(await kinds()).toEqual([]);
+  await pass(5);
+  expect(await kinds()).toEqual(['billing group-near-retention degraded']);
+  await pass(15);
+  expect(await kinds()).toEqual(['billing group-overtaken degraded']);
+  const environment = cluster.world.machines[0]!.environment!;
+  const laterMs = environment.wallMs() + 2 * 86_400_000;
+  environment.wallMs = () => laterMs;
+  expect(await kinds()).toEqual(['billing group-overtaken notice']);
+});
+
+it('keeps a loss through a reset and a crash of all brokers, until it is seen, and shows the next one', async () => {
+  const { cluster, send, commit, admin, findings, pass } = await start({}, 3);
+  await send(10);
+  // Their coordinators differ, so the leader must ask other brokers.
+  const groups = ['a', 'b', 'c'];
+  for (const group of groups) await commit(group, 1);
+  await admin.deleteRecords([{ ...PLACE, before: 4 }]);
+  for (const group of groups) await commit(group, group === 'a' ? 4 : 10);
+  await cluster.restart(1, 2, 3);
+  await pass(5);
+  const lost = await findings();
+  expect(lost).toMatchObject(groups.map((name) => ({ component: { name }, kind: 'group-overtaken', count: 3, place: { offset: 3 } })));
+  for (const wrong of [{ count: 4 }, { series: 'other' }, { kind: 'group-stalled' }])
+    await expect(admin.flows.markSeen({ ...markOf(lost[0]!), ...wrong })).rejects.toMatchObject({ code: 'INVALID_REQUEST' });
+  for (const item of lost) await admin.flows.markSeen(markOf(item));
+  await cluster.restart(1, 2, 3);
+  await pass(5);
+  expect(await findings()).toEqual([]);
+  await admin.groups.delete('b');
+  await admin.deleteRecords([{ ...PLACE, before: 6 }]);
+  expect(await findings()).toMatchObject([{ component: { name: 'a' }, count: 5 }]);
+  expect((await cluster.records('__flotilla_findings')).filter(({ value }) => value === null)).toHaveLength(2);
+});
+
+it('the command line lists and marks a loss, and `health --wait` ignores it', async () => {
+  const { cluster, send, commit, admin } = await start();
+  const run = (line: string) => flotilla(line.split(' '), { connect: () => cluster.client() });
+  await send(2);
+  await commit('billing', 0);
+  await admin.deleteRecords([{ ...PLACE, before: 'end' }]);
+  const out = expect.stringMatching(/group\/billing lost up to 2 records\..*offset 1 of orders\/0.*finding seen group\/billing/s);
+  for (const line of ['finding list', 'cluster health']) expect(await run(line)).toMatchObject({ code: 1, out });
+  expect((await run('cluster health --wait --timeout 0')).code).toBe(0);
+  for (const wrong of ['billing', 'group/billing --kind other'])
+    expect(await run(`finding seen ${wrong}`)).toMatchObject({ code: 1, err: expect.stringContaining('TYPE/NAME') });
+  expect((await run('finding seen group/billing --json')).json).toMatchObject({ marked: [{ kind: 'group-overtaken', count: 2 }] });
+  expect(await run('finding list --json')).toMatchObject({ code: 0, json: { findings: [] } });
+});
