@@ -44,7 +44,8 @@ async function seesOrders(kafka: KafkaCaller): Promise<boolean> {
 function readBy(client: Client): string[] {
   const seen: string[] = [];
   const read = async () => {
-    for await (const { value } of client.consumer({ topic: 'orders', from: 'beginning' })) seen.push(Buffer.from(value ?? []).toString());
+    for await (const { value } of client.consumer({ topics: ['orders'], from: 'beginning' }))
+      seen.push(Buffer.from(value ?? []).toString());
   };
   read().catch(({ code }) => seen.push(code));
   return seen;
