@@ -4,6 +4,7 @@
  */
 
 import type { Admin } from '../client/admin/admin.ts';
+import { FlowAdmin } from '../client/admin/flows.ts';
 import { QueueAdmin } from '../client/admin/queues.ts';
 import type { Client } from '../client/client.ts';
 import type { Consumer } from '../client/consumer/consumer.ts';
@@ -60,6 +61,6 @@ function transacting(producer: Producer, clock: Clock) {
 /** Returns true for SDK objects with methods and for iterators. Streams and event emitters are not wrapped. */
 function isHandle(value: unknown): value is Handle {
   if (typeof value !== 'object' || value === null || 'addEventListener' in value || 'on' in value) return false;
-  if (value instanceof QueueAdmin) return true;
+  if (value instanceof QueueAdmin || value instanceof FlowAdmin) return true;
   return 'next' in value || Symbol.asyncDispose in value || Symbol.asyncIterator in value || 'listTopics' in value || 'lookUp' in value;
 }
