@@ -9,7 +9,11 @@ async function watch(options: Partial<TestConnectOptions> = {}) {
   const scene = await start(options);
   const { cluster } = scene;
   const component = async () => (await connectorsOf(cluster))[0]!;
-  const finds = (...all: object[]) => cluster.until(async () => expect((await component()).findings).toMatchObject(all), '20s');
+  const finds = (...all: object[]) =>
+    cluster.until(async () => {
+      await cluster.clock.advance('1s');
+      expect((await component()).findings).toMatchObject(all);
+    }, '20s');
   return { ...scene, component, finds };
 }
 

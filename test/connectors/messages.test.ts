@@ -12,6 +12,8 @@ const ROOT = join(import.meta.dirname, '../..');
 /** Dotted words that no plugin declares: settings of topics and drivers, fields of records, and examples of names. */
 const OTHER_WORDS = [
   'max.message.bytes',
+  'retention.ms',
+  'retention.bytes',
   'connection.sslmode',
   'source.lsn',
   'source.xmin',
