@@ -63,14 +63,19 @@ test('an application says why it has died, and counts each loss once through cra
     expect((await findings())[0]?.series).not.toBe(series);
   }));
 
-test('an application goes on if it cannot write its incidents', () =>
+test('an application goes on if it cannot write its incidents, and writes them when it can', () =>
   withCluster(async (cluster, client) => {
     await client.admin.createTopic({ name: 'app-task-incidents', partitions: 1, configs: { 'max.message.bytes': '62' } });
     using instances = new Instances(cluster, copying({ onError: 'skip' }));
     await instances.start(1);
-    for (const value of ['{', '1']) await client.producer().send('in', { value });
+    for (const value of ['{', '1']) await client.producer().send('in', { key: 'k', value });
     await cluster.records('out', { count: 1 });
     expect(instances.logged('streams.incidents-unwritten')).toHaveLength(1);
+    await client.admin.deleteTopic('app-task-incidents');
+    await sleep(60_000);
+    await client.producer().send('in', { key: 'k', value: '2' });
+    const { findings } = collectorOn(StreamsCollector, client);
+    await cluster.until(async () => expect(await findings()).toMatchObject([{ kind: 'streams-skipped', count: 1 }]));
   }));
 
 test('records of the wrong shape are passed over', () =>

@@ -40,7 +40,7 @@ export class Committer {
   readonly #keyCheck: KeyCheck;
   /** Those of the task's earlier runs. They are read at the first loss of this one. */
   #earlierLosses: Losses | undefined;
-  #losses: Losses = {};
+  #losses: Losses | undefined;
 
   constructor(context: Context, id: TaskId, changelogs: readonly Followed[], keyCheck: KeyCheck) {
     this.#keyCheck = keyCheck;
@@ -73,7 +73,8 @@ export class Committer {
     const { application, state, incidents } = this.#context;
     const { partition } = this.#id;
     const lastRecords: (Promise<RecordMetadata> | undefined)[] = [];
-    const totals = losses && (await this.#totalsWith(losses, signal));
+    const hasUnwritten = losses !== undefined || (this.#losses !== undefined && this.#earlierLosses === undefined);
+    const totals = hasUnwritten ? await this.#totalsWith(losses, signal) : undefined;
     const write = async (tx: Transaction) => {
       const lastOutputs = await this.#writeOutputs(tx, outputs, progress.ends);
       for (const [at, { topic }] of this.#changelogs.entries()) {
@@ -111,7 +112,7 @@ export class Committer {
   }
 
   /** Returns the record of all the task's losses, or undefined if it cannot be written. */
-  async #totalsWith(losses: Losses, signal: AbortSignal) {
+  async #totalsWith(losses: Losses | undefined, signal: AbortSignal) {
     const { application, incidents, policies } = this.#context;
     const key = incidentKey(application, 'losses', this.#id.name);
     const earlier = this.#earlierLosses ?? (await incidents.lossesOf(key, signal));
