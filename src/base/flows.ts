@@ -117,20 +117,3 @@ export function findingsIn({ components, unknown = [], advice = [] }: Pick<Flows
   const items = components.flatMap(({ type, name, findings }) => findings.map((finding) => ({ component: { type, name }, ...finding })));
   return [...unknown, ...advice, ...items].sort((a, b) => Number(a.severity === 'notice') - Number(b.severity === 'notice'));
 }
-
-/** The survey, as a broker uses it. It checks no rights. */
-export interface FlowSource {
-  /** Answers within seconds. What it cannot tell by then is in `unknown`. */
-  describe(): Promise<Flows>;
-  /** @throws FlotillaError INVALID_REQUEST if the component has no such past event */
-  markSeen(mark: SeenMark, signal: AbortSignal): Promise<void>;
-  /** A loss that is recorded twice counts once. */
-  recordLosses(losses: readonly GroupLoss[], signal: AbortSignal): Promise<void>;
-  close(): Promise<void>;
-}
-
-/** Looks at the components of one type. It may keep what it has read, so that a later call reads only what is new. */
-export interface Collector {
-  /** Returns none if the cluster has no such component. @throws FlotillaError if it cannot tell */
-  collect(signal: AbortSignal): Promise<Component[]>;
-}

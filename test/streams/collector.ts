@@ -1,7 +1,7 @@
 /** Runs one of health's collectors on a client. */
 import type { Access } from '../../src/admin/compacted-log.ts';
+import type { Collector } from '../../src/admin/flows/collector.ts';
 import { silentLogger } from '../../src/base/environment.ts';
-import type { Collector } from '../../src/base/flows.ts';
 import type { Client } from '../../src/client/index.ts';
 
 export function collectorOn(Kind: new (access: Access) => Collector, client: Client) {

@@ -3,13 +3,14 @@ import { concurrently } from '../../base/concurrently.ts';
 import { MISSING_TOPICS, type Tally } from '../../base/connect-losses.ts';
 import { CONFIGS_TOPIC, type Run, runOf, STATUS_TOPIC, stateWithout, type Target } from '../../base/connect-state.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import type { Collector, Component } from '../../base/flows.ts';
+import type { Component } from '../../base/flows.ts';
 import { isTopicName } from '../../base/group-name.ts';
 import { WORKERS_GROUP } from '../../base/internal-topics.ts';
 import type { Client } from '../../client/index.ts';
 import { readStable } from '../committed-records.ts';
 import type { Access } from '../compacted-log.ts';
 import { type Caller, callerKey, Rights } from '../rights.ts';
+import type { Collector } from './collector.ts';
 import { type Counted, type Job, jobFindings, lossFindings, NO_WORKER, type OwnerState, ownerFindings } from './connector-findings.ts';
 
 const OWNERS_AT_ONCE = 32;

@@ -1,6 +1,9 @@
 /** Consumer groups, of the SDK and of Kafka's clients. One look serves the groups that belong to other components too. */
+
+import { FlotillaError } from '../../base/errors.ts';
 import type { Component, ComponentFinding } from '../../base/flows.ts';
 import { many, shellArgument } from '../../base/format-value.ts';
+import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
 import type { Access } from '../compacted-log.ts';
 import { type Measured, measure } from './progress.ts';
 import { ABANDONED_MS, type GroupProgress, placeOf, stalledIn, sum } from './readers.ts';
@@ -23,6 +26,9 @@ export async function measureGroups({ client, environment }: Access, signal: Abo
   const listed = (await survey.groups()).sort((a, b) => (a.activity?.idleMs ?? 0) - (b.activity?.idleMs ?? 0));
   const consumed = listed.flatMap(({ positions = [] }) => positions.filter(({ unsubscribed }) => !unsubscribed));
   const { logs, progress, problem } = await measure(survey, consumed, environment.wallMs());
+  const [offsets] = await client.admin.listTopics({ names: [OFFSETS_TOPIC], internal: true, signal });
+  if (logs.filter(({ topic }) => topic === OFFSETS_TOPIC).length < (offsets?.partitions.length ?? 0))
+    throw new FlotillaError('COORDINATOR_NOT_AVAILABLE', 'Some groups have no coordinator.');
   const groups = listed.map(({ positions = [], activity, ...summary }) => {
     return [summary.group, { ...summary, activity, partitions: positions.flatMap((position) => progress.get(position) ?? []) }] as const;
   });

@@ -58,5 +58,9 @@ export async function measure(survey: Survey, positions: readonly ReaderPosition
   });
   const problem =
     open.length > 0 ? `${open.length} offsets were not checked, because so many are behind. Delete unused groups.` : undefined;
-  return { logs: [...logs.values()], progress: new Map(progress), problem };
+  return {
+    logs: [...logs.values()],
+    progress: new Map(progress),
+    problem: placed.length < positions.length ? 'Some partitions have no leader.' : problem,
+  };
 }

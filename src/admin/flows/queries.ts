@@ -1,6 +1,6 @@
 /** SQL's persistent queries. It reads three topics that all queries share, so the number of its calls does not grow with theirs. */
 import { concurrently } from '../../base/concurrently.ts';
-import type { Collector, Component, ComponentFinding } from '../../base/flows.ts';
+import type { Component, ComponentFinding } from '../../base/flows.ts';
 import { many, shellArgument } from '../../base/format-value.ts';
 import { byApplication, type IncidentEntry, parseIncidentEntry } from '../../base/incidents.ts';
 import { WORKERS_GROUP } from '../../base/internal-topics.ts';
@@ -19,6 +19,7 @@ import type { OwnerCheck } from '../../client/index.ts';
 import type { Access } from '../compacted-log.ts';
 import { LatestValues } from '../latest-values.ts';
 import { type Caller, callerKey, Rights } from '../rights.ts';
+import type { Collector } from './collector.ts';
 import { type Advice, lossFindings, STALLED_AFTER_MS, waitFindings } from './incidents.ts';
 
 /** The parts of `sql/plan/steps.ts` that name topics. */

@@ -1,10 +1,11 @@
 /** The groups of queues, and what is wrong with them. The partitions' leaders keep all counts and times, so one look is enough. */
 import { FlotillaError } from '../../base/errors.ts';
-import type { Collector, Component, ComponentFinding } from '../../base/flows.ts';
+import type { Component, ComponentFinding } from '../../base/flows.ts';
 import { many, shellWord } from '../../base/format-value.ts';
 import type { DeadLetterCause, QueueDescription, QueuePartition } from '../../client/index.ts';
 import type { Access } from '../compacted-log.ts';
 import { describeQueues } from '../queues.ts';
+import type { Collector } from './collector.ts';
 
 const AT_ONCE = 32;
 /** How long jobs may wait while no worker holds or takes one. */

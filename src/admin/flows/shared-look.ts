@@ -8,7 +8,7 @@ const DEADLINE_MS = 30_000;
 const WAIT_MS = 1_500;
 const FIRST_WAIT_MS = 7_000;
 const RECENT_MS = 15_000;
-/** A result is reused for a multiple of the time that it took. So callers cannot keep a broker busy, and a small cluster is always current. */
+/** A result is reused for a multiple of the time that it took. So callers cannot keep a broker busy, and a quick one is current. */
 const REUSE_FACTOR = 4;
 const MAX_REUSE_MS = 4_000;
 

@@ -1,6 +1,6 @@
 /** Streams applications. They write their own topics, so all that is read here is checked and bounded. */
 import { concurrently } from '../../base/concurrently.ts';
-import type { Collector, Component, ComponentFinding, Position } from '../../base/flows.ts';
+import type { Component, ComponentFinding, Position } from '../../base/flows.ts';
 import { many, shellArgument } from '../../base/format-value.ts';
 import { isTopicName } from '../../base/group-name.ts';
 import { type Incident, type IncidentEntry, parseIncidentEntry } from '../../base/incidents.ts';
@@ -11,6 +11,7 @@ import type { Access } from '../compacted-log.ts';
 import { LatestValues } from '../latest-values.ts';
 import { offsetsAt } from '../offsets-at.ts';
 import { applicationsIn, unless } from '../streams.ts';
+import type { Collector } from './collector.ts';
 import { type Advice, lossFindings, STALLED_AFTER_MS, waitFindings } from './incidents.ts';
 
 interface Topology extends Pick<Component, 'reads' | 'writes'> {

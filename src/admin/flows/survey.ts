@@ -2,12 +2,10 @@
 import { FlotillaError } from '../../base/errors.ts';
 import {
   COMPONENT_TYPES,
-  type Collector,
   type Component,
   type ComponentId,
   type ComponentType,
   type FindingItem,
-  type FlowSource,
   type Flows,
   type FlowTopic,
   type GroupLoss,
@@ -17,6 +15,7 @@ import { quoted } from '../../base/format-value.ts';
 import { isWorkersOwn } from '../../base/internal-topics.ts';
 import type { SurveyedLog } from '../../client/index.ts';
 import type { Access } from '../compacted-log.ts';
+import type { Collector } from './collector.ts';
 import { groupComponent, type MeasuredGroups, measureGroups } from './groups.ts';
 import { Ledger } from './ledger.ts';
 import { placeholderAdvice } from './placeholders.ts';
@@ -32,7 +31,8 @@ interface Collected extends Partial<Measured> {
   readonly components: readonly Component[];
 }
 
-export class FlowSurvey implements FlowSource {
+/** A broker's `FlowSource` (src/broker/operations/flows/flows.ts). */
+export class FlowSurvey {
   readonly #access: Access;
   readonly #ledger: Ledger;
   readonly #collectors: ReadonlyMap<ComponentType, SharedLook<Collected>>;

@@ -2,7 +2,6 @@
 import type { Compute } from '../../base/compute.ts';
 import type { Cryptography } from '../../base/cryptography.ts';
 import type { AuditOutput, Disk, Environment, Logger, LogLevel, StateStore } from '../../base/environment.ts';
-import type { FlowSource } from '../../base/flows.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import type { TokenRules, TokenVerifier } from '../../base/token-verifier.ts';
 import type { MakeCore, PeerIdentity, PeerTransport } from '../../raft/types.ts';
@@ -15,6 +14,7 @@ import type { Logins } from '../access/logins/logins.ts';
 import type { Quotas } from '../access/quotas/quotas.ts';
 import type { BrokerConfig } from '../config/config.ts';
 import type { BrokerOperations } from '../operations/broker-operations.ts';
+import type { FlowSource } from '../operations/flows/flows.ts';
 
 /** A transport between brokers, with the handlers that this broker serves for it. */
 export interface ServedTransport extends PeerTransport {

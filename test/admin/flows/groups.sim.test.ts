@@ -201,6 +201,15 @@ it('keeps a loss through a reset and a crash of all brokers, until it is seen, a
   expect((await cluster.records('__flotilla_findings')).filter(({ value }) => value === null)).toHaveLength(2);
 });
 
+it('says that it cannot tell while a partition of a group has no leader', async () => {
+  const { cluster, admin, pass, kinds } = await start({}, 3);
+  const { partitions } = await admin.createTopic({ name: 'single', partitions: 1, replicas: 1 });
+  await admin.groups.resetOffsets('billing', [{ topic: 'single', partition: 0, offset: 0 }]);
+  cluster.kill(partitions[0]!.replicas[0]!);
+  await pass(15);
+  expect(await kinds()).toEqual([' group-unknown notice']);
+});
+
 it('the command line lists and marks a loss, and `health --wait` ignores it', async () => {
   const { cluster, send, commit, admin } = await start();
   const run = (line: string) => flotilla(line.split(' '), { connect: () => cluster.client() });

@@ -5,7 +5,7 @@
 import { abortable } from '../../../base/abort.ts';
 import type { Timer } from '../../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../../base/errors.ts';
-import { type FindingItem, type FlowSource, type Flows, findingsIn, type GroupLoss, type SeenMark } from '../../../base/flows.ts';
+import { type FindingItem, type Flows, findingsIn, type GroupLoss, type SeenMark } from '../../../base/flows.ts';
 import { quoted } from '../../../base/format-value.ts';
 import { OFFSETS_TOPIC } from '../../../base/internal-topics.ts';
 import { type Call, withCallTimeout } from '../call.ts';
@@ -15,6 +15,17 @@ import { FlowRights } from './rights.ts';
 const IDLE_MS = 300_000;
 /** Scrapes start a survey at most this often. */
 const SCRAPE_MS = 5_000;
+
+/** The survey, as a broker uses it. It checks no rights. */
+export interface FlowSource {
+  /** Answers within seconds. What it cannot tell by then is in `unknown`. */
+  describe(): Promise<Flows>;
+  /** @throws FlotillaError INVALID_REQUEST if the component has no such past event */
+  markSeen(mark: SeenMark, signal: AbortSignal): Promise<void>;
+  /** A loss that is recorded twice counts once. */
+  recordLosses(losses: readonly GroupLoss[], signal: AbortSignal): Promise<void>;
+  close(): Promise<void>;
+}
 
 export class FlowOperations {
   readonly #context: BrokerContext;

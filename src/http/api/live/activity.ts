@@ -30,7 +30,7 @@ export const activity: Source<Activity> = {
       const positions = listed.map((each) => each.positions ?? []);
       const lags = (await meter.measure(survey, logs, positions, nowMs)).map((each, at) => listed[at]?.positions && totalOf(each));
       const lagTrend = lagTrends.add(listed.map(({ group }, at) => [group, seconds(lags[at]?.lagMs)]));
-      const groups = listed.map(({ positions = [], ...summary }, at): GroupLag => {
+      const groups = listed.map(({ positions = [], activity: _, ...summary }, at): GroupLag => {
         const topics = [...new Set(positions.map(({ topic }) => topic))].sort().slice(0, NAMED_TOPICS);
         return { ...summary, ...lags[at], topics, trend: lagTrend.get(summary.group) ?? [] };
       });

@@ -1,0 +1,7 @@
+import type { Component } from '../../base/flows.ts';
+
+/** Looks at the components of one type. It may keep what it has read, so that a later call reads only what is new. */
+export interface Collector {
+  /** Returns none if the cluster has no such component. @throws FlotillaError if it cannot tell */
+  collect(signal: AbortSignal): Promise<Component[]>;
+}
