@@ -12,7 +12,7 @@ type AgeOf = (subject: object, value: number | undefined) => number;
 
 /** Runs until the signal fires. */
 export async function reportWaits(member: Member, signal: AbortSignal): Promise<void> {
-  const { application, environment, incidents } = member.context;
+  const { application, environment, incidents, plan } = member.context;
   const seen = new WeakMap<object, { readonly value: number | undefined; readonly atMs: number }>();
   const ageOf: AgeOf = (subject, value) => {
     const [last, atMs] = [seen.get(subject), environment.monotonicMs()];
@@ -24,7 +24,7 @@ export async function reportWaits(member: Member, signal: AbortSignal): Promise<
   for (await pause(environment, WAIT_REPORT_MS, signal); !signal.aborted; await pause(environment, WAIT_REPORT_MS, signal)) {
     const atMs = Math.floor(environment.wallMs());
     const waits = [...member.roles].flatMap((role): [string, IncidentEntry][] => {
-      const wait = role.isStandby ? undefined : waitOf(role, ageOf);
+      const wait = role.isStandby ? undefined : waitOf(role, plan.repartitions, ageOf);
       return wait === undefined ? [] : [[incidentKey(application, 'wait', role.id.name), { wait: { ...wait, atMs } }]];
     });
     await incidents.write(new Map<string, IncidentEntry | null>([...reported.map((key) => [key, null] as const), ...waits]), signal);
@@ -32,7 +32,7 @@ export async function reportWaits(member: Member, signal: AbortSignal): Promise<
   }
 }
 
-function waitOf(role: Role, ageOf: AgeOf): Omit<Wait, 'atMs'> | undefined {
+function waitOf(role: Role, repartitions: readonly string[], ageOf: AgeOf): Omit<Wait, 'atMs'> | undefined {
   const { id, running, progress } = role;
   if (running === undefined) {
     const restored = progress.reduce((sum, { from, offset }) => sum + offset - from, 0);
@@ -42,10 +42,15 @@ function waitOf(role: Role, ageOf: AgeOf): Omit<Wait, 'atMs'> | undefined {
   const { task, inputs, waitingFor } = running.loop;
   const [held] = inputs.filter(({ source }) => ageOf(source, source.lag ? source.offset : undefined) >= WAITING_MS);
   const idleMs = ageOf(task, inputs.some(({ source }) => source.lag) ? task.counts.records : undefined);
-  if (held === undefined || task.isBlocked || (waitingFor === undefined && idleMs > 0)) return undefined;
+  if (held === undefined) return undefined;
+  const place = { topic: held.topic, partition: id.partition, offset: held.source.offset };
+  // Health looks for stalls only in the user's topics.
+  if (task.isBlocked && idleMs >= WAITING_MS && repartitions.includes(held.topic))
+    return { cause: 'The calls of an async step do not return.', place, isStuck: true };
+  if (idleMs > 0 && (task.isBlocked || waitingFor === undefined)) return undefined;
   return {
     cause: `Records go in the order of event time, and ${waitingFor ?? 'another input'} holds the watermark back.`,
-    place: { topic: held.topic, partition: id.partition, offset: held.source.offset },
+    place,
     isStuck: idleMs >= STUCK_MS,
   };
 }

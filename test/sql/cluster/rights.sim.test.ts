@@ -142,8 +142,8 @@ it("stops a removed user's idle queries, and lets a new owner go on with their s
     expect(await findings()).toEqual([]);
     await root.admin.users.remove('alice');
     await sleep(RIGHTS_MS + 500);
-    await expect(rowsOf(pushed)).rejects.toMatchObject({ code: 'OWNER_REMOVED' });
     await expect(insert.send(['k', 10])).rejects.toMatchObject({ code: 'OWNER_REMOVED' });
+    await expect(rowsOf(pushed)).rejects.toMatchObject({ code: 'OWNER_REMOVED' });
     expect(await findings()).toMatchObject([{ kind: 'query-owner-removed', remedy: expect.stringContaining('set-owner CTAS_SUMS_0') }]);
     // The sum can now come only from the state.
     await root.admin.deleteRecords([{ topic: 'a-in', partition: 0, before: 1 }]);
@@ -206,14 +206,15 @@ it('shows no literal and no record to a user who may only describe', () =>
       await expect(workers.run(text, bob), text).rejects.toMatchObject(DENIED);
     await root.admin.acls.create(rulesOf('bob describe topic:a-*', 'bob read topic:a-out'));
     await workers.run(
-      `CREATE STREAM timed (t STRING) WITH (KAFKA_TOPIC='a-timed', VALUE_FORMAT='JSON', PARTITIONS=1, TIMESTAMP='t', TIMESTAMP_FORMAT='yyyy');
-      INSERT INTO timed VALUES ('private-row');
-      CREATE STREAM salted /* private-note */ WITH (KAFKA_TOPIC='a-out') AS SELECT CONCAT(t, 'private-salt') AS h FROM timed;`,
-      { ...alice, settings: { ...EARLIEST, 'ksql.timestamp.throw.on.invalid': 'true' } },
+      `CREATE STREAM sales (k STRING KEY, n DECIMAL(2, 0)) WITH (KAFKA_TOPIC='a-sales', VALUE_FORMAT='JSON', PARTITIONS=1);
+      INSERT INTO sales VALUES ('private-row', 99), ('private-row', 99);
+      CREATE TABLE salted /* private-note */ WITH (KAFKA_TOPIC='a-out') AS
+        SELECT k, SUM(n) AS n FROM sales WHERE k <> 'private-salt' GROUP BY k;`,
+      { ...alice, settings: EARLIEST },
     );
     await workers.open("SELECT v FROM a WHERE k = 'private-key' EMIT CHANGES;", alice);
     const seenBy = async (as: typeof bob) => {
-      const ksql = 'SHOW QUERIES; SHOW QUERIES EXTENDED; SHOW STREAMS EXTENDED; DESCRIBE salted; EXPLAIN CSAS_SALTED_2;';
+      const ksql = 'SHOW QUERIES; SHOW QUERIES EXTENDED; SHOW TABLES EXTENDED; DESCRIBE salted; EXPLAIN CTAS_SALTED_2;';
       const ask = (method: string, path: string) =>
         answer(
           workers.processes.get(1) as unknown as RestParts,
@@ -223,9 +224,10 @@ it('shows no literal and no record to a user who may only describe', () =>
       expect(answers).toMatchObject([{ status: 200 }, { status: 200 }]);
       return [...new Set(JSON.stringify(answers).match(/(?<=private-)\w+/g))].sort();
     };
-    await cluster.until(async () => expect(await seenBy(alice)).toEqual(['key', 'note', 'row', 'salt']));
+    await cluster.until(() => workers.get().metrics.lasting.some(({ state }) => state === 'ERROR'));
+    expect(await seenBy(alice)).toEqual(['key', 'note', 'row', 'salt']);
     expect(await seenBy(bob)).toEqual([]);
-    await expect(workers.open('SELECT * FROM `a-timed`;', bob)).rejects.toMatchObject(DENIED);
-    await workers.run('TERMINATE CSAS_SALTED_2;', alice);
+    await expect(workers.open('SELECT * FROM `a-sales`;', bob)).rejects.toMatchObject(DENIED);
+    await workers.run('TERMINATE CTAS_SALTED_2;', alice);
     expect((await workers.get().context(callOf(bob))).catalog.sources.get('SALTED')?.statement).not.toContain('private');
   }));
