@@ -92,3 +92,25 @@ test('records of the wrong shape are passed over', () =>
       { name: 'app', findings: [], stalledAfterMs: 180_000 },
     ]);
   }));
+
+test.for([
+  ['streams-stalled', false],
+  ['streams-waiting', true],
+] as const)('calls that hang give %s until they return', ([kind, isMoved]) =>
+  withCluster(async (cluster, client) => {
+    const answer = Promise.withResolvers<number>();
+    const application = defineStreams('app', (from) => {
+      const stream = isMoved ? from.stream(input!).repartition('moved') : from.stream(input!);
+      stream.mapAsync('call', () => answer.promise, { concurrency: 1, timeout: '1h' }).to(out!);
+    });
+    using instances = new Instances(cluster, application);
+    await instances.start(1);
+    const producer = client.producer();
+    await Promise.all(Array.from({ length: 1_500 }, () => producer.send('in', { key: 'k', value: '1' })));
+    await sleep(22_000);
+    expect(await client.admin.flows.findings()).toMatchObject([{ kind, severity: 'degraded', component: { name: 'app' } }]);
+    answer.resolve(1);
+    await sleep(8_000);
+    expect(await client.admin.flows.findings()).toEqual([]);
+  }),
+);

@@ -231,3 +231,16 @@ it('shows no literal and no record to a user who may only describe', () =>
     await workers.run('TERMINATE CTAS_SALTED_2;', alice);
     expect((await workers.get().context(callOf(bob))).catalog.sources.get('SALTED')?.statement).not.toContain('private');
   }));
+
+it("keeps the groups of an owner's token when another worker takes the query over", () =>
+  withOwners(async (workers, root, cluster) => {
+    await root.admin.acls.create(rulesOf('Group:shop read,write,create topic:a-*'));
+    const { stamp } = await root.admin.acls.checkOwner({ principal: 'carol', groups: ['shop'] });
+    const carol = { user: 'carol', stamp };
+    await workers.run("CREATE STREAM own WITH (KAFKA_TOPIC='a-own') AS SELECT * FROM a; PAUSE CSAS_OWN_2; RESUME CSAS_OWN_2;", carol);
+    await expect(workers.rows('SELECT v FROM a;', { user: 'carol' })).rejects.toMatchObject(DENIED);
+    await workers.stop(1);
+    await workers.start(2);
+    await workers.run("INSERT INTO a VALUES ('k', 1);", { ...alice, on: 2 });
+    await cluster.until(async () => expect(await workers.rows('SELECT v FROM own;', { ...carol, on: 2 })).toEqual([[1]]));
+  }));

@@ -23,6 +23,7 @@ export interface As extends Partial<Pick<Call, 'settings' | 'signal' | 'version'
   /** Default: 1. */
   readonly on?: number;
   readonly user?: string;
+  readonly stamp?: string | undefined;
 }
 
 type Options = Pick<EngineOptions, 'limits'> & Pick<ClientOptions, 'sasl'>;
@@ -33,8 +34,8 @@ const FEW_PARTITIONS = { 'offsets.topic.num.partitions': 1, 'transaction.state.l
 export const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 const delay = (environment: VirtualEnvironment, ms: number) => new Promise<void>((resolve) => environment.after(ms, resolve));
 
-export function callOf({ user = 'ANONYMOUS', settings = {}, signal = new AbortController().signal, version }: As = {}): Call {
-  return { caller: { principal: `User:${user}`, host: '10.0.0.9' }, settings, signal, version };
+export function callOf({ user = 'ANONYMOUS', stamp, settings = {}, signal = new AbortController().signal, version }: As = {}): Call {
+  return { caller: { principal: `User:${user}`, host: '10.0.0.9', ...(stamp !== undefined && { stamp }) }, settings, signal, version };
 }
 
 /** Runs a scenario once, by default on one broker that does not fail. */
