@@ -2,7 +2,7 @@
 import type { BigIntStats } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
 import { basename, dirname, join, parse } from 'node:path';
-import type { TaskContext } from 'flotilla/connect';
+import { ConnectorError, type TaskContext } from 'flotilla/connect';
 import { type Place, Reader, type TextOptions } from './reader.ts';
 import { openFile } from './regular-file.ts';
 
@@ -25,7 +25,10 @@ export async function findPlace(context: FileContext, path: string, place: Place
   // An editor or a restored backup gives the same content a new inode. At position 0, every file would pass for a copy.
   const copies = place.position === 0 ? [] : siblings.toReversed();
   for (const each of [...renamed, { path }, ...copies]) {
-    const reader = await readerAt(context, each.path, place);
+    const reader = await readerAt(context, each.path, place).catch((error: unknown) => {
+      // A file with a similar name may be another team's.
+      if (!(error instanceof ConnectorError) || each.path === path || renamed.some((own) => own === each)) throw error;
+    });
     if (reader !== undefined) return reader;
   }
   return undefined;

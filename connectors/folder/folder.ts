@@ -37,6 +37,7 @@ export class Folder {
     const { 'cleanup.policy': policy, 'halt.on.error': halts } = this.#context.config;
     const input = await this.#pathOf('input.path');
     const isChanged = policy !== 'NONE' || !halts;
+    if (isChanged) await this.#pathOf('input.path', 'write');
     await access(`${input}/.`, constants.R_OK | constants.X_OK | (isChanged ? constants.W_OK : 0)).catch(({ code }) => {
       const lack = code === 'ENOENT' || code === 'ENOTDIR' ? 'is not a folder. Create it' : `is closed to the worker's user (${code})`;
       throw new ConnectorError(`${input} ${lack}.`, { key: 'input.path' });
@@ -96,9 +97,12 @@ export class Folder {
     return true;
   }
 
-  #pathOf(key: 'input.path' | 'finished.path' | 'error.path'): Promise<string> {
+  #pathOf(
+    key: 'input.path' | 'finished.path' | 'error.path',
+    operation: 'read' | 'write' = key === 'input.path' ? 'read' : 'write',
+  ): Promise<string> {
     const { config, realPath } = this.#context;
-    return realPath(config[key] || `${config['input.path']}/${key.replace('.path', '')}`).catch((error: unknown) => {
+    return realPath(config[key] || `${config['input.path']}/${key.replace('.path', '')}`, operation).catch((error: unknown) => {
       throw error instanceof ConnectorError ? new ConnectorError(error.message, { key }) : error;
     });
   }

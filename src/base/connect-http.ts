@@ -15,7 +15,7 @@ export const CONNECT_CALL_MS = 90_000;
 
 /** `path` has no query. */
 export function isConnectPath(path: string): boolean {
-  return /^\/(?:connectors|connector-plugins|admin\/loggers|health)(?:\/|$)/.test(path);
+  return /^\/(?:connectors|connector-plugins|admin\/(?:loggers|grants)|health)(?:\/|$)/.test(path);
 }
 
 /** The answer to `GET /`. Tools choose their calls by `version`, so it is the release of Kafka whose API this is. */

@@ -42,13 +42,3 @@ export function currentErrors(failures: readonly QueryFailure[], revision: numbe
 export function safeCauseOf({ cause = 'It has stopped with an error.' }: QueryError): string {
   return cause;
 }
-
-interface Owned<Owner> {
-  readonly owner: Owner;
-  readonly stampedOwner?: Owner | undefined;
-}
-
-/** Older workers refuse an owner with a stamp, so a stored query has that beside it. They may also replace the one and keep the other. */
-export function ownerIn<Owner extends { readonly principal: string }>({ owner, stampedOwner }: Owned<Owner>): Owner {
-  return stampedOwner?.principal === owner.principal ? stampedOwner : owner;
-}

@@ -12,7 +12,7 @@ import { openMemoryMib } from './config/keys.ts';
 import { type ListenerOptions, openListener, type StartedWorker } from './http/listener.ts';
 import type { SqlOptions } from './sql/running.ts';
 import { SqlService } from './sql/service.ts';
-import { type FileLimits, isOpenToConnectors } from './system/files.ts';
+import { type FileLimits, isOpenToConnectors, locate } from './system/files.ts';
 import { threadOptions, type WorkerParts } from './thread-options.ts';
 import { ThreadInspector } from './threads/inspector-thread.ts';
 import { JobThreads } from './threads/job-threads.ts';
@@ -53,7 +53,12 @@ export async function runWorker(run: WorkerRun): Promise<void> {
     const client = await connectWhenUp(access, log, signal);
     const common = { client, environment: nodeEnvironment, log, url, inspector, signal, replicas: config.replicas };
     const options = { ...common, host: new JobThreads(threads), sessionTimeoutMs: threads.settings.sessionTimeoutMs };
-    const runtime = await whenUp(log, signal, () => ConnectRuntime.start({ ...options, setLogLevel: logLevel.set }));
+    const grants = {
+      locate: (path: string) => locate(threads.settings.limits.files, path),
+      defaults: config.defaults,
+      openPlaceholders: config.keys['flotilla.connect.open.placeholders'],
+    };
+    const runtime = await whenUp(log, signal, () => ConnectRuntime.start({ ...options, ...grants, setLogLevel: logLevel.set }));
     const sql = new SqlService({ ...options, ...sqlSettings(config), connectors: runtime.connectors, functions, tls: tls?.calling });
     started = { runtime, inspector, client, sql };
     log.info('worker.ready', { url, pid: process.pid });

@@ -77,7 +77,9 @@ describe('resolving a connector', () => {
   const plugins = installed([...new MockSystem().plugins, strict]);
   const provide = async (provider: string, argument: string) =>
     provider === 'env' ? `value of ${argument}` : Promise.reject(new Error('No such file'));
-  const resolve = (config: RawConfig, defaults?: RawConfig) => resolveConfig({ name: 'test', ...config }, { plugins, provide, defaults });
+  const allow = async () => {};
+  const resolve = (config: RawConfig, defaults?: RawConfig) =>
+    resolveConfig({ name: 'test', ...config }, { plugins, provide, defaults }, allow);
   const SINK = { 'connector.class': 'mock-sink', topics: 'rows' };
 
   it.each(['mock-sink', 'com.example.MockSinkConnector', 'MockSinkConnector', 'MockSink'])('finds it as %s', async (name) => {
@@ -118,7 +120,7 @@ describe('resolving a connector', () => {
     ['with a tab', 's3cret\u001b\tx'],
   ])('shows no part of a provided value that is %s', async (_, value) => {
     const config = { name: 'test', topics: 'rows', 'connector.class': 'strict', pin: 'a${env:PIN}' };
-    const { problems } = await resolveConfig(config, { plugins, provide: async () => value });
+    const { problems } = await resolveConfig(config, { plugins, provide: async () => value }, allow);
     expect(problems).toEqual([{ key: 'pin', message: expect.stringMatching(/^Expected a whole number, not 'a\[hidden]…?'\.$/) }]);
   });
 
@@ -126,6 +128,7 @@ describe('resolving a connector', () => {
     const large = await resolveConfig(
       { name: 'test', ...SINK, login: '${env:A}'.repeat(9) },
       { plugins, provide: async () => 'x'.repeat(1 << 19) },
+      allow,
     );
     expect(large.problems).toEqual([{ key: 'login', message: expect.stringContaining('more than 4 MiB') }]);
     expect((await resolve({ ...SINK, login: '${file:a:b}'.repeat(3) })).problems).toHaveLength(1);
@@ -138,7 +141,9 @@ describe('resolving a connector', () => {
     const config = { key: { type: 'password', doc: 'A key.', ...(key === 'key' && { check: fail }) } } as const;
     const throwing = installed([defineSink({ name: 'throwing', doc: 'Throws.', config, check: fail, write() {} })]);
     const given = { name: 'test', topics: 'rows', 'connector.class': 'throwing', key: 'hunter2' };
-    expect((await resolveConfig(given, { plugins: throwing, provide })).problems).toEqual([{ key, message: 'Cannot parse [hidden].' }]);
+    expect((await resolveConfig(given, { plugins: throwing, provide }, allow)).problems).toEqual([
+      { key, message: 'Cannot parse [hidden].' },
+    ]);
   });
 
   it("uses the worker's converter with its keys, unless the connector names its own", async () => {

@@ -49,7 +49,11 @@ export function inspectorWith(given: Given) {
   const threads = threadsOf(given);
   const inspector = new ThreadInspector(threads.options);
   const problems = async (config: Record<string, string>) => {
-    const validation = await inspector.validate({ name: 'a', ...config }, { mayConnect: true }, new AbortController().signal);
+    const validation = await inspector.validate(
+      { name: 'a', ...config },
+      { mayConnect: true, permit: async () => {} },
+      new AbortController().signal,
+    );
     return validation.problems.map(({ message }) => message).join();
   };
   return { ...threads, inspector, problems };

@@ -49,6 +49,7 @@ function start(connector: string, act: string, pin = 'hunter2') {
     isCurrent: async () => true,
     countLosses: async () => {},
     plan,
+    permit: async () => {},
   };
   const ended = host.run(job, supervisor, stop.signal).then(
     () => 'stopped',

@@ -41,9 +41,10 @@ export class PgConnection {
   static async open(pg: { readonly Client: typeof Client }, context: Context<unknown>, login: Login): Promise<PgConnection> {
     const { name, port } = login.host;
     const place = `PostgreSQL at ${name}:${port}`;
+    const choices = await tlsChoices(context, name, login.tls);
     const address = await context.address(name, port);
     let failure: unknown;
-    for (const ssl of await tlsChoices(context, name, login.tls)) {
+    for (const ssl of choices) {
       context.signal.throwIfAborted();
       const connection = new PgConnection(new pg.Client(optionsOf(login, address, ssl)), place, context.signal);
       try {

@@ -47,7 +47,7 @@ async function secureContextOf({ realPath }: Context<unknown>, tls: Tls) {
   const { prefix, sslpassword: passphrase } = tls;
   const read = async (name: 'sslrootcert' | 'sslcert' | 'sslkey') => {
     if (tls[name] === '') return undefined;
-    const path = await realPath(tls[name]);
+    const path = await realPath(tls[name], 'read');
     const file = await stat(path);
     if (!file.isFile() || file.size > MAX_FILE_BYTES) throw new Error(`${prefix}${name} must be a file of at most 4 MiB`);
     return readFile(path);

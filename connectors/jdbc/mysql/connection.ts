@@ -202,7 +202,7 @@ export class MysqlConnection implements Connection {
 async function tlsOptions(context: Context<unknown>, { sslMode, parameters }: MysqlTarget) {
   const given = sslMode.startsWith('verify') ? parameters.get('serverSslCert') : undefined;
   const read = async (path: string) =>
-    readFile(await context.realPath(path), 'utf8').catch((error: Error) => {
+    readFile(await context.realPath(path, 'read'), 'utf8').catch((error: Error) => {
       throw new ConnectorError(`The file of the parameter serverSslCert cannot be read: ${error.message}.`);
     });
   const ca = given && (given.includes('-----BEGIN') ? given : await read(given));

@@ -1,4 +1,5 @@
 /** The connectors, from the workers' topics. It needs the right to read those, but no worker. */
+
 import { concurrently } from '../../base/concurrently.ts';
 import { MISSING_TOPICS, type Tally } from '../../base/connect-losses.ts';
 import { CONFIGS_TOPIC, type Run, runOf, STATUS_TOPIC, stateWithout, type Target } from '../../base/connect-state.ts';
@@ -6,6 +7,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { Component } from '../../base/flows.ts';
 import { isTopicName } from '../../base/group-name.ts';
 import { WORKERS_GROUP } from '../../base/internal-topics.ts';
+import { ownerIn } from '../../base/stored-owner.ts';
 import type { Client } from '../../client/index.ts';
 import { readStable } from '../committed-records.ts';
 import type { Access } from '../compacted-log.ts';
@@ -112,7 +114,8 @@ class Latest<Kept> {
 }
 
 function connectorOf(definition: Connector & { readonly config: Readonly<Record<string, string>> }): Connector {
-  const { type, state, revision, generation, restarts, created = 0, owner, group, config } = definition;
+  const { type, state, revision, generation, restarts, created = 0, group, config } = definition;
+  const owner = ownerIn<Caller>(definition);
   const named = (key: string) => {
     const names = type === 'sink' ? (config[key] ?? '').split(',').map((each) => each.trim()) : [];
     return names.every(isTopicName) ? names : [];

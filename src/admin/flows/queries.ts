@@ -9,11 +9,11 @@ import {
   currentErrors,
   FAILURES_TOPIC,
   INCIDENTS_TOPIC,
-  ownerIn,
   type QueryError,
   type QueryFailure,
   safeCauseOf,
 } from '../../base/sql-state.ts';
+import { ownerIn } from '../../base/stored-owner.ts';
 import { streamsNames } from '../../base/streams-state.ts';
 import type { OwnerCheck } from '../../client/index.ts';
 import type { Access } from '../compacted-log.ts';

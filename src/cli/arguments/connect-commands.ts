@@ -29,6 +29,7 @@ export function defineConnect(program: Command, choose: Choose): void {
   defineStatus(connect, choose);
   defineStates(connect, choose);
   defineOffsets(connect, choose);
+  defineGrants(connect, choose);
   definePlugins(connect, choose);
 }
 
@@ -137,6 +138,20 @@ function defineOffsets(connect: Command, choose: Choose): void {
       ),
     )
     .action((name, given, options) => choose(async (session) => (await load()).connectorOffsets(session, name, given, options)));
+}
+
+function defineGrants(connect: Command, choose: Choose): void {
+  const load = () => import('../commands/connect-grants.ts');
+  waiting(named(connect, 'set-owner'))
+    .argument('<user>', 'The new owner, such as bob', value.filled)
+    .description('Gives a connector and its passwords to another user, with whose rights it then runs')
+    .addHelpText('after', examples('flotilla connect set-owner orders bob'))
+    .action((name, user, options) => choose(async (session) => (await load()).setOwner(session, name, user, options)));
+  calling(connect, 'grants')
+    .description('Lists the secrets, paths and cloud identities that connectors use, and the commands that grant them')
+    .option('--drop-kept', 'First ends what owners have kept from before the upgrade. Connectors that lack a grant then fail')
+    .addHelpText('after', examples('flotilla connect grants', 'flotilla connect grants --drop-kept'))
+    .action((options) => choose(async (session) => (await load()).showGrants(session, options)));
 }
 
 export function workerUrl(text: string): string {

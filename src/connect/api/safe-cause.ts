@@ -34,7 +34,7 @@ interface Harmless {
   readonly harmless: string;
 }
 
-/** Marks a value of {@link invalidRecord} that comes from the code, such as the name of a type. */
+/** Marks a value of {@link invalidRecord} that does not come from a record, such as the name of a type. */
 export function harmless(text: string): Harmless {
   return { harmless: text };
 }

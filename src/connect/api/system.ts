@@ -78,9 +78,10 @@ export interface AwsKeyRequest {
 export interface System {
   /**
    * Returns the absolute path of a file, with its links resolved. The file need not exist. Call it before each `open`.
-   * @throws ConnectorError if the path is not below `flotilla.connect.file.roots`
+   * @param operation what the connector does there. Default: a source reads, and a sink writes.
+   * @throws ConnectorError if the path is not below `flotilla.connect.file.roots`, or is closed to the connector's owner
    */
-  realPath(path: string): Promise<string>;
+  realPath(path: string, operation?: 'read' | 'write'): Promise<string>;
   /**
    * Returns an IP address of a host. Connect to that address and not to the name, which may resolve differently the next time.
    * @throws ConnectorError if `flotilla.connect.allowed.hosts` forbids it; OutageError if the name does not resolve
@@ -96,7 +97,8 @@ export interface System {
   codecs(): Promise<Codecs>;
   /**
    * Returns a key of the worker's identity in AWS, or of a role. The worker renews it, so call this for each request.
-   * @throws ConnectorError unless the keys `flotilla.connect.aws.*` allow the identity and the host; OutageError if AWS gives no key now
+   * @throws ConnectorError unless the keys `flotilla.connect.aws.*` allow the identity and the host, and the owner has a grant;
+   * OutageError if AWS gives no key now
    */
   awsKey(request: AwsKeyRequest): Promise<AwsKey>;
 }

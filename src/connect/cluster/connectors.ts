@@ -1,7 +1,8 @@
 /** Everything that a caller can ask about connectors, independent of the protocol. Any worker answers, after it has read to the end. */
 
 import type { Access } from '../../admin/compacted-log.ts';
-import { Rights } from '../../admin/rights.ts';
+import { ownerNamed, Rights } from '../../admin/rights.ts';
+import type { GrantList } from '../../base/connect-grants.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import { nearest } from '../../base/nearest.ts';
@@ -13,11 +14,14 @@ import { claimProblems } from '../config/claims.ts';
 import { nameProblem } from '../config/common.ts';
 import { invalidConfig } from '../config/resolve.ts';
 import { masked } from '../config/secrets.ts';
+import type { Grants } from '../grants/grants.ts';
 import type { Inspector, Validation } from '../task/inspector.ts';
 import type { Preview, PreviewRequest } from '../task/preview.ts';
 import type { ConfigLog } from './config-log.ts';
 import { type Caller, type Definition, type TargetState, withdrawn } from './definition.ts';
+import { noteLeftOffsets, requireLeftOffsets } from './left-offsets.ts';
 import { alterOffsets, type OffsetChange, offsetsOf } from './offset-changes.ts';
+import { plainKeysOf, seesSettings, shownTo, type Viewer, withoutValues } from './sight.ts';
 import type { StatusLog } from './status-log.ts';
 import { topicWarnings } from './topic-warnings.ts';
 import { type ConnectorView, viewOf } from './view.ts';
@@ -33,6 +37,7 @@ export interface ConnectorsParts extends Access {
   readonly configs: ConfigLog;
   readonly statuses: StatusLog;
   readonly inspector: Inspector;
+  readonly grants: Grants;
 }
 
 /** Half of the default `max.message.bytes`. The rest is for the tasks' shares. */
@@ -50,20 +55,24 @@ export class Connectors {
   /** Returns those that the caller may describe, sorted by name. */
   async list(call: Call): Promise<ConnectorView[]> {
     await this.#sync(call);
-    const rights = new Rights(this.#parts, call.caller);
+    const viewer = this.#viewer(call);
     const all = [...this.#parts.configs.entries].sort(([a], [b]) => (a < b ? -1 : 1));
-    const isShown = await Promise.all(all.map(([name]) => rights.allows('describe', 'connector', name, call.signal)));
-    return all.filter((_, at) => isShown[at]).map(([name, definition]) => this.#view(name, definition));
+    const isShown = await Promise.all(all.map(([name]) => viewer.rights.allows('describe', 'connector', name, call.signal)));
+    return Promise.all(all.filter((_, at) => isShown[at]).map(([name, definition]) => this.#shown(viewer, name, definition)));
   }
 
   async get(name: string, call: Call): Promise<ConnectorView> {
-    return this.#view(name, await this.#existing(name, 'describe', call));
+    return this.#shown(this.#viewer(call), name, await this.#existing(name, 'describe', call));
   }
 
   /** It calls hosts and reads files as the connector would, so it needs the right to create or to alter it. */
   async validate(given: RawConfig, call: Call, mayConnect = true): Promise<Validation> {
-    const { config, problems } = await this.#toTry(given, call);
-    const validation = await this.#parts.inspector.validate(config, { mayConnect: mayConnect && problems.length === 0 }, call.signal);
+    const { config, problems, permit } = await this.#toTry(given, call);
+    const validation = await this.#parts.inspector.validate(
+      config,
+      { mayConnect: mayConnect && problems.length === 0, permit },
+      call.signal,
+    );
     const clashes = claimProblems(config['name']?.trim(), validation.claims, this.#parts.configs.entries);
     return { ...validation, problems: [...problems, ...validation.problems, ...clashes] };
   }
@@ -75,9 +84,9 @@ export class Connectors {
 
   /** It needs the rights of {@link validate}, and the right to read the record's topic. @throws INVALID_CONFIG, INVALID_REQUEST */
   async preview(request: Omit<PreviewRequest, 'caller'>, call: Call): Promise<Preview> {
-    const { config, problems } = await this.#toTry(request.config, call);
+    const { config, problems, permit } = await this.#toTry(request.config, call);
     if (problems.length > 0) throw invalidConfig(problems);
-    return this.#parts.inspector.preview({ ...request, config, caller: call.caller }, call.signal);
+    return this.#parts.inspector.preview({ ...request, config, caller: call.caller }, permit, call.signal);
   }
 
   async #toTry(given: RawConfig, call: Call) {
@@ -89,7 +98,8 @@ export class Connectors {
     if (!(await rights.allows('alter', 'connector', resource, call.signal)))
       await rights.require('create', 'connector', resource, call.signal);
     await this.#parts.configs.sync(call.signal);
-    return withStoredSecrets(given, this.#parts.configs.entries.get(name), call.caller);
+    const { permit } = await this.#parts.grants.trial(call.caller, call.signal);
+    return { ...withStoredSecrets(given, this.#parts.configs.entries.get(name), call.caller), permit };
   }
 
   /** @throws DUPLICATE_RESOURCE, INVALID_CONFIG */
@@ -118,10 +128,34 @@ export class Connectors {
     return (await this.#configure(name, merge, 'RUNNING', call)).view;
   }
 
+  /**
+   * Gives the connector, its passwords and its paths to another user, and starts it again. It needs the right to alter the cluster.
+   * @throws INVALID_CONFIG, TOPIC_ or GROUP_AUTHORIZATION_FAILED if that user lacks a right; OWNER_REMOVED
+   */
+  async setOwner(name: string, user: string, call: Call): Promise<ConnectorView> {
+    await new Rights(this.#parts, call.caller).require('alter', 'cluster', undefined, call.signal);
+    await this.#existing(name, 'alter', call);
+    const heir = await ownerNamed(this.#parts, user, call.caller.host, call.signal);
+    const { view } = await this.#configure(name, (current) => found(name, current).config, 'RUNNING', call, heir);
+    this.#parts.log.info('connect.owner-set', { connector: name, owner: heir.principal, principal: call.caller.principal });
+    return view;
+  }
+
+  /** Lists the secrets, paths and cloud identities of all connectors. @throws CLUSTER_AUTHORIZATION_FAILED */
+  grants({ caller, signal }: Call): Promise<GrantList> {
+    return this.#parts.grants.list(caller, signal);
+  }
+
+  /** Ends what owners have kept from before grants applied. @throws CLUSTER_AUTHORIZATION_FAILED */
+  dropKeptGrants({ caller, signal }: Call): Promise<void> {
+    return this.#parts.grants.dropKept(caller, signal);
+  }
+
   /** Once it resolves, no task of a source can write. The connector's offsets remain. */
   async delete(name: string, call: Call): Promise<void> {
-    const { configs, statuses } = this.#parts;
-    await this.#existing(name, 'delete', call);
+    const { configs, statuses, grants } = this.#parts;
+    const definition = await this.#existing(name, 'delete', call);
+    if (await grants.adopt(call.caller, call.signal)) await noteLeftOffsets(this.#parts, name, definition, call.signal);
     const stopped = await this.#change(name, call, stop);
     await configs.fenceTasks(name, stopped, call.signal);
     const remove = (current: Definition | undefined) => {
@@ -146,7 +180,8 @@ export class Connectors {
     const jobs = [{ id: 'connector', state: connector.state }, ...(which.includeTasks ? tasks : [])];
     const chosen = jobs.filter(({ state }) => !which.onlyFailed || state === 'FAILED').map(({ id }) => id);
     const statuses = new Map(this.#parts.statuses.entries);
-    return viewOf(name, await this.#change(name, call, (current) => restarted(current, chosen)), statuses, this.#parts.workerId);
+    const after = await this.#change(name, call, (current) => restarted(current, chosen));
+    return this.#shown(this.#viewer(call), name, after, viewOf(name, after, statuses, this.#parts.workerId));
   }
 
   async restartTask(name: string, task: number, call: Call): Promise<void> {
@@ -167,7 +202,9 @@ export class Connectors {
   }
 
   async offsets(name: string, call: Call): Promise<OffsetChange[]> {
-    return offsetsOf(this.#parts, name, await this.#existing(name, 'describe', call), call);
+    const definition = await this.#existing(name, 'describe', call);
+    const offsets = await offsetsOf(this.#parts, name, definition, call);
+    return definition.type === 'sink' || (await seesSettings(this.#viewer(call), name, definition)) ? offsets : offsets.map(withoutValues);
   }
 
   /** Without `changes`, it removes all offsets. @throws INVALID_REQUEST (the connector is not stopped, or an offset is wrong) */
@@ -177,14 +214,14 @@ export class Connectors {
   }
 
   /** Validation may take seconds, so it runs outside of the transaction, and again if the connector has changed meanwhile. */
-  async #configure(name: string, make: (current: Definition | undefined) => RawConfig, state: TargetState, call: Call) {
+  async #configure(name: string, make: (current: Definition | undefined) => RawConfig, state: TargetState, call: Call, heir?: Caller) {
     const { configs } = this.#parts;
     for (;;) {
       await this.#sync(call);
       const before = configs.entries.get(name);
       const given = make(before);
       await this.#require(before === undefined ? 'create' : 'alter', name, call);
-      const { claims, ...checked } = await this.#checked(name, given, before, call);
+      const { claims, trial, ...checked } = await this.#checked(name, given, before, call, heir);
       let isOvertaken = false;
       const write = (current: Definition | undefined, stamp: number): Definition | undefined => {
         isOvertaken = current?.revision !== before?.revision;
@@ -196,6 +233,7 @@ export class Connectors {
           ...(current === undefined ? first : withdrawn(current, stamp)),
           ...checked,
           claims: claims.map(({ hash }) => hash),
+          uses: trial.stored(checked.config, stamp),
           revision: stamp,
         };
       };
@@ -204,7 +242,7 @@ export class Connectors {
     }
   }
 
-  async #checked(name: string, given: RawConfig, before: Definition | undefined, { caller, signal }: Call) {
+  async #checked(name: string, given: RawConfig, before: Definition | undefined, { caller, signal }: Call, heir: Caller | undefined) {
     checkSize(given);
     if ((given['name'] ?? name).trim() !== name)
       throw new FlotillaError(
@@ -213,16 +251,32 @@ export class Connectors {
       );
     const { config, problems } = withStoredSecrets({ ...given, name }, before, caller);
     if (problems.length > 0) throw invalidConfig(problems);
+    const owner = heir ?? caller;
+    const trial = await this.#parts.grants.trial(owner, signal, heir && before?.owner.principal);
     const { plugin, secretKeys, warnings, group, claims, ...validation } = await this.#parts.inspector.validate(
       config,
-      { mayConnect: true },
+      { mayConnect: true, permit: trial.permit },
       signal,
     );
     const type = plugin?.type;
     if (validation.problems.length > 0 || (type !== 'source' && type !== 'sink')) throw invalidConfig(validation.problems);
     if (before !== undefined && before.type !== type)
       throw invalidConfig([{ key: 'connector.class', message: `A ${before.type} cannot become a ${type}. Delete the connector first.` }]);
-    return { type, config, secretKeys, warnings, group, claims, owner: caller, pluginVersion: plugin?.version ?? RELEASE };
+    if (before === undefined && type === 'source') await requireLeftOffsets(this.#parts, name, caller, signal);
+    if (heir !== undefined) await this.#requireFlow(name, group, validation.topics, { caller: heir, signal });
+    const plainKeys = plainKeysOf(validation);
+    const owned = { owner: { principal: owner.principal, host: owner.host }, stampedOwner: owner.stamp === undefined ? undefined : owner };
+    return { type, config, secretKeys, plainKeys, warnings, group, claims, trial, ...owned, pluginVersion: plugin?.version ?? RELEASE };
+  }
+
+  /** The tasks check these rights too, but a new owner who lacks one must not bring down a connector that works. */
+  async #requireFlow(name: string, group: string | undefined, { reads, writes }: Validation['topics'], { caller, signal }: Call) {
+    const rights = new Rights(this.#parts, caller);
+    // A sink that names no topics has a pattern, which would silently leave out those that the new owner may not read.
+    const topics = reads.length > 0 ? reads : this.#parts.statuses.topicsOf(name);
+    for (const topic of topics) await rights.require(group === undefined ? 'write' : 'read', 'topic', topic, signal);
+    for (const topic of writes) await rights.require('write', 'topic', topic, signal);
+    if (group !== undefined) await rights.require('read', 'group', group, signal);
   }
 
   async #change(name: string, call: Call, change: (current: Definition, stamp: number) => Definition): Promise<Definition> {
@@ -248,6 +302,14 @@ export class Connectors {
 
   async #sync({ signal }: Call): Promise<void> {
     await Promise.all([this.#parts.configs.sync(signal), this.#parts.statuses.sync(signal)]);
+  }
+
+  #viewer({ caller, signal }: Call): Viewer {
+    return { principal: caller.principal, rights: new Rights(this.#parts, caller), signal };
+  }
+
+  #shown(viewer: Viewer, name: string, definition: Definition, view = this.#view(name, definition)): Promise<ConnectorView> {
+    return shownTo(viewer, view, definition, () => this.#parts.statuses.topicsOf(name));
   }
 
   #view(name: string, definition: Definition): ConnectorView {

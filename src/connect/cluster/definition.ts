@@ -2,6 +2,7 @@
 import type { Caller } from '../../admin/rights.ts';
 import type { Run } from '../../base/connect-state.ts';
 import type { Problem, RawConfig } from '../api/settings.ts';
+import type { StoredUses } from '../grants/claims.ts';
 
 export { type Run, runOf } from '../../base/connect-state.ts';
 
@@ -15,15 +16,21 @@ export interface Definition {
   readonly config: RawConfig;
   /** The keys that its plugins declare as passwords. */
   readonly secretKeys: readonly string[];
+  /** The given keys that they declare as numbers, booleans or choices. Earlier releases did not store them. */
+  readonly plainKeys?: readonly string[];
   readonly warnings: readonly Problem[];
   /** The version of the plugin that validated it. Earlier releases did not store it. */
   readonly pluginVersion?: string | undefined;
   /** The hashes of what it needs for itself alone. Earlier releases did not store them. */
   readonly claims?: readonly string[];
+  /** Its secrets, paths and cloud identities. Absent if it was stored before grants applied. */
+  readonly uses?: StoredUses | undefined;
   /** Set for a sink. */
   readonly group?: string | undefined;
-  /** Whoever set the configuration last. */
-  readonly owner: Caller;
+  /** Whoever set the configuration last, or was given the connector since. */
+  readonly owner: Omit<Caller, 'stamp'>;
+  /** To check the owner's rights, use `ownerIn`. */
+  readonly stampedOwner?: Caller | undefined;
   readonly state: TargetState;
   /** Its first revision, which tells it from an earlier connector of this name. Earlier releases did not store it, which counts as 0. */
   readonly created?: number | undefined;

@@ -5,8 +5,11 @@ import { Rights } from '../../admin/rights.ts';
 import { abortError } from '../../base/abort.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
+import { HIDDEN } from '../../base/secret.ts';
+import { ownerIn } from '../../base/stored-owner.ts';
 import type { GroupOffset, Transaction } from '../../client/index.ts';
 import type { Struct } from '../api/record.ts';
+import type { Grants } from '../grants/grants.ts';
 import type { Inspector } from '../task/inspector.ts';
 import type { ConfigLog } from './config-log.ts';
 import type { Caller, Definition } from './definition.ts';
@@ -22,6 +25,7 @@ export interface OffsetChange {
 interface Parts extends Access {
   readonly configs: ConfigLog;
   readonly inspector: Inspector;
+  readonly grants: Grants;
 }
 
 interface Call {
@@ -33,12 +37,23 @@ interface Call {
 const LEAVE_POLL_MS = 200;
 const LEAVE_POLLS = 75;
 
-export async function offsetsOf(access: Access, name: string, { group }: Definition, { signal }: Call): Promise<OffsetChange[]> {
+/** A sink may name any group. So it shows only the offsets that the caller or its owner could get from the brokers. */
+export async function offsetsOf(access: Access, name: string, definition: Definition, { caller, signal }: Call): Promise<OffsetChange[]> {
+  const { group } = definition;
   if (group === undefined) return [...(await readOffsets(access, name, signal)).values()];
-  return (await describe(access, group, signal)).offsets.map(({ topic, partition, offset }) => ({
-    partition: { kafka_partition: partition, kafka_topic: topic },
-    offset: { kafka_offset: offset },
-  }));
+  const [callers, owners] = [new Rights(access, caller), new Rights(access, ownerIn(definition))];
+  const maySee = async (type: 'group' | 'topic', resource: string) =>
+    (await callers.allows('describe', type, resource, signal)) || owners.allows('describe', type, resource, signal);
+  if (!(await maySee('group', group))) await callers.require('describe', 'group', group, signal);
+  const { offsets } = await describe(access, group, signal);
+  const shown = new Set(offsets.map(({ topic }) => topic));
+  for (const topic of shown) if (!(await maySee('topic', topic))) shown.delete(topic);
+  return offsets
+    .filter(({ topic }) => shown.has(topic))
+    .map(({ topic, partition, offset }) => ({
+      partition: { kafka_partition: partition, kafka_topic: topic },
+      offset: { kafka_offset: offset },
+    }));
 }
 
 export async function alterOffsets(
@@ -52,7 +67,10 @@ export async function alterOffsets(
   requireStopped(name, definition, definition);
   if (changes?.length === 0) throw invalid('The list of offsets is empty. To remove all offsets, use DELETE.');
   if (definition.group !== undefined) return alterGroup(parts, definition.group, changes, call);
-  const problem = changes && (await parts.inspector.checkOffsets(definition.config, canonicalJson(changes), signal));
+  if (changes?.some(({ offset }) => Object.values(offset ?? {}).includes(HIDDEN)))
+    throw invalid(`An offset has the value ${HIDDEN}. Get the offsets again, as a user who may alter the connector.`);
+  const permit = parts.grants.permitFor(name, definition, signal);
+  const problem = changes && (await parts.inspector.checkOffsets(definition.config, canonicalJson(changes), permit, signal));
   if (problem !== undefined) throw invalid(problem);
   await parts.configs.fenceTasks(name, definition, signal);
   const all = changes ?? [...(await readOffsets(parts, name, signal)).values()].map(({ partition }) => ({ partition, offset: null }));
@@ -86,6 +104,7 @@ async function alterGroup(access: Access, group: string, changes: readonly Offse
   const set = (wanted ?? []).flatMap(({ offset, ...place }) => (offset === null ? [] : { ...place, offset }));
   const isRemoved = ({ topic, partition }: GroupOffset) =>
     wanted?.some((each) => each.offset === null && each.topic === topic && each.partition === partition) ?? true;
+  for (const { topic } of offsets.filter(isRemoved)) await rights.require('read', 'topic', topic, signal);
   if (set.length > 0) await groups.resetOffsets(group, set, { signal });
   const removed = offsets.filter(isRemoved).map(({ topicId, partition }) => ({ topicId, partition }));
   if (removed.length > 0) await groups.deleteOffsets(group, removed, { signal });

@@ -3,6 +3,10 @@
 import { type Access, createCompactedTopic } from '../../admin/compacted-log.ts';
 import type { LogLevel } from '../../base/environment.ts';
 import type { TaskGroup } from '../../client/index.ts';
+import type { RawConfig } from '../api/settings.ts';
+import { Grants } from '../grants/grants.ts';
+import { type Locate, Names } from '../grants/names.ts';
+import { settlePlaceholders } from '../grants/open-placeholders.ts';
 import type { Inspector } from '../task/inspector.ts';
 import type { JobHost } from '../task/job.ts';
 import { ConfigLog } from './config-log.ts';
@@ -24,6 +28,12 @@ export interface RuntimeOptions extends Access {
   readonly replicas?: number | undefined;
   /** Receives each level that a caller sets for all workers. */
   readonly setLogLevel?: ((level: LogLevel) => void) | undefined;
+  /** Resolves the paths in placeholders and in ACLs. Default: they are taken as they are written. */
+  readonly locate?: Locate | undefined;
+  /** The worker's converters, with their keys. Default: none. */
+  readonly defaults?: RawConfig | undefined;
+  /** The value of `flotilla.connect.open.placeholders`. Default: the cluster's stays. */
+  readonly openPlaceholders?: boolean | undefined;
   /** Ends the start. */
   readonly signal: AbortSignal;
 }
@@ -42,7 +52,10 @@ export class ConnectRuntime {
     this.workerId = url.replace(/^\w+:\/\//, '');
     this.#statuses = statuses;
     if (options.setLogLevel !== undefined) watchLogLevel(statuses, statusStart, options.setLogLevel);
-    const parts = { client, environment, log, configs, statuses, host, inspector, workerId: this.workerId };
+    const { locate = async (path: string) => path, defaults = {} } = options;
+    const common = { client, environment, log, configs, statuses, inspector };
+    const grants = new Grants({ ...common, defaults, names: new Names(locate), closing: this.#closing.signal });
+    const parts = { ...common, grants, host, workerId: this.workerId };
     this.connectors = new Connectors(parts);
     const holds = (task: string) => this.#group.holds(task);
     const run = (task: string, signal: AbortSignal) => holdTask({ ...parts, holds }, task, signal);
@@ -56,11 +69,13 @@ export class ConnectRuntime {
 
   /** @throws FlotillaError INVALID_CONFIG (one of the workers' topics exists with wrong settings), and the errors of `createTopic` */
   static async start(options: RuntimeOptions): Promise<ConnectRuntime> {
-    const topics = { [CONFIGS_TOPIC]: 1, [STATUS_TOPIC]: 1, [OFFSETS_TOPIC]: OFFSETS_PARTITIONS };
+    const topics = { [STATUS_TOPIC]: 1, [OFFSETS_TOPIC]: OFFSETS_PARTITIONS };
     await Promise.all(Object.entries(topics).map(([name, partitions]) => createCompactedTopic(options, name, partitions)));
     const { client, signal } = options;
     const [configs, statuses] = [new ConfigLog(options), new StatusLog(options)];
-    const [statusStart] = await Promise.all([statusEnd(client, signal), configs.sync(signal), statuses.sync(signal)]);
+    await settlePlaceholders(client, statuses, options.openPlaceholders, signal);
+    await createCompactedTopic(options, CONFIGS_TOPIC, 1);
+    const [statusStart] = await Promise.all([statusEnd(client, signal), configs.sync(signal)]);
     return new ConnectRuntime(options, configs, statuses, statusStart);
   }
 

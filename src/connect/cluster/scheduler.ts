@@ -2,8 +2,11 @@
 
 import type { Access } from '../../admin/compacted-log.ts';
 import { onAbort } from '../../base/abort.ts';
-import { messageOf } from '../../base/errors.ts';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { ownerIn } from '../../base/stored-owner.ts';
+import { safeCauseOf } from '../api/safe-cause.ts';
 import type { RawConfig } from '../api/settings.ts';
+import type { Grants } from '../grants/grants.ts';
 import type { Job, JobHost, LossUpdate, Report } from '../task/job.ts';
 import { aborted } from '../task/waits.ts';
 import type { ConfigLog } from './config-log.ts';
@@ -15,6 +18,7 @@ export interface SchedulerParts extends Access {
   readonly configs: ConfigLog;
   readonly statuses: StatusLog;
   readonly host: JobHost;
+  readonly grants: Grants;
   /** Whether the group still counts this worker as the holder of a task. */
   holds(task: string): boolean;
 }
@@ -83,16 +87,19 @@ async function supervise(parts: SchedulerParts, slot: Slot, definition: Definiti
   const plan = (tasks: readonly RawConfig[]) => publishPlan(configs, connector, run.epoch, tasks, signal);
   const { created = 0 } = definition;
   const countLosses = (updates: readonly LossUpdate[]) => statuses.countLosses(connector, created, updates);
+  const permit = parts.grants.permitFor(connector, definition, signal);
   const share = task === undefined ? undefined : { number: task, share: definition.tasks?.[task] ?? {} };
   const warningsById = statuses.keptWarnings(connector, task, run);
-  const job: Job = { connector, config: definition.config, owner: definition.owner, created, task: share, warningsById };
+  const job: Job = { connector, config: definition.config, owner: ownerIn(definition), created, task: share, warningsById };
   try {
-    await parts.host.run(job, { report, isCurrent, countLosses, plan }, signal);
+    await parts.host.run(job, { report, isCurrent, countLosses, plan, permit }, signal);
   } catch (error) {
     if (signal.aborted) return;
     const trace = messageOf(error);
     log.error('connect.failed', { connector, task, trace });
-    statuses.set(key, { ...common, ...last, waiting: undefined, stalled: undefined, state: 'FAILED', trace });
+    const isOwnerRemoved = (error instanceof FlotillaError && error.code === 'OWNER_REMOVED') || undefined;
+    const safeTrace = safeCauseOf(error);
+    statuses.set(key, { ...common, ...last, waiting: undefined, stalled: undefined, state: 'FAILED', trace, safeTrace, isOwnerRemoved });
   }
 }
 

@@ -134,6 +134,13 @@ export class StatusLog extends CompactedLog<Status> {
     await Promise.all(keys.map((key) => this.#producer.send(STATUS_TOPIC, { key, value: null }, { signal })));
   }
 
+  /** Gives these keys a value, or removes them. Resolves when `entries` shows it. */
+  async store(keys: readonly string[], entry: object | undefined, signal: AbortSignal): Promise<void> {
+    const value = entry === undefined ? null : JSON.stringify(entry);
+    await Promise.all(keys.map((key) => this.#producer.send(STATUS_TOPIC, { key, value }, { signal })));
+    await this.sync(signal);
+  }
+
   /** Writes each own status that the log does not have, until the signal fires. */
   async refresh(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {

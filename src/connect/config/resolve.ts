@@ -6,6 +6,7 @@ import type { Guarantee } from '../api/connector.ts';
 import { compilePattern } from '../api/pattern.ts';
 import type { ConverterDefinition, PredicateDefinition, TransformDefinition } from '../api/plugin.ts';
 import type { ConfigOf, Problem, RawConfig, Settings } from '../api/settings.ts';
+import { placeholdersOf, secretUse, type Use } from '../grants/use.ts';
 import { COMMON, type CommonConfig, PREDICATE, SINK, type SinkConfig, SOURCE, type SourceConfig, STEP, TOPIC_RULE } from './common.ts';
 import { BUILT_IN, type Connector, findPlugin, type InstalledPlugins, namesOf, type PluginByRole, type Role, roleOf } from './plugins.ts';
 import { ConfigReader, type DeclaredKey } from './reader.ts';
@@ -57,6 +58,8 @@ export interface Resolution {
   readonly secretKeys: ReadonlySet<string>;
   /** The values of the placeholders. */
   readonly provided: readonly string[];
+  /** The values of all keys, with their placeholders filled in. */
+  readonly texts: readonly string[];
   /** All that `redact` hides. */
   readonly secrets: readonly string[];
   readonly redact: Redact;
@@ -65,13 +68,28 @@ export interface Resolution {
 const DEFAULT_CONVERTERS = { key: 'JsonConverter', value: 'JsonConverter', header: 'SimpleHeaderConverter' } as const;
 /** A short configuration can name a large file many times. */
 const MAX_PROVIDED = 4 << 20;
+const DESTINATION = /ur[il]s?$|host|\bport|server|address|endpoint|proxy|ssl\./i;
+const REDIRECTED = "With this key, the login of the worker's converter would go elsewhere. Name the converter to start without it.";
 const PARTS = ['key', 'value', 'header'] as const;
 
-export async function resolveConfig(given: RawConfig, sources: ConfigSources): Promise<Resolution> {
-  const { config, provided, failures } = await withProvided(withDefaults(given, await defaultsOf(given, sources)), sources);
+/** Rejects if the connector's owner may not have the secret. */
+export type Require = (use: Use) => Promise<void>;
+
+/** The placeholders in the worker's own defaults need no grant. */
+export async function resolveConfig(given: RawConfig, sources: ConfigSources, require: Require): Promise<Resolution> {
+  const own = new Set(placeholdersOf(given).map(({ name }) => name));
+  const provide: ConfigSources['provide'] = async (provider, argument) => {
+    if (own.has(`${provider}:${argument}`)) await require(secretUse(`${provider}:${argument}`));
+    return sources.provide(provider, argument);
+  };
+  const guarded = { ...sources, provide };
+  const whole = withDefaults(given, await defaultsOf(given, guarded));
+  const { config, provided, failures } = await withProvided(whole, guarded);
   const resolver = new Resolver(config, sources.plugins);
   const resolved = await resolver.resolve();
   const { reader, plugin } = resolver;
+  for (const { key, use } of redirectedLogins(given, whole, sources.defaults ?? {}, reader.secretKeys))
+    await require(use).catch((error: unknown) => failures.push({ key, message: `${REDIRECTED} ${sentenceOf(error)}` }));
   const secrets = [...provided, ...secretsOf(config, reader.secretKeys)];
   const redact = redactor(secrets);
   const shown = (problems: readonly Problem[]) => problems.map(({ key, message }) => ({ key, message: redact(message) }));
@@ -85,6 +103,7 @@ export async function resolveConfig(given: RawConfig, sources: ConfigSources): P
     warnings: shown(reader.warnings),
     secretKeys,
     provided,
+    texts: Object.values(config).map((text) => text.trim()),
     secrets,
     redact,
   };
@@ -117,6 +136,17 @@ function withDefaults(given: RawConfig, defaults: RawConfig): RawConfig {
   const isInherited = (key: string) => PARTS.some((part) => key.startsWith(`${part}.converter`) && !given[`${part}.converter`]?.trim());
   const own = Object.entries(given).filter(([key, value]) => !(isInherited(key) && key.endsWith('.converter') && value.trim() === ''));
   return Object.fromEntries([...Object.entries(defaults).filter(([key]) => isInherited(key)), ...own]);
+}
+
+/** A connector inherits the login of the worker's converter. If it also says where that converter connects, its owner can get the login. */
+function redirectedLogins(given: RawConfig, whole: RawConfig, defaults: RawConfig, secretKeys: ReadonlySet<string>) {
+  return PARTS.flatMap((part) => {
+    const entries = Object.entries(whole).filter(([key]) => key.startsWith(`${part}.converter.`));
+    const inherited = Object.fromEntries(entries.filter(([key]) => !Object.hasOwn(given, key)));
+    const hasLogin = placeholdersOf(inherited).length > 0 || secretsOf(inherited, secretKeys).length > 0;
+    const [key] = entries.find(([each, value]) => value !== defaults[each] && DESTINATION.test(each)) ?? [];
+    return hasLogin && key !== undefined ? { key, use: secretUse(`worker:${part}.converter`) } : [];
+  });
 }
 
 async function withProvided(given: RawConfig, sources: ConfigSources) {

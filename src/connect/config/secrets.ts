@@ -12,7 +12,7 @@ const LIKE_A_SECRET =
   /(?:pas+(?:w[ord]{1,3}|or?d|phrase)|\bpass|pwd|authorization|secret|token|credentials?|jaas\.config|user\.info|cookie|(?:private|api|secret|secret\.access|keystore)[._-]?key)$/i;
 const IN_A_URL = [
   /(?<=:\/\/[^\s/:@]{0,200}:)[^\s/]+(?=@)/g,
-  /(?<=[?&;](?:\w{0,20}(?:password|token|secret)|api[_-]?key|key|sig)=)[^\s&;]+/gi,
+  /(?<=(?:^\s{0,20}|[?&;])(?:\w{0,20}(?:password|token|secret)|api[_-]?key|key|sig)=)[^\s&;]+/gi,
 ];
 const OPEN_NAME = /(?:^|\.)(?:user|username|dbname)$/;
 /** A shorter secret is replaced only where it is a whole word, so that the message stays readable. */

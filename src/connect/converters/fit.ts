@@ -3,8 +3,8 @@ import { formatValue } from '../../base/format-value.ts';
 import { Mismatch } from '../../schema/mismatch.ts';
 import { Decimal, MAX_DIGITS } from '../../values/decimal.ts';
 import { mismatch, refuse } from '../../values/refusals.ts';
-import { DataError } from '../api/errors.ts';
 import { LOGICAL, type Schema, type SchemaType, type Struct, type Value } from '../api/record.ts';
+import { invalidRecord } from '../api/safe-cause.ts';
 
 export type Kind = SchemaType | keyof typeof LOGICAL;
 
@@ -18,7 +18,7 @@ export function kindOf({ type, name }: Schema): Kind {
 
 /** Returns the error to throw to the task. */
 export function dataError(thrown: unknown): unknown {
-  return thrown instanceof Mismatch ? new DataError(`The value does not fit its schema: ${thrown.message}`) : thrown;
+  return thrown instanceof Mismatch ? invalidRecord`The value does not fit its schema: ${thrown.message}` : thrown;
 }
 
 export function isStruct(value: unknown): value is Struct {

@@ -1,9 +1,9 @@
-/** The calls under `/connectors`. */
+/** The calls under `/connectors` and `/admin/grants`. */
 import { quoted } from '../../base/format-value.ts';
 import type { TargetState } from '../cluster/definition.ts';
 import type { OffsetChange } from '../cluster/offset-changes.ts';
 import type { ConnectorView, JobView } from '../cluster/view.ts';
-import { changesIn, configIn, creationIn, offsetsIn } from './bodies.ts';
+import { changesIn, configIn, creationIn, offsetsIn, textAt } from './bodies.ts';
 import { type Asked, flagOf, ok, type Reply, RestError, type Routes } from './route.ts';
 
 export const connectorRoutes: Routes = {
@@ -20,6 +20,7 @@ export const connectorRoutes: Routes = {
     },
     PATCH: async (asked) => configured(await asked.connectors.patch(asked.name, changesIn(asked.body()), asked.call), false, asked),
   },
+  '/connectors/*/owner': { PUT: setOwner },
   '/connectors/*/status': { GET: async (asked) => ok(statusOf(await viewOf(asked), asked)) },
   '/connectors/*/pause': { PUT: (asked) => setState(asked, 'PAUSED') },
   '/connectors/*/resume': { PUT: (asked) => setState(asked, 'RUNNING') },
@@ -47,6 +48,8 @@ export const connectorRoutes: Routes = {
     PATCH: (asked) => alterOffsets(asked, offsetsIn(asked.body())),
     DELETE: (asked) => alterOffsets(asked, undefined),
   },
+  '/admin/grants': { GET: async ({ connectors, call }) => ok(await connectors.grants(call)) },
+  '/admin/grants/kept': { DELETE: ({ connectors, call }) => without(204, connectors.dropKeptGrants(call)) },
 };
 
 async function list(asked: Asked): Promise<Reply> {
@@ -63,6 +66,12 @@ async function list(asked: Asked): Promise<Reply> {
 async function create(asked: Asked): Promise<Reply> {
   const { name, config, state } = creationIn(asked.body());
   return configured(await asked.connectors.create(name, config, state, asked.call), true, asked);
+}
+
+async function setOwner(asked: Asked): Promise<Reply> {
+  const owner = textAt(asked.body().get('owner'), 'owner')?.trim();
+  if (!owner) throw new RestError(400, 'The body needs the form {"owner": "bob"}.');
+  return configured(await asked.connectors.setOwner(asked.name, owner, asked.call), false, asked);
 }
 
 async function configured(stored: ConnectorView, isNew: boolean, asked: Asked): Promise<Reply> {

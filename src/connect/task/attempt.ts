@@ -83,7 +83,7 @@ export function jobContextOf(attempt: Attempt): Context<Config> {
 /** Its functions work without `this`, and a request ends with the attempt. */
 export function systemOf(system: System, signal: AbortSignal): System {
   return {
-    realPath: (path) => system.realPath(path),
+    realPath: (path, operation) => system.realPath(path, operation),
     address: (host, port) => system.address(host, port),
     http: (request) => system.http({ ...request, signal: request.signal ?? signal }),
     scratchFile: () => system.scratchFile(),

@@ -1,11 +1,11 @@
-/** Questions that need a plugin's code but no task. Like a job's, the arguments and the results are plain data. */
+/** Questions that need a plugin's code but no task. Like a job's, the results and all arguments but a `Permit` are plain data. */
 import { must } from '../../base/assert.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import { sentenceOf } from '../../base/errors.ts';
 import type { Client } from '../../client/index.ts';
 import { parseText } from '../../values/json/format.ts';
 import type { Guarantee } from '../api/connector.ts';
-import { ConnectorError, isOutage } from '../api/errors.ts';
+import { ConnectorError, isOutage, OutageError } from '../api/errors.ts';
 import type { Struct } from '../api/record.ts';
 import type { Findings, Problem, RawConfig, Setting } from '../api/settings.ts';
 import type { System } from '../api/system.ts';
@@ -15,6 +15,8 @@ import { BUILT_IN, classOf, findPlugin, namesOf, type Plugin } from '../config/p
 import { type DeclaredKey, isRequired } from '../config/reader.ts';
 import { type ConfigSources, guaranteeOf, invalidConfig, type Resolved, resolveConfig } from '../config/resolve.ts';
 import { masked, type Redact, redacting } from '../config/secrets.ts';
+import { Guard } from '../grants/guard.ts';
+import type { Permit, Use } from '../grants/use.ts';
 import { contextOf } from './attempt.ts';
 import { type Preview, type PreviewRequest, preview } from './preview.ts';
 import { within } from './waits.ts';
@@ -59,17 +61,21 @@ export interface Validation {
   readonly claims: readonly HashedClaim[];
   /** Set for a sink if there is no problem. */
   readonly group: string | undefined;
+  /** The topics that a sink names, and that of its dead letters. */
+  readonly topics: { readonly reads: readonly string[]; readonly writes: readonly string[] };
 }
 
 export interface Inspector {
   /** With `mayConnect`, the connector's own `validate` runs too. */
-  validate(config: RawConfig, options: { readonly mayConnect: boolean }, signal: AbortSignal): Promise<Validation>;
+  validate(config: RawConfig, options: { readonly mayConnect: boolean; readonly permit: Permit }, signal: AbortSignal): Promise<Validation>;
+  /** Returns what a stored connector uses, as far as its `validate` shows while all hosts seem to be down. */
+  uses(config: RawConfig, signal: AbortSignal): Promise<Use[]>;
   plugins(signal: AbortSignal): Promise<PluginInfo[]>;
   /** Returns undefined if there is no such plugin. @throws FlotillaError if the plugin cannot be loaded */
   describe(name: string, signal: AbortSignal): Promise<(PluginInfo & { readonly keys: readonly KeyInfo[] }) | undefined>;
   /** Returns what is wrong with offsets for a source, or undefined. `offsets` is the JSON of a list of `{ partition, offset }`. */
-  checkOffsets(config: RawConfig, offsets: string, signal: AbortSignal): Promise<string | undefined>;
-  preview(request: PreviewRequest, signal: AbortSignal): Promise<Preview>;
+  checkOffsets(config: RawConfig, offsets: string, permit: Permit, signal: AbortSignal): Promise<string | undefined>;
+  preview(request: PreviewRequest, permit: Permit, signal: AbortSignal): Promise<Preview>;
 }
 
 export interface InspectorPlatform extends ConfigSources {
@@ -85,9 +91,12 @@ const VALIDATE_MS = 10_000;
 /** An inspector that runs in this thread. */
 export function inspectorOf(platform: InspectorPlatform): Inspector {
   return {
-    async validate(config, { mayConnect }, signal) {
-      const { resolved, plugin, declared, problems, warnings, secretKeys, redact } = await resolveConfig(config, platform);
-      const own: Partial<Validation> = resolved !== undefined && mayConnect ? await askPlugin(platform, resolved, redact, signal) : {};
+    async validate(config, { mayConnect, permit }, signal) {
+      const guard = new Guard(permit);
+      const resolution = await resolveConfig(config, platform, guard.require);
+      const { resolved, plugin, declared, problems, warnings, secretKeys, redact } = resolution;
+      const guarded = { ...platform, system: guard.systemFor(platform.system, resolution) };
+      const own: Partial<Validation> = resolved !== undefined && mayConnect ? await askPlugin(guarded, resolved, redact, signal) : {};
       return {
         plugin: plugin && infoOf(plugin),
         keys: declared.map(keyInfoOf),
@@ -99,9 +108,11 @@ export function inspectorOf(platform: InspectorPlatform): Inspector {
         claims: resolved === undefined ? [] : claimsOf(resolved, redact),
         guarantee: resolved && guaranteeOf(resolved),
         group: resolved?.sink && groupOf(resolved.common.name, resolved.sink['consumer.override.group.id']),
+        topics: { reads: resolved?.sink?.topics ?? [], writes: [resolved?.sink?.['errors.deadletterqueue.topic.name'] || []].flat() },
       };
     },
-    preview: (request, signal) => preview({ ...platform, client: must(platform.client, 'a client') }, request, signal),
+    uses: (config, signal) => usesOf(platform, config, signal),
+    preview: (request, permit, signal) => preview({ ...platform, client: must(platform.client, 'a client') }, request, permit, signal),
     plugins: async () => [...(await platform.plugins.all()), ...BUILT_IN].map(infoOf),
     async describe(name) {
       for (const role of ['converter', 'transformation', 'predicate', 'connector'] as const) {
@@ -110,8 +121,8 @@ export function inspectorOf(platform: InspectorPlatform): Inspector {
       }
       return undefined;
     },
-    async checkOffsets(given, offsets) {
-      const { resolved, problems, redact } = await resolveConfig(given, platform);
+    async checkOffsets(given, offsets, permit) {
+      const { resolved, problems, redact } = await resolveConfig(given, platform, new Guard(permit).require);
       if (resolved === undefined) throw invalidConfig(problems);
       const { plugin, config } = resolved;
       const changes = parseText(offsets) as readonly { readonly partition: Struct; readonly offset: Struct | null }[];
@@ -121,6 +132,18 @@ export function inspectorOf(platform: InspectorPlatform): Inspector {
       return redact(found.find((each) => typeof each === 'string') ?? '') || undefined;
     },
   };
+}
+
+async function usesOf(platform: InspectorPlatform, config: RawConfig, signal: AbortSignal): Promise<Use[]> {
+  const found: Use[] = [];
+  const down = () => Promise.reject(new OutageError('The worker calls no host now.'));
+  const system = { ...platform.system, address: down, http: down, awsKey: down };
+  await inspectorOf({ ...platform, system }).validate(
+    config,
+    { mayConnect: true, permit: async (uses) => void found.push(...uses) },
+    signal,
+  );
+  return found;
 }
 
 export function keysOf({ config, name }: Plugin): KeyInfo[] {

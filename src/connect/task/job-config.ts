@@ -1,9 +1,11 @@
 /** A job's configuration. The values of its placeholders may change while the job runs. */
+import { withSafeCause } from '../api/safe-cause.ts';
 import type { RawConfig } from '../api/settings.ts';
-import { type ConfigSources, invalidConfig, type Resolved, resolveConfig } from '../config/resolve.ts';
+import { type ConfigSources, invalidConfig, type Require, type Resolved, resolveConfig } from '../config/resolve.ts';
 import { type Redact, redactor } from '../config/secrets.ts';
+import type { Guarded } from '../grants/guard.ts';
 
-export interface JobConfig {
+export interface JobConfig extends Guarded {
   readonly first: Resolved;
   readonly hasPlaceholders: boolean;
   /** Also hides secrets that were replaced, because they may still be valid. */
@@ -15,24 +17,37 @@ export interface JobConfig {
 /** The secrets of this many versions of the configuration stay hidden. */
 const MAX_VERSIONS = 8;
 
-/** @throws FlotillaError INVALID_CONFIG */
-export async function readJobConfig(given: RawConfig, sources: ConfigSources): Promise<JobConfig> {
-  const first = await resolveConfig(given, sources);
-  if (first.resolved === undefined) throw invalidConfig(first.problems);
-  let { resolved, provided, redact } = first;
+/** @throws FlotillaError INVALID_CONFIG, and what `require` throws */
+export async function readJobConfig(given: RawConfig, sources: ConfigSources, require: Require): Promise<JobConfig> {
+  let refusal: unknown;
+  const noting: Require = (use) =>
+    require(use).catch((error: unknown) => {
+      refusal ??= error;
+      throw error;
+    });
+  const first = await resolveConfig(given, sources, noting);
+  const keys = first.problems.map(({ key }) => key).join(', ');
+  if (first.resolved === undefined)
+    throw refusal ?? withSafeCause(invalidConfig(first.problems), `The configuration is invalid. Check ${keys}.`);
+  let { resolved, provided, redact, texts } = first;
   let versions = [first.secrets];
   const hasPlaceholders = provided.length > 0;
   return {
     first: resolved,
+    plugin: first.plugin,
+    get texts() {
+      return texts;
+    },
     hasPlaceholders,
     redact: (text) => redact(text),
     async reread() {
       if (!hasPlaceholders) return resolved;
-      const next = await resolveConfig(given, sources);
+      const next = await resolveConfig(given, sources, require);
       // A file that is being replaced may be missing or incomplete for a moment.
       if (next.resolved === undefined || next.provided.every((value, at) => value === provided[at])) return resolved;
       resolved = next.resolved;
       provided = next.provided;
+      texts = next.texts;
       versions = [...versions, next.secrets].slice(-MAX_VERSIONS);
       redact = redactor(versions.flat());
       return resolved;

@@ -3,6 +3,7 @@ import type { LastLoss, LossKind, LossUnit, OffsetRun } from '../../base/connect
 import type { RecordPlace } from '../../base/flows.ts';
 import type { RawConfig } from '../api/settings.ts';
 import type { Caller } from '../cluster/definition.ts';
+import type { Permit } from '../grants/use.ts';
 
 /** One task, or the connector's own job, which plans its tasks. */
 export interface Job {
@@ -79,6 +80,7 @@ export interface Supervisor {
   countLosses(updates: readonly LossUpdate[]): Promise<void>;
   /** Makes these the connector's tasks. */
   plan(tasks: readonly RawConfig[]): Promise<void>;
+  readonly permit: Permit;
 }
 
 export interface JobHost {

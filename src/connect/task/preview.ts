@@ -18,6 +18,8 @@ import type { System } from '../api/system.ts';
 import type { Caller } from '../cluster/definition.ts';
 import { type ConfigSources, invalidConfig, type Resolved, resolveConfig, type Step } from '../config/resolve.ts';
 import { type Redact, redacting } from '../config/secrets.ts';
+import { Guard } from '../grants/guard.ts';
+import type { Permit } from '../grants/use.ts';
 import { type Attempt, cleanUp, contextOf } from './attempt.ts';
 import { isFaultOfRecord } from './blame.ts';
 import { complete, Pipeline } from './pipeline.ts';
@@ -92,23 +94,25 @@ const NO_SUPERVISOR = { report() {}, isCurrent: async () => false, plan: async (
 type Input = { readonly topic: string; readonly partition: number; readonly stored: StoredRecord } | { readonly record: ConnectRecord };
 
 /** `signal` must fire at some time. @throws FlotillaError INVALID_CONFIG, INVALID_REQUEST, TOPIC_AUTHORIZATION_FAILED */
-export async function preview(platform: PreviewPlatform, request: PreviewRequest, signal: AbortSignal): Promise<Preview> {
-  const { client, environment, system } = platform;
+export async function preview(platform: PreviewPlatform, request: PreviewRequest, permit: Permit, signal: AbortSignal): Promise<Preview> {
+  const { client, environment } = platform;
   const config = { ...request.config, name: request.config['name']?.trim() || 'preview' };
-  const { resolved: own, problems, redact } = await resolveConfig(config, platform);
+  const guard = new Guard(permit);
+  const resolution = await resolveConfig(config, platform, guard.require);
+  const { resolved: own, problems, redact } = resolution;
   if (own === undefined) throw invalidConfig(problems);
   if (own.steps.length > MAX_TRANSFORMS) throw new FlotillaError('INVALID_REQUEST', `A preview has at most ${MAX_TRANSFORMS} transforms.`);
-  const converters = request.record === undefined ? own.converters : await jsonConverters(config, platform);
+  const converters = request.record === undefined ? own.converters : await jsonConverters(config, platform, guard);
   const attempt: Attempt = {
     client,
     environment,
-    system,
+    system: guard.systemFor(platform.system, resolution),
     redact,
     signal,
     stopping: signal,
     end() {},
     sessionTimeoutMs: 0,
-    supervisor: NO_SUPERVISOR,
+    supervisor: { ...NO_SUPERVISOR, permit },
     reread: async () => attempt.resolved,
     resolved: { ...own, converters },
     job: { connector: config.name, config, owner: request.caller, task: undefined },
@@ -128,9 +132,9 @@ export async function preview(platform: PreviewPlatform, request: PreviewRequest
 }
 
 /** Nobody can type Avro's bytes, so a given record is JSON whatever the connector's converters are. */
-async function jsonConverters(config: RawConfig, platform: PreviewPlatform): Promise<Resolved['converters']> {
+async function jsonConverters(config: RawConfig, platform: PreviewPlatform, guard: Guard): Promise<Resolved['converters']> {
   const others = Object.entries(config).filter(([key]) => !/^(?:key|value|header)\.converter(?:\.|$)/.test(key));
-  const { resolved, problems } = await resolveConfig(Object.fromEntries(others), { ...platform, defaults: undefined });
+  const { resolved, problems } = await resolveConfig(Object.fromEntries(others), { ...platform, defaults: undefined }, guard.require);
   if (resolved === undefined) throw invalidConfig(problems);
   return resolved.converters;
 }

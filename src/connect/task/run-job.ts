@@ -6,16 +6,20 @@ import { Rights } from '../../admin/rights.ts';
 import { abortError, onAbort } from '../../base/abort.ts';
 import type { Timer } from '../../base/environment.ts';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
+import { shellArgument } from '../../base/format-value.ts';
 import { pause } from '../../base/pause.ts';
 import { RELEASE } from '../../base/release.ts';
 import { isOutage } from '../api/errors.ts';
+import { safeCauseOf, withSafeCause } from '../api/safe-cause.ts';
 import type { System } from '../api/system.ts';
 import type { ConfigSources } from '../config/resolve.ts';
 import { type Redact, redacting } from '../config/secrets.ts';
+import { Guard } from '../grants/guard.ts';
+import { CONFIRM_MS } from '../grants/use.ts';
 import { isOutdated, type JobParts, showWaiting, waitOut } from './attempt.ts';
 import { isRefusedLogin } from './blame.ts';
 import type { Job, Supervisor } from './job.ts';
-import { readJobConfig } from './job-config.ts';
+import { type JobConfig, readJobConfig } from './job-config.ts';
 import { planTasks } from './planner.ts';
 import { Progress } from './progress.ts';
 import { runSink } from './sink.ts';
@@ -42,8 +46,50 @@ const MAX_TRACE = 8_000;
 
 /** Implements `JobHost.run`. */
 export async function runJob(platform: JobPlatform, job: Job, supervisor: Supervisor, stopping: AbortSignal): Promise<void> {
+  const guard = new Guard(supervisor.permit);
+  let redact: Redact = (text) => text;
+  try {
+    await guard.confirm();
+    const config = await readJobConfig(job.config, platform, guard.require);
+    redact = config.redact;
+    const guarded = { ...platform, system: guard.systemFor(platform.system, config) };
+    await whilePermitted(platform, guard, stopping, (signal) => keepRunning(guarded, job, config, supervisor, signal));
+  } catch (error) {
+    if (stopping.aborted) return;
+    if (error instanceof FlotillaError && error.code === 'OWNER_REMOVED')
+      throw new FlotillaError(error.code, `${error.message} Run \`flotilla connect set-owner ${shellArgument(job.connector)} USER\`.`);
+    throw withSafeCause(new FlotillaError('CONNECTOR_FAILED', traceOf(error, redact)), redact(safeCauseOf(error)).slice(0, MAX_TRACE));
+  }
+}
+
+/** Stops the work and throws once the owner is removed or loses a grant, also if the work is idle. */
+async function whilePermitted({ environment }: Access, guard: Guard, stopping: AbortSignal, work: (signal: AbortSignal) => Promise<void>) {
+  const over = new AbortController();
+  const release = stopping.aborted ? over.abort() : onAbort(stopping, () => over.abort());
+  let refusal: unknown;
+  const watch = async () => {
+    for (;;) {
+      await pause(environment, CONFIRM_MS, over.signal);
+      if (over.signal.aborted) return;
+      await guard.confirm();
+    }
+  };
+  watch().catch((error: unknown) => {
+    refusal = error;
+    over.abort();
+  });
+  try {
+    await work(over.signal);
+    if (refusal !== undefined) throw refusal;
+  } finally {
+    release?.();
+    over.abort();
+  }
+}
+
+async function keepRunning(platform: JobPlatform, job: Job, config: JobConfig, supervisor: Supervisor, stopping: AbortSignal) {
   const { client, environment, system, sessionTimeoutMs } = platform;
-  const { first, hasPlaceholders, redact, reread } = await readJobConfig(job.config, platform);
+  const { first, hasPlaceholders, redact, reread } = config;
   const log = redacting(platform.log.child({ connector: job.connector, task: job.task?.number }), redact);
   const pluginVersion = first.plugin.version ?? RELEASE;
   const progress = new Progress(
@@ -69,7 +115,7 @@ export async function runJob(platform: JobPlatform, job: Job, supervisor: Superv
       }
     }
   } catch (error) {
-    if (!stopping.aborted) throw new FlotillaError('CONNECTOR_FAILED', traceOf(error, redact));
+    if (!stopping.aborted) throw error;
   } finally {
     progress.close();
   }

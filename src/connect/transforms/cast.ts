@@ -7,8 +7,8 @@ import { compileDatePattern, formatDate } from '../../java/date-format.ts';
 import { decimalText, doubleText, floatText, parseFloating, parseInteger, truncated, wrapped } from '../../java/numbers.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { BITS } from '../../values/scalars.ts';
-import { DataError } from '../api/errors.ts';
 import { type Data, LOGICAL, type Schema, type SchemaType, type Value } from '../api/record.ts';
+import { harmless, invalidRecord } from '../api/safe-cause.ts';
 import { defineForParts, notEmpty, REPLACE_NULL } from './parts.ts';
 import { bySchema, fieldConverter, fieldSubject, kindOf, withFields } from './structs.ts';
 import { checkedTime, timeOf } from './timestamp-converter.ts';
@@ -89,7 +89,7 @@ function castValue(data: Data, target: Target, subject: () => string): Value {
   if (result !== undefined) return target === 'float32' && schema === undefined ? Number(floatText(result as number)) : result;
   const found = typeof value === 'string' ? quoted(value) : kindOf(data);
   const advice = typeof value === 'string' ? 'Correct the data, or choose another type in `spec`.' : 'Leave it out of `spec`.';
-  throw new DataError(`The ${subject()} is ${found}, which cannot be cast to ${target}. ${advice}`);
+  throw invalidRecord`The ${harmless(subject())} is ${found}, which cannot be cast to ${harmless(target)}. ${harmless(advice)}`;
 }
 
 function isFloating({ schema, value }: Data): boolean {

@@ -2,6 +2,7 @@
 import { put } from '../../values/types.ts';
 import { DataError } from '../api/errors.ts';
 import type { ConnectRecord, Schema, Value } from '../api/record.ts';
+import { withSafeCause } from '../api/safe-cause.ts';
 import { defineForParts, REPLACE_NULL } from './parts.ts';
 import { bySchema, draftOf, withFields } from './structs.ts';
 import { TIMESTAMP_SCHEMA } from './timestamp-converter.ts';
@@ -46,7 +47,7 @@ export const insertField = defineForParts({
     const schemaOf = bySchema((schema) => withFields(schema, [...(schema.fields ?? []), ...fields]));
     const contentOf = (kind: (typeof KINDS)[number], record: ConnectRecord): Value | undefined => {
       if (kind !== 'offset' || record.offset !== undefined) return kind === 'static' ? config['static.value'] : record[kind];
-      throw new DataError("A source's record has no offset yet. Use `offset.field` only in a sink.");
+      throw withSafeCause(new DataError("A source's record has no offset yet. Use `offset.field` only in a sink."));
     };
     return (data, record) => {
       if (data.value === null) return data;

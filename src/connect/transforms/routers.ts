@@ -6,6 +6,7 @@ import { compileDatePattern, datePatternProblem, formatDate } from '../../java/d
 import { DataError } from '../api/errors.ts';
 import { compileRenaming, patternProblem } from '../api/pattern.ts';
 import { defineTransform } from '../api/plugin.ts';
+import { withSafeCause } from '../api/safe-cause.ts';
 import { KAFKA_PACKAGE } from './parts.ts';
 import { checkedTime } from './timestamp-converter.ts';
 
@@ -57,8 +58,8 @@ export const timestampRouter = defineTransform({
     const pattern = compileDatePattern(config['timestamp.format']);
     return (record) => {
       if (record.timestamp === undefined)
-        throw new DataError(
-          "The record has no timestamp. Use this transform in a sink, or with a source that sets its records' timestamps.",
+        throw withSafeCause(
+          new DataError("The record has no timestamp. Use this transform in a sink, or with a source that sets its records' timestamps."),
         );
       const ms = checkedTime(record.timestamp, () => "record's timestamp");
       const time = formatDate(pattern, ms);

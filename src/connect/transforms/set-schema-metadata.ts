@@ -1,6 +1,7 @@
 /** SetSchemaMetadata: names a schema, or gives it a version. */
 import { DataError } from '../api/errors.ts';
 import type { Schema } from '../api/record.ts';
+import { withSafeCause } from '../api/safe-cause.ts';
 import { defineForParts, REPLACE_NULL } from './parts.ts';
 import { bySchema, draftOf } from './structs.ts';
 
@@ -24,7 +25,9 @@ export const setSchemaMetadata = defineForParts({
       if (schema !== undefined)
         return { schema: schemaOf(schema), value: schema.type === 'struct' && value !== null ? draftOf(data, part, withDefault) : value };
       if (value === null) return data;
-      throw new DataError(`The ${part} has no schema. Use a converter or a source that gives it one, or remove this transform.`);
+      throw withSafeCause(
+        new DataError(`The ${part} has no schema. Use a converter or a source that gives it one, or remove this transform.`),
+      );
     };
   },
 });

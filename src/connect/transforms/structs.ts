@@ -5,6 +5,7 @@ import { Decimal } from '../../values/decimal.ts';
 import { put } from '../../values/types.ts';
 import { DataError } from '../api/errors.ts';
 import type { Data, Field, Schema, Struct, Value } from '../api/record.ts';
+import { harmless, invalidRecord, withSafeCause } from '../api/safe-cause.ts';
 
 export type Draft = Record<string, Value>;
 
@@ -26,7 +27,7 @@ export function structOf({ schema, value }: Data, subject: string): Struct {
     value === null
       ? 'Skip such records with a predicate, such as RecordIsTombstone with negate=true.'
       : 'Use a converter that reads its fields, or wrap it with HoistField.';
-  throw new DataError(`The ${subject} is ${kindOf({ schema, value })}, so it has no fields. ${advice}`);
+  throw withSafeCause(new DataError(`The ${subject} is ${kindOf({ schema, value })}, so it has no fields. ${advice}`));
 }
 
 /** Says what the data is, without showing it. */
@@ -74,14 +75,14 @@ export function requiredField(schema: Schema, name: string, subject: string, key
   if (field !== undefined) return field;
   const names = (schema.fields ?? []).map((each) => quoted(each.name));
   const listed = names.length > MAX_LISTED_FIELDS ? [...names.slice(0, MAX_LISTED_FIELDS), '…'] : names;
-  throw new DataError(`The ${subject} has no field ${quoted(name)}. Its fields are: ${listed.join(', ') || 'none'}. Correct \`${key}\`.`);
+  throw invalidRecord`The ${harmless(subject)} has no field ${quoted(name)}. Its fields are: ${listed.join(', ') || 'none'}. Correct \`${harmless(key)}\`.`;
 }
 
 /** Returns a required struct with other fields, and the name, version, doc and parameters of `schema`. @throws DataError if names clash */
 export function withFields({ name, version, doc, parameters }: Partial<Schema>, fields: readonly Field[]): Schema {
   const names = new Set<string>();
   const twice = fields.find((field) => names.size === names.add(field.name).size);
-  if (twice !== undefined) throw new DataError(`The result would have two fields ${quoted(twice.name)}. Choose another name for one.`);
+  if (twice !== undefined) throw invalidRecord`The result would have two fields ${quoted(twice.name)}. Choose another name for one.`;
   return { type: 'struct', name, version, doc, parameters, fields };
 }
 

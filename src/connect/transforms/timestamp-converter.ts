@@ -7,6 +7,7 @@ import { parseDate } from '../../java/date-parse.ts';
 import { clamped, parseInteger } from '../../java/numbers.ts';
 import { DataError } from '../api/errors.ts';
 import { type Data, LOGICAL, type Schema, type Value } from '../api/record.ts';
+import { harmless, invalidRecord, withSafeCause } from '../api/safe-cause.ts';
 import { defineForParts, REPLACE_NULL } from './parts.ts';
 import { bySchema, fieldConverter, fieldSubject, kindOf, withFields } from './structs.ts';
 
@@ -90,7 +91,9 @@ export function timeOf({ schema, value }: Data): number | undefined {
 /** @throws DataError if a Date cannot hold the time */
 export function checkedTime(ms: number, subject: () => string): number {
   if (Math.abs(ms) <= MAX_TIME_MS) return ms;
-  throw new DataError(`The ${subject()} is more than 270,000 years from 1970. Check its unit, and \`unix.precision\` if you set it.`);
+  throw withSafeCause(
+    new DataError(`The ${subject()} is more than 270,000 years from 1970. Check its unit, and \`unix.precision\` if you set it.`),
+  );
 }
 
 function readTime(data: Data, { precision, format, pattern, now }: Conversion, subject: string): number {
@@ -98,18 +101,18 @@ function readTime(data: Data, { precision, format, pattern, now }: Conversion, s
   const time = timeOf(data);
   if (time !== undefined) return time;
   if (typeof value === 'string') {
-    if (format === '') throw new DataError(`The ${subject} is a text. Set \`format\` to its pattern, such as yyyy-MM-dd.`);
+    if (format === '') throw withSafeCause(new DataError(`The ${subject} is a text. Set \`format\` to its pattern, such as yyyy-MM-dd.`));
     const parsed = parseDate(pattern, value, now());
     if (parsed !== undefined) return parsed;
-    throw new DataError(
-      `The ${subject} is ${quoted(value)}, which does not fit the pattern ${quoted(format)}. Correct \`format\` or the data.`,
-    );
+    throw invalidRecord`The ${harmless(subject)} is ${quoted(value)}, which does not fit the pattern ${quoted(format)}. Correct \`format\` or the data.`;
   }
   const count = value instanceof JsonNumber ? parseInteger(value.text, 64) : value;
   const isLong = typeof count === 'bigint' || Number.isSafeInteger(count);
   if (isLong && (schema === undefined || schema.type === 'int64'))
     return Number((BigInt(count as number) * NANOSECONDS[precision]) / NANOSECONDS.milliseconds);
-  throw new DataError(`The ${subject} is ${kindOf(data)}, but a time must be a text or a whole number of 64 bits. Cast it to int64 first.`);
+  throw withSafeCause(
+    new DataError(`The ${subject} is ${kindOf(data)}, but a time must be a text or a whole number of 64 bits. Cast it to int64 first.`),
+  );
 }
 
 /** Without a schema, only a Date can say that a value is a time. */

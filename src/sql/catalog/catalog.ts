@@ -9,7 +9,7 @@
  */
 
 import type { Caller } from '../../admin/rights.ts';
-import { ownerIn } from '../../base/sql-state.ts';
+import { ownerIn } from '../../base/stored-owner.ts';
 import { SqlError, suggestion } from '../errors.ts';
 import type { Plan } from '../plan/steps.ts';
 import type { Name } from '../syntax/tree.ts';

@@ -85,6 +85,11 @@ export const WORKER_KEYS = {
     default: [],
     doc: "The environment variables that a connector's configuration may read. `DB_*` stands for all that begin with `DB_`.",
   },
+  'flotilla.connect.open.placeholders': {
+    type: 'boolean',
+    default: null,
+    doc: 'Whether placeholders and cloud identities need no grant. A worker that starts with this key sets it for all workers. At first it is true on an upgraded cluster, and false on a new one.',
+  },
   'flotilla.connect.aws.allow.identity': {
     type: 'boolean',
     default: false,

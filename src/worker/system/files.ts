@@ -52,6 +52,14 @@ export async function realPathWithin({ roots, forbidden = [] }: FileLimits, path
   return real;
 }
 
+/** Returns the path under which a file is granted. A refusal shows it, so a link is not followed to a place apart from the roots. */
+export async function locate({ roots }: FileLimits, path: string): Promise<string> {
+  const follow = (each: string) => resolveLinks(each, MAX_LINKS).catch(() => each);
+  const written = resolve(roots[0] ?? sep, path);
+  const [real, realRoots] = await Promise.all([follow(written), Promise.all(roots.map((root) => follow(resolve(root))))]);
+  return realRoots.some((root) => contains(root, real) || contains(real, root)) ? real : written;
+}
+
 /** Whether a connector may use the file with this real path. */
 export function isOpenToConnectors({ roots, forbidden = [] }: FileLimits, real: string): boolean {
   const isBelow = (directories: readonly string[]) => directories.some((each) => existsSync(each) && contains(realpathSync(each), real));

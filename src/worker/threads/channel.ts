@@ -1,6 +1,7 @@
-/** Calls between two threads, in both directions. Arguments and results are plain data, and an error keeps its code and its message. */
+/** Calls between two threads, in both directions. Arguments and results are plain data, and an error keeps its code and its texts. */
 import { onAbort, throwIfAborted } from '../../base/abort.ts';
 import { type ErrorCode, FlotillaError, messageOf } from '../../base/errors.ts';
+import { safeCauseOf, withSafeCause } from '../../connect/api/safe-cause.ts';
 
 /** What one side offers. The signal fires when the caller's does. */
 export type Calls<Side> = { readonly [Name in keyof Side]: (argument: never, signal: AbortSignal) => unknown };
@@ -12,7 +13,7 @@ type Message =
   | { readonly type: 'call'; readonly id?: number; readonly name: string; readonly argument: unknown }
   | { readonly type: 'abort'; readonly id: number }
   | { readonly type: 'result'; readonly id: number; readonly value: unknown }
-  | { readonly type: 'error'; readonly id: number; readonly code: ErrorCode; readonly message: string };
+  | { readonly type: 'error'; readonly id: number; readonly code: ErrorCode; readonly message: string; readonly safeCause: string };
 
 interface Port {
   postMessage(message: Message): void;
@@ -24,14 +25,14 @@ type Handler = (argument: unknown, signal?: AbortSignal) => unknown;
 export class Channel<Ours extends Calls<Ours>, Theirs extends Calls<Theirs>> {
   readonly #port: Port;
   readonly #ours: Readonly<Record<string, Handler>>;
-  readonly #shown: (text: string) => string;
+  readonly #shown: (text: string, call: string) => string;
   readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
   readonly #serving = new Map<number, AbortController>();
   #lastId = 0;
   #closed: Error | undefined;
 
   /** @param shown hides the secrets in the message of an error before it is sent */
-  constructor(port: Port, ours: Ours, shown = (text: string) => text) {
+  constructor(port: Port, ours: Ours, shown: (text: string, call: string) => string = (text) => text) {
     this.#port = port;
     this.#ours = ours as unknown as Record<string, Handler>;
     this.#shown = shown;
@@ -74,7 +75,8 @@ export class Channel<Ours extends Calls<Ours>, Theirs extends Calls<Theirs>> {
   /** A plugin's library may post messages of its own. They match no case. */
   #receive(message: Message | undefined): void {
     if (message?.type === 'result') this.#waiting.get(message.id)?.resolve(message.value);
-    else if (message?.type === 'error') this.#waiting.get(message.id)?.reject(new FlotillaError(message.code, message.message));
+    else if (message?.type === 'error')
+      this.#waiting.get(message.id)?.reject(withSafeCause(new FlotillaError(message.code, message.message), message.safeCause));
     else if (message?.type === 'abort') this.#serving.get(message.id)?.abort();
     else if (message?.type === 'call' && message.id === undefined) this.#ours[message.name]?.(message.argument);
     else if (message?.type === 'call' && message.id !== undefined) void this.#serve(message.id, message.name, message.argument);
@@ -87,7 +89,13 @@ export class Channel<Ours extends Calls<Ours>, Theirs extends Calls<Theirs>> {
       this.#port.postMessage({ type: 'result', id, value: await this.#ours[name]?.(argument, serving.signal) });
     } catch (error) {
       const code = error instanceof FlotillaError ? error.code : 'CONNECTOR_FAILED';
-      this.#port.postMessage({ type: 'error', id, code, message: this.#shown(messageOf(error)) });
+      this.#port.postMessage({
+        type: 'error',
+        id,
+        code,
+        message: this.#shown(messageOf(error), name),
+        safeCause: this.#shown(safeCauseOf(error), name),
+      });
     } finally {
       this.#serving.delete(id);
     }

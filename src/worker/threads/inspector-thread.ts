@@ -1,7 +1,8 @@
 /** A thread for questions about plugins. It starts with the first one, and gives its memory back when it is idle. */
 import { abortable } from '../../base/abort.ts';
+import type { Permit } from '../../connect/grants/use.ts';
 import type { Inspector } from '../../connect/task/inspector.ts';
-import { PluginThread, type ThreadOptions } from './plugin-thread.ts';
+import { NO_PERMIT, PluginThread, type ThreadOptions } from './plugin-thread.ts';
 
 /** Long enough for the pauses of someone who fills in a form. */
 const IDLE_MS = 5_000;
@@ -10,7 +11,9 @@ export class ThreadInspector implements Inspector {
   readonly #options: ThreadOptions;
   readonly #idleMs: number;
   #thread: PluginThread | undefined;
-  #calls = 0;
+  /** By the id of each call in hand. */
+  readonly #permits = new Map<number, Permit>();
+  #lastId = 0;
   #idle: NodeJS.Timeout | undefined;
 
   constructor(options: ThreadOptions, idleMs = IDLE_MS) {
@@ -18,31 +21,43 @@ export class ThreadInspector implements Inspector {
     this.#idleMs = idleMs;
   }
 
-  readonly validate: Inspector['validate'] = (config, { mayConnect }, signal) =>
-    this.#ask(signal, (channel) => channel.call('validate', { config, mayConnect }, signal));
+  readonly validate: Inspector['validate'] = (config, { mayConnect, permit }, signal) =>
+    this.#ask(signal, (channel, id) => channel.call('validate', { id, config, mayConnect }, signal), permit);
+
+  readonly uses: Inspector['uses'] = (config, signal) => this.#ask(signal, (channel) => channel.call('uses', config, signal));
 
   readonly plugins: Inspector['plugins'] = (signal) => this.#ask(signal, (channel) => channel.call('plugins', undefined, signal));
 
   readonly describe: Inspector['describe'] = (name, signal) => this.#ask(signal, (channel) => channel.call('describe', name, signal));
 
-  readonly checkOffsets: Inspector['checkOffsets'] = (config, offsets, signal) =>
-    this.#ask(signal, (channel) => channel.call('checkOffsets', { config, offsets }, signal));
+  readonly checkOffsets: Inspector['checkOffsets'] = (config, offsets, permit, signal) =>
+    this.#ask(signal, (channel, id) => channel.call('checkOffsets', { id, config, offsets }, signal), permit);
 
-  readonly preview: Inspector['preview'] = (request, signal) => this.#ask(signal, (channel) => channel.call('preview', request, signal));
+  readonly preview: Inspector['preview'] = (request, permit, signal) =>
+    this.#ask(signal, (channel, id) => channel.call('preview', { id, request }, signal), permit);
 
   close(): void {
     clearTimeout(this.#idle);
     this.#thread?.end();
   }
 
-  async #ask<Result>(signal: AbortSignal, call: (channel: PluginThread['channel']) => Promise<Result>): Promise<Result> {
-    if (this.#thread?.hasEnded !== false) this.#thread = new PluginThread('inspector', this.#options);
+  async #ask<Result>(
+    signal: AbortSignal,
+    call: (channel: PluginThread['channel'], id: number) => Promise<Result>,
+    permit: Permit = NO_PERMIT,
+  ): Promise<Result> {
+    if (this.#thread?.hasEnded !== false)
+      this.#thread = new PluginThread('inspector', this.#options, {
+        permit: ({ id, uses }) => this.#permits.get(id)?.(uses) ?? NO_PERMIT(),
+      });
     clearTimeout(this.#idle);
-    this.#calls++;
+    const id = ++this.#lastId;
+    this.#permits.set(id, permit);
     try {
-      return await abortable(call(this.#thread.channel), signal);
+      return await abortable(call(this.#thread.channel, id), signal);
     } finally {
-      if (--this.#calls === 0) this.#idle = setTimeout(() => this.close(), this.#idleMs).unref();
+      this.#permits.delete(id);
+      if (this.#permits.size === 0) this.#idle = setTimeout(() => this.close(), this.#idleMs).unref();
     }
   }
 }

@@ -2,7 +2,7 @@
 import { onAbort } from '../../base/abort.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { Job, JobHost, Report, Supervisor } from '../../connect/task/job.ts';
-import { PluginThread, type ThreadOptions } from './plugin-thread.ts';
+import { NO_PERMIT, PluginThread, type ThreadOptions } from './plugin-thread.ts';
 
 interface Shared {
   readonly thread: PluginThread;
@@ -77,6 +77,7 @@ export class JobThreads implements JobHost {
       isCurrent: async (id) => (await supervisors.get(id)?.isCurrent()) ?? false,
       countLosses: async ({ id, updates }) => supervisors.get(id)?.countLosses(updates),
       plan: async ({ id, tasks }) => supervisors.get(id)?.plan(tasks),
+      permit: ({ id, uses }) => supervisors.get(id)?.permit(uses) ?? NO_PERMIT(),
     });
     const shared = { thread, supervisors };
     this.#byConnector.set(connector, shared);

@@ -2,6 +2,7 @@
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 import type { Logger } from '../../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { withSafeCause } from '../../connect/api/safe-cause.ts';
 import { Channel } from './channel.ts';
 import { BEAT_MS, type SupervisorCalls, type ThreadCalls, type ThreadSettings, type WorkerCalls, type WorkerServices } from './protocol.ts';
 
@@ -27,7 +28,15 @@ const BEATS_OVER_LIMIT = 3;
 /** A thread that has not begun to beat runs no plugin yet. It may be compiling on a busy machine. */
 const START_MS = 60_000;
 
-const NO_JOBS: SupervisorCalls = { report: () => {}, isCurrent: async () => false, plan: async () => {}, countLosses: async () => {} };
+/** The permit of a job or a call that has ended. */
+export const NO_PERMIT = () => Promise.reject(new FlotillaError('ABORTED', 'The work has ended.'));
+const NO_JOBS: SupervisorCalls = {
+  report: () => {},
+  isCurrent: async () => false,
+  plan: async () => {},
+  countLosses: async () => {},
+  permit: NO_PERMIT,
+};
 
 export class PluginThread {
   readonly channel: Channel<WorkerCalls, ThreadCalls>;
@@ -40,7 +49,7 @@ export class PluginThread {
   #hasStarted = false;
   #beatsOverLimit = 0;
 
-  constructor(name: string, options: ThreadOptions, supervisors = NO_JOBS) {
+  constructor(name: string, options: ThreadOptions, supervisors: Partial<SupervisorCalls> = {}) {
     const { entry, settings, services, memoryLimitMb, log } = options;
     const { url, ...start } = entry;
     const resourceLimits = { maxOldGenerationSizeMb: memoryLimitMb, maxYoungGenerationSizeMb: YOUNG_GENERATION_MB };
@@ -48,10 +57,11 @@ export class PluginThread {
     this.#worker = new Worker(url, { ...start, name, workerData: settings, resourceLimits });
     this.channel = new Channel<WorkerCalls, ThreadCalls>(this.#worker, {
       ...services,
+      ...NO_JOBS,
       ...supervisors,
       beat: (bufferBytes) => this.#beat(bufferBytes),
       log: ({ level, event, fields }) => log[level](event, fields),
-      crashed: (trace) => this.#fail(`The plugin threw an error that nothing caught, so its thread was ended.\n${trace}`),
+      crashed: (trace) => this.#fail('The plugin threw an error that nothing caught, so its thread was ended.', trace),
     });
     this.#worker.on('exit', (code) => this.#fail(`The plugin ended its thread with process.exit(${code}).`));
     this.#worker.on('error', (error: NodeJS.ErrnoException) => {
@@ -90,7 +100,7 @@ export class PluginThread {
     this.#fail(`The plugin's ${what} took more than ${this.#options.memoryLimitMb} MiB of memory, so its thread was ended. ${advice}`);
   }
 
-  #fail(trace: string): void {
-    this.end(new FlotillaError('CONNECTOR_FAILED', trace));
+  #fail(cause: string, trace?: string): void {
+    this.end(withSafeCause(new FlotillaError('CONNECTOR_FAILED', trace === undefined ? cause : `${cause}\n${trace}`), cause));
   }
 }

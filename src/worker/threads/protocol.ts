@@ -1,8 +1,10 @@
 /** What a worker's main thread and the threads with plugins say to each other. */
 import type { LogFields, LogLevel } from '../../base/environment.ts';
+import type { Use } from '../../connect/grants/use.ts';
 import type { AwsKey, AwsKeyRequest, RawConfig } from '../../connect/index.ts';
 import type { Inspector, PluginInfo, Validation } from '../../connect/task/inspector.ts';
 import type { Job, LossUpdate, Report } from '../../connect/task/job.ts';
+import type { Preview, PreviewRequest } from '../../connect/task/preview.ts';
 import type { ClusterAccess } from '../cluster.ts';
 import type { PluginModule, PluginPlaces, ScannedModule } from '../plugins/modules.ts';
 import type { SystemLimits } from '../system/system.ts';
@@ -27,11 +29,18 @@ export const BEAT_MS = 500;
 
 export interface ThreadCalls {
   run(call: { readonly id: number; readonly job: Job }, signal: AbortSignal): Promise<void>;
-  validate(call: { readonly config: RawConfig; readonly mayConnect: boolean }, signal: AbortSignal): Promise<Validation>;
+  validate(
+    call: { readonly id: number; readonly config: RawConfig; readonly mayConnect: boolean },
+    signal: AbortSignal,
+  ): Promise<Validation>;
   plugins(call: undefined, signal: AbortSignal): Promise<PluginInfo[]>;
   describe(name: string, signal: AbortSignal): ReturnType<Inspector['describe']>;
-  checkOffsets(call: { readonly config: RawConfig; readonly offsets: string }, signal: AbortSignal): Promise<string | undefined>;
-  preview: Inspector['preview'];
+  checkOffsets(
+    call: { readonly id: number; readonly config: RawConfig; readonly offsets: string },
+    signal: AbortSignal,
+  ): Promise<string | undefined>;
+  preview(call: { readonly id: number; readonly request: PreviewRequest }, signal: AbortSignal): Promise<Preview>;
+  uses: Inspector['uses'];
   /** Loads a module, and returns the plugins that it exports. */
   scan(module: PluginModule): Promise<PluginInfo[]>;
 }
@@ -54,6 +63,8 @@ export interface SupervisorCalls {
   isCurrent(id: number): Promise<boolean>;
   countLosses(call: { readonly id: number; readonly updates: readonly LossUpdate[] }): Promise<void>;
   plan(call: { readonly id: number; readonly tasks: readonly RawConfig[] }): Promise<void>;
+  /** The inspector's calls have an id for this too. */
+  permit(call: { readonly id: number; readonly uses: readonly Use[] }): Promise<void>;
 }
 
 export interface WorkerCalls extends WorkerServices, SupervisorCalls {

@@ -7,6 +7,7 @@ import { must } from '../../base/assert.ts';
 import type { Client, SaslOptions } from '../../client/index.ts';
 import { resolveConfig } from '../../connect/config/resolve.ts';
 import { type Redact, redactor, secretsOf } from '../../connect/config/secrets.ts';
+import type { Permit } from '../../connect/grants/use.ts';
 import { type AwsKey, type AwsKeyRequest, ConnectorError, isOutage, OutageError, type RawConfig } from '../../connect/index.ts';
 import { type InspectorPlatform, infoOf, inspectorOf } from '../../connect/task/inspector.ts';
 import type { Job, Supervisor } from '../../connect/task/job.ts';
@@ -57,18 +58,23 @@ class Server {
     const inspector = inspectorOf(this.#platform);
     const calls: ThreadCalls = {
       run: ({ id, job }, signal) => this.#run(id, job, signal),
-      validate: async ({ config, mayConnect }, signal) => inspector.validate(await this.#learn(config), { mayConnect }, signal),
+      validate: async ({ id, config, mayConnect }, signal) =>
+        inspector.validate(await this.#learn(config, this.#permit(id)), { mayConnect, permit: this.#permit(id) }, signal),
+      uses: async (config, signal) => inspector.uses(await this.#learn(config, async () => {}), signal),
       plugins: (_, signal) => inspector.plugins(signal),
       describe: (name, signal) => inspector.describe(name, signal),
-      checkOffsets: async ({ config, offsets }, signal) => inspector.checkOffsets(await this.#learn(config), offsets, signal),
-      preview: async (request, signal) => {
-        const [client] = await abortable(Promise.all([this.#connect(), this.#learn(request.config)]), signal);
-        return inspectorOf({ ...this.#platform, client }).preview(request, signal);
+      checkOffsets: async ({ id, config, offsets }, signal) =>
+        inspector.checkOffsets(await this.#learn(config, this.#permit(id)), offsets, this.#permit(id), signal),
+      preview: async ({ id, request }, signal) => {
+        const [client] = await abortable(Promise.all([this.#connect(), this.#learn(request.config, this.#permit(id))]), signal);
+        return inspectorOf({ ...this.#platform, client }).preview(request, this.#permit(id), signal);
       },
       // The next turn shows a rejection that the module left unhandled.
       scan: async (module) => nextTurn((await plugins.load(module)).map(infoOf)),
     };
-    this.#worker = new Channel(must(parentPort ?? undefined, 'the port to the main thread'), calls, this.#redact);
+    // A preview's error has lost its own secrets, and quotes the caller. To hide other teams' secrets there would confirm a guess.
+    const shown = (text: string, call: string) => (call === 'preview' ? text : this.#redact(text));
+    this.#worker = new Channel(must(parentPort ?? undefined, 'the port to the main thread'), calls, shown);
   }
 
   start(): void {
@@ -94,9 +100,14 @@ class Server {
       isCurrent: () => this.#worker.call('isCurrent', id),
       countLosses: (updates) => this.#worker.call('countLosses', { id, updates }),
       plan: (tasks) => this.#worker.call('plan', { id, tasks }),
+      permit: this.#permit(id),
     };
-    const [client] = await abortable(Promise.all([this.#connect(), this.#learn(job.config)]), signal);
+    const [client] = await abortable(Promise.all([this.#connect(), this.#learn(job.config, supervisor.permit)]), signal);
     await runJob({ ...this.#platform, client, sessionTimeoutMs: this.#settings.sessionTimeoutMs }, job, supervisor, signal);
+  }
+
+  #permit(id: number): Permit {
+    return (uses) => this.#worker.call('permit', { id, uses });
   }
 
   /** The jobs share one client. It ends with the thread. */
@@ -117,10 +128,10 @@ class Server {
   }
 
   /** Remembers the secrets of a configuration: first those that look like one, and then those that its plugins declare. */
-  async #learn(config: RawConfig): Promise<RawConfig> {
+  async #learn(config: RawConfig, permit: Permit): Promise<RawConfig> {
     const whole = [config, this.#settings.defaults];
     this.#remember(whole.flatMap((each) => secretsOf(each, new Set())));
-    const { secretKeys } = await resolveConfig(config, this.#platform);
+    const { secretKeys } = await resolveConfig(config, this.#platform, (use) => permit([use]));
     this.#remember(whole.flatMap((each) => secretsOf(each, secretKeys)));
     return config;
   }

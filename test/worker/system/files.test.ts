@@ -1,7 +1,7 @@
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { realPathOf, realPathWithin } from '../../../src/worker/system/files.ts';
+import { locate, realPathOf, realPathWithin } from '../../../src/worker/system/files.ts';
 import { temporaryDirectory } from '../../connectors/kit.ts';
 
 /** All links lead to places within the test's own directory. */
@@ -98,4 +98,10 @@ it('an allowed path is refused at once if it leads elsewhere, and within seconds
   link('root/data', 'file');
   nowMs += 5_001;
   await expect(resolve('file')).rejects.toThrow('belongs to Flotilla');
+});
+
+it('a grant follows links within the roots, and does not tell where the others lead', async () => {
+  const { at, limits } = tree();
+  const found = await Promise.all(['to-file', '../root-link/to-new', 'out-file', 'loop'].map((path) => locate(limits, path)));
+  expect(found).toEqual(['root/file', 'root/sub/new', 'root/out-file', 'root/loop'].map(at));
 });

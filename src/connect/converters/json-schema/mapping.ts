@@ -4,6 +4,7 @@ import type { ParsedSchema } from '../../../schema/types.ts';
 import { parseText } from '../../../values/json/format.ts';
 import { utf8Bytes, utf8Of } from '../../../values/primitives.ts';
 import { DataError } from '../../api/errors.ts';
+import { invalidRecord, withSafeCause } from '../../api/safe-cause.ts';
 import { jsonReader, whyNotJson } from '../json/read.ts';
 import { JsonWriter } from '../json/write.ts';
 import type { JsonSchemaConfig } from '../registry/keys.ts';
@@ -21,7 +22,7 @@ export function jsonSchemaMapping(config: JsonSchemaConfig): Mapping {
   });
   const valid = (parsed: ParsedSchema, body: Uint8Array) => {
     const mismatch = config['json.fail.invalid.schema'] ? parsed.codec().mismatch(body) : undefined;
-    if (mismatch !== undefined) throw new DataError(`The value does not fit its JSON Schema: ${mismatch}`);
+    if (mismatch !== undefined) throw invalidRecord`The value does not fit its JSON Schema: ${mismatch}`;
     return body;
   };
   // Parsing comes first, so that only JSON reaches the validator.
@@ -51,6 +52,6 @@ function jsonIn(body: Uint8Array): unknown {
   try {
     return parseText(utf8Of(body));
   } catch (error) {
-    throw new DataError(`The value is ${whyNotJson(error)}.`);
+    throw withSafeCause(new DataError(`The value is ${whyNotJson(error)}.`), 'The value is not JSON.');
   }
 }

@@ -8,6 +8,7 @@ import { utf8Bytes, utf8Of } from '../../../values/primitives.ts';
 import { DataError } from '../../api/errors.ts';
 import { type Converter, type ConverterContext, defineConverter } from '../../api/plugin.ts';
 import type { Data, Schema, Value } from '../../api/record.ts';
+import { harmless, invalidRecord, withSafeCause } from '../../api/safe-cause.ts';
 import type { ConfigOf, Settings } from '../../api/settings.ts';
 import { dataError } from '../fit.ts';
 import { COMMON_KEYS, framingAdvice } from '../keys.ts';
@@ -92,7 +93,7 @@ class JsonConverter implements Converter {
 
   read(_: string, bytes: Uint8Array | null): Data {
     if (bytes === null) return NO_DATA;
-    if (bytes[0] === 0) throw new DataError(`The ${this.#part} is not JSON. ${framingAdvice(this.#part, bytes)}`);
+    if (bytes[0] === 0) throw invalidRecord`The ${harmless(this.#part)} is not JSON. ${framingAdvice(this.#part, bytes)}`;
     try {
       return this.#readText(this.#parsed(utf8Of, bytes));
     } catch (error) {
@@ -112,8 +113,8 @@ class JsonConverter implements Converter {
       return dataOf(this.#remember(json.schema, text), json.payload);
     if (isOpen) return { value: json as Value };
     const key = `${this.#part}.converter.schemas.enable`;
-    throw new DataError(
-      `The ${this.#part} is plain JSON, but ${key}=true asks for an envelope with "schema" and "payload". Set ${key}=false.`,
+    throw withSafeCause(
+      new DataError(`The ${this.#part} is plain JSON, but ${key}=true asks for an envelope with "schema" and "payload". Set ${key}=false.`),
     );
   }
 
@@ -151,7 +152,7 @@ class JsonConverter implements Converter {
       const schema = json === null ? undefined : parseSchema(json, this.#replacesNull);
       return { schema, read: jsonReader(schema, { replacesNull: this.#replacesNull }) };
     } catch (error) {
-      throw error instanceof Mismatch ? new DataError(`The envelope's schema is wrong: ${error.message}`) : error;
+      throw error instanceof Mismatch ? invalidRecord`The envelope's schema is wrong: ${error.message}` : error;
     }
   }
 
@@ -161,7 +162,10 @@ class JsonConverter implements Converter {
       return parse(given);
     } catch (error) {
       const advice = `For text, set ${this.#part}.converter=StringConverter. For any bytes, set it to ByteArrayConverter.`;
-      throw new DataError(`The ${this.#part} is ${whyNotJson(error)}. ${advice}`);
+      throw withSafeCause(
+        new DataError(`The ${this.#part} is ${whyNotJson(error)}. ${advice}`),
+        `The ${this.#part} is not JSON. ${advice}`,
+      );
     }
   }
 }

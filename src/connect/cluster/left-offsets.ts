@@ -1,0 +1,40 @@
+/**
+ * A deleted source's offsets remain, and may quote its records. So its name does not pass to just anybody who may create it.
+ * In the status topic, the key `["left", NAME]` has a `Left` as JSON.
+ */
+import type { Access } from '../../admin/compacted-log.ts';
+import { type Caller, Rights } from '../../admin/rights.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Definition } from './definition.ts';
+import { readOffsets } from './source-offsets.ts';
+import type { StatusLog } from './status-log.ts';
+
+interface Left {
+  readonly version: 1;
+  readonly principal: string;
+  readonly topics: readonly string[];
+}
+
+type Parts = Access & { readonly statuses: StatusLog };
+
+const MAX_TOPICS = 100;
+const keyOf = (name: string) => JSON.stringify(['left', name]);
+
+export async function noteLeftOffsets({ statuses }: Parts, name: string, { type, owner }: Definition, signal: AbortSignal): Promise<void> {
+  const left: Left = { version: 1, principal: owner.principal, topics: statuses.topicsOf(name).slice(0, MAX_TOPICS) };
+  if (type === 'source' && left.topics.length > 0) await statuses.store([keyOf(name)], left, signal);
+}
+
+/** Whoever may read or write the topics of the deleted source may continue it. @throws FlotillaError CONNECTOR_AUTHORIZATION_FAILED */
+export async function requireLeftOffsets(parts: Parts, name: string, caller: Caller, signal: AbortSignal): Promise<void> {
+  const left = parts.statuses.entries.get(keyOf(name)) as Left | undefined;
+  if (left === undefined || left.principal === caller.principal) return;
+  const rights = new Rights(parts, caller);
+  const mayUse = async (topic: string) =>
+    (await rights.allows('write', 'topic', topic, signal)) || rights.allows('read', 'topic', topic, signal);
+  if ((await Promise.all(left.topics.map(mayUse))).every(Boolean) || (await readOffsets(parts, name, signal)).size === 0) return;
+  throw new FlotillaError(
+    'CONNECTOR_AUTHORIZATION_FAILED',
+    `Another owner's source has left its offsets under this name, and ${caller.principal} may not use its topics. Choose another name.`,
+  );
+}

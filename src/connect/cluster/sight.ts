@@ -1,0 +1,89 @@
+/** What a caller may see of a connector. Any text may hold a secret or a record, so this lists what is shown, and not what is hidden. */
+import type { Rights } from '../../admin/rights.ts';
+import { HIDDEN } from '../../base/secret.ts';
+import type { Struct } from '../api/record.ts';
+import type { RawConfig } from '../api/settings.ts';
+import { PLACEHOLDER } from '../config/secrets.ts';
+import type { Validation } from '../task/inspector.ts';
+import type { Definition } from './definition.ts';
+import type { OffsetChange } from './offset-changes.ts';
+import type { ConnectorView, JobView } from './view.ts';
+
+export interface Viewer {
+  readonly principal: string;
+  readonly rights: Rights;
+  readonly signal: AbortSignal;
+}
+
+/** The keys that name plugins, topics and groups. */
+const STRUCTURE = [
+  /^(?:name|connector\.class|tasks\.max|(?:key|value|header)\.converter|consumer\.override\.group\.id)$/,
+  /^(?:topics?|topics\.regex|kafka\.topic|topic\.prefix|topic\.name\.pattern|errors\.deadletterqueue\.topic\.name)$/,
+  /^(?:transforms|predicates)(?:\.[^.]+\.(?:type|predicate))?$/,
+];
+const PLAIN_TYPES = ['boolean', 'int', 'long', 'double', 'enum'];
+const WITHHELD = 'The details need the rights to alter the connector and to read its topics.';
+
+export function plainKeysOf({ keys, config }: Pick<Validation, 'keys' | 'config'>): string[] {
+  return keys.filter(({ key, type }) => PLAIN_TYPES.includes(type) && Object.hasOwn(config, key)).map(({ key }) => key);
+}
+
+/** Whether the viewer sees the configuration but for its passwords, and a source's offsets. */
+export async function seesSettings({ principal, rights, signal }: Viewer, name: string, { owner }: Definition): Promise<boolean> {
+  return owner.principal === principal || rights.allows('alter', 'connector', name, signal);
+}
+
+/** `used` has the topics that the connector has used. */
+export async function shownTo(viewer: Viewer, view: ConnectorView, definition: Definition, used: () => string[]): Promise<ConnectorView> {
+  if (!(await seesSettings(viewer, view.name, definition))) return withoutSettings(withoutRecords(view), definition);
+  const jobs = [view.connector, ...view.tasks];
+  const hasTexts = jobs.some(({ trace, waiting, warnings }) => trace ?? waiting ?? warnings);
+  if (!hasTexts || view.owner === viewer.principal) return view;
+  const named = (view.type === 'sink' && definition.config['topics']?.match(/[^\s,]+/g)) || [];
+  const quoted = jobs.flatMap(({ badRecord }) => (badRecord !== undefined && 'topic' in badRecord ? badRecord.topic : []));
+  const topics = [...named, ...quoted, ...used()];
+  // A source may have failed before its first record was stored.
+  for (const topic of topics.length > 0 ? topics : ['*'])
+    if (!(await viewer.rights.allows('read', 'topic', topic, viewer.signal))) return withoutRecords(view);
+  return view;
+}
+
+/** A source's offset may be a row's key, or a cursor that gives access. */
+export function withoutValues({ partition, offset }: OffsetChange): OffsetChange {
+  return { partition: hidden(partition), offset: offset && hidden(offset) };
+}
+
+function withoutRecords(view: ConnectorView): ConnectorView {
+  const tasks = view.tasks.map((task) => ({ ...safeJob(task), id: task.id, share: task.share }));
+  return { ...view, connector: safeJob(view.connector), tasks };
+}
+
+function safeJob(job: JobView): JobView {
+  const { state, worker, pluginVersion, trace, safeTrace = 'It has failed.', waiting, warnings } = job;
+  return {
+    ...Object.fromEntries(Object.entries(job).filter(([, value]) => typeof value === 'number' || typeof value === 'boolean')),
+    state,
+    worker,
+    pluginVersion,
+    stalled: job.stalled,
+    trace: trace && (trace === safeTrace ? trace : `${safeTrace} ${WITHHELD}`),
+    waiting: waiting && WITHHELD,
+    warnings: warnings && [WITHHELD],
+  };
+}
+
+function withoutSettings(view: ConnectorView, { plainKeys = [] }: Definition): ConnectorView {
+  const plain = new Set(plainKeys);
+  const isHarmless = (key: string, value: string) =>
+    plain.has(key) || STRUCTURE.some((pattern) => pattern.test(key)) || /^(?:true|false|)$/.test(value.replaceAll(PLACEHOLDER, ''));
+  return {
+    ...view,
+    config: Object.fromEntries(Object.entries(view.config).map(([key, value]) => [key, isHarmless(key, value) ? value : HIDDEN])),
+    warnings: view.warnings.map(({ key }) => ({ key, message: 'Its text needs the right to alter the connector.' })),
+    tasks: view.tasks.map((task) => ({ ...task, share: hidden(task.share) })),
+  };
+}
+
+function hidden(values: Struct): RawConfig {
+  return Object.fromEntries(Object.keys(values).map((key) => [key, HIDDEN]));
+}

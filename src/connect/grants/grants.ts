@@ -1,0 +1,215 @@
+/** Gives permits to jobs and to calls, and stores what each connector uses. It runs in the worker's main thread. */
+
+import { type Caller, RIGHTS_MS, Rights } from '../../admin/rights.ts';
+import { abortable, abortError } from '../../base/abort.ts';
+import type { GrantList, ListedUse } from '../../base/connect-grants.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { pause } from '../../base/pause.ts';
+import { ownerIn } from '../../base/stored-owner.ts';
+import { isOutage } from '../api/errors.ts';
+import type { RawConfig } from '../api/settings.ts';
+import type { Definition } from '../cluster/definition.ts';
+import type { Inspector } from '../task/inspector.ts';
+import { type Claim, fingerprintFor, heldSince, includes, type StoredUse, type StoredUses, usesOf } from './claims.ts';
+import { dropKept, keep } from './kept.ts';
+import { hasOpenPlaceholders } from './open-placeholders.ts';
+import { Policy, type PolicyParts } from './policy.ts';
+import { CONFIRM_MS, grantCommand, keyOf, type Permit, placeholdersOf, type Use } from './use.ts';
+
+export interface GrantsParts extends PolicyParts {
+  readonly inspector: Inspector;
+  /** Fires when the worker closes. */
+  readonly closing: AbortSignal;
+}
+
+/** The checks of one validation or preview. */
+export interface Trial {
+  readonly permit: Permit;
+  /** Returns what was permitted, for the definition. Undefined if grants do not apply. */
+  stored(config: RawConfig, stamp: number): StoredUses | undefined;
+}
+
+/** How long the jobs share the brokers' answers. */
+const SHARED_MS = RIGHTS_MS - CONFIRM_MS;
+/** A link that moves every day would add uses for ever. A use beyond this is still checked, but claims nothing. */
+const MAX_USES = 500;
+
+export class Grants {
+  readonly #parts: GrantsParts;
+  #shared: { readonly policy: Policy; readonly atMs: number } | undefined;
+  /** By connector and revision. */
+  readonly #scans = new Map<string, Promise<void>>();
+
+  constructor(parts: GrantsParts) {
+    this.#parts = parts;
+  }
+
+  /** With `predecessor`, the owner takes over the paths that this principal has claimed. @throws FlotillaError OWNER_REMOVED */
+  async trial(owner: Caller, signal: AbortSignal, predecessor = owner.principal): Promise<Trial> {
+    const policy = new Policy(this.#parts, signal);
+    if (!(await policy.admit(owner))) return { permit: async () => {}, stored: () => undefined };
+    await this.#sync(signal);
+    await this.#scanAll(signal);
+    const holders = [owner.principal, predecessor];
+    const permitted = new Map<string, Use>();
+    return {
+      permit: async (uses) => {
+        for (const use of await this.#named(uses)) {
+          const { refusal } = await policy.decide(owner, use, holders);
+          if (refusal !== undefined) throw refusal;
+          if (!use.isIncidental && permitted.size < MAX_USES) permitted.set(keyOf(use), use);
+        }
+      },
+      stored: (config, stamp) => ({
+        fingerprint: fingerprintFor(owner.principal, config),
+        all: Array.from(permitted.values(), (use) => dated(use, policy, holders, stamp)),
+      }),
+    };
+  }
+
+  /** The permit of a stored connector. It waits while the brokers do not answer, until the signal fires. */
+  permitFor(connector: string, definition: Definition, signal: AbortSignal): Permit {
+    const check = (policy: Policy, uses: readonly Use[]) => abortable(this.#check(policy, connector, definition, uses, signal), signal);
+    const checkTwice = (uses: readonly Use[]) =>
+      check(this.#sharedPolicy(), uses).catch(async (error: unknown) => {
+        if (!(error instanceof FlotillaError && error.code === 'CONNECTOR_AUTHORIZATION_FAILED')) throw error;
+        // The right may have been granted a moment ago.
+        await this.#sync(signal);
+        await check(new Policy(this.#parts, signal), uses);
+      });
+    return async (uses) => {
+      for (; ; await pause(this.#parts.environment, SHARED_MS, signal, abortError)) {
+        try {
+          return await checkTwice(uses);
+        } catch (error) {
+          if (!isOutage(error)) throw error;
+        }
+      }
+    };
+  }
+
+  /** Notes what the connectors from before grants use. Call it before one is deleted. Returns whether grants apply. */
+  async adopt(caller: Caller, signal: AbortSignal): Promise<boolean> {
+    if (!(await new Rights(this.#parts, caller).hasGrants(signal))) return false;
+    await this.#sync(signal);
+    await this.#scanAll(signal);
+    return true;
+  }
+
+  /** It shows every team's paths, so it needs the right to change ACLs. */
+  async list(caller: Caller, signal: AbortSignal): Promise<GrantList> {
+    const { configs, statuses } = this.#parts;
+    await new Rights(this.#parts, caller).require('alter', 'cluster', undefined, signal);
+    const enforced = await this.adopt(caller, signal);
+    const policy = new Policy(this.#parts, signal);
+    const listed = async (claim: Claim): Promise<ListedUse> => {
+      const { principal, connector, type, operation, name } = claim;
+      const definition = configs.entries.get(connector);
+      const owner = definition && ownerIn(definition);
+      const { basis } = await policy.decide(owner?.principal === principal ? owner : { principal, host: caller.host }, claim);
+      return { owner: principal, connector, type, operation, name, basis, command: grantCommand(principal, claim) };
+    };
+    const all = enforced ? [...policy.kept(), ...policy.claims()] : [];
+    const byKey = new Map(all.map((claim) => [JSON.stringify([claim.principal, claim.connector, keyOf(claim)]), claim]));
+    const uses = await Promise.all([...byKey].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, claim]) => listed(claim)));
+    return { enforced, open_placeholders: hasOpenPlaceholders(statuses), uses };
+  }
+
+  /** Ends what the owners have kept. Their connectors still claim their paths. */
+  async dropKept(caller: Caller, signal: AbortSignal): Promise<void> {
+    const { configs, statuses } = this.#parts;
+    await new Rights(this.#parts, caller).require('alter', 'cluster', undefined, signal);
+    if (!(await this.adopt(caller, signal))) return;
+    const claims = Map.groupBy(new Policy(this.#parts, signal).claims(), ({ connector }) => connector);
+    for (const [name, { owner, config, revision }] of this.#unchecked()) {
+      const all = (claims.get(name) ?? []).slice(0, MAX_USES).map(({ connector: _, principal: __, ...use }) => use);
+      const uses = { fingerprint: fingerprintFor(owner.principal, config), all };
+      await configs.update(name, (now) => (now?.revision === revision ? { ...now, uses } : now), signal);
+    }
+    await dropKept(statuses, signal);
+  }
+
+  async #check(policy: Policy, connector: string, definition: Definition, uses: readonly Use[], signal: AbortSignal): Promise<void> {
+    const { configs, statuses } = this.#parts;
+    const { revision } = definition;
+    const owner = ownerIn(definition);
+    if (!(await policy.admit(owner))) return;
+    const isUnchecked = (now = configs.entries.get(connector)) => now?.revision === revision && usesOf(now) === undefined;
+    for (const use of await this.#named(uses)) {
+      const isKept = policy
+        .kept()
+        .some((each) => each.connector === connector && each.principal === owner.principal && includes(each, use));
+      if (isUnchecked() && !use.isIncidental) {
+        // An administrator may just have dropped it.
+        if (!isKept) await configs.sync(signal);
+        if (!isKept && isUnchecked()) await keep(statuses, connector, owner.principal, use, signal);
+      } else if (use.type === 'path') await this.#scanAll(signal);
+      const { refusal } = await policy.decide(owner, use);
+      if (refusal !== undefined) throw refusal;
+      if (!use.isIncidental) await this.#claim(policy, connector, definition, use, signal);
+    }
+  }
+
+  /** A plugin need not touch its files when it validates, so a job may be the first to do so. */
+  async #claim(policy: Policy, connector: string, { owner, revision }: Definition, use: Use, signal: AbortSignal): Promise<void> {
+    const { configs } = this.#parts;
+    const add = (now: Definition | undefined, stamp: number) => {
+      const uses = now?.revision === revision ? usesOf(now) : undefined;
+      if (now === undefined || uses === undefined || uses.all.length >= MAX_USES || uses.all.some((each) => includes(each, use)))
+        return now;
+      return { ...now, uses: { ...uses, all: [...uses.all, dated(use, policy, [owner.principal], stamp)] } };
+    };
+    const current = configs.entries.get(connector);
+    if (add(current, configs.version) !== current) await configs.update(connector, add, signal);
+  }
+
+  #unchecked(): [string, Definition][] {
+    return [...this.#parts.configs.entries].filter(([, definition]) => usesOf(definition) === undefined);
+  }
+
+  async #scanAll(signal: AbortSignal): Promise<void> {
+    const scans = this.#unchecked().map(([connector, definition]) => {
+      const key = `${definition.revision} ${connector}`;
+      const scan = this.#scans.get(key) ?? this.#scan(connector, definition);
+      this.#scans.set(key, scan);
+      return scan.catch((error: unknown) => {
+        this.#scans.delete(key);
+        throw error;
+      });
+    });
+    await abortable(Promise.all(scans), signal);
+  }
+
+  /** A stopped connector has no job that would show what it uses. */
+  async #scan(connector: string, { config, owner }: Definition): Promise<void> {
+    const { inspector, configs, statuses, closing, log } = this.#parts;
+    const found = await inspector.uses(config, closing).catch((error: unknown) => {
+      // One broken plugin must not hold up all teams.
+      if (!closing.aborted) log.warn('connect.uses-unknown', { connector, error });
+      return [];
+    });
+    const uses = (await this.#named([...placeholdersOf(config), ...found])).filter((use) => !use.isIncidental);
+    const now = configs.entries.get(connector);
+    if (now === undefined || usesOf(now) !== undefined) return;
+    for (const use of uses) await keep(statuses, connector, owner.principal, use, closing);
+  }
+
+  #named(uses: readonly Use[]): Promise<Use[]> {
+    return Promise.all(uses.map((use) => this.#parts.names.ofUse(use)));
+  }
+
+  #sharedPolicy(): Policy {
+    const atMs = this.#parts.environment.monotonicMs();
+    if (this.#shared === undefined || atMs - this.#shared.atMs >= SHARED_MS)
+      this.#shared = { policy: new Policy(this.#parts, this.#parts.closing), atMs };
+    return this.#shared.policy;
+  }
+
+  async #sync(signal: AbortSignal): Promise<void> {
+    await Promise.all([this.#parts.configs.sync(signal), this.#parts.statuses.sync(signal)]);
+  }
+}
+
+function dated(use: Use, policy: Policy, holders: readonly string[], stamp: number): StoredUse {
+  return { ...use, since: Math.min(stamp, heldSince(policy.claims(), holders, use)) };
+}

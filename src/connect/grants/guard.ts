@@ -1,0 +1,66 @@
+/** Stands between a connector and the worker's secrets, files and identities, and asks for a permit first. It runs in the plugin's thread. */
+import { FlotillaError } from '../../base/errors.ts';
+import { ConnectorError } from '../api/errors.ts';
+import { withSafeCause } from '../api/safe-cause.ts';
+import type { System } from '../api/system.ts';
+import type { Resolution } from '../config/resolve.ts';
+import { areaOf, plainPath } from './names.ts';
+import { keyOf, type Permit, type Use } from './use.ts';
+
+/** What a guard must know of the configuration. */
+export type Guarded = Pick<Resolution, 'plugin' | 'texts'>;
+
+export class Guard {
+  readonly #permit: Permit;
+  readonly #permitted = new Map<string, Use>();
+
+  constructor(permit: Permit) {
+    this.#permit = permit;
+  }
+
+  /** It asks once for what the configuration names. @throws ConnectorError, which is what plugins expect of a refusal */
+  readonly require = async (use: Use): Promise<void> => {
+    if (this.#permitted.has(keyOf(use))) return;
+    await this.#permit([use]).catch((error: unknown) => {
+      const isRefusal = error instanceof FlotillaError && error.code === 'CONNECTOR_AUTHORIZATION_FAILED';
+      throw isRefusal ? withSafeCause(new ConnectorError(error.message), use.isIncidental && 'The owner may not use a path.') : error;
+    });
+    if (!use.isIncidental) this.#permitted.set(keyOf(use), use);
+  };
+
+  /** Asks again for all that was permitted. @throws as a `Permit` does */
+  confirm(): Promise<void> {
+    return this.#permit([...this.#permitted.values()]);
+  }
+
+  /** Returns the system as the owner may use it. */
+  systemFor(system: System, config: Guarded): System {
+    return {
+      ...system,
+      realPath: async (path, operation = config.plugin?.kind === 'sink' ? 'write' : 'read') => {
+        const real = await system.realPath(path);
+        await this.require({ type: 'path', operation, ...(await namedPart(system, config.texts, path, real)) });
+        return real;
+      },
+      awsKey: async (request) => {
+        await this.require({ type: 'cloud-identity', operation: 'read', name: request.role?.arn ?? 'aws' });
+        return system.awsKey(request);
+      },
+    };
+  }
+}
+
+/** A connector may use countless files in the folder that its configuration names. The folder then stands for them. */
+async function namedPart(
+  system: System,
+  texts: readonly string[],
+  path: string,
+  real: string,
+): Promise<Pick<Use, 'name' | 'isIncidental'>> {
+  if (texts.some((text) => text.includes(path) || text.includes(encodeURIComponent(path.toWellFormed())))) return { name: real };
+  const plain = (text: string) => plainPath(text).replace(/^\.\//, '');
+  const above = texts.filter((text) => text !== '' && plain(path).startsWith(areaOf(plain(text))));
+  const [nearest] = above.sort((a, b) => b.length - a.length);
+  const folder = nearest && (await system.realPath(nearest).catch(() => undefined));
+  return folder && plainPath(real).startsWith(areaOf(plainPath(folder))) ? { name: folder } : { name: real, isIncidental: true };
+}

@@ -1,0 +1,86 @@
+/** A file has many spellings. Uses and ACLs are compared by one of them: the absolute path, with its links resolved. */
+import type { Acl } from '../../client/index.ts';
+import type { Use } from './use.ts';
+
+/** Returns the absolute path with its links resolved, also for a file that is missing. It never rejects. */
+export type Locate = (path: string) => Promise<string>;
+
+export interface Located {
+  readonly name: string;
+  /** The files that it stands for, as the text with which their {@link areaOf} begins. */
+  readonly area?: string;
+}
+
+export interface Rule extends Located {
+  readonly acl: Acl;
+}
+
+/** Kubernetes links a mounted secret into such a directory, and replaces that with each update. */
+const MOUNT_VERSION = /\/\.\.\d{4}(?:_\d\d){5}\.\d+(?=\/|$)/g;
+
+/** A path and all that is below it. */
+export function areaOf(path: string): string {
+  return path.endsWith('/') ? path : `${path}/`;
+}
+
+export function overlaps(a: string, b: string): boolean {
+  return a.startsWith(b) || b.startsWith(a);
+}
+
+export function plainPath(real: string): string {
+  return (real.startsWith('/') ? real : real.replaceAll('\\', '/')).replaceAll(MOUNT_VERSION, '');
+}
+
+export class Names {
+  readonly #locate: Locate;
+
+  constructor(locate: Locate) {
+    this.#locate = async (path) => plainPath(await locate(path));
+  }
+
+  /** The name of a path must be real already, because it is what the connector will open. */
+  async ofUse(use: Use): Promise<Use> {
+    if (use.type === 'cloud-identity') return use;
+    return { ...use, name: use.type === 'path' ? plainPath(use.name) : (await this.ofSecret(use.name)).name };
+  }
+
+  async ofSecret(name: string): Promise<Located> {
+    const [, provider, path, key] = /^(file|directory):(.+):([^:]+)$/s.exec(name) ?? [];
+    if (path === undefined) return { name };
+    const file = await this.#locate(provider === 'file' ? path : `${path}/${key}`);
+    return { name: provider === 'file' ? `file:${file}:${key}` : `directory:${file.replace(/\/(?=[^/]*$)/, ':')}`, area: areaOf(file) };
+  }
+
+  async ofAcl(acl: Acl): Promise<Rule> {
+    const { resourceType, resourceName: name, patternType } = acl;
+    const isPrefix = patternType === 'prefixed';
+    if (resourceType === 'secret') return { acl, ...(await (isPrefix ? this.#ofSecretPrefix(name) : this.ofSecret(name))) };
+    const area = isPrefix ? await this.#ofPrefix(name) : name === '*' ? '' : areaOf(await this.#locate(name));
+    return { acl, name: area, area };
+  }
+
+  async #ofSecretPrefix(name: string): Promise<Located> {
+    const [, provider, path, key] = /^(file|directory):(.+?)(?::([^:/\\]*))?$/s.exec(name) ?? [];
+    if (path === undefined) return { name };
+    if (key === undefined) {
+      const area = await this.#ofPrefix(path);
+      return { name: `${provider}:${area}`, area };
+    }
+    const real = await this.#locate(path);
+    return { name: `${provider}:${real}:${key}`, area: areaOf(real) + (provider === 'file' ? '' : key) };
+  }
+
+  async #ofPrefix(prefix: string): Promise<string> {
+    const end = prefix.search(/[^/\\]*$/);
+    return areaOf(await this.#locate(prefix.slice(0, end) || '.')) + prefix.slice(end);
+  }
+}
+
+/** Returns a name by which the brokers find this rule, or undefined if the rule does not apply to the use. */
+export function spellingFor({ acl, name }: Rule, use: Use): string | undefined {
+  if (acl.resourceType !== use.type) return undefined;
+  const own = use.type === 'path' ? areaOf(use.name) : use.name;
+  if (!own.startsWith(name)) return undefined;
+  if (acl.patternType === 'prefixed') return acl.resourceName + own.slice(name.length);
+  return use.type === 'path' || own === name ? acl.resourceName : undefined;
+}

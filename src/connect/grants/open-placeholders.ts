@@ -1,0 +1,27 @@
+/** Whether placeholders and cloud identities need no grant. It is stored, so that all workers and the health report agree. */
+import { CONFIGS_TOPIC, PLACEHOLDERS_KEY } from '../../base/connect-state.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Client } from '../../client/index.ts';
+import type { StatusLog } from '../cluster/status-log.ts';
+
+export function hasOpenPlaceholders(statuses: StatusLog): boolean {
+  return (statuses.entries.get(PLACEHOLDERS_KEY) as { readonly isOpen?: boolean } | undefined)?.isOpen === true;
+}
+
+/**
+ * Call it before the topic of definitions is created. If that topic is older than the stored setting, an earlier release has created it.
+ * `wanted` is the worker's own setting.
+ */
+export async function settlePlaceholders(client: Client, statuses: StatusLog, wanted: boolean | undefined, signal: AbortSignal) {
+  const isUpgraded = await client.admin.describeTopic(CONFIGS_TOPIC, { signal }).then(
+    () => true,
+    (error: unknown) => {
+      if (error instanceof FlotillaError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION') return false;
+      throw error;
+    },
+  );
+  await statuses.sync(signal);
+  const stored = statuses.entries.has(PLACEHOLDERS_KEY) ? hasOpenPlaceholders(statuses) : undefined;
+  const isOpen = wanted ?? stored ?? isUpgraded;
+  if (isOpen !== stored) await statuses.store([PLACEHOLDERS_KEY], { version: 1, isOpen }, signal);
+}

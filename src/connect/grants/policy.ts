@@ -1,0 +1,140 @@
+/** Decides whether an owner may use a secret, a path or a cloud identity. It asks each question once, so use it only for a moment. */
+import type { Access } from '../../admin/compacted-log.ts';
+import { type Caller, callerKey, Rights } from '../../admin/rights.ts';
+import type { GrantBasis } from '../../base/connect-grants.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { printable } from '../../base/format-value.ts';
+import type { RawConfig } from '../api/settings.ts';
+import type { ConfigLog } from '../cluster/config-log.ts';
+import type { StatusLog } from '../cluster/status-log.ts';
+import { type Claim, heldSince, includes, usesOf } from './claims.ts';
+import { keptIn } from './kept.ts';
+import { areaOf, type Names, overlaps, type Rule, spellingFor } from './names.ts';
+import { hasOpenPlaceholders } from './open-placeholders.ts';
+import { grantCommand, placeholdersOf, type Use } from './use.ts';
+
+export interface PolicyParts extends Access {
+  readonly configs: ConfigLog;
+  readonly statuses: StatusLog;
+  readonly names: Names;
+  /** The worker's converters. Their placeholders claim files too. */
+  readonly defaults: RawConfig;
+}
+
+export interface Decision {
+  readonly basis: GrantBasis;
+  /** Set if the basis is `refused`. */
+  readonly refusal?: FlotillaError;
+}
+
+const BY_A_CONNECTOR =
+  "Another owner's connector uses it, or a path above or below it. A rule closes the path to everybody else, so that owner then needs one too.";
+
+export class Policy {
+  readonly #parts: PolicyParts;
+  readonly #signal: AbortSignal;
+  readonly #answers = new Map<string, unknown>();
+
+  constructor(parts: PolicyParts, signal: AbortSignal) {
+    this.#parts = parts;
+    this.#signal = signal;
+  }
+
+  /** Returns whether grants apply in this cluster. @throws FlotillaError OWNER_REMOVED */
+  admit(owner: Caller): Promise<boolean> {
+    return this.#once(`owner ${callerKey(owner)}`, async () => {
+      const rights = new Rights(this.#parts, owner);
+      await rights.requireOwner(this.#signal);
+      return rights.hasGrants(this.#signal);
+    });
+  }
+
+  /** `use` comes from `Names.ofUse`. The claims of `holders` count as the owner's. */
+  async decide(owner: Caller, use: Use, holders: readonly string[] = [owner.principal]): Promise<Decision> {
+    const answer = await this.#askBrokers(owner, use);
+    if (answer === 'denied') return refused(owner, use, 'A rule denies it, and must be removed first.');
+    if (answer !== undefined) return { basis: answer };
+    if (this.kept().some((each) => each.principal === owner.principal && includes(each, use))) return { basis: 'kept' };
+    if (use.type !== 'path') return hasOpenPlaceholders(this.#parts.statuses) ? { basis: 'open' } : refused(owner, use);
+    const reason = await this.#whyClosed(use, holders);
+    return reason === undefined ? { basis: 'unclaimed' } : refused(owner, use, reason);
+  }
+
+  kept(): Claim[] {
+    const { statuses } = this.#parts;
+    return this.#once(`kept ${statuses.version}`, () => keptIn(statuses));
+  }
+
+  /** What the stored connectors use. */
+  claims(): Claim[] {
+    const { configs, statuses } = this.#parts;
+    return this.#once(`claims ${configs.version} ${statuses.version}`, () => {
+      const kept = Map.groupBy(this.kept(), ({ connector }) => connector);
+      return [...configs.entries].flatMap(([connector, definition]) => {
+        const { principal } = definition.owner;
+        const stored = usesOf(definition)?.all.map((use) => ({ ...use, connector, principal }));
+        return stored ?? kept.get(connector)?.filter((each) => each.principal === principal) ?? [];
+      });
+    });
+  }
+
+  async #askBrokers(owner: Caller, use: Use): Promise<'super-user' | 'acl' | 'denied' | undefined> {
+    const { type: resourceType, operation } = use;
+    const ask = (resourceName: string) =>
+      this.#once(`check ${callerKey(owner)} ${resourceType} ${operation} ${resourceName}`, () =>
+        this.#parts.client.admin.acls.check({ ...owner, operation, resourceType, resourceName }, { signal: this.#signal }),
+      );
+    if ((await ask(use.name)).reason === 'super-user') return 'super-user';
+    const rules = await this.#rules();
+    const own = await Promise.all([use.name, ...rules.flatMap((rule) => spellingFor(rule, use) ?? [])].map(ask));
+    // A folder includes its files, so a denial of one of them closes it.
+    const isBelow = ({ acl, area }: Rule) => resourceType === 'path' && acl.resourceType === 'path' && area?.startsWith(areaOf(use.name));
+    const below = await Promise.all(rules.filter(isBelow).map(({ acl }) => ask(acl.resourceName)));
+    if ([...own, ...below].some(({ allowed, reason }) => !allowed && reason === 'acl')) return 'denied';
+    return own.some(({ allowed }) => allowed) ? 'acl' : undefined;
+  }
+
+  /** It names neither the other owner nor the other path. */
+  async #whyClosed(use: Use, holders: readonly string[]): Promise<string | undefined> {
+    const isNear = (area: string | undefined) => area !== undefined && overlaps(area, areaOf(use.name));
+    if ((await this.#rules()).some(({ area }) => isNear(area))) return 'A rule covers it, or a path below it.';
+    // This holds against the placeholder's own owner too, who may have been granted only one key of the file.
+    if ((await this.#secretAreas()).some(isNear)) return 'A placeholder reads it, or a file below it.';
+    const since = heldSince(this.claims(), holders, use);
+    const earlier = this.claims().filter((claim) => claim.type === 'path' && claim.since < since && !holders.includes(claim.principal));
+    return earlier.some(({ name }) => isNear(areaOf(name))) ? BY_A_CONNECTOR : undefined;
+  }
+
+  #rules(): Promise<Rule[]> {
+    const { client, names } = this.#parts;
+    const list = (resourceType: Use['type']) => client.admin.acls.list({ resourceType }, { signal: this.#signal });
+    return this.#once('rules', async () => {
+      const acls = await Promise.all([list('path'), list('secret')]);
+      return Promise.all(acls.flat().map((acl) => names.ofAcl(acl)));
+    });
+  }
+
+  #secretAreas(): Promise<(string | undefined)[]> {
+    const { configs, defaults, names } = this.#parts;
+    return this.#once(`secrets ${configs.version}`, () => {
+      const used = [defaults, ...Array.from(configs.entries.values(), ({ config }) => config)].flatMap(placeholdersOf);
+      const all = [...used, ...this.kept().filter(({ type }) => type === 'secret')].map(({ name }) => name);
+      return Promise.all(Array.from(new Set(all), async (name) => (await names.ofSecret(name)).area));
+    });
+  }
+
+  #once<Answer>(question: string, ask: () => Answer): Answer {
+    if (!this.#answers.has(question)) this.#answers.set(question, ask());
+    return this.#answers.get(question) as Answer;
+  }
+}
+
+function refused({ principal }: Caller, use: Use, reason?: string): Decision {
+  const command = grantCommand(principal, use);
+  const sentences = [
+    `${principal} needs the right ${use.operation} on the ${use.type} '${printable(use.name)}'.`,
+    reason ?? [],
+    command === undefined ? 'Choose a name without a *.' : `To grant it, run \`${command}\`.`,
+  ];
+  return { basis: 'refused', refusal: new FlotillaError('CONNECTOR_AUTHORIZATION_FAILED', sentences.flat().join(' ')) };
+}
