@@ -4,6 +4,7 @@ import { type Caller, callerKey, Rights } from '../../admin/rights.ts';
 import type { GrantBasis } from '../../base/connect-grants.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { printable } from '../../base/format-value.ts';
+import type { Acl } from '../../client/index.ts';
 import type { RawConfig } from '../api/settings.ts';
 import type { ConfigLog } from '../cluster/config-log.ts';
 import type { StatusLog } from '../cluster/status-log.ts';
@@ -84,14 +85,19 @@ export class Policy {
       this.#once(`check ${callerKey(owner)} ${resourceType} ${operation} ${resourceName}`, () =>
         this.#parts.client.admin.acls.check({ ...owner, operation, resourceType, resourceName }, { signal: this.#signal }),
       );
-    if ((await ask(use.name)).reason === 'super-user') return 'super-user';
+    const direct = await ask(use.name);
+    if (direct.reason === 'super-user') return 'super-user';
     const rules = await this.#rules();
-    const own = await Promise.all([use.name, ...rules.flatMap((rule) => spellingFor(rule, use) ?? [])].map(ask));
+    const covering = rules.filter((rule) => spellingFor(rule, use) !== undefined);
+    const spelled = await Promise.all(covering.flatMap((rule) => spellingFor(rule, use) ?? []).map(ask));
     // A folder includes its files, so a denial of one of them closes it.
     const isBelow = ({ acl, area }: Rule) => resourceType === 'path' && acl.resourceType === 'path' && area?.startsWith(areaOf(use.name));
     const below = await Promise.all(rules.filter(isBelow).map(({ acl }) => ask(acl.resourceName)));
-    if ([...own, ...below].some(({ allowed, reason }) => !allowed && reason === 'acl')) return 'denied';
-    return own.some(({ allowed }) => allowed) ? 'acl' : undefined;
+    if ([direct, ...spelled, ...below].some(({ allowed, reason }) => !allowed && reason === 'acl')) return 'denied';
+    // Somebody else's spelling may lead through a link in the owner's folder, and the rule on that folder ends at the link.
+    const covers = (found: Acl | undefined) =>
+      covering.some(({ acl }) => acl.resourceName === found?.resourceName && acl.patternType === found.patternType);
+    return direct.allowed || spelled.some(({ allowed, acl }) => allowed && covers(acl)) ? 'acl' : undefined;
   }
 
   /** It names neither the other owner nor the other path. */
