@@ -20,6 +20,7 @@ const describedConfig = v.object({
 export const configDescription = v.object({
   configs: v.array(describedConfig),
   brokerId: s.noted(s.maybeNumber, 'The broker whose settings the topic inherits in this response.'),
+  largestBatchBytes: s.noted(s.maybeNumber, 'For a topic, the largest batch that this broker takes, whatever `max.message.bytes` says.'),
 });
 export const configChange = v.strictObject({
   set: v.optional(s.givenSettings),
