@@ -1,8 +1,8 @@
 /**
- * `npm test` runs the unit tests, and then kills a leader among three real brokers under load. It ends with what it left out.
+ * `npm test` runs the unit tests, and meanwhile kills a leader among three real brokers under load. It ends with what it left out.
  * `npm test -- PATH` runs the tests under that path instead, whatever their tier. All arguments are passed to vitest.
  */
-import { spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
@@ -35,6 +35,15 @@ function runUnitTests(): { status: number; report: Report } {
   }
 }
 
+/** The proof mostly waits, so it runs beside the unit tests. Its few lines follow theirs. */
+function startFailover(port: number): Promise<{ hasPassed: boolean; output: string }> {
+  return new Promise((resolve) => {
+    execFile(process.execPath, ['src/cli/demo/proof.ts', String(port)], { cwd: root }, (error, out, err) => {
+      resolve({ hasPassed: error === null, output: out + err });
+    });
+  });
+}
+
 /** vitest ignores a path that matches nothing if another one matches. */
 function runChosen(args: readonly string[]): number {
   const files = testFiles();
@@ -48,17 +57,18 @@ function runChosen(args: readonly string[]): number {
 shareCompileCache();
 if (process.argv.length > 2) process.exit(runChosen(process.argv.slice(2)));
 
+const failover = startFailover(await freePorts(3));
 const { status, report } = runUnitTests();
-const failover = run([process.execPath, 'src/cli/demo/proof.ts', String(await freePorts(3))]);
+const { hasPassed, output } = await failover;
 
-console.log('');
+console.log(output);
 for (const { name, startTime, endTime } of report.testResults.filter((file) => file.endTime - file.startTime > SLOW_FILE_MS))
   console.log(`slow: ${relative(root, name)} took ${Math.round((endTime - startTime) / 1000)} s. Make it cheaper, or change its tier.`);
 const tiers = testFiles().map(tierOf);
 const count = (tier: Tier) => tiers.filter((each) => each === tier).length;
 console.log(`left out: ${count('sim')} files of simulations and ${count('e2e')} with real processes. Run npm run check -- --ci.`);
 console.log(`left out: ${count('long')} files of long tests. Run npm run test:all.`);
-console.log(`three real brokers with a leader killed: ${failover === 0 ? 'passed' : 'FAILED'}`);
+console.log(`three real brokers with a leader killed: ${hasPassed ? 'passed' : 'FAILED'}`);
 const skipped = report.numPendingTests === 0 ? '' : `, ${report.numPendingTests} skipped`;
 console.log(`${report.numPassedTests} passed, ${report.numFailedTests} failed${skipped}`);
-process.exitCode = status === 0 && failover === 0 ? 0 : 1;
+process.exitCode = status === 0 && hasPassed ? 0 : 1;
