@@ -68,7 +68,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     },
     { name: 'seeds-broker', commands: [`${SIM} --list ${CI_SEEDS}`], isCpuBound: true, reads: SEED_LISTS },
     // Only a quarter of the other seeds draw transactions.
-    { name: 'seeds-transactions', commands: [`${SIM} --seeds 3 --from 7 --transactions on --safety 15000`], isCpuBound: true },
+    { name: 'seeds-transactions', commands: [`${SIM} --seeds 1 --from 7 --transactions on --safety 15000`], isCpuBound: true },
     {
       name: 'reference',
       commands: ['node scripts/reference.ts'],
@@ -79,9 +79,8 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     // The brokers of concurrent tests would slow each other down, and these tests tell slow disks from healthy ones.
     { name: 'faults', tests: { ...e2e('test/faults/'), isSerial: true }, needs: [cc, mount] },
     // Together, these inject each fault once. long-jepsen has the workloads at their full pace.
-    jepsen('log', '1/3', '--burst 9 --rest 20'),
-    jepsen('txn', '2/3', '--rest 250'),
-    jepsen('process', '3/3', '--rest 40'),
+    jepsen('log', '1/2', '--burst 9 --rest 20'),
+    jepsen('txn', '2/2', '--rest 250'),
     { name: 'kill-all', commands: [`node test/jepsen-lite/kill-all.ts --kills 3 --seed ${SEED}`] },
     { name: 'upgrade', commands: ['node test/upgrade/main.ts'] },
     // The longest come first, so that none runs alone at the end.
@@ -120,6 +119,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         `${SIM} --core --seeds 1000 --from ${SEED}`,
         `${SIM} --seeds 20 --from ${SEED}`,
         `${SIM} --seeds 10 --from 1`,
+        `${SIM} --seeds 2 --from 8 --transactions on --safety 15000`,
         `${SIM} --list ${OLDER_SEEDS}`,
       ],
       isCpuBound: true,

@@ -3,7 +3,7 @@ import { encodeImage } from '../../src/metadata/checkpoint.ts';
 import { membersOf } from '../../src/raft/core/configuration.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';
 import { seeds } from '../seeds.ts';
-import { further } from '../variants.ts';
+import { further, variants } from '../variants.ts';
 import { ControllersWorld } from './controllers-world.ts';
 
 /** To run more seeds: SEEDS=200 SEED=1 npx vitest run test/broker/controllers-chaos.sim.test.ts */
@@ -77,7 +77,7 @@ class Chaos {
   }
 }
 
-test.each(SEEDS === undefined ? seeds([1, 2, 948722], further(2)) : seeds([], Number(SEEDS)))(
+test.each(SEEDS === undefined ? seeds([...variants(1, 2), 948722], further(2)) : seeds([], Number(SEEDS)))(
   'acknowledged decisions survive random faults, and all brokers agree: seed %i',
   async (seed) => {
     await using world = await ControllersWorld.start({ seed });

@@ -1,6 +1,7 @@
 /** Tests brokers that drain, leave for good or are down for too long, and failures in the middle of that. */
 import { afterEach, describe, expect, test } from 'vitest';
 import type { BrokerStateName } from '../../src/client/admin/cluster-info.ts';
+import { variants } from '../variants.ts';
 import { MembersWorld } from './members-world.ts';
 
 const REPLACE_AFTER_MS = 5_000;
@@ -117,7 +118,7 @@ describe('a broker that leaves', () => {
 });
 
 describe('the controller is killed in the middle', () => {
-  const delaysMs = [1, 300, 500, 700, 900];
+  const delaysMs = [1, 500, ...variants(300, 700, 900)];
 
   test('of a drain', async () => {
     await start(6);

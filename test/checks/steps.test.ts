@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { STEPS, stepOf, stepsNamed } from '../../scripts/checks/steps.ts';
 import { testFiles, tierOf } from '../../scripts/checks/tiers.ts';
+import { VARIANT_FILES } from '../../scripts/checks/variant-files.ts';
 import { root } from '../../scripts/repository.ts';
 
 const files = testFiles();
@@ -43,6 +44,14 @@ test('no unit test starts a cluster or a broker process', () => {
 });
 
 test('a name selects a step or a family of steps, in the given order, and a wrong name is refused', () => {
-  expect(stepsNamed(['jepsen', 'lint']).map(({ name }) => name)).toEqual(['jepsen-log', 'jepsen-txn', 'jepsen-process', 'lint']);
+  expect(stepsNamed(['jepsen', 'lint']).map(({ name }) => name)).toEqual(['jepsen-log', 'jepsen-txn', 'lint']);
   expect(() => stepsNamed(['lint', 'jep'])).toThrow("There is no step 'jep'");
+});
+
+test('each file that is a variant names a file that CI runs', () => {
+  const shorter = testFiles().filter((path) => tierOf(path) !== 'long');
+  for (const [variant, kept] of Object.entries(VARIANT_FILES)) {
+    expect(shorter).toEqual(expect.arrayContaining([variant, kept]));
+    expect(VARIANT_FILES[kept]).toBeUndefined();
+  }
 });

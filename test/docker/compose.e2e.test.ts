@@ -133,21 +133,21 @@ test('a broker that lost its volume rejoins and gets its replicas back', async (
   await letters.expectAll();
 });
 
-test('the image is upgraded one broker at a time while records are produced', async () => {
-  const orders = await Numbers.create('orders');
-  const upgrade = async () => {
-    for (const service of ['flotilla-1', 'flotilla-2', 'flotilla-3']) {
-      await cluster.up([service], NEXT_IMAGE);
-      await cluster.healthy();
-      expect(await cluster.imageOf(service)).toBe(NEXT_IMAGE);
-    }
-  };
-  await orders.sendDuring(upgrade());
-  await orders.expectAll();
-});
-
-// CI replaces brokers and controllers as processes, in test/operations.
+// CI upgrades brokers as processes, and replaces brokers and controllers in simulations.
 if (RUNS_VARIANTS) {
+  test('the image is upgraded one broker at a time while records are produced', async () => {
+    const orders = await Numbers.create('orders');
+    const upgrade = async () => {
+      for (const service of ['flotilla-1', 'flotilla-2', 'flotilla-3']) {
+        await cluster.up([service], NEXT_IMAGE);
+        await cluster.healthy();
+        expect(await cluster.imageOf(service)).toBe(NEXT_IMAGE);
+      }
+    };
+    await orders.sendDuring(upgrade());
+    await orders.expectAll();
+  });
+
   test('two new brokers join and take over from a permanently lost one', async () => {
     const heirlooms = await Numbers.create('heirlooms');
     await heirlooms.send(1_000);

@@ -5,6 +5,7 @@ import { apis } from '../../src/kafka/apis.ts';
 import type { Codec } from '../../src/kafka/wire/codec.ts';
 import { MalformedMessageError, WireReader } from '../../src/kafka/wire/reader.ts';
 import { WireWriter } from '../../src/kafka/wire/writer.ts';
+import { further } from '../variants.ts';
 import { messagesOf } from './shapes.ts';
 
 const all = [...apis.values()].map((api) => [api.name, api] as const);
@@ -43,7 +44,7 @@ describe.each(all)('%s', (_name, api) => {
           expect(read).toMatchObject(message as object);
           expect(written(codec, read)).toEqual(bytes);
         }),
-        { numRuns: 20 },
+        { numRuns: 5 + further(15) },
       );
     }
   });
@@ -60,7 +61,7 @@ describe.each(all)('%s', (_name, api) => {
       const random = fc.uint8Array({ maxLength: 60 }).map((bytes) => Buffer.from(bytes));
       fc.assert(
         fc.property(fc.oneof(changed, random), (bytes) => void readOr(codec, bytes)),
-        { numRuns: 30 },
+        { numRuns: 10 + further(20) },
       );
     }
   });

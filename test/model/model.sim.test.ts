@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { root } from '../../scripts/repository.ts';
+import { further } from '../variants.ts';
 
 /** Runs in a separate process because of the load hook that exposes the core's private fields. */
 function model(...argv: string[]) {
@@ -16,14 +17,14 @@ function model(...argv: string[]) {
 
 describe('the exhaustive small model', () => {
   test.each([
-    ['elections', 10],
-    ['values', 8],
-    ['crash', 7],
-    ['network', 7],
-    ['preVote', 6],
-    ['removal', 9],
-    ['promotion', 12],
-    ['everything', 4],
+    ['elections', 9 + further(1)],
+    ['values', 7 + further(1)],
+    ['crash', 6 + further(1)],
+    ['network', 6 + further(1)],
+    ['preVote', 5 + further(1)],
+    ['removal', 8 + further(1)],
+    ['promotion', 11 + further(1)],
+    ['everything', 3 + further(1)],
   ])('%s: every state up to depth %i', (world, depth) => {
     const { status, stdout, stderr } = model('--world', world, '--depth', String(depth));
     expect(stdout, stderr).toContain(`all of depth ${depth};`);

@@ -8,3 +8,9 @@ test("CI's seeds draw every kind of fault", () => {
   const drawn = profiles.flatMap(({ faults, without }) => faults.filter((name) => !without.has(name)));
   expect([...FAULTS.keys()].filter((name) => !drawn.includes(name))).toEqual([]);
 });
+
+test("CI's seeds have compacted topics and transactions", () => {
+  const worlds = CI_SEEDS.map((seed) => drawWorld(seed));
+  expect(worlds.some(({ workload }) => workload.compaction !== undefined)).toBe(true);
+  expect(worlds.some(({ transactions }) => transactions !== undefined)).toBe(true);
+});

@@ -18,10 +18,11 @@ import { arrayOf, avro, enumOf, fixedOf, mapOf, record } from '../schema/avro/sc
 import { json } from '../schema/json/schemas.ts';
 import { P3, parse } from '../schema/protobuf/schemas.ts';
 import { SEED } from '../seeds.ts';
+import { further } from '../variants.ts';
 import { structOf, types, values } from './arbitraries.ts';
 import { converting } from './converting.ts';
 
-const runs = { seed: SEED, numRuns: Number(process.env['RUNS'] ?? 300) };
+const runs = { seed: SEED, numRuns: Number(process.env['RUNS'] ?? 100 + further(200)) };
 const typed = (arbitrary: fc.Arbitrary<Type>) => arbitrary.chain((type) => values(type).map((value) => ({ type, value })));
 
 /** A decimal without a declared scale may lose its trailing zeros in JSON. */

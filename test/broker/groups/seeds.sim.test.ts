@@ -122,7 +122,7 @@ class Scenario {
 
 const { SEEDS } = process.env;
 
-test.each(SEEDS === undefined ? seeds([1], 1 + further(1)) : seeds([], Number(SEEDS)))(
+test.each(SEEDS === undefined ? seeds([1], further(2)) : seeds([], Number(SEEDS)))(
   'seed %i: every record is processed, in order for each key, and only once unless a worker was lost',
   async (seed) => {
     const settings = {

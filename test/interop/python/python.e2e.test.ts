@@ -20,11 +20,11 @@ async function tourWith(program: string, ...more: string[]): Promise<void> {
   expect(await tour({ command, environment }, ...more)).toContain('deleted offsets, records, the group and the topic');
 }
 
-test('kafka-python, classic group', () => tourWith('with_kafka_python.py'));
 test('confluent-kafka, consumer group', () => tourWith('with_confluent_kafka.py', 'group.protocol=consumer'));
 
-// CI runs each client once, and each protocol with Java's client.
+// CI has a tour for each language, and each protocol with Java's client.
 if (RUNS_VARIANTS) {
+  test('kafka-python, classic group', () => tourWith('with_kafka_python.py'));
   test('confluent-kafka, classic group', () => tourWith('with_confluent_kafka.py'));
   test('confluent-kafka, cooperative rebalances', () =>
     tourWith('with_confluent_kafka.py', 'partition.assignment.strategy=cooperative-sticky'));

@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { buildGo } from '../go/build.ts';
 import { javaCommand, KAFKA_VERSION } from '../java/jvm.ts';
 import { pythonEnvironment } from '../python/packages.ts';
 
@@ -68,6 +69,6 @@ async function preparePython(): Promise<string[]> {
 }
 
 async function prepareGo(directory: string): Promise<string[]> {
-  await run('go', ['build', '-o', directory, './secure'], { cwd: join(import.meta.dirname, '../go') });
+  await buildGo(directory, ['./secure']);
   return [join(directory, 'secure')];
 }

@@ -221,23 +221,26 @@ describe('a quiesced group', () => {
     }
   });
 
-  test.each(seeds([1, 2, 3], further(3)))('ends with equal logs after lost frames, pauses and restarts (seed %i)', async (seed) => {
-    await start(6, (group) => brokers[group % 3]!, seed);
-    const { environment, network } = cluster;
-    for (let step = 0; step < 60; step++) {
-      await disturb(brokers[randomBelow(environment, 3)]!, randomBelow(environment, 12));
-      for (const { owners } of cluster.nodes.values()) for (const owner of owners.values()) owner.hasReaders = step % 2 === 0;
-      for (const replica of replicas()) if (randomBelow(environment, 3) === 0) proposeIfLeader(replica);
-      await environment.run(randomBelow(environment, 500));
-    }
-    Object.assign(network, { lostPerMille: 0, raftDelayMs: 0 });
-    await environment.run(6_000);
-    for (const group of groups) {
-      const { lastIndex } = cluster.replica(cluster.leader(group)!, group);
-      expect(brokers.map((broker) => cluster.owner(broker, group).appliedIndex)).toEqual([lastIndex, lastIndex, lastIndex]);
-    }
-    expect(areQuiesced()).toBe(true);
-  });
+  test.each(seeds([1, ...variants(2, 3)], further(3)))(
+    'ends with equal logs after lost frames, pauses and restarts (seed %i)',
+    async (seed) => {
+      await start(6, (group) => brokers[group % 3]!, seed);
+      const { environment, network } = cluster;
+      for (let step = 0; step < 60; step++) {
+        await disturb(brokers[randomBelow(environment, 3)]!, randomBelow(environment, 12));
+        for (const { owners } of cluster.nodes.values()) for (const owner of owners.values()) owner.hasReaders = step % 2 === 0;
+        for (const replica of replicas()) if (randomBelow(environment, 3) === 0) proposeIfLeader(replica);
+        await environment.run(randomBelow(environment, 500));
+      }
+      Object.assign(network, { lostPerMille: 0, raftDelayMs: 0 });
+      await environment.run(6_000);
+      for (const group of groups) {
+        const { lastIndex } = cluster.replica(cluster.leader(group)!, group);
+        expect(brokers.map((broker) => cluster.owner(broker, group).appliedIndex)).toEqual([lastIndex, lastIndex, lastIndex]);
+      }
+      expect(areQuiesced()).toBe(true);
+    },
+  );
 });
 
 function proposeIfLeader(replica: Replica): void {

@@ -64,7 +64,7 @@ function sumsOf(rows: readonly Event[]): Record<string, number> {
 const lastOf = (rows: readonly (readonly unknown[])[]) =>
   Object.fromEntries(rows.filter(([, since]) => Number(since) < CLOSING).map(([odd, since, total]) => [`${odd} ${since}`, total]));
 
-const cases = seeds([...variants(0, 1), 2, 3], Number(process.env['STREAMS_SEEDS'] ?? further(4))).map(
+const cases = seeds([...variants(0, 1, 3), 2], Number(process.env['STREAMS_SEEDS'] ?? further(4))).map(
   (seed) => [RUNS[seed % RUNS.length]!, seed] as const,
 );
 

@@ -4,10 +4,12 @@ import { further } from '../../variants.ts';
 import { openStates } from './run.ts';
 
 it('every directory that a power cut can leave opens with all acknowledged entries (B22, B26, B36)', async () => {
-  for (const seed of seeds([1], further(1))) expect(await openStates({ states: 150, seed })).toBeGreaterThanOrEqual(150);
+  const states = 75 + further(75);
+  for (const seed of seeds([1], further(1))) expect(await openStates({ states, seed })).toBeGreaterThanOrEqual(states);
 });
 
 it('the same holds while small tails are held in memory and carried from file to file', async () => {
+  const states = 50 + further(50);
   for (const seed of seeds([1], further(1)))
-    expect(await openStates({ states: 100, seed, holds: true, share: 0.1 })).toBeGreaterThanOrEqual(100);
+    expect(await openStates({ states, seed, holds: true, share: 0.1 })).toBeGreaterThanOrEqual(states);
 });

@@ -8,7 +8,7 @@ import { type Damage, storedEntries } from '../../../src/storage/inspection/log.
 import type { SegmentedLog } from '../../../src/storage/log/partition-log.ts';
 import { encodeTombstoneFloor } from '../../../src/storage/log/tombstone-floor.ts';
 import { seeds } from '../../seeds.ts';
-import { further } from '../../variants.ts';
+import { further, variants } from '../../variants.ts';
 import { ALL, check, filled, open, SIGNAL, settings } from '../cleaned-log.ts';
 import { A, checksums, cleanBy, Fixture, fateOf, nextEntry, REPLICA, seeded, TestEnvironment, write } from '../fixture.ts';
 
@@ -17,7 +17,7 @@ const cleanedTo = (log: SegmentedLog) => log.cleanable().findLast(({ cleaned }) 
 const segmentFiles = (fixture: Fixture) => fixture.disk.files().filter((name) => /\.(log|entries|control|aside)$/.test(name));
 
 describe('cleaning', () => {
-  it.each(seeds([0, 1, 2], further(3)))(
+  it.each(seeds([0, ...variants(1, 2)], further(3)))(
     'leaves each segment either unchanged or fully cleaned after any power cut (B22, B26), seed %i',
     async (seed) => {
       const { fixture, log, all } = await filled(new Fixture(3), 60);

@@ -4,6 +4,7 @@ import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
 import type { SegmentedLog } from '../../../src/storage/log/partition-log.ts';
 import { encodeLogStart } from '../../../src/storage/log/start.ts';
 import type { BrokerStorage } from '../../../src/storage/storage.ts';
+import { further } from '../../variants.ts';
 import { A, bytesOf, cleanBy, cleaned, entriesFrom, Fixture, fateOf, hex, nextEntry, REPLICA, write } from '../fixture.ts';
 
 const settings = { segmentBytes: 3_000 };
@@ -203,6 +204,6 @@ it('behaves like an array of entries with a deleted or cleaned prefix, after any
         await model.check();
       }
     }),
-    { numRuns: 60 },
+    { numRuns: 20 + further(40) },
   );
 });
