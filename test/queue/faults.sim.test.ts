@@ -5,7 +5,7 @@ import { type Client, type DeadLetter, defineTopic, json, type QueueRecordOf, st
 import { type SeededRandom, simulate, type TestCluster } from 'flotilla/testing';
 import { expect, test } from 'vitest';
 import { seeds } from '../seeds.ts';
-import { further } from '../variants.ts';
+import { further, variants } from '../variants.ts';
 
 const jobs = defineTopic('jobs', { key: string(), value: json<{ id: number; dueMs: number }>() });
 const name = { topic: 'jobs', group: 'workers' };
