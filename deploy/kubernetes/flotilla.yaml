@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 6c2ae0f6c43a1321: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 2153ff1ec954b240: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition with three replicas tolerates the loss of one broker.

@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 029d659477e17bb1: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, a7157f6f3c7b7d2f: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition with three replicas tolerates the loss of one broker.
@@ -445,6 +445,27 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: 'An open transaction has blocked read_committed consumers on {{ $labels.instance }} for {{ $value | humanizeDuration }}'
+  
+    # Only the controller reports findings. `max by` keeps an alert the same when another broker takes that role.
+    - name: flotilla-findings
+      rules:
+        - alert: FlotillaComponentFails
+          expr: max by (type, name, kind) (max_over_time(flotilla_finding_affected{severity="degraded", past="false"}[2m]))
+          for: 5m
+          labels: { severity: critical }
+          annotations:
+            summary: '{{ $labels.type }}/{{ $labels.name }} has the finding {{ $labels.kind }}'
+        - alert: FlotillaRecordsLost
+          expr: max by (type, name, kind) (max_over_time(flotilla_finding_affected{severity="degraded", past="true"}[2m]))
+          labels: { severity: warning }
+          annotations:
+            summary: '{{ $labels.type }}/{{ $labels.name }} has the finding {{ $labels.kind }}, with a count of {{ $value }}'
+        - alert: FlotillaFindingsUnknown
+          expr: max by (type) (flotilla_finding_affected{name="", kind=~".+-unknown"}) or absent(flotilla_findings)
+          for: 15m
+          labels: { severity: warning }
+          annotations:
+            summary: 'The findings about components are missing or out of date'
   
     - name: flotilla-process
       rules:

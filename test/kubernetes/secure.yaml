@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, ba56050b2931d683: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 8ff5776d5d2f0f42: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition with three replicas tolerates the loss of one broker.

@@ -102,6 +102,27 @@ groups:
         annotations:
           summary: 'An open transaction has blocked read_committed consumers on {{ $labels.instance }} for {{ $value | humanizeDuration }}'
 
+  # Only the controller reports findings. `max by` keeps an alert the same when another broker takes that role.
+  - name: flotilla-findings
+    rules:
+      - alert: FlotillaComponentFails
+        expr: max by (type, name, kind) (max_over_time(flotilla_finding_affected{severity="degraded", past="false"}[2m]))
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.type }}/{{ $labels.name }} has the finding {{ $labels.kind }}'
+      - alert: FlotillaRecordsLost
+        expr: max by (type, name, kind) (max_over_time(flotilla_finding_affected{severity="degraded", past="true"}[2m]))
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.type }}/{{ $labels.name }} has the finding {{ $labels.kind }}, with a count of {{ $value }}'
+      - alert: FlotillaFindingsUnknown
+        expr: max by (type) (flotilla_finding_affected{name="", kind=~".+-unknown"}) or absent(flotilla_findings)
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The findings about components are missing or out of date'
+
   - name: flotilla-process
     rules:
       - alert: FlotillaBrokerBusy
