@@ -125,36 +125,39 @@ async function checkLosses(client: Client, letters: readonly DeadLetter[]): Prom
   }
 }
 
-test.each(seeds([1, 2], further(2)))('seed %i: no job is lost, early, held twice, or repeated after its acknowledgement', async (seed) => {
-  // Small segments make a restarted broker begin from a snapshot of the queues.
-  const topics = [{ name: 'jobs', partitions: 2, configs: { 'segment.ms': '5000' } }];
-  const { faults } = await simulate({ seeds: [seed], topics }, async (cluster, random) => {
-    const [client, history, hosts] = [await cluster.client(), new History(seed % 2 === 0), ['client-1', 'client-2']];
-    const set = {
-      'share.record.lock.duration.ms': '3s',
-      'share.retry.backoff.ms': '200',
-      'share.ordering': seed % 2 === 0 ? 'key' : 'none',
-    };
-    await client.admin.queues.configure(name.group, { set });
-    await client.admin.queues.reset(name, 'beginning');
-    let isOver = false;
-    const others = [jumpClocks(cluster, random.fork(), () => isOver)];
-    for (let left = WORKERS; left > 0; left--) others.push(work(cluster, history, random.fork(), hosts, () => isOver));
-    await send(client, random.fork());
-    const isDrained = async () => {
-      const { partitions } = await client.admin.queues.describe(name);
-      return partitions.every(({ error, startOffset, endOffset }) => error === undefined && startOffset === endOffset);
-    };
-    while (!(await isDrained())) await delay(2_000);
-    isOver = true;
-    await Promise.all(others);
-    const letters = await client.admin.queues.deadLetters(name, { limit: JOBS });
-    const dead = letters.map(({ record }) => JSON.parse(new TextDecoder().decode(record!.value!)).id);
-    expect(history.broken).toEqual([]);
-    expect(history.accepted.filter((id) => dead.includes(id))).toEqual([]);
-    expect(new Set([...history.accepting, ...dead]).size).toBe(JOBS);
-    expect(history.accepted.length).toBeGreaterThan(JOBS / 2);
-    await checkLosses(client, letters);
-  });
-  expect(faults).toBeGreaterThan(5);
-});
+test.each(seeds([1, ...variants(2)], further(2)))(
+  'seed %i: no job is lost, early, held twice, or repeated after its acknowledgement',
+  async (seed) => {
+    // Small segments make a restarted broker begin from a snapshot of the queues.
+    const topics = [{ name: 'jobs', partitions: 2, configs: { 'segment.ms': '5000' } }];
+    const { faults } = await simulate({ seeds: [seed], topics }, async (cluster, random) => {
+      const [client, history, hosts] = [await cluster.client(), new History(seed % 2 === 0), ['client-1', 'client-2']];
+      const set = {
+        'share.record.lock.duration.ms': '3s',
+        'share.retry.backoff.ms': '200',
+        'share.ordering': seed % 2 === 0 ? 'key' : 'none',
+      };
+      await client.admin.queues.configure(name.group, { set });
+      await client.admin.queues.reset(name, 'beginning');
+      let isOver = false;
+      const others = [jumpClocks(cluster, random.fork(), () => isOver)];
+      for (let left = WORKERS; left > 0; left--) others.push(work(cluster, history, random.fork(), hosts, () => isOver));
+      await send(client, random.fork());
+      const isDrained = async () => {
+        const { partitions } = await client.admin.queues.describe(name);
+        return partitions.every(({ error, startOffset, endOffset }) => error === undefined && startOffset === endOffset);
+      };
+      while (!(await isDrained())) await delay(2_000);
+      isOver = true;
+      await Promise.all(others);
+      const letters = await client.admin.queues.deadLetters(name, { limit: JOBS });
+      const dead = letters.map(({ record }) => JSON.parse(new TextDecoder().decode(record!.value!)).id);
+      expect(history.broken).toEqual([]);
+      expect(history.accepted.filter((id) => dead.includes(id))).toEqual([]);
+      expect(new Set([...history.accepting, ...dead]).size).toBe(JOBS);
+      expect(history.accepted.length).toBeGreaterThan(JOBS / 2);
+      await checkLosses(client, letters);
+    });
+    expect(faults).toBeGreaterThan(5);
+  },
+);
