@@ -6,8 +6,8 @@ import { isGroup } from './groups.ts';
 import { principalName } from './principal.ts';
 
 /**
- * `users` are the names that have a password. `groups` are all groups that have members, or undefined if tokens may claim any group. Returns
- * a function that gives an ACL's problem as a sentence, or undefined.
+ * `users` are the names that have a password. `groups` are all groups that have members, or undefined if tokens may claim any group.
+ * Returns a function that gives an ACL's problem as a sentence, or undefined.
  */
 export function aclProblemFinder(
   users: Iterable<string>,

@@ -32,7 +32,8 @@ export const consumeEndpoints: readonly Endpoint[] = [
     path: '/api/streams/{stream}/ack',
     tag,
     summary: 'Acknowledge records of an event stream',
-    description: "Only the stream's principal may call this, and only on the stream's broker. It returns once the records are committed.",
+    description:
+      "Only the stream's principal, with the same groups in its token, may call this, and only on the stream's broker. It returns once the records are committed.",
     input: { stream: v.string() },
     body: ackBody,
     response: v.object({

@@ -1,5 +1,5 @@
 /**
- * Feeds of samples. Samplers belong to a caller's client, so viewers share a sampler only if they have the same principal and host.
+ * Feeds of samples. Samplers belong to a caller's client, so viewers share a sampler only if they have the same rights.
  * Samplers are dropped with the client, a minute after the caller's last request or socket.
  */
 import { FlotillaError } from '../../../base/errors.ts';
