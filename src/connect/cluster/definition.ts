@@ -2,7 +2,7 @@
 import type { Caller } from '../../admin/rights.ts';
 import type { Run } from '../../base/connect-state.ts';
 import type { Problem, RawConfig } from '../api/settings.ts';
-import type { StoredUses } from '../grants/claims.ts';
+import type { StoredUses } from '../grants/use.ts';
 
 export { type Run, runOf } from '../../base/connect-state.ts';
 

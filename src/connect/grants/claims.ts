@@ -3,19 +3,7 @@ import type { RawConfig } from '../api/settings.ts';
 import type { Definition } from '../cluster/definition.ts';
 import { fingerprintOf } from '../config/fingerprint.ts';
 import { areaOf } from './names.ts';
-import type { Use } from './use.ts';
-
-export interface StoredUse extends Use {
-  /** The version of the definitions since which the owner has used it. 0 means since before grants. */
-  readonly since: number;
-}
-
-/** A part of a definition. */
-export interface StoredUses {
-  /** See {@link fingerprintFor}. A worker of an earlier release copies this field when it changes the configuration. */
-  readonly fingerprint: string;
-  readonly all: readonly StoredUse[];
-}
+import type { StoredUse, StoredUses, Use } from './use.ts';
 
 export interface Claim extends StoredUse {
   readonly connector: string;

@@ -10,11 +10,11 @@ import { isOutage } from '../api/errors.ts';
 import type { RawConfig } from '../api/settings.ts';
 import type { Definition } from '../cluster/definition.ts';
 import type { Inspector } from '../task/inspector.ts';
-import { type Claim, fingerprintFor, heldSince, includes, type StoredUse, type StoredUses, usesOf } from './claims.ts';
+import { type Claim, fingerprintFor, heldSince, includes, usesOf } from './claims.ts';
 import { dropKept, keep } from './kept.ts';
 import { hasOpenPlaceholders } from './open-placeholders.ts';
 import { Policy, type PolicyParts } from './policy.ts';
-import { CONFIRM_MS, grantCommand, keyOf, type Permit, placeholdersOf, type Use } from './use.ts';
+import { CONFIRM_MS, grantCommand, keyOf, type Permit, placeholdersOf, type StoredUse, type StoredUses, type Use } from './use.ts';
 
 export interface GrantsParts extends PolicyParts {
   readonly inspector: Inspector;

@@ -1,4 +1,4 @@
-/** Stands between a connector and the worker's secrets, files and identities, and asks for a permit first. It runs in the plugin's thread. */
+/** Asks for a permit before a connector gets a secret, a file or an identity. It runs in the plugin's thread. */
 import { FlotillaError } from '../../base/errors.ts';
 import { ConnectorError } from '../api/errors.ts';
 import { withSafeCause } from '../api/safe-cause.ts';

@@ -12,6 +12,18 @@ export interface Use {
   readonly isIncidental?: true;
 }
 
+export interface StoredUse extends Use {
+  /** The version of the definitions since which the owner has used it. 0 means since before grants. */
+  readonly since: number;
+}
+
+/** A part of a definition. */
+export interface StoredUses {
+  /** See `fingerprintFor`. A worker of an earlier release copies this field when it changes the configuration. */
+  readonly fingerprint: string;
+  readonly all: readonly StoredUse[];
+}
+
 /**
  * Resolves if the owner still exists, and may use all of these.
  * @throws FlotillaError CONNECTOR_AUTHORIZATION_FAILED with the command that grants one, OWNER_REMOVED
