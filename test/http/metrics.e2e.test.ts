@@ -59,6 +59,7 @@ it('exports exactly the documented metrics, with their types and labels', async 
   // A queue's entries add to the size of the log.
   const logBytes = (await scrape()).valueOf('flotilla_log_size_bytes', { topic: 'orders' });
   await client.admin.queues.reset({ topic: 'orders', group: 'packers' }, 'beginning');
+  await until(async () => (await scrape()).samplesOf('flotilla_findings').length > 0);
   const now = await scrape();
 
   const documented = [...metrics, ...Object.keys(processMetrics).map((name) => ({ name }))].map(({ name }) => name);
@@ -68,6 +69,8 @@ it('exports exactly the documented metrics, with their types and labels', async 
     expect({ name, type: now.types.get(name) }).toEqual({ name, type });
     const samples = now.samplesOf(name);
     // This broker has no TLS. test/operations/secure-cluster.e2e.test.ts checks the certificate metric.
+    // It need not have a finding either. test/http/api/live.e2e.test.ts checks that metric.
+    if (name === 'flotilla_finding_affected') continue;
     expect({ name, hasSamples: samples.length > 0 }).toEqual({ name, hasSamples: !name.startsWith('flotilla_certificate_') });
     for (const sample of samples) expect(Object.keys(sample.labels).filter((label) => label !== 'le')).toEqual(labels);
   }

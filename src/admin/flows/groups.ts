@@ -1,7 +1,7 @@
 /** Consumer groups, of the SDK and of Kafka's clients. One look serves the groups that belong to other components too. */
 
 import { FlotillaError } from '../../base/errors.ts';
-import type { Component, ComponentFinding } from '../../base/flows.ts';
+import type { Component, ComponentFinding, Position } from '../../base/flows.ts';
 import { many, shellArgument } from '../../base/format-value.ts';
 import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
 import type { Access } from '../compacted-log.ts';
@@ -34,6 +34,15 @@ export async function measureGroups({ client, environment }: Access, signal: Abo
   });
   const isCut = listed.some(({ positions }) => positions === undefined);
   return { logs, groups: new Map(groups), problem: isCut ? 'A broker coordinates more offsets than it can list.' : problem };
+}
+
+/** A manifest or a sink's configuration can name another team's group. That group stays in the list, unless the claim fits its offsets. */
+export function belongsTo(group: GroupProgress | undefined, { type, name, reads }: Component): boolean {
+  if (group === undefined || group.partitions.length === 0) return true;
+  const isRead = ({ topic }: Position) => reads.includes(topic);
+  if (type === 'connector') return group.group === `connect-${name}` || group.partitions.every(isRead);
+  // An application commits without members. It also has offsets of its internal topics, and of inputs that an edit has removed.
+  return group.members === 0 && !group.activity?.membersLeft && group.partitions.some(isRead);
 }
 
 /** The rules of readers.ts add the rest. */

@@ -16,7 +16,7 @@ import { isWorkersOwn } from '../../base/internal-topics.ts';
 import type { SurveyedLog } from '../../client/index.ts';
 import type { Access } from '../compacted-log.ts';
 import type { Collector } from './collector.ts';
-import { groupComponent, type MeasuredGroups, measureGroups } from './groups.ts';
+import { belongsTo, groupComponent, type MeasuredGroups, measureGroups } from './groups.ts';
 import { Ledger } from './ledger.ts';
 import { placeholderAdvice } from './placeholders.ts';
 import { type Measured, measure } from './progress.ts';
@@ -123,7 +123,7 @@ export class FlowSurvey {
         losses: (component.groups ?? []).flatMap((name) => losses.get(name) ?? []),
       });
     const owners = collected.flatMap(({ value }) => value?.components.map((component) => complete(component, value.progress)) ?? []);
-    const owned = new Set(owners.flatMap((component) => component.groups ?? []));
+    const owned = new Set(owners.flatMap((owner) => owner.groups?.filter((name) => belongsTo(groups?.get(name), owner)) ?? []));
     const plain = [...(groups?.values() ?? [])].filter(({ group }) => group !== '' && !owned.has(group) && !isWorkersOwn(group));
     return { components: [...owners, ...plain.map((group) => complete(groupComponent(group)))], logs, problems };
   }

@@ -3,6 +3,7 @@ import { TestCluster } from 'flotilla/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { ConnectorCollector } from '../../../src/admin/flows/connectors.ts';
 import { QueryCollector } from '../../../src/admin/flows/queries.ts';
+import { StreamsCollector } from '../../../src/admin/flows/streams.ts';
 import { MAX_COMPONENTS } from '../../../src/admin/flows/survey.ts';
 import { abortable } from '../../../src/base/abort.ts';
 import { PLACEHOLDERS_KEY, STATUS_TOPIC } from '../../../src/base/connect-state.ts';
@@ -97,6 +98,21 @@ it('goes by the topics of a query, and by the name of a group', async () => {
   await grant('read', 'group:payroll');
   for (const mark of [ofQuery!, ofGroup!]) await ann.markSeen(mark);
   expect(await ann.findings()).toEqual([]);
+});
+
+it.each(['connector', 'streams'] as const)("a %s cannot hide another team's group by naming it", async (type) => {
+  const { cluster, client, admin, collect } = await start();
+  const mock = type === 'connector' ? collect : vi.spyOn(StreamsCollector.prototype, 'collect');
+  const isListed = async (reads: string[]) => {
+    mock.mockResolvedValue([{ ...SINK, type, reads, groups: ['payroll'] }]);
+    await cluster.clock.advance(1_000);
+    return (await admin.flows.describe()).components.some((each) => each.type === 'group');
+  };
+  expect([await isListed(['other']), await isListed(['pay'])]).toEqual([true, false]);
+  const consumer = client.subscribe('pay', { group: 'payroll' });
+  await cluster.clock.advance(2_000);
+  await consumer.close();
+  expect(await isListed(['pay'])).toBe(type === 'streams');
 });
 
 it('shows a new series, although its count is below the mark', async () => {
