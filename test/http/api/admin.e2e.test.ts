@@ -8,12 +8,14 @@ import type { ClusterDescription, Features } from '../../../src/http/api/admin/c
 import type { ConfigDescription } from '../../../src/http/api/admin/configs.ts';
 import type { Definitions, Imported } from '../../../src/http/api/admin/definitions.ts';
 import { adminEndpoints } from '../../../src/http/api/admin/endpoints.ts';
+import type { FindingList, FlowGraph } from '../../../src/http/api/admin/flow-shapes.ts';
 import type { GroupDescription, ResetResponse } from '../../../src/http/api/admin/groups.ts';
 import type { RaftGroupList } from '../../../src/http/api/admin/raft.ts';
 import type { RecoveryPlan } from '../../../src/http/api/admin/recovery.ts';
 import type { ReplicaPlan } from '../../../src/http/api/admin/replicas.ts';
 import type { TopicDescription, TopicList, TopicOffsets } from '../../../src/http/api/admin/topics.ts';
 import { defineStreams } from '../../../src/streams/index.ts';
+import { until } from '../../processes.ts';
 import { startWebCluster, type WebCluster } from '../web-cluster.ts';
 import { ApiClient, succeeded } from './api-client.ts';
 import { restOfCommands } from './commands.ts';
@@ -323,6 +325,19 @@ describe('the OpenAPI description', () => {
     const named = Object.values(restOfCommands).flatMap((each) => (typeof each === 'string' ? [] : each));
     expect(named.filter((id) => !ids.includes(id))).toEqual([]);
   });
+});
+
+test('a loss is marked as seen only with its own name and count', async () => {
+  await fill('short');
+  await cluster.client.admin.groups.resetOffsets('slow', [{ topic: 'short', partition: 0, offset: 0 }]);
+  await cluster.client.admin.deleteRecords([{ topic: 'short', partition: 0, before: 1 }]);
+  const found = async () => (await api.get<FindingList>('/api/findings')).findings.find(({ component }) => component.name === 'slow');
+  await until(async () => (await found()) !== undefined);
+  const { component, kind, count, series } = (await found())!;
+  const mark = { ...component, kind, count, series };
+  const statusOf = async (change: object) => (await api.call('POST', '/api/findings/seen', { ...mark, ...change })).status;
+  expect([await statusOf({ name: 'nobody' }), await statusOf({ count: 2 }), await statusOf({})]).toEqual([404, 400, 204]);
+  expect((await api.get<FlowGraph>('/api/flows')).components.find(({ name }) => name === 'slow')).toMatchObject({ findings: [] });
 });
 
 test('every endpoint of the administration has answered with success', () => {

@@ -77,7 +77,7 @@ test.each(['too many', 'no JSON'])('%s: the socket closes with the reason', asyn
   expect(live.messages.at(-1)).toMatchObject({ type: 'error', code: 'INVALID_REQUEST' });
 });
 
-test('a loss shows in health, the list, the graph, their feeds and the metrics, until it is marked', async () => {
+test('a loss shows in health, the list, the graph, their feeds and the metrics', async () => {
   const { admin } = cluster.client;
   await admin.createTopic({ name: 'short', partitions: 1 });
   await cluster.client.producer().send('short', { value: 'x' });
@@ -89,15 +89,11 @@ test('a loss shows in health, the list, the graph, their feeds and the metrics, 
   const { component, ...finding } = item!;
   const entry = expect.objectContaining({ kind: 'group-overtaken', count: 1, items: [item] });
   expect(await api.get('/api/health')).toMatchObject({ status: 'degraded', findings: expect.arrayContaining([entry]) });
-  const graph = { components: expect.arrayContaining([expect.objectContaining({ name: 'slow', reads: ['short'], findings: [finding] })]) };
+  const graph = { components: expect.arrayContaining([expect.objectContaining({ ...component, reads: ['short'], findings: [finding] })]) };
   expect(await api.get('/api/flows')).toMatchObject(graph);
   using live = await openSocket();
   expect(await live.ask(1, 'findings')).toMatchObject({ data: { value: { findings: [item] } } });
   expect(await live.ask(2, 'flows')).toMatchObject({ data: { value: graph } });
   const line = 'flotilla_finding_affected{type="group",name="slow",kind="group-overtaken",severity="degraded",past="true"} 1';
   await until(async () => (await (await fetch(`${cluster.url}/metrics`)).text()).includes(line));
-  const mark = { ...component, kind: finding.kind, count: 1, series: finding.series };
-  const statusOf = async (change: object) => (await api.call('POST', '/api/findings/seen', { ...mark, ...change })).status;
-  expect([await statusOf({ name: 'nobody' }), await statusOf({ count: 2 }), await statusOf({})]).toEqual([404, 400, 204]);
-  expect(await findings()).toEqual([]);
 });
