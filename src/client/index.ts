@@ -10,7 +10,7 @@ export type {
   Flows,
   FlowTopic,
   Position,
-  RecordPlace,
+  RecordPlace as FindingPlace,
   SeenMark,
 } from '../base/flows.ts';
 export { partitionForKey } from '../record/partitioner.ts';

@@ -152,7 +152,7 @@ function overtaken(type: ComponentType, losses: readonly StoredLoss[]): Componen
       severity: 'degraded',
       count,
       summary: `lost up to ${many(count, 'record')}`,
-      cause: `The offsets ${from} to ${to - 1} of ${topic}/${partition} were deleted before it had committed them.`,
+      cause: `The records of ${topic}/${partition} before offset ${to} were deleted, while it still needed offset ${from}.`,
       place: { topic, partition, offset: to - 1 },
       atMs,
       remedy: "Raise the topic's retention, and send the records again if their source has them.",
