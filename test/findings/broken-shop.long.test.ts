@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Browser } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { launchChromium, visit } from '../console/chromium.ts';
 import { userAt } from '../console/user-actions.ts';
 import { basic } from '../http/web-cluster.ts';
@@ -41,9 +41,11 @@ beforeAll(async () => {
   ledger = opened.use(startLedger(shop.client, () => booking));
   opened.use(startMailer(shop.client));
   await pay();
-  await expectSameSales(shop.database, shop.search);
   const browser = opened.use(await launchChromium());
   [operator, bob] = await Promise.all([logIn(browser, 'operator'), logIn(browser, 'bob')]);
+});
+beforeEach(async () => {
+  await expectSameSales(shop.database, shop.search);
   await expectHealthy();
 });
 afterEach(async ({ task }) => {
