@@ -28,6 +28,8 @@ let booking = Promise.resolve();
 async function logIn(browser: Browser, name: string) {
   const tab = opened.use(await visit(browser, shop.url));
   const user = userAt(tab.page);
+  // The broker compiles the console's files for its first visitor, while all the servers are still warming up.
+  tab.page.setDefaultTimeout(90_000);
   await tab.open();
   await user.fill({ User: name, Password: PASSWORD });
   await user.press('Log in');
