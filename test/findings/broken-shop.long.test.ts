@@ -127,6 +127,7 @@ test('the index turns read-only', async () => {
   await block(true);
   await shop.database.query(NEW_ORDER);
   await expectShown('read-only', /^Connector shop-search .*blocked/);
+  await bob.sees(/^(?:Some is waiting|Not all of it)$/);
   await block(false);
 });
 

@@ -14,7 +14,7 @@ import { componentHref, flowHref, NOUNS, PLURALS } from './components.ts';
 
 const MAX_DETAIL_CHARS = 400;
 
-/** Red is for what is broken now, amber for a past loss, and blue for advice. */
+/** Red is for what is broken now, amber for a past loss, and blue for a notice. */
 export function toneOf(findings: readonly Pick<FindingItem, 'severity' | 'series'>[]): Tone {
   const degraded = findings.filter(({ severity }) => severity === 'degraded');
   if (degraded.length === 0) return 'info';

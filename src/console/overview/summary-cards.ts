@@ -44,6 +44,9 @@ function flow({ findings }: FindingList): Summary {
   const troubled = (amount: number) => h('a', { href: href(['flows'], { findings: 'yes' }) }, plural(amount, 'component'));
   if (current > 0)
     return { tone: 'bad', verdict: 'Not all of it', detail: [troubled(current), ` need${current === 1 ? 's' : ''} attention.`] };
+  // These are only notices, because they may pass. But no record moves meanwhile.
+  const waiting = components(findings.filter(({ kind }) => /-(?:waiting|stalled|stopped|unassigned)$/.test(kind)));
+  if (waiting > 0) return { tone: 'warn', verdict: 'Some is waiting', detail: ['Records are held up at ', troubled(waiting), '.'] };
   if (findings.some(({ kind, component }) => kind === `${component.type}-unknown`))
     return { tone: 'plain', verdict: 'Not known', detail: 'Some components could not be checked.' };
   if (degraded.length > 0)
