@@ -55,16 +55,17 @@ export class Watch {
     this.#dueMs = endMs + Math.max(pauseMs, Math.min(INTERVAL_MS, config['status.update.interval.ms']));
   }
 
+  /** Like a TRUNCATE, such statements are often routine. */
   #reportUnsent(message: string): void {
     const { config, clock, warn, reportLoss } = this.#context;
     warn(message, message);
     reportLoss({
-      kind: 'lost',
+      kind: 'ignored',
       unit: 'gap',
       id: `${message} ${clock.wallMs()}`,
       place: `the publication ${config['publication.name']}`,
-      cause: 'A statement has changed a table without a record, so a copy may differ now.',
-      remedy: 'Make the same change in each copy, or take a new snapshot.',
+      cause: 'A statement may have changed a table without a record.',
+      remedy: "Follow the connector's warning, which names the table.",
       warning: message,
     });
   }

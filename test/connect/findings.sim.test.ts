@@ -34,6 +34,9 @@ it("a sink's bad records count once through an outage, a crash and an edit, and 
   await cluster.until(async () => expect(await task('out')).toMatchObject({ skipped: 1 }));
   const { series } = (await component()).findings[0]!;
   await connect.crash();
+  // The offset was not committed yet, so the task meets the record again.
+  await cluster.until(() => expect(system.values).toEqual([1, 2, 2]));
+  await finds(skipped);
   await connect.create('out', { ...SINK, ...TOLERANT, login: 'hunter2' });
   await finds(skipped);
   await send(['"poison"']);

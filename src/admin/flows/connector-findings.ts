@@ -3,7 +3,6 @@ import type { LossKind, LossUnit, Tally } from '../../base/connect-losses.ts';
 import { type JobStatus, restartCommand, stateOf } from '../../base/connect-status.ts';
 import type { ComponentFinding, RecordPlace } from '../../base/flows.ts';
 import { many, shellArgument } from '../../base/format-value.ts';
-import type { OwnerCheck } from '../../client/index.ts';
 
 /** A status of the REST API will do. The status topic has the other fields (src/connect/cluster/status-log.ts). */
 export interface Job extends JobStatus {
@@ -18,7 +17,6 @@ export interface Job extends JobStatus {
 }
 
 export type Counted = Tally & { readonly kind: LossKind; readonly unit: LossUnit };
-export type OwnerState = OwnerCheck['state'];
 
 export const NO_WORKER: ComponentFinding = {
   kind: 'no-worker',
@@ -112,29 +110,6 @@ function missingTopics(jobs: readonly Job[]): ComponentFinding[] {
     remedy: `Correct the key ${first === undefined ? 'topics.regex' : 'topics'}, or create the topic.`,
   };
   return [finding];
-}
-
-export function ownerFindings(name: string, owner: string, state: OwnerState | undefined, isWanted: boolean): ComponentFinding[] {
-  if (state !== 'removed' && state !== 'unknown') return [];
-  const handOver = `An administrator can give it a new owner with \`flotilla connect set-owner ${shellArgument(name)} USER\`.`;
-  const revoke = `If the user has left, run \`flotilla user revoke ${shellArgument(owner.replace(/^User:/, ''))}\`.`;
-  const removed: ComponentFinding = {
-    kind: 'connector-owner-removed',
-    severity: isWanted ? 'degraded' : 'notice',
-    count: 1,
-    summary: 'cannot run without an owner',
-    cause: `Its owner ${owner} was removed.`,
-    remedy: handOver,
-  };
-  const unknown: ComponentFinding = {
-    kind: 'connector-owner-unknown',
-    severity: 'notice',
-    count: 1,
-    summary: 'has an unknown owner',
-    cause: `Nobody can log in as its owner ${owner}.`,
-    remedy: `${revoke} ${handOver}`,
-  };
-  return [state === 'removed' ? removed : unknown];
 }
 
 export function lossFindings(all: readonly Counted[]): ComponentFinding[] {

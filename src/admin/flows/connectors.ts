@@ -1,6 +1,5 @@
 /** The connectors, from the workers' topics. It needs the right to read those, but no worker. */
 
-import { concurrently } from '../../base/concurrently.ts';
 import { MISSING_TOPICS, type Tally } from '../../base/connect-losses.ts';
 import { CONFIGS_TOPIC, type Run, runOf, STATUS_TOPIC, stateWithout, type Target } from '../../base/connect-state.ts';
 import { FlotillaError } from '../../base/errors.ts';
@@ -9,14 +8,13 @@ import { isTopicName } from '../../base/group-name.ts';
 import { WORKERS_GROUP } from '../../base/internal-topics.ts';
 import { ownerIn } from '../../base/stored-owner.ts';
 import type { Client } from '../../client/index.ts';
-import { readStable } from '../committed-records.ts';
 import type { Access } from '../compacted-log.ts';
-import { type Caller, callerKey, Rights } from '../rights.ts';
+import { LatestValues } from '../latest-values.ts';
+import { type Caller, callerKey } from '../rights.ts';
 import type { Collector } from './collector.ts';
-import { type Counted, type Job, jobFindings, lossFindings, NO_WORKER, type OwnerState, ownerFindings } from './connector-findings.ts';
-
-const OWNERS_AT_ONCE = 32;
-const utf8 = new TextDecoder();
+import { type Counted, type Job, jobFindings, lossFindings, NO_WORKER } from './connector-findings.ts';
+import { type OwnerState, ownerFindings, ownerStates } from './owners.ts';
+import { sum } from './readers.ts';
 
 /** What is kept of a definition. The rest has secrets. */
 interface Connector extends Target {
@@ -38,79 +36,37 @@ type Entry = { readonly name: string } & (
 
 export class ConnectorCollector implements Collector {
   readonly #access: Access;
-  readonly #connectors = new Latest(CONFIGS_TOPIC, connectorOf);
-  readonly #entries = new Latest(STATUS_TOPIC, entryOf);
-  /** By `callerKey`. Each remembers its answer for a few seconds. */
-  #rights = new Map<string, Rights>();
+  readonly #connectors: LatestValues<Connector>;
+  readonly #entries: LatestValues<Entry>;
 
   constructor(access: Access) {
     this.#access = access;
+    this.#connectors = new LatestValues(access.client, (json) =>
+      isKnown(json) ? connectorOf(json as Parameters<typeof connectorOf>[0]) : undefined,
+    );
+    this.#entries = new LatestValues(access.client, (json, key) => (isKnown(json) ? entryOf(json, key) : undefined));
   }
 
   async collect(signal: AbortSignal): Promise<Component[]> {
     const { client } = this.#access;
-    const connectors = await this.#connectors.read(client, signal);
+    const topics = await client.admin.listTopics({ names: [CONFIGS_TOPIC, STATUS_TOPIC], internal: true, signal });
+    const topicOf = (wanted: string) => topics.find(({ name }) => name === wanted);
+    const connectors = await this.#connectors.read(topicOf(CONFIGS_TOPIC), signal);
     if (connectors.size === 0) return [];
     const [entries, isServed, owners] = await Promise.all([
-      this.#entries.read(client, signal),
+      this.#entries.read(topicOf(STATUS_TOPIC), signal),
       hasWorker(client, signal),
-      this.#ownersOf([...connectors.values()], signal),
+      ownerStates(this.#access, [...connectors.values()], signal),
     ]);
     const byName = Map.groupBy(entries.values(), ({ name }) => name);
     return [...connectors]
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([name, each]) => componentOf(name, each, byName.get(name) ?? [], isServed, owners.get(callerKey(each.owner))));
   }
-
-  async #ownersOf(connectors: readonly Connector[], signal: AbortSignal): Promise<Map<string, OwnerState>> {
-    const owners = new Map(connectors.map(({ owner }) => [callerKey(owner), owner]));
-    this.#rights = new Map(Array.from(owners, ([key, owner]) => [key, this.#rights.get(key) ?? new Rights(this.#access, owner)]));
-    const states = new Map<string, OwnerState>();
-    await concurrently([...this.#rights], OWNERS_AT_ONCE, async ([key, rights]) => void states.set(key, await rights.ownerState(signal)));
-    return states;
-  }
 }
 
-/** The latest value of each key in one of the workers' topics. A later call reads only the records that are new. */
-class Latest<Kept> {
-  readonly #topic: string;
-  readonly #keep: (value: never, key: string) => Kept;
-  readonly #entries = new Map<string, Kept>();
-  #topicId: string | undefined;
-  #position = 0;
-
-  constructor(topic: string, keep: (value: never, key: string) => Kept) {
-    this.#topic = topic;
-    this.#keep = keep;
-  }
-
-  async read(client: Client, signal: AbortSignal): Promise<ReadonlyMap<string, Kept>> {
-    const [topic] = await client.admin.listTopics({ names: [this.#topic], internal: true, signal });
-    if (topic?.topicId !== this.#topicId) {
-      [this.#topicId, this.#position] = [topic?.topicId, 0];
-      this.#entries.clear();
-    }
-    if (topic === undefined) return this.#entries;
-    // Most records are old statuses, so only the last of each key is parsed.
-    const newest = new Map<string, Uint8Array | null>();
-    const reading = { topic: this.#topic, partition: 0, from: this.#position, signal };
-    const position = await readStable(client, reading, ({ key, value }) => newest.set(utf8.decode(key ?? undefined), value));
-    // A call that its caller has given up may end after a later one.
-    if (position <= this.#position) return this.#entries;
-    this.#position = position;
-    for (const [key, value] of newest) this.#apply(key, value);
-    return this.#entries;
-  }
-
-  #apply(key: string, value: Uint8Array | null): void {
-    try {
-      const whole = value === null ? undefined : JSON.parse(utf8.decode(value));
-      if (whole === undefined) this.#entries.delete(key);
-      else if (whole?.version === 1) this.#entries.set(key, this.#keep(whole as never, key));
-    } catch {
-      // The workers skip such a record too, and log it.
-    }
-  }
+function isKnown(json: unknown): boolean {
+  return (json as { readonly version?: unknown }).version === 1;
 }
 
 function connectorOf(definition: Connector & { readonly config: Readonly<Record<string, string>> }): Connector {
@@ -166,11 +122,11 @@ function componentOf(
     reads: type === 'source' ? [] : topics.length > 0 ? topics : used,
     writes: type === 'source' ? used : connector.deadLetterTopics,
     groups: group === undefined ? undefined : [group],
-    recordsPerSecond: running.reduce((sum, job) => sum + (job.recordsPerSecond ?? 0), 0),
-    lag: knowsLag && type === 'sink' ? running.reduce((sum, job) => sum + (job.lag ?? 0), 0) : undefined,
+    recordsPerSecond: sum(running, (job) => job.recordsPerSecond ?? 0),
+    lag: knowsLag && type === 'sink' ? sum(running, (job) => job.lag ?? 0) : undefined,
     findings: [
       ...(state === 'RUNNING' && !isServed ? [NO_WORKER] : []),
-      ...ownerFindings(name, connector.owner.principal, jobs.some((job) => job.isOwnerRemoved) ? 'removed' : owner, state === 'RUNNING'),
+      ...ownerFindings('connector', name, connector.owner, jobs.some((job) => job.isOwnerRemoved) ? 'removed' : owner),
       ...jobFindings(name, jobs),
       ...lossFindings(tallies),
     ],

@@ -1,7 +1,5 @@
-/** SQL's persistent queries. It reads three topics that all queries share, so the number of its calls does not grow with theirs. */
-import { concurrently } from '../../base/concurrently.ts';
 import type { Component, ComponentFinding } from '../../base/flows.ts';
-import { many, shellArgument } from '../../base/format-value.ts';
+import { many } from '../../base/format-value.ts';
 import { byApplication, type IncidentEntry, parseIncidentEntry } from '../../base/incidents.ts';
 import { WORKERS_GROUP } from '../../base/internal-topics.ts';
 import {
@@ -15,12 +13,12 @@ import {
 } from '../../base/sql-state.ts';
 import { ownerIn } from '../../base/stored-owner.ts';
 import { streamsNames } from '../../base/streams-state.ts';
-import type { OwnerCheck } from '../../client/index.ts';
 import type { Access } from '../compacted-log.ts';
 import { LatestValues } from '../latest-values.ts';
-import { type Caller, callerKey, Rights } from '../rights.ts';
+import { type Caller, callerKey } from '../rights.ts';
 import type { Collector } from './collector.ts';
 import { type Advice, lossFindings, STALLED_AFTER_MS, waitFindings } from './incidents.ts';
+import { type OwnerState, ownerFindings, ownerStates } from './owners.ts';
 
 /** The parts of `sql/plan/steps.ts` that name topics. */
 interface Step {
@@ -42,12 +40,11 @@ interface Facts {
   readonly errors: readonly QueryError[];
   readonly incidents: readonly IncidentEntry[];
   readonly missingTopics: readonly string[];
-  readonly ownerState: OwnerCheck['state'] | undefined;
+  readonly ownerState: OwnerState | undefined;
   readonly hasWorker: boolean;
   readonly nowMs: number;
 }
 
-const OWNERS_AT_ONCE = 16;
 const ADVICE: Advice = {
   skipped: {
     kind: 'query-skipped',
@@ -88,7 +85,7 @@ export class QueryCollector implements Collector {
       this.#incidents.read(topicOf(INCIDENTS_TOPIC), signal).then(byApplication),
       client.admin.listTopics({ names: [...new Set(queries.flatMap(({ reads, writes }) => [...reads, ...writes]))], signal }),
       client.admin.groups.list({ signal }),
-      this.#ownerStates(queries, signal),
+      ownerStates(this.#access, queries, signal),
     ]);
     const existing = new Set(topics.map(({ name }) => name));
     const live = new Set(groups.flatMap(({ group, members }) => (members > 0 ? group : [])));
@@ -104,15 +101,6 @@ export class QueryCollector implements Collector {
         nowMs,
       });
     });
-  }
-
-  async #ownerStates(queries: readonly Query[], signal: AbortSignal): Promise<Map<string, OwnerCheck['state']>> {
-    const states = new Map<string, OwnerCheck['state']>();
-    const owners = new Map(queries.map(({ owner }) => [callerKey(owner), owner]));
-    await concurrently([...owners], OWNERS_AT_ONCE, async ([key, owner]) => {
-      states.set(key, await new Rights(this.#access, owner).ownerState(signal));
-    });
-    return states;
   }
 }
 
@@ -137,7 +125,7 @@ function componentOf(query: Query, facts: Facts): Component {
   const hasFailed = failure !== undefined || ownerState === 'removed';
   const state = isPaused ? 'paused' : hasFailed ? 'failed' : hasWorker ? 'running' : 'stopped';
   const findings = [
-    ownerFindingOf(query, ownerState) ?? [],
+    ownerFindings('query', query.id, query.owner, ownerState),
     failure ?? [],
     state === 'stopped' ? NO_WORKER : [],
     state === 'running' ? waitFindings(incidents, ADVICE, nowMs) : [],
@@ -178,28 +166,5 @@ function failureOf({ errors, missingTopics }: Facts): ComponentFinding | undefin
     place: last.place,
     atMs: last.atMs,
     remedy: 'It goes on by itself once the cause is gone. If that is in its statement, use CREATE OR REPLACE or TERMINATE.',
-  };
-}
-
-function ownerFindingOf({ id, owner: { principal } }: Query, state: Facts['ownerState']): ComponentFinding | undefined {
-  const handOver = `Give it a new owner with \`flotilla sql set-owner ${shellArgument(id)} USER\``;
-  if (state === 'removed') {
-    return {
-      kind: 'query-owner-removed',
-      severity: 'degraded',
-      count: 1,
-      summary: 'has lost its owner',
-      cause: `Its owner ${principal} was removed, so it has stopped.`,
-      remedy: `${handOver}, or TERMINATE it.`,
-    };
-  }
-  if (state !== 'unknown') return undefined;
-  return {
-    kind: 'query-owner-unknown',
-    severity: 'notice',
-    count: 1,
-    summary: 'has an unknown owner',
-    cause: `Nobody can log in as its owner ${principal}.`,
-    remedy: `${handOver}, or stop it with \`flotilla user revoke ${shellArgument(principal.replace(/^User:/, ''))}\`.`,
   };
 }

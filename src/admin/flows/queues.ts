@@ -6,6 +6,7 @@ import type { DeadLetterCause, QueueDescription, QueuePartition } from '../../cl
 import type { Access } from '../compacted-log.ts';
 import { describeQueues } from '../queues.ts';
 import type { Collector } from './collector.ts';
+import { sum } from './readers.ts';
 
 const AT_ONCE = 32;
 /** How long jobs may wait while no worker holds or takes one. */
@@ -115,7 +116,7 @@ function noWorker(queues: readonly QueueDescription[], nowMs: number): Component
     count,
     summary: `has ${many(count, 'waiting job')} and no worker`,
     cause: `No worker takes the jobs of ${first.topic}.`,
-    place: placeOf(first, first.startOffset),
+    place: placeIfKnown(first, first.startOffset),
     remedy: 'Start a worker. If the queue is not used any more, remove it with `flotilla queue delete`.',
   };
 }
@@ -136,7 +137,7 @@ function stalled(queues: readonly QueueDescription[], nowMs: number): ComponentF
     count,
     summary: `has ${many(count, 'waiting job')} and makes no progress`,
     cause: first.problem ?? workers,
-    place: placeOf(first, first.startOffset),
+    place: placeIfKnown(first, first.startOffset),
     remedy: 'Restart a worker whose handlers hang, or add workers. `flotilla queue describe` lists them.',
   };
 }
@@ -152,7 +153,7 @@ function uncopied(all: readonly Part[]): ComponentFinding | undefined {
     count,
     summary: `cannot copy ${many(count, 'dead letter')}`,
     cause: first.problem ?? '',
-    place: placeOf(first, first.uncopied?.offset),
+    place: placeIfKnown(first, first.uncopied?.offset),
     remedy:
       "Mend the cause, or change the group's errors.deadletterqueue.topic.name. Until then, each of them takes up one of the queue's locks.",
   };
@@ -173,7 +174,7 @@ function dead(group: string, parts: readonly Part[], which: 'died' | 'expired'):
     summary: `has ${many(left, which === 'died' ? 'dead job' : 'expired job')}${left < count ? `, of ${count} so far` : ''}`,
     cause,
     detail: last.message && `${cause} ${last.message}`,
-    place: placeOf(last, last.offset),
+    place: placeIfKnown(last, last.offset),
     atMs: last.at,
     remedy: parts.some((each) => each.dead > 0) ? list : gone,
     // A count of the present rows may fall, so each new death begins a series.
@@ -191,7 +192,7 @@ function lost(parts: readonly Part[]): ComponentFinding | undefined {
     count,
     summary: `lost ${many(count, 'job')}`,
     cause: `Jobs were deleted from ${last.topic} before they were done, by retention or on request.`,
-    place: placeOf(last, last.offset),
+    place: placeIfKnown(last, last.offset),
     atMs: last.at,
     remedy: "Send them again. Raise the topic's retention.ms and retention.bytes, or add workers.",
     series: series || 'uncounted',
@@ -210,10 +211,6 @@ function totalOf(parts: readonly Part[], which: 'died' | 'expired' | 'deleted') 
   return { count, left: count - sum(tallies, ({ cleared }) => cleared), last, series };
 }
 
-function placeOf({ topic, partition }: Pick<Part, 'topic' | 'partition'>, offset: number | undefined) {
+function placeIfKnown({ topic, partition }: Pick<Part, 'topic' | 'partition'>, offset: number | undefined) {
   return offset === undefined ? undefined : { topic, partition, offset };
-}
-
-function sum<Item>(items: readonly Item[], pick: (item: Item) => number): number {
-  return items.reduce((total, item) => total + pick(item), 0);
 }

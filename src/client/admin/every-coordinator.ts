@@ -16,6 +16,7 @@ interface CoordinatorQuery<M extends DescMethod> {
   readonly method: M;
   readonly request: MessageShape<M['input']>;
   readonly errorOf: (response: MessageShape<M['output']>) => WireError | undefined;
+  readonly onPage?: (response: MessageShape<M['output']>, address: string) => void;
   /** Returns the request for the next page, if there is one. */
   readonly next?: (response: MessageShape<M['output']>) => MessageShape<M['input']> | undefined;
 }
@@ -70,6 +71,7 @@ async function fetchPages<M extends DescMethod>(
       );
     const page: MessageShape<M['output']> = await queryCoordinator(cluster, broker, { ...query, request }, signal);
     pages.push(page);
+    query.onPage?.(page, broker.address);
     request = query.next?.(page);
   }
   return pages;

@@ -81,7 +81,7 @@ export interface QueuePartition extends QueueCounts {
 
 /** The records that a group did not finish. The counts outlast retention and a reset. Each is undefined while it is 0. */
 export interface QueueLosses {
-  /** When the counting began, in milliseconds since the epoch. It needs feature level 13. Until then, the counts follow `dead` and `lost`. */
+  /** When the counting began, in milliseconds since the epoch. Below feature level 13, the counts follow `dead` and `lost`. */
   readonly since: number | undefined;
   /** Without those that expired. */
   readonly died: QueueLoss | undefined;
@@ -159,6 +159,8 @@ const deadReads: OptionReaders<DeadLettersOptions> = {
 /** Every call on one queue can throw FlotillaError GROUP_ID_NOT_FOUND, UNKNOWN_TOPIC_OR_PARTITION or UNSUPPORTED_VERSION. */
 export class QueueAdmin {
   readonly #cluster: Cluster;
+  /** Where the last list found each group. Calls that follow it need not look for their coordinators. */
+  #listed: { readonly addresses: ReadonlyMap<string, string>; readonly untilMs: number } | undefined;
 
   /** @internal use `client.admin.queues` */
   constructor(cluster: Cluster) {
@@ -169,7 +171,16 @@ export class QueueAdmin {
   async list(options?: CallOptions): Promise<QueueSummary[]> {
     const call = readCall(this.#cluster.observer, 'queues.list', options, callReads);
     const query = { coordinated: 'queues', method: Queues.method.listQueues, request: create(ListQueuesRequestSchema) };
-    const responses = await queryAllCoordinators(this.#cluster, { ...query, errorOf: ({ error }: ListQueuesResponse) => error }, call);
+    const addresses = new Map<string, string>();
+    const onPage = ({ groups }: ListQueuesResponse, address: string) => {
+      for (const { groupId } of groups) addresses.set(groupId, address);
+    };
+    const responses = await queryAllCoordinators(
+      this.#cluster,
+      { ...query, onPage, errorOf: ({ error }: ListQueuesResponse) => error },
+      call,
+    );
+    this.#listed = { addresses, untilMs: this.#cluster.environment.monotonicMs() + LISTED_MS };
     // A group whose coordinator moved during the call may be listed by both brokers.
     const groups = new Map(responses.flatMap((response) => response.groups).map(({ groupId, topics }) => [groupId, topics]));
     const queues = [...groups].flatMap(([group, topics]) => topics.map(({ topic, workers }) => ({ topic, group, workers })));
@@ -299,12 +310,14 @@ export class QueueAdmin {
     let tries = 0;
     const errorOf = ({ error, partitions }: QueueResponse) =>
       throwIfFinal(error ?? (isPartial && ++tries > PARTIAL_AFTER ? undefined : partitions.find((each) => each.error)?.error));
-    return new GroupCoordinator(this.#cluster, group).call(method, request, errorOf, call);
+    if (this.#cluster.environment.monotonicMs() > (this.#listed?.untilMs ?? 0)) this.#listed = undefined;
+    return new GroupCoordinator(this.#cluster, group, this.#listed?.addresses.get(group)).call(method, request, errorOf, call);
   }
 }
 
 /** These attempts take about a second, which is enough for an election. */
 const PARTIAL_AFTER = 6;
+const LISTED_MS = 5_000;
 
 function nameOf(queue: QueueName): QueueName {
   const given = typeof queue === 'object' && queue !== null ? { topic: queue.topic, group: queue.group } : queue;

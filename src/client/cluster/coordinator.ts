@@ -27,8 +27,9 @@ class Coordinator {
   readonly #lookup: Lookup;
   #address: string | undefined;
 
-  /** `subject` names the group or transactional id in messages. */
-  constructor(cluster: Cluster, subject: string, lookup: Lookup) {
+  /** `subject` names the group or transactional id in messages. `address` is tried before any lookup. */
+  constructor(cluster: Cluster, subject: string, lookup: Lookup, address?: string) {
+    this.#address = address;
     this.#cluster = cluster;
     this.#subject = subject;
     this.#lookup = lookup;
@@ -127,9 +128,9 @@ class Coordinator {
 export class GroupCoordinator extends Coordinator {
   readonly group: string;
 
-  constructor(cluster: Cluster, group: string) {
+  constructor(cluster: Cluster, group: string, address?: string) {
     const request = create(FindCoordinatorRequestSchema, { groupId: group });
-    super(cluster, `the group '${group}'`, (channel, call) => channel.unary(Groups.method.findCoordinator, request, call));
+    super(cluster, `the group '${group}'`, (channel, call) => channel.unary(Groups.method.findCoordinator, request, call), address);
     this.group = group;
   }
 }

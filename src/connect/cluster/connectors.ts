@@ -77,6 +77,10 @@ export class Connectors {
     return { ...validation, problems: [...problems, ...validation.problems, ...clashes] };
   }
 
+  async withTopicWarnings(view: ConnectorView, call: Call): Promise<ConnectorView> {
+    return view.type === 'sink' ? { ...view, warnings: [...(await this.topicWarnings(view.config, call)), ...view.warnings] } : view;
+  }
+
   /** For a sink's configuration: the topics that do not exist, as far as the caller may know. */
   topicWarnings(config: RawConfig, { caller, signal }: Call): Promise<Problem[]> {
     return topicWarnings(this.#parts, config, caller, signal);

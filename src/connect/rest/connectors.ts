@@ -75,8 +75,7 @@ async function setOwner(asked: Asked): Promise<Reply> {
 }
 
 async function configured(stored: ConnectorView, isNew: boolean, asked: Asked): Promise<Reply> {
-  const missing = stored.type === 'sink' ? await asked.connectors.topicWarnings(stored.config, asked.call) : [];
-  const view = { ...stored, warnings: [...missing, ...stored.warnings] };
+  const view = await asked.connectors.withTopicWarnings(stored, asked.call);
   const location = isNew ? `/connectors/${encodeURIComponent(view.name)}` : undefined;
   return { status: isNew ? 201 : 200, body: infoOf(view, asked), location, warnings: view.warnings };
 }

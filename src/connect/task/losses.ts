@@ -1,60 +1,25 @@
-/** Hands a job's losses to its worker. A task waits for that before it moves past them, so a crash cannot hide one. */
+/** Checks the losses that a plugin reports, and makes them fit to store. */
 import type { LastLoss } from '../../base/connect-losses.ts';
-import { sentenceOf } from '../../base/errors.ts';
+import type { Environment } from '../../base/environment.ts';
 import { randomUuid } from '../../base/ids.ts';
-import { ConnectorError, OutageError } from '../api/errors.ts';
+import { ConnectorError } from '../api/errors.ts';
 import type { Loss } from '../api/loss.ts';
 import { fingerprintOf } from '../config/fingerprint.ts';
-import type { Attempt } from './attempt.ts';
-import type { LossUpdate, Supervisor } from './job.ts';
+import type { Redact } from '../config/secrets.ts';
+import type { Job, LossUpdate } from './job.ts';
+import type { Progress } from './progress.ts';
 
 const MAX_TEXT = 1_000;
-/** Ignored records may be an everyday thing, so a task waits for their updates only when it has this many. */
-const MAX_DEFERRED = 1_000;
+
+/** The parts of an attempt that this needs. */
+interface Reporter {
+  readonly job: Job;
+  readonly progress: Progress;
+  readonly environment: Environment;
+  readonly redact: Redact;
+}
 
 export type LossText = Pick<Loss, 'place' | 'cause' | 'detail' | 'remedy' | 'warning'>;
-
-export class LossWriter {
-  readonly #supervisor: Pick<Supervisor, 'countLosses'>;
-  readonly #unwritten: LossUpdate[] = [];
-  #writing: Promise<void> | undefined;
-
-  constructor(supervisor: Pick<Supervisor, 'countLosses'>) {
-    this.#supervisor = supervisor;
-  }
-
-  /** Whether the task must call {@link flush} before it stores an offset. */
-  get isDue(): boolean {
-    return this.#unwritten.length >= MAX_DEFERRED || this.#unwritten.some((each) => each.kind !== 'ignored' && !('total' in each));
-  }
-
-  add(update: LossUpdate): void {
-    this.#unwritten.push(update);
-  }
-
-  /** Begins to write, unless a write is under way. What fails stays for the next one. */
-  start(): void {
-    if (this.#writing === undefined && this.#unwritten.length > 0) this.flush().catch(() => {});
-  }
-
-  /** Resolves once all updates so far are stored. @throws OutageError */
-  async flush(): Promise<void> {
-    await this.#writing;
-    if (this.#unwritten.length === 0) return;
-    this.#writing ??= this.#write().finally(() => {
-      this.#writing = undefined;
-    });
-    await this.#writing;
-  }
-
-  async #write(): Promise<void> {
-    const updates = [...this.#unwritten];
-    await this.#supervisor.countLosses(updates).catch((error: unknown) => {
-      throw new OutageError(`The worker cannot store the count of what was left out: ${sentenceOf(error)}`);
-    });
-    this.#unwritten.splice(0, updates.length);
-  }
-}
 
 /** Fills in the defaults. @throws ConnectorError */
 export function amountOf({ kind, unit = 'record', count = 1 }: Loss) {
@@ -64,7 +29,7 @@ export function amountOf({ kind, unit = 'record', count = 1 }: Loss) {
 }
 
 /** Makes the texts short, and hides their secrets. */
-export function described({ redact, progress, environment }: Attempt, text: LossText): Pick<LossUpdate, 'last' | 'warnings'> {
+export function described({ redact, progress, environment }: Reporter, text: LossText): Pick<LossUpdate, 'last' | 'warnings'> {
   const shown = (given: string) => redact(given).slice(0, MAX_TEXT).toWellFormed();
   const warning = text.warning && shown(text.warning);
   const { place, cause, remedy, detail = warning && progress.warningOf(warning) } = text;
@@ -79,7 +44,7 @@ export function described({ redact, progress, environment }: Attempt, text: Loss
 }
 
 /** Implements `Context.reportLoss` for a loss that belongs to no batch. */
-export function reportEvent(attempt: Attempt, loss: Loss): void {
+export function reportEvent(attempt: Reporter, loss: Loss): void {
   const { job, progress, environment } = attempt;
   const amount = amountOf(loss);
   const id = fingerprintOf(loss.id ?? randomUuid(() => environment.uint32()));

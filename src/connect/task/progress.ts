@@ -2,7 +2,7 @@
 import type { Environment, Timer } from '../../base/environment.ts';
 import type { RecordPlace } from '../../base/flows.ts';
 import type { Supervisor, WarningsById } from './job.ts';
-import { LossWriter } from './losses.ts';
+import { LossWriter } from './loss-writer.ts';
 import { StallWatch } from './stall.ts';
 
 const REPORT_MS = 1_000;

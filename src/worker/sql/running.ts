@@ -132,7 +132,7 @@ function connectorsOf({ connectors, inspector }: SqlOptions): RestParts['connect
   return {
     list: (call) => connectors.list(call),
     get: (name, call) => connectors.get(name, call),
-    create: (name, config, call) => connectors.create(name, config, 'RUNNING', call),
+    create: async (name, config, call) => connectors.withTopicWarnings(await connectors.create(name, config, 'RUNNING', call), call),
     delete: (name, call) => connectors.delete(name, call),
     topics: (name, call) => connectors.topics(name, call),
     plugins: ({ signal }) => inspector.plugins(signal),

@@ -1,0 +1,55 @@
+/** Whether the owners of connectors and queries still exist. */
+import { concurrently } from '../../base/concurrently.ts';
+import type { ComponentFinding } from '../../base/flows.ts';
+import { shellArgument } from '../../base/format-value.ts';
+import type { OwnerCheck } from '../../client/index.ts';
+import type { Access } from '../compacted-log.ts';
+import { type Caller, callerKey, Rights } from '../rights.ts';
+
+export type OwnerState = OwnerCheck['state'];
+
+const AT_ONCE = 32;
+const WORDS = {
+  connector: { removed: 'connector-owner-removed', unknown: 'connector-owner-unknown', command: 'connect', end: 'delete' },
+  query: { removed: 'query-owner-removed', unknown: 'query-owner-unknown', command: 'sql', end: 'TERMINATE' },
+};
+
+/** Returns the states by `callerKey`. */
+export async function ownerStates(
+  access: Access,
+  owned: readonly { readonly owner: Caller }[],
+  signal: AbortSignal,
+): Promise<Map<string, OwnerState>> {
+  const states = new Map<string, OwnerState>();
+  const owners = new Map(owned.map(({ owner }) => [callerKey(owner), owner]));
+  await concurrently([...owners], AT_ONCE, async ([key, owner]) => {
+    states.set(key, await new Rights(access, owner).ownerState(signal));
+  });
+  return states;
+}
+
+export function ownerFindings(
+  type: keyof typeof WORDS,
+  name: string,
+  { principal }: Caller,
+  state: OwnerState | undefined,
+): ComponentFinding[] {
+  if (state !== 'removed' && state !== 'unknown') return [];
+  const words = WORDS[type];
+  const handOver = `Give it a new owner with \`flotilla ${words.command} set-owner ${shellArgument(name)} USER\``;
+  const texts = {
+    removed: {
+      severity: 'degraded',
+      summary: 'has lost its owner',
+      cause: `Its owner ${principal} was removed, so it has stopped.`,
+      remedy: `${handOver}, or ${words.end} it.`,
+    },
+    unknown: {
+      severity: 'notice',
+      summary: 'has an unknown owner',
+      cause: `Nobody can log in as its owner ${principal}.`,
+      remedy: `${handOver}, or stop it with \`flotilla user revoke ${shellArgument(principal.replace(/^User:/, ''))}\`.`,
+    },
+  } as const;
+  return [{ kind: words[state], count: 1, ...texts[state] }];
+}
