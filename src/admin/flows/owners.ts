@@ -10,8 +10,13 @@ export type OwnerState = OwnerCheck['state'];
 
 const AT_ONCE = 32;
 const WORDS = {
-  connector: { removed: 'connector-owner-removed', unknown: 'connector-owner-unknown', command: 'connect', end: 'delete' },
-  query: { removed: 'query-owner-removed', unknown: 'query-owner-unknown', command: 'sql', end: 'TERMINATE' },
+  connector: {
+    removed: { kind: 'connector-owner-removed' },
+    unknown: { kind: 'connector-owner-unknown' },
+    command: 'connect',
+    end: 'delete',
+  },
+  query: { removed: { kind: 'query-owner-removed' }, unknown: { kind: 'query-owner-unknown' }, command: 'sql', end: 'TERMINATE' },
 };
 
 /** Returns the states by `callerKey`. */
@@ -51,5 +56,5 @@ export function ownerFindings(
       remedy: `${handOver}, or stop it with \`flotilla user revoke ${shellArgument(principal.replace(/^User:/, ''))}\`.`,
     },
   } as const;
-  return [{ kind: words[state], count: 1, ...texts[state] }];
+  return [{ ...words[state], count: 1, ...texts[state] }];
 }
