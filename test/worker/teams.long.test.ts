@@ -49,10 +49,24 @@ test('a team gets neither the secrets nor the files of another, until an adminis
   const statement = "CREATE SOURCE CONNECTOR b WITH ('connector.class'='FileStreamSource', 'topic'='t', 'file'='link/in.txt');";
   expect(await run('bob', 'sql', '-e', statement, url)).toContain(`User:bob read path:${cwd}/files/a/in.txt`);
   const folder = { name: 'B', 'connector.class': 'folder-source', topic: 't', 'input.path': 'keys' };
-  expect(await create('bob', folder)).toContain('A placeholder reads it');
+  expect(await create('bob', folder)).toContain(`User:bob read path:${cwd}/files/keys`);
   const database = `jdbc:postgresql://127.0.0.1:${port + 1}/db?sslmode=require&sslkey=link/in.txt`;
   const jdbc = { name: 'B', 'connector.class': 'JdbcSink', topics: 't', 'connection.url': database, 'connection.user': 'bob' };
   expect(await create('bob', jdbc)).toContain(`User:bob read path:${cwd}/files/a/in.txt`);
+
+  await root.admin.createTopic({ name: 'closed', partitions: 1 });
+  const mirror = {
+    name: 'B',
+    'connector.class': 'MirrorSource',
+    topics: 'closed',
+    'source.cluster.alias': 'own',
+    'source.cluster.bootstrap.servers': bootstrap,
+    'source.cluster.security.protocol': 'SASL_SSL',
+    'source.cluster.ssl.truststore.certificates': readFileSync(ca, 'utf8'),
+    'source.cluster.sasl.mechanism': 'SCRAM-SHA-256',
+    'source.cluster.sasl.jaas.config': `ScramLoginModule required username="bob" password="${password}";`,
+  };
+  expect(await create('bob', mirror)).toContain('shows this user no topic that matches');
 
   await root.admin.users.remove('alice');
   await worker.says(/flotilla connect set-owner a USER/);
