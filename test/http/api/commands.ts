@@ -16,7 +16,9 @@ export const restOfCommands: Readonly<Record<string, readonly string[] | string>
     ['list', 'get', 'check', 'diff', 'register', 'delete', 'compatibility'].map((verb) => [`schema ${verb}`, REGISTRY]),
   ),
   ...Object.fromEntries(
-    'create validate config list status pause resume stop restart delete offsets'.split(' ').map((verb) => [`connect ${verb}`, CONNECT]),
+    'create validate config list status pause resume stop restart delete offsets grants set-owner'
+      .split(' ')
+      .map((verb) => [`connect ${verb}`, CONNECT]),
   ),
   ...Object.fromEntries(['produce', 'consume', 'latency'].map((what) => [`bench ${what}`, MEASURES])),
   'cluster roll': 'It runs a shell command for each broker. Its other steps are changeBrokerState and clusterHealth.',
