@@ -173,7 +173,14 @@ test("a Kafka worker that loses the queue's group during a long poll gets no rec
   const { topicId } = await world.topic('orders');
   const topics = [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }];
   const limits = { maxWaitMs: 10_000, minBytes: 1, maxBytes: 1_000, maxRecords: 1, batchSize: 1 };
-  const polling = world.kafka.send(shareFetch, 1, { groupId: 'packers', memberId: 'one', shareSessionEpoch: 0, topics, ...limits });
+  const polling = world.kafka.send(shareFetch, 1, {
+    groupId: 'packers',
+    memberId: 'one',
+    shareSessionEpoch: 0,
+    topics,
+    forgottenTopicsData: [],
+    ...limits,
+  });
   await world.cluster.time.run(500);
   await world.grant('read topic orders');
   await world.send(world.bob);
