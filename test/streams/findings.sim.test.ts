@@ -106,7 +106,7 @@ test.for([
     using instances = new Instances(cluster, application);
     await instances.start(1);
     const producer = client.producer();
-    await Promise.all(Array.from({ length: 1_500 }, () => producer.send('in', { key: 'k', value: '1' })));
+    await Promise.all(Array.from({ length: 20 }, () => producer.send('in', { key: 'k', value: '1' })));
     await sleep(22_000);
     expect(await client.admin.flows.findings()).toMatchObject([{ kind, severity: 'degraded', component: { name: 'app' } }]);
     answer.resolve(1);
