@@ -108,6 +108,8 @@ export interface InstanceReport {
   readonly url?: string | undefined;
   /** True if it has an earlier topology than the one that runs. */
   readonly isOutdated: boolean;
+  /** False while the topic for its incidents is refused. Older releases write neither this nor that topic. */
+  readonly storesIncidents?: boolean | undefined;
   readonly tasks: readonly WithRate<Omit<TaskStatus, 'inputs'> & { readonly inputs: readonly WithRate<InputStatus>[] }>[];
 }
 

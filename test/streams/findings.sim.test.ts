@@ -71,11 +71,13 @@ test('an application goes on if it cannot write its incidents, and writes them w
     for (const value of ['{', '1']) await client.producer().send('in', { key: 'k', value });
     await cluster.records('out', { count: 1 });
     expect(instances.logged('streams.incidents-unwritten')).toHaveLength(1);
-    await client.admin.deleteTopic('app-task-incidents');
-    await sleep(60_000);
-    await client.producer().send('in', { key: 'k', value: '2' });
     const { findings } = collectorOn(StreamsCollector, client);
-    await cluster.until(async () => expect(await findings()).toMatchObject([{ kind: 'streams-skipped', count: 1 }]));
+    await sleep(6_000);
+    const remedy = expect.stringContaining('create,read,write topic:app-task-incidents');
+    expect(await findings()).toMatchObject([{ kind: 'streams-losses-unstored', count: 1, remedy }]);
+    await client.admin.deleteTopic('app-task-incidents');
+    await sleep(16_000);
+    expect(await findings()).toMatchObject([{ kind: 'streams-skipped', count: 1 }]);
   }));
 
 test('records of the wrong shape are passed over', () =>

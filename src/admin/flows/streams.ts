@@ -5,12 +5,12 @@ import { many, shellArgument } from '../../base/format-value.ts';
 import { isTopicName } from '../../base/group-name.ts';
 import { type Incident, type IncidentEntry, parseIncidentEntry } from '../../base/incidents.ts';
 import { isWorkersOwn } from '../../base/internal-topics.ts';
-import { MANIFEST_KEY, type Manifest, streamsNames } from '../../base/streams-state.ts';
+import { type InstanceReport, MANIFEST_KEY, type Manifest, streamsNames } from '../../base/streams-state.ts';
 import type { GroupOffset, TopicInfo } from '../../client/index.ts';
 import type { Access } from '../compacted-log.ts';
 import { LatestValues } from '../latest-values.ts';
 import { offsetsAt } from '../offsets-at.ts';
-import { applicationsIn, unless } from '../streams.ts';
+import { applicationsIn, membersOf, unless } from '../streams.ts';
 import type { Collector } from './collector.ts';
 import { type Advice, lossFindings, STALLED_AFTER_MS, waitFindings } from './incidents.ts';
 
@@ -22,6 +22,8 @@ interface Topology extends Pick<Component, 'reads' | 'writes'> {
 interface Logs {
   readonly topology: LatestValues<Topology>;
   readonly incidents: LatestValues<IncidentEntry>;
+  /** By instance: the losses that only its reports have. */
+  readonly unstored: LatestValues<number>;
 }
 
 interface Cluster {
@@ -66,6 +68,7 @@ export class StreamsCollector implements Collector {
     const newLogs = () => ({
       topology: new LatestValues(client, parseTopology, LIMITS),
       incidents: new LatestValues(client, parseIncidentEntry, LIMITS),
+      unstored: new LatestValues(client, parseUnstored, LIMITS),
     });
     this.#logs = new Map(names.map((name) => [name, this.#logs.get(name) ?? newLogs()]));
     if (names.length === 0) return [];
@@ -97,6 +100,7 @@ export class StreamsCollector implements Collector {
       failure === undefined ? [] : failedFinding(failure),
       isDown ? stoppedFindings(name, await this.#unread(topology, offsets, cluster)) : [],
       isRunning ? waitFindings(entries, ADVICE, nowMs) : [],
+      isRunning ? await this.#unstoredFindings(name, logs, cluster) : [],
       lossFindings(entries, ADVICE, incidentsTopic?.topicId ?? ''),
     ].flat();
     return {
@@ -109,6 +113,14 @@ export class StreamsCollector implements Collector {
       stalledAfterMs: Math.max(STALLED_AFTER_MS, ...entries.map(({ commitIntervalMs = 0 }) => 3 * commitIntervalMs)),
       findings,
     };
+  }
+
+  async #unstoredFindings(name: string, { unstored }: Logs, { topics, signal }: Cluster): Promise<ComponentFinding[]> {
+    const counts = await unstored.read(topics.get(streamsNames.status(name)), signal);
+    const members = [...counts.values()].some(Boolean) ? await membersOf(this.#access.client, name, signal) : [];
+    for (const [id, count] of counts) if (count === 0 || !members.some(({ clientId }) => clientId === id)) unstored.values.delete(id);
+    const count = [...counts.values()].reduce((sum, each) => sum + each, 0);
+    return count === 0 ? [] : [unstoredFinding(name, count, [...counts.keys()].sort()[0] ?? '')];
   }
 
   async #offsetsOf(name: string, signal: AbortSignal): Promise<readonly GroupOffset[]> {
@@ -141,6 +153,25 @@ function parseTopology(json: unknown, key: string): Topology | undefined {
     reads: usersOf(steps.filter(({ kind }) => kind !== 'to').map(({ topic }) => topic)),
     writes: usersOf(steps.filter(({ kind }) => kind === 'to').map(({ topic }) => topic)),
     inputs: usersOf(pieces.flatMap(({ inputs }) => inputs)),
+  };
+}
+
+function parseUnstored(json: unknown): number | undefined {
+  const { storesIncidents, tasks } = json as InstanceReport;
+  const count = storesIncidents ? 0 : tasks.reduce((sum, { failed, late, lost = 0 }) => sum + failed + late + lost, 0);
+  return Number.isSafeInteger(count) && count >= 0 ? count : undefined;
+}
+
+function unstoredFinding(name: string, count: number, series: string): ComponentFinding {
+  const grant = `flotilla acl add USER create,read,write ${shellArgument(`topic:${streamsNames.incidents(name)}`)}`;
+  return {
+    kind: 'streams-losses-unstored',
+    severity: 'degraded',
+    count,
+    summary: `has had ${many(count, 'bad, late or lost record')}`,
+    cause: 'It is of an older release, or cannot use the topic for its incidents. So a restart loses this count.',
+    remedy: `Its log has the causes. Upgrade it, and give its user the rights with \`${grant}\`.`,
+    series,
   };
 }
 

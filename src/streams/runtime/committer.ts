@@ -51,6 +51,10 @@ export class Committer {
     this.#producer = this.#producerOf(id.subtopology.name);
   }
 
+  get hasUnwrittenLosses(): boolean {
+    return this.#losses !== undefined && this.#earlierLosses === undefined;
+  }
+
   /** Call it before you read the task's offsets and changelogs. Once it resolves, no earlier owner can add to them. */
   async claim(signal: AbortSignal): Promise<void> {
     const { inputs, name } = this.#id.subtopology;
@@ -73,8 +77,7 @@ export class Committer {
     const { application, state, incidents } = this.#context;
     const { partition } = this.#id;
     const lastRecords: (Promise<RecordMetadata> | undefined)[] = [];
-    const hasUnwritten = losses !== undefined || (this.#losses !== undefined && this.#earlierLosses === undefined);
-    const totals = hasUnwritten ? await this.#totalsWith(losses, signal) : undefined;
+    const totals = losses !== undefined || this.hasUnwrittenLosses ? await this.#totalsWith(losses, signal) : undefined;
     const write = async (tx: Transaction) => {
       const lastOutputs = await this.#writeOutputs(tx, outputs, progress.ends);
       for (const [at, { topic }] of this.#changelogs.entries()) {

@@ -10,13 +10,15 @@ import type { Client, TopicInfo } from '../../client/index.ts';
 const CONFIGS = { 'cleanup.policy': 'compact', 'segment.bytes': String(1 << 20) };
 const CALL_MS = 5_000;
 const POLL_MS = 100;
-const ASK_AGAIN_MS = 60_000;
+/** How soon a topic that was refused is tried again. */
+export const ASK_AGAIN_MS = 10_000;
 
 export class IncidentLog {
   readonly topic: string;
   readonly #client: Client;
   readonly #replicas: number | undefined;
   readonly #entries: LatestValues<IncidentEntry>;
+  #hasWarned = false;
   #refusedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(client: Client, topic: string, replicas?: number) {
@@ -24,6 +26,10 @@ export class IncidentLog {
     this.#client = client;
     this.#replicas = replicas;
     this.#entries = new LatestValues(client, parseIncidentEntry);
+  }
+
+  get isRefused(): boolean {
+    return Number.isFinite(this.#refusedAtMs);
   }
 
   /**
@@ -39,11 +45,13 @@ export class IncidentLog {
       const end = await this.#send(new Map([['probe', null]]), signal);
       for (;;) {
         const entries = await this.#entries.read(topic, signal);
+        this.#refusedAtMs = Number.NEGATIVE_INFINITY;
         if (this.#entries.position >= end) return entries.get(key)?.losses ?? {};
         await pause(environment, POLL_MS, signal, abortError);
       }
     } catch (error) {
       if (signal.aborted || !(error instanceof FlotillaError) || error.retriable || error.code === 'CLOSED') throw error;
+      this.#refusedAtMs = environment.monotonicMs();
       this.#warn(error);
       return undefined;
     }
@@ -85,9 +93,7 @@ export class IncidentLog {
   }
 
   #warn(error: unknown): void {
-    const { environment, log } = this.#client.platform;
-    if (environment.monotonicMs() < this.#refusedAtMs + ASK_AGAIN_MS) return;
-    this.#refusedAtMs = environment.monotonicMs();
-    log.warn('streams.incidents-unwritten', { topic: this.topic, error });
+    if (!this.#hasWarned) this.#client.platform.log.warn('streams.incidents-unwritten', { topic: this.topic, error });
+    this.#hasWarned = true;
   }
 }

@@ -10,7 +10,7 @@ const LOOK_MS = 500;
 
 /** Reports until the signal fires. A failure is only logged. */
 export async function report(member: Member, signal: AbortSignal): Promise<void> {
-  const { client, environment, application, url, log } = member.context;
+  const { client, environment, application, url, log, incidents } = member.context;
   const producer = client.producer({ deliveryTimeoutMs: REPORT_MS });
   let last = { atMs: environment.monotonicMs(), states: '', records: new Map<string, number>() };
   for (await pause(environment, LOOK_MS, signal); !signal.aborted; await pause(environment, LOOK_MS, signal)) {
@@ -29,7 +29,7 @@ export async function report(member: Member, signal: AbortSignal): Promise<void>
       ...withRate(each.task, each),
       inputs: each.inputs.map((input) => withRate(`${each.task} ${input.topic}`, input)),
     }));
-    const value = JSON.stringify({ id, url, isOutdated, tasks } satisfies InstanceReport);
+    const value = JSON.stringify({ id, url, isOutdated, storesIncidents: !incidents.isRefused, tasks } satisfies InstanceReport);
     last = { atMs, states, records };
     await producer.send(streamsNames.status(application), { key: id, value }, { signal }).catch((error: unknown) => {
       log.debug('streams.report-failed', { application, error });

@@ -2,6 +2,7 @@
  * Feeds a restored task and commits its work. While one commit is in flight, the task works on the next, until that fills its share of the
  * memory.
  */
+
 import { onAbort } from '../../base/abort.ts';
 import type { Exchange } from '../merge/exchange.ts';
 import { type Lane, Merge } from '../merge/merge.ts';
@@ -12,6 +13,7 @@ import type { SourceRecord } from '../topology/node.ts';
 import type { TaskId } from '../topology/plan.ts';
 import type { Committer } from './committer.ts';
 import { type Context, shareOf } from './context.ts';
+import { ASK_AGAIN_MS } from './incident-log.ts';
 import { BEHIND_POLL_MS } from './reader.ts';
 import { type InputStart, TaskInput } from './task-inputs.ts';
 import { type OutputEnds, TaskProgress } from './task-progress.ts';
@@ -134,7 +136,8 @@ export class TaskLoop {
     this.#progress.isBehind = !this.#hasCaughtUp;
     const nowMs = environment.monotonicMs();
     const isFull = task.pendingBytes >= maxBytes;
-    const hasWork = this.#hasWork() || nowMs >= this.#committedAtMs + KEEP_ALIVE_MS;
+    const hasWork =
+      this.#hasWork() || nowMs >= this.#committedAtMs + (this.#committer.hasUnwrittenLosses ? ASK_AGAIN_MS + IDLE_POLL_MS : KEEP_ALIVE_MS);
     const commitInMs = isFull ? 0 : this.#committedAtMs + commitIntervalMs - nowMs;
     const mayCommit = hasWork && this.committing === undefined;
     if (mayCommit && commitInMs <= 0) this.#beginCommit();

@@ -60,7 +60,14 @@ const task = v.object({
   inputs: v.array(v.object({ topic: v.string(), records: v.number(), recordsPerSecond: v.number(), lag: s.maybeNumber })),
 });
 
-const report = v.object({ id: v.string(), host: v.string(), url: v.optional(v.string()), isOutdated: v.boolean(), tasks: v.array(task) });
+const report = v.object({
+  id: v.string(),
+  host: v.string(),
+  url: v.optional(v.string()),
+  isOutdated: v.boolean(),
+  storesIncidents: s.noted(v.optional(v.boolean()), 'False while the topic for its incidents is refused.'),
+  tasks: v.array(task),
+});
 
 export const streamsEndpoints = [
   endpoint({
