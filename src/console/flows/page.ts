@@ -23,7 +23,7 @@ interface FlowsProps {
   readonly notes?: ReadonlyMap<string, string> | undefined;
 }
 
-export const FlowsPage = () => h(Page, { title: 'Flows' }, h(Flows, {}));
+export const FlowsPage = () => h(Page, { title: 'Flows' }, h(Flows, null));
 
 export function Flows({ notes }: FlowsProps) {
   return loaded(useLive<FlowGraph>('flows'), (graph) => h(Graph, { graph, notes }));
