@@ -98,8 +98,8 @@ test('records of the wrong shape are passed over', () =>
 test.for([
   ['streams-stalled', false],
   ['streams-waiting', true],
-] as const)('calls that hang give %s until they return', ([kind, isMoved]) =>
-  withCluster(async (cluster, client) => {
+] as const)('calls that hang give %s until they return', async ([kind, isMoved]) => {
+  await withCluster(async (cluster, client) => {
     const answer = Promise.withResolvers<number>();
     const application = defineStreams('app', (from) => {
       const stream = isMoved ? from.stream(input!).repartition('moved') : from.stream(input!);
@@ -114,5 +114,5 @@ test.for([
     answer.resolve(1);
     await sleep(8_000);
     expect(await client.admin.flows.findings()).toEqual([]);
-  }),
-);
+  });
+});
