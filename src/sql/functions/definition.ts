@@ -11,6 +11,8 @@
  *
  * A result of `?` is computed by `resultOf`. The first overload that fits without widening is chosen, and otherwise the first that fits.
  * Arguments are widened before the function gets them. A stored plan names an overload by its signature, so never change or remove one.
+ *
+ * Where ksqlDB and PostgreSQL have a function of one name, the dialect says whose overloads are tried first.
  */
 import type { SqlType, Value } from '../types.ts';
 
@@ -74,14 +76,41 @@ interface Described {
   readonly doc: string;
   /** The heading under which the manual lists it. */
   readonly category: string;
+  /** True for a function of PostgreSQL. */
+  readonly isStandard?: boolean;
+  /** PostgreSQL's function of the same name, if this one is ksqlDB's or an operator's. */
+  readonly namesake?: SqlFunction | undefined;
+  /** True for an operator's function. It hides its namesake from calls by name. */
+  readonly isOwn?: boolean;
 }
 
 export type SqlFunction = Described &
   (
     | { readonly kind: 'scalar'; readonly overloads: readonly ScalarOverload[] }
-    | { readonly kind: 'aggregate'; readonly overloads: readonly Overload<AggregateBody>[]; readonly worksOnTables: boolean }
-    | { readonly kind: 'table'; readonly overloads: readonly Overload<TableBody>[] }
+    | {
+        readonly kind: 'aggregate';
+        readonly overloads: readonly Overload<AggregateBody>[];
+        readonly worksOnTables: boolean;
+        /** True if it needs WITHIN GROUP. Its signatures then end with the sorted value, and with whether the order is descending. */
+        readonly isOrderedSet?: boolean;
+      }
+    | {
+        readonly kind: 'table';
+        readonly overloads: readonly Overload<TableBody>[];
+        /** The names of its columns in FROM. With several, an item is a struct of them. Default: one with the function's name. */
+        readonly columns?: readonly string[];
+      }
   );
 
 /** By name. */
 export type Functions = ReadonlyMap<string, SqlFunction>;
+
+/** Returns the functions that a call of this one's name may mean. */
+export function meaningsOf(fn: SqlFunction): SqlFunction[] {
+  return fn.namesake === undefined || fn.isOwn ? [fn] : [fn, fn.namesake];
+}
+
+/** Returns what the function's name means in FROM. */
+export function tableFunctionOf(fn: SqlFunction): (SqlFunction & { readonly kind: 'table' }) | undefined {
+  return meaningsOf(fn).find((each) => each.kind === 'table');
+}

@@ -11,7 +11,7 @@ import { argumentMaker, resultChecker } from './own-values.ts';
 
 /** What both kinds of function have. */
 export interface SharedDefinition {
-  /** Letters, digits and `_`, in any case. No built-in function may have it. */
+  /** Letters, digits and `_`, in any case. No function of ksqlDB may have it. It hides PostgreSQL's function of that name. */
   readonly name: string;
   /** One or two sentences, for DESCRIBE FUNCTION and for editors. */
   readonly doc: string;
@@ -83,7 +83,7 @@ export function isOwnFunction(value: unknown): value is OwnFunction {
 
 /** @internal */
 export function sqlFunctionOf(own: OwnFunction): SqlFunction {
-  const described = { name: own.name, doc: own.doc, category: 'Own functions' };
+  const described = { name: own.name, doc: own.doc, category: 'Own functions', isOwn: true, namesake: BUILT_IN.get(own.name) };
   const signatures = [own.signature].flat();
   if (own.kind === 'sql-aggregate') {
     const overloads = signatures.map((signature) => ({ signature, create: (site: BoundSite) => aggregateOf(own, site) }));
@@ -132,7 +132,7 @@ function checkedName(definition: SharedDefinition, methods: readonly string[]): 
   if (typeof given !== 'string' || !/^[A-Z_]\w{0,99}$/i.test(given))
     throw refuse(`A function's name has up to 100 letters, digits and '_', and begins with no digit. This is ${formatValue(given)}.`);
   const name = given.toUpperCase();
-  if (BUILT_IN.has(name)) throw refuse(`${name} is a built-in function. Choose another name.`);
+  if (BUILT_IN.has(name) && !BUILT_IN.get(name)?.isStandard) throw refuse(`${name} is a built-in function. Choose another name.`);
   if (!isCallable(name)) throw refuse(`${name} is a word of SQL. Choose another name.`);
   if (typeof doc !== 'string') throw refuse(`${name} needs a doc, with a sentence that says what it does.`);
   const missing = methods.find((method) => typeof Object.getOwnPropertyDescriptor(definition, method)?.value !== 'function');

@@ -3,8 +3,7 @@ import { RELEASE } from '../../base/release.ts';
 import type { FunctionKind, FunctionVariant } from '../../base/sql-http.ts';
 import { functionNamed } from '../expressions/overloads.ts';
 import { type Pattern, signatureOf } from '../expressions/signatures.ts';
-import type { SqlFunction } from '../functions/definition.ts';
-import { BUILT_IN } from '../functions/index.ts';
+import { meaningsOf, type SqlFunction } from '../functions/definition.ts';
 import { nameText } from '../syntax/names.ts';
 import type { StatementOf } from '../syntax/tree.ts';
 import { typeText } from '../types.ts';
@@ -12,10 +11,8 @@ import type { Result, Running } from './call.ts';
 
 export async function describeFunction({ target }: StatementOf<'describeFunction'>, { parts, call }: Running): Promise<Result> {
   const found = functionNamed((await parts.engine.context(call)).functions, target.name.toUpperCase(), target);
-  const origin = BUILT_IN.has(found.name)
-    ? { author: 'Flotilla', version: RELEASE, path: 'internal' }
-    : { author: '', version: '', path: '' };
-  const functions = found.overloads.map(({ signature }) => variantOf(signature, found.doc));
+  const origin = found.isOwn ? { author: '', version: '', path: '' } : { author: 'Flotilla', version: RELEASE, path: 'internal' };
+  const functions = meaningsOf(found).flatMap(({ overloads, doc }) => overloads.map(({ signature }) => variantOf(signature, doc)));
   return { '@type': 'describe_function', name: found.name, description: found.doc, ...origin, type: kindOf(found), functions };
 }
 

@@ -31,7 +31,7 @@ export function loadFunctions(paths: readonly string[], check: Check = () => {})
       if (exported.length === 0) throw new Error(`It exports nothing that defineFunction or defineAggregate of ${API} has made.`);
       for (const own of exported) {
         if (seen.has(own)) continue;
-        if (functions.has(own.name)) throw new Error(`The function ${own.name} is defined twice.`);
+        if (functions.has(own.name) && !functions.get(own.name)?.isStandard) throw new Error(`The function ${own.name} is defined twice.`);
         seen.add(own);
         functions.set(own.name, sqlFunctionOf(own));
       }
