@@ -3,6 +3,20 @@ import type { Decimal } from '../values/decimal.ts';
 
 export type SimpleKind = 'BOOLEAN' | 'INTEGER' | 'BIGINT' | 'DOUBLE' | 'STRING' | 'BYTES' | 'DATE' | 'TIME' | 'TIMESTAMP';
 
+/** Whose rules a statement follows where the two disagree. */
+export type DialectName = 'ksqldb' | 'postgresql';
+
+/** Its marks change only how the checker treats a value. `typeText` and `isSameType` ignore them. */
+export interface ScalarType {
+  readonly kind: SimpleKind | 'NUMERIC' | 'INTERVAL' | 'JSON';
+  /** On a STRING whose sample had only ISO times. It keeps its text, but compares, sorts and casts as a time. */
+  readonly holds?: 'DATE' | 'TIMESTAMP';
+  /** On the JSON of a field whose type is not known. Where text is asked for, a string in it loses its quotes. */
+  readonly isGuessed?: true;
+  /** On a TIMESTAMP that is the reading of a clock in some zone, as PostgreSQL's `timestamp` is. Any other is its `timestamptz`. */
+  readonly isLocal?: true;
+}
+
 export interface DecimalType {
   readonly kind: 'DECIMAL';
   readonly precision: number;
@@ -26,7 +40,7 @@ export interface StructType {
 }
 
 /** Only the literal NULL has the kind NULL. No column has it. */
-export type SqlType = { readonly kind: SimpleKind } | { readonly kind: 'NULL' } | DecimalType | ArrayType | MapType | StructType;
+export type SqlType = ScalarType | { readonly kind: 'NULL' } | DecimalType | ArrayType | MapType | StructType;
 
 export interface Column {
   readonly name: string;
@@ -39,6 +53,9 @@ export interface Column {
  *   INTEGER, DOUBLE   a number
  *   BIGINT            a number if it is a safe integer, and otherwise a bigint
  *   DECIMAL           a Decimal with the scale of its type
+ *   NUMERIC           a number if that number's shortest text is the value, and otherwise a Decimal without trailing zeros; never -0
+ *   INTERVAL          an {@link Interval}
+ *   JSON              its text, without white space
  *   DATE              days since 1970
  *   TIME, TIMESTAMP   milliseconds since midnight and since 1970, as a number
  *   MAP               a Map
@@ -47,6 +64,9 @@ export interface Column {
 export type Value = null | boolean | number | bigint | string | Uint8Array | Decimal | Value[] | Map<Value, Value> | Struct;
 export type Struct = { [field: string]: Value };
 export type Row = Value[];
+export type Numeric = number | Decimal;
+/** Each part is whole, and has its own sign. */
+export type Interval = { readonly months: number; readonly days: number; readonly ms: number };
 
 export const NULL: SqlType = { kind: 'NULL' };
 export const BOOLEAN: SqlType = { kind: 'BOOLEAN' };
@@ -58,6 +78,13 @@ export const BYTES: SqlType = { kind: 'BYTES' };
 export const DATE: SqlType = { kind: 'DATE' };
 export const TIME: SqlType = { kind: 'TIME' };
 export const TIMESTAMP: SqlType = { kind: 'TIMESTAMP' };
+export const NUMERIC: SqlType = { kind: 'NUMERIC' };
+export const INTERVAL: SqlType = { kind: 'INTERVAL' };
+export const JSON_TYPE: SqlType = { kind: 'JSON' };
+export const GUESSED_JSON: SqlType = { kind: 'JSON', isGuessed: true };
+export const ISO_DATE: SqlType = { kind: 'STRING', holds: 'DATE' };
+export const ISO_TIMESTAMP: SqlType = { kind: 'STRING', holds: 'TIMESTAMP' };
+export const LOCAL_TIMESTAMP: SqlType = { kind: 'TIMESTAMP', isLocal: true };
 
 export const decimalOf = (precision: number, scale: number): DecimalType => ({ kind: 'DECIMAL', precision, scale });
 export const arrayOf = (element: SqlType): ArrayType => ({ kind: 'ARRAY', element });
@@ -94,4 +121,9 @@ export function containsKind(type: SqlType, kind: SqlType['kind']): boolean {
   if (type.kind === 'ARRAY') return containsKind(type.element, kind);
   if (type.kind === 'MAP') return containsKind(type.key, kind) || containsKind(type.value, kind);
   return type.kind === 'STRUCT' && type.fields.some((field) => containsKind(field.type, kind));
+}
+
+/** Returns the type of time that a guessed text holds, and undefined for all other types. */
+export function heldTime(type: SqlType): SqlType | undefined {
+  return type.kind === 'STRING' && type.holds !== undefined ? { kind: type.holds } : undefined;
 }

@@ -4,7 +4,7 @@ import { byIdentity } from '../../base/cache.ts';
 import type { FormatChoice, Layout } from '../formats/layout.ts';
 import { tokensOf } from '../syntax/lexer.ts';
 import type { SourceKind } from '../syntax/tree.ts';
-import { BIGINT, type Column, INTEGER } from '../types.ts';
+import { BIGINT, type Column, type DialectName, INTEGER } from '../types.ts';
 
 export interface SourceColumn extends Column {
   readonly role: 'key' | 'value' | 'header';
@@ -38,6 +38,8 @@ export interface Source {
   readonly value: Encoding;
   readonly window?: KeyWindow | undefined;
   readonly timestamp?: TimestampColumn | undefined;
+  /** Set on the result of a query in PostgreSQL's dialect. Queries that read it follow that dialect too. */
+  readonly dialect?: DialectName | undefined;
   /** Made by CREATE SOURCE. */
   readonly isReadOnly?: boolean | undefined;
   /** The principal that made it, unless it is a query's result. */

@@ -4,7 +4,7 @@
  */
 import type { Functions, Host } from '../functions/definition.ts';
 import type { ColumnReference, Expression } from '../syntax/tree.ts';
-import type { Row, SqlType, Value } from '../types.ts';
+import type { DialectName, Row, SqlType, Value } from '../types.ts';
 
 export interface CheckedColumn {
   readonly kind: 'column';
@@ -87,6 +87,7 @@ export type Checked = CheckedColumn | CheckedLiteral | CheckedCall | CheckedOper
 
 /** What is the same for all expressions of a statement. */
 export interface Dialect {
+  readonly name: DialectName;
   readonly functions: Functions;
   /** The types of CREATE TYPE. */
   readonly types: ReadonlyMap<string, SqlType>;

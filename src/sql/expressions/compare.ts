@@ -3,28 +3,40 @@ import { assert } from '../../base/assert.ts';
 import { isSameBytes } from '../../base/bytes.ts';
 import type { Decimal } from '../../values/decimal.ts';
 import { toLatin1 } from '../../values/scalars.ts';
-import type { MapType, SqlType, Struct, Value } from '../types.ts';
+import { heldTime, type Interval, type MapType, type Numeric, type SqlType, type Struct, type Value } from '../types.ts';
+import { intervalLength } from './intervals.ts';
+import { compareIsoTimes, parseIsoTime } from './iso-times.ts';
+import { compareJson, jsonIdentity } from './json-values.ts';
+import { compareNumerics } from './numerics.ts';
 
 export type Comparator = (a: Value, b: Value) => number;
 export type Equality = (a: Value, b: Value) => boolean;
 export type Identity = string | number | bigint | boolean | null;
 export type ValueMap = Map<Value, Value>;
 
+const COMPARATORS: Readonly<Partial<Record<SqlType['kind'], (a: never, b: never) => number>>> = {
+  DECIMAL: compareDecimals,
+  BYTES: compareBytes,
+  NUMERIC: compareNumerics,
+  INTERVAL: (a: Interval, b: Interval) => Math.sign(intervalLength(a) - intervalLength(b)),
+  JSON: compareJson,
+};
+
 export function isOrderable({ kind }: SqlType): boolean {
   return kind !== 'ARRAY' && kind !== 'MAP' && kind !== 'STRUCT';
 }
 
-/** Whether the values of a type are JavaScript's primitives. */
+/** Whether the values of a type are JavaScript's primitives, and its operators compare them. */
 export function isPrimitive(type: SqlType): boolean {
-  return isOrderable(type) && type.kind !== 'DECIMAL' && type.kind !== 'BYTES';
+  return isOrderable(type) && !(type.kind in COMPARATORS);
 }
 
 /** For values that are not null. Strings go by UTF-16 code units, and bytes are signed. -0.0 is below 0.0, and NaN is above all. */
 export function comparatorOf(type: SqlType): Comparator {
   assert(isOrderable(type), 'the type has no order', type);
   if (type.kind === 'DOUBLE') return compareDoubles as Comparator;
-  if (type.kind === 'DECIMAL') return compareDecimals as Comparator;
-  return (type.kind === 'BYTES' ? compareBytes : comparePrimitives) as Comparator;
+  if (heldTime(type) !== undefined) return compareIsoTimes as Comparator;
+  return (COMPARATORS[type.kind] ?? comparePrimitives) as Comparator;
 }
 
 function comparePrimitives<T extends number | bigint | string>(a: T, b: T): number {
@@ -51,6 +63,7 @@ function compareBytes(a: Uint8Array, b: Uint8Array): number {
 
 /** Null equals null and NaN equals NaN, but -0.0 is not 0.0. The order of a map's entries does not count. */
 export function equalityOf(type: SqlType): Equality {
+  if (heldTime(type) !== undefined) return (a, b) => a === b || timeIdentity(a) === timeIdentity(b);
   if (isPrimitive(type)) return type.kind === 'DOUBLE' ? Object.is : (a, b) => a === b;
   const isEqual = objectEquality(type);
   return (a, b) => a === b || (a !== null && b !== null && isEqual(a as never, b as never));
@@ -59,7 +72,12 @@ export function equalityOf(type: SqlType): Equality {
 function objectEquality(type: SqlType): (a: never, b: never) => boolean {
   switch (type.kind) {
     case 'DECIMAL':
-      return (a: Decimal, b: Decimal) => compareDecimals(a, b) === 0;
+    case 'NUMERIC':
+    case 'INTERVAL':
+    case 'JSON': {
+      const compare = comparatorOf(type);
+      return (a, b) => compare(a, b) === 0;
+    }
     case 'ARRAY': {
       const isEqual = equalityOf(type.element);
       return (a: Value[], b: Value[]) => a.length === b.length && a.every((item, at) => isEqual(item, b[at] as Value));
@@ -88,15 +106,26 @@ function mapEquality(type: MapType): (a: ValueMap, b: ValueMap) => boolean {
 export function identityOf(type: SqlType): (value: Value) => Identity {
   // A Map takes -0 for 0.
   if (type.kind === 'DOUBLE') return (value) => (Object.is(value, -0) ? '-0' : (value as Identity));
+  if (heldTime(type) !== undefined) return timeIdentity;
   if (isPrimitive(type)) return (value) => value as Identity;
   const identity = objectIdentity(type);
   return (value) => (value === null ? null : identity(value as never));
+}
+
+function timeIdentity(text: Value): Identity {
+  return text === null ? null : (parseIsoTime(text as string) ?? `'${text}`);
 }
 
 function objectIdentity(type: SqlType): (value: never) => Identity {
   switch (type.kind) {
     case 'DECIMAL':
       return (decimal: Decimal) => decimal.unscaled;
+    case 'NUMERIC':
+      return (value: Numeric) => (typeof value === 'number' ? value : String(value));
+    case 'INTERVAL':
+      return intervalLength;
+    case 'JSON':
+      return jsonIdentity;
     case 'ARRAY': {
       const part = partOf(type.element);
       return (items: Value[]) => items.map(part).join('');

@@ -5,12 +5,13 @@ import { Decimal, MAX_DIGITS } from '../../values/decimal.ts';
 import { isInteger } from '../../values/scalars.ts';
 import { SqlError } from '../errors.ts';
 import type { Literal } from '../syntax/tree.ts';
-import { BIGINT, BOOLEAN, DOUBLE, decimalOf, INTEGER, NULL, type SqlType, STRING, type Value } from '../types.ts';
+import { BIGINT, BOOLEAN, DOUBLE, decimalOf, INTEGER, type Interval, NULL, type SqlType, STRING, type Value } from '../types.ts';
 import type { Checked, CheckedLiteral } from './checked.ts';
+import { intervalText, parseInterval } from './intervals.ts';
 
 /** The value is null or a scalar. */
 export function literalOf(value: Value, type: SqlType): CheckedLiteral {
-  return { kind: 'literal', type, value: storedOf(value) };
+  return { kind: 'literal', type, value: type.kind === 'INTERVAL' && value !== null ? intervalText(value as Interval) : storedOf(value) };
 }
 
 function storedOf(value: Value): CheckedLiteral['value'] {
@@ -21,8 +22,9 @@ function storedOf(value: Value): CheckedLiteral['value'] {
 }
 
 export function valueOfLiteral({ type, value }: CheckedLiteral): Value {
-  if (typeof value !== 'string' || type.kind === 'STRING') return value;
-  if (type.kind === 'DECIMAL') return Decimal.parse(value) as Decimal;
+  if (typeof value !== 'string' || type.kind === 'STRING' || type.kind === 'JSON') return value;
+  if (type.kind === 'INTERVAL') return parseInterval(value) as Interval;
+  if (type.kind === 'DECIMAL' || type.kind === 'NUMERIC') return Decimal.parse(value) as Decimal;
   if (type.kind === 'BYTES') return fromBase64(value) as Uint8Array;
   return type.kind === 'BIGINT' ? BigInt(value) : Number(value);
 }

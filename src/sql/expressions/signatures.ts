@@ -83,6 +83,7 @@ class SignatureReader {
       return { kind: 'struct', fields: this.#list('>', () => ({ name: nameOf(this.#next()), pattern: this.#pattern() })) };
     }
     if (word === 'ANY' || word === 'DECIMAL' || word === 'STRUCT' || word === 'UNIT' || word === '?') return { kind: word };
+    if (word === 'NUMERIC' || word === 'INTERVAL' || word === 'JSON') return { kind: 'type', type: { kind: word } };
     const type = SIMPLE_TYPES.get(word);
     return type === undefined ? this.#container(word) : { kind: 'type', type };
   }

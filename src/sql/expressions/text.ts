@@ -3,7 +3,9 @@ import { toBase64 } from '../../base/base64.ts';
 import { doubleText } from '../../java/numbers.ts';
 import type { SqlType, Struct, Value } from '../types.ts';
 import type { ValueMap } from './compare.ts';
+import { intervalText } from './intervals.ts';
 import { checkLength } from './limits.ts';
+import { numericText } from './numerics.ts';
 import { dateText, timestampText, timeText } from './times.ts';
 
 /** Null is `null`, and bytes are base64. The function throws a RowError if the text would be too long. */
@@ -16,6 +18,10 @@ function writerOf(type: SqlType): (value: never) => string {
   switch (type.kind) {
     case 'DOUBLE':
       return doubleText;
+    case 'NUMERIC':
+      return numericText;
+    case 'INTERVAL':
+      return intervalText;
     case 'BYTES':
       return toBase64;
     case 'DATE':

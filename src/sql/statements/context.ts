@@ -4,6 +4,7 @@ import type { Dialect } from '../expressions/checked.ts';
 import type { Registry } from '../formats/layout.ts';
 import type { Functions, Host } from '../functions/definition.ts';
 import type { Encoded } from '../topology/records.ts';
+import { dialectNameOf } from './dialect.ts';
 import type { Settings } from './settings.ts';
 
 export interface TopicFacts {
@@ -81,5 +82,5 @@ export interface Change {
 }
 
 export function dialectOf({ functions, catalog, settings }: Pick<Context, 'functions' | 'catalog' | 'settings'>): Dialect {
-  return { functions, types: catalog.types, settings };
+  return { name: dialectNameOf(settings, []), functions, types: catalog.types, settings };
 }

@@ -13,6 +13,7 @@ export const WRAP_SINGLE_VALUES = 'ksql.persistence.wrap.single.values';
 export const TOPIC_PREFIX = 'ksql.output.topic.name.prefix';
 export const SUBSTITUTES = 'ksql.variable.substitution.enable';
 export const THROW_ON_BAD_TIME = 'ksql.timestamp.throw.on.invalid';
+export const DIALECT = 'flotilla.sql.dialect';
 export const QUIET_AFTER = 'flotilla.quiet.after.ms';
 export const MAX_TIME_AHEAD = 'flotilla.max.time.ahead.ms';
 
@@ -47,6 +48,14 @@ export const SETTINGS: ReadonlyMap<string, Setting> = new Map<string, Setting>([
       doc: 'A row that is further ahead of the clock fails in windows and joins of streams. -1 allows any time.',
       fallback: String(DEFAULT_MAX_TIME_AHEAD_MS),
       values: 'limit',
+    },
+  ],
+  [
+    DIALECT,
+    {
+      doc: 'Whose rules hold where the dialects disagree. With auto, what the query reads decides.',
+      fallback: 'auto',
+      values: ['auto', 'ksqldb', 'postgresql'],
     },
   ],
   [SUBSTITUTES, { doc: 'Whether variables get their values.', fallback: 'true', values: FLAG }],

@@ -36,6 +36,12 @@ export interface Call extends Place {
   readonly args: readonly (Expression | Lambda)[];
   /** As in `COUNT(DISTINCT x)`. */
   readonly isDistinct: boolean;
+  /** `FILTER (WHERE condition)` */
+  readonly filter?: Expression | undefined;
+  /** As in `STRING_AGG(x, ',' ORDER BY y)`. It is never empty. */
+  readonly orderBy?: readonly Ordering[] | undefined;
+  /** `WITHIN GROUP (ORDER BY x)`. It is never empty. */
+  readonly withinGroup?: readonly Ordering[] | undefined;
   readonly over: { readonly partitionBy: readonly Expression[]; readonly orderBy: readonly Ordering[] } | undefined;
 }
 

@@ -47,6 +47,8 @@ export function childrenOf(expression: Expression): readonly Expression[] {
     case 'call':
       return [
         ...expression.args.map((arg) => (arg.kind === 'lambda' ? arg.body : arg)),
+        ...[...(expression.orderBy ?? []), ...(expression.withinGroup ?? [])].map((ordering) => ordering.expression),
+        ...present([expression.filter]),
         ...(expression.over?.partitionBy ?? []),
         ...(expression.over?.orderBy.map((ordering) => ordering.expression) ?? []),
       ];

@@ -1,0 +1,106 @@
+/** The values of INTERVAL: their order, and their text as PostgreSQL reads and writes it. */
+import { DAY_MS } from '../../java/calendar.ts';
+import { RowError } from '../errors.ts';
+import type { Interval } from '../types.ts';
+
+const HOUR_MS = 3_600_000;
+const MONTH_DAYS = 30;
+const MAX_TEXT_CHARS = 256;
+
+type Unit = readonly [part: keyof Interval, size: number];
+type Term = readonly [count: number, unit: Unit | undefined];
+
+const UNITS: ReadonlyMap<string, Unit> = new Map(
+  Object.entries<Unit>({
+    'us usec usecs microsecond microseconds': ['ms', 0.001],
+    'ms msec msecs millisecond milliseconds': ['ms', 1],
+    's sec secs second seconds': ['ms', 1000],
+    'm min mins minute minutes': ['ms', 60_000],
+    'h hr hrs hour hours': ['ms', HOUR_MS],
+    'd day days': ['days', 1],
+    'w week weeks': ['days', 7],
+    'mon mons month months': ['months', 1],
+    'y yr yrs year years': ['months', 12],
+    'decade decades': ['months', 120],
+    'century centuries': ['months', 1200],
+    'millennium millennia': ['months', 12_000],
+  }).flatMap(([names, unit]) => names.split(' ').map((name) => [name, unit] as const)),
+);
+
+const TERM = /([+-]?)\s*(?:(\d+):([0-5]?\d)(?::([0-5]?\d(?:\.\d+)?))?|(\d+)-(1[01]|0?\d)|(\d+(?:\.\d*)?|\.\d+)\s*([a-z]*))(?![.:])[\s,]*/gy;
+const ISO = /^P(?:([-\d.]+)Y)?(?:([-\d.]+)M)?(?:([-\d.]+)W)?(?:([-\d.]+)D)?(?:T(?:([-\d.]+)H)?(?:([-\d.]+)M)?(?:([-\d.]+)S)?)?$/;
+const ISO_UNITS = ['y', 'mon', 'w', 'd', 'h', 'm', 's'];
+
+/** The parts must be whole. @throws RowError if one is too large. */
+export function intervalOf(months: number, days: number, ms: number): Interval {
+  if (!isInRange({ months, days, ms })) throw new RowError('The INTERVAL is out of range.');
+  return { months: months + 0, days: days + 0, ms: ms + 0 };
+}
+
+function isInRange({ months, days, ms }: Interval): boolean {
+  return Number.isSafeInteger((Math.abs(months) * MONTH_DAYS + Math.abs(days)) * DAY_MS + Math.abs(ms));
+}
+
+/** The milliseconds by which intervals are compared. A month counts as 30 days. */
+export function intervalLength({ months, days, ms }: Interval): number {
+  return (months * MONTH_DAYS + days) * DAY_MS + ms;
+}
+
+/** Reads `1 day 2 hours`, `1.5h`, `3 days 04:05:06`, `2 weeks ago` or `P1DT2H`. A number alone is seconds. */
+export function parseInterval(text: string): Interval | undefined {
+  if (text.length > MAX_TEXT_CHARS) return undefined;
+  const iso = ISO.exec(text);
+  if (iso !== null) return sumOf(ISO_UNITS.flatMap((unit, at): Term[] => (iso[at + 1] ? [[Number(iso[at + 1]), UNITS.get(unit)]] : [])));
+  const words = text.trim().toLowerCase().replace(/^@\s*/, '');
+  const isAgo = words.endsWith(' ago');
+  const terms = termsOf(isAgo ? words.slice(0, -' ago'.length) : words);
+  return sumOf(isAgo ? terms.map(([count, unit]) => [-count, unit]) : terms);
+}
+
+/** Returns none if the text has anything else. */
+function termsOf(text: string): Term[] {
+  const matches = [...text.matchAll(TERM)];
+  if (matches.map(([whole]) => whole).join('') !== text) return [];
+  return matches.flatMap(([, sign, hours, minutes, seconds = '0', years, months, count, unit], at) => {
+    const term = (digits: string | undefined, name: string): Term => [Number(`${sign}${digits}`), UNITS.get(name)];
+    if (hours !== undefined) return [term(hours, 'h'), term(minutes, 'm'), term(seconds, 's')];
+    if (years !== undefined) return [term(years, 'y'), term(months, 'mon')];
+    const next = matches[at + 1];
+    return [term(count, unit || (next === undefined ? 's' : next[0].includes(':') ? 'd' : ''))];
+  });
+}
+
+/** A fraction spills into the smaller parts, except that years round to months. */
+function sumOf(terms: readonly Term[]): Interval | undefined {
+  if (terms.length === 0 || new Set(terms.map(([, unit]) => unit)).size < terms.length) return undefined;
+  const sum = { months: 0, days: 0, ms: 0 };
+  for (const [count, unit] of terms) {
+    if (unit === undefined) return undefined;
+    const [part, size] = unit;
+    const months = part !== 'months' ? 0 : size === 1 ? count : Math.sign(count) * Math.round(Math.abs(count * size));
+    const days = part === 'days' ? count * size : (months % 1) * MONTH_DAYS;
+    sum.months += Math.trunc(months);
+    sum.days += Math.trunc(days);
+    sum.ms += Math.round(part === 'ms' ? count * size : (days % 1) * DAY_MS);
+  }
+  return isInRange(sum) ? sum : undefined;
+}
+
+/** Such as `1 year 2 mons -3 days +04:05:06.5`. */
+export function intervalText({ months, days, ms }: Interval): string {
+  const parts: string[] = [];
+  let plus = '';
+  for (const [unit, count] of Object.entries({ year: Math.trunc(months / 12), mon: months % 12, day: days })) {
+    if (count === 0) continue;
+    parts.push(`${count > 0 ? plus : ''}${count} ${unit}${count === 1 ? '' : 's'}`);
+    plus = count < 0 ? '+' : '';
+  }
+  if (ms !== 0 || parts.length === 0) parts.push((ms < 0 ? '-' : plus) + hoursText(Math.abs(ms)));
+  return parts.join(' ');
+}
+
+/** Such as `04:05:06` or `100:00:00.5`. */
+export function hoursText(ms: number): string {
+  const rest = new Date(ms % HOUR_MS).toISOString().slice(13, 23);
+  return String(Math.floor(ms / HOUR_MS)).padStart(2, '0') + rest.replace(/\.?0{1,3}$/, '');
+}

@@ -1,0 +1,81 @@
+/** The values of the type JSON. Each is its text, so stores and formats hold it as a string. They compare as PostgreSQL's jsonb does. */
+import { isJson } from '../../base/json/text.ts';
+import { type JsonNode, JsonNumber, type JsonObject, parseTree, printJson, TooDeep } from '../../base/json/tree.ts';
+import { Decimal } from '../../values/decimal.ts';
+import { RowError } from '../errors.ts';
+import type { Numeric } from '../types.ts';
+import { compareNumerics, numericText, parseNumeric } from './numerics.ts';
+
+const MAX_DEPTH = 500;
+const encoder = new TextEncoder();
+
+/** `printJson` is the way back. @throws RowError if it is nested too deeply. */
+export function treeOf(json: string): JsonNode {
+  try {
+    return parseTree(json, MAX_DEPTH);
+  } catch (error) {
+    throw error instanceof TooDeep ? new RowError(`The JSON is nested deeper than ${MAX_DEPTH} levels.`) : error;
+  }
+}
+
+/** Returns undefined if the text is not JSON. */
+export function parseJsonValue(text: string): string | undefined {
+  return isJson(text) ? printJson(treeOf(text)) : undefined;
+}
+
+/** Returns a string without its quotes, null for JSON's null, and anything else as it is. */
+export function unquotedJson(json: string): string | null {
+  return json.startsWith('"') ? JSON.parse(json) : json === 'null' ? null : json;
+}
+
+/** Writes as jsonb does: with spaces, and short keys first. */
+export function jsonbText(node: JsonNode, number = (text: string) => String(Decimal.parse(text) ?? text)): string {
+  if (node instanceof JsonNumber) return number(node.text);
+  if (Array.isArray(node)) return `[${node.map((item) => jsonbText(item, number)).join(', ')}]`;
+  if (!(node instanceof Map)) return JSON.stringify(node);
+  const members = sortedMembers(node).map(([key, value]) => `${JSON.stringify(key)}: ${jsonbText(value, number)}`);
+  return `{${members.join(', ')}}`;
+}
+
+/** In the order of jsonb. */
+export function sortedMembers(object: JsonObject): [string, JsonNode][] {
+  const sized = Array.from(object, (member) => ({ member, size: encoder.encode(member[0]).length }));
+  return sized.sort((a, b) => a.size - b.size || (a.member[0] < b.member[0] ? -1 : 1)).map(({ member }) => member);
+}
+
+/** Equal values have the same identity, which is JSON too. */
+export function jsonIdentity(json: string): string {
+  return jsonbText(treeOf(json), (text) => {
+    const value = parseNumeric(text);
+    return value === undefined ? text : numericText(value);
+  });
+}
+
+/** From the lowest: null, strings, numbers, booleans, arrays and objects. In jsonb an empty array is below them all. */
+export function compareJson(a: string, b: string): number {
+  if (a === '[]' || b === '[]') return Number(b === '[]') - Number(a === '[]');
+  return compareTrees(treeOf(a), treeOf(b));
+}
+
+export function compareTrees(a: JsonNode, b: JsonNode): number {
+  if (rankOf(a) !== rankOf(b)) return rankOf(a) - rankOf(b);
+  if (a instanceof JsonNumber) return compareNumerics(numberIn(a), numberIn(b as JsonNumber));
+  if (a instanceof Map) return compareTrees(sortedMembers(a), sortedMembers(b as JsonObject));
+  if (!Array.isArray(a)) return a === b ? 0 : (a as string) < (b as string) ? -1 : 1;
+  const others = b as JsonNode[];
+  let order = a.length - others.length;
+  for (let at = 0; order === 0 && at < a.length; at++) order = compareTrees(a[at] as JsonNode, others[at] as JsonNode);
+  return order;
+}
+
+/** A sort cannot fail, so a number of more than 1,000 digits counts as the nearest double. */
+function numberIn({ text }: JsonNumber): Numeric {
+  return parseNumeric(text) ?? Math.max(-Number.MAX_VALUE, Math.min(Number.MAX_VALUE, Number(text)));
+}
+
+function rankOf(node: JsonNode): number {
+  if (node === null) return 0;
+  if (typeof node === 'string') return 1;
+  if (node instanceof JsonNumber) return 2;
+  return typeof node === 'boolean' ? 3 : Array.isArray(node) ? 4 : 5;
+}

@@ -1,0 +1,118 @@
+/** The values of NUMERIC and their arithmetic, which is exact except for division. Most are doubles, so that a scan allocates nothing. */
+import { Decimal, MAX_DIGITS } from '../../values/decimal.ts';
+import { RowError } from '../errors.ts';
+import type { Numeric } from '../types.ts';
+import { add, divisionByZero, fromDouble, fromInteger, multiply, negated, remainder, rounded, toDouble } from './decimals.ts';
+
+/** A number with this many digits is the shortest text of its nearest double. */
+const SURE_DIGITS = 15;
+const SURE_LIMIT = 10 ** SURE_DIGITS;
+const UNITS = [1, 10, 100, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8];
+const PLAIN = /^-?\d+(?:\.\d+)?$/;
+const QUOTIENT_DIGITS = 16;
+
+/** Returns the canonical form of any number. @throws RowError for NaN, the infinities, and more than 1,000 digits. */
+export function numericOf(value: number | bigint | Decimal): Numeric {
+  if (typeof value === 'number') {
+    if (!Number.isFinite(value)) throw new RowError(`A NUMERIC cannot hold ${value}.`);
+    return value + 0;
+  }
+  const decimal = withoutTrailingZeros(typeof value === 'bigint' ? fromInteger(value) : value);
+  const double = toDouble(decimal);
+  if (decimal.scale <= SURE_DIGITS && Math.abs(Number(decimal.unscaled)) < SURE_LIMIT) return double;
+  if (Math.max(decimal.precision, decimal.scale) > MAX_DIGITS) throw new RowError(`A NUMERIC has at most ${MAX_DIGITS} digits.`);
+  return Number.isFinite(double) && fromDouble(double).compare(decimal) === 0 ? double : decimal;
+}
+
+function withoutTrailingZeros(decimal: Decimal): Decimal {
+  let { unscaled, scale } = decimal;
+  for (; scale > 0 && unscaled % 10n === 0n; scale--) unscaled /= 10n;
+  return scale === decimal.scale ? decimal : new Decimal(unscaled, scale);
+}
+
+/** Reads `12.50` or `-1e-7`. Returns undefined for anything else, and beyond 1,000 digits. */
+export function parseNumeric(text: string): Numeric | undefined {
+  if (text.length <= SURE_DIGITS && PLAIN.test(text)) return Number(text) + 0;
+  const decimal = Decimal.parse(text);
+  return decimal && numericOf(decimal);
+}
+
+/** It has no exponent. */
+export function numericText(value: Numeric): string {
+  const text = String(value);
+  return text.includes('e') ? String(decimalOfNumeric(value)) : text;
+}
+
+export function decimalOfNumeric(value: Numeric): Decimal {
+  if (typeof value !== 'number') return value;
+  return Number.isSafeInteger(value) ? fromInteger(value) : fromDouble(value);
+}
+
+/** The nearest double, which may be infinite. */
+export function doubleOfNumeric(value: Numeric): number {
+  return typeof value === 'number' ? value : toDouble(value);
+}
+
+export function compareNumerics(a: Numeric, b: Numeric): number {
+  if (typeof a === 'number' && typeof b === 'number') return a < b ? -1 : a > b ? 1 : 0;
+  return decimalOfNumeric(a).compare(decimalOfNumeric(b));
+}
+
+/** Returns the power of ten that makes a short number whole, and NaN for a long one. */
+function unitOf(value: number): number {
+  for (const unit of UNITS) if (Math.round(value * unit) / unit === value) return unit;
+  return Number.NaN;
+}
+
+export function addNumerics(a: Numeric, b: Numeric): Numeric {
+  if (typeof a === 'number' && typeof b === 'number') {
+    const unit = Math.max(unitOf(a), unitOf(b));
+    const x = Math.round(a * unit);
+    const y = Math.round(b * unit);
+    if (Math.abs(x) + Math.abs(y) < SURE_LIMIT) return (x + y) / unit;
+  }
+  return numericOf(add(decimalOfNumeric(a), decimalOfNumeric(b)));
+}
+
+export function negateNumeric(value: Numeric): Numeric {
+  return typeof value === 'number' ? 0 - value : negated(value);
+}
+
+export function subtractNumerics(a: Numeric, b: Numeric): Numeric {
+  return addNumerics(a, negateNumeric(b));
+}
+
+export function multiplyNumerics(a: Numeric, b: Numeric): Numeric {
+  if (typeof a === 'number' && typeof b === 'number') {
+    const one = unitOf(a);
+    const other = unitOf(b);
+    const product = Math.round(a * one) * Math.round(b * other);
+    if (Math.abs(product) < SURE_LIMIT) return product / (one * other) + 0;
+  }
+  return numericOf(multiply(decimalOfNumeric(a), decimalOfNumeric(b)));
+}
+
+/** Rounds where PostgreSQL does: after at least 16 digits, and no earlier than a side ends. @throws RowError if the divisor is zero. */
+export function divideNumerics(a: Numeric, b: Numeric): Numeric {
+  const [dividend, divisor] = [decimalOfNumeric(a), decimalOfNumeric(b)];
+  if (divisor.unscaled === 0n) throw divisionByZero();
+  const [top, bottom] = [leadOf(dividend), leadOf(divisor)];
+  const weight = top.weight - bottom.weight - Number(top.digit <= bottom.digit);
+  const scale = Math.min(MAX_DIGITS, Math.max(QUOTIENT_DIGITS - 4 * weight, dividend.scale, divisor.scale));
+  const longer = (dividend.unscaled * 10n ** BigInt(scale + 1 + divisor.scale - dividend.scale)) / divisor.unscaled;
+  return numericOf(rounded(new Decimal(longer, scale + 1), scale, 'half-up'));
+}
+
+/** The first digit in base 10,000 and its exponent. PostgreSQL estimates the size of a quotient from them. */
+function leadOf({ unscaled, scale }: Decimal): { digit: number; weight: number } {
+  const digits = String(unscaled < 0n ? -unscaled : unscaled);
+  const weight = Math.floor((digits.length - scale - 1) / 4);
+  const count = digits.length - scale - 4 * weight;
+  return { digit: Number(digits.slice(0, count).padEnd(count, '0')), weight };
+}
+
+/** The result has the sign of `a`. @throws RowError if the divisor is zero. */
+export function remainderOfNumerics(a: Numeric, b: Numeric): Numeric {
+  if (Number.isSafeInteger(a) && Number.isSafeInteger(b) && b !== 0) return ((a as number) % (b as number)) + 0;
+  return numericOf(remainder(decimalOfNumeric(a), decimalOfNumeric(b)));
+}
