@@ -72,7 +72,7 @@ const allowed: Record<string, readonly string[]> = {
   client: ['base', 'security', 'gen', 'record', 'schema', 'values', 'rpc/types'],
   admin: ['base', 'schema', 'client'],
   connect: ['base', 'schema', 'values', 'java', 'client', 'admin'],
-  streams: ['base', 'record', 'values', 'client', 'admin'],
+  streams: ['base', 'record', 'values', 'java', 'client', 'admin'],
   sql: ['base', 'schema', 'values', 'java', 'client', 'admin', 'streams'],
   worker: ['base', 'security', 'record', 'platform', 'port', 'http', 'client', 'admin', 'connect', 'streams', 'sql'],
   testing: [

@@ -1,4 +1,5 @@
 /** `flotilla/streams`: stateful stream processing inside your own service, exactly once. */
+export type { Period, WindowCalendar } from '../base/period.ts';
 export type { InputStatus, TaskStatus } from '../base/streams-state.ts';
 export { defineStreams, type QueriedTables, type StreamsApplication } from './application.ts';
 export type {
@@ -29,7 +30,7 @@ export type {
   WindowedTable,
   WindowOptions,
 } from './dsl/types.ts';
-export { hopping, type SessionWindows, type SlidingWindows, session, sliding, type TimeWindows, tumbling } from './dsl/windows.ts';
+export { hopping, type SessionWindows, type SlidingWindows, session, sliding, type TimeWindowOptions, type TimeWindows, tumbling } from './dsl/windows.ts';
 export type { KeyValueStore, Processor, ProcessorContext, ProcessorRecord, SortedStore, TimeDomain } from './operators/processor.ts';
 export type { QueriesOf, QueryOptions, RangeOptions, SpanOptions, TableQueries, WindowQueries, WindowResult } from './query/stores.ts';
 export type { QueryRequest, QueryResponse } from './query/wire.ts';

@@ -1,4 +1,5 @@
 /** A stream or a table: a topic with columns. It is plain JSON, and the catalog and plans store it. */
+import type { WindowCalendar } from '../../base/period.ts';
 import type { Caller } from '../../admin/rights.ts';
 import { byIdentity } from '../../base/cache.ts';
 import type { FormatChoice, Layout } from '../formats/layout.ts';
@@ -21,6 +22,8 @@ export interface Encoding {
 export interface KeyWindow {
   readonly kind: 'TUMBLING' | 'HOPPING' | 'SESSION';
   readonly sizeMs?: number | undefined;
+  /** If it is set, it gives the bounds, and `sizeMs` is only nominal. */
+  readonly calendar?: WindowCalendar | undefined;
 }
 
 export interface TimestampColumn {

@@ -40,7 +40,7 @@ export function planGroups(query: Query, input: Relation, source: FieldScope, pl
     const step: Step = condition === undefined ? aggregate : { kind: 'filter', input: aggregate, condition };
     const key = keys.map(({ type }, at) => ({ type, equals: [columnAt(at, type)], label: labelOf(query.groupBy[at] as Expression, at) }));
     const onlyKey: KeyColumn = { type: INTEGER, equals: [], label: 'ROWKEY', isImplicit: true };
-    const keyWindow = window && { kind: window.kind, sizeMs: window.kind === 'SESSION' ? undefined : window.sizeMs };
+    const keyWindow = window && { kind: window.kind, sizeMs: window.kind === 'SESSION' ? undefined : window.sizeMs, calendar: window.calendar };
     return {
       step,
       width: groups.width,

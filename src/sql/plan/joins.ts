@@ -114,6 +114,8 @@ function checkKinds(left: Relation, right: Relation, join: Join, isForeign: bool
   if (left.window === undefined && right.window === undefined) return;
   refuse(left.window === undefined || right.window === undefined, 'A windowed source can be joined only with another windowed one.');
   refuse((left.window?.kind === 'SESSION') !== (right.window?.kind === 'SESSION'), 'Sessions can be joined only with sessions.');
+  const [leftZone, rightZone] = [left, right].map(({ window }) => window?.calendar?.timeZone.toUpperCase() ?? 'UTC');
+  refuse(leftZone !== rightZone, 'Windows meet only if they start together, so both sides need the same TIME ZONE.');
   refuse(isOnKeys.includes(false), 'Windowed sources must be joined on their keys.', join.on);
 }
 

@@ -1,4 +1,5 @@
 /** Writes a streaming plan for people to read: what each step does, what it stores, and where rows move between partitions. */
+import { type Period, periodText } from '../../base/period.ts';
 import { PSEUDO_COLUMNS, WINDOW_BOUNDS } from '../catalog/source.ts';
 import { reachOf } from '../cluster/rights.ts';
 import type { Checked } from '../expressions/checked.ts';
@@ -107,9 +108,11 @@ function describeJoin(
 
 function windowText({ window }: AggregateStep): string {
   if (window === undefined) return '';
-  const { kind, sizeMs, advanceMs, graceMs, isFinal } = window;
-  const advance = kind === 'HOPPING' ? `, ADVANCE BY ${spanText(advanceMs)}` : '';
-  return `WINDOW ${kind} (${spanText(sizeMs)}${advance}, GRACE PERIOD ${spanText(graceMs)})${isFinal ? ' EMIT FINAL' : ''}`;
+  const { kind, sizeMs, advanceMs, graceMs, isFinal, calendar } = window;
+  const textOf = (ms: number, period?: Period) => (period === undefined ? spanText(ms) : periodText(period).toUpperCase());
+  const zone = calendar === undefined ? '' : `, TIME ZONE '${calendar.timeZone}'`;
+  const advance = kind === 'HOPPING' ? `, ADVANCE BY ${textOf(advanceMs, calendar?.advance)}` : '';
+  return `WINDOW ${kind} (${textOf(sizeMs, calendar?.size)}${advance}${zone}, GRACE PERIOD ${spanText(graceMs)})${isFinal ? ' EMIT FINAL' : ''}`;
 }
 
 /** What a step costs besides its time. */

@@ -1,5 +1,7 @@
 /** CREATE STREAM and CREATE TABLE on a topic, and ALTER. */
 
+import { lengthMsOf, needsCalendar, type Period, type WindowCalendar } from '../../base/period.ts';
+import { problemOf } from '../../streams/operators/window-bounds.ts';
 import { edits } from '../catalog/catalog.ts';
 import { columnsIn, isReserved, type KeyWindow, layoutOf, type Source, type SourceColumn } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
@@ -134,8 +136,23 @@ async function partOf(draft: Pick<Source, 'name' | 'topic' | 'columns'>, part: '
 }
 
 function windowOf(properties: Properties): KeyWindow | undefined {
-  const [kind, sizeMs] = [properties.word('WINDOW_TYPE', ['TUMBLING', 'HOPPING', 'SESSION']), properties.duration('WINDOW_SIZE')];
-  if ((kind === 'TUMBLING' || kind === 'HOPPING') === (sizeMs !== undefined)) return kind && { kind, sizeMs };
+  const kind = properties.word('WINDOW_TYPE', ['TUMBLING', 'HOPPING', 'SESSION']);
+  const calendar = calendarOf(properties, kind);
+  const sizeMs = calendar === undefined ? properties.duration('WINDOW_SIZE') : lengthMsOf(calendar.size);
+  if ((kind === 'TUMBLING' || kind === 'HOPPING') === (sizeMs !== undefined)) return kind && { kind, sizeMs, calendar };
   const message = 'WINDOW_SIZE goes with a WINDOW_TYPE of TUMBLING or HOPPING, and with no other.';
   throw properties.refusal(sizeMs === undefined ? 'WINDOW_TYPE' : 'WINDOW_SIZE', message);
+}
+
+function calendarOf(properties: Properties, kind: KeyWindow['kind'] | undefined): WindowCalendar | undefined {
+  const [size, timeZone] = [properties.period('WINDOW_SIZE'), properties.text('WINDOW_TIME_ZONE')];
+  if (!needsCalendar(timeZone, size)) return undefined;
+  if (size === undefined)
+    throw properties.refusal('WINDOW_TIME_ZONE', 'WINDOW_TIME_ZONE needs a WINDOW_SIZE in DAYS, WEEKS, MONTHS or YEARS.');
+  // A declaration names no advance, so hopping windows may start on any day or month.
+  const advance: Period = kind === 'HOPPING' ? { count: 1, unit: size.unit === 'month' ? 'month' : 'day' } : size;
+  const calendar = { size, advance, timeZone: timeZone ?? 'UTC' };
+  const problem = problemOf(calendar);
+  if (problem === undefined) return calendar;
+  throw properties.refusal(timeZone === undefined ? 'WINDOW_SIZE' : 'WINDOW_TIME_ZONE', problem);
 }

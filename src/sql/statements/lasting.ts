@@ -1,5 +1,6 @@
 /** CREATE … AS SELECT and INSERT INTO … SELECT. */
 
+import { topicRetentionOf } from '../plan/windows.ts';
 import { edits } from '../catalog/catalog.ts';
 import { columnsIn, type Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
@@ -47,7 +48,8 @@ export async function prepare(statement: Lasting, context: Context): Promise<Pre
     throw properties.refusal('TTL', 'TTL is for a table without windows or ranks. Streams have RETENTION_MS, and windows RETENTION.');
   const sink = sinkOf(statement, stored, properties, context);
   const { partitions = 1 } = (await context.topics.describe((sourcesOf(root)[0] as Source).topic)) ?? {};
-  const missing = await missingTopic(sink, properties, context, { partitions, retentionMs: statement.query.window?.retentionMs });
+  const retentionMs = statement.query.window?.retentionMs ?? (stored.window && topicRetentionOf(root));
+  const missing = await missingTopic(sink, properties, context, { partitions, retentionMs });
   return { plan: { ...shared, root, sink, timestamp: sink.timestamp, ttlMs }, missing };
 }
 

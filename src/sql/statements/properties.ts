@@ -1,9 +1,11 @@
 /** Reads the properties of WITH. */
+import { type Period, periodOf } from '../../base/period.ts';
 import { isTopicName } from '../../base/group-name.ts';
 import { SqlError, suggestion } from '../errors.ts';
 import { UNIT_MS } from '../syntax/keywords.ts';
 import type { Property } from '../syntax/tree.ts';
 
+const SPAN = /^(\d{1,16})\s*([A-Z]+)$/;
 const OF_FORMAT = ['DELIMITER', 'SCHEMA_ID', 'SCHEMA_FULL_NAME', 'PROTOBUF_NULLABLE_REPRESENTATION'];
 const OF_CREATE = [
   ...['KAFKA_TOPIC', 'PARTITIONS', 'REPLICAS', 'RETENTION_MS', 'CLEANUP_POLICY', 'TIMESTAMP', 'TIMESTAMP_FORMAT'],
@@ -12,7 +14,7 @@ const OF_CREATE = [
 ];
 
 export const PROPERTIES = {
-  create: [...OF_CREATE, 'WINDOW_TYPE', 'WINDOW_SIZE', 'SOURCE_CONNECTOR'],
+  create: [...OF_CREATE, 'WINDOW_TYPE', 'WINDOW_SIZE', 'WINDOW_TIME_ZONE', 'SOURCE_CONNECTOR'],
   createAs: [...OF_CREATE, 'TTL', 'DEAD_LETTER_TOPIC'],
   insertSelect: ['QUERY_ID', 'DEAD_LETTER_TOPIC'],
   assertTopic: ['PARTITIONS', 'REPLICAS'],
@@ -68,10 +70,16 @@ export class Properties {
   duration(name: string): number | undefined {
     const text = this.text(name);
     if (text === undefined) return undefined;
-    const [, count, unit = ''] = /^(\d{1,16})\s*([A-Z]+)$/.exec(text.trim().toUpperCase()) ?? [];
+    const [, count, unit = ''] = SPAN.exec(text.trim().toUpperCase()) ?? [];
     const ms = Number(count) * (UNIT_MS.get(unit) ?? Number.NaN);
     if (Number.isSafeInteger(ms) && ms > 0) return ms;
     throw this.refusal(name, `${name} must be a number and a unit from MILLISECONDS to DAYS, such as '30 SECONDS', not '${text}'.`);
+  }
+
+  /** It also returns undefined if the value is not whole days, weeks, months or years. */
+  period(name: string): Period | undefined {
+    const [, count, unit = ''] = SPAN.exec(this.text(name)?.trim().toUpperCase() ?? '') ?? [];
+    return periodOf(Number(count), unit);
   }
 
   topic(name: string, fallback?: string): string | undefined {

@@ -1,4 +1,5 @@
 /** Parses SELECT and its clauses. */
+import { readTimeWindow } from './time-windows.ts';
 import { SqlError } from '../errors.ts';
 import type { Cursor } from './cursor.ts';
 import { readExpression, readOrderBy } from './expressions.ts';
@@ -147,21 +148,7 @@ function readWindow(cursor: Cursor): WindowClause | undefined {
   if (!cursor.take('WINDOW')) return undefined;
   // A window may have a name, which nothing refers to.
   if (cursor.isName() && cursor.peek(1).kind === 'word') cursor.advance();
-  const kind = cursor.expectOneOf('TUMBLING', 'HOPPING', 'SESSION');
-  cursor.expect('(');
-  if (kind !== 'SESSION') cursor.expect('SIZE');
-  const sizeMs = readDurationMs(cursor);
-  if (kind === 'HOPPING') cursor.expect(',', 'ADVANCE', 'BY');
-  const advanceMs = kind === 'HOPPING' ? readDurationMs(cursor) : undefined;
-  let retentionMs: number | undefined;
-  let graceMs: number | undefined;
-  while ((retentionMs === undefined || graceMs === undefined) && cursor.take(',')) {
-    if (retentionMs === undefined && cursor.take('RETENTION')) retentionMs = readDurationMs(cursor);
-    else if (graceMs === undefined && cursor.take('GRACE', 'PERIOD')) graceMs = readDurationMs(cursor);
-    else cursor.fail();
-  }
-  cursor.expect(')');
-  return { kind, sizeMs, advanceMs, retentionMs, graceMs, ...cursor.since(first) };
+  return readTimeWindow(cursor, first);
 }
 
 /** Reads the list of GROUP BY or PARTITION BY, which may stand in parentheses. */

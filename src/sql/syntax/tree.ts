@@ -1,4 +1,5 @@
 /** The syntax tree. Names without quotes are already in upper case. Parentheses leave no node. */
+import type { WindowCalendar } from '../../base/period.ts';
 import type { Place } from '../errors.ts';
 
 export interface Name extends Place {
@@ -132,6 +133,8 @@ export interface WindowClause extends Place {
   readonly sizeMs: number;
   /** Set for HOPPING. */
   readonly advanceMs: number | undefined;
+  /** Set for weeks, for months, and with TIME ZONE. The two spans above are then only nominal. */
+  readonly calendar: WindowCalendar | undefined;
   readonly retentionMs: number | undefined;
   readonly graceMs: number | undefined;
 }

@@ -47,8 +47,8 @@ export function buildAggregate(building: Building, step: AggregateStep, input: B
   return onTable(building, { flow: table, materialized: { table, rowOf: (state) => state as Row } }, 'results', rowOf);
 }
 
-export function windowsOf({ kind, sizeMs, advanceMs, graceMs }: PlannedWindow): Windows {
-  return kind === 'SESSION' ? { type: 'session', gapMs: sizeMs, graceMs } : { type: 'time', sizeMs, advanceMs, graceMs };
+export function windowsOf({ kind, sizeMs, advanceMs, graceMs, calendar }: PlannedWindow): Windows {
+  return kind === 'SESSION' ? { type: 'session', gapMs: sizeMs, graceMs } : { type: 'time', sizeMs, advanceMs, graceMs, calendar };
 }
 
 /** All later results of its key lack a row on which an aggregate fails, so that row must not vanish. */

@@ -11,7 +11,7 @@ import type { JoinSide, JoinStep } from '../plan/steps.ts';
 import type { Row, Value } from '../types.ts';
 import type { Building, Built } from './context.ts';
 import { compileKey } from './evaluation.ts';
-import { valuesOfKey } from './keys.ts';
+import { endOf, valuesOfKey } from './keys.ts';
 import { onStream } from './rows.ts';
 import { toWindowCopy } from './window-copy.ts';
 
@@ -68,9 +68,9 @@ function placed(building: Building, step: JoinStep, which: 'left' | 'right', { f
   const side: JoinSide = step[which];
   if (!side.moves) return { ...flow, keys };
   const keyOf = compileKey(side.keys, building.runtime);
-  const { sizeMs } = step.window ?? {};
+  const { window } = step;
   // The bytes of a time window have only its start, so windows of different sizes meet.
-  const resized = (key: Windowed<Value> | null) => (key === null || sizeMs === undefined ? key : { ...key, end: key.start + sizeMs });
+  const resized = (key: Windowed<Value> | null) => (key === null || window?.sizeMs === undefined ? key : { ...key, end: endOf(window, key.start) });
   // A record's key of several columns may hold a null, which equals nothing. `keyOf` gives null for it.
   const keepsKey = side.isOnKey && (materialized !== undefined || step.window !== undefined || side.keys.length === 1);
   const keepsUnmatched = step.type === which || step.type === 'outer';

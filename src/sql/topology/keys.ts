@@ -1,5 +1,6 @@
 /** Converts between a record's key and the bytes in a topic. */
 
+import { calendarBoundsOf } from '../../streams/operators/window-bounds.ts';
 import { binaryOf, bytesOf, utf8Of } from '../../streams/state/binary.ts';
 import type { KeyFormat, Windowed } from '../../streams/state/keys.ts';
 import type { KeyWindow } from '../catalog/source.ts';
@@ -59,13 +60,21 @@ export function withWindow(inner: Uint8Array, { start, end }: Omit<Windowed<unkn
   return bytes;
 }
 
+/** The window is no session. */
+export function endOf({ sizeMs = 0, calendar }: KeyWindow, start: number): number {
+  return calendar === undefined ? start + sizeMs : calendarBoundsOf(calendar).endOf(start);
+}
+
 /** @throws RowError */
-export function splitWindow(bytes: Uint8Array, { kind, sizeMs = 0 }: KeyWindow): Windowed<Uint8Array> {
+export function splitWindow(bytes: Uint8Array, window: KeyWindow): Windowed<Uint8Array> {
+  const { kind, calendar } = window;
   const length = bytes.length - (kind === 'SESSION' ? 2 : 1) * TIME_BYTES;
   if (length < 0) throw new RowError('The key is too short to hold a window.');
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const start = Number(view.getBigInt64(bytes.length - TIME_BYTES));
-  const end = kind === 'SESSION' ? Number(view.getBigInt64(length)) : start + sizeMs;
+  if (calendar !== undefined && !(start >= 0 && Number.isSafeInteger(start) && calendarBoundsOf(calendar).lastStart(start) === start))
+    throw new RowError('No declared window starts at the time in the key. Check WINDOW_SIZE and WINDOW_TIME_ZONE.');
+  const end = kind === 'SESSION' ? Number(view.getBigInt64(length)) : endOf(window, start);
   if (start < 0 || end < start || !Number.isSafeInteger(end)) throw new RowError('The key does not end with a window.');
   return { key: bytes.subarray(0, length), start, end };
 }

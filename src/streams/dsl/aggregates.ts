@@ -1,5 +1,6 @@
 /** The steps that group and aggregate. */
 import { formatValue } from '../../base/format-value.ts';
+import { periodText } from '../../base/period.ts';
 import { type Aggregator, type Fold, type GroupChange, StreamAggregate, TableAggregate } from '../operators/aggregate.ts';
 import { SessionAggregate } from '../operators/sessions.ts';
 import { SlidingAggregate } from '../operators/sliding-windows.ts';
@@ -100,11 +101,15 @@ function windowOperator(step: Step, shape: WindowShape, windows: Windows): Opera
   return windows.type === 'session' ? new SessionAggregate(step, shape, windows) : new SlidingAggregate(step, shape, windows);
 }
 
+/** How far a zone may set its clocks back within a window. */
+const CLOCK_CHANGE_MS = 3 * 3_600_000;
+
 /** A window's result has the timestamp of its last record. A session that is merged away is deleted with its own. */
 export function windowTimeUse(windows: Windows, isFinal: boolean): TimeUse {
   const use = { canBeLate: true, holdsRecords: isFinal };
   if (windows.type === 'session') return { ...use, includesEnd: true, delayMs: windows.gapMs + windows.graceMs + 1 };
-  return { ...use, delayMs: isFinal ? windows.sizeMs + windows.graceMs + (windows.type === 'sliding' ? 1 : 0) : 0 };
+  const extraMs = windows.type === 'sliding' ? 1 : windows.calendar === undefined ? 0 : CLOCK_CHANGE_MS;
+  return { ...use, delayMs: isFinal ? windows.sizeMs + windows.graceMs + extraMs : 0 };
 }
 
 /** The grace is part of it, because each open window is queued for the time at which it closes. */
@@ -112,7 +117,9 @@ function describe(windows: Windows): string {
   const grace = `a grace of ${windows.graceMs} ms`;
   if (windows.type === 'session') return `sessions with a gap of ${windows.gapMs} ms and ${grace}`;
   if (windows.type === 'sliding') return `sliding windows of ${windows.sizeMs} ms with ${grace}`;
-  return `windows of ${windows.sizeMs} ms every ${windows.advanceMs} ms with ${grace}`;
+  if (windows.calendar === undefined) return `windows of ${windows.sizeMs} ms every ${windows.advanceMs} ms with ${grace}`;
+  const { size, advance, timeZone } = windows.calendar;
+  return `windows of ${periodText(size)} every ${periodText(advance)} in ${timeZone} with ${grace}`;
 }
 
 export function checkWindows(windows: unknown): Windows {

@@ -1,8 +1,10 @@
 /** Tumbling and hopping windows: [start, end), with starts at the multiples of the advance. */
+import type { WindowCalendar } from '../../base/period.ts';
 import { timeText, windowPrefix } from '../state/keys.ts';
 import type { Item } from '../topology/item.ts';
 import type { Row, Step } from '../topology/node.ts';
 import type { Fold } from './aggregate.ts';
+import { boundsOf, type WindowBounds } from './window-bounds.ts';
 import { type Window, type WindowShape, WindowTable } from './window-table.ts';
 
 export interface TimeWindows {
@@ -10,6 +12,8 @@ export interface TimeWindows {
   readonly sizeMs: number;
   readonly advanceMs: number;
   readonly graceMs: number;
+  /** Set for days, weeks and months in a time zone. Their lengths vary, so `sizeMs` and `advanceMs` are only nominal. */
+  readonly calendar?: WindowCalendar | undefined;
 }
 
 interface Update extends Window {
@@ -18,13 +22,13 @@ interface Update extends Window {
 }
 
 export class TimeWindowAggregate extends WindowTable {
-  readonly #windows: TimeWindows;
+  readonly #bounds: WindowBounds;
   /** The last window's part of an id. Most records fall into the same window as the one before. */
   #last = { start: -1, text: '' };
 
   constructor(step: Step, shape: WindowShape, windows: TimeWindows) {
     super(step, shape, windows.graceMs);
-    this.#windows = windows;
+    this.#bounds = boundsOf(windows);
   }
 
   protected add(item: Item, input: number): void {
@@ -32,16 +36,15 @@ export class TimeWindowAggregate extends WindowTable {
       this.step.dropped();
       return;
     }
-    const { sizeMs, advanceMs } = this.#windows;
+    const bounds = this.#bounds;
     const { timestamp } = item;
     const add = this.shape.aggregator.adders[input] as Fold;
     const prefix = windowPrefix(item.id);
     this.time.value = Math.max(this.time.value, this.step.timeAt(timestamp));
     let earlier: Update[] | undefined;
     let last: Update | undefined;
-    const first = Math.floor(Math.max(0, timestamp - sizeMs + advanceMs) / advanceMs) * advanceMs;
-    for (let start = first; start <= timestamp; start += advanceMs) {
-      const end = start + sizeMs;
+    for (let start = bounds.firstStart(timestamp); start <= timestamp; start = bounds.nextStart(start)) {
+      const end = bounds.endOf(start);
       if (!this.isOpen(end)) continue;
       if (start !== this.#last.start) this.#last = { start, text: timeText(start) + timeText(end) };
       const id = prefix + this.#last.text;

@@ -20,7 +20,7 @@ describe('a refusal marks its place and says what to do', () => {
     ['SELECT * FROM s EMIT CHANGE', 'CHANGE', 'Expected CHANGES or FINAL, but found CHANGE. Did you mean CHANGES?'],
     ['SELECT * FROM s WHERE a BETWEN 1 AND 2', 'BETWEN', 'Did you mean BETWEEN?'],
     ['SELECT * FROM s WINDOW TUMBLNG (SIZE 1 HOUR)', 'TUMBLNG', 'Did you mean TUMBLING?'],
-    ['SELECT * FROM s WINDOW TUMBLING (SIZE 1 MONTH)', 'MONTH', 'HOURS or DAYS'],
+    ['SELECT * FROM s WINDOW TUMBLING (SIZE 1 FORTNIGHT)', 'FORTNIGHT', 'HOURS or DAYS'],
     ['SELECT * FROM s WINDOW TUMBLING (SIZE 1.5 HOURS)', '1.5', 'a whole number'],
     ['SELECT * FROM s WINDOW TUMBLING (SIZE 999999999 DAYS)', '999999999 DAYS', 'at most 9007199254740991 milliseconds'],
     ['SELECT * FROM s WINDOW HOPPING (SIZE 1 HOUR)', ')', 'Expected ", ADVANCE BY"'],

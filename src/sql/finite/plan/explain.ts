@@ -29,7 +29,8 @@ function stepText(step: UnaryStep): string {
     case 'explode':
       return `Make rows with ${step.calls.map(({ name }) => name).join(', ')}`;
     case 'group': {
-      const window = step.window === undefined ? '' : ` and ${step.window.kind} windows`;
+      const zone = step.window?.calendar === undefined ? '' : ` in ${step.window.calendar.timeZone}`;
+      const window = step.window === undefined ? '' : ` and ${step.window.kind} windows${zone}`;
       return `Group by ${counted(step.keys, 'key')}${window}, with ${counted(step.aggregates, 'aggregate')}; holds the groups`;
     }
     case 'over':

@@ -59,7 +59,8 @@ export class Reach {
     if (source.window === undefined) return undefined;
     const first = firstColumnOf(source);
     const [starts, ends] = [this.#spanOf(conditions, first - 2), this.#spanOf(conditions, first - 1)];
-    const { sizeMs } = source.window;
+    // Sessions and the windows of a calendar vary in length.
+    const sizeMs = source.window.calendar === undefined ? source.window.sizeMs : undefined;
     const from = Math.max(starts.from, sizeMs === undefined ? 0 : ends.from - sizeMs);
     const to = Math.min(starts.to, ends.to === ALL.to ? ALL.to : ends.to - (sizeMs ?? 0));
     return from === ALL.from && to === ALL.to ? undefined : { from, to };

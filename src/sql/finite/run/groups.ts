@@ -1,4 +1,5 @@
 /** GROUP BY, with or without windows. */
+import { boundsOf } from '../../../streams/operators/window-bounds.ts';
 import { RowError } from '../../errors.ts';
 import type { Evaluate } from '../../expressions/checked.ts';
 import type { Identity } from '../../expressions/compare.ts';
@@ -62,13 +63,14 @@ export class Grouping implements Operator {
     for (const [start, groups] of this.#windows) {
       for (const [identity, group] of groups) {
         if (window?.kind === 'SESSION') yield* this.#session(start, identity, group, window.sizeMs);
-        else yield this.#rowOf(group, window === undefined ? [] : [start, start + window.sizeMs]);
+        else yield this.#rowOf(group, window === undefined ? [] : [start, boundsOf(window).endOf(start)]);
       }
     }
   }
 
-  *#takeWindowed(rows: readonly Row[], { time, sizeMs, advanceMs }: NonNullable<GroupStep['window']>): Work {
-    const timeOf = compileItem(time, this.#run.runtime);
+  *#takeWindowed(rows: readonly Row[], window: NonNullable<GroupStep['window']>): Work {
+    const timeOf = compileItem(window.time, this.#run.runtime);
+    const bounds = boundsOf(window);
     for (const row of rows) {
       const ms = timeOf(row);
       if (typeof ms !== 'number' || ms < 0) {
@@ -77,9 +79,7 @@ export class Grouping implements Operator {
         continue;
       }
       const identity = this.#read(row);
-      // As in a streaming query, no window starts before 1970.
-      const earliest = Math.max(0, ms - sizeMs + advanceMs);
-      for (let start = earliest - (earliest % advanceMs); start <= ms; start += advanceMs) {
+      for (let start = bounds.firstStart(ms); start <= ms; start = bounds.nextStart(start)) {
         const group = this.#groupOf(this.#groupsAt(start), identity, ms);
         group.firstMs = Math.min(group.firstMs, ms);
         group.lastMs = Math.max(group.lastMs, ms);
