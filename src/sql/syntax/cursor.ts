@@ -95,7 +95,12 @@ export class Cursor {
   }
 
   name(what = 'a name'): Name {
-    if (!this.isName()) this.fail(what);
+    return this.isName() ? this.label(what) : this.fail(what);
+  }
+
+  /** Takes a name where a reserved word is one too, as after a dot. */
+  label(what: string): Name {
+    if (this.peek().kind !== 'word' && this.peek().kind !== 'quoted') this.fail(what);
     const { value, start, end } = this.advance();
     return { name: value, start, end };
   }

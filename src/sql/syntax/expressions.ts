@@ -1,15 +1,25 @@
-/** Parses expressions. From the loosest to the tightest: OR, AND, NOT, comparisons, `||`, `+ -`, `* / %`, signs, `[]` and `->`. */
+/**
+ * Parses expressions with PostgreSQL's precedence. From the loosest to the tightest: OR, AND, NOT, predicates, `||` and the other
+ * operators, `+ -`, `* / %`, `^`, AT TIME ZONE, signs, and `[]`, `::` and fields.
+ */
 import { SqlError } from '../errors.ts';
 import type { Cursor } from './cursor.ts';
-import { UNIT_MS } from './keywords.ts';
+import type { Grammar } from './grammar.ts';
+import { OTHER_OPERATORS } from './keywords.ts';
 import type { Token } from './lexer.ts';
 import { MAX_CHAIN_TERMS, tooManyTerms } from './limits.ts';
-import { readLiteral, readString, readType } from './terms.ts';
-import type { ArithmeticOperator, Call, ComparisonOperator, Expression, Lambda, Ordering } from './tree.ts';
+import { readPredicate } from './predicates.ts';
+import { readStandardForm } from './standard-forms.ts';
+import { readLiteral, readType } from './terms.ts';
+import type { ArithmeticOperator, Call, Expression, Lambda, Ordering, OtherOperator } from './tree.ts';
 
-const COMPARISONS: readonly (string | undefined)[] = ['=', '<>', '!=', '<', '<=', '>', '>='];
-const ARITHMETIC: readonly (readonly ArithmeticOperator[])[] = [['||'], ['+', '-'], ['*', '/', '%']];
-const TYPED_LITERALS: readonly (string | undefined)[] = ['DATE', 'TIME', 'TIMESTAMP', 'DECIMAL'];
+const ARITHMETIC: readonly string[] = ['||', '+', '-', '*', '/', '%'];
+const LEVELS: ReadonlyMap<string | undefined, number> = new Map(
+  [['||', ...OTHER_OPERATORS], ['+', '-'], ['*', '/', '%'], ['^'], ['AT TIME ZONE']].flatMap((operators, level) =>
+    operators.map((operator) => [operator, level] as const),
+  ),
+);
+const GRAMMAR: Grammar = { readExpression, readOperand, seesSubquery };
 
 export function readExpression(cursor: Cursor): Expression {
   return cursor.nested(readOr);
@@ -36,96 +46,83 @@ function readNot(cursor: Cursor): Expression {
     cursor.advance();
     return { kind: 'not', operand: cursor.nested(readNot), ...cursor.since(first) };
   }
-  const operand = readArithmetic(cursor);
-  if (!seesPredicate(cursor)) return operand;
-  const predicate = readPredicate(cursor, operand, first);
-  if (!seesPredicate(cursor)) return predicate;
-  throw new SqlError('One comparison cannot follow another. Join them with AND, or put the first in parentheses.', cursor.peek());
+  return readPredicate(cursor, GRAMMAR);
 }
 
-function seesPredicate(cursor: Cursor): boolean {
-  const keyword = cursor.keyword();
-  return COMPARISONS.includes(keyword) || ['IS', 'NOT', 'BETWEEN', 'IN', 'LIKE'].includes(keyword ?? '');
-}
-
-function readPredicate(cursor: Cursor, left: Expression, first: Token): Expression {
-  const compared = (operator: ComparisonOperator): Expression => {
-    return { kind: 'comparison', operator, left, right: readArithmetic(cursor), ...cursor.since(first) };
-  };
-  if (COMPARISONS.includes(cursor.keyword())) return compared(cursor.advance().value.replace('!=', '<>') as ComparisonOperator);
-  const hasIs = cursor.take('IS');
-  const isNegated = cursor.take('NOT');
-  if (hasIs && cursor.take('DISTINCT', 'FROM')) return compared(isNegated ? 'IS NOT DISTINCT FROM' : 'IS DISTINCT FROM');
-  if (hasIs) cursor.expect('NULL');
-  const plain: Expression = hasIs ? { kind: 'isNull', operand: left, ...cursor.since(first) } : readMatch(cursor, left, first);
-  return isNegated ? { kind: 'not', operand: plain, ...cursor.since(first) } : plain;
-}
-
-function readMatch(cursor: Cursor, operand: Expression, first: Token): Expression {
-  switch (cursor.expectOneOf('BETWEEN', 'IN', 'LIKE')) {
-    case 'BETWEEN': {
-      const low = readArithmetic(cursor);
-      cursor.expect('AND');
-      return { kind: 'between', operand, low, high: readArithmetic(cursor), ...cursor.since(first) };
-    }
-    case 'IN':
-      if (seesSubquery(cursor)) return { kind: 'inQuery', operand, query: cursor.parenthesized(cursor.readQuery), ...cursor.since(first) };
-      return { kind: 'in', operand, items: cursor.parenthesized(() => cursor.list(readExpression)), ...cursor.since(first) };
-    case 'LIKE':
-      return { kind: 'like', operand, pattern: readArithmetic(cursor), escape: readEscape(cursor), ...cursor.since(first) };
-  }
-}
-
-function readEscape(cursor: Cursor): string | undefined {
-  if (!cursor.sees('ESCAPE') || cursor.peek(1).kind !== 'string') return undefined;
-  cursor.advance();
-  const token = cursor.peek();
-  const character = readString(cursor);
-  if (!/^.$/su.test(character)) throw new SqlError('ESCAPE takes exactly one character.', token);
-  return character;
-}
-
-function readArithmetic(cursor: Cursor, level = 0): Expression {
-  const operators = ARITHMETIC[level];
-  if (operators === undefined) return readSigned(cursor);
+/** Reads operands with the operators of this level and the tighter ones between them. */
+function readOperand(cursor: Cursor, lowest = 0): Expression {
   const first = cursor.peek();
-  let left = readArithmetic(cursor, level + 1);
-  for (let terms = 2; operators.includes(cursor.keyword() as ArithmeticOperator); terms++) {
+  let left = readSigned(cursor);
+  for (let terms = 2; ; terms++) {
+    const { operator, tokenCount } = nextOperator(cursor);
+    const level = LEVELS.get(operator) ?? -1;
+    if (level < lowest) return left;
     if (terms > MAX_CHAIN_TERMS) throw tooManyTerms(cursor.peek());
-    const operator = cursor.advance().value as ArithmeticOperator;
-    left = { kind: 'arithmetic', operator, left, right: readArithmetic(cursor, level + 1), ...cursor.since(first) };
+    for (let taken = 0; taken < tokenCount; taken++) cursor.advance();
+    const right = readOperand(cursor, level + 1);
+    left = ARITHMETIC.includes(operator)
+      ? { kind: 'arithmetic', operator: operator as ArithmeticOperator, left, right, ...cursor.since(first) }
+      : { kind: 'operator', operator: operator as OtherOperator, left, right, ...cursor.since(first) };
   }
-  return left;
+}
+
+/** Leaves `->*` to the SELECT item. */
+function nextOperator(cursor: Cursor): { operator: string; tokenCount: number } {
+  if (cursor.sees('AT', 'TIME', 'ZONE')) return { operator: 'AT TIME ZONE', tokenCount: 3 };
+  if (cursor.sees('>', '>') && cursor.peek().end === cursor.peek(1).start) return { operator: '>>', tokenCount: 2 };
+  return { operator: cursor.sees('->', '*') ? '' : (cursor.keyword() ?? ''), tokenCount: 1 };
 }
 
 function readSigned(cursor: Cursor): Expression {
   const first = cursor.peek();
   const keyword = cursor.keyword();
+  if (keyword === '~') {
+    cursor.advance();
+    // To flip all bits is an exclusive or with -1.
+    const left: Expression = { kind: 'integer', text: '-1', ...cursor.since(first) };
+    return { kind: 'operator', operator: '#', left, right: cursor.nested(() => readOperand(cursor, 1)), ...cursor.since(first) };
+  }
   const literal = readLiteral(cursor);
   if (literal !== undefined || (keyword !== '-' && keyword !== '+')) return readAccesses(cursor, literal ?? readPrimary(cursor), first);
   cursor.advance();
   return { kind: keyword === '-' ? 'minus' : 'plus', operand: cursor.nested(readSigned), ...cursor.since(first) };
 }
 
-/** Leaves `->*` to the SELECT item. */
 function readAccesses(cursor: Cursor, primary: Expression, first: Token): Expression {
-  let operand = primary;
-  while (cursor.keyword() === '[' || (cursor.keyword() === '->' && cursor.keyword(1) !== '*')) {
-    if (cursor.advance().value === '->') {
-      operand = { kind: 'field', operand, field: cursor.name("a field's name"), ...cursor.since(first) };
-    } else {
-      const index = readExpression(cursor);
-      cursor.expect(']');
-      operand = { kind: 'subscript', operand, index, ...cursor.since(first) };
-    }
+  for (let operand = primary; ; ) {
+    const keyword = cursor.keyword();
+    if (keyword === '[') operand = readSubscript(cursor, operand, first);
+    else if (keyword === '::') {
+      cursor.advance();
+      operand = { kind: 'cast', isStandard: true, operand, type: cursor.nested(readType), ...cursor.since(first) };
+    } else if (keyword === '.' || (keyword === '->' && ['word', 'quoted'].includes(cursor.peek(1).kind))) {
+      cursor.advance();
+      operand = { kind: 'field', operand, field: cursor.label("a field's name"), ...cursor.since(first) };
+    } else if (keyword === 'COLLATE' && cursor.peek(1).kind === 'quoted') {
+      cursor.advance();
+      const collation = cursor.name();
+      if (collation.name !== 'C') throw new SqlError('The only collation is "C". To ignore letter case, use LOWER.', collation);
+    } else return operand;
   }
-  if (cursor.keyword() === '.') {
-    throw new SqlError('A dot only follows the name or alias of a source. Reach the field of a struct with ->.', cursor.peek());
-  }
-  if (cursor.keyword() === 'AT' && cursor.sees('AT', 'TIME', 'ZONE')) {
-    throw new SqlError("There is no AT TIME ZONE. Write CONVERT_TZ(time, 'UTC', zone).", cursor.peek());
-  }
-  return operand;
+}
+
+function readSubscript(cursor: Cursor, operand: Expression, first: Token): Expression {
+  cursor.advance();
+  const index = cursor.sees(':') ? undefined : readExpression(cursor);
+  const isSlice = cursor.sees(':') && cursor.take(':');
+  const to = isSlice && !cursor.sees(']') ? readExpression(cursor) : undefined;
+  cursor.expect(']');
+  const place = cursor.since(first);
+  return isSlice || index === undefined ? { kind: 'slice', operand, from: index, to, ...place } : { kind: 'subscript', operand, index, ...place };
+}
+
+/** Parentheses make a row if they hold a comma. */
+function readParenthesized(cursor: Cursor): Expression {
+  const first = cursor.advance();
+  const item = readExpression(cursor);
+  const others = cursor.sees(',') && cursor.take(',') ? cursor.list(readExpression) : [];
+  cursor.expect(')');
+  return others.length === 0 ? item : { kind: 'row', items: [item, ...others], ...cursor.since(first) };
 }
 
 function seesSubquery(cursor: Cursor): boolean {
@@ -136,7 +133,7 @@ function readPrimary(cursor: Cursor): Expression {
   const first = cursor.peek();
   const keyword = cursor.keyword();
   if (keyword === '(') {
-    if (!seesSubquery(cursor)) return cursor.parenthesized(readExpression);
+    if (!seesSubquery(cursor)) return readParenthesized(cursor);
     return { kind: 'subquery', query: cursor.parenthesized(cursor.readQuery), ...cursor.since(first) };
   }
   if (keyword === 'CASE') return readCase(cursor);
@@ -146,19 +143,12 @@ function readPrimary(cursor: Cursor): Expression {
   if (cursor.keyword() === '(') return readCall(cursor, name, first);
   if (cursor.keyword() !== '.') return { kind: 'column', source: undefined, name, start: first.start, end: first.end };
   cursor.advance();
-  return { kind: 'column', source: name, name: cursor.name("a column's name").name, ...cursor.since(first) };
+  return { kind: 'column', source: name, name: cursor.label("a column's name").name, ...cursor.since(first) };
 }
 
 /** Reads the forms whose first word means something else without the token after it. */
 function readSpecialForm(cursor: Cursor, keyword: string): Expression | undefined {
   const first = cursor.peek();
-  const { kind } = cursor.peek(1);
-  if (keyword === 'INTERVAL' && (kind === 'string' || kind === 'number')) {
-    throw new SqlError('There is no INTERVAL. Write TIMESTAMPADD(HOURS, 1, time) or TIMESTAMPSUB, or add milliseconds to ROWTIME.', first);
-  }
-  if (kind === 'string' && TYPED_LITERALS.includes(keyword)) {
-    throw new SqlError(`A literal has no type in front. Write CAST('…' AS ${keyword === 'DECIMAL' ? 'DECIMAL(p, s)' : keyword}).`, first);
-  }
   switch (keyword + cursor.keyword(1)) {
     case 'EXISTS(':
       cursor.advance();
@@ -186,10 +176,22 @@ function readSpecialForm(cursor: Cursor, keyword: string): Expression | undefine
     }
     case 'LEFT(':
     case 'RIGHT(':
-      throw new SqlError(`There is no function ${keyword}. Use SUBSTRING, where a negative start counts from the end.`, first);
+      return readCall(cursor, cursor.advance().value, first);
     default:
-      return undefined;
+      return readStandardForm(cursor, keyword, GRAMMAR);
   }
+}
+
+function readWithinGroup(cursor: Cursor): Call['withinGroup'] {
+  cursor.expect('WITHIN', 'GROUP');
+  return cursor.parenthesized(() => (cursor.sees('ORDER') ? readOrderBy(cursor) : cursor.fail('ORDER BY')));
+}
+
+function readFilter(cursor: Cursor): Expression {
+  cursor.expect('FILTER', '(', 'WHERE');
+  const condition = readExpression(cursor);
+  cursor.expect(')');
+  return condition;
 }
 
 function readAssigned(cursor: Cursor): Expression {
@@ -217,13 +219,14 @@ function readCall(cursor: Cursor, name: string, first: Token): Call {
   // As in ksqlDB, `f(*)` is `f()`.
   if (cursor.sees('*', ')')) cursor.advance();
   const isDistinct = cursor.sees('DISTINCT') && cursor.take('DISTINCT');
+  if (!isDistinct && cursor.sees('ALL')) cursor.advance();
   const args = cursor.sees(')') && !isDistinct ? [] : cursor.list(readArgument);
+  const orderBy = cursor.sees('ORDER') ? readOrderBy(cursor) : undefined;
   cursor.expect(')');
-  if (cursor.sees('FILTER', '(')) {
-    throw new SqlError('An aggregate has no FILTER. Put CASE WHEN condition THEN value END inside it.', cursor.peek());
-  }
+  const withinGroup = cursor.sees('WITHIN', 'GROUP') ? readWithinGroup(cursor) : undefined;
+  const filter = cursor.sees('FILTER', '(') ? readFilter(cursor) : undefined;
   const over = cursor.sees('OVER', '(') && cursor.take('OVER') ? cursor.parenthesized(readOver) : undefined;
-  return { kind: 'call', name, args, isDistinct, over, ...cursor.since(first) };
+  return { kind: 'call', name, args, isDistinct, orderBy, withinGroup, filter, over, ...cursor.since(first) };
 }
 
 function readOver(cursor: Cursor): Call['over'] {
@@ -246,10 +249,6 @@ export function readOrderBy(cursor: Cursor): Ordering[] {
 
 function readArgument(cursor: Cursor): Expression | Lambda {
   const first = cursor.peek();
-  // Some units are reserved words, so they would not pass as columns.
-  if (UNIT_MS.has(cursor.keyword() ?? '') && cursor.keyword(1) === ',') {
-    return { kind: 'column', source: undefined, name: cursor.advance().value, start: first.start, end: first.end };
-  }
   if (!seesLambda(cursor)) return readExpression(cursor);
   const parameters = cursor.sees('(') ? cursor.parenthesized(() => cursor.list(() => cursor.name())) : [cursor.name()];
   cursor.expect('=>');

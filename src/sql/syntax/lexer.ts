@@ -1,5 +1,6 @@
 /** Cuts text into tokens. It refuses nothing, so that an editor can use it on half a statement. */
 import type { Place } from '../errors.ts';
+import { endOfEscaped, unescaped } from './escapes.ts';
 
 export { KEYWORDS, RESERVED_WORDS } from './keywords.ts';
 
@@ -28,8 +29,8 @@ const LINE_COMMENT = /--[^\r\n]*/y;
 const NUMBER = /(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?(?![\w@$])/y;
 const WORD = /\w[\w@]*/y;
 const VARIABLE = /\$\{\w+\}[\w@]*/y;
-/** There is no `>>`, because two types may end there. `::` and `==` are here to be refused as a whole. */
-const SYMBOL = /->|=>|:=|::|==|<=|>=|<>|!=|\|\||[-+*/%=<>()[\],;.]/y;
+/** There is no `>>`, because two types may end there. `==` is here to be refused as a whole. */
+const SYMBOL = /->>?|#>>?|=>|:=|::|==|<[=><@]|>=|!=|!?~\*?|\|\||&&|@>|\^@|\?[|&]?|[-+*/%=<>()[\],;.:^&|#]/y;
 const CHARACTER = /./suy;
 
 /** Returns all tokens, comments included. */
@@ -52,6 +53,7 @@ export function* scan(source: string, offset = 0): Generator<Token, undefined> {
 function extentAt(source: string, at: number): { kind: TokenKind; end: number } {
   const first = source.charAt(at);
   if (first === "'") return { kind: 'string', end: endOfQuotes(source, at) };
+  if ((first === 'E' || first === 'e') && source[at + 1] === "'") return { kind: 'string', end: endOfEscaped(source, at + 1) };
   if (first === '`' || first === '"') return { kind: 'quoted', end: endOfQuotes(source, at) };
   if (source.startsWith('--', at)) return { kind: 'comment', end: endOf(LINE_COMMENT, source, at) };
   if (source.startsWith('/*', at)) {
@@ -86,5 +88,6 @@ function tokenValue(kind: TokenKind, text: string, isUnfinished: boolean): strin
   if (kind === 'word') return text.toUpperCase();
   if (kind !== 'string' && kind !== 'quoted') return text;
   const quote = text.charAt(0);
+  if (quote === 'E' || quote === 'e') return unescaped(text.slice(2, isUnfinished ? undefined : -1)) ?? '';
   return text.slice(1, isUnfinished ? undefined : -1).replaceAll(quote + quote, quote);
 }

@@ -1,5 +1,6 @@
 /** Says what is wrong when the parser meets a token that it cannot use. */
 import { SqlError, suggestion } from '../errors.ts';
+import { unescaped } from './escapes.ts';
 import { RESERVED_WORDS } from './keywords.ts';
 import type { Token } from './lexer.ts';
 
@@ -26,11 +27,9 @@ const ALTERNATIVES = new Map([
   ['CROSS', CROSS_JOIN],
   ['NATURAL', NATURAL_JOIN],
   ['USING', 'A join has no USING. Name the columns, as in ON a.id = b.id.'],
-  ['ILIKE', 'There is no ILIKE. Write LCASE(text) LIKE with a pattern in lower case.'],
   ['TOP', 'There is no TOP. Put LIMIT at the end of the query.'],
   ['FETCH', 'There is no FETCH. Use LIMIT.'],
   ['SPOOL', 'SPOOL is a command of the shell. Type it in `flotilla sql`, or redirect the output to a file.'],
-  ['::', 'There is no :: operator. Write CAST(value AS type).'],
   ['==', 'There is no == operator. Compare with a single =.'],
   ['=>', 'A lambda can only be the argument of a function, as in TRANSFORM(items, x => x + 1). To compare, write >=.'],
 ]);
@@ -82,6 +81,8 @@ export function flawOf({ kind, text, value, isUnfinished }: Token): string | und
   if (isUnfinished && kind === 'string') return "This string does not end. Close it with ', and write a quote inside it as ''.";
   if (isUnfinished) return `This name does not end. Close it with ${text.charAt(0)}.`;
   if (kind === 'quoted' && value === '') return "A name cannot be empty. An empty string is written ''.";
+  if (kind === 'string' && !text.startsWith("'") && unescaped(text.slice(2, -1)) === undefined)
+    return 'An escape in this string is no character. Write one beyond ASCII with four digits, as in \\u00e9.';
   if (kind !== 'invalid') return undefined;
   if (/[‘’‚‛“”„‟´«»]/.test(text)) return `${text} is a typographic quote. Use the straight ' for a string, and a backtick for a name.`;
   const code = `U+${(text.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0')}`;

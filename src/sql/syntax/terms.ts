@@ -75,8 +75,14 @@ function readNamedType(cursor: Cursor): TypeNode {
     cursor.expect('(', 'STRING', ')');
     return { kind: 'named', name: 'STRING', parameters: [], ...cursor.since(first) };
   }
+  let { name } = first;
+  const takes = (word: string, ...others: string[]) => cursor.sees(word, ...others) && cursor.take(word, ...others);
+  if (name === 'DOUBLE') takes('PRECISION');
+  if (name === 'CHARACTER' && takes('VARYING')) name = 'VARCHAR';
   const parameters = cursor.sees('(') ? cursor.parenthesized(() => cursor.list(readCount)) : [];
-  return { kind: 'named', name: first.name, parameters, ...cursor.since(first) };
+  if ((name === 'TIMESTAMP' || name === 'TIME') && !takes('WITHOUT', 'TIME', 'ZONE') && takes('WITH', 'TIME', 'ZONE')) name += 'TZ';
+  const named: TypeNode = { kind: 'named', name, parameters, ...cursor.since(first) };
+  return takes('[', ']') ? { kind: 'array', element: named, ...cursor.since(first) } : named;
 }
 
 /** Reads the name of a stream or a table that a statement creates or changes. */

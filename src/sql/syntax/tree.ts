@@ -1,6 +1,7 @@
 /** The syntax tree. Names without quotes are already in upper case. Parentheses leave no node. */
 import type { WindowCalendar } from '../../base/period.ts';
 import type { Place } from '../errors.ts';
+import type { OTHER_OPERATORS } from './keywords.ts';
 
 export interface Name extends Place {
   readonly name: string;
@@ -54,24 +55,43 @@ export interface Lambda extends Place {
 
 export type ArithmeticOperator = '+' | '-' | '*' | '/' | '%' | '||';
 /** `!=` is `<>`. */
-export type ComparisonOperator = '=' | '<>' | '<' | '<=' | '>' | '>=' | 'IS DISTINCT FROM' | 'IS NOT DISTINCT FROM';
+export type OrderOperator = '=' | '<>' | '<' | '<=' | '>' | '>=';
+export type ComparisonOperator = OrderOperator | 'IS DISTINCT FROM' | 'IS NOT DISTINCT FROM';
+/** `->` before a name is a `field`. */
+export type OtherOperator = (typeof OTHER_OPERATORS)[number] | '^' | 'AT TIME ZONE';
+
+/** `left = ANY (right)` or `left LIKE ALL (right)`, where `right` is an array. */
+export interface Quantified extends Place {
+  readonly kind: 'quantified';
+  readonly operator: OrderOperator | 'like' | 'ilike';
+  readonly isAll: boolean;
+  readonly left: Expression;
+  readonly right: Expression;
+}
 
 /** `NOT LIKE`, `NOT IN`, `NOT BETWEEN` and `IS NOT NULL` are a `not` around the plain form. */
 export type Expression =
   | Literal
   | ColumnReference
   | Call
+  | Quantified
   | (Place &
       (
         | { readonly kind: 'arithmetic'; readonly operator: ArithmeticOperator; readonly left: Expression; readonly right: Expression }
         | { readonly kind: 'comparison'; readonly operator: ComparisonOperator; readonly left: Expression; readonly right: Expression }
+        | { readonly kind: 'operator'; readonly operator: OtherOperator; readonly left: Expression; readonly right: Expression }
+        /** Syntax that stands for a function of PostgreSQL, as `POSITION(a IN b)` does for STRPOS. */
+        | { readonly kind: 'special'; readonly name: string; readonly args: readonly Expression[] }
         /** A chain is one node, however long it is. */
         | { readonly kind: 'and' | 'or'; readonly operands: readonly Expression[] }
-        | { readonly kind: 'not' | 'isNull' | 'minus' | 'plus'; readonly operand: Expression }
-        | { readonly kind: 'between'; readonly operand: Expression; readonly low: Expression; readonly high: Expression }
+        | { readonly kind: 'not' | 'isNull' | 'isTrue' | 'isFalse' | 'minus' | 'plus'; readonly operand: Expression }
+        | { readonly kind: 'between' | 'symmetric'; readonly operand: Expression; readonly low: Expression; readonly high: Expression }
         | { readonly kind: 'in'; readonly operand: Expression; readonly items: readonly Expression[] }
-        | { readonly kind: 'like'; readonly operand: Expression; readonly pattern: Expression; readonly escape: string | undefined }
-        | { readonly kind: 'cast'; readonly operand: Expression; readonly type: TypeNode }
+        | { readonly kind: 'like' | 'ilike' | 'similar'; readonly operand: Expression; readonly pattern: Expression; readonly escape: string | undefined }
+        /** `::` and typed literals are standard: they follow PostgreSQL in both dialects. */
+        | { readonly kind: 'cast'; readonly operand: Expression; readonly type: TypeNode; readonly isStandard?: true }
+        | { readonly kind: 'slice'; readonly operand: Expression; readonly from: Expression | undefined; readonly to: Expression | undefined }
+        | { readonly kind: 'row'; readonly items: readonly Expression[] }
         | { readonly kind: 'subscript'; readonly operand: Expression; readonly index: Expression }
         | { readonly kind: 'field'; readonly operand: Expression; readonly field: Name }
         | {

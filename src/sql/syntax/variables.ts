@@ -46,7 +46,8 @@ export class Substitution {
   }
 
   #replaced(token: Token): Token {
-    const quote = token.kind === 'variable' ? undefined : token.text.charAt(0);
+    const quote = token.kind === 'variable' ? undefined : token.text.at(-1);
+    const hasEscapes = token.kind === 'string' && !token.text.startsWith("'");
     const text = token.text.replace(REFERENCE, (reference, name: string | undefined) => {
       if (name === undefined) return '${';
       const value = this.#valueOf(name);
@@ -56,7 +57,8 @@ export class Substitution {
         const advice = suggestion(name, this.#variables?.keys() ?? []).replaceAll('`', '') || ' Give it a value with DEFINE.';
         throw new SqlError(`The variable ${name.slice(0, 100)} is not defined.${advice}`, token);
       }
-      const escaped = quote === undefined ? value : value.replaceAll(quote, quote + quote);
+      const plain = hasEscapes ? value.replaceAll('\\', '\\\\') : value;
+      const escaped = quote === undefined ? plain : plain.replaceAll(quote, quote + quote);
       this.#chars += escaped.length - reference.length;
       if (this.#chars > MAX_STATEMENT_CHARS) throw tooLong(token);
       return escaped;

@@ -16,6 +16,8 @@ export function childrenOf(expression: Expression): readonly Expression[] {
       return [];
     case 'not':
     case 'isNull':
+    case 'isTrue':
+    case 'isFalse':
     case 'minus':
     case 'plus':
     case 'cast':
@@ -24,21 +26,31 @@ export function childrenOf(expression: Expression): readonly Expression[] {
       return [expression.operand];
     case 'arithmetic':
     case 'comparison':
+    case 'operator':
+    case 'quantified':
       return [expression.left, expression.right];
     case 'and':
     case 'or':
       return expression.operands;
+    case 'special':
+      return expression.args;
+    case 'slice':
+      return present([expression.operand, expression.from, expression.to]);
     case 'between':
+    case 'symmetric':
       return [expression.operand, expression.low, expression.high];
     case 'in':
       return [expression.operand, ...expression.items];
     case 'like':
+    case 'ilike':
+    case 'similar':
       return [expression.operand, expression.pattern];
     case 'subscript':
       return [expression.operand, expression.index];
     case 'case':
       return present([expression.operand, ...expression.branches.flatMap(({ when, result }) => [when, result]), expression.otherwise]);
     case 'array':
+    case 'row':
       return expression.items;
     case 'map':
       return expression.entries.flatMap(({ key, value }) => [key, value]);

@@ -1,0 +1,10 @@
+/** How the parsers of an expression's parts reach the parser of expressions, which imports them. */
+import type { Cursor } from './cursor.ts';
+import type { Expression } from './tree.ts';
+
+export interface Grammar {
+  readonly readExpression: (cursor: Cursor) => Expression;
+  /** Reads an expression without comparisons, NOT, AND and OR. */
+  readonly readOperand: (cursor: Cursor) => Expression;
+  readonly seesSubquery: (cursor: Cursor) => boolean;
+}
