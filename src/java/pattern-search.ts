@@ -50,17 +50,37 @@ export class Search {
       if (!this.#program.mayBeginWith(text.charCodeAt(at)) || isInsidePair(text, at)) continue;
       const end = this.#run(0, at, undefined, failures);
       if (end < 0) continue;
-      const match = this.#slots.slice(0, 2 * (this.#program.groups + 1));
-      this.#stepsLeft -= match.length;
-      this.#undoTo(0);
       this.#previous = end;
-      return match;
+      return this.#takeMatch();
     }
     return undefined;
   }
 
-  /** Returns where the match ends, or -1. With `end`, it must end there. */
-  #run(entry: number, start: number, end: number | undefined, failures: Failures): number {
+  get stepsLeft(): number {
+    return this.#stepsLeft;
+  }
+
+  /** Returns each position at which a match from `start` can end, in ascending order. @throws TooManySteps */
+  endsFrom(start: number): number[] {
+    const ends = new Set<number>();
+    this.#run(0, start, -1, new Failures(), ends);
+    return [...ends].sort((a, b) => a - b);
+  }
+
+  /** Returns the match with exactly these bounds. @throws TooManySteps */
+  between(start: number, end: number): Match | undefined {
+    return this.#run(0, start, end, new Failures()) < 0 ? undefined : this.#takeMatch();
+  }
+
+  #takeMatch(): Match {
+    const match = this.#slots.slice(0, 2 * (this.#program.groups + 1));
+    this.#stepsLeft -= match.length;
+    this.#undoTo(0);
+    return match;
+  }
+
+  /** Returns where the match ends, or -1. With `end`, it must end there, and `missed` gets the other ends that it meets. */
+  #run(entry: number, start: number, end: number | undefined, failures: Failures, missed?: Set<number>): number {
     const { code } = this.#program;
     const open = this.#open;
     const opened = open.length;
@@ -78,6 +98,7 @@ export class Search {
           if (open.length > opened) open.length = opened;
           return at;
         }
+        missed?.add(at);
         at = -1;
       } else if (kind === 'jump' || (kind === 'leave' && this.#slots[instruction.slot] === at)) {
         next = instruction.to;

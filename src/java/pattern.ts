@@ -97,8 +97,13 @@ export class Pattern {
   }
 
   #scan(text: string): Search {
-    return new Search(this.#program, this.#source, text, Math.min(MAX_SCAN_STEPS, MAX_STEPS + STEPS_PER_CHARACTER * text.length));
+    return new Search(this.#program, this.#source, text, scanSteps(text));
   }
+}
+
+/** How many steps all matches in one text may take. */
+export function scanSteps(text: string): number {
+  return Math.min(MAX_SCAN_STEPS, MAX_STEPS + STEPS_PER_CHARACTER * text.length);
 }
 
 /** Returns undefined if the group took no part in the match. */

@@ -43,7 +43,7 @@ export const PATTERN_FUNCTIONS: readonly SqlFunction[] = [
 /** The body gets the compiled pattern in place of the argument at `patternAt`. */
 function matching(signature: string, patternAt: number, body: (...args: never[]) => Value): ScalarOverload {
   return perCall(signature, () => {
-    const patternOf = cachingCompiler();
+    const patternOf = cachingCompiler((source) => new Pattern(source));
     return (...args: (Value | Pattern)[]) => {
       try {
         args[patternAt] = patternOf(args[patternAt] as string);
@@ -56,8 +56,8 @@ function matching(signature: string, patternAt: number, body: (...args: never[])
 }
 
 /** It keeps the latest pattern whatever its size, so a constant one is compiled once, also if it is wrong. */
-function cachingCompiler(): (source: string) => Pattern {
-  const cache = new Map<string, Pattern | RowError>();
+export function cachingCompiler<Compiled extends { size: number }>(compile: (source: string) => Compiled): (source: string) => Compiled {
+  const cache = new Map<string, Compiled | RowError>();
   let size = 0;
   return (source) => {
     let pattern = cache.get(source);
@@ -66,18 +66,18 @@ function cachingCompiler(): (source: string) => Pattern {
         cache.clear();
         size = 0;
       }
-      pattern = compiled(source);
+      pattern = compiled(source, compile);
       cache.set(source, pattern);
-      size += Math.max(MAX_CACHED_SIZE / 100, source.length + (pattern instanceof Pattern ? pattern.size : 0));
+      size += Math.max(MAX_CACHED_SIZE / 100, source.length + (pattern instanceof RowError ? 0 : pattern.size));
     }
     if (pattern instanceof RowError) throw pattern;
     return pattern;
   };
 }
 
-function compiled(source: string): Pattern | RowError {
+function compiled<Compiled>(source: string, compile: (source: string) => Compiled): Compiled | RowError {
   try {
-    return new Pattern(source);
+    return compile(source);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     return new RowError(`${quoted(source)} is not a regular expression that Flotilla can run. ${error.message}`);
@@ -95,7 +95,7 @@ function captured(text: string, match: Match, group: number): string | null {
 }
 
 /** A group in a lookahead can capture the same characters in every match, so the total length has a limit too. */
-function listOf<Item>(items: Iterable<Item>, textOf: (item: Item) => string | null): (string | null)[] {
+export function listOf<Item>(items: Iterable<Item>, textOf: (item: Item) => string | null): (string | null)[] {
   const texts: (string | null)[] = [];
   let length = 0;
   for (const item of items) {

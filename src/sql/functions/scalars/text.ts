@@ -98,7 +98,7 @@ export const TEXT_FUNCTIONS: readonly SqlFunction[] = [
 ];
 
 /** Joins the parts that are not null. @throws RowError before it builds a text that is too long */
-function joined(parts: readonly (string | null)[], separator: string): string {
+export function joined(parts: readonly (string | null)[], separator: string): string {
   const present = parts.includes(null) ? parts.filter((part) => part !== null) : (parts as string[]);
   checkLength(present.reduce((length, part) => length + part.length + separator.length, -separator.length));
   return present.join(separator);

@@ -1,0 +1,169 @@
+/**
+ * Matches by PostgreSQL's rules. Java takes the first alternative that fits. PostgreSQL takes the longest match, or the shortest if the
+ * first repeat is lazy, and then divides it among the parts of the pattern in the same way, from the left.
+ */
+import { type Match, scanSteps } from '../../../../java/pattern.ts';
+import { Program } from '../../../../java/pattern-program.ts';
+import { Search } from '../../../../java/pattern-search.ts';
+import { type Node, parsePattern } from '../../../../java/pattern-syntax.ts';
+import { javaPatternOf } from './syntax.ts';
+
+type Repeat = Extract<Node, { kind: 'repeat' }>;
+type Preference = 'longest' | 'shortest' | undefined;
+
+/** For the programs of all parts of a pattern together. */
+const MAX_INSTRUCTIONS = 200_000;
+
+/** Writes the bounds of the groups of a node, which matches from `start` to `end`, into `match`. */
+type Divide = (subject: Subject, start: number, end: number, match: number[]) => void;
+
+/** Whatever matches a text throws `TooManySteps` instead of taking long. */
+export class PosixPattern {
+  /** The number of capturing groups. */
+  readonly groups: number;
+  /** The number of its instructions, as a measure of its memory. */
+  size = 0;
+  readonly #source: string;
+  readonly #program: Program;
+  readonly #preference: Preference;
+  readonly #divide: Divide | undefined;
+
+  /** @throws SyntaxError with a sentence */
+  constructor(source: string, flags: string) {
+    const { tree, groups } = parsePattern(javaPatternOf(source, flags), false);
+    this.groups = groups;
+    this.#source = source;
+    this.#program = this.#compiled(tree);
+    this.#preference = preferenceOf(tree);
+    // A part with a backreference cannot be matched by itself.
+    this.#divide = holds(tree, isIntricate) && !this.#program.hasReferences ? this.#divider(tree) : undefined;
+  }
+
+  occursIn(text: string): boolean {
+    return new Search(this.#program, this.#source, text, scanSteps(text)).find(0) !== undefined;
+  }
+
+  *findAll(text: string, from = 0): Generator<Match> {
+    const subject = new Subject(this.#source, text);
+    for (let at = from; ; ) {
+      const first = subject.search(this.#program, (search) => search.find(at));
+      if (first === undefined) return;
+      const start = first[0] as number;
+      const end = subject.ends(this.#program, start, this.#preference)[0] as number;
+      if (this.#divide !== undefined) {
+        const match = [start, end, ...new Array<number>(2 * this.groups).fill(-1)];
+        this.#divide(subject, start, end, match);
+        yield match;
+      } else yield end === first[1] ? first : (subject.between(this.#program, start, end) as Match);
+      at = start === end ? end + 1 : end;
+    }
+  }
+
+  #compiled(tree: Node): Program {
+    const program = new Program({ tree, groups: this.groups, names: new Map() });
+    this.size += program.code.length;
+    if (this.size > MAX_INSTRUCTIONS) throw new SyntaxError('It has too many groups and repeats.');
+    return program;
+  }
+
+  #divider(node: Node): Divide {
+    if (!holds(node, isGroup)) return () => {};
+    if (node.kind === 'repeat') return this.#ofRepeat(node);
+    if (node.kind === 'group') {
+      const inner = this.#divider(node.body);
+      return (subject, start, end, match) => {
+        match.splice(2 * node.group, 2, start, end);
+        inner(subject, start, end, match);
+      };
+    }
+    if (!('parts' in node)) throw new SyntaxError('A group in a lookahead or a lookbehind cannot capture. Write (?:…).');
+    if (node.parts.length === 1) return this.#divider(node.parts[0] as Node);
+    if (node.kind === 'sequence') return this.#ofSequence(node.parts);
+    const choices = node.parts.map((part) => ({ program: this.#compiled(part), divide: this.#divider(part) }));
+    return (subject, start, end, match) =>
+      choices.find(({ program }) => subject.between(program, start, end))?.divide(subject, start, end, match);
+  }
+
+  /** Neighbours without groups count as one part, as long as their preferences agree. */
+  #ofSequence(parts: readonly Node[]): Divide {
+    const preference = preferenceOf({ kind: 'sequence', parts });
+    const plain = parts.findIndex((part) => holds(part, isGroup) || (preferenceOf(part) ?? preference) !== preference);
+    const head: Node = { kind: 'sequence', parts: parts.slice(0, plain || 1) };
+    return this.#ofPair(head, this.#divider(head), { kind: 'sequence', parts: parts.slice(plain || 1) });
+  }
+
+  #ofPair(head: Node, divideHead: Divide | undefined, tail: Node): Divide {
+    const [first, rest, preference, divideTail] = [this.#compiled(head), this.#compiled(tail), preferenceOf(head), this.#divider(tail)];
+    return (subject, start, end, match) => {
+      const middle = subject.ends(first, start, preference).find((at) => at <= end && subject.between(rest, at, end)) as number;
+      divideHead?.(subject, start, middle, match);
+      divideTail(subject, middle, end, match);
+    };
+  }
+
+  /** Only the last round captures. */
+  #ofRepeat(node: Repeat): Divide {
+    const { min, max, body } = node;
+    if (max === 0) return () => {};
+    const others: Repeat = { ...node, min: Math.max(0, min - 1), max: max - 1 };
+    if (min > 0) return this.#ofPair(others, undefined, body);
+    const [round, rest, preference, divide] = [this.#compiled(body), this.#compiled(others), preferenceOf(body), this.#divider(body)];
+    return (subject, start, end, match) => {
+      let last = start;
+      for (let next = start; next < end; ) {
+        last = next;
+        next = subject.ends(round, last, preference).find((at) => at > last && at <= end && subject.between(rest, at, end)) ?? end;
+      }
+      if (last < end || (preference !== 'shortest' && subject.between(round, end, end))) divide(subject, last, end, match);
+    };
+  }
+}
+
+/** A text, whose searches share one limit on the steps. */
+class Subject {
+  readonly #source: string;
+  readonly #text: string;
+  #stepsLeft: number;
+
+  constructor(source: string, text: string) {
+    this.#source = source;
+    this.#text = text;
+    this.#stepsLeft = scanSteps(text);
+  }
+
+  search<Result>(program: Program, use: (search: Search) => Result): Result {
+    const search = new Search(program, this.#source, this.#text, this.#stepsLeft - program.slots);
+    const result = use(search);
+    this.#stepsLeft = search.stepsLeft;
+    return result;
+  }
+
+  /** The preferred end comes first. */
+  ends(program: Program, start: number, preference: Preference): number[] {
+    const ends = this.search(program, (search) => search.endsFrom(start));
+    return preference === 'shortest' ? ends : ends.reverse();
+  }
+
+  between(program: Program, start: number, end: number): Match | undefined {
+    return this.search(program, (search) => search.between(start, end));
+  }
+}
+
+function preferenceOf(node: Node): Preference {
+  if (node.kind === 'repeat' && node.min !== node.max) return node.isLazy ? 'shortest' : 'longest';
+  if (node.kind === 'repeat' || node.kind === 'group') return preferenceOf(node.body);
+  if (node.kind === 'choice' && node.parts.length > 1) return 'longest';
+  return 'parts' in node ? node.parts.map(preferenceOf).find(Boolean) : undefined;
+}
+
+function holds(node: Node, test: (node: Node) => boolean): boolean {
+  return test(node) || ('body' in node && holds(node.body, test)) || ('parts' in node && node.parts.some((part) => holds(part, test)));
+}
+
+const isGroup = ({ kind }: Node) => kind === 'group';
+
+/** Without such nodes, backtracking divides a match as PostgreSQL does. */
+function isIntricate(node: Node): boolean {
+  if (node.kind === 'repeat') return node.isLazy || node.body.kind !== 'character';
+  return node.kind === 'ahead' || node.kind === 'behind' || (node.kind === 'choice' && node.parts.length > 1);
+}
