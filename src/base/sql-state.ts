@@ -7,6 +7,9 @@ export const CATALOG_TOPIC = '__flotilla_sql_catalog';
 export const FAILURES_TOPIC = '__flotilla_sql_failures';
 /** See `incidents.ts` for its records. */
 export const INCIDENTS_TOPIC = '__flotilla_sql_incidents';
+/** The default names of the processing log, as in ksqlDB. */
+export const PROCESSING_LOG_TOPIC = 'default_ksql_processing_log';
+export const PROCESSING_LOG_STREAM = 'KSQL_PROCESSING_LOG';
 
 export interface QueryError {
   readonly worker: string;

@@ -22,6 +22,8 @@ export class SqlError extends FlotillaError {
 /** An expression or a format fails on one row. It has no stack, because a query may meet a million of them. */
 export class RowError extends Error {
   override readonly name = 'RowError';
+  /** Set if a record's key, and not its value, cannot be read or written. */
+  declare isOfKey?: boolean;
 
   constructor(message: string) {
     const limit = Error.stackTraceLimit;

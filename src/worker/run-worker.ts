@@ -86,14 +86,23 @@ async function ownFunctions({ keys }: WorkerConfig, files: FileLimits): Promise<
   });
 }
 
-function sqlSettings({ keys }: WorkerConfig): Pick<SqlOptions, 'directory' | 'limits'> {
+function sqlSettings({ keys }: WorkerConfig): Pick<SqlOptions, 'directory' | 'limits' | 'processingLog'> {
   const limits = {
     openQueries: keys['flotilla.sql.max.open.queries'],
     memoryBytes: (keys['flotilla.sql.open.memory.mb'] ?? openMemoryMib(getHeapStatistics().heap_size_limit)) * MIB,
     queryMemoryBytes: keys['flotilla.sql.query.memory.mb'] * MIB,
     lastingMemoryBytes: keys['flotilla.sql.lasting.memory.mb'] * MIB,
   };
-  return { directory: keys['flotilla.sql.state.dir'], limits };
+  const processingLog = {
+    topic: keys['ksql.logging.processing.topic.name'],
+    createsTopic: keys['ksql.logging.processing.topic.auto.create'],
+    partitions: keys['ksql.logging.processing.topic.partitions'],
+    replicas: keys['ksql.logging.processing.topic.replication.factor'],
+    stream: keys['ksql.logging.processing.stream.name'],
+    hasStream: keys['ksql.logging.processing.stream.auto.create'],
+    includesRows: keys['ksql.logging.processing.rows.include'],
+  };
+  return { directory: keys['flotilla.sql.state.dir'], limits, processingLog };
 }
 
 /** The threads read the level from shared memory, so that they send no line that would be dropped. */

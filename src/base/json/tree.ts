@@ -37,6 +37,11 @@ export function parseTree(text: string, maxDepth: number, onRepeat?: (key: strin
   return new JsonReader(text, maxDepth, onRepeat).whole();
 }
 
+/** Returns the offset after the first value of a text. @throws as {@link parseTree} */
+export function endOfValue(text: string, maxDepth: number): number {
+  return new JsonReader(text, maxDepth, undefined).endOfFirst();
+}
+
 class JsonReader {
   readonly #text: string;
   readonly #maxDepth: number;
@@ -53,6 +58,11 @@ class JsonReader {
     const node = this.#value(0);
     if (this.#peek() !== undefined) this.#expected('the end');
     return node;
+  }
+
+  endOfFirst(): number {
+    this.#value(0);
+    return this.#at;
   }
 
   #value(depth: number): JsonNode {

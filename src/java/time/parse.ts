@@ -19,10 +19,12 @@ interface Found {
 }
 
 /** Returns undefined if the text does not fit the pattern, or if there is no such date or time. */
-export function parseTemporal(pattern: TimePattern, text: string): Parsed | undefined {
+export function parseTemporal(pattern: TimePattern, text: string, ignoresRest = false): Parsed | undefined {
   const cursor = new Cursor(text);
   const found: Found = { values: new Map(), offset: undefined, zone: undefined };
-  if (!takeAll(pattern, cursor, found) || cursor.at < cursor.text.length || Math.abs(found.offset ?? 0) > MAX_OFFSET) return undefined;
+  if (!takeAll(pattern, cursor, found) || Math.abs(found.offset ?? 0) > MAX_OFFSET) return undefined;
+  // The rest never begins within a number.
+  if (cursor.at < cursor.text.length && (!ignoresRest || /^\d\d/.test(cursor.text.slice(cursor.at - 1)))) return undefined;
   const resolved = resolve(found.values);
   const zone = found.offset === undefined ? found.zone : fixedZone('', found.offset);
   return resolved && { day: resolved.day, nanos: resolved.nanos, rest: resolved.rest, zone };

@@ -5,6 +5,7 @@ import { Decimal } from '../../values/decimal.ts';
 import { utf8Bytes } from '../../values/primitives.ts';
 import { RowError } from '../errors.ts';
 import { fitted } from '../expressions/decimals.ts';
+import { ABSENT_BYTES } from '../formats/absent-bytes.ts';
 import type { Codec, StoredType } from '../formats/codec.ts';
 import { bodyOf, idOf, unframedCodec } from '../formats/framed.ts';
 import { declareSchema } from '../formats/index.ts';
@@ -27,7 +28,9 @@ const NEVER = new AbortController().signal;
  */
 export async function encodePart(json: JsonNode, layout: Layout, registry: Registry): Promise<Uint8Array | null> {
   const { name } = layout.format;
-  if (json === null || layout.columns.length === 0) return null;
+  if (json === null) return null;
+  // A value without columns is still a row.
+  if (layout.columns.length === 0) return layout.part === 'key' ? null : utf8Bytes(printJson(json));
   if (name === 'JSON' || name === 'DELIMITED') return utf8Bytes(name === 'DELIMITED' && typeof json === 'string' ? json : printJson(json));
   const valueFor = (type: StoredType) => jsonReaderOf(type, inputStyle)(json);
   if (name === 'KAFKA') {
@@ -105,6 +108,7 @@ function membersFor({ fields }: StructType, object: JsonObject): JsonObject {
 }
 
 function outputStyle(type: StoredType, usual: JsonWriter): JsonWriter {
+  if (type.kind === 'BYTES') return (value) => (value === ABSENT_BYTES ? 'null' : usual(value));
   if (type.kind === 'NULL') return (value) => (type.form === 'json' ? printJson(value as JsonNode) : 'null');
   return type.kind === 'STRUCT' && type.form === 'union' ? untaggedWriter(type, outputStyle) : usual;
 }

@@ -1,7 +1,7 @@
 /**
  * All streams, tables, types and lasting queries. The catalog is a map from keys to JSON, so a compacted topic can hold it:
  *
- *   source/NAME   { version: 1, source }
+ *   source/NAME   { version: 1, source }: see `fenced`
  *   type/NAME     { version: 1, type, owner }: earlier releases stored no owner
  *   query/ID      { version: 1, query }
  *   counter       { version: 1, queries }: how many queries were ever made
@@ -9,11 +9,13 @@
  */
 
 import type { Caller } from '../../admin/rights.ts';
+import { byIdentity } from '../../base/cache.ts';
 import { ownerIn } from '../../base/stored-owner.ts';
 import { SqlError, suggestion } from '../errors.ts';
 import type { Plan } from '../plan/steps.ts';
 import type { Name } from '../syntax/tree.ts';
 import type { SqlType } from '../types.ts';
+import { isOfFirstFormat } from './first-format.ts';
 import type { Source } from './source.ts';
 
 export type Owner = Caller;
@@ -39,8 +41,10 @@ export interface LastingQuery {
   readonly isRedacted?: boolean;
 }
 
+type StoredSource = Source & { readonly actualTopic?: string };
+
 export type Entry = { readonly version: 1 } & (
-  | { readonly source: Source }
+  | { readonly source: StoredSource }
   | { readonly type: SqlType; readonly owner?: string | undefined }
   | { readonly query: LastingQuery }
   | { readonly queries: number }
@@ -50,11 +54,24 @@ export type Entry = { readonly version: 1 } & (
 export type Edit = readonly [key: string, entry: Entry | null];
 
 export const edits = {
-  source: (name: string, source: Source | null): Edit => [`source/${name}`, source && { version: 1, source }],
+  source: (name: string, source: Source | null): Edit => [`source/${name}`, source && { version: 1, source: fenced(source) }],
   type: (name: string, type: SqlType | null, owner?: string): Edit => [`type/${name}`, type && { version: 1, type, owner }],
   query: (id: string, query: LastingQuery | null): Edit => [`query/${id}`, query && { version: 1, query: storedOf(query) }],
   counter: (queries: number): Edit => ['counter', { version: 1, queries }],
 };
+
+/**
+ * An older worker would misread a source with newer types or fields. If it could not read the entry at all, it would take the name for a
+ * topic's. So the entry names an internal topic, and that worker refuses every statement on the source.
+ */
+const fenced = byIdentity((source: Source): StoredSource => {
+  return isOfFirstFormat(source) ? source : { ...source, topic: '__flotilla_upgrade_this_worker', actualTopic: source.topic };
+});
+
+const unfenced = byIdentity((stored: StoredSource): Source => {
+  const { actualTopic, ...source } = stored;
+  return actualTopic === undefined ? stored : { ...source, topic: actualTopic };
+});
 
 function storedOf(query: LastingQuery): LastingQuery {
   const { stamp, ...owner } = query.owner;
@@ -72,7 +89,7 @@ export class Catalog {
 
   constructor(entries: Iterable<readonly [string, Entry]>) {
     for (const [key, entry] of entries) {
-      if ('source' in entry) this.sources.set(entry.source.name, entry.source);
+      if ('source' in entry) this.sources.set(entry.source.name, unfenced(entry.source));
       else if ('type' in entry) {
         this.types.set(key.slice('type/'.length), entry.type);
         this.typeOwners.set(key.slice('type/'.length), entry.owner);

@@ -45,6 +45,8 @@ export interface OpenQuery {
   readonly keyPlaces?: readonly (readonly number[])[] | undefined;
   /** True if a push query gives the changes of a table. */
   readonly isTable?: boolean | undefined;
+  /** True if a pull query reads a stream or a topic. */
+  readonly readsStream?: boolean | undefined;
   /** The formats that PRINT has guessed. */
   readonly formats?: { readonly key: string; readonly value: string } | undefined;
   /**

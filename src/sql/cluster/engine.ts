@@ -40,6 +40,7 @@ import { OpenQueries, type Prepared, type Slot } from './open-queries.ts';
 import { type EngineOptions, type Site, siteOf, workerIdOf } from './options.ts';
 import { ownerChange } from './owners.ts';
 import { preparePrint } from './print.ts';
+import { ProcessingLog } from './processing-log.ts';
 import { preparePush } from './push.ts';
 import { statusesOf } from './statuses.ts';
 import { CallerTopics, ClusterTopics } from './topics.ts';
@@ -56,6 +57,7 @@ interface Parts {
   readonly failures: FailureLog;
   readonly incidents: LateLog<IncidentEntry>;
   readonly lasting: LastingQueries;
+  readonly processingLog: ProcessingLog;
   readonly warnings: SourceWarnings;
   readonly topics: ClusterTopics;
 }
@@ -84,9 +86,10 @@ export class SqlEngine {
   private constructor(site: Site, catalogLog: CatalogLog, incidents: Parts['incidents'], closing: AbortController) {
     const wakeup = new Wakeup(site.environment);
     const failures = new FailureLog(site);
-    const lasting = new LastingQueries(site, catalogLog, failures, wakeup.wake);
+    const processingLog = new ProcessingLog(site, catalogLog);
+    const lasting = new LastingQueries({ site, catalogLog, failures, processingLog }, wakeup.wake);
     this.workerId = site.workerId;
-    const logs = { site, catalogLog, failures, incidents, lasting };
+    const logs = { site, catalogLog, failures, incidents, lasting, processingLog };
     this.#parts = { ...logs, warnings: new SourceWarnings(logs), topics: new ClusterTopics(site) };
     this.#open = new OpenQueries(site);
     this.#lookups = new Lookups(this.#parts, this.#open);
@@ -102,7 +105,7 @@ export class SqlEngine {
     catalogLog.watch(changed);
     changed();
     const following = [catalogLog, failures, incidents].map((log) => log.follow(site.signal));
-    this.#background = Promise.all([...following, keepUp(this.#parts, wakeup)]);
+    this.#background = Promise.all([...following, processingLog.run(), keepUp(this.#parts, wakeup)]);
   }
 
   /** Ends the open queries, and hands the lasting ones over to the other workers. It does not close the client. */
@@ -193,11 +196,18 @@ export class SqlEngine {
 
   /** Its catalog is current, and lacks the sources and queries whose topics the caller may not describe. Owners see their queries. */
   async context(call: Call): Promise<Context & { readonly version: number }> {
-    const { catalogLog } = this.#parts;
+    const { site, catalogLog, processingLog } = this.#parts;
     await catalogLog.sync(call.signal);
     const { version } = catalogLog;
     const context = this.#contextOf(call);
-    return { ...context, catalog: await visibleCatalog(context.catalog, call.caller, context.topics), version };
+    const catalog = await visibleCatalog(context.catalog, call.caller, context.topics);
+    const { name, topic } = processingLog.stream;
+    if (site.processingLog.hasStream && !context.catalog.sources.has(name) && (await context.topics.allows(call.caller, 'describe', topic))) {
+      // Listings must work although the worker cannot create the topic.
+      const stream = await processingLog.streamNamed(name, call.signal).catch(() => undefined);
+      if (stream !== undefined) catalog.sources.set(name, stream);
+    }
+    return { ...context, catalog, version };
   }
 
   /** The topics that the caller may describe, sorted, without the internal ones. */
@@ -249,13 +259,14 @@ export class SqlEngine {
   }
 
   #contextOf({ caller, settings, signal }: Call, trustsKnown = false): Context & { readonly topics: CallerTopics } {
-    const { site, catalogLog, topics } = this.#parts;
+    const { site, catalogLog, topics, processingLog } = this.#parts;
     const { functions, host } = site;
     const own = new CallerTopics(topics, caller, signal, trustsKnown);
     return {
       catalog: catalogLog.catalog,
       topics: own,
       authorizer: own,
+      builtInStream: (name) => processingLog.streamNamed(name, signal),
       functions,
       host,
       settings,

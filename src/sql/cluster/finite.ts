@@ -1,4 +1,5 @@
 /** Runs the queries that end on the cluster's topics and on the state of lasting queries. */
+import type { ProcessingLog } from './processing-log.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { nextTurn } from '../../streams/runtime/wakeup.ts';
 import type { Catalog } from '../catalog/catalog.ts';
@@ -16,6 +17,7 @@ import type { ClusterTopics } from './topics.ts';
 interface Parts {
   readonly topics: ClusterTopics;
   readonly lasting: LastingQueries;
+  readonly processingLog: ProcessingLog;
 }
 
 /** Whether the query reads only tables that running queries keep. It then needs no broker. */
@@ -25,7 +27,7 @@ export function isPull(root: Query, catalog: Catalog, lasting: LastingQueries): 
     .every((item) => item?.kind !== 'source' || lasting.storedTable(catalog, item.name) !== undefined);
 }
 
-export function dataOf({ topics, lasting }: Parts, catalog: Catalog, slot: Slot): Data {
+export function dataOf({ topics, lasting, processingLog }: Parts, catalog: Catalog, slot: Slot): Data {
   const { site } = topics;
   const { client, environment } = site;
   const watched = new Set<string>();
@@ -56,6 +58,10 @@ export function dataOf({ topics, lasting }: Parts, catalog: Catalog, slot: Slot)
         },
       };
     },
+    unreadable(topic, partition, record, error) {
+      const failure = { step: 'source', topic, partition, offset: record.offset, record, error };
+      processingLog.rowFailed({ id: slot.id, owner: slot.owner, read: [topic] }, failure);
+    },
     yield: () => nextTurn(environment),
     nowMs: () => environment.monotonicMs(),
   };
@@ -80,6 +86,7 @@ export function prepareFinite(plan: FinitePlan, data: Data, slot: Slot): Prepare
   }
   return {
     columns: plan.columns,
+    readsStream: plan.sources.some(({ kind }) => kind === 'STREAM'),
     topics: [],
     batches: batches(),
     failures: () => ({ count: run?.failedRows ?? 0, first: run?.firstFailure }),

@@ -3,10 +3,7 @@ import { byIdentity } from '../../base/cache.ts';
 import type { Catalog, LastingQuery } from '../catalog/catalog.ts';
 import type { StoredTable } from '../finite/data.ts';
 import type { EngineMetrics, QueryStatus } from './calls.ts';
-import type { CatalogLog } from './catalog-log.ts';
-import type { FailureLog } from './failure-log.ts';
-import type { Site } from './options.ts';
-import { Runner } from './runner.ts';
+import { Runner, type RunnerParts } from './runner.ts';
 
 const keepersOf = byIdentity(
   ({ queries }: Catalog) => new Map([...queries.values()].filter(({ isInsert }) => !isInsert).map((query) => [query.target, query])),
@@ -15,27 +12,23 @@ const keepersOf = byIdentity(
 export class LastingQueries {
   /** By application. A runner that was stopped stays until it has ended. */
   readonly runners = new Map<string, Runner>();
-  readonly #site: Site;
-  readonly #catalogLog: CatalogLog;
-  readonly #failures: FailureLog;
+  readonly #parts: RunnerParts;
   readonly #onEnded: () => void;
 
-  constructor(site: Site, catalogLog: CatalogLog, failures: FailureLog, onEnded: () => void) {
-    this.#site = site;
-    this.#catalogLog = catalogLog;
-    this.#failures = failures;
+  constructor(parts: RunnerParts, onEnded: () => void) {
+    this.#parts = parts;
     this.#onEnded = onEnded;
   }
 
   /** Starts and stops runners, so that they fit the catalog. Once the engine is closing, it stops them all. */
   reconcile(): void {
-    const queries = this.#site.signal.aborted ? [] : [...this.#catalogLog.catalog.queries.values()];
+    const queries = this.#parts.site.signal.aborted ? [] : [...this.#parts.catalogLog.catalog.queries.values()];
     const wanted = new Map(queries.filter(({ isPaused }) => !isPaused).map((query) => [query.application, query]));
     for (const [application, runner] of this.runners) if (wanted.get(application)?.revision !== runner.query.revision) runner.stop();
     for (const [application, query] of wanted) {
       const previous = this.runners.get(application);
       if (previous?.isStopped === false) continue;
-      const runner = new Runner(this.#site, this.#catalogLog, this.#failures, query, previous?.ended);
+      const runner = new Runner(this.#parts, query, previous?.ended);
       this.runners.set(application, runner);
       void runner.ended.then(() => {
         if (this.runners.get(application) === runner) this.runners.delete(application);
@@ -53,11 +46,11 @@ export class LastingQueries {
   }
 
   stateOf(query: LastingQuery): QueryStatus['state'] {
-    return query.isPaused ? 'PAUSED' : this.#failures.failingOn(query).length > 0 ? 'ERROR' : 'RUNNING';
+    return query.isPaused ? 'PAUSED' : this.#parts.failures.failingOn(query).length > 0 ? 'ERROR' : 'RUNNING';
   }
 
   get metrics(): EngineMetrics['lasting'] {
-    return [...this.#catalogLog.catalog.queries.values()].map((query) => {
+    return [...this.#parts.catalogLog.catalog.queries.values()].map((query) => {
       const tasks = this.runners.get(query.application)?.running?.instance.tasks.filter(({ state }) => state === 'running') ?? [];
       return {
         id: query.id,

@@ -1,7 +1,7 @@
 /** What SQL needs from its worker, and the limits that the worker may set. */
 import type { Access } from '../../admin/compacted-log.ts';
 import type { Disk } from '../../base/environment.ts';
-import { INCIDENTS_TOPIC } from '../../base/sql-state.ts';
+import { INCIDENTS_TOPIC, PROCESSING_LOG_STREAM, PROCESSING_LOG_TOPIC } from '../../base/sql-state.ts';
 import { IncidentLog } from '../../streams/runtime/incident-log.ts';
 import type { StreamsPlatform } from '../../streams/runtime/instance.ts';
 import type { Functions, Host } from '../functions/definition.ts';
@@ -24,6 +24,27 @@ export const DEFAULT_LIMITS: Limits = {
   lastingMemoryBytes: 32 << 20,
 };
 
+/** The keys `ksql.logging.processing.*` of a worker. */
+export interface ProcessingLogOptions {
+  readonly topic: string;
+  readonly createsTopic: boolean;
+  readonly partitions: number;
+  /** Default: as for SQL's own topics. */
+  readonly replicas?: number | undefined;
+  readonly stream: string;
+  /** Default: queries can read the stream, but it is not listed. */
+  readonly hasStream?: boolean | undefined;
+  readonly includesRows: boolean;
+}
+
+const DEFAULT_PROCESSING_LOG: ProcessingLogOptions = {
+  topic: PROCESSING_LOG_TOPIC,
+  createsTopic: true,
+  partitions: 1,
+  stream: PROCESSING_LOG_STREAM,
+  includesRows: false,
+};
+
 export interface EngineOptions extends Access {
   /** Where other workers reach this one, such as `http://worker-1:8083`. Without its scheme, it is the worker's id. */
   readonly url: string;
@@ -40,6 +61,7 @@ export interface EngineOptions extends Access {
   readonly replicas?: number | undefined;
   /** Milliseconds of silence after which this worker's tasks go to others. Default: 6,000. */
   readonly sessionTimeoutMs?: number | undefined;
+  readonly processingLog?: Partial<ProcessingLogOptions> | undefined;
   /** Ends the start. */
   readonly signal: AbortSignal;
 }
@@ -50,6 +72,7 @@ export interface Site extends Omit<EngineOptions, 'limits'> {
   readonly host: Host;
   readonly incidents: IncidentLog;
   readonly limits: Limits;
+  readonly processingLog: ProcessingLogOptions;
   readonly sessionTimeoutMs: number;
 }
 
@@ -69,6 +92,7 @@ export function siteOf(options: EngineOptions, signal: AbortSignal): Site {
     host,
     incidents: new IncidentLog(options.client, INCIDENTS_TOPIC, options.replicas),
     limits: { ...DEFAULT_LIMITS, ...Object.fromEntries(given) },
+    processingLog: { ...DEFAULT_PROCESSING_LOG, ...options.processingLog },
     sessionTimeoutMs,
     signal,
   };

@@ -1,5 +1,7 @@
 /** A push query. It runs its whole topology in memory, as one partition, and has no topics or groups of its own. */
 
+import type { ProcessingLog } from './processing-log.ts';
+import type { Failure } from '../../streams/task/policy.ts';
 import { MemoryRun } from '../../streams/memory-run.ts';
 import type { Windowed } from '../../streams/state/keys.ts';
 import { PartitionTime } from '../../streams/task/partition-time.ts';
@@ -31,22 +33,26 @@ const CACHE_BYTES = 256 << 10;
 /** Estimates for a row that waits in a batch. */
 const [ROW_BYTES, VALUE_BYTES] = [64, 32];
 const LOST = 'Records were deleted before the query read them.';
+const LATE = 'Rows came after their windows had closed. Give the query a longer GRACE PERIOD.';
 
 interface Parts {
   readonly topics: ClusterTopics;
   readonly catalogLog: CatalogLog;
+  readonly processingLog: ProcessingLog;
   readonly warnings: SourceWarnings;
 }
 
-export async function preparePush(query: Query, context: Context, { topics, catalogLog, warnings }: Parts, slot: Slot): Promise<Prepared> {
+export async function preparePush(query: Query, context: Context, parts: Parts, slot: Slot): Promise<Prepared> {
+  const { topics, catalogLog, processingLog, warnings } = parts;
   const { functions, host, settings, signal } = context;
   const pushed = planPushed(query, dialectOf(context), await resolverOf(query, context));
   const { root, columns } = pushed;
   const keyPlaces = keyPlacesOf(pushed);
   const results = new Results(pushed, query.limit ?? Number.POSITIVE_INFINITY, slot);
-  const building = { application: 'push', functions, host, registry: context.topics.registry, signal, emit: results.add };
-  const { definition } = await buildTopology({ version: PLAN_VERSION, root, settings }, building);
   const { read } = reachOf({ root });
+  const onFailure = (failure: Failure) => processingLog.rowFailed({ id: slot.id, owner: slot.owner, read }, failure);
+  const building = { application: 'push', functions, host, registry: context.topics.registry, signal, emit: results.add, onFailure };
+  const { definition } = await buildTopology({ version: PLAN_VERSION, rules: 2, root, settings }, building);
   const isEarliest = settings[OFFSET_RESET] === 'earliest';
   const isMerged = read.some((topic) => topics.partitionsOf(topic) > 1);
   const running = { partitionsOf: () => 1, nowMs: host.wallMs(), hasClock: true, isMerged, cacheBytes: CACHE_BYTES, written() {} };
@@ -72,7 +78,10 @@ export async function preparePush(query: Query, context: Context, { topics, cata
       if (failure && results.left > 0) throw failure.error;
     }
   }
-  const failures = () => ({ count: run.counts.failed + feed.lost, first: run.firstFailure ?? (feed.lost > 0 ? LOST : undefined) });
+  const failures = () => {
+    const { failed, late } = run.counts;
+    return { count: failed + late + feed.lost, first: run.firstFailure ?? (feed.lost > 0 ? LOST : late > 0 ? LATE : undefined) };
+  };
   return {
     columns,
     keyPlaces,

@@ -1,4 +1,6 @@
 /** Keeps one revision of a lasting query running on this worker. After a failure it tries again, less and less often. */
+import type { LoggedQuery, ProcessingLog } from './processing-log.ts';
+import type { Failure } from '../../streams/task/policy.ts';
 import { Rights } from '../../admin/rights.ts';
 import { abortable } from '../../base/abort.ts';
 import { exponentialMs, withJitter } from '../../base/backoff.ts';
@@ -22,6 +24,13 @@ const MAX_RETRY_MS = 10_000;
 /** A query that has run for this long is well. */
 const WELL_MS = 5_000;
 
+export interface RunnerParts {
+  readonly site: Site;
+  readonly catalogLog: CatalogLog;
+  readonly failures: FailureLog;
+  readonly processingLog: ProcessingLog;
+}
+
 export class Runner {
   readonly query: LastingQuery;
   /** Resolves after {@link stop}, when the last commit is done and the local state is closed. */
@@ -31,15 +40,19 @@ export class Runner {
   readonly #site: Site;
   readonly #catalogLog: CatalogLog;
   readonly #failures: FailureLog;
+  readonly #processingLog: ProcessingLog;
+  readonly #logged: LoggedQuery;
   readonly #stopping = new AbortController();
   #failuresInRow = 0;
 
   /** It starts after `previous`, which is the end of the application's last runner here. */
-  constructor(site: Site, catalogLog: CatalogLog, failures: FailureLog, query: LastingQuery, previous: Promise<void> | undefined) {
+  constructor({ site, catalogLog, failures, processingLog }: RunnerParts, query: LastingQuery, previous: Promise<void> | undefined) {
     this.query = query;
     this.#site = site;
     this.#catalogLog = catalogLog;
     this.#failures = failures;
+    this.#processingLog = processingLog;
+    this.#logged = { id: query.id, owner: query.owner, read: reachOf(query.plan).read, sink: query.plan.sink?.topic };
     this.ended = this.#run(previous);
   }
 
@@ -69,6 +82,7 @@ export class Runner {
         log.error('sql.query-failed', { query: this.query.id, error });
         this.running = undefined;
         void this.#failures.failed(this.query, error);
+        if (this.#failuresInRow === 0) this.#processingLog.queryStopped(this.#logged, error);
       }
       this.running = undefined;
       const waitMs = exponentialMs(this.#failuresInRow++, FIRST_RETRY_MS, MAX_RETRY_MS);
@@ -84,7 +98,8 @@ export class Runner {
     const reach = reachOf(plan);
     await requireReach(site, owner, reach, signal);
     const registry = new Rights(site, owner).registry(signal);
-    const built = await buildTopology(plan, { application, functions, host, registry, signal, ordersSink: true });
+    const onFailure = (failure: Failure) => this.#processingLog.rowFailed(this.#logged, failure);
+    const built = await buildTopology(plan, { application, functions, host, registry, signal, ordersSink: true, onFailure });
     const writersOf = (topic: string) => upstreamOf(this.#catalogLog.catalog, topic, application);
     const definition = { ...built.definition, revision, incidents, writersOf, delays: delaysOf(this.#catalogLog.catalog, plan.root) };
     const given = { directory, memory: limits.lastingMemoryBytes, sessionTimeout: site.sessionTimeoutMs };

@@ -17,7 +17,7 @@ import { asDecimal, commonType, isNumeric, isTemporal, scalarWidens } from './wi
  *
  *   argument     a string to a time
  *   list         any literal to a string, and a literal string to a number, a boolean or a time
- *   assignment   all of those, any number to a DECIMAL, and base64 to BYTES. A struct may not lose a field.
+ *   assignment   all of those, any number to a DECIMAL, and base64 to BYTES.
  */
 export type Rules = 'widening' | 'argument' | 'list' | 'assignment';
 
@@ -52,15 +52,10 @@ function converts(from: SqlType, to: SqlType, rules: Rules): boolean {
   if (from.kind === 'MAP' && to.kind === 'MAP') return converts(from.key, to.key, rules) && converts(from.value, to.value, rules);
   if (from.kind === 'STRUCT' && to.kind === 'STRUCT') {
     const wanted = fieldTypes(to);
-    return keepsFields(from, to, rules) && from.fields.every(({ name, type }) => converts(type, wanted.get(name) ?? type, rules));
+    return from.fields.every(({ name, type }) => converts(type, wanted.get(name) ?? type, rules));
   }
   if (from.kind === 'STRING' && isTemporal(to)) return rules === 'argument' || rules === 'assignment';
   return scalarWidens(from, to) || (rules === 'assignment' && isNumeric(from) && to.kind === 'DECIMAL');
-}
-
-function keepsFields(from: StructType, to: StructType, rules: Rules): boolean {
-  const wanted = fieldTypes(to);
-  return rules !== 'assignment' || from.fields.every(({ name }) => wanted.has(name));
 }
 
 function convertedLiteral(literal: CheckedLiteral, type: SqlType, rules: Rules, place: Place): Checked | undefined {
@@ -100,7 +95,7 @@ function convertedConstructor(node: CheckedOperation, type: SqlType, rules: Rule
   let args: (Checked | undefined)[] = [undefined];
   if (node.kind === 'array' && type.kind === 'ARRAY') args = node.args.map((item) => convert(item, type.element));
   if (node.kind === 'map' && type.kind === 'MAP') args = node.args.map((part, at) => convert(part, at % 2 === 0 ? type.key : type.value));
-  if (node.type.kind === 'STRUCT' && type.kind === 'STRUCT' && keepsFields(node.type, type, rules)) {
+  if (node.type.kind === 'STRUCT' && type.kind === 'STRUCT') {
     const given = fieldsOf(node);
     args = type.fields.map((field) => convert(given.get(field.name) ?? literalOf(null, NULL), field.type));
   }

@@ -53,6 +53,8 @@ export interface StoredTable {
 }
 
 export interface Data {
+  /** Hears of each record that cannot be read. */
+  unreadable?(topic: string, partition: number, record: SourceRecord, error: unknown): void;
   /**
    * Gives the committed records up to the end that the topic has at the call. A partition's batches come in the order of their offsets,
    * and those of different partitions in any order. The query may stop early.

@@ -20,6 +20,8 @@ export type StoredType = SqlType & {
   readonly form?: 'float' | 'micros' | 'nanos' | 'union' | 'oneof' | 'entries' | 'base64' | 'json';
   /** Whether null is not allowed, and no default stands in for it. Default: false. */
   readonly isRequired?: boolean;
+  /** Whether a JSON Schema lets its object lack this property. Default: false. */
+  readonly isOmissible?: boolean;
   /** What JSON Schema puts in place of a null that it does not allow. Default: nothing. */
   readonly default?: JsonNode | undefined;
 };

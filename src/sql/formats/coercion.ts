@@ -112,7 +112,8 @@ export function structWriting<Input>(
       throw within(name, error);
     }
   }
-  const missing = stored.fields.find((field) => !getters.has(field) && (field.type as StoredType).isRequired);
+  const needsColumn = ({ isRequired, isOmissible }: StoredType) => isRequired && !isOmissible;
+  const missing = stored.fields.find((field) => !getters.has(field) && needsColumn(field.type));
   if (missing !== undefined)
     throw new Mismatch(`the schema allows no null in the field ${quoted(missing.name)}, and no column has that name`);
   return structBuilder(

@@ -106,9 +106,11 @@ export class JsonSchemaTypes {
   #object(json: JsonObject, document: JsonNode): StoredType {
     const [properties, others] = [json.get('properties'), json.get('additionalProperties')];
     if (!(properties instanceof Map)) return others instanceof Map ? mapOf(STRING, this.#type(others, document)) : ANY;
+    const required = new Set<unknown>([json.get('required')].flat());
     const members = Array.from(properties, ([name, inner], at) => {
       const index = inner instanceof Map ? inner.get('connect.index') : undefined;
-      const field: Column = { name, type: this.#type(inner, document) };
+      const type: StoredType = { ...this.#type(inner, document), isOmissible: !required.has(name) };
+      const field: Column = { name, type };
       return { field, index: index instanceof JsonNumber ? Number(index.text) : at };
     });
     return structOf(members.sort((one, other) => one.index - other.index).map(({ field }) => field));

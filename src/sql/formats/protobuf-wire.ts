@@ -7,6 +7,7 @@ import { wireTypeOf } from '../../schema/protobuf/scalars.ts';
 import { refuse } from '../../values/refusals.ts';
 import { int64Of } from '../../values/types.ts';
 import { arrayOf, BIGINT, BOOLEAN, BYTES, DOUBLE, INTEGER, NULL, STRING, type Struct, structOf, type Value } from '../types.ts';
+import { ABSENT_BYTES } from './absent-bytes.ts';
 import { type StoredType, same } from './codec.ts';
 import { structBuilder } from './coercion.ts';
 
@@ -58,7 +59,7 @@ export function scalarItem(scalar: ScalarType): Item {
   });
   if (scalar === ScalarType.BOOL) return item(BOOLEAN, false, same, same);
   if (scalar === ScalarType.STRING) return item(STRING, '', same, same);
-  if (scalar === ScalarType.BYTES) return item(BYTES, new Uint8Array(0), copyOf, same);
+  if (scalar === ScalarType.BYTES) return item(BYTES, ABSENT_BYTES, copyOf, same);
   if (scalar === ScalarType.DOUBLE) return item(DOUBLE, 0, same, same);
   if (scalar === ScalarType.FLOAT) return item({ kind: 'DOUBLE', form: 'float' }, 0, same, Math.fround);
   const isUnsigned = /^(?:u|fixed)/.test(method);

@@ -12,6 +12,7 @@ import { isWrapper, logicalMessageOf, paramsOf, symbolFinder } from '../../value
 import { refuse } from '../../values/refusals.ts';
 import { RowError } from '../errors.ts';
 import { type SqlType, STRING, type Struct, type Value } from '../types.ts';
+import { ABSENT_BYTES } from './absent-bytes.ts';
 import { type Codec, type Dialect, storedDecimal, Walk } from './codec.ts';
 import { protoFileOf } from './protobuf-schema.ts';
 import {
@@ -116,7 +117,7 @@ class ProtobufMapping {
     const message = this.message(field.message);
     if (message === undefined) return undefined;
     if (isWrapper(field.message) && message.type.kind === 'STRUCT') {
-      const unwrapped = (struct: Struct) => struct['value'] as Value;
+      const unwrapped = ({ value = null }: Struct) => (value === ABSENT_BYTES ? new Uint8Array(0) : value);
       return messageItem(message, message.type.fields[0]?.type, unwrapped, (value) => ({ value }));
     }
     const logical = logicalMessageOf(field.message);

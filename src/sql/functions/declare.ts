@@ -25,3 +25,11 @@ export function withNulls(given: ScalarOverload): ScalarOverload {
 export function firstType({ types }: CallSite): SqlType {
   return types[0] as SqlType;
 }
+
+/** No user can set it. It is added to the settings of a stored plan without `rules`. */
+export const FIRST_RULES = 'flotilla.first.rules';
+
+/** Whether the call must give what the first release gave. `plan/versions.ts` lists the functions that ask. */
+export function hasFirstRules({ settings }: CallSite): boolean {
+  return settings[FIRST_RULES] !== undefined;
+}

@@ -32,12 +32,15 @@ export function planGroups(query: Query, input: Relation, source: FieldScope, pl
     const condition = query.having && checkCondition(query.having, groups, 'HAVING');
     checkAggregates(query, groups, isTable);
     const { keys } = groups;
-    const stays = !isTable && keys.length > 0 && input.window === undefined && hasKey(input, keys);
+    const keepsNullKeys = (planner.dialect.name === 'postgresql' && keys.length > 0) || undefined;
+    const hasRows = isTable && keepsNullKeys ? checkCondition(hasRowsAt(query), groups, 'HAVING') : undefined;
+    // Records without a key lie in all partitions.
+    const stays = !isTable && !keepsNullKeys && keys.length > 0 && input.window === undefined && hasKey(input, keys);
     const kept = stays ? input.placement : undefined;
     const calls = groups.aggregates.map(({ call }) => call);
     const name = planner.nameOf('aggregate');
-    const aggregate: AggregateStep = { kind: 'aggregate', input: input.step, name, keys, calls, window, moves: kept === undefined };
-    const step: Step = condition === undefined ? aggregate : { kind: 'filter', input: aggregate, condition };
+    const aggregate: AggregateStep = { kind: 'aggregate', input: input.step, name, keys, calls, window, moves: kept === undefined, keepsNullKeys };
+    const step = filtered(filtered(aggregate, hasRows), condition);
     const key = keys.map(({ type }, at) => ({ type, equals: [columnAt(at, type)], label: labelOf(query.groupBy[at] as Expression, at) }));
     const onlyKey: KeyColumn = { type: INTEGER, equals: [], label: 'ROWKEY', isImplicit: true };
     const keyWindow = window && { kind: window.kind, sizeMs: window.kind === 'SESSION' ? undefined : window.sizeMs, calendar: window.calendar };
@@ -51,6 +54,16 @@ export function planGroups(query: Query, input: Relation, source: FieldScope, pl
     };
   };
   return { scope: source, itemScope: groups, star: starOf(input), finish };
+}
+
+function filtered(input: Step, condition: Checked | undefined): Step {
+  return condition === undefined ? input : { kind: 'filter', input, condition };
+}
+
+/** Returns `COUNT(*) > 0`. ksqlDB keeps a group whose rows have all left, and PostgreSQL has none. */
+function hasRowsAt({ start, end }: Query): Expression {
+  const left: Expression = { kind: 'call', name: 'COUNT', args: [], isDistinct: false, over: undefined, start, end };
+  return { kind: 'comparison', operator: '>', left, right: { kind: 'integer', text: '0', start, end }, start, end };
 }
 
 function checkAggregates(query: Query, { aggregates }: GroupScope, isTable: boolean): void {

@@ -40,7 +40,9 @@ export function fieldsOf(source: Source, alias: string, needed: Set<number>): Fi
   const columns = source.columns.map(field('column', firstColumnOf(source)));
   const bounds = source.window === undefined ? [] : WINDOW_BOUNDS.map(field('bound', PSEUDO_COLUMNS.length));
   const keyCount = source.columns.filter(({ role }) => role === 'key').length;
-  return [...PSEUDO_COLUMNS.map(field('pseudo', 0)), ...columns.slice(0, keyCount), ...bounds, ...columns.slice(keyCount)];
+  // PARTITION BY ROWTIME makes a key column of that name.
+  const pseudo = PSEUDO_COLUMNS.map(field('pseudo', 0)).filter(({ name }) => !columns.some((column) => column.name === name));
+  return [...pseudo, ...columns.slice(0, keyCount), ...bounds, ...columns.slice(keyCount)];
 }
 
 /** Returns the fields of a subquery in FROM. */

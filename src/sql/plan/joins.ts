@@ -11,7 +11,7 @@ import { keepMsOf } from './expiry.ts';
 import { columnAt, type Field, FieldScope, moved, shifted } from './fields.ts';
 import { hasKey, isEqualTo, type KeyColumn, OWN_PLACEMENT, type Placement, type Planner, type Relation } from './relation.ts';
 import { Aliases } from './selection.ts';
-import { type JoinStep, kindOf } from './steps.ts';
+import { hasNullGroups, type JoinStep, kindOf } from './steps.ts';
 
 /** One equality of ON. Each side is an expression over its own row. */
 interface Pair {
@@ -121,7 +121,10 @@ function checkKinds(left: Relation, right: Relation, join: Join, isForeign: bool
 
 /** A side stays where it is if it can. A table stays rather than a stream, and the left table rather than the right one. */
 function movesOf(left: Relation, right: Relation, leftKeys: Checked[], rightKeys: Checked[]): [boolean, boolean, Placement] {
-  const placementOf = (side: Relation, keys: Checked[]) => (hasKey(side, keys) && side.window === undefined ? side.placement : undefined);
+  // Only the query's own format has a key for the group of null.
+  const needsOwn = hasNullGroups(left.step) || hasNullGroups(right.step);
+  const mayStay = ({ window, placement }: Relation) => window === undefined && (!needsOwn || placement?.bytes === OWN_PLACEMENT.bytes);
+  const placementOf = (side: Relation, keys: Checked[]) => (hasKey(side, keys) && mayStay(side) ? side.placement : undefined);
   const [first, second] = [placementOf(left, leftKeys), placementOf(right, rightKeys)];
   if (first !== undefined && first.bytes === second?.bytes) {
     const partitions = first.partitions ?? second.partitions;

@@ -30,7 +30,7 @@ export function planPartitioning(
   const aliases = new Aliases(source);
   const keyFields = expressions.map((expression, at): Field => {
     const field = expression.kind === 'column' ? source.field(expression) : undefined;
-    if (field?.role === 'column') return field;
+    if (field?.role === 'column' || (field?.name === 'ROWTIME' && query.joins.length === 0)) return field;
     return { name: aliases.of(expression), type: (keys[at] as Checked).type, source: undefined, index: input.width + at, role: 'column' };
   });
   const key = columns.map((column, at) => ({ type: column.type, equals: [column], label: labelOf(expressions[at] as Expression, at) }));

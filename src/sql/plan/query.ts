@@ -6,9 +6,9 @@ import type { Query } from '../syntax/tree.ts';
 import type { Column } from '../types.ts';
 import { ONLY_KEY } from './aggregates.ts';
 import { columnAt, idOf } from './fields.ts';
-import { type KeyColumn, type Planner, sourceRelation } from './relation.ts';
+import { isEqualTo, type KeyColumn, type Planner, sourceRelation } from './relation.ts';
 import { type Item, planSelect, type Selection } from './select.ts';
-import type { ProjectStep } from './steps.ts';
+import { kindOf, type ProjectStep } from './steps.ts';
 
 /** A query of WITH is planned once for each use, so a short text can name very many sources. */
 export const MAX_SOURCES = 100;
@@ -46,7 +46,9 @@ export function planStored(query: Query, dialect: Dialect, resolve: Resolve): St
   if (query.limit !== undefined) throw new SqlError('A lasting query never ends, so it cannot have LIMIT.', query);
   const { input, items: all } = select(query, dialect, resolve, true);
   const items = all.filter(({ field, name }) => !(field?.role === 'bound' && field.name === name));
-  const reserved = items.find(({ name }) => isReserved(name));
+  const isTimeKey = ({ name, expression, checked }: Item) =>
+    name === 'ROWTIME' && expression.kind === 'column' && expression.name === name && input.key.some((key) => isEqualTo(key, checked));
+  const reserved = items.find((item) => isReserved(item.name) && !(kindOf(input.step) === 'STREAM' && isTimeKey(item)));
   if (reserved !== undefined)
     throw new SqlError(`${reserved.name} is reserved, so a stored result cannot have it. Rename it with AS.`, reserved.expression);
   const keys = input.key.map((column) => keyItemOf(column, items, query));

@@ -9,7 +9,8 @@ import type { KeyWindow, Source, TimestampColumn } from '../catalog/source.ts';
 import type { Checked, CheckedCall } from '../expressions/checked.ts';
 import type { JoinType, SourceKind } from '../syntax/tree.ts';
 
-export const PLAN_VERSION = 1;
+/** The newest that this release runs. `versions.ts` chooses a stored plan's. */
+export const PLAN_VERSION = 2;
 
 /** See `firstColumnOf` for its row. */
 export interface SourceStep {
@@ -72,6 +73,8 @@ export interface AggregateStep {
   readonly window: PlannedWindow | undefined;
   /** False if the input has these keys already, in the right partitions. */
   readonly moves: boolean;
+  /** Null is a key like any other. Without this, a row with a null among its keys is dropped. */
+  readonly keepsNullKeys?: true | undefined;
 }
 
 export interface JoinSide {
@@ -122,6 +125,8 @@ export type Step = SourceStep | FilterStep | ProjectStep | ExplodeStep | RekeySt
 
 export interface Plan {
   readonly version: number;
+  /** Without it, a few functions and Protobuf's absent bytes follow the rules of the first release. */
+  readonly rules?: 2 | undefined;
   /** With a sink, its row has the sink's columns. */
   readonly root: Step;
   readonly sink?: Source | undefined;
@@ -151,4 +156,8 @@ export function sourcesOf(step: Step): Source[] {
 export function kindOf(step: Step): SourceKind {
   if (step.kind === 'source') return step.source.kind;
   return step.kind === 'aggregate' || step.kind === 'rank' ? 'TABLE' : kindOf(inputsOf(step)[0] as Step);
+}
+
+export function hasNullGroups(step: Step): boolean {
+  return stepsOf(step).some((each) => each.kind === 'aggregate' && each.keepsNullKeys);
 }

@@ -108,7 +108,7 @@ function itemsForm(query: QueryFacts, limit: number | undefined, more: object, m
       const last = warnings.addCurrentTo(
         failure ? { errorMessage: failure } : { finalMessage: rows === limit ? 'Limit Reached' : 'Query Completed' },
       );
-      return `${isPush ? last : failure || hasNews ? item(last) : ''}]`;
+      return `${isPush ? last : failure || hasNews || query.readsStream ? item(last) : ''}]`;
     },
   };
 }

@@ -1,5 +1,6 @@
 /** What a statement runs against. A worker gives it the cluster, and `flotilla sql test` gives it topics in memory. */
 import type { Catalog, Edit, Owner } from '../catalog/catalog.ts';
+import type { Source } from '../catalog/source.ts';
 import type { Dialect } from '../expressions/checked.ts';
 import type { Registry } from '../formats/layout.ts';
 import type { Functions, Host } from '../functions/definition.ts';
@@ -54,6 +55,8 @@ export interface Authorizer {
 export interface Context {
   /** A test case has only one user, and so none. */
   readonly authorizer?: Authorizer;
+  /** Finds a stream that needs no declaration: the processing log's. */
+  readonly builtInStream?: (name: string) => Promise<Source | undefined>;
   readonly catalog: Catalog;
   readonly topics: Topics;
   readonly functions: Functions;

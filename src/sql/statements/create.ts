@@ -8,7 +8,7 @@ import { SqlError } from '../errors.ts';
 import { refuseRepeats, resolveType } from '../expressions/type-names.ts';
 import { declareSchema, inferColumns, traitsOf } from '../formats/index.ts';
 import { planKept } from '../plan/query.ts';
-import { PLAN_VERSION } from '../plan/steps.ts';
+import { withVersion } from '../plan/versions.ts';
 import type { ColumnDefinition, SourceKind, StatementOf } from '../syntax/tree.ts';
 import { arrayOf, BYTES, isSameType, STRING, structOf, typeText } from '../types.ts';
 import type { Change, Context } from './context.ts';
@@ -57,7 +57,7 @@ export async function create(statement: StatementOf<'create'>, context: Context)
   const message = `${kind === 'TABLE' ? 'Table' : 'Stream'} created`;
   const change = { commandId: commandIdOf(kind, target.name, 'create'), message, provision };
   if (!isReadOnly || kind === 'STREAM') return { ...change, edits: [edits.source(source.name, source)] };
-  const plan = { version: PLAN_VERSION, root: planKept(source), settings: context.settings };
+  const plan = withVersion({ root: planKept(source), settings: context.settings });
   const started = newQuery({ prefix: `CST_${source.name}`, statement: statement.text, target: source.name, sources: [], plan }, context);
   return { ...change, queryId: started.id, edits: [edits.source(source.name, source), ...started.edits] };
 }

@@ -1,5 +1,6 @@
 /** CREATE … AS SELECT and INSERT INTO … SELECT. */
 
+import { withVersion } from '../plan/versions.ts';
 import { topicRetentionOf } from '../plan/windows.ts';
 import { edits } from '../catalog/catalog.ts';
 import { columnsIn, type Source } from '../catalog/source.ts';
@@ -8,7 +9,7 @@ import { assigned, coerced } from '../expressions/check.ts';
 import type { Checked } from '../expressions/checked.ts';
 import { planStored, type Stored } from '../plan/query.ts';
 import { stateLostBy } from '../plan/replacement.ts';
-import { kindOf, PLAN_VERSION, type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
+import { kindOf, type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
 import type { Query, StatementOf } from '../syntax/tree.ts';
 import { openEncoder } from '../topology/records.ts';
 import { columnText, isSameType } from '../types.ts';
@@ -32,13 +33,13 @@ export interface Prepared {
 export async function prepare(statement: Lasting, context: Context): Promise<Prepared> {
   const properties = new Properties(statement.properties, PROPERTIES[statement.kind]);
   const stored = planStored(statement.query, dialectOf(context), await resolverOf(statement.query, context));
-  const shared = { version: PLAN_VERSION, settings: context.settings, deadLetterTopic: properties.topic('DEAD_LETTER_TOPIC') };
+  const shared = { settings: context.settings, deadLetterTopic: properties.topic('DEAD_LETTER_TOPIC') };
   if (statement.kind === 'insertSelect') {
     const sink = writableSource(statement.target, context);
     // A refusal lists the target's columns.
     await context.topics.require('describe', sink.topic);
     await checkInsertTarget(sink, context);
-    return { plan: { ...shared, sink, root: fitted(stored, sink, statement.query) }, missing: undefined };
+    return { plan: withVersion({ ...shared, sink, root: fitted(stored, sink, statement.query) }), missing: undefined };
   }
   const { root } = stored;
   if (kindOf(root) !== statement.sourceKind)
@@ -50,7 +51,8 @@ export async function prepare(statement: Lasting, context: Context): Promise<Pre
   const { partitions = 1 } = (await context.topics.describe((sourcesOf(root)[0] as Source).topic)) ?? {};
   const retentionMs = statement.query.window?.retentionMs ?? (stored.window && topicRetentionOf(root));
   const missing = await missingTopic(sink, properties, context, { partitions, retentionMs });
-  return { plan: { ...shared, root, sink, timestamp: sink.timestamp, ttlMs }, missing };
+  const replaced = context.catalog.creatorOf(sink.name)?.plan;
+  return { plan: withVersion({ ...shared, root, sink, timestamp: sink.timestamp, ttlMs }, replaced), missing };
 }
 
 export async function startQuery(statement: Lasting, context: Context): Promise<Change> {
@@ -124,6 +126,8 @@ function sinkOf(
   const first = sourcesOf(root)[0] as Source;
   const [keyCount, valueCount] = [columnsIn({ columns }, 'key').length, columnsIn({ columns }, 'value').length];
   const keyFormat = formatOf(properties, 'key', settings, first.key.format.name === 'NONE' && keyCount > 0 ? undefined : first.key.format);
+  if (statement.query.partitionBy[0]?.kind === 'null' && properties.has('KEY_FORMAT') && keyFormat.name !== 'NONE')
+    throw properties.refusal('KEY_FORMAT', "PARTITION BY NULL removes the key. Leave KEY_FORMAT out, or set it to 'NONE'.");
   const sink: Source = {
     ...{ name, kind: statement.sourceKind, columns, window, statement: statement.text, timestamp: timestampOf(properties, columns) },
     topic: properties.topic('KAFKA_TOPIC', (settings[TOPIC_PREFIX] ?? '') + name) as string,

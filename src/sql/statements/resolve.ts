@@ -53,11 +53,13 @@ async function declared({ name, spelling }: Named, context: Context): Promise<So
 }
 
 /** Returns the stream that a topic without a declaration stands for. */
-export async function undeclared(item: Name & Pick<Named, 'spelling'>, { catalog, topics, signal }: Context): Promise<Source> {
+export async function undeclared(item: Name & Pick<Named, 'spelling'>, { catalog, topics, builtInStream, signal }: Context): Promise<Source> {
   const names = isTopicName(item.spelling) ? await topics.names() : [];
   const [topic, other] = names.includes(item.spelling)
     ? [item.spelling]
     : names.filter((name) => name.toUpperCase() === item.name.toUpperCase());
+  const builtIn = await builtInStream?.(item.name);
+  if (builtIn !== undefined && (topic ?? builtIn.topic) === builtIn.topic) return builtIn;
   if (topic === undefined)
     throw new SqlError(
       `There is no stream, table or topic ${item.spelling}.${suggestion(item.name, [...names, ...catalog.sources.keys()])}`,

@@ -7,18 +7,19 @@ import type { Windowed } from '../../streams/state/keys.ts';
 import { structuredValues as values } from '../../streams/state/values.ts';
 import { UnskippableError } from '../../streams/task/policy.ts';
 import { itemOf } from '../../streams/topology/item.ts';
+import type { Evaluate, Runtime } from '../expressions/checked.ts';
 import { ONLY_KEY } from '../plan/aggregates.ts';
 import type { AggregateStep, PlannedWindow } from '../plan/steps.ts';
 import type { Row, Value } from '../types.ts';
 import type { Building, Built } from './context.ts';
-import { Aggregates, compileKey } from './evaluation.ts';
-import { valuesOfKey } from './keys.ts';
+import { Aggregates, compileKey, compileRow } from './evaluation.ts';
+import { NULL_GROUP, valuesOfKey } from './keys.ts';
 import { onStream, onTable } from './rows.ts';
 
 export function buildAggregate(building: Building, step: AggregateStep, input: Built): Built {
   const { name, keys, window, moves } = step;
   const aggregates = new Aggregates(step.calls, building.runtime);
-  const keyOf = compileKey(keys.length === 0 ? [ONLY_KEY] : keys, building.runtime);
+  const keyOf = compileGroup(step, building.runtime);
   let table: TableFlow;
   if (input.materialized === undefined) {
     const grouped = onStream(building, input.flow, 'group by', ({ id, value, timestamp, headers }) => {
@@ -45,6 +46,13 @@ export function buildAggregate(building: Building, step: AggregateStep, input: B
     return aggregates.results(state, row);
   };
   return onTable(building, { flow: table, materialized: { table, rowOf: (state) => state as Row } }, 'results', rowOf);
+}
+
+/** The function returns null for a row that is in no group. */
+function compileGroup({ keys, keepsNullKeys }: AggregateStep, runtime: Runtime): Evaluate {
+  if (keepsNullKeys && keys.length > 1) return compileRow(keys, runtime);
+  const keyOf = compileKey(keys.length === 0 ? [ONLY_KEY] : keys, runtime);
+  return keepsNullKeys ? (row) => keyOf(row) ?? NULL_GROUP : keyOf;
 }
 
 export function windowsOf({ kind, sizeMs, advanceMs, graceMs, calendar }: PlannedWindow): Windows {

@@ -8,12 +8,13 @@ import type { Queryable } from '../../streams/query/stores.ts';
 import type { Definition } from '../../streams/runtime/definition.ts';
 import { computedKeys, windowedKeys } from '../../streams/state/keys.ts';
 import { type Codec, structuredValues } from '../../streams/state/values.ts';
-import { UnskippableError } from '../../streams/task/policy.ts';
+import { type Policies, UnskippableError } from '../../streams/task/policy.ts';
 import { type Item, itemOf } from '../../streams/topology/item.ts';
 import type { Source as NodeSource, Output, Step as TaskStep } from '../../streams/topology/node.ts';
 import { columnsIn, firstColumnOf, layoutOf } from '../catalog/source.ts';
 import { openWriter } from '../formats/index.ts';
 import type { Registry } from '../formats/layout.ts';
+import { FIRST_RULES } from '../functions/declare.ts';
 import type { Functions, Host } from '../functions/definition.ts';
 import { PLAN_VERSION, type Plan, type SourceStep, type Step, stepsOf } from '../plan/steps.ts';
 import { limitIn, MAX_TIME_AHEAD, QUIET_AFTER, THROW_ON_BAD_TIME } from '../statements/settings.ts';
@@ -25,7 +26,7 @@ import { type Key, splitWindow, topicKeys, withoutEscapes } from './keys.ts';
 import { buildRank } from './ranks.ts';
 import { openEncoder, RowDecoder, TimestampError, timeReaderOf } from './records.ts';
 import { buildExplode, buildFilter, buildProject, buildRekey } from './rows.ts';
-import { sinkKeysOf } from './sink-keys.ts';
+import { nullGroupCheckOf, sinkKeysOf } from './sink-keys.ts';
 
 export interface BuildOptions {
   readonly application: string;
@@ -35,6 +36,7 @@ export interface BuildOptions {
   readonly signal: AbortSignal;
   /** True if each partition of the sink must be in the order of event time, for the queries that may read it. */
   readonly ordersSink?: boolean | undefined;
+  readonly onFailure?: Policies['onFailure'];
   /** Gets each result of a plan without a sink. A null row is a tombstone. */
   readonly emit?: ((key: Key, row: Row | null) => void) | undefined;
 }
@@ -55,7 +57,8 @@ export async function buildTopology(plan: Plan, options: BuildOptions): Promise<
   if (plan.version > PLAN_VERSION)
     throw new FlotillaError('QUERY_FAILED', 'A newer release of Flotilla has planned this query. Upgrade this worker.');
   const failures = new Failures();
-  const runtime = { functions: options.functions, host: options.host, settings: plan.settings, report: failures.report };
+  const settings = plan.rules === undefined ? { ...plan.settings, [FIRST_RULES]: 'true' } : plan.settings;
+  const runtime = { functions: options.functions, host: options.host, settings, report: failures.report };
   const building: Building = { graph: new Graph(options.application), plan, runtime, failures };
   const built = new Map<Step, Built>();
   const steps = stepsOf(plan.root);
@@ -68,7 +71,7 @@ export async function buildTopology(plan: Plan, options: BuildOptions): Promise<
   const definition: Definition = {
     topology: building.graph,
     tables: new Map(materialized && [[RESULT, materialized.table as Queryable]]),
-    policies: { onError: plan.deadLetterTopic === undefined ? 'skip' : { deadLetter: plan.deadLetterTopic }, onLate: 'skip' },
+    policies: { onError: plan.deadLetterTopic === undefined ? 'skip' : { deadLetter: plan.deadLetterTopic }, onLate: 'skip', onFailure: options.onFailure },
     idleAfterMs: plan.ttlMs === undefined || hasWindows ? undefined : EXPIRY_IDLE_MS,
     quietAfterMs: limitIn(plan.settings, QUIET_AFTER) ?? DEFAULT_QUIET_AFTER_MS,
     maxTimeAheadMs: limitIn(plan.settings, MAX_TIME_AHEAD),
@@ -99,7 +102,7 @@ function buildStep(building: Building, step: Exclude<Step, SourceStep>, built: R
 async function buildSource({ graph, plan }: Building, step: SourceStep, { registry, signal }: BuildOptions): Promise<Built> {
   const { source, name, isPlaced } = step;
   const isTable = source.kind === 'TABLE';
-  const decoder = await RowDecoder.open(source, step.needed, registry, signal);
+  const decoder = await RowDecoder.open(source, step.needed, registry, signal, plan.rules === undefined);
   const isText = source.key.format.name === 'KAFKA' && columnsIn(source, 'key')[0]?.type.kind === 'STRING';
   const ownKeys = async () =>
     isText ? computedKeys : topicKeys(decoder.keyReader, await openWriter(layoutOf(source, 'key'), registry, signal));
@@ -173,11 +176,13 @@ async function buildSink({ graph, plan }: Building, { node }: Flow, { registry, 
     const values = keyCount > 1 ? row?.slice(0, keyCount) : undefined;
     return values?.some((value) => value !== null) ? values : null;
   };
+  const checkNullGroup = nullGroupCheckOf(plan.root, sink);
   const create = (task: TaskStep) => {
     const partitions = sink.window === undefined ? 0 : task.partitionsOf(topic);
     return {
       process(item: Item) {
         if (item.kind === 'expiry') return;
+        checkNullGroup?.(item.key as Key);
         const row = item.value as Row | null;
         let output: Output;
         try {

@@ -31,7 +31,7 @@ export function buildJoin(building: Building, step: JoinStep, leftInput: Built, 
     if (!hasNull(step, key)) return paired(first, second, key);
     return type === 'inner' ? null : paired(first, null, key);
   };
-  const joiner = leftInput.materialized !== undefined && keyCount > 1 && type !== 'outer' ? unlessNull : paired;
+  const joiner = leftInput.materialized !== undefined && keyCount > 0 && type !== 'outer' ? unlessNull : paired;
   const join = (options?: Join['options']): Join => ({
     type: isSwapped ? 'left' : type,
     kind: `${type} join`,
@@ -57,10 +57,10 @@ export function buildJoin(building: Building, step: JoinStep, leftInput: Built, 
   return { flow: joinStreams(first, second, join({ within: { before, after }, grace: within.graceMs })) };
 }
 
-/** Whether a key of several columns has a null among them. */
+/** Whether there is a key, and it has a null among its columns. */
 function hasNull({ left, window }: JoinStep, key: unknown): boolean {
   const inner = window === undefined ? key : (key as Windowed<Value> | null)?.key;
-  return left.keys.length > 1 && Array.isArray(inner) && inner.includes(null);
+  return inner !== null && inner !== undefined && valuesOfKey(inner as Value, left.keys.length).includes(null);
 }
 
 /** Returns one side with the join's key, in the partitions of that key. */

@@ -1,4 +1,5 @@
 /** Turns the records of a stream or a table into rows, and rows into records. */
+import { withNullBytes } from '../formats/absent-bytes.ts';
 import { copyOf } from '../../base/bytes.ts';
 import { partitionForKey, type RecordHeader } from '../../client/index.ts';
 import type { Windowed } from '../../streams/state/keys.ts';
@@ -51,13 +52,14 @@ export class RowDecoder {
   readonly #headers: readonly (readonly [index: number, name: string | undefined])[];
   readonly #time: { readonly index: number; readonly read: (value: Value) => number } | undefined;
 
-  /** `needed` has the places in the row that will be read. Default: all. */
-  static async open(source: Source, needed: readonly number[] | undefined, registry: Registry, signal: AbortSignal): Promise<RowDecoder> {
+  /** `needed` has the places in the row that will be read. Default: all. See `Plan.rules` for `hasFirstRules`. */
+  static async open(source: Source, needed: readonly number[] | undefined, registry: Registry, signal: AbortSignal, hasFirstRules = false): Promise<RowDecoder> {
     const places = placesOf(source, 'value');
     const wanted = new Set([...(needed ?? places), timePlaceOf(source)]);
     const columns = new Set([...places.keys()].filter((at) => wanted.has(places[at] as number)));
     const key = await openReader(layoutOf(source, 'key'), registry, signal);
-    return new RowDecoder(source, key, await openReader(layoutOf(source, 'value'), registry, signal, columns), needed);
+    const value = await openReader(layoutOf(source, 'value'), registry, signal, columns);
+    return new RowDecoder(source, key, hasFirstRules ? value : withNullBytes(value, layoutOf(source, 'value')), needed);
   }
 
   private constructor(source: Source, key: Reader, value: Reader, needed: readonly number[] | undefined) {
@@ -78,7 +80,12 @@ export class RowDecoder {
   /** @throws RowError */
   decode(record: SourceRecord, partition: number): Decoded {
     const row = this.#empty.slice();
-    const key = record.key === null || this.#keyCount === 0 ? null : this.#readKey(record.key, row);
+    let key: Key;
+    try {
+      key = record.key === null || this.#keyCount === 0 ? null : this.#readKey(record.key, row);
+    } catch (error) {
+      throw ofKey(error);
+    }
     const hasRow = record.value !== null && this.#readValue(record.value, row);
     for (const [index, name] of this.#headers) row[index] = headerValueOf(record.headers, name);
     const time = this.#time;
@@ -123,6 +130,11 @@ export class RowDecoder {
   }
 }
 
+function ofKey(error: unknown): unknown {
+  if (error instanceof RowError) error.isOfKey = true;
+  return error;
+}
+
 function placesOf(source: Source, role: 'value' | 'header'): number[] {
   return source.columns.flatMap((column, at) => (column.role === role ? firstColumnOf(source) + at : []));
 }
@@ -152,8 +164,18 @@ const utf8 = new TextEncoder();
 
 /** Registers the source's schemas. @throws SqlError */
 export async function openEncoder(source: Source, registry: Registry, signal: AbortSignal): Promise<RowEncoder> {
-  const writeKey: Writer = await openWriter(layoutOf(source, 'key'), registry, signal);
-  const writeValue = await openWriter(layoutOf(source, 'value'), registry, signal);
+  const keyWriter = await openWriter(layoutOf(source, 'key'), registry, signal);
+  const writeKey: Writer = (values) => {
+    try {
+      return keyWriter(values);
+    } catch (error) {
+      throw ofKey(error);
+    }
+  };
+  // Null would be a tombstone.
+  const emptyValue = () => (source.value.format.name === 'JSON' ? '{}' : '');
+  const isKeyOnly = source.kind === 'STREAM' && columnsIn(source, 'value').length === 0;
+  const writeValue = isKeyOnly ? emptyValue : await openWriter(layoutOf(source, 'value'), registry, signal);
   const count = columnsIn(source, 'key').length;
   const { window } = source;
   return (key, row, partitions) => {

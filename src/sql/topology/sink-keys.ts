@@ -1,11 +1,16 @@
-/** Tells from a plan whether its results have the key bytes by which their rows were given to tasks. */
+/** What a plan says about the keys of its results. */
+import type { Windowed } from '../../streams/state/keys.ts';
 import type { OrderedSink } from '../../streams/topology/node.ts';
 import { columnsIn, type Source } from '../catalog/source.ts';
-import type { Step } from '../plan/steps.ts';
+import { RowError } from '../errors.ts';
+import { hasNullGroups, type Step } from '../plan/steps.ts';
+import type { Value } from '../types.ts';
+import { type Key, valuesOfKey } from './keys.ts';
 
 /** A repartition writes a string in this way. It writes no other key as a user's topic would. */
 const COMPUTED = 'KAFKA STRING';
 
+/** Tells whether the results have the key bytes by which their rows were given to tasks. */
 export function sinkKeysOf(root: Step, sink: Source): OrderedSink['keys'] {
   if (columnsIn(sink, 'key').length === 0) return 'none';
   return placementOf(root) === encodingOf(sink) ? 'kept' : 'new';
@@ -34,4 +39,20 @@ function placementOf(step: Step): string | undefined {
     default:
       return placementOf(step.input);
   }
+}
+
+/** Returns a function that throws a RowError for a group whose null the topic's keys cannot hold, or undefined if there can be none. */
+export function nullGroupCheckOf(root: Step, sink: Source): ((key: Key) => void) | undefined {
+  const columns = columnsIn(sink, 'key');
+  const { name, nullableRepresentation } = sink.key.format;
+  const holdsNulls = columns.length > 1 && (!name.startsWith('PROTOBUF') || nullableRepresentation !== undefined);
+  if (sink.kind === 'STREAM' || holdsNulls || !hasNullGroups(root)) return undefined;
+  return (key) => {
+    const inner = sink.window === undefined ? (key as Value) : (key as Windowed<Value>).key;
+    const column = columns[valuesOfKey(inner, columns.length).indexOf(null)];
+    if (column === undefined) return;
+    const advice = 'Give it a value with COALESCE, or leave its rows out with WHERE.';
+    const error = new RowError(`The topic ${sink.topic} lacks the group whose ${column.name} is null, because no key stands for it. ${advice}`);
+    throw Object.assign(error, { isOfKey: true });
+  };
 }

@@ -42,7 +42,7 @@ const CAUSES: Readonly<Record<LossKind, (place: FailurePlace) => string>> = {
   keyless: () => 'A record without a key cannot be a row of a table.',
 };
 
-function badRecordCause({ step }: FailurePlace): string {
+export function badRecordCause({ step }: FailurePlace): string {
   return step === 'source' ? 'A record could not be decoded, or has no valid time.' : `The step '${step}' failed on a record.`;
 }
 
@@ -61,7 +61,7 @@ function causeOf(error: unknown): string {
   return code === 'STORAGE_ERROR' ? 'The disk of its local state has failed.' : `It has stopped with the error ${code}.`;
 }
 
-function shortMessageOf(error: unknown): string {
+export function shortMessageOf(error: unknown): string {
   try {
     return messageOf(error).slice(0, MAX_INCIDENT_CHARS);
   } catch {

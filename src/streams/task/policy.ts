@@ -18,7 +18,11 @@ export type Policy = 'fail' | 'skip' | { readonly deadLetter: string };
 export interface Policies {
   readonly onError: Policy;
   readonly onLate: Policy;
+  /** Hears of each failed record that does not stop the task, also if its transaction is then aborted. */
+  readonly onFailure?: ((failure: Failure) => void) | undefined;
 }
+
+export type PolicyName = 'onError' | 'onLate';
 
 /** Where a record failed. */
 export interface FailurePlace {
@@ -76,7 +80,7 @@ export class StepFailedError extends FlotillaError implements FailurePlace {
   readonly offset: number | undefined;
   readonly key: string | undefined;
 
-  constructor(place: FailurePlace, option: keyof Policies, cause: unknown) {
+  constructor(place: FailurePlace, option: PolicyName, cause: unknown) {
     const { step, topic, partition, offset, key } = place;
     const advice = `To go on, set ${option} to 'skip' or { deadLetter: TOPIC }.`;
     super('INVALID_RECORD', `${failureTextOf(place, cause)} ${advice}`, { cause });
@@ -171,7 +175,7 @@ function wholeLetterOf(topic: string, { application, record, error, ...place }: 
   return { topic, key: dataOf(record.key), value: dataOf(record.value), timestamp: nowMs, headers, partition: undefined };
 }
 
-function dataOf(value: unknown): Data {
+export function dataOf(value: unknown): Data {
   if (value === null || typeof value === 'string' || value instanceof Uint8Array) return value;
   try {
     return structuredValues.encode(value);

@@ -9,7 +9,7 @@ import type { Item } from '../topology/item.ts';
 import type { Node, Operator, Output, Row, RowReader, SourceRecord, Step } from '../topology/node.ts';
 import { partitionOf } from '../topology/partitioners.ts';
 import { type Plan, readerOf } from '../topology/plan.ts';
-import type { Policies } from './policy.ts';
+import type { PolicyName } from './policy.ts';
 import { TimeBound } from './time-bound.ts';
 import { NO_LIMITS, OutputCheck, type TopicLimits } from './topic-limits.ts';
 import { lowestOf, type TaskWatermarks, type Watermark } from './watermarks.ts';
@@ -44,7 +44,7 @@ export interface StepOwner {
   send(output: Output, watermark?: number): void;
   warnOfTimeAhead(step: string, timestamp: number): void;
   wake(): void;
-  reject(option: keyof Policies, step: string, record: SourceRecord | Item, error: unknown, key: unknown): void;
+  reject(option: PolicyName, step: string, record: SourceRecord | Item, error: unknown, key: unknown): void;
   stepOf(node: Node): TaskStep;
 }
 

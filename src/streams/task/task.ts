@@ -23,6 +23,7 @@ import {
   type FailurePlace,
   keyTextOf,
   type Policies,
+  type PolicyName,
   StepFailedError,
   stopsTask,
   UnskippableError,
@@ -252,7 +253,7 @@ export class Task implements StepOwner {
     this.#options.wake();
   }
 
-  reject(option: keyof Policies, step: string, record: SourceRecord | Item, error: unknown, key: unknown): void {
+  reject(option: PolicyName, step: string, record: SourceRecord | Item, error: unknown, key: unknown): void {
     const { application, policies, environment, log } = this.#options;
     const policy = policies[option];
     const place = { ...this.#placeOf(step, 'offset' in record ? record : undefined), key: keyTextOf(key) };
@@ -261,6 +262,7 @@ export class Task implements StepOwner {
     if (policy === 'skip' && error instanceof UnskippableError) throw error.at(place);
     const count = ++this.counts[option === 'onLate' ? 'late' : 'failed'];
     if (option === 'onError') this.firstFailure ??= messageOf(error);
+    if (option === 'onError') policies.onFailure?.({ ...place, application, record, error });
     if (option === 'onLate') this.losses.add('late', place);
     else this.losses.add(policy === 'skip' ? 'skipped' : 'dead', place, error);
     if (policy !== 'skip') {

@@ -1,4 +1,6 @@
 /** Checks a worker's keys, and turns them into its configuration. */
+import { isTopicName } from '../../base/group-name.ts';
+import { isInternal, isWorkersOwn, SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import { ConfigReader } from '../../connect/config/reader.ts';
@@ -35,7 +37,7 @@ export function workerConfig(given: RawConfig): WorkerConfig {
   const listener = listenerOf(keys.listeners);
   // A misspelled limit would leave connectors without it.
   const isOwn = ({ key }: Problem) => key.startsWith('flotilla.');
-  const problems = [...reader.problems, ...reader.warnings.filter(isOwn), ...listenerProblems(keys, listener)];
+  const problems = [...reader.problems, ...reader.warnings.filter(isOwn), ...listenerProblems(keys, listener), ...logProblems(keys)];
   if (listener === undefined || problems.length > 0) {
     const lines = problems.map(({ key, message }) => `\n  ${key}: ${message}`);
     throw new FlotillaError('INVALID_CONFIG', `The worker's configuration is wrong:${lines.join('')}`);
@@ -67,6 +69,13 @@ function listenerProblems(keys: WorkerConfig['keys'], listener: Listener | undef
   if (!hasKeystore) return problem('An address with https:// needs listeners.https.ssl.keystore.location.');
   const trustsNobody = checksCallers && !keys['listeners.https.ssl.truststore.location'];
   return trustsNobody ? problem("To check callers' certificates, set listeners.https.ssl.truststore.location.") : [];
+}
+
+function logProblems(keys: WorkerConfig['keys']): Problem[] {
+  const key = 'ksql.logging.processing.topic.name';
+  const topic = keys[key];
+  if (isTopicName(topic) && !isInternal(topic) && !isWorkersOwn(topic) && topic !== SCHEMAS_TOPIC) return [];
+  return [{ key, message: `Expected the name of a topic that is not internal, not ${quoted(topic)}.` }];
 }
 
 function withoutEffect(given: RawConfig): string[] {

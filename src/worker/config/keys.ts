@@ -1,4 +1,5 @@
 /** The keys of a worker: its own, and all those of Kafka's connect-distributed.properties. */
+import { PROCESSING_LOG_STREAM, PROCESSING_LOG_TOPIC } from '../../base/sql-state.ts';
 import type { Setting, Settings } from '../../connect/index.ts';
 
 const LOGIN = 'Use --tls, --ca, --cert, --user and --password-file, their FLOTILLA_ variables, or --profile.';
@@ -150,6 +151,30 @@ export const WORKER_KEYS = {
     doc: "The MiB that they may hold together. Default: 512, or a third of Node's heap limit if that is less.",
   },
   'flotilla.sql.query.memory.mb': { type: 'int', default: 128, min: 8, doc: 'The MiB that one of them may hold.' },
+  'ksql.logging.processing.topic.name': { type: 'string', default: PROCESSING_LOG_TOPIC, doc: "The topic of SQL's processing log." },
+  'ksql.logging.processing.topic.auto.create': {
+    type: 'boolean',
+    default: true,
+    doc: 'Creates that topic when it is first needed. Without the topic, there is no processing log.',
+  },
+  'ksql.logging.processing.topic.partitions': { type: 'int', default: 1, min: 1, doc: 'The partitions with which it is created.' },
+  'ksql.logging.processing.topic.replication.factor': {
+    type: 'int',
+    default: null,
+    min: 1,
+    doc: "The replicas with which it is created. Default: those of the workers' own topics.",
+  },
+  'ksql.logging.processing.stream.name': { type: 'string', default: PROCESSING_LOG_STREAM, doc: 'The stream on that topic.' },
+  'ksql.logging.processing.stream.auto.create': {
+    type: 'boolean',
+    default: null,
+    doc: 'With true, SHOW STREAMS lists that stream. With false, there is none. Default: queries can read it, but it is not listed.',
+  },
+  'ksql.logging.processing.rows.include': {
+    type: 'boolean',
+    default: false,
+    doc: 'Puts the first 8 KiB of each failed record into the processing log. It has no effect on a cluster with an authorizer.',
+  },
   'flotilla.log.level': {
     type: 'enum',
     values: ['debug', 'info', 'warn', 'error'],

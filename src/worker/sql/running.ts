@@ -21,7 +21,7 @@ import { nodeStreamsPlatform } from '../../streams/application.ts';
 import { Peers } from './peers.ts';
 import { claimFolder } from './state-directory.ts';
 
-export interface SqlOptions extends Pick<EngineOptions, 'url' | 'limits' | 'replicas' | 'sessionTimeoutMs'> {
+export interface SqlOptions extends Pick<EngineOptions, 'url' | 'limits' | 'processingLog' | 'replicas' | 'sessionTimeoutMs'> {
   readonly client: Client;
   readonly log: Logger;
   readonly connectors: Connectors;
@@ -51,7 +51,7 @@ export class RunningSql {
   }
 
   static async start(options: SqlOptions, signal: AbortSignal): Promise<RunningSql> {
-    const { client, log, url, limits, replicas, sessionTimeoutMs, functions = BUILT_IN } = options;
+    const { client, log, url, limits, processingLog, replicas, sessionTimeoutMs, functions = BUILT_IN } = options;
     const { clusterId } = await client.admin.metadata({ signal });
     if (!clusterId) throw new FlotillaError('BROKER_NOT_AVAILABLE', 'The cluster is still starting. Try again.');
     const disk = new NodeDisk();
@@ -64,6 +64,7 @@ export class RunningSql {
         ...access,
         url,
         limits,
+        processingLog,
         replicas,
         sessionTimeoutMs,
         functions,

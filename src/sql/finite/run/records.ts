@@ -41,6 +41,7 @@ export class Records {
       const where = `The record at offset ${record.offset} of partition ${partition} of ${this.#decoder.source.topic}`;
       if (error instanceof TimestampError && runtime.settings[THROW_ON_BAD_TIME] === 'true')
         throw queryFailed(`${where} has no valid time`, error);
+      this.#run.data.unreadable?.(this.#decoder.source.topic, partition, record, error);
       runtime.report(new RowError(`${where} cannot be read: ${error.message}`));
       return undefined;
     }

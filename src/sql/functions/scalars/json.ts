@@ -1,14 +1,14 @@
 /** Functions on JSON in strings. Numbers keep their digits, and members their order. */
 import { quoted } from '../../../base/format-value.ts';
 import { isJson } from '../../../base/json/text.ts';
-import { type JsonNode, JsonNumber, type JsonObject, parseTree, printJson, TooDeep } from '../../../base/json/tree.ts';
+import { endOfValue, type JsonNode, JsonNumber, type JsonObject, parseTree, printJson, TooDeep } from '../../../base/json/tree.ts';
 import { Decimal } from '../../../values/decimal.ts';
 import { RowError } from '../../errors.ts';
 import type { ValueMap } from '../../expressions/compare.ts';
 import { checkItems, checkLength } from '../../expressions/limits.ts';
 import { listed, textOf } from '../../expressions/text.ts';
 import type { SqlType, Struct, Value } from '../../types.ts';
-import { overload, perCall, scalarsOf, withNulls } from '../declare.ts';
+import { hasFirstRules, overload, perCall, scalarsOf, withNulls } from '../declare.ts';
 import type { BoundSite, ScalarBody, ScalarOverload, SqlFunction } from '../definition.ts';
 import { nodeAt, parsePath } from './json-path.ts';
 import { limited } from './text.ts';
@@ -22,7 +22,7 @@ export const JSON_FUNCTIONS: readonly SqlFunction[] = [
   scalar(
     'EXTRACTJSONFIELD',
     "`EXTRACTJSONFIELD(json, '$.items[0].name')` is the string at that path, or the JSON of any other value there, also of `null`. " +
-      'Indexes count from 0, and there are no wildcards. It is null if nothing is there.',
+      'Indexes count from 0, and there are no wildcards. It is null if nothing is there. Text after the document is ignored.',
     perCall('(STRING, STRING) => STRING', extracting),
   ),
   scalar(
@@ -47,8 +47,11 @@ export const JSON_FUNCTIONS: readonly SqlFunction[] = [
   ),
   scalar(
     'JSON_RECORDS',
-    'The JSON of each member of a JSON object by its name, or null for other JSON. Strings keep their quotes.',
-    ofObject('MAP<STRING, STRING>', (object) => new Map(Array.from(object, ([name, node]) => [name, printJson(node)]))),
+    'The JSON of each member of a JSON object by its name, or null for other JSON. Strings lose their quotes.',
+    ofObject('MAP<STRING, STRING>', (object, site) => {
+      const print = hasFirstRules(site) ? printJson : unquoted;
+      return new Map(Array.from(object, ([name, node]) => [name, print(node)]));
+    }),
   ),
   scalar(
     'JSON_ARRAY_CONTAINS',
@@ -100,21 +103,39 @@ function ofArray(result: string, body: (items: JsonNode[]) => Value): ScalarOver
   });
 }
 
-function ofObject(result: string, body: (object: JsonObject) => Value): ScalarOverload {
-  return overload(`(STRING) => ${result}`, (text: string) => {
+function ofObject(result: string, body: (object: JsonObject, site: BoundSite) => Value): ScalarOverload {
+  return perCall(`(STRING) => ${result}`, (site) => (text: string) => {
     const node = required(text);
     if (!(node instanceof Map)) return null;
     checkItems(node.size);
-    return body(node);
+    return body(node, site);
   });
 }
 
-function extracting(): ScalarBody {
+function unquoted(node: JsonNode): string {
+  return typeof node === 'string' ? node : printJson(node);
+}
+
+/** As in Java's parser, a number or a word must end at white space. */
+function leading(text: string): JsonNode {
+  const whole = parsed(text);
+  if (whole !== undefined) return whole;
+  try {
+    const end = endOfValue(text, MAX_DEPTH);
+    return required(/^\w\S/.test(text.slice(end - 1, end + 1)) ? text : text.slice(0, end));
+  } catch (error) {
+    if (error instanceof SyntaxError) return required(text);
+    throw error;
+  }
+}
+
+function extracting(site: BoundSite): ScalarBody {
+  const read = hasFirstRules(site) ? required : leading;
   let latest = { path: '$', steps: [] as string[] };
   return (text: string, path: string) => {
     if (path !== latest.path) latest = { path, steps: parsePath(path) };
-    const node = nodeAt(required(text), latest.steps);
-    return node === undefined ? null : typeof node === 'string' ? node : printJson(node);
+    const node = nodeAt(read(text), latest.steps);
+    return node === undefined ? null : unquoted(node);
   };
 }
 

@@ -1,8 +1,9 @@
 /** Functions that apply a lambda to each part of an array or a map. */
+import { inHashOrder } from '../../../java/hash-order.ts';
 import { RowError } from '../../errors.ts';
 import { mapMakerOf, type ValueMap } from '../../expressions/compare.ts';
 import { type MapType, mapOf, type SqlType, type Value } from '../../types.ts';
-import { overload, perCall, scalarsOf, withNulls } from '../declare.ts';
+import { hasFirstRules, overload, perCall, scalarsOf, withNulls } from '../declare.ts';
 import type { BoundSite, ScalarBody, SqlFunction } from '../definition.ts';
 
 type Lambda = (...args: Value[]) => Value;
@@ -29,17 +30,13 @@ export const LAMBDA_FUNCTIONS: readonly SqlFunction[] = [
   scalar(
     'REDUCE',
     '`REDUCE(array, state, (s, x) => …)` and `REDUCE(map, state, (s, k, v) => …)` compute the next state from each part, and ' +
-      'give the last. A null first state gives null, and a null array or map counts as empty.',
+      "give the last. A null first state gives null, and a null array or map counts as empty. Text keys come in Java's hash order.",
     withNulls(
       overload('(ARRAY<T>, U, (U, T) => U) => U', (items: Value[] | null, first: Value, next: Lambda) =>
         first === null || items === null ? first : items.reduce((state, item) => next(state, item), first),
       ),
     ),
-    withNulls(
-      overload('(MAP<T, U>, V, (V, T, U) => V) => V', (map: ValueMap | null, first: Value, next: Lambda) =>
-        first === null || map === null ? first : [...map].reduce<Value>((state, [key, value]) => next(state, key, value), first),
-      ),
-    ),
+    withNulls(perCall('(MAP<T, U>, V, (V, T, U) => V) => V', reducing)),
   ),
 ];
 
@@ -59,5 +56,16 @@ function transforming({ result }: BoundSite): ScalarBody {
     const changed = mapFrom(Array.from(map, ([key, value]) => [newKey(key, value), newValue(key, value)]));
     if (changed.size < map.size) throw new RowError('TRANSFORM gave two entries of a map the same key.');
     return withoutNulls(changed);
+  };
+}
+
+/** ksqlDB reads a JSON object into a HashMap, so its results depend on that order. */
+function reducing(site: BoundSite): ScalarBody {
+  const [type] = site.types;
+  const isHashed = type?.kind === 'MAP' && type.key.kind === 'STRING' && !hasFirstRules(site);
+  return (map: ValueMap | null, first: Value, next: Lambda) => {
+    if (first === null || map === null) return first;
+    const entries: [Value, Value][] = isHashed ? inHashOrder(map as Map<string | null, Value>) : [...map];
+    return entries.reduce<Value>((state, [key, value]) => next(state, key, value), first);
   };
 }

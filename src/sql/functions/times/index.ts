@@ -5,7 +5,7 @@ import type { TimePattern } from '../../../java/time/pattern.ts';
 import { instantOf } from '../../../java/time/zones.ts';
 import { RowError } from '../../errors.ts';
 import type { Value } from '../../types.ts';
-import { overload, perCall, scalarsOf } from '../declare.ts';
+import { hasFirstRules, overload, perCall, scalarsOf } from '../declare.ts';
 import type { ScalarOverload, SqlFunction } from '../definition.ts';
 import {
   checkedDate,
@@ -101,8 +101,11 @@ export const TIME_FUNCTIONS: readonly SqlFunction[] = [
   ),
   scalar(
     'PARSE_DATE',
-    'Reads a date by a pattern without a time of day. Missing fields are those of 1 January 1970.',
-    byPattern('(STRING, STRING) => DATE', parseDate),
+    'Reads a date by a pattern without a time of day. Missing fields are those of 1 January 1970. Text after the date is ignored.',
+    perCall('(STRING, STRING) => DATE', (site) => {
+      const compile = patternCompiler();
+      return (text: string, pattern: string) => parseDate(compile(pattern), text, !hasFirstRules(site));
+    }),
   ),
   scalar(
     'PARSE_TIME',

@@ -47,8 +47,8 @@ export function checkedDate(day: number): number {
   throw new RowError('A DATE must lie within 5,800,000 years of 1970.');
 }
 
-function parsed(pattern: TimePattern, text: string): Parsed {
-  const result = parseTemporal(pattern, text);
+function parsed(pattern: TimePattern, text: string, ignoresRest = false): Parsed {
+  const result = parseTemporal(pattern, text, ignoresRest);
   if (result === undefined) throw new RowError('The text does not fit the pattern, or there is no such date or time.');
   return result;
 }
@@ -76,8 +76,8 @@ export function parseTimestamp(pattern: TimePattern, text: string, zone: Zone): 
   return checkedTimestamp(instantOf(result.zone ?? zone, dayOf(result) * DAY_MS + msOf(result)));
 }
 
-export function parseDate(pattern: TimePattern, text: string): number {
-  const result = parsed(pattern, text);
+export function parseDate(pattern: TimePattern, text: string, ignoresRest: boolean): number {
+  const result = parsed(pattern, text, ignoresRest);
   const hasTime = result.nanos !== undefined || [...result.rest.keys()].some((field) => field.ofTime);
   if (hasTime) throw new RowError('The pattern of a DATE may have no time of day. Use PARSE_TIMESTAMP, and cast its result.');
   return checkedDate(dayOf(result));

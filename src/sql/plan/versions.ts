@@ -1,0 +1,21 @@
+/** Gives a plan the lowest version that can hold it. So older workers run all that they can compute, and refuse the rest. */
+import { isOfFirstFormat, objectsIn } from '../catalog/first-format.ts';
+import { layoutOf } from '../catalog/source.ts';
+import type { CheckedCall } from '../expressions/checked.ts';
+import { mayLackBytes } from '../formats/absent-bytes.ts';
+import { PLAN_VERSION, type Plan, type Step, sourcesOf } from './steps.ts';
+
+/** The overloads that ask `hasFirstRules`, as their names followed by their signatures. */
+const REVISED_CALL = /^(?:(?:EXTRACTJSONFIELD|JSON_RECORDS|PARSE_DATE)\(|REDUCE\(MAP)/;
+
+/** `replaced` is the plan whose state the new one takes over. That state must keep the rules by which it was computed. */
+export function withVersion<Draft extends Omit<Plan, 'version'>>(draft: Draft, replaced?: Plan): Draft & Plan {
+  const keepsFirstRules = replaced !== undefined && replaced.rules === undefined && dependsOnRules(replaced.root);
+  if (!keepsFirstRules && dependsOnRules(draft.root)) return { version: PLAN_VERSION, ...draft, rules: 2 };
+  return { version: isOfFirstFormat([draft.root, draft.sink]) ? 1 : PLAN_VERSION, ...draft };
+}
+
+function dependsOnRules(root: Step): boolean {
+  const isRevised = ({ kind, name, signature }: Partial<CheckedCall>) => kind === 'call' && REVISED_CALL.test(`${name}${signature}`);
+  return sourcesOf(root).some((source) => mayLackBytes(layoutOf(source, 'value'))) || objectsIn(root).some(isRevised);
+}
