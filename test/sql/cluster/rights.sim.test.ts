@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest';
 import { QueryCollector } from '../../../src/admin/flows/queries.ts';
 import { RIGHTS_MS } from '../../../src/admin/rights.ts';
-import { CATALOG_TOPIC } from '../../../src/base/sql-state.ts';
+import { CATALOG_TOPIC, PROCESSING_LOG_TOPIC } from '../../../src/base/sql-state.ts';
 import { aclsOf } from '../../../src/cli/access/acl-words.ts';
 import type { Client } from '../../../src/client/index.ts';
 import { answer, type RestParts, type RestRequest } from '../../../src/sql/rest/api.ts';
@@ -52,7 +52,7 @@ function withOwners(scenario: (workers: Workers, root: Client, cluster: TestClus
     await workers.spread();
     await scenario(workers, root, cluster);
   };
-  return withWorkers(0, prepared, { settings, sasl: loginOf('worker') });
+  return withWorkers(0, prepared, { settings, sasl: loginOf('worker'), processingLog: { includesRows: true } });
 }
 
 it('lets each owner see and use only what is theirs', () =>
@@ -243,4 +243,17 @@ it("keeps the groups of an owner's token when another worker takes the query ove
     await workers.start(2);
     await workers.run("INSERT INTO a VALUES ('k', 1);", { ...alice, on: 2 });
     await cluster.until(async () => expect(await workers.rows('SELECT v FROM own;', { ...carol, on: 2 })).toEqual([[1]]));
+  }));
+
+it('keeps records and literals out of the processing log', () =>
+  withOwners(async (workers, root) => {
+    const select = "SELECT k, CAST(k + 'literal-secret' AS INT) AS n FROM a";
+    await workers.run(`CREATE STREAM casts WITH (KAFKA_TOPIC='a-casts') AS ${select}; INSERT INTO a VALUES ('key-secret', 1);`, alice);
+    await root.producer().send('a-in', { key: 'key-secret', value: 'value-secret' });
+    await expect(workers.rows('SELECT * FROM ksql_processing_log;', bob)).rejects.toMatchObject(DENIED);
+    await root.admin.acls.create(rulesOf(`bob read topic:${PROCESSING_LOG_TOPIC}`));
+    await sleep(10_000);
+    const log = JSON.stringify(await workers.rows('SELECT * FROM ksql_processing_log;', bob));
+    for (const shown of ["The step 'select' failed", 'could not be decoded', 'offset 1 of partition 0 of a-in']) expect(log).toContain(shown);
+    expect(log).not.toMatch(/secret|"RECORD(B64)?":"/);
   }));

@@ -26,7 +26,7 @@ export interface As extends Partial<Pick<Call, 'settings' | 'signal' | 'version'
   readonly stamp?: string | undefined;
 }
 
-type Options = Pick<EngineOptions, 'limits'> & Pick<ClientOptions, 'sasl'>;
+type Options = Pick<EngineOptions, 'limits' | 'processingLog'> & Pick<ClientOptions, 'sasl'>;
 
 export const SESSION_MS = 2_000;
 export const EARLIEST = { 'auto.offset.reset': 'earliest' };
@@ -42,11 +42,11 @@ export function callOf({ user = 'ANONYMOUS', stamp, settings = {}, signal = new 
 export async function withWorkers(
   count: number,
   scenario: (workers: Workers, cluster: TestCluster, random: SeededRandom) => Promise<void>,
-  { limits, sasl, ...options }: SimulateOptions & Options = {},
+  { limits, processingLog, sasl, ...options }: SimulateOptions & Options = {},
 ): Promise<void> {
   const settings = { ...FEW_PARTITIONS, ...options.settings };
   await simulate({ seeds: [1], brokers: 1, faults: [], ...options, settings }, async (cluster, random) => {
-    using workers = new Workers(cluster, { limits, sasl });
+    using workers = new Workers(cluster, { limits, processingLog, sasl });
     for (let id = 1; id <= count; id++) await cluster.until(() => workers.start(id), '3m');
     await scenario(workers, cluster, random);
   });
@@ -110,7 +110,7 @@ export class Workers {
       list: async () => [...folders.keys()],
       removeTree: async (path: string) => void folders.delete(path.slice('state/'.length)),
     };
-    const { limits, sasl } = this.#options;
+    const { limits, processingLog, sasl } = this.#options;
     try {
       const client = await release.Client.open(machine, { bootstrap: this.#cluster.bootstrap, logger: log, sasl });
       const process: Process = { host, environment, client, engine: undefined };
@@ -122,6 +122,7 @@ export class Workers {
           disk,
           functions: release.BUILT_IN,
           limits,
+          processingLog,
           sessionTimeoutMs: SESSION_MS,
           signal: new AbortController().signal,
         },

@@ -1,0 +1,59 @@
+/** KSQL_PROCESSING_LOG. `rights.sim.test.ts` has what it hides on a cluster with an authorizer. */
+import { expect, it } from 'vitest';
+import { PROCESSING_LOG_TOPIC } from '../../../src/base/sql-state.ts';
+import { MAX_QUERY_ENTRIES } from '../../../src/sql/cluster/processing-log.ts';
+import { upTo } from '../../seeds.ts';
+import { callOf, EARLIEST, rowsOf, sleep, withWorkers } from './workers.ts';
+
+const SOURCE = "CREATE STREAM s (k INT KEY, v INT) WITH (KAFKA_TOPIC='s', FORMAT='JSON', PARTITIONS=1);";
+
+it('says why records and queries fail', () =>
+  withWorkers(
+    1,
+    async (workers, cluster) => {
+      await workers.run(`${SOURCE} CREATE TABLE t AS SELECT k, SUM(CAST(9 / v AS DECIMAL(1, 0))) AS n FROM s GROUP BY k;`);
+      expect([...(await workers.get().context(callOf())).catalog.sources.keys()]).toContain('PROBLEMS');
+      const log = await workers.open('SELECT logger, message FROM problems EMIT CHANGES LIMIT 4;');
+      const producer = (await cluster.client()).producer();
+      await producer.sendBatch('s', [{ key: '1', value: 'torn' }, { key: 'one', value: '{}' }, { key: '1', value: '{"v":0}' }]);
+      await sleep(5_000);
+      await workers.run('INSERT INTO s VALUES (1, 1), (1, 1);');
+      const cause = ['The record at offset 0 of partition 0 of s.'];
+      expect(await rowsOf(log)).toMatchObject([
+        ['processing.CTAS_T_0.source', { TYPE: 0, DESERIALIZATIONERROR: { TARGET: 'value', RECORDB64: btoa('torn'), TOPIC: 's', CAUSE: cause } }],
+        ['processing.CTAS_T_0.source', { TYPE: 0, DESERIALIZATIONERROR: { TARGET: 'key', RECORDB64: btoa('one') } }],
+        ['processing.CTAS_T_0.group by', { TYPE: 1, RECORDPROCESSINGERROR: { ERRORMESSAGE: expect.stringContaining('zero'), RECORD: '{"v":0}' } }],
+        ['processing.CTAS_T_0', { TYPE: 4, DESERIALIZATIONERROR: null, KAFKASTREAMSTHREADERROR: { THREADNAME: workers.get().workerId } }],
+      ]);
+    },
+    { processingLog: { topic: 'sql-problems', stream: 'problems', hasStream: true, includesRows: true } },
+  ));
+
+it('stays small in a flood, and does not feed itself', () =>
+  withWorkers(1, async (workers, cluster) => {
+    await workers.run(`${SOURCE} CREATE STREAM copy AS SELECT * FROM ksql_processing_log;
+      CREATE STREAM failing AS SELECT CAST(logger AS INT) AS n FROM copy;`);
+    const client = await cluster.client();
+    await client.producer().sendBatch('s', [...upTo(500).map(() => ({ value: 'torn' })), { value: '{}' }]);
+    for (const query of ['SELECT * FROM s;', 'SELECT * FROM s EMIT CHANGES LIMIT 1;']) await workers.rows(query, { settings: EARLIEST });
+    await sleep(20_000);
+    expect(await workers.rows('SELECT COUNT(*) FROM failing;')).toEqual([[2 * (MAX_QUERY_ENTRIES + 1)]]);
+    const kinds = await workers.rows(`SELECT message->recordProcessingError->errorMessage, message->deserializationError->recordB64, COUNT(*)
+      FROM ksql_processing_log GROUP BY 1, 2 ORDER BY 3;`);
+    expect(kinds).toEqual([['The log leaves out 400 more failures of this query.', null, 2], [null, null, 2 * MAX_QUERY_ENTRIES]]);
+    expect((await client.admin.describeTopic(PROCESSING_LOG_TOPIC)).configs['retention.bytes']).toBe(String(64 << 20));
+  }));
+
+it('can be turned off, and leaves its name to a declaration', () =>
+  withWorkers(
+    1,
+    async (workers, cluster) => {
+      await expect(workers.rows('SELECT * FROM ksql_processing_log;')).rejects.toThrow(/There is no stream/);
+      await workers.run(SOURCE.replace('s (', 'ksql_processing_log ('));
+      await (await cluster.client()).producer().sendBatch('s', [{ value: 'torn' }, { value: '{"v":1}' }]);
+      expect(await workers.rows('SELECT v FROM ksql_processing_log;')).toEqual([[1]]);
+      await sleep(3_000);
+      expect(await workers.get().topics(callOf())).toMatchObject([{ name: 's' }]);
+    },
+    { processingLog: { createsTopic: false } },
+  ));
