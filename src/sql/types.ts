@@ -6,7 +6,7 @@ export type SimpleKind = 'BOOLEAN' | 'INTEGER' | 'BIGINT' | 'DOUBLE' | 'STRING' 
 /** Whose rules a statement follows where the two disagree. */
 export type DialectName = 'ksqldb' | 'postgresql';
 
-/** Its marks change only how the checker treats a value. `typeText` and `isSameType` ignore them. */
+/** A mark changes how a value compares or converts, and not what it is. `typeText` and `isSameType` ignore marks. */
 export interface ScalarType {
   readonly kind: SimpleKind | 'NUMERIC' | 'INTERVAL' | 'JSON';
   /** On a STRING whose sample had only ISO times. It keeps its text, but compares, sorts and casts as a time. */
@@ -126,4 +126,12 @@ export function containsKind(type: SqlType, kind: SqlType['kind']): boolean {
 /** Returns the type of time that a guessed text holds, and undefined for all other types. */
 export function heldTime(type: SqlType): SqlType | undefined {
   return type.kind === 'STRING' && type.holds !== undefined ? { kind: type.holds } : undefined;
+}
+
+export function isGuessedJson(type: SqlType): boolean {
+  return type.kind === 'JSON' && type.isGuessed === true;
+}
+
+export function isLocalTime(type: SqlType): boolean {
+  return type.kind === 'TIMESTAMP' && type.isLocal === true;
 }

@@ -1,4 +1,10 @@
-/** The casts that exist, and what they do to a value. */
+/** ksqlDB's casts, and the conversions that the checker adds. A NUMERIC or JSON converts only if it loses no digit. */
+import { BIGINT, heldTime, INTEGER, NUMERIC, type Numeric, STRING, arrayOf, mapOf, ISO_TIMESTAMP, TIMESTAMP, isGuessedJson } from '../types.ts';
+import { parseInterval } from './intervals.ts';
+import { parseIsoTime } from './iso-times.ts';
+import { jsonWriterFor, partsOfJson } from './json-casts.ts';
+import { parseJsonValue, unquotedJson } from './json-values.ts';
+import { decimalOfNumeric, doubleOfNumeric, numericOf, parseNumeric, wholeOf } from './numerics.ts';
 import { DAY_MS, modulo } from '../../java/calendar.ts';
 import { parseFloating, parseInteger, truncated, wrapped } from '../../java/numbers.ts';
 import { Decimal } from '../../values/decimal.ts';
@@ -20,18 +26,29 @@ export const UNCHANGED: Cast = (value) => value;
 
 /** By the type that they come from, and then the one that they go to. */
 const CONVERSIONS: ByKind<ByKind<Conversion>> = {
-  INTEGER: { BIGINT: UNCHANGED, DOUBLE: UNCHANGED, DECIMAL: fromInteger },
-  BIGINT: { INTEGER: (value: number | bigint) => wrapped(value, 32), DOUBLE: Number, DECIMAL: fromInteger },
+  INTEGER: { BIGINT: UNCHANGED, DOUBLE: UNCHANGED, DECIMAL: fromInteger, NUMERIC: UNCHANGED },
+  BIGINT: { INTEGER: (value: number | bigint) => wrapped(value, 32), DOUBLE: Number, DECIMAL: fromInteger, NUMERIC: numericOf },
   DOUBLE: {
     INTEGER: (value: number) => truncated(value, 32),
     BIGINT: (value: number) => (Math.abs(value) <= Number.MAX_SAFE_INTEGER ? Math.trunc(value) + 0 : truncated(value, 64)),
     DECIMAL: fromDouble,
+    NUMERIC: numericOf,
   },
   DECIMAL: {
     INTEGER: (value: Decimal) => wrapped(value, 32),
     BIGINT: (value: Decimal) => wrapped(value, 64),
     DOUBLE: toDouble,
     DECIMAL: UNCHANGED,
+    NUMERIC: numericOf,
+  },
+  NUMERIC: {
+    INTEGER: (value: Numeric) => wholeOf(value, INTEGER),
+    BIGINT: (value: Numeric) => wholeOf(value, BIGINT),
+    DOUBLE: (value: Numeric) => {
+      const double = doubleOfNumeric(value);
+      if (!Number.isFinite(double)) throw new RowError('The number is too large for DOUBLE.');
+      return double;
+    },
   },
   DATE: { TIMESTAMP: timestampOfDate },
   TIMESTAMP: { DATE: (ms: number) => (ms - modulo(ms, DAY_MS)) / DAY_MS, TIME: (ms: number) => modulo(ms, DAY_MS) },
@@ -46,20 +63,59 @@ const PARSERS: ByKind<(text: string) => Value | undefined> = {
     return Number.isFinite(value) ? value : undefined;
   },
   DECIMAL: (text) => Decimal.parse(text),
+  NUMERIC: parseNumeric,
+  INTERVAL: parseInterval,
+  JSON: parseJsonValue,
   DATE: parseDate,
   TIME: parseTime,
   TIMESTAMP: parseTimestamp,
 };
 
-const EXAMPLES: ByKind<string> = { DATE: '2026-03-01', TIME: '13:45:00', TIMESTAMP: '2026-03-01T13:45:00' };
+const EXAMPLES: ByKind<string> = { DATE: '2026-03-01', TIME: '13:45:00', TIMESTAMP: '2026-03-01T13:45:00', INTERVAL: '1 day 2 hours' };
 
 /** Returns undefined if there is no such cast. */
 export function castOf(from: SqlType, to: SqlType): Cast | undefined {
   if (from.kind === 'NULL' || isSameType(from, to)) return UNCHANGED;
+  if (from.kind === 'JSON') return castOfJson(from, to);
   const convert = conversionOf(from, to);
   if (convert === undefined) return undefined;
   if (to.kind === 'DECIMAL') return fitting(convert, to);
   return convert === UNCHANGED ? UNCHANGED : (value) => (value === null ? null : convert(value as never));
+}
+
+/** Runs the conversions one after the other, until one gives null. */
+export function chained(...steps: Conversion[]): Cast {
+  return (given) => {
+    let value = given;
+    for (const step of steps) value = value === null ? null : step(value as never);
+    return value;
+  };
+}
+
+/** A JSON string converts as its text does, so `"7"` is a number where one is asked for. */
+function castOfJson(from: SqlType, to: SqlType): Cast | undefined {
+  if (to.kind === 'ARRAY' || to.kind === 'MAP') {
+    const cast = castOf(to.kind === 'ARRAY' ? arrayOf(from) : mapOf(STRING, from), to);
+    return cast && chained((json: string) => partsOfJson(json, to), cast);
+  }
+  const ofNumber = to.kind === 'STRING' ? undefined : castOf(NUMERIC, to);
+  if (ofNumber !== undefined) return chained(unquotedJson, parserOf(to, parseNumeric), ofNumber);
+  const ofText = to.kind === 'BOOLEAN' ? parserOf(to, parseStandardBoolean) : castOf(ISO_TIMESTAMP, to);
+  return ofText && chained(unquotedJson, ofText);
+}
+
+function exactDecimal(value: Numeric, type: DecimalType): Decimal {
+  const decimal = decimalOfNumeric(value);
+  if (decimal.scale > type.scale) throw new RowError(`${decimal} has too many digits after the point for ${typeText(type)}. ROUND it.`);
+  return decimal;
+}
+
+function heldTimeParser(to: SqlType): Conversion {
+  const ofTimestamp = castOf(TIMESTAMP, to) as Cast;
+  return parserOf(to, (text) => {
+    const ms = parseIsoTime(text);
+    return ms === undefined ? PARSERS[to.kind]?.(text) : ofTimestamp(ms);
+  });
 }
 
 function fitting(convert: Conversion, type: DecimalType): Cast {
@@ -68,7 +124,11 @@ function fitting(convert: Conversion, type: DecimalType): Cast {
 
 function conversionOf(from: SqlType, to: SqlType): Conversion | undefined {
   if (to.kind === 'STRING') return from.kind === 'BYTES' ? undefined : textOf(from);
-  if (from.kind === 'STRING') return parserOf(to);
+  if (isGuessedJson(to)) return jsonWriterFor(from);
+  if (heldTime(from) && (to.kind === 'TIMESTAMP' || to.kind === 'DATE' || to.kind === 'TIME')) return heldTimeParser(to);
+  if (from.kind === 'NUMERIC' && to.kind === 'DECIMAL') return (value: Numeric) => exactDecimal(value, to);
+  const parse = PARSERS[to.kind];
+  if (from.kind === 'STRING') return parse && parserOf(to, parse);
   if (from.kind === 'MAP' && to.kind === 'MAP') return mapConversion(from, to);
   if (from.kind === 'STRUCT' && to.kind === 'STRUCT') return structConversion(from, to);
   if (from.kind !== 'ARRAY' || to.kind !== 'ARRAY') return CONVERSIONS[from.kind]?.[to.kind];
@@ -76,9 +136,8 @@ function conversionOf(from: SqlType, to: SqlType): Conversion | undefined {
   return cast === undefined || cast === UNCHANGED ? cast : (items: Value[]) => items.map(cast);
 }
 
-function parserOf(type: SqlType): Conversion | undefined {
-  const parse = PARSERS[type.kind];
-  if (parse === undefined) return undefined;
+/** The conversion trims the text, and fails where `parse` returns undefined. */
+export function parserOf(type: SqlType, parse: (text: string) => Value | undefined): Conversion {
   const hint = type.kind in EXAMPLES ? ` Write it like '${EXAMPLES[type.kind]}'.` : '';
   return (text: string) => {
     const value = parse(trimmed(text));
@@ -123,6 +182,11 @@ export function parseBoolean(text: string): boolean | undefined {
   if (start === '') return undefined;
   if ('true'.startsWith(start) || 'yes'.startsWith(start)) return true;
   return 'false'.startsWith(start) || 'no'.startsWith(start) ? false : undefined;
+}
+
+/** Also reads `on`, `off`, `1` and `0`, as PostgreSQL does. */
+export function parseStandardBoolean(text: string): boolean | undefined {
+  return /^(?:on|1)$/i.test(text) ? true : /^(?:off?|0)$/i.test(text) ? false : parseBoolean(text);
 }
 
 /** Java's `trim`, which drops spaces and control characters. */

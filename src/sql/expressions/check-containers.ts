@@ -1,9 +1,10 @@
 /** The type rules for making arrays, maps and structs, and for reading from them. The parts are checked already. */
+import { standard } from './standard/nodes.ts';
 import { type Place, SqlError, suggestion } from '../errors.ts';
 import type { Name } from '../syntax/tree.ts';
-import { arrayOf, mapOf, type SqlType, STRING, structOf, typeText } from '../types.ts';
+import { arrayOf, BIGINT, mapOf, type SqlType, STRING, structOf, typeText } from '../types.ts';
 import type { Checked } from './checked.ts';
-import { converted, unifiedList } from './coercion.ts';
+import { converted, forced, unifiedList } from './coercion.ts';
 import { literalOf } from './literals.ts';
 import { bounded, refuseRepeats } from './type-names.ts';
 
@@ -37,7 +38,13 @@ export function checkStruct(names: readonly Name[], args: readonly Checked[], pl
 
 export function checkSubscript(operand: Checked, index: Checked, place: Place): Checked {
   const { type } = operand;
+  if (type.kind === 'JSON') {
+    if (['STRING', 'INTEGER'].includes(index.type.kind) && !type.isGuessed) return standard('#>', type, [operand, index]);
+    // A field that the sample lacked is read as it would be if the sample had had it.
+    if (type.isGuessed) return checkSubscript(forced(operand, index.type.kind === 'STRING' ? mapOf(STRING, type) : arrayOf(type), place), index, place);
+  }
   if (type.kind === 'ARRAY') {
+    if (index.type.kind === 'NUMERIC' || index.type.kind === 'JSON') return checkSubscript(operand, forced(index, BIGINT, place), place);
     if (index.type.kind === 'INTEGER' || index.type.kind === 'BIGINT')
       return { kind: 'subscript', type: type.element, args: [operand, index] };
     throw new SqlError(`A position in an array is an INTEGER, not ${typeText(index.type)}.`, place);

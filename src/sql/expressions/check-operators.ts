@@ -1,8 +1,9 @@
-/** The type rules of arithmetic, comparisons and CAST. The operands are checked already. */
+/** ksqlDB's type rules of arithmetic, comparisons and CAST. The operands are checked already. */
+import { withTimes, withTypedLiterals } from './standard/untyped.ts';
 import { MAX_DIGITS } from '../../values/decimal.ts';
 import { type Place, RowError, SqlError } from '../errors.ts';
-import type { ArithmeticOperator, ComparisonOperator } from '../syntax/tree.ts';
-import { BOOLEAN, type DecimalType, decimalOf, isSameType, NULL, type SqlType, STRING, TIMESTAMP, typeText } from '../types.ts';
+import type { ComparisonOperator } from '../syntax/tree.ts';
+import { BOOLEAN, type DecimalType, decimalOf, NULL, type SqlType, STRING, typeText } from '../types.ts';
 import { castOf } from './casts.ts';
 import type { Arithmetic, Checked, CheckedOperation } from './checked.ts';
 import { converted, exactly, forced, isNull, unifiedList } from './coercion.ts';
@@ -16,13 +17,11 @@ export function condition(kind: CheckedOperation['kind'], args: readonly Checked
   return { kind, type: BOOLEAN, args };
 }
 
-export function checkArithmetic(operator: ArithmeticOperator, left: Checked, right: Checked, place: Place): Checked {
+export function checkArithmetic(operator: Arithmetic, left: Checked, right: Checked, place: Place): Checked {
   const args = [left, right];
-  const areStrings = args.every(({ type }) => type.kind === 'STRING' || (operator === '||' && type.kind === 'NULL'));
-  if (areStrings && (operator === '+' || operator === '||'))
-    return { kind: operator, type: STRING, args: args.map((arg) => forced(arg, STRING, place)) };
-  if (operator === '||' || !isNumeric(left.type) || !isNumeric(right.type)) {
-    const takes = operator === '||' ? 'two strings' : operator === '+' ? 'two numbers or two strings' : 'two numbers';
+  if (operator === '+' && args.every(({ type }) => type.kind === 'STRING')) return { kind: operator, type: STRING, args };
+  if (!isNumeric(left.type) || !isNumeric(right.type)) {
+    const takes = operator === '+' ? 'two numbers or two strings' : 'two numbers';
     throw new SqlError(`${operator} takes ${takes}, not ${typeText(left.type)} and ${typeText(right.type)}.`, place);
   }
   const [a, b] = [asDecimal(left.type), asDecimal(right.type)];
@@ -36,17 +35,12 @@ export function checkArithmetic(operator: ArithmeticOperator, left: Checked, rig
   return { kind: operator, type, args: args.map((arg) => forced(arg, type, place)) };
 }
 
-function decimalResult(operator: Arithmetic, a: DecimalType, b: DecimalType): DecimalType {
+export function decimalResult(operator: Arithmetic, a: DecimalType, b: DecimalType): DecimalType {
   if (operator === '*') return decimalOf(a.precision + b.precision + 1, a.scale + b.scale);
   const scale = operator === '/' ? Math.max(MIN_QUOTIENT_SCALE, a.scale + b.precision + 1) : Math.max(a.scale, b.scale);
   if (operator === '/') return decimalOf(wholeDigits(a) + b.scale + scale, scale);
   if (operator === '%') return decimalOf(Math.min(wholeDigits(a), wholeDigits(b)) + scale, scale);
   return decimalOf(Math.max(wholeDigits(a), wholeDigits(b)) + 1 + scale, scale);
-}
-
-export function checkSign(kind: 'minus' | 'plus', operand: Checked, place: Place): Checked {
-  if (!isNumeric(operand.type)) throw new SqlError(`A sign goes before a number, not before ${typeText(operand.type)}.`, place);
-  return kind === 'plus' ? operand : { kind, type: operand.type, args: [operand] };
 }
 
 export function checkComparison(operator: ComparisonOperator, sides: readonly Checked[], place: Place): Checked {
@@ -74,7 +68,7 @@ function requireOrder(args: readonly Checked[], place: Place): void {
 
 /** Gives values the one type in which they are compared. */
 export function comparable(given: readonly Checked[], place: Place): Checked[] {
-  const parts = withNarrowLiterals(given);
+  const parts = withNarrowLiterals(withTypedLiterals(withTimes(given, place), place));
   let type = NULL;
   for (const part of parts) {
     if (part.type.kind === 'NULL') throw new SqlError('The literal NULL cannot be compared. Write IS NULL or IS NOT NULL.', place);
@@ -86,8 +80,7 @@ export function comparable(given: readonly Checked[], place: Place): Checked[] {
 }
 
 function timeOf(a: SqlType, b: SqlType): SqlType | undefined {
-  if (isTemporal(a) && b.kind === 'STRING') return a;
-  return a.kind === 'TIMESTAMP' && b.kind === 'DATE' ? TIMESTAMP : undefined;
+  return isTemporal(a) && b.kind === 'STRING' ? a : undefined;
 }
 
 /** A number takes the type of what it is compared with if it fits, so that a column needs no cast. */
@@ -116,14 +109,4 @@ export function checkCast(operand: Checked, type: SqlType, place: Place): Checke
     }
   }
   return { kind: 'cast', type, args: [operand] };
-}
-
-/** Returns the one type of a CASE's results. */
-export function resultType(results: readonly Checked[], place: Place): SqlType {
-  const types = results.map(({ type }) => type).filter(({ kind }) => kind !== 'NULL');
-  const [first] = types;
-  if (first === undefined) throw new SqlError('All results of this CASE are NULL. Write CAST(NULL AS type) for one of them.', place);
-  const other = types.find((type) => !isSameType(type, first));
-  if (other === undefined) return first;
-  throw new SqlError(`The results of a CASE need one type, but these are ${typeText(first)} and ${typeText(other)}. Cast one.`, place);
 }

@@ -1,32 +1,34 @@
 /** Resolves the names and types of an expression. Every function here throws a SqlError to refuse it. */
+import { CLOCK_WORDS } from '../syntax/keywords.ts';
+import type { Dialect } from './checked.ts';
+import { standardCall } from './overloads.ts';
+import { withHeldTime } from './standard/check-casts.ts';
+import { required } from './standard/check-conditions.ts';
+import { checkOperator, checkSlice } from './standard/check-operators.ts';
+import { filterOf } from './standard/filters.ts';
+import { retyped } from './standard/nodes.ts';
+import { isTemporal } from './widening.ts';
 import { DAY_MS } from '../../java/calendar.ts';
 import { type Place, SqlError } from '../errors.ts';
 import type { SqlFunction } from '../functions/definition.ts';
-import type { Call, ColumnReference, Expression, Lambda } from '../syntax/tree.ts';
+import type { Call, ColumnReference, Expression, Lambda, Literal } from '../syntax/tree.ts';
 import { childrenOf } from '../syntax/walk.ts';
-import { BIGINT, BOOLEAN, type Column, NULL, type SqlType, STRING, TIMESTAMP, typeText } from '../types.ts';
+import { BIGINT, BOOLEAN, type Column, heldTime, isLocalTime, type SqlType, TIMESTAMP, typeText } from '../types.ts';
 import { checkArray, checkField, checkMap, checkStruct, checkSubscript } from './check-containers.ts';
-import {
-  checkArithmetic,
-  checkBetween,
-  checkCast,
-  checkComparison,
-  checkIn,
-  checkSign,
-  comparable,
-  condition,
-  resultType,
-} from './check-operators.ts';
+import { checkPredicate, type Parts } from './check-predicates.ts';
+import { checkCalculation, checkCase, checkConstant, checkSign, checkWrittenCast } from './check-values.ts';
 import type { Checked, CheckedCall, Scope } from './checked.ts';
 import { converted, forced } from './coercion.ts';
 import { usersOfParameters } from './lambdas.ts';
 import { MAX_ARGUMENTS } from './limits.ts';
-import { checkLiteral, literalOf, stringOf } from './literals.ts';
+import { literalOf, stringOf } from './literals.ts';
 import { type Argument, functionNamed, resolveCall, unitPositions } from './overloads.ts';
-import { refuseRepeats, resolveType } from './type-names.ts';
+import { refuseRepeats } from './type-names.ts';
 
 export { commonType } from './widening.ts';
 
+/** These give one of their arguments. */
+const CHOICES = new Set(['COALESCE', 'IFNULL', 'NULLIF', 'GREATEST', 'LEAST']);
 const UNITS = new Map(Object.entries({ MILLISECOND: 1, SECOND: 1000, MINUTE: 60_000, HOUR: 3_600_000, DAY: DAY_MS }));
 
 /** The type is NULL for a bare NULL, and holds NULL for a STRUCT with one. */
@@ -34,9 +36,9 @@ export function check(expression: Expression, scope: Scope): Checked {
   return new Checker(scope).check(expression);
 }
 
-/** `clause` is for the message, such as `WHERE`. */
+/** `clause` is for the message, such as `WHERE`. The result may be false where the condition is null, so never negate it. */
 export function checkCondition(expression: Expression, scope: Scope, clause: string): Checked {
-  return new Checker(scope).typed(expression, BOOLEAN, clause);
+  return filterOf(new Checker(scope).typed(expression, BOOLEAN, clause));
 }
 
 /** For a function of any kind. It leaves DISTINCT and OVER to the caller. */
@@ -54,7 +56,9 @@ export function assigned(checked: Checked, type: SqlType, place: Place): Checked
   return converted(checked, type, 'assignment', place);
 }
 
-class Checker {
+class Checker implements Parts {
+  readonly dialect: Dialect;
+  readonly isStandard: boolean;
   readonly #scope: Scope;
   /** ROWTIME and the window bounds. */
   readonly #times = new Set<Checked>();
@@ -64,6 +68,8 @@ class Checker {
 
   constructor(scope: Scope) {
     this.#scope = scope;
+    this.dialect = scope.dialect;
+    this.isStandard = scope.dialect.name === 'postgresql';
   }
 
   check(node: Expression): Checked {
@@ -76,6 +82,7 @@ class Checker {
 
   typed(node: Expression, type: SqlType, user: string): Checked {
     const checked = this.check(node);
+    if (this.isStandard || checked.type.kind === 'JSON') return required(checked, type, user, node);
     if (checked.type.kind !== type.kind) throw new SqlError(`${user} needs a ${type.kind}, but this is ${typeText(checked.type)}.`, node);
     return checked;
   }
@@ -97,37 +104,36 @@ class Checker {
       case 'column':
         return this.#column(node);
       case 'call':
-        return this.call(node, this.#scalar(node));
-      case 'arithmetic':
-        return checkArithmetic(node.operator, this.check(node.left), this.check(node.right), node);
+        return withMarks(this.call(node, this.#scalar(node)));
+      case 'special': {
+        const args = this.#parts(node).map((arg) => this.#asTime(arg));
+        return standardCall(node.name, args, this.dialect, node);
+      }
+      case 'arithmetic': {
+        const sides = this.#parts(node);
+        const hasTime = sides.some(({ type }) => type.kind === 'INTERVAL' || isTemporal(heldTime(type) ?? type));
+        const [left, right] = hasTime && /[+-]/.test(node.operator) ? sides.map((side) => this.#asTime(side)) : sides;
+        return checkCalculation(node.operator, left as Checked, right as Checked, this, node);
+      }
+      case 'operator': {
+        const [left, right] = this.#parts(node) as [Checked, Checked];
+        return checkOperator(node.operator, node.operator === 'AT TIME ZONE' ? this.#asTime(left) : left, right, this.dialect, node);
+      }
       case 'minus':
       case 'plus':
-        return checkSign(node.kind, this.check(node.operand), node);
-      case 'comparison':
-        return checkComparison(node.operator, this.#compared(childrenOf(node)), node);
-      case 'between':
-        return checkBetween(this.#compared(childrenOf(node)), node);
-      case 'in':
-        return checkIn(this.#compared(childrenOf(node)), childrenOf(node));
-      case 'and':
-      case 'or':
-      case 'not':
-        return condition(
-          node.kind,
-          childrenOf(node).map((operand) => this.typed(operand, BOOLEAN, node.kind.toUpperCase())),
-        );
-      case 'isNull':
-        return condition('isNull', this.#parts(node));
-      case 'like':
-        return this.#like(node);
+        return checkSign(node.kind, this.check(node.operand), this, node);
       case 'cast':
-        return checkCast(this.check(node.operand), resolveType(node.type, this.#scope.dialect.types), node);
+        return checkWrittenCast(node, (type) => (isTemporal(type) ? this.#asTime(this.check(node.operand)) : this.check(node.operand)), this);
       case 'subscript':
         return checkSubscript(this.check(node.operand), this.check(node.index), node);
+      case 'slice':
+        return checkSlice(this.check(node.operand), node.from && this.check(node.from), node.to && this.check(node.to), node);
+      case 'row':
+        throw new SqlError('A row can only be compared with another. For one value with several fields, write STRUCT(a := 1).', node);
       case 'field':
         return checkField(this.check(node.operand), node.field);
       case 'case':
-        return this.#case(node);
+        return checkCase(node, this);
       case 'array':
         return checkArray(this.#parts(node), node.items, node);
       case 'map':
@@ -139,7 +145,7 @@ class Checker {
       case 'exists':
         throw new SqlError('A subquery cannot be used here.', node);
       default:
-        return checkLiteral(node);
+        return checkPredicate(node, this) ?? checkConstant(node as Literal, this);
     }
   }
 
@@ -150,7 +156,13 @@ class Checker {
   #column(node: ColumnReference): Checked {
     const index = node.source === undefined ? this.#parameters.findIndex(({ name }) => name === node.name) : -1;
     const parameter = this.#parameters[index];
-    return parameter === undefined ? this.#scope.column(node) : { kind: 'parameter', type: parameter.type, index, args: [] };
+    if (parameter !== undefined) return { kind: 'parameter', type: parameter.type, index, args: [] };
+    try {
+      return this.#scope.column(node);
+    } catch (error) {
+      if (!(error instanceof SqlError) || node.source !== undefined || !CLOCK_WORDS.has(node.name)) throw error;
+      return standardCall(node.name, [], this.dialect, node);
+    }
   }
 
   #scalar(node: Call): SqlFunction {
@@ -174,35 +186,26 @@ class Checker {
     return body;
   }
 
-  /** Beside ROWTIME or a window bound, a literal string is a time. */
-  #compared(nodes: readonly Expression[]): Checked[] {
+  /** Makes a TIMESTAMP of ROWTIME or a window bound. */
+  #asTime(checked: Checked): Checked {
+    return this.#times.has(checked) ? retyped(checked, TIMESTAMP) : checked;
+  }
+
+  compared(nodes: readonly Expression[]): Checked[] {
     const parts = nodes.map((node) => this.check(node));
     if (!parts.some((part) => this.#times.has(part))) return parts;
-    return parts.map((part, at) =>
-      stringOf(part) === undefined ? part : { ...forced(part, TIMESTAMP, nodes[at] as Place), type: BIGINT },
-    );
+    // The column stays as it is, so that planners see its bounds.
+    const isTime = (part: Checked) => stringOf(part) !== undefined || ['DATE', 'TIMESTAMP'].includes((heldTime(part.type) ?? part.type).kind);
+    return parts.map((part, at) => (isTime(part) ? retyped(forced(part, TIMESTAMP, nodes[at] as Place), BIGINT) : part));
   }
+}
 
-  #like(node: Expression & { kind: 'like' }): Checked {
-    const args = childrenOf(node).map((part) => this.typed(part, STRING, 'LIKE'));
-    if (node.escape === undefined) return condition('like', args);
-    if (node.escape.length !== 1) throw new SqlError(`'${node.escape}' cannot be an escape character. Choose one such as '!'.`, node);
-    return condition('like', [...args, literalOf(node.escape, STRING)]);
-  }
-
-  #case(node: Expression & { kind: 'case' }): Checked {
-    const whens = node.branches.map(({ when }) => when);
-    const tests =
-      node.operand === undefined
-        ? whens.map((when) => this.typed(when, BOOLEAN, 'WHEN'))
-        : comparable(this.#compared([node.operand, ...whens]), node);
-    const operand = node.operand === undefined ? [] : tests.splice(0, 1);
-    const results = node.branches.map(({ result }) => this.check(result));
-    const otherwise = node.otherwise === undefined ? literalOf(null, NULL) : this.check(node.otherwise);
-    const type = resultType([...results, otherwise], node);
-    const pairs = tests.flatMap((test, at) => [test, forced(results[at] as Checked, type, node)]);
-    return { kind: operand.length === 0 ? 'case' : 'match', type, args: [...operand, ...pairs, forced(otherwise, type, node)] };
-  }
+/** Carries the marks of the arguments' types over to the result. */
+function withMarks(call: CheckedCall): Checked {
+  if (CHOICES.has(call.name)) return withHeldTime(call, call.args);
+  const times = call.args.filter(({ type }) => type.kind === 'TIMESTAMP');
+  const keepsClock = call.name === 'DATE_BIN' || (call.name === 'DATE_TRUNC' && call.args.length === 2);
+  return keepsClock && times[0] !== undefined && isLocalTime(times[0].type) ? { ...call, type: times[0].type } : call;
 }
 
 function unitOf(node: ColumnReference): Argument {

@@ -66,6 +66,37 @@ export interface CheckedOperation {
   readonly args: readonly Checked[];
 }
 
+/**
+ * An operator of PostgreSQL. A null operand gives null, unless the list says otherwise. A failure, also of an operand, is reported and
+ * becomes null where it happens. Stored plans hold these, so never change what one means.
+ *
+ *   value               its operand, under the node's type
+ *   and, or, not        with three truth values
+ *   isTrue, isFalse     never null
+ *   = <> < …            two of one type
+ *   between, symmetric  a value and the two ends, as the `and` of two comparisons
+ *   in                  a value and the items, as the `or` of comparisons
+ *   any, all            a value, an array, and a literal with a comparison, `like` or `ilike`
+ *   rows                literals with a comparison and the width, and then the rows column by column; the `or` of the first against each other
+ *   like, ilike         a text, a pattern, and a literal with the escape character, which may be empty
+ *   + - * / %, minus    numbers of one kind, or times and intervals
+ *   & | # << >>         two of the node's type
+ *   ||                  two strings
+ *   cast, json          to the node's type, and as `to_jsonb`
+ *   -> ->> #> #>>       JSON and the steps into it
+ *   without             JSON and a key or a position
+ *   item, slice         an array and a position from 0, or two positions from 1
+ */
+export interface CheckedStandard {
+  readonly kind: 'standard';
+  readonly operator:
+    | ('value' | 'and' | 'or' | 'not' | 'isTrue' | 'isFalse' | Comparison | 'between' | 'symmetric' | 'in' | 'any' | 'all' | 'rows')
+    | ('like' | 'ilike' | Arithmetic | 'minus' | '&' | '|' | '#' | '<<' | '>>' | '||' | 'cast' | 'json')
+    | ('->' | '->>' | '#>' | '#>>' | 'without' | 'item' | 'slice');
+  readonly type: SqlType;
+  readonly args: readonly Checked[];
+}
+
 /** Only an argument of a call is a lambda. It has the type of its body, which is its one part. */
 export interface CheckedLambda {
   readonly kind: 'lambda';
@@ -83,7 +114,7 @@ export interface CheckedParameter {
   readonly args: readonly Checked[];
 }
 
-export type Checked = CheckedColumn | CheckedLiteral | CheckedCall | CheckedOperation | CheckedLambda | CheckedParameter;
+export type Checked = CheckedColumn | CheckedLiteral | CheckedCall | CheckedOperation | CheckedStandard | CheckedLambda | CheckedParameter;
 
 /** What is the same for all expressions of a statement. */
 export interface Dialect {

@@ -1,10 +1,11 @@
 /** The conversions that the checker adds by itself. It converts literals at once. */
+import { isOrderable } from './compare.ts';
 import { fromBase64 } from '../../base/base64.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { fitted, isInteger } from '../../values/scalars.ts';
 import { int64Of } from '../../values/types.ts';
 import { type Place, RowError, SqlError } from '../errors.ts';
-import { arrayOf, isSameType, mapOf, NULL, type SqlType, type StructType, structOf, typeText } from '../types.ts';
+import { arrayOf, ISO_TIMESTAMP, isGuessedJson, isSameType, mapOf, NULL, type SqlType, type StructType, structOf, typeText } from '../types.ts';
 import { type Cast, castOf, fieldTypes, parseBoolean, trimmed } from './casts.ts';
 import type { Checked, CheckedLiteral, CheckedOperation } from './checked.ts';
 import { fromInteger } from './decimals.ts';
@@ -13,9 +14,10 @@ import { quoted } from './text.ts';
 import { asDecimal, commonType, isNumeric, isTemporal, scalarWidens } from './widening.ts';
 
 /**
- * What converts besides widening.
+ * What converts besides widening. Under all rules, a NUMERIC converts to any number and JSON to what it holds. Each fails on a value
+ * that does not fit.
  *
- *   argument     a string to a time
+ *   argument     a string to a time, and a literal string to an interval or to JSON
  *   list         any literal to a string, and a literal string to a number, a boolean or a time
  *   assignment   all of those, any number to a DECIMAL, and base64 to BYTES.
  */
@@ -39,9 +41,11 @@ export function isNull(checked: Checked): boolean {
 /** Adds a cast that is known to exist. @throws SqlError if it fails on a literal. */
 export function forced(checked: Checked, type: SqlType, place: Place): Checked {
   if (isSameType(checked.type, type)) return checked;
-  if (checked.kind !== 'literal') return { kind: 'coerce', type, args: [checked] };
+  if (checked.kind !== 'literal' || (checked.value !== null && !isOrderable(type))) return { kind: 'coerce', type, args: [checked] };
+  // A literal may have a space for the `T`.
+  const from = checked.type.kind === 'STRING' && type.kind === 'TIMESTAMP' ? ISO_TIMESTAMP : checked.type;
   try {
-    return literalOf((castOf(checked.type, type) as Cast)(valueOfLiteral(checked)), type);
+    return literalOf((castOf(from, type) as Cast)(valueOfLiteral(checked)), type);
   } catch (error) {
     throw error instanceof RowError ? new SqlError(error.message, place) : error;
   }
@@ -54,13 +58,17 @@ function converts(from: SqlType, to: SqlType, rules: Rules): boolean {
     const wanted = fieldTypes(to);
     return from.fields.every(({ name, type }) => converts(type, wanted.get(name) ?? type, rules));
   }
-  if (from.kind === 'STRING' && isTemporal(to)) return rules === 'argument' || rules === 'assignment';
+  if (from.kind === 'JSON' || (from.kind === 'NUMERIC' && isNumeric(to))) return castOf(from, to) !== undefined;
+  if (isGuessedJson(to) || (from.kind === 'DOUBLE' && to.kind === 'NUMERIC')) return rules === 'widening' || rules === 'assignment';
+  if (from.kind === 'STRING' && isTemporal(to)) return from.holds !== undefined || rules === 'argument' || rules === 'assignment';
   return scalarWidens(from, to) || (rules === 'assignment' && isNumeric(from) && to.kind === 'DECIMAL');
 }
 
 function convertedLiteral(literal: CheckedLiteral, type: SqlType, rules: Rules, place: Place): Checked | undefined {
   if (type.kind === 'DECIMAL' && asDecimal(literal.type) !== undefined) return exactly(literal, type);
   if (converts(literal.type, type, rules)) return forced(literal, type, place);
+  if (rules !== 'widening' && literal.type.kind === 'STRING' && (type.kind === 'INTERVAL' || type.kind === 'JSON'))
+    return forced(literal, type, place);
   if (rules !== 'list' && rules !== 'assignment') return undefined;
   if (type.kind === 'STRING') return castOf(literal.type, type) && forced(literal, type, place);
   const text = stringOf(literal);

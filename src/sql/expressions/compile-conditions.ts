@@ -55,6 +55,10 @@ export function compileComparison(operator: Comparison, args: readonly Checked[]
   const constant = constantOf(other) ?? null;
   if (one.kind === 'column' && constant !== null && isPrimitive(one.type)) return COLUMN_TESTS[operator](one.index, constant as number);
   const [left, right, test] = [build(one), build(other), testOf(operator, one.type)];
+  if (one.kind === 'column' && one.type.kind === 'NUMERIC' && typeof constant === 'number') {
+    const [{ index }, onDouble] = [one, COLUMN_TESTS[operator](one.index, constant)];
+    return (row) => (typeof row[index] === 'number' ? onDouble(row) : row[index] !== null && test(row[index] as Value, constant));
+  }
   return (row) => {
     const a = left(row);
     const b = right(row);

@@ -1,4 +1,6 @@
 /** Turns checked expressions into closures. A closure keeps state between rows, so it must not be called from within itself. */
+import { compileStandard } from './standard/compile.ts';
+import { cannotFail } from './standard/nodes.ts';
 import { InvariantError, must } from '../../base/assert.ts';
 import { messageOf } from '../../base/errors.ts';
 import { RowError, SqlError } from '../errors.ts';
@@ -79,10 +81,6 @@ export function rowErrorOf(error: unknown): RowError {
   return error instanceof RowError ? error : new RowError(messageOf(error));
 }
 
-function cannotFail({ kind }: Checked): boolean {
-  return kind === 'column' || kind === 'literal' || kind === 'parameter' || kind === 'cast';
-}
-
 function item(checked: Checked, context: Context): Evaluate {
   return cannotFail(checked) ? built(checked, context) : reporting(built(checked, context), context.runtime);
 }
@@ -116,6 +114,12 @@ function built(checked: Checked, context: Context): Evaluate {
       return lambda(checked, context);
     case 'call':
       return counted(call(checked, context), context.work);
+    case 'standard': {
+      const { work } = context;
+      const parts = checked.args.map((part) => metered(item(part, context), part, checked, context));
+      const evaluate = compileStandard(checked, parts, work && ((retries) => spend(work, 0, retries)));
+      return reporting(checked.operator === 'cast' || checked.operator === 'slice' ? counted(evaluate, work) : evaluate, context.runtime);
+    }
     case 'cast':
       return reporting(conversion(checked, context), context.runtime);
     case 'coerce':

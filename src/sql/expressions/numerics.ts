@@ -1,7 +1,8 @@
 /** The values of NUMERIC and their arithmetic, which is exact except for division. Most are doubles, so that a scan allocates nothing. */
+import { int64Of } from '../../values/types.ts';
 import { Decimal, MAX_DIGITS } from '../../values/decimal.ts';
 import { RowError } from '../errors.ts';
-import type { Numeric } from '../types.ts';
+import type { Numeric, SqlType } from '../types.ts';
 import { add, divisionByZero, fromDouble, fromInteger, multiply, negated, remainder, rounded, toDouble } from './decimals.ts';
 
 /** A number with this many digits is the shortest text of its nearest double. */
@@ -51,6 +52,15 @@ export function decimalOfNumeric(value: Numeric): Decimal {
 /** The nearest double, which may be infinite. */
 export function doubleOfNumeric(value: Numeric): number {
   return typeof value === 'number' ? value : toDouble(value);
+}
+
+/** Returns a number as an INTEGER or a BIGINT. @throws RowError if it has a fraction, or is out of range. */
+export function wholeOf(value: Numeric | bigint, { kind }: SqlType): number | bigint {
+  if (typeof value === 'number' && (kind === 'INTEGER' ? (value | 0) === value : Number.isSafeInteger(value))) return value;
+  const whole = typeof value === 'bigint' ? value : decimalOfNumeric(value).withScale(0)?.unscaled;
+  if (whole === undefined) throw new RowError(`${value} has a fraction, so it is no ${kind}. ROUND or TRUNC it.`);
+  if (BigInt.asIntN(kind === 'INTEGER' ? 32 : 64, whole) !== whole) throw new RowError(`${value} is out of range for ${kind}.`);
+  return int64Of(whole);
 }
 
 export function compareNumerics(a: Numeric, b: Numeric): number {

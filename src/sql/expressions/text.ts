@@ -3,7 +3,10 @@ import { toBase64 } from '../../base/base64.ts';
 import { doubleText } from '../../java/numbers.ts';
 import type { SqlType, Struct, Value } from '../types.ts';
 import type { ValueMap } from './compare.ts';
-import { intervalText } from './intervals.ts';
+import { hex } from '../../base/bytes.ts';
+import { spacedTimestampText } from './iso-times.ts';
+import { jsonbText, treeOf, unquotedJson } from './json-values.ts';
+import { hoursText, intervalText } from './intervals.ts';
 import { checkLength } from './limits.ts';
 import { numericText } from './numerics.ts';
 import { dateText, timestampText, timeText } from './times.ts';
@@ -48,6 +51,47 @@ function writerOf(type: SqlType): (value: never) => string {
     default:
       return String;
   }
+}
+
+/** Writes a value as PostgreSQL's cast to text does. */
+export function standardTextOf(type: SqlType): (value: Value) => string {
+  const write = standardWriterOf(type);
+  return (value) => (value === null ? 'null' : write(value as never));
+}
+
+function standardWriterOf(type: SqlType): (value: never) => string {
+  switch (type.kind) {
+    case 'DOUBLE':
+      return standardDoubleText;
+    case 'BYTES':
+      return (bytes: Uint8Array) => {
+        checkLength(2 * bytes.length);
+        return `\\x${hex(bytes)}`;
+      };
+    case 'TIME':
+      return hoursText;
+    case 'TIMESTAMP':
+      return (ms: number) => spacedTimestampText(ms) + (type.isLocal ? '' : '+00');
+    case 'JSON':
+      return (json: string) => (type.isGuessed ? (unquotedJson(json) ?? json) : jsonbText(treeOf(json)));
+    case 'ARRAY': {
+      const { kind } = type.element;
+      const text = kind === 'BOOLEAN' ? (truth: Value) => (truth ? 't' : 'f') : standardTextOf(type.element);
+      const write = (item: Value) => (item === null ? 'NULL' : kind === 'ARRAY' ? text(item) : itemText(text(item)));
+      return (items: Value[]) => listed('{', items, write, ',', '}');
+    }
+    default:
+      return writerOf(type);
+  }
+}
+
+function itemText(text: string): string {
+  return /^(?:null)?$|[{}",\\ \t-\r]/i.test(text) ? `"${text.replace(/["\\]/g, '\\$&')}"` : text;
+}
+
+function standardDoubleText(value: number): string {
+  if (value === 0) return Object.is(value, -0) ? '-0' : '0';
+  return Math.abs(value) >= 1e-4 && Math.abs(value) < 1e15 ? String(value) : value.toExponential().replace(/(e.)(\d)$/, '$10$2');
 }
 
 export function listed<Item>(open: string, items: Iterable<Item>, write: (item: Item) => string, separator: string, close: string): string {

@@ -14,6 +14,31 @@ export const SIMPLE_TYPES: ReadonlyMap<string, SqlType> = new Map<string, SqlTyp
   ['VARCHAR', STRING],
 ]);
 
+/** PostgreSQL's names. A type of CREATE TYPE hides one. */
+const STANDARD_TYPES: ReadonlyMap<string, SqlType> = new Map(
+  Object.entries({
+    BOOLEAN: ['BOOL'],
+    INTEGER: ['SMALLINT', 'INT2', 'INT4'],
+    BIGINT: ['INT8'],
+    DOUBLE: ['FLOAT', 'FLOAT8'],
+    NUMERIC: ['NUMERIC'],
+    STRING: ['TEXT'],
+    BYTES: ['BYTEA'],
+    TIMESTAMP: ['TIMESTAMPTZ'],
+    INTERVAL: ['INTERVAL'],
+    JSON: ['JSON', 'JSONB'],
+  }).flatMap(([kind, names]) => names.map((name) => [name, { kind } as SqlType] as const)),
+);
+
+/** PostgreSQL's types that would give other answers under another name. */
+const NEAREST_TYPES = new Map(
+  Object.entries({ REAL: 'FLOAT8', FLOAT4: 'FLOAT8', CHAR: 'TEXT', CHARACTER: 'TEXT', UUID: 'TEXT', MONEY: 'NUMERIC', TIMETZ: 'TIME' }),
+);
+
+export function isStandardTypeName(name: string, customTypes: ReadonlyMap<string, SqlType>): boolean {
+  return STANDARD_TYPES.has(name) && !customTypes.has(name);
+}
+
 /** @throws SqlError */
 export function resolveType(node: TypeNode, customTypes: ReadonlyMap<string, SqlType>): SqlType {
   const resolve = (part: TypeNode) => resolveType(part, customTypes);
@@ -27,9 +52,12 @@ export function resolveType(node: TypeNode, customTypes: ReadonlyMap<string, Sql
       return bounded(structOf(node.fields.map(({ name, type }) => ({ name, type: resolve(type) }))), node);
     case 'named': {
       if (node.name === 'DECIMAL') return decimalType(node.parameters, node);
-      const type = SIMPLE_TYPES.get(node.name) ?? customTypes.get(node.name);
+      if (node.name === 'NUMERIC' && node.parameters.length > 0)
+        return decimalType(node.parameters.length === 1 ? [...node.parameters, 0] : node.parameters, node);
+      const type = SIMPLE_TYPES.get(node.name) ?? customTypes.get(node.name) ?? STANDARD_TYPES.get(node.name);
       if (type === undefined) {
-        const hint = suggestion(node.name, [...SIMPLE_TYPES.keys(), 'DECIMAL', ...customTypes.keys()]);
+        const nearest = NEAREST_TYPES.get(node.name);
+        const hint = nearest ? ` Use ${nearest}.` : suggestion(node.name, [...SIMPLE_TYPES.keys(), 'DECIMAL', ...customTypes.keys(), ...STANDARD_TYPES.keys()]);
         throw new SqlError(`There is no type ${node.name}.${hint}`, node);
       }
       if (node.parameters.length > 0) throw new SqlError(`${node.name} has no size. Remove the parentheses.`, node);

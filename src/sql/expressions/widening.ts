@@ -1,7 +1,8 @@
-/** Which types widen to which: INTEGER, BIGINT, DECIMAL, DOUBLE, also inside containers. */
+/** Which types widen to which: INTEGER, BIGINT, DECIMAL, NUMERIC, DOUBLE, and DATE to TIMESTAMP, also inside containers. */
+import { heldTime, ISO_TIMESTAMP, isGuessedJson, isLocalTime, NUMERIC, STRING } from '../types.ts';
 import { MAX_DIGITS } from '../../values/decimal.ts';
 import { arrayOf, type DecimalType, DOUBLE, decimalOf, isSameType, mapOf, type SqlType, type StructType, structOf } from '../types.ts';
-import { fieldTypes } from './casts.ts';
+import { castOf, fieldTypes } from './casts.ts';
 
 const INTEGER_AS_DECIMAL = decimalOf(10, 0);
 const BIGINT_AS_DECIMAL = decimalOf(19, 0);
@@ -17,7 +18,11 @@ export function wholeDigits({ precision, scale }: DecimalType): number {
 }
 
 export function isNumeric(type: SqlType): boolean {
-  return type.kind === 'DOUBLE' || asDecimal(type) !== undefined;
+  return type.kind === 'DOUBLE' || type.kind === 'NUMERIC' || asDecimal(type) !== undefined;
+}
+
+export function isWhole({ kind }: SqlType): boolean {
+  return kind === 'INTEGER' || kind === 'BIGINT';
 }
 
 export function isTemporal({ kind }: SqlType): boolean {
@@ -53,12 +58,26 @@ function unified(a: SqlType, b: SqlType, mergesFields: boolean): SqlType | undef
     return key && value && mapOf(key, value);
   }
   if (isNumeric(a) && isNumeric(b)) return unifiedNumber(a, b);
-  return a.kind === b.kind ? a : undefined;
+  if (a.kind === 'JSON' || b.kind === 'JSON') return a.kind === 'JSON' ? besideJson(a, b) : besideJson(b, a);
+  if (a.kind === 'STRING' && b.kind === 'STRING') return a.holds === b.holds ? a : a.holds && b.holds ? ISO_TIMESTAMP : STRING;
+  return unifiedTime(heldTime(a) ?? a, heldTime(b) ?? b) ?? (a.kind === b.kind ? a : undefined);
+}
+
+/** JSON takes the type of what it goes with. Only a guessed field becomes text, because other JSON would keep its quotes. */
+function besideJson(json: SqlType, other: SqlType): SqlType | undefined {
+  if (other.kind === 'JSON') return isGuessedJson(json) ? other : json;
+  if (isNumeric(other)) return unifiedNumber(NUMERIC, other);
+  return other.kind === 'BOOLEAN' || (isGuessedJson(json) && castOf(json, other) !== undefined) ? other : undefined;
+}
+
+function unifiedTime(a: SqlType, b: SqlType): SqlType | undefined {
+  if (![a, b].every(({ kind }) => kind === 'DATE' || kind === 'TIMESTAMP')) return undefined;
+  return a.kind === 'DATE' || (isLocalTime(a) && b.kind === 'TIMESTAMP') ? b : a;
 }
 
 function unifiedNumber(a: SqlType, b: SqlType): SqlType | undefined {
   const [one, other] = [asDecimal(a), asDecimal(b)];
-  if (one === undefined || other === undefined) return DOUBLE;
+  if (one === undefined || other === undefined) return a.kind === 'DOUBLE' || b.kind === 'DOUBLE' ? DOUBLE : NUMERIC;
   if (a.kind !== 'DECIMAL' && b.kind !== 'DECIMAL') return a.kind === 'BIGINT' ? a : b;
   const scale = Math.max(one.scale, other.scale);
   const precision = Math.max(wholeDigits(one), wholeDigits(other)) + scale;

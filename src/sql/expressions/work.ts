@@ -1,8 +1,9 @@
 /** Counts a lambda's work for one row. Each call and operator is bounded by itself, but a lambda could run a million of the largest. */
+import { operatorOf } from './standard/nodes.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { RowError } from '../errors.ts';
 import type { Value } from '../types.ts';
-import type { Checked, CheckedCall, CheckedOperation, Evaluate } from './checked.ts';
+import type { Checked, CheckedCall, CheckedOperation, CheckedStandard, Evaluate } from './checked.ts';
 import { isPrimitive } from './compare.ts';
 import { CHARS_PER_STEP, MAX_LAMBDA_READS, MAX_LAMBDA_STEPS } from './limits.ts';
 
@@ -11,7 +12,7 @@ export interface Work {
   reads: number;
 }
 
-const SIZED = new Set(['STRING', 'BYTES', 'ARRAY', 'MAP', 'STRUCT']);
+const SIZED = new Set(['STRING', 'JSON', 'BYTES', 'ARRAY', 'MAP', 'STRUCT']);
 /** These read no more than they give, and what they give counts as steps. */
 const CHEAP = new Set(['ARRAY_LENGTH', 'LEN', 'AS_VALUE', 'COALESCE', 'IFNULL', 'ELT', 'SLICE', 'SUBSTRING']);
 
@@ -41,7 +42,7 @@ export function counted(evaluate: Evaluate, work: Work | undefined): Evaluate {
 export function metered(
   evaluate: Evaluate,
   arg: Checked,
-  node: CheckedCall | CheckedOperation,
+  node: CheckedCall | CheckedOperation | CheckedStandard,
   { work, isReducing = false }: { readonly work: Work | undefined; readonly isReducing?: boolean },
 ): Evaluate {
   if (work === undefined || arg.kind === 'lambda' || !SIZED.has(arg.type.kind) || !reads(node, arg, isReducing)) return evaluate;
@@ -52,20 +53,24 @@ export function metered(
   };
 }
 
-function reads(node: CheckedCall | CheckedOperation, arg: Checked, isReducing: boolean): boolean {
+function reads(node: CheckedCall | CheckedOperation | CheckedStandard, arg: Checked, isReducing: boolean): boolean {
   const args = node.args as readonly Checked[];
   switch (node.kind) {
     case 'call':
       // Taking a part of a text that has just grown copies all of it.
       if (node.name === 'SUBSTRING' && isReducing && isGrowing(arg, true)) return true;
       return !CHEAP.has(node.name) && !args.some(({ kind }) => kind === 'lambda');
+    case 'standard':
+      if (node.operator === '||') return !isGrowing(arg, isReducing);
+      if (node.operator === '=' || node.operator === '<>') return arg.type.kind === 'JSON' || !args.some(({ kind }) => kind === 'literal');
+      return node.operator !== 'value' && node.operator !== 'item';
     case '||':
     case '+':
       return !isGrowing(arg, isReducing);
     case '=':
     case '<>':
     case 'distinct':
-      return !args.some(({ kind }) => kind === 'literal');
+      return arg.type.kind === 'JSON' || !args.some(({ kind }) => kind === 'literal');
     case 'subscript': {
       const { type } = args[0] as Checked;
       return type.kind === 'MAP' && (arg === args[1] || !isPrimitive(type.key));
@@ -88,7 +93,7 @@ function reads(node: CheckedCall | CheckedOperation, arg: Checked, isReducing: b
 /** Whether the text's parts were counted when they were joined. JavaScript appends without copying, so they need not count again. */
 function isGrowing(node: Checked, isReducing: boolean): boolean {
   if (node.kind === 'parameter') return isReducing && node.index === 0;
-  if (node.kind !== 'case') return node.kind === '||' || node.kind === '+';
+  if (node.kind !== 'case') return operatorOf(node) === '||' || node.kind === '+';
   const results = node.args.filter((_, at) => at % 2 === 1 || at === node.args.length - 1);
   return results.every((result) => result.kind === 'literal' || isGrowing(result, isReducing));
 }

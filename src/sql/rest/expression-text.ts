@@ -1,10 +1,11 @@
 /** Writes a checked expression for people to read. */
-import type { Checked, CheckedOperation } from '../expressions/checked.ts';
+import { operatorOf } from '../expressions/standard/nodes.ts';
+import type { Checked, CheckedOperation, CheckedStandard } from '../expressions/checked.ts';
 import { typeText } from '../types.ts';
 
 /** A step may use each column of the one before it many times, so whole texts could double with each step. */
 const MAX_CHARS = 200;
-const INFIX = /^(?:and|or|like|distinct|\W+)$/;
+const INFIX = /^(?:and|or|i?like|distinct|without|\W+)$/;
 
 /** `names` has a text for each place of the row. */
 export function expressionText(checked: Checked, names: readonly string[], parameters: readonly string[] = []): string {
@@ -20,6 +21,7 @@ function wholeText(checked: Checked, names: readonly string[], parameters: reado
       return parameters[checked.index] ?? '?';
     case 'literal':
       if (checked.type.kind === 'STRING' && checked.value !== null) return `'${String(checked.value).replaceAll("'", "''")}'`;
+      if (checked.type.kind === 'INTERVAL' && checked.value !== null) return `INTERVAL '${checked.value}'`;
       return typeof checked.value === 'string' ? checked.value : String(checked.value).toUpperCase();
     case 'lambda': {
       const own = Array.from({ length: checked.parameterCount }, (_, at) => `x${parameters.length + at + 1}`);
@@ -35,15 +37,20 @@ function wholeText(checked: Checked, names: readonly string[], parameters: reado
 }
 
 function isInfix(checked: Checked): boolean {
-  return checked.kind === 'coerce' ? isInfix(checked.args[0] as Checked) : INFIX.test(checked.kind);
+  const kind = operatorOf(checked);
+  return kind === 'coerce' || kind === 'value' ? isInfix(checked.args[0] as Checked) : INFIX.test(kind);
 }
 
-function operationText({ kind, type, args }: CheckedOperation, texts: readonly string[]): string {
+function operationText(node: CheckedOperation | CheckedStandard, texts: readonly string[]): string {
+  const [{ type, args }, kind] = [node, operatorOf(node)];
   const operands = args.map((arg, at) => (isInfix(arg) ? `(${texts[at]})` : texts[at]));
   const [first, second, third] = operands;
   const pairs = (from: number, write: (left?: string, right?: string) => string) =>
     texts.slice(from, -1).flatMap((text, at) => (at % 2 === 0 ? write(text, texts[from + at + 1]) : []));
   const branches = (from: number) => `${pairs(from, (when, then) => `WHEN ${when} THEN ${then} `).join('')}ELSE ${texts.at(-1)} END`;
+  const hasEscape = third !== undefined && !(node.kind === 'standard' && third === "'\\'");
+  const like = () => `${first} ${kind.toUpperCase()} ${second}${hasEscape ? ` ESCAPE ${third}` : ''}`;
+  const quantified = () => `${first} ${third?.slice(1, -1).toUpperCase()} ${kind.toUpperCase()} (${texts[1]})`;
   const special: Partial<Record<typeof kind, () => string>> = {
     not: () => `NOT ${first}`,
     minus: () => `-${first}`,
@@ -51,7 +58,19 @@ function operationText({ kind, type, args }: CheckedOperation, texts: readonly s
     distinct: () => `${first} IS DISTINCT FROM ${second}`,
     between: () => `${first} BETWEEN ${second} AND ${third}`,
     in: () => `${first} IN (${texts.slice(1).join(', ')})`,
-    like: () => `${first} LIKE ${second}${third === undefined ? '' : ` ESCAPE ${third}`}`,
+    like,
+    ilike: like,
+    value: () => `${texts[0]}`,
+    isTrue: () => `${first} IS TRUE`,
+    isFalse: () => `${first} IS FALSE`,
+    symmetric: () => `${first} BETWEEN SYMMETRIC ${second} AND ${third}`,
+    any: quantified,
+    all: quantified,
+    rows: () => rowsText(texts),
+    json: () => `TO_JSONB(${texts[0]})`,
+    without: () => `${first} - ${second}`,
+    item: () => `${first}->${second}`,
+    slice: () => `${first}[${texts[1]}:${texts[2]}]`,
     cast: () => `CAST(${texts[0]} AS ${typeText(type)})`,
     subscript: () => `${first}[${texts[1]}]`,
     field: () => `${first}->${second?.slice(1, -1)}`,
@@ -62,4 +81,10 @@ function operationText({ kind, type, args }: CheckedOperation, texts: readonly s
     struct: () => `STRUCT(${texts.map((text, at) => `${type.kind === 'STRUCT' && type.fields[at]?.name} := ${text}`).join(', ')})`,
   };
   return special[kind]?.() ?? operands.join(` ${kind.toUpperCase()} `);
+}
+
+function rowsText([operator = '', width, ...values]: readonly string[]): string {
+  const height = values.length / Number(width);
+  const [left, ...others] = Array.from(Map.groupBy(values, (_, at) => at % height).values(), (row) => `(${row.join(', ')})`);
+  return others.length === 1 ? `${left} ${operator.slice(1, -1)} ${others[0]}` : `${left} IN (${others.join(', ')})`;
 }

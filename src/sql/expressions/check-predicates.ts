@@ -1,0 +1,91 @@
+/** Checks conditions by the rules of the dialect. What ksqlDB has no syntax for follows PostgreSQL in both. */
+import { type Place, SqlError } from '../errors.ts';
+import type { ComparisonOperator, Expression } from '../syntax/tree.ts';
+import { childrenOf } from '../syntax/walk.ts';
+import { BOOLEAN, type SqlType, STRING } from '../types.ts';
+import { checkBetween, checkComparison, checkIn, condition } from './check-operators.ts';
+import type { Checked, Dialect } from './checked.ts';
+import { literalOf } from './literals.ts';
+import { standardCall } from './overloads.ts';
+import { checkQuantified, checkRows, checkStandardBetween, checkStandardComparison, checkStandardIn } from './standard/check-conditions.ts';
+import { guarded, predicate } from './standard/nodes.ts';
+
+/** Checks the parts of a node. */
+export interface Parts {
+  readonly dialect: Dialect;
+  /** Whether the dialect is PostgreSQL's. */
+  readonly isStandard: boolean;
+  check(node: Expression): Checked;
+  /** `user` is for the message, such as `AND`. */
+  typed(node: Expression, type: SqlType, user: string): Checked;
+  /** Beside ROWTIME or a window bound, a time becomes its milliseconds. */
+  compared(nodes: readonly Expression[]): Checked[];
+}
+
+/** Returns undefined if the node is no condition. */
+export function checkPredicate(node: Expression, parts: Parts): Checked | undefined {
+  const { isStandard } = parts;
+  const children = childrenOf(node);
+  switch (node.kind) {
+    case 'comparison':
+      if (itemsOfRow(node.left, parts)) return rowsCompared(node.operator, children, parts, node);
+      return (isStandard ? checkStandardComparison : checkComparison)(node.operator, parts.compared(children), node);
+    case 'between':
+    case 'symmetric': {
+      const args = parts.compared(children);
+      return isStandard || node.kind === 'symmetric' ? checkStandardBetween(node.kind, args, node) : checkBetween(args, node);
+    }
+    case 'in':
+      if (itemsOfRow(node.operand, parts)) return rowsCompared('=', children, parts, node);
+      return isStandard ? checkStandardIn(parts.compared(children), children, node) : checkIn(parts.compared(children), children);
+    case 'quantified':
+      return checkQuantified(node, parts.check(node.left), parts.check(node.right));
+    case 'and':
+    case 'or':
+    case 'not': {
+      const args = children.map((operand) => parts.typed(operand, BOOLEAN, node.kind.toUpperCase()));
+      const isNeverNull = node.kind === 'not' && args[0]?.kind === 'isNull';
+      const hasThreeValues = (isStandard && !isNeverNull) || args.some(({ kind }) => kind === 'standard');
+      return hasThreeValues ? predicate(node.kind, args) : condition(node.kind, args);
+    }
+    case 'isNull':
+      return condition('isNull', [isStandard ? guarded(parts.check(node.operand)) : parts.check(node.operand)]);
+    case 'isTrue':
+    case 'isFalse':
+      return predicate(node.kind, [parts.typed(node.operand, BOOLEAN, node.kind === 'isTrue' ? 'IS TRUE' : 'IS FALSE')]);
+    case 'like':
+    case 'ilike':
+    case 'similar':
+      return checkPattern(node, parts);
+    default:
+      return undefined;
+  }
+}
+
+function checkPattern(node: Extract<Expression, { pattern: Expression }>, parts: Parts): Checked {
+  const { kind } = node;
+  const [text, pattern] = childrenOf(node).map((part) => parts.typed(part, STRING, kind.toUpperCase())) as [Checked, Checked];
+  const character = node.escape ?? '\\';
+  if (character.length > 1 || (kind === 'ilike' && character.toLowerCase() !== character.toUpperCase()))
+    throw new SqlError(`'${character}' cannot be an escape character. Choose one such as '!'.`, node);
+  const args = [text, pattern, literalOf(character, STRING)];
+  if (kind === 'like' && !parts.isStandard) return condition(kind, node.escape ? args : [text, pattern]);
+  if (kind !== 'similar') return predicate(kind, args);
+  const regular = standardCall('SIMILAR_TO_ESCAPE', args.slice(1), parts.dialect, node);
+  return guarded(standardCall('REGEXP_LIKE', [text, regular], parts.dialect, node));
+}
+
+/** Returns undefined unless the node is `(a, b)` or `ROW(a, b)`. */
+function itemsOfRow(node: Expression, { dialect }: Parts): readonly Expression[] | undefined {
+  const isCall = node.kind === 'call' && node.name === 'ROW' && node.args.length > 0 && !dialect.functions.has('ROW');
+  return node.kind === 'row' || isCall ? childrenOf(node) : undefined;
+}
+
+function rowsCompared(operator: ComparisonOperator, nodes: readonly Expression[], parts: Parts, place: Place): Checked {
+  const rows = nodes.map((node) => itemsOfRow(node, parts) ?? []);
+  const [first = []] = rows;
+  const odd = nodes.find((_, at) => rows[at]?.length !== first.length);
+  if (odd !== undefined) throw new SqlError(`This must be a row of ${first.length} values, like the one that it is compared with.`, odd);
+  const columns = first.map((_, at) => parts.compared(rows.map((row) => row[at] as Expression)));
+  return checkRows(operator, columns, place);
+}

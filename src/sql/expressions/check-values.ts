@@ -1,0 +1,99 @@
+/** Checks arithmetic, casts and CASE by the rules of the dialect. What ksqlDB has no rule for follows PostgreSQL in both. */
+import { type Place, SqlError } from '../errors.ts';
+import type { ArithmeticOperator, Expression, Literal } from '../syntax/tree.ts';
+import { BOOLEAN, heldTime, INTEGER, LOCAL_TIMESTAMP, NULL, NUMERIC, type SqlType, STRING, TIMESTAMP, typeText } from '../types.ts';
+import { castOf } from './casts.ts';
+import { checkArithmetic, checkCast, comparable } from './check-operators.ts';
+import type { Parts } from './check-predicates.ts';
+import type { Checked } from './checked.ts';
+import { forced } from './coercion.ts';
+import { checkLiteral, literalOf, numberLiteral } from './literals.ts';
+import { parseNumeric } from './numerics.ts';
+import { standardCall } from './overloads.ts';
+import { checkStandardArithmetic, checkStandardSign } from './standard/check-arithmetic.ts';
+import { checkStandardCast, isTimeLiteral, withHeldTime } from './standard/check-casts.ts';
+import { compared } from './standard/check-conditions.ts';
+import { checkConcatenation } from './standard/check-operators.ts';
+import { filterOf } from './standard/filters.ts';
+import { guarded, retyped } from './standard/nodes.ts';
+import { withTypedLiterals } from './standard/untyped.ts';
+import { isStandardTypeName, resolveType } from './type-names.ts';
+import { isNumeric, sharedType } from './widening.ts';
+
+const isOfKsqldb = ({ kind }: SqlType) => kind !== 'NUMERIC' && kind !== 'JSON' && kind !== 'INTERVAL';
+const isPlainNumber = ({ type }: Checked) => isNumeric(type) && isOfKsqldb(type);
+
+/** For PostgreSQL, a number with an exponent or with too many digits for a BIGINT is exact. */
+export function checkConstant(node: Literal, { isStandard }: Parts): Checked {
+  if (!isStandard || (node.kind !== 'double' && node.kind !== 'integer')) return checkLiteral(node);
+  const value = node.kind === 'double' || numberLiteral(node.text)?.type.kind === 'DECIMAL' ? parseNumeric(node.text) : undefined;
+  return value === undefined ? checkLiteral(node) : literalOf(value, NUMERIC);
+}
+
+export function checkCalculation(operator: ArithmeticOperator, left: Checked, right: Checked, parts: Parts, place: Place): Checked {
+  if (operator === '||') return checkConcatenation(left, right, parts.dialect, place);
+  const sides = [left, right];
+  const isPlain = sides.every(({ type }) => (isNumeric(type) && isOfKsqldb(type)) || type.kind === 'STRING' || type.kind === 'NULL');
+  const subtractsTimes = operator === '-' && sides.some(({ type }) => heldTime(type));
+  return (parts.isStandard || !isPlain || subtractsTimes ? checkStandardArithmetic : checkArithmetic)(operator, left, right, place);
+}
+
+export function checkSign(kind: 'minus' | 'plus', operand: Checked, { isStandard }: Parts, place: Place): Checked {
+  if (isStandard || kind === 'plus' || !isPlainNumber(operand)) return checkStandardSign(kind, operand, place);
+  return { kind, type: operand.type, args: [operand] };
+}
+
+/** `operandFor` checks what is cast to a type. */
+export function checkWrittenCast(node: Expression & { kind: 'cast' }, operandFor: (type: SqlType) => Checked, parts: Parts): Checked {
+  const { dialect } = parts;
+  const { name, parameters } = node.type.kind === 'named' ? node.type : { name: '', parameters: [] };
+  if (name === 'VARCHAR' && parameters.length === 1) {
+    const length = literalOf(Math.min(parameters[0] as number, 2 ** 31 - 1), INTEGER);
+    return standardCall('LEFT', [checkStandardCast(operandFor(STRING), STRING, node), length], dialect, node);
+  }
+  const isNumericName = name === 'DECIMAL' && parameters.length < 2;
+  const type = isNumericName
+    ? resolveType({ ...node.type, kind: 'named', name: 'NUMERIC', parameters }, new Map())
+    : resolveType(node.type, dialect.types);
+  if (node.operand.kind === 'array' && node.operand.items.length === 0 && type.kind === 'ARRAY') return { kind: 'array', type, args: [] };
+  const operand = operandFor(type);
+  if (node.isStandard || isNumericName || isStandardTypeName(name, dialect.types))
+    return checkStandardCast(operand, name === 'TIMESTAMP' ? LOCAL_TIMESTAMP : type, node);
+  const exists = castOf(operand.type, type) !== undefined || operand.type.kind === 'BYTES';
+  if (!parts.isStandard && exists && isOfKsqldb(operand.type))
+    return type.kind === 'TIMESTAMP' && isTimeLiteral(operand) ? forced(operand, type, node) : checkCast(operand, type, node);
+  // Unlike `::timestamp`, CAST heeds the zone of a text, as it does in ksqlDB.
+  if (name === 'TIMESTAMP') return retyped(checkStandardCast(operand, TIMESTAMP, node, true), LOCAL_TIMESTAMP);
+  return checkStandardCast(operand, type, node, true);
+}
+
+export function checkCase(node: Expression & { kind: 'case' }, parts: Parts): Checked {
+  const tests = testsOf(node, parts);
+  const operand = node.operand === undefined ? [] : tests.splice(0, 1);
+  const given = [...node.branches.map(({ result }) => result), node.otherwise].map((each) => (each ? parts.check(each) : literalOf(null, NULL)));
+  const typed = withTypedLiterals(given, node);
+  const type = resultType(typed, node);
+  const results = typed.map((result) => forced(result, type, node));
+  const pairs = tests.flatMap((test, at) => [test, results[at] as Checked]);
+  return withHeldTime({ kind: operand.length === 0 ? 'case' : 'match', type, args: [...operand, ...pairs, ...results.slice(-1)] }, results);
+}
+
+/** With an operand, it comes first. */
+function testsOf(node: Expression & { kind: 'case' }, parts: Parts): Checked[] {
+  const whens = node.branches.map(({ when }) => when);
+  if (node.operand === undefined) return whens.map((when) => filterOf(parts.typed(when, BOOLEAN, 'WHEN'), !parts.isStandard));
+  const values = parts.compared([node.operand, ...whens]);
+  return parts.isStandard ? compared(values, '=', node).map(guarded) : comparable(values, node);
+}
+
+function resultType(results: readonly Checked[], place: Place): SqlType {
+  let type = NULL;
+  for (const result of results) {
+    const both = sharedType(type, result.type);
+    if (both === undefined)
+      throw new SqlError(`The results of a CASE need one type, but these are ${typeText(type)} and ${typeText(result.type)}. Cast one.`, place);
+    type = both;
+  }
+  if (type.kind === 'NULL') throw new SqlError('All results of this CASE are NULL. Write CAST(NULL AS type) for one of them.', place);
+  return type;
+}

@@ -1,0 +1,75 @@
+/** PostgreSQL's casts, where they differ from ksqlDB's: they round, never wrap, and read and write PostgreSQL's texts. */
+import { DAY_MS } from '../../../java/calendar.ts';
+import { Decimal } from '../../../values/decimal.ts';
+import { containsKind, heldTime, isGuessedJson, isLocalTime, NUMERIC, type Numeric, type SqlType, type Value } from '../../types.ts';
+import { type Cast, castOf, chained, parserOf, parseStandardBoolean } from '../casts.ts';
+import { fitted, rounded } from '../decimals.ts';
+import { intervalOf } from '../intervals.ts';
+import { parseIsoTime } from '../iso-times.ts';
+import { jsonWriterFor } from '../json-casts.ts';
+import { decimalOfNumeric, numericOf } from '../numerics.ts';
+import { standardTextOf } from '../text.ts';
+import { parseTime, parseTimestamp } from '../times.ts';
+import { isNumeric, isWhole } from '../widening.ts';
+
+/** The digits that PostgreSQL trusts a double with. */
+const DOUBLE_DIGITS = 15;
+const NOT_FINITE = /^(?:nan|([+-]?)inf(?:inity)?)$/i;
+
+/** Returns undefined if there is no such cast. */
+export function standardCastOf(from: SqlType, to: SqlType): Cast | undefined {
+  if (from.kind === 'ARRAY' && to.kind === 'ARRAY') {
+    const cast = standardCastOf(from.element, to.element);
+    return cast && chained((items: Value[]) => items.map(cast));
+  }
+  if (from.kind === to.kind || from.kind === 'NULL' || heldTime(from) !== undefined) return castOf(from, to);
+  if (to.kind === 'STRING') return isGuessedJson(from) ? castOf(from, to) : chained(standardTextOf(from));
+  if (from.kind === 'STRING') return parsing(from, to);
+  // A struct does not know how its record spelled its fields, or which of them were absent.
+  if (to.kind === 'JSON') return containsKind(from, 'STRUCT') ? undefined : chained(jsonWriterFor(from));
+  if (isNumeric(to) && to.kind !== 'DOUBLE' && (isNumeric(from) || from.kind === 'JSON')) return rounding(from, to);
+  if (from.kind === 'BOOLEAN' && isWhole(to)) return chained(Number);
+  if (to.kind === 'BOOLEAN' && (isWhole(from) || from.kind === 'NUMERIC')) return chained(Boolean);
+  return from.kind === 'TIME' && to.kind === 'INTERVAL' ? chained((ms: number) => intervalOf(0, 0, ms)) : castOf(from, to);
+}
+
+function rounding(from: SqlType, to: SqlType): Cast {
+  const read = castOf(from, NUMERIC) as Cast;
+  const fit = to.kind === 'DECIMAL' ? (value: Numeric) => fitted(decimalOfNumeric(value), to) : (castOf(NUMERIC, to) as Cast);
+  if (from.kind !== 'DOUBLE') return isWhole(to) ? chained(read, halfAwayFromZero, fit) : chained(read, fit);
+  return chained(read, isWhole(to) ? halfToEven : (value: number) => numericOf(Number(value.toPrecision(DOUBLE_DIGITS))), fit);
+}
+
+function halfAwayFromZero(value: Numeric): Numeric {
+  return numericOf(value instanceof Decimal ? rounded(value, 0, 'half-up') : Math.sign(value) * Math.round(Math.abs(value)));
+}
+
+function halfToEven(value: number): Numeric {
+  return numericOf(BigInt(Math.abs(value % 1) === 0.5 ? 2 * Math.round(value / 2) : Math.round(value)));
+}
+
+function parsing(from: SqlType, to: SqlType): Cast | undefined {
+  const plain = castOf(from, to);
+  const by = (parse: (text: string) => Value | undefined) => chained(parserOf(to, parse));
+  const timeIn = (text: string, ignoresZone: boolean) => parseIsoTime(text, ignoresZone) ?? parseTimestamp(text);
+  switch (to.kind) {
+    case 'BOOLEAN':
+      return by(parseStandardBoolean);
+    case 'DOUBLE':
+      return by((text) => {
+        const [word, sign] = NOT_FINITE.exec(text) ?? [];
+        return word === undefined ? plain?.(text) : sign === undefined ? Number.NaN : Number(`${sign}Infinity`);
+      });
+    case 'TIMESTAMP':
+      return by((text) => timeIn(text, isLocalTime(to)));
+    case 'DATE':
+      return chained(
+        by((text) => timeIn(text, true)),
+        (ms: number) => Math.floor(ms / DAY_MS),
+      );
+    case 'TIME':
+      return by((text) => parseTime(text) ?? parseIsoTime(`1970-01-01 ${text.replace(/^\d{4}-\d\d-\d\d /, '')}`, true));
+    default:
+      return plain;
+  }
+}

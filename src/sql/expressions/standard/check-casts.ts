@@ -1,0 +1,67 @@
+/** Checks PostgreSQL's casts, and gives a literal string the type that its place asks for. */
+import { type Place, RowError, SqlError } from '../../errors.ts';
+import { arrayOf, heldTime, type SqlType, STRING, typeText } from '../../types.ts';
+import type { Checked } from '../checked.ts';
+import { parseIsoTime } from '../iso-times.ts';
+import { literalOf, stringOf, valueOfLiteral } from '../literals.ts';
+import { quoted } from '../text.ts';
+import { parseTimestamp } from '../times.ts';
+import { standardCastOf } from './casts.ts';
+import { retyped, standard } from './nodes.ts';
+
+const ITEM = /(?:\s*"((?:[^"\\]|\\.)*)"\s*|([^,{}"\\]+)),/gsy;
+const MAX_ARRAY_CHARS = 1_000_000;
+
+/** A literal that does not convert is refused, unless `isLenient` lets it fail on each row. */
+export function checkStandardCast(operand: Checked, type: SqlType, place: Place, isLenient = false): Checked {
+  const text = stringOf(operand);
+  if (text !== undefined && type.kind === 'ARRAY') {
+    const args = itemsIn(text, place).map((item) => checkStandardCast(item, type.element, place));
+    return { kind: 'array', type, args };
+  }
+  const cast = standardCastOf(operand.type, type);
+  if (cast === undefined) throw new SqlError(`${typeText(operand.type)} cannot be cast to ${typeText(type)}.${adviceFor(type)}`, place);
+  if (operand.kind === 'literal' && operand.value !== null && type.kind !== 'ARRAY' && type.kind !== 'MAP') {
+    try {
+      const literal = literalOf(cast(valueOfLiteral(operand)), type);
+      // A bare literal string would still take the type of its neighbours.
+      return type.kind === 'STRING' && text === undefined ? standard('value', type, [literal]) : literal;
+    } catch (error) {
+      if (!(error instanceof RowError)) throw error;
+      if (!isLenient) throw new SqlError(error.message, place);
+    }
+  }
+  return standard('cast', type, [operand]);
+}
+
+function adviceFor({ kind }: SqlType): string {
+  return kind === 'TIMESTAMP' || kind === 'DATE' ? ' TO_TIMESTAMP takes seconds since 1970, and FROM_UNIXTIME milliseconds.' : '';
+}
+
+/** Reads `{a,"b c",NULL}`. */
+function itemsIn(text: string, place: Place): Checked[] {
+  const inner = text.length > MAX_ARRAY_CHARS ? undefined : /^\{(.*)\}$/s.exec(text.trim())?.[1]?.trim();
+  if (inner === '') return [];
+  const matches = [...`${inner ?? ''},`.matchAll(ITEM)];
+  if (matches.map(([whole]) => whole).join('') !== `${inner},`)
+    throw new SqlError(`${quoted(text)} is not a valid ARRAY. Write it like '{a,b}' or ARRAY['a', 'b'].`, place);
+  const bareItem = (item: string) => (item.toUpperCase() === 'NULL' ? null : item);
+  return matches.map(([, inQuotes, bare = '']) => literalOf(inQuotes?.replace(/\\(.)/gs, '$1') ?? bareItem(bare.trim()), STRING));
+}
+
+/** Reads a literal string as an array of literal strings. It leaves other nodes alone. */
+export function arrayIn(checked: Checked, place: Place): Checked {
+  return stringOf(checked) === undefined ? checked : checkStandardCast(checked, arrayOf(STRING), place);
+}
+
+export function isTimeLiteral(checked: Checked): boolean {
+  const text = stringOf(checked);
+  return text !== undefined && (parseIsoTime(text) ?? parseTimestamp(text)) !== undefined;
+}
+
+/** A choice among guessed times and literal times, as by CASE or COALESCE, is a guessed time too. */
+export function withHeldTime(choice: Checked, among: readonly Checked[]): Checked {
+  const [first, ...others] = among.filter((each) => !isTimeLiteral(each) && !(each.kind === 'literal' && each.value === null));
+  if (choice.type.kind !== 'STRING' || heldTime(choice.type) || !first || ![first, ...others].every(({ type }) => heldTime(type))) return choice;
+  return retyped(choice, (others.find(({ type }) => heldTime(type)?.kind === 'TIMESTAMP') ?? first).type);
+}

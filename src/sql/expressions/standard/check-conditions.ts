@@ -1,0 +1,89 @@
+/** The type rules of PostgreSQL's conditions, which are true, false or null. The operands are checked already. */
+import { type Place, SqlError } from '../../errors.ts';
+import type { ComparisonOperator, Quantified } from '../../syntax/tree.ts';
+import { arrayOf, BOOLEAN, INTEGER, type SqlType, STRING, typeText } from '../../types.ts';
+import { comparable, condition } from '../check-operators.ts';
+import type { Checked, Comparison } from '../checked.ts';
+import { forced, unifiedList } from '../coercion.ts';
+import { isOrderable } from '../compare.ts';
+import { literalOf } from '../literals.ts';
+import { isTemporal } from '../widening.ts';
+import { arrayIn, checkStandardCast } from './check-casts.ts';
+import { guarded, predicate } from './nodes.ts';
+import { areDateTexts, typedAs, withOrderedNumbers } from './untyped.ts';
+
+/** Gives values the one type in which they are compared. It takes NULL too. */
+export function compared(parts: readonly Checked[], operator: string, place: Place): Checked[] {
+  const isOrdered = /^[<>]=?$/.test(operator);
+  if (!isOrdered && areDateTexts(parts)) return [...parts];
+  const known = parts.filter(({ type }) => type.kind !== 'NULL');
+  const args = comparable(isOrdered ? withOrderedNumbers(known, place) : known, place).map((arg) => withStandardTime(arg, place));
+  const type = args[0]?.type ?? BOOLEAN;
+  if (isOrdered && !isOrderable(type)) throw new SqlError(`${typeText(type)} has no order. Compare it with = or <>.`, place);
+  let next = 0;
+  return parts.map((part) => (part.type.kind === 'NULL' ? literalOf(null, type) : (args[next++] as Checked)));
+}
+
+/** A text that is compared with a time may have a space for the `T`. */
+function withStandardTime(arg: Checked, place: Place): Checked {
+  const text = arg.kind === 'coerce' && isTemporal(arg.type) ? arg.args[0] : undefined;
+  return text?.type.kind === 'STRING' ? checkStandardCast(text, { kind: arg.type.kind } as SqlType, place) : arg;
+}
+
+export function checkStandardComparison(operator: ComparisonOperator, sides: readonly Checked[], place: Place): Checked {
+  const args = compared(sides, operator, place);
+  if (operator !== 'IS DISTINCT FROM' && operator !== 'IS NOT DISTINCT FROM') return predicate(operator, args);
+  const distinct = condition('distinct', args.map(guarded));
+  return operator === 'IS DISTINCT FROM' ? distinct : condition('not', [distinct]);
+}
+
+export function checkStandardBetween(kind: 'between' | 'symmetric', parts: readonly Checked[], place: Place): Checked {
+  const args = compared(parts, '<=', place);
+  const [operand, low, high] = args as [Checked, Checked, Checked];
+  // Planners look for comparisons of columns. Anything else must be computed only once.
+  if (kind === 'symmetric' || operand.kind !== 'column') return predicate(kind, args);
+  return predicate('and', [predicate('>=', [operand, low]), predicate('<=', [operand, high])]);
+}
+
+export function checkStandardIn(parts: readonly Checked[], places: readonly Place[], place: Place): Checked {
+  try {
+    return predicate('in', compared(parts, '=', place));
+  } catch (error) {
+    if (!(error instanceof SqlError)) throw error;
+    // ksqlDB's lists take more, such as a number among strings.
+    return predicate('in', unifiedList(parts, places).items);
+  }
+}
+
+/** Converts NULL, a literal string and JSON to the type that `user` needs. */
+export function required(given: Checked, type: SqlType, user: string, place: Place): Checked {
+  const checked = typedAs(given, type, place);
+  if ([type.kind, 'NULL', 'JSON'].includes(checked.type.kind)) return forced(checked, type, place);
+  throw new SqlError(`${user} needs a ${type.kind}, but this is ${typeText(checked.type)}.`, place);
+}
+
+export function checkQuantified(node: Quantified, value: Checked, given: Checked): Checked {
+  const { operator, isAll } = node;
+  const isUntyped = given.type.kind === 'JSON' || given.type.kind === 'NULL';
+  const array = isUntyped ? forced(given, arrayOf(given.type), node) : arrayIn(given, node.right);
+  if (array.type.kind !== 'ARRAY') throw new SqlError(`ANY and ALL need an array or a subquery, not ${typeText(array.type)}.`, node.right);
+  const anyItem: Checked = { kind: 'column', type: array.type.element, index: 0 };
+  const parts = [value, ...(array.kind === 'array' ? array.args : [anyItem])];
+  const isLike = operator === 'like' || operator === 'ilike';
+  const args = isLike ? parts.map((part) => required(part, STRING, 'LIKE', node)) : compared(parts, operator, node);
+  const [operand, ...items] = args as [Checked, ...Checked[]];
+  if (array.kind === 'array' && operator === '=' && !isAll && items.length > 0) return predicate('in', args);
+  const type = arrayOf(operand.type);
+  const list: Checked = array.kind === 'array' ? { kind: 'array', type, args: items } : forced(array, type, node);
+  return predicate(isAll ? 'all' : 'any', [operand, list, literalOf(operator, STRING)]);
+}
+
+/** Compares the first row with each of the others. `columns` has, for each place in the rows, the values at that place. */
+export function checkRows(operator: ComparisonOperator, columns: readonly (readonly Checked[])[], place: Place): Checked {
+  if (columns[0]?.length === 2 && !/^[<>]=?$/.test(operator)) {
+    const pairs = columns.map((pair) => checkStandardComparison(operator, pair, place));
+    return predicate(operator === '=' || operator === 'IS NOT DISTINCT FROM' ? 'and' : 'or', pairs);
+  }
+  const values = columns.flatMap((column) => compared(column, operator, place));
+  return predicate('rows', [literalOf(operator as Comparison, STRING), literalOf(columns.length, INTEGER), ...values]);
+}

@@ -1,0 +1,116 @@
+/** Compiles the conditions that are true, false or null. */
+import { toLatin1 } from '../../../values/scalars.ts';
+import type { Row, SqlType, Value } from '../../types.ts';
+import type { Checked, Comparison, Evaluate } from '../checked.ts';
+import { comparatorOf, identityOf } from '../compare.ts';
+import { testOf } from '../compile-conditions.ts';
+import { likeOf, type OnRetries } from '../like.ts';
+import { constantOf, stringOf } from '../literals.ts';
+
+export type Test = (a: Value, b: Value) => boolean;
+
+/** For values that are not null. NaN equals itself and is above all numbers, and bytes have no sign. */
+export function standardTestOf(operator: Comparison, type: SqlType): Test {
+  const test = testOf(operator, type.kind === 'BYTES' ? { kind: 'STRING' } : type);
+  if (type.kind === 'BYTES') return (a, b) => test(toLatin1(a as Uint8Array), toLatin1(b as Uint8Array));
+  if (type.kind !== 'DOUBLE') return test;
+  const compare = comparatorOf(type);
+  return (a, b) => test(a === b ? 0 : compare(a, b), 0);
+}
+
+/** An empty escape character means none. */
+export function likeTestOf(operator: 'like' | 'ilike', escapeChar: string, onRetries: OnRetries | undefined): Test {
+  // JavaScript gives a sigma at the end of a word another letter, and a pattern's words end elsewhere.
+  const fold = operator === 'like' ? String : (text: Value) => (text as string).toLowerCase().replaceAll('ς', 'σ');
+  let known: Value = '';
+  let matches = likeOf('', undefined);
+  return (text, pattern) => {
+    if (pattern !== known) {
+      matches = likeOf(fold(pattern), escapeChar || undefined, onRetries);
+      known = pattern;
+    }
+    return matches(fold(text));
+  };
+}
+
+/** OR of the items' truths if `decisive` is true, and AND otherwise. */
+function decided<Item>(decisive: boolean, items: readonly Item[], truthOf: (item: Item) => Value): Value {
+  let result: Value = !decisive;
+  for (const item of items) {
+    const truth = truthOf(item);
+    if (truth === decisive) return decisive;
+    if (truth === null) result = null;
+  }
+  return result;
+}
+
+function tested(test: Test, a: Value, b: Value): Value {
+  return a === null || b === null ? null : test(a, b);
+}
+
+export function compileStandardChain(operator: 'and' | 'or', parts: readonly Evaluate[]): Evaluate {
+  return (row) => decided(operator === 'or', parts, (part) => part(row));
+}
+
+export function compileStandardBetween(isSymmetric: boolean, type: SqlType, parts: readonly Evaluate[]): Evaluate {
+  const [operand, low, high] = parts as [Evaluate, Evaluate, Evaluate];
+  const isAtMost = standardTestOf('<=', type);
+  return (row) => {
+    const value = operand(row);
+    const from = low(row);
+    const to = high(row);
+    const isAbove = tested(isAtMost, from, value);
+    const isBelow = tested(isAtMost, value, to);
+    if (isAbove === null || isBelow === null) return !isSymmetric && (isAbove === false || isBelow === false) ? false : null;
+    return (isAbove && isBelow) || (isSymmetric && isAtMost(to, value) && isAtMost(value, from));
+  };
+}
+
+export function compileStandardIn(args: readonly Checked[], parts: readonly Evaluate[]): Evaluate {
+  const [{ type }, ...items] = args as [Checked, ...Checked[]];
+  const operand = parts[0] as Evaluate;
+  const keyOf = type.kind === 'DOUBLE' || type.kind === 'STRING' ? (value: Value) => value : identityOf(type);
+  const constants = new Set(items.filter(({ kind }) => kind === 'literal').map((item) => keyOf(constantOf(item) ?? null)));
+  const others = parts.filter((_, at) => at > 0 && args[at]?.kind !== 'literal');
+  const [isEqual, otherwise] = [standardTestOf('=', type), constants.has(null) ? null : false];
+  return (row) => {
+    const value = operand(row);
+    if (value === null) return null;
+    if (constants.size > 0 && constants.has(keyOf(value))) return true;
+    const found = others.length > 0 && decided(true, others, (other) => tested(isEqual, value, other(row)));
+    return found === false ? otherwise : found;
+  };
+}
+
+export function compileQuantified(isAny: boolean, args: readonly Checked[], parts: readonly Evaluate[], onRetries?: OnRetries): Evaluate {
+  const [operand, array] = parts as [Evaluate, Evaluate];
+  const operator = stringOf(args[2] as Checked) as Comparison | 'like' | 'ilike';
+  const isLike = operator === 'like' || operator === 'ilike';
+  const test = isLike ? likeTestOf(operator, '\\', onRetries) : standardTestOf(operator, (args[0] as Checked).type);
+  return (row) => {
+    const value = operand(row);
+    const items = array(row) as Value[] | null;
+    return items && decided(isAny, items, (item) => tested(test, value, item));
+  };
+}
+
+export function compileRows(args: readonly Checked[], parts: readonly Evaluate[]): Evaluate {
+  const [operator, width] = args.slice(0, 2).map(constantOf) as [Comparison, number];
+  const height = (args.length - 2) / width;
+  const columns = Array.from({ length: width }, (_, at) => {
+    const start = 2 + at * height;
+    const { type } = args[start] as Checked;
+    return { at, start, isEqual: standardTestOf('=', type), test: standardTestOf(operator, type) };
+  });
+  const others = Array.from({ length: height - 1 }, (_, at) => at + 1);
+  const compare = (a: Row, b: Row): Value => {
+    if (operator === '=') return decided(false, columns, ({ at, isEqual }) => tested(isEqual, a[at] as Value, b[at] as Value));
+    const first = columns.find(({ at, isEqual }) => tested(isEqual, a[at] as Value, b[at] as Value) !== true);
+    return first === undefined ? operator.endsWith('=') : tested(first.test, a[first.at] as Value, b[first.at] as Value);
+  };
+  return (row) => {
+    const valuesOf = (line: number) => columns.map(({ start }) => (parts[start + line] as Evaluate)(row));
+    const left = valuesOf(0);
+    return decided(true, others, (line) => compare(left, valuesOf(line)));
+  };
+}

@@ -1,0 +1,148 @@
+/** Compiles the nodes of PostgreSQL's operators. */
+import { must } from '../../../base/assert.ts';
+import { type JsonNode, printJson } from '../../../base/json/tree.ts';
+import { RowError, SqlError } from '../../errors.ts';
+import type { SqlType, Value } from '../../types.ts';
+import { joined } from '../arithmetic.ts';
+import type { Checked, CheckedStandard, Evaluate } from '../checked.ts';
+import { jsonWriterFor } from '../json-casts.ts';
+import { jsonbText, treeOf } from '../json-values.ts';
+import type { OnRetries } from '../like.ts';
+import { stringOf } from '../literals.ts';
+import { bitOperationOf, standardArithmeticOf, standardNegationOf } from './arithmetic.ts';
+import { standardCastOf } from './casts.ts';
+import {
+  compileQuantified,
+  compileRows,
+  compileStandardBetween,
+  compileStandardChain,
+  compileStandardIn,
+  likeTestOf,
+  standardTestOf,
+} from './compile-conditions.ts';
+
+/** `parts` compute the node's `args`. The result may throw a RowError. */
+export function compileStandard(node: CheckedStandard, parts: readonly Evaluate[], onRetries: OnRetries | undefined): Evaluate {
+  const { operator, args } = node;
+  const first = parts[0] as Evaluate;
+  switch (operator) {
+    case 'value':
+      return first;
+    case 'isTrue':
+      return (row) => first(row) === true;
+    case 'isFalse':
+      return (row) => first(row) === false;
+    case 'and':
+    case 'or':
+      return compileStandardChain(operator, parts);
+    case 'between':
+    case 'symmetric':
+      return compileStandardBetween(operator === 'symmetric', (args[0] as Checked).type, parts);
+    case 'in':
+      return compileStandardIn(args, parts);
+    case 'any':
+    case 'all':
+      return compileQuantified(operator === 'any', args, parts, onRetries);
+    case 'rows':
+      return compileRows(args, parts);
+    case 'like':
+    case 'ilike':
+      return strict(likeTestOf(operator, stringOf(args[2] as Checked) as string, onRetries), parts.slice(0, 2));
+    default:
+      return strict(bodyOf(node) as (...values: Value[]) => Value, parts);
+  }
+}
+
+/** A null operand gives null. */
+function strict(body: (...values: Value[]) => Value, parts: readonly Evaluate[]): Evaluate {
+  const [first, second] = parts as [Evaluate, Evaluate];
+  if (parts.length === 1) {
+    return (row) => {
+      const a = first(row);
+      return a === null ? null : body(a);
+    };
+  }
+  if (parts.length === 2) {
+    return (row) => {
+      const a = first(row);
+      const b = second(row);
+      return a === null || b === null ? null : body(a, b);
+    };
+  }
+  return (row) => {
+    const values = parts.map((part) => part(row));
+    return values.includes(null) ? null : body(...values);
+  };
+}
+
+function bodyOf({ operator, type, args }: CheckedStandard): (...values: never[]) => Value {
+  const [left, right] = args.map((arg) => arg.type) as [SqlType, SqlType];
+  switch (operator) {
+    case 'not':
+      return (truth: boolean) => !truth;
+    case '=':
+    case '<>':
+    case '<':
+    case '<=':
+    case '>':
+    case '>=':
+      return standardTestOf(operator, left);
+    case '+':
+    case '-':
+    case '*':
+    case '/':
+    case '%':
+      return standardArithmeticOf(operator, left, right);
+    case '&':
+    case '|':
+    case '#':
+    case '<<':
+    case '>>':
+      return bitOperationOf(operator, type);
+    case 'minus':
+      return standardNegationOf(type);
+    case '||':
+      return joined;
+    case 'cast':
+      return must(standardCastOf(left, type), 'a plan has a cast that does not exist', type);
+    case 'json':
+      return jsonWriterFor(left);
+    case '->':
+    case '->>':
+    case '#>':
+    case '#>>':
+      return pathReaderOf(operator.startsWith('#'), operator.endsWith('>>'));
+    case 'without':
+      return without;
+    case 'item':
+      return (items: Value[], at: number) => items.at(at) ?? null;
+    case 'slice':
+      return (items: Value[], from: number, to: number) => items.slice(Math.max(from, 1) - 1, Math.max(to, 0));
+    default:
+      throw new SqlError(`The plan has the operator ${operator}, which this version does not know.`);
+  }
+}
+
+/** Only in a path may a text be a position. */
+function pathReaderOf(isPath: boolean, givesText: boolean): (json: string, ...steps: (string | number)[]) => Value {
+  const follow = (node: JsonNode | undefined, step: string | number) => {
+    if (node === undefined || node instanceof Map) return typeof step === 'string' ? node?.get(step) : undefined;
+    if (isPath) return Array.isArray(node) && /^[+-]?\d+$/.test(String(step)) ? node.at(Number(step)) : undefined;
+    // For jsonb, a scalar is an array of one item.
+    return typeof step === 'number' ? (Array.isArray(node) ? node : [node]).at(step) : undefined;
+  };
+  return (json, ...steps) => {
+    const node = steps.reduce<JsonNode | undefined>(follow, treeOf(json));
+    if (node === undefined) return null;
+    if (!givesText) return printJson(node);
+    return node === null || typeof node === 'string' ? node : jsonbText(node);
+  };
+}
+
+function without(json: string, key: string | number): string {
+  const tree = treeOf(json);
+  if (Array.isArray(tree)) return printJson(tree.filter((item, at) => item !== key && at !== key && at - tree.length !== key));
+  if (!(tree instanceof Map) || typeof key !== 'string') throw new RowError('- takes a key out of an object, or an item out of an array.');
+  tree.delete(key);
+  return printJson(tree);
+}

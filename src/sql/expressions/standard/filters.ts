@@ -1,0 +1,28 @@
+/** WHERE, ON and WHEN ask only whether a condition is true. There, three truth values need none of their own nodes. */
+import { BOOLEAN } from '../../types.ts';
+import type { Checked, Comparison } from '../checked.ts';
+import { MIRRORED } from '../compile-conditions.ts';
+import { constantOf } from '../literals.ts';
+import { guarded, predicate } from './nodes.ts';
+
+/**
+ * Returns a condition that is true for the same rows. It uses plain nodes, in which planners find keys, ranges and joins.
+ * `mayFail` says that the caller takes a failure for false.
+ */
+export function filterOf(checked: Checked, mayFail = true): Checked {
+  if (checked.kind !== 'standard') return mayFail || isTwoValued(checked) ? checked : guarded(checked);
+  const { operator, args } = checked;
+  if (operator === 'and' || operator === 'or') {
+    const parts = args.map((arg) => filterOf(arg, mayFail && operator === 'and'));
+    return { kind: operator, type: BOOLEAN, args: parts.map((part) => (isTwoValued(part) ? part : predicate('isTrue', [part]))) };
+  }
+  if (operator !== 'in' && !Object.hasOwn(MIRRORED, operator)) return checked;
+  // The plain comparisons do not put NaN above all numbers.
+  if (args[0]?.type.kind === 'DOUBLE' && (operator !== '=' || args.some((arg) => Number.isNaN(constantOf(arg))))) return checked;
+  return { kind: operator as Comparison | 'in', type: BOOLEAN, args: mayFail ? args : args.map(guarded) };
+}
+
+function isTwoValued(checked: Checked): boolean {
+  if (checked.kind === 'literal') return checked.value !== null;
+  return Object.hasOwn(MIRRORED, checked.kind) || ['and', 'or', 'not', 'in', 'isNull', 'distinct'].includes(checked.kind);
+}

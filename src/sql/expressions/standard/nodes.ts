@@ -1,0 +1,31 @@
+/** Makes and reads the nodes of PostgreSQL's operators. */
+import { BOOLEAN, type SqlType } from '../../types.ts';
+import type { Checked, CheckedStandard } from '../checked.ts';
+
+export function standard(operator: CheckedStandard['operator'], type: SqlType, args: readonly Checked[]): Checked {
+  return { kind: 'standard', operator, type, args };
+}
+
+/** A condition that may be null. */
+export function predicate(operator: CheckedStandard['operator'], args: readonly Checked[]): Checked {
+  return standard(operator, BOOLEAN, args);
+}
+
+export function cannotFail({ kind }: Checked): boolean {
+  return kind === 'column' || kind === 'literal' || kind === 'parameter' || kind === 'cast' || kind === 'standard';
+}
+
+/** A failure in the result becomes null there, and does not reach the node around it. */
+export function guarded(checked: Checked): Checked {
+  return cannotFail(checked) ? checked : standard('value', checked.type, [checked]);
+}
+
+/** Gives a node another type that has the same values. */
+export function retyped(checked: Checked, type: SqlType): Checked {
+  return checked.kind === 'literal' ? { ...checked, type } : standard('value', type, [checked]);
+}
+
+/** The operator of a standard node, and the kind of any other. */
+export function operatorOf(checked: Checked): Checked['kind'] | CheckedStandard['operator'] {
+  return checked.kind === 'standard' ? checked.operator : checked.kind;
+}
