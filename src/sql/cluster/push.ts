@@ -1,5 +1,6 @@
 /** A push query. It runs its whole topology in memory, as one partition, and has no topics or groups of its own. */
 
+import { queryDialectOf } from '../statements/dialect.ts';
 import type { ProcessingLog } from './processing-log.ts';
 import type { Failure } from '../../streams/task/policy.ts';
 import { MemoryRun } from '../../streams/memory-run.ts';
@@ -10,7 +11,7 @@ import { loaderOf } from '../../streams/topology/plan.ts';
 import type { Host } from '../functions/definition.ts';
 import { type Pushed, planPushed } from '../plan/query.ts';
 import { kindOf, PLAN_VERSION, sourcesOf, stepsOf } from '../plan/steps.ts';
-import { type Context, dialectOf } from '../statements/context.ts';
+import { type Context } from '../statements/context.ts';
 import { resolverOf } from '../statements/resolve.ts';
 import { OFFSET_RESET } from '../statements/settings.ts';
 import type { Query } from '../syntax/tree.ts';
@@ -45,7 +46,8 @@ interface Parts {
 export async function preparePush(query: Query, context: Context, parts: Parts, slot: Slot): Promise<Prepared> {
   const { topics, catalogLog, processingLog, warnings } = parts;
   const { functions, host, settings, signal } = context;
-  const pushed = planPushed(query, dialectOf(context), await resolverOf(query, context));
+  const resolve = await resolverOf(query, context);
+  const pushed = planPushed(query, queryDialectOf(query, resolve, context), resolve);
   const { root, columns } = pushed;
   const keyPlaces = keyPlacesOf(pushed);
   const results = new Results(pushed, query.limit ?? Number.POSITIVE_INFINITY, slot);

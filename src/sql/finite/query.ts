@@ -1,12 +1,13 @@
 /** Queries that end: every SELECT without EMIT, and DELETE. */
+import { queryDialectOf } from '../statements/dialect.ts';
 import type { Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
-import { type Context, dialectOf, type NewRecord } from '../statements/context.ts';
+import { type Context, type NewRecord } from '../statements/context.ts';
 import { writableSource } from '../statements/lasting.ts';
 import { resolverOf } from '../statements/resolve.ts';
 import type { Shape } from '../syntax/shape.ts';
 import type { FromItem, Name, Query, StatementOf } from '../syntax/tree.ts';
-import type { Column, Row } from '../types.ts';
+import type { Column, DialectName, Row } from '../types.ts';
 import type { Data, Memory } from './data.ts';
 import { type Lookup, lookupOf } from './lookup.ts';
 import { explainPlan } from './plan/explain.ts';
@@ -36,6 +37,7 @@ export interface FiniteRun extends AsyncIterable<Row[]> {
 export interface FinitePlan {
   readonly columns: readonly ResultColumn[];
   readonly sources: readonly Source[];
+  readonly dialect: DialectName;
   /** One line for each step. */
   explain(): string;
   run(data: Data, memory: Memory, signal: AbortSignal): FiniteRun;
@@ -51,6 +53,7 @@ export async function planFinite(query: Query, context: Context): Promise<Finite
   return {
     columns,
     sources: around.sources,
+    dialect: around.planner.dialect.name,
     explain: () => explainPlan(plan, quietRuntimeOf(context)),
     run: (data, memory, signal) => new Run(plan, new Execution(context, data, memory, signal)),
     lookupOf: (shape) => lookupOf(query, plan, shape),
@@ -83,7 +86,7 @@ class Run implements FiniteRun {
 async function surroundingsOf(query: Query, context: Context): Promise<Surroundings & { readonly sources: readonly Source[] }> {
   const resolve = await resolverOf(query, context);
   const sources: Source[] = [];
-  const planner = new Planner(dialectOf(context), (item) => {
+  const planner = new Planner(queryDialectOf(query, resolve, context), (item) => {
     const resolved = resolve(item);
     sources.push(resolved.source);
     return resolved;

@@ -5,6 +5,7 @@
  * Each step passes on records with a key and a row. A key of one column is its value, and a key of several is an array. A windowed key is
  * `{ key, start, end }`. A null row is a tombstone.
  */
+import type { DialectName } from '../types.ts';
 import type { KeyWindow, Source, TimestampColumn } from '../catalog/source.ts';
 import type { Checked, CheckedCall } from '../expressions/checked.ts';
 import type { JoinType, SourceKind } from '../syntax/tree.ts';
@@ -127,6 +128,8 @@ export interface Plan {
   readonly version: number;
   /** Without it, a few functions and Protobuf's absent bytes follow the rules of the first release. */
   readonly rules?: 2 | undefined;
+  /** Only for EXPLAIN and OR REPLACE, since the steps hold what follows from it. Default: `ksqldb`. */
+  readonly dialect?: DialectName | undefined;
   /** With a sink, its row has the sink's columns. */
   readonly root: Step;
   readonly sink?: Source | undefined;

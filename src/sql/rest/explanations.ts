@@ -1,4 +1,5 @@
 /** EXPLAIN, of a query's id or of a statement. */
+import { queryDialectOf } from '../statements/dialect.ts';
 import type { QueryDescription } from '../../base/sql-http.ts';
 import type { SourceColumn } from '../catalog/source.ts';
 import type { PushListing } from '../cluster/engine.ts';
@@ -6,12 +7,12 @@ import { SqlError } from '../errors.ts';
 import { planFinite } from '../finite/query.ts';
 import { planPushed } from '../plan/query.ts';
 import { type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
-import { type Context, dialectOf } from '../statements/context.ts';
+import { type Context } from '../statements/context.ts';
 import { prepare } from '../statements/lasting.ts';
 import { resolverOf } from '../statements/resolve.ts';
 import type { Query, Statement, StatementOf } from '../syntax/tree.ts';
 import { queriesIn } from '../syntax/walk.ts';
-import type { Column } from '../types.ts';
+import type { Column, DialectName } from '../types.ts';
 import type { Result, Running } from './call.ts';
 import { planText, topologyText } from './plan-text.ts';
 import { fieldOf, type Watched, watched } from './shapes.ts';
@@ -60,12 +61,14 @@ async function plannedOf(statement: Statement, context: Context): Promise<Pick<Q
     throw new SqlError("EXPLAIN takes a query's id, a SELECT, a CREATE … AS SELECT or an INSERT INTO … SELECT.", statement);
   const { query } = statement;
   if (query.emit !== undefined) {
-    const { root, columns } = planPushed(query, dialectOf(context), await resolverOf(query, context));
-    return { queryType: 'PUSH', ...streaming({ root }, columns) };
+    const resolve = await resolverOf(query, context);
+    const dialect = queryDialectOf(query, resolve, context);
+    const { root, columns } = planPushed(query, dialect, resolve);
+    return { queryType: 'PUSH', ...streaming({ root, dialect: dialect.name }, columns) };
   }
   const plan = await planFinite(query, context);
   const fields = plan.columns.map((column) => fieldOf({ ...column, role: column.isKey ? 'key' : 'value' }));
-  return { queryType: 'PULL', fields, sources: namesIn(query), executionPlan: plan.explain() };
+  return { queryType: 'PULL', fields, sources: namesIn(query), executionPlan: withDialect(plan.explain(), plan.dialect) };
 }
 
 /** The plan that keeps a SOURCE TABLE has no sink. */
@@ -78,9 +81,13 @@ function streaming(plan: Omit<Plan, 'version' | 'settings'>, pushed?: readonly C
     fields: columns.map(fieldOf),
     sources: [...new Set(sources.map(({ name }) => name))],
     sinks: plan.sink === undefined ? [] : [plan.sink.name],
-    executionPlan: planText(plan, columns),
+    executionPlan: withDialect(planText(plan, columns), plan.dialect),
     topology: topologyText(plan),
   };
+}
+
+function withDialect(steps: string, dialect: DialectName = 'ksqldb'): string {
+  return `${steps.trimEnd()}\nDialect: ${dialect}\n`;
 }
 
 function namesIn(root: Query): string[] {

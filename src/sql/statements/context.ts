@@ -5,8 +5,8 @@ import type { Dialect } from '../expressions/checked.ts';
 import type { Registry } from '../formats/layout.ts';
 import type { Functions, Host } from '../functions/definition.ts';
 import type { Encoded } from '../topology/records.ts';
-import { dialectNameOf } from './dialect.ts';
-import type { Settings } from './settings.ts';
+import type { DialectName } from '../types.ts';
+import { DIALECT, type Settings } from './settings.ts';
 
 export interface TopicFacts {
   readonly partitions: number;
@@ -84,6 +84,8 @@ export interface Change {
   readonly deletedTopic?: string | undefined;
 }
 
-export function dialectOf({ functions, catalog, settings }: Pick<Context, 'functions' | 'catalog' | 'settings'>): Dialect {
-  return { name: dialectNameOf(settings, []), functions, types: catalog.types, settings };
+/** `usual` holds unless the setting names a dialect. Queries use `queryDialectOf`. */
+export function dialectOf({ functions, catalog, settings }: Pick<Context, 'functions' | 'catalog' | 'settings'>, usual: DialectName = 'ksqldb'): Dialect {
+  const chosen = settings[DIALECT];
+  return { name: chosen === 'ksqldb' || chosen === 'postgresql' ? chosen : usual, functions, types: catalog.types, settings };
 }

@@ -1,5 +1,6 @@
 /** CREATE … AS SELECT and INSERT INTO … SELECT. */
 
+import { queryDialectOf } from './dialect.ts';
 import { withVersion } from '../plan/versions.ts';
 import { topicRetentionOf } from '../plan/windows.ts';
 import { edits } from '../catalog/catalog.ts';
@@ -13,7 +14,7 @@ import { kindOf, type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
 import type { Query, StatementOf } from '../syntax/tree.ts';
 import { openEncoder } from '../topology/records.ts';
 import { columnText, isSameType } from '../types.ts';
-import { type Change, type Context, dialectOf, type NewTopic } from './context.ts';
+import { type Change, type Context, type NewTopic } from './context.ts';
 import { checkReplacement, commandIdOf, existingOf, newQuery, requireControl, skipped } from './lifecycle.ts';
 import { checkInsertTarget, checkNewName } from './namesakes.ts';
 import { PROPERTIES, Properties } from './properties.ts';
@@ -32,8 +33,12 @@ export interface Prepared {
 /** Plans the statement, and changes nothing. EXPLAIN stops here. */
 export async function prepare(statement: Lasting, context: Context): Promise<Prepared> {
   const properties = new Properties(statement.properties, PROPERTIES[statement.kind]);
-  const stored = planStored(statement.query, dialectOf(context), await resolverOf(statement.query, context));
-  const shared = { settings: context.settings, deadLetterTopic: properties.topic('DEAD_LETTER_TOPIC') };
+  const replaced = statement.kind === 'createAs' ? context.catalog.creatorOf(statement.target.name)?.plan : undefined;
+  const resolve = await resolverOf(statement.query, context);
+  const dialect = queryDialectOf(statement.query, resolve, context, replaced);
+  const stored = planStored(statement.query, dialect, resolve);
+  const mark = dialect.name === 'postgresql' && { dialect: dialect.name };
+  const shared = { ...mark, settings: context.settings, deadLetterTopic: properties.topic('DEAD_LETTER_TOPIC') };
   if (statement.kind === 'insertSelect') {
     const sink = writableSource(statement.target, context);
     // A refusal lists the target's columns.
@@ -47,11 +52,10 @@ export async function prepare(statement: Lasting, context: Context): Promise<Pre
   const ttlMs = properties.duration('TTL');
   if (ttlMs !== undefined && (kindOf(root) === 'STREAM' || stepsOf(root).some((step) => step.kind === 'rank') || stored.window))
     throw properties.refusal('TTL', 'TTL is for a table without windows or ranks. Streams have RETENTION_MS, and windows RETENTION.');
-  const sink = sinkOf(statement, stored, properties, context);
+  const sink = { ...sinkOf(statement, stored, properties, context), ...mark };
   const { partitions = 1 } = (await context.topics.describe((sourcesOf(root)[0] as Source).topic)) ?? {};
   const retentionMs = statement.query.window?.retentionMs ?? (stored.window && topicRetentionOf(root));
   const missing = await missingTopic(sink, properties, context, { partitions, retentionMs });
-  const replaced = context.catalog.creatorOf(sink.name)?.plan;
   return { plan: withVersion({ ...shared, root, sink, timestamp: sink.timestamp, ttlMs }, replaced), missing };
 }
 
