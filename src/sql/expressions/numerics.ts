@@ -106,11 +106,15 @@ export function multiplyNumerics(a: Numeric, b: Numeric): Numeric {
 export function divideNumerics(a: Numeric, b: Numeric): Numeric {
   const [dividend, divisor] = [decimalOfNumeric(a), decimalOfNumeric(b)];
   if (divisor.unscaled === 0n) throw divisionByZero();
-  const [top, bottom] = [leadOf(dividend), leadOf(divisor)];
-  const weight = top.weight - bottom.weight - Number(top.digit <= bottom.digit);
-  const scale = Math.min(MAX_DIGITS, Math.max(QUOTIENT_DIGITS - 4 * weight, dividend.scale, divisor.scale));
+  const scale = quotientScale(dividend, divisor);
   const longer = (dividend.unscaled * 10n ** BigInt(scale + 1 + divisor.scale - dividend.scale)) / divisor.unscaled;
   return numericOf(rounded(new Decimal(longer, scale + 1), scale, 'half-up'));
+}
+
+export function quotientScale(dividend: Decimal, divisor: Decimal): number {
+  const [top, bottom] = [leadOf(dividend), leadOf(divisor)];
+  const weight = top.weight - bottom.weight - Number(top.digit <= bottom.digit);
+  return Math.min(MAX_DIGITS, Math.max(QUOTIENT_DIGITS - 4 * weight, dividend.scale, divisor.scale));
 }
 
 /** The first digit in base 10,000 and its exponent. PostgreSQL estimates the size of a quotient from them. */

@@ -1,6 +1,6 @@
 /** Short ways to declare functions. Aggregates have more in their folder. */
-import type { SqlType } from '../types.ts';
-import type { CallSite, ScalarBody, ScalarOverload, SqlFunction } from './definition.ts';
+import type { SqlType, Value } from '../types.ts';
+import type { BoundSite, CallSite, ScalarBody, ScalarOverload, SqlFunction } from './definition.ts';
 
 /** Returns what declares the scalar functions of one category. */
 export function scalarsOf(category: string): (name: string, doc: string, ...overloads: ScalarOverload[]) => SqlFunction {
@@ -32,4 +32,45 @@ export const FIRST_RULES = 'flotilla.first.rules';
 /** Whether the call must give what the first release gave. `plan/versions.ts` lists the functions that ask. */
 export function hasFirstRules({ settings }: CallSite): boolean {
   return settings[FIRST_RULES] !== undefined;
+}
+
+/** One overload for each number of optional arguments. They stand in brackets, as in `(STRING[, INTEGER, INTEGER]) => STRING`. */
+export function withOptional<Given extends { readonly signature: string }>(given: Given): Given[] {
+  const [start, optional = '', end] = given.signature.split(/[[\]]/);
+  const parts = ['', ...optional.split(/(?=,)/)];
+  return parts.map((_, at) => ({ ...given, signature: `${start}${parts.slice(0, at + 1).join('')}${end}` }));
+}
+
+/** By the position of an argument, what reads its text, such as that of a zone. A reader throws a RowError. */
+type Readers = Readonly<Record<number, (text: string) => unknown>>;
+
+/** An overload whose body gets what the readers make of some arguments. A literal is read once, and refuses the query if it is wrong. */
+export function reading(signature: string, readers: Readers, body: ScalarBody, typeOf?: (site: CallSite) => SqlType): ScalarOverload {
+  const literalsOf = ({ constants }: CallSite) => constants.map((text, at) => (typeof text === 'string' ? readers[at]?.(text) : undefined));
+  const create = (site: CallSite) => {
+    const literals = literalsOf(site);
+    return (...args: string[]) => body(...(args.map((arg, at) => literals[at] ?? readers[at]?.(arg) ?? arg) as never[]));
+  };
+  return perCall(signature, create, (site) => {
+    literalsOf(site);
+    return typeOf?.(site);
+  });
+}
+
+/** The function, and the same under other names. */
+export function withAliases(names: readonly string[], given: SqlFunction): SqlFunction[] {
+  return [given, ...names.map((name) => ({ ...given, name, doc: `Another name of ${given.name}.` }))];
+}
+
+/** Declares a table function by overloads whose bodies return the items. Where they would give null, there are no rows. */
+export function rowsOf(name: string, doc: string, ...given: ScalarOverload[]): SqlFunction & { readonly kind: 'table' } {
+  const overloads = given.map(({ signature, resultOf, create, takesNulls }) => ({
+    signature,
+    resultOf,
+    create(site: BoundSite) {
+      const body = create(site) as (...args: Value[]) => Value[] | null;
+      return (...args: Value[]) => (!takesNulls && args.includes(null) ? [] : (body(...args) ?? []));
+    },
+  }));
+  return { kind: 'table', name, doc, category: 'Table functions', overloads };
 }

@@ -9,7 +9,8 @@
  *   UNIT      a unit of time such as DAYS, which the function gets as its milliseconds
  *   X...      none or more of X, once in a signature
  *
- * A result of `?` is computed by `resultOf`. The first overload that fits without widening is chosen, and otherwise the first that fits.
+ * A result of `?` is computed by `resultOf`. The first overload that fits without widening is chosen, and otherwise the first of
+ * those whose conversions risk the least.
  * Arguments are widened before the function gets them. A stored plan names an overload by its signature, so never change or remove one.
  *
  * Where ksqlDB and PostgreSQL have a function of one name, the dialect says whose overloads are tried first.
@@ -41,8 +42,10 @@ export interface BoundSite extends CallSite {
 
 export interface Overload<Body> {
   readonly signature: string;
-  /** It may throw a SqlError without a place, to refuse the call. Without `?` in the signature, it only checks. */
-  readonly resultOf?: ((site: CallSite) => SqlType) | undefined;
+  /** It may throw a RowError or a SqlError without a place, to refuse the call. Without `?` in the signature, it only checks. */
+  readonly resultOf?: ((site: CallSite) => SqlType | undefined) | undefined;
+  /** Whether it leaves a call that fits its signature to the function of ksqlDB. */
+  readonly declines?: (site: CallSite) => boolean;
   /** Called once for each call in a query. */
   create(site: BoundSite): Body;
 }
@@ -93,6 +96,8 @@ export type SqlFunction = Described &
         readonly worksOnTables: boolean;
         /** True if it needs WITHIN GROUP. Its signatures then end with the sorted value, and with whether the order is descending. */
         readonly isOrderedSet?: boolean;
+        /** True if DISTINCT also sorts its values, as it does in PostgreSQL. */
+        readonly sortsDistinct?: boolean;
       }
     | {
         readonly kind: 'table';

@@ -4,8 +4,11 @@ import { Decimal } from '../../values/decimal.ts';
 import { put } from '../../values/types.ts';
 import { RowError } from '../errors.ts';
 import { fitted } from '../expressions/decimals.ts';
+import { intervalOf } from '../expressions/intervals.ts';
+import { parseJsonValue } from '../expressions/json-values.ts';
+import { numericOf } from '../expressions/numerics.ts';
 import { inRange } from '../formats/scalars.ts';
-import { type SqlType, type Struct, type StructType, typeText, type Value } from '../types.ts';
+import { type Interval, type SqlType, type Struct, type StructType, typeText, type Value } from '../types.ts';
 
 /** Returns what copies the arguments, which other rows may share. A BIGINT becomes a bigint, so that a body need not expect two types. */
 export function argumentMaker(types: readonly SqlType[]): (args: readonly Value[]) => never[] {
@@ -18,6 +21,8 @@ function copierOf(type: SqlType): (value: Value) => Value {
   switch (type.kind) {
     case 'BIGINT':
       return unlessNull(BigInt);
+    case 'INTERVAL':
+      return unlessNull((interval: Interval) => ({ ...interval }));
     case 'BYTES':
       return unlessNull((bytes: Uint8Array) => new Uint8Array(bytes));
     case 'ARRAY': {
@@ -64,10 +69,17 @@ function converted(type: SqlType, given: NonNullable<unknown>, checked: (type: S
       return typeof given === 'number' ? given : undefined;
     case 'BYTES':
       return given instanceof Uint8Array ? new Uint8Array(given) : undefined;
+    case 'JSON':
+      return typeof given === 'string' ? parseJsonValue(given) : undefined;
+    case 'INTERVAL': {
+      const { months, days, ms } = given as Interval;
+      return [months, days, ms].every(Number.isInteger) ? intervalOf(months, days, ms) : undefined;
+    }
+    case 'NUMERIC':
     case 'DECIMAL': {
       const decimal =
         given instanceof Decimal || /^(?:string|number|bigint)$/.test(typeof given) ? Decimal.parse(String(given)) : undefined;
-      return decimal && fitted(decimal, type);
+      return decimal && (type.kind === 'DECIMAL' ? fitted(decimal, type) : numericOf(decimal));
     }
     case 'ARRAY':
       return Array.isArray(given) ? Array.from(given, (item) => checked(type.element, item)) : undefined;

@@ -10,12 +10,12 @@ import { aggregate, overload, streamAggregate } from './declare.ts';
 const MAX_HISTOGRAM_KEYS = 1_000;
 
 /** Finds values in a list without duplicates. Its indexes only save time: a list that was read from a store gets a new one. */
-class Positions {
+export class Positions {
   readonly #identity: (value: Value) => Identity;
   readonly #indexes = new WeakMap<Value[], Map<Identity, number>>();
 
-  constructor(type: SqlType) {
-    this.#identity = identityOf(type);
+  constructor(identity: (value: Value) => Identity) {
+    this.#identity = identity;
   }
 
   find(list: Value[], value: Value): number | undefined {
@@ -49,7 +49,7 @@ class Positions {
   }
 }
 
-function replaceByLast(list: Value[], at: number): void {
+export function replaceByLast(list: Value[], at: number): void {
   list[at] = list.at(-1) as Value;
   list.pop();
 }
@@ -87,7 +87,7 @@ function collectList(type: SqlType, limit: number): AggregateBody<Value[]> {
 }
 
 function collectSet(type: SqlType, limit: number): AggregateBody<Value[]> {
-  const positions = new Positions(type);
+  const positions = new Positions(identityOf(type));
   return collection((list, value) => positions.insert(list, value, limit));
 }
 
@@ -108,7 +108,7 @@ function limited(setting: string, create: (type: SqlType, limit: number) => Aggr
 type Tally = readonly [values: Value[], counts: number[]];
 
 function tally(type: SqlType, limit: number, skipsNulls: boolean, result: (state: Tally) => Value): AggregateBody<Tally> {
-  const positions = new Positions(type);
+  const positions = new Positions(identityOf(type));
   const count = (state: Tally, value: Value, times: number): Tally => {
     const [values, counts] = state;
     const at = value === null && skipsNulls ? undefined : positions.insert(values, value, limit);

@@ -1,8 +1,8 @@
 /** Short ways to declare aggregates, and checks of their arguments. The type of each state is a stored format, so never change one. */
-import { SqlError } from '../../errors.ts';
+import { RowError, SqlError } from '../../errors.ts';
 import { isOrderable } from '../../expressions/compare.ts';
 import { MAX_ITEMS } from '../../expressions/limits.ts';
-import { type SqlType, typeText } from '../../types.ts';
+import { type SqlType, typeText, type Value } from '../../types.ts';
 import { firstType } from '../declare.ts';
 import type { AggregateBody, BoundSite, CallSite, Overload, SqlFunction } from '../definition.ts';
 
@@ -39,4 +39,35 @@ export function sizeArgument(name: string, { constants }: CallSite, index: numbe
   const size = constants[index];
   if (typeof size === 'number' && size >= 1 && size <= MAX_ITEMS) return size;
   throw new SqlError(`Argument ${index + 1} of ${name} says how many values to keep. Write a literal from 1 to ${MAX_ITEMS}.`);
+}
+
+/** Call it before a state grows. @throws RowError */
+export function checkKept(count: number): void {
+  if (count > MAX_ITEMS) throw new RowError(`A group would keep more than the limit of ${MAX_ITEMS} values. Make smaller groups, or use a window.`);
+}
+
+/** The state has an item for each row, in the order of arrival. A row whose item is undefined is skipped. */
+export function listing<Item>(
+  itemOf: (args: readonly Value[]) => Item | undefined,
+  isEqual: (a: Item, b: Item) => boolean,
+  result: (items: Item[]) => Value,
+): AggregateBody<Item[]> {
+  const appended = (items: Item[], item: Item | undefined) => {
+    if (item === undefined) return items;
+    checkKept(items.length + 1);
+    items.push(item);
+    return items;
+  };
+  return {
+    initial: () => [],
+    add: (items, args) => appended(items, itemOf(args)),
+    subtract(items, args) {
+      const old = itemOf(args);
+      const at = old === undefined ? -1 : items.findIndex((item) => isEqual(item, old));
+      if (at >= 0) items.splice(at, 1);
+      return items;
+    },
+    merge: (earlier, later) => later.reduce(appended, earlier),
+    result,
+  };
 }

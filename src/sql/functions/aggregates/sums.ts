@@ -2,7 +2,8 @@
 import { Decimal } from '../../../values/decimal.ts';
 import { int64Of } from '../../../values/types.ts';
 import { fitted } from '../../expressions/decimals.ts';
-import type { DecimalType, Value } from '../../types.ts';
+import { addNumerics, subtractNumerics } from '../../expressions/numerics.ts';
+import type { DecimalType, Numeric as Exact, Value } from '../../types.ts';
 import type { AggregateBody, SqlFunction } from '../definition.ts';
 import { aggregate, overload } from './declare.ts';
 
@@ -14,7 +15,7 @@ export type Addition = (a: Numeric, b: Numeric, sign: 1 | -1) => Numeric;
 const addDoubles: Addition = (a, b, sign) => (a as number) + sign * (b as number);
 const addIntegers: Addition = (a, b, sign) => ((a as number) + sign * (b as number)) | 0;
 
-const addExactly: Addition = (a, b, sign) => {
+export const addExactly: Addition = (a, b, sign) => {
   const sum = typeof a === 'number' && typeof b === 'number' ? a + sign * b : Number.NaN;
   return Number.isSafeInteger(sum) ? sum : int64Of(BigInt(a) + BigInt(sign) * BigInt(b));
 };
@@ -52,6 +53,18 @@ function decimalTotal(type: DecimalType): AggregateBody<Numeric> {
   return { ...total(add, (value) => int64Of((value as Decimal | null)?.unscaled ?? 0n)), result };
 }
 
+/** The state is the total. It takes numbers, or arrays of them. */
+function numericTotal(): AggregateBody<Exact> {
+  const termOf = (value: Value | undefined): Exact => (Array.isArray(value) ? value.map(termOf).reduce(addNumerics, 0) : ((value ?? 0) as Exact));
+  return {
+    initial: () => 0,
+    add: (state, args) => addNumerics(state, termOf(args[0])),
+    subtract: (state, args) => subtractNumerics(state, termOf(args[0])),
+    merge: addNumerics,
+    result: (state) => state,
+  };
+}
+
 type Average = readonly [count: number, sum: Numeric];
 
 function average(add: Addition): AggregateBody<Average> {
@@ -87,11 +100,13 @@ export const SUMS: readonly SqlFunction[] = [
       (site) => site.types[0] as DecimalType,
     ),
     overload('(DOUBLE) => DOUBLE', () => total(addDoubles, orZero)),
+    overload('(NUMERIC) => NUMERIC', numericTotal),
   ),
   aggregate(
     'SUM_LIST',
     'Adds up the items of all arrays, as SUM adds up values.',
     ...WRAPPING_ADDITIONS.map(([type, add]) => overload(`(ARRAY<${type}>) => ${type}`, () => listTotal(add))),
+    overload('(ARRAY<NUMERIC>) => NUMERIC', numericTotal),
   ),
   aggregate(
     'AVG',

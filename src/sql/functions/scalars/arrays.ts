@@ -95,7 +95,7 @@ export const ARRAY_FUNCTIONS: readonly SqlFunction[] = [
 ];
 
 /** The body depends on the type of the first array's items. */
-function byElement(signature: string, create: (element: SqlType) => ScalarBody): ScalarOverload {
+export function byElement(signature: string, create: (element: SqlType) => ScalarBody): ScalarOverload {
   return perCall(signature, ({ types }) => create((types[0] as ArrayType).element));
 }
 
@@ -134,7 +134,7 @@ function removing(element: SqlType): ScalarBody {
   return (items: Items | null, unwanted: Value) => items?.filter((item) => !isEqual(item, unwanted)) ?? null;
 }
 
-function concat(first: Items | null, second: Items | null): Value {
+export function concat(first: Items | null, second: Items | null): Value {
   if (first === null || second === null) return first ?? second;
   checkItems(first.length + second.length);
   return first.concat(second);

@@ -13,7 +13,7 @@ import { overload, perCall, scalarsOf } from '../declare.ts';
 import type { SqlFunction } from '../definition.ts';
 import { limited } from './text.ts';
 
-interface Encoding {
+export interface Encoding {
   toBytes(text: string): Uint8Array;
   toText(bytes: Uint8Array): string;
 }
@@ -27,9 +27,11 @@ const ASCII: Encoding = {
   toBytes: (text) => fromLatin1(text.replace(/\P{ASCII}/gu, '?')) as Uint8Array,
   toText: (bytes) => toLatin1(bytes).replace(/\P{ASCII}/gu, '\ufffd'),
 };
-const HEX: Encoding = { toBytes: hexBytes, toText: (bytes) => growing(2, bytes, hex) };
-const BASE64: Encoding = { toBytes: base64Bytes, toText: (bytes) => growing(4 / 3, bytes, toBase64) };
+export const HEX: Encoding = { toBytes: hexBytes, toText: (bytes) => growing(2, bytes, hex) };
+export const BASE64: Encoding = { toBytes: base64Bytes, toText: (bytes) => growing(4 / 3, bytes, toBase64) };
 const ENCODINGS = new Map(Object.entries({ utf8: UTF8, ascii: ASCII, hex: HEX, base64: BASE64 }));
+
+export const RANDOM_UUID = perCall('() => STRING', (site) => () => uuidOf(uuidBytes(randomUuid(() => site.host.uint32()))));
 
 const scalar = scalarsOf('Bytes and encodings');
 
@@ -68,7 +70,7 @@ export const ENCODING_FUNCTIONS: readonly SqlFunction[] = [
   scalar(
     'UUID',
     '`UUID()` is a new random UUID for each row. `UUID(bytes)` writes 16 bytes as a UUID, and is null for any other number of bytes.',
-    perCall('() => STRING', (site) => () => uuidOf(uuidBytes(randomUuid(() => site.host.uint32())))),
+    RANDOM_UUID,
     overload('(BYTES) => STRING', (bytes: Uint8Array) => (bytes.length === UUID_BYTES ? uuidOf(bytes) : null)),
   ),
 ];

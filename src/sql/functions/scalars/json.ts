@@ -6,6 +6,7 @@ import { Decimal } from '../../../values/decimal.ts';
 import { RowError } from '../../errors.ts';
 import type { ValueMap } from '../../expressions/compare.ts';
 import { checkItems, checkLength } from '../../expressions/limits.ts';
+import { parseNumeric } from '../../expressions/numerics.ts';
 import { listed, textOf } from '../../expressions/text.ts';
 import type { SqlType, Struct, Value } from '../../types.ts';
 import { hasFirstRules, overload, perCall, scalarsOf, withNulls } from '../declare.ts';
@@ -142,7 +143,9 @@ function extracting(site: BoundSite): ScalarBody {
 function containing({ types }: BoundSite): ScalarBody {
   const { kind } = types[1] as SqlType;
   const isSame = (node: JsonNode, wanted: Value): boolean => {
+    if (kind === 'JSON' && wanted !== null) return printJson(node) === wanted;
     if (!(node instanceof JsonNumber)) return node === wanted;
+    if (kind === 'NUMERIC' && typeof wanted === 'number') return parseNumeric(node.text) === wanted;
     if (wanted instanceof Decimal) return Decimal.parse(node.text)?.compare(wanted) === 0;
     if (/[.eE]/.test(node.text)) return kind === 'DOUBLE' && Number(node.text) === wanted;
     return (kind === 'INTEGER' || kind === 'BIGINT') && (node.text === '-0' ? '0' : node.text) === String(wanted);
@@ -173,7 +176,10 @@ function presentWriterOf(type: SqlType): (value: never) => string {
     case 'INTEGER':
     case 'BIGINT':
     case 'DECIMAL':
+    case 'NUMERIC':
       return text;
+    case 'JSON':
+      return String;
     case 'DOUBLE':
       return (value: number) => (Number.isFinite(value) ? text(value) : inQuotes(text(value)));
     case 'ARRAY': {

@@ -3,6 +3,8 @@ import { quoted } from '../../../base/format-value.ts';
 import type { Decimal } from '../../../values/decimal.ts';
 import { RowError } from '../../errors.ts';
 import { negated } from '../../expressions/decimals.ts';
+import { compareNumerics, negateNumeric } from '../../expressions/numerics.ts';
+import type { Numeric } from '../../types.ts';
 import { firstType, overload, perCall, scalarsOf, withNulls } from '../declare.ts';
 import type { Host, SqlFunction } from '../definition.ts';
 
@@ -23,6 +25,7 @@ export const NUMBER_FUNCTIONS: readonly SqlFunction[] = [
     overload('(BIGINT) => BIGINT', (x: number | bigint) => (x < 0 && x !== MIN_BIGINT ? -x : x)),
     perCall('(DECIMAL) => ?', () => (x: Decimal) => (x.unscaled < 0n ? negated(x) : x), firstType),
     overload('(DOUBLE) => DOUBLE', Math.abs),
+    overload('(NUMERIC) => NUMERIC', absolute),
   ),
   scalar(
     'SIGN',
@@ -76,6 +79,10 @@ export const NUMBER_FUNCTIONS: readonly SqlFunction[] = [
     withNulls(overload('(DOUBLE, DOUBLE, DOUBLE, DOUBLE, STRING) => DOUBLE', distance)),
   ),
 ];
+
+export function absolute(x: Numeric): Numeric {
+  return compareNumerics(x, 0) < 0 ? negateNumeric(x) : x;
+}
 
 function sign(x: number | bigint): number {
   return x < 0 ? -1 : x > 0 ? 1 : 0;

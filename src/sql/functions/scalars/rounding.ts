@@ -2,8 +2,9 @@
 import { truncated, wrapped } from '../../../java/numbers.ts';
 import { Decimal } from '../../../values/decimal.ts';
 import { fitted, fromDouble, fromInteger, type RoundingMode, rounded, toDouble } from '../../expressions/decimals.ts';
-import { type DecimalType, decimalOf } from '../../types.ts';
-import { firstType, overload, perCall, scalarsOf } from '../declare.ts';
+import { decimalOfNumeric, numericOf } from '../../expressions/numerics.ts';
+import { type DecimalType, decimalOf, type Numeric } from '../../types.ts';
+import { firstType, overload, perCall, scalarsOf, withOptional } from '../declare.ts';
 import type { CallSite, ScalarOverload, SqlFunction } from '../definition.ts';
 
 type Round = (decimal: Decimal, places: number) => Decimal;
@@ -44,6 +45,7 @@ function roundings(roundDouble: (x: number) => number, round: Round, carry: numb
     overload('(BIGINT, INTEGER) => BIGINT', ofInteger(64)),
     keepingType('(DECIMAL, INTEGER) => ?', round),
     overload('(DOUBLE, INTEGER) => DOUBLE', (x: number, places: number) => toDouble(round(fromDouble(x), places))),
+    ...withOptional(overload('(NUMERIC[, INTEGER]) => NUMERIC', (x: Numeric, places: number = 0) => numericOf(round(decimalOfNumeric(x), places)))),
   ];
 }
 
@@ -53,7 +55,12 @@ function wholes(roundDouble: (x: number) => number, mode: RoundingMode): ScalarO
     overload('(BIGINT) => BIGINT', same),
     keepingType('(DECIMAL) => ?', (x) => rounded(x, 0, mode)),
     overload('(DOUBLE) => DOUBLE', roundDouble),
+    wholeNumeric(roundDouble, mode),
   ];
+}
+
+export function wholeNumeric(roundDouble: (x: number) => number, mode: RoundingMode): ScalarOverload {
+  return overload('(NUMERIC) => NUMERIC', (x: Numeric) => numericOf(typeof x === 'number' ? roundDouble(x) : rounded(x, 0, mode)));
 }
 
 function keepingType(signature: string, round: Round): ScalarOverload {
@@ -61,7 +68,7 @@ function keepingType(signature: string, round: Round): ScalarOverload {
 }
 
 /** The places come from a row, so the work must not grow with them. */
-function toPlaces(x: Decimal, places: number, mode: RoundingMode): Decimal {
+export function toPlaces(x: Decimal, places: number, mode: RoundingMode): Decimal {
   if (places >= x.scale) return x;
   return places < 0 && x.scale - places > x.precision ? ZERO : rounded(x, places, mode);
 }

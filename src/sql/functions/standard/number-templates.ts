@@ -3,8 +3,8 @@ import { Decimal } from '../../../values/decimal.ts';
 import { RowError } from '../../errors.ts';
 import { rounded } from '../../expressions/decimals.ts';
 import { quoted } from '../../expressions/text.ts';
+import { MAX_TEMPLATE_CHARS } from './times/templates.ts';
 
-const MAX_TEMPLATE_CHARS = 1_000;
 const TOKENS = /"([^"]*)"?|(FM|MI|PL|PR|SG|[90.,DGLS])|(EEEE|RN|TH|[BCV\\])|./gis;
 const SYNONYMS: Readonly<Record<string, string>> = { D: '.', G: ',' };
 

@@ -54,6 +54,12 @@ export function javaPatternOf(pattern: string, givenFlags: string): string {
   return start + source.replace(TOKENS_AND_COMMENTS, (token) => (/^[#\s]/.test(token) ? '' : translated(token, lines)));
 }
 
+/** Whether the pattern has syntax that Java knows and PostgreSQL refuses, such as `\p{L}` or a named group. */
+export function isOnlyJava(pattern: string): boolean {
+  const isJava = (token: string) => /^(?:\\[pPQzhHGV]|\(\?|[*+?{].*\+)$/.test(token) || (token.startsWith('[') && /[^\\]\\[pP]\{/.test(token));
+  return pattern.length <= MAX_LENGTH && (pattern.replace(/^\(\?[bceimnpqstwx]+\)|\(\?#/g, '').match(TOKENS)?.some(isJava) ?? false);
+}
+
 /** `lines` is the flag that says how line breaks count. */
 function translated(token: string, lines: string): string {
   const [stopsAtLines, anchorsAtLines] = ['nmp'.includes(lines), 'nmw'.includes(lines)];

@@ -1,0 +1,68 @@
+/** Checks FILTER, ORDER BY and WITHIN GROUP, and folds them into the call. Every function here throws a SqlError to refuse it. */
+import { SqlError } from '../errors.ts';
+import type { SqlFunction } from '../functions/definition.ts';
+import type { Call, Expression } from '../syntax/tree.ts';
+import { BOOLEAN, typeText } from '../types.ts';
+import type { AggregateClauses, Checked, CheckedCall } from './checked.ts';
+import { isOrderable } from './compare.ts';
+import { literalOf } from './literals.ts';
+import { type Argument, WITH_CLAUSES } from './overloads.ts';
+import { columnsOf } from './walk.ts';
+
+interface Checks {
+  check(node: Expression): Checked;
+  condition(node: Expression): Checked;
+  resolve(args: readonly Argument[]): CheckedCall;
+}
+
+type SortKey = { readonly key: Checked; readonly isDescending: boolean; readonly areNullsFirst: boolean };
+
+/** For a function of any kind. */
+export function checkClauses(node: Call, fn: SqlFunction, args: readonly Argument[], checks: Checks): CheckedCall {
+  if (fn.kind !== 'aggregate') {
+    if (!node.filter && !node.orderBy && !node.withinGroup) return checks.resolve(args);
+    throw new SqlError(`FILTER, ORDER BY and WITHIN GROUP are for aggregate functions, and ${fn.name} is not one.`, node);
+  }
+  if (node.withinGroup && !fn.isOrderedSet) throw new SqlError(`${fn.name} takes no WITHIN GROUP. Write ${fn.name}(… ORDER BY x).`, node);
+  let call = checks.resolve(fn.isOrderedSet ? orderedSetArguments(node, args, checks) : args);
+  const keys = sortKeysOf(node, args, checks);
+  const [first] = call.args;
+  if (node.isDistinct && fn.sortsDistinct && keys.length === 0 && first !== undefined && isOrderable(first.type))
+    keys.push({ key: first, isDescending: false, areNullsFirst: false });
+  if (keys.length > 0) {
+    const orderBy = keys.map(({ isDescending, areNullsFirst }) => ({ isDescending, areNullsFirst }));
+    call = withClause(call, { orderBy }, [...call.args, ...keys.map(({ key }) => key)]);
+  }
+  if (node.filter === undefined) return call;
+  const filter = checks.condition(node.filter);
+  return withClause(call, { hasFilter: true }, [...call.args.map((arg) => onlyIf(filter, arg)), filter]);
+}
+
+export function withClause(call: CheckedCall, clause: AggregateClauses, args = call.args): CheckedCall {
+  return { ...call, signature: call.signature + (call.clauses ? '' : WITH_CLAUSES), args, clauses: { ...call.clauses, ...clause } };
+}
+
+function orderedSetArguments(node: Call, args: readonly Argument[], { check }: Checks): Argument[] {
+  const [ordering, second] = node.withinGroup ?? [];
+  if (ordering === undefined || second !== undefined || node.orderBy || node.isDistinct)
+    throw new SqlError(`Write ${node.name}(${node.name === 'MODE' ? '' : '0.5'}) WITHIN GROUP (ORDER BY x).`, node);
+  if (args.some((arg) => 'type' in arg && columnsOf(arg).size > 0)) throw new SqlError(`${node.name} takes a column only in WITHIN GROUP.`, node);
+  return [...args, check(ordering.expression), literalOf(ordering.isDescending, BOOLEAN)];
+}
+
+/** As in PostgreSQL, null is above all values. */
+function sortKeysOf(node: Call, args: readonly Argument[], { check }: Checks): SortKey[] {
+  return (node.orderBy ?? []).map(({ expression, isDescending, areNullsFirst = isDescending }) => {
+    const key = check(expression);
+    if (!isOrderable(key.type)) throw new SqlError(`Values of the type ${typeText(key.type)} have no order.`, expression);
+    if (node.isDistinct && !args.some((arg) => JSON.stringify(arg) === JSON.stringify(key)))
+      throw new SqlError('With DISTINCT, an aggregate can be ordered only by its arguments.', expression);
+    return { key, isDescending, areNullsFirst };
+  });
+}
+
+/** A row that the filter leaves out must not fail, as in `SUM(1 / x) FILTER (WHERE x <> 0)`. */
+function onlyIf(filter: Checked, arg: Checked): Checked {
+  if (arg.kind === 'column' || arg.kind === 'literal') return arg;
+  return { kind: 'case', type: arg.type, args: [filter, arg, literalOf(null, arg.type)] };
+}

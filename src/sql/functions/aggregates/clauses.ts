@@ -1,0 +1,88 @@
+/** FILTER, DISTINCT and ORDER BY around any aggregate. The arguments of a row end with the number that orders the rows. */
+import type { AggregateClauses } from '../../expressions/checked.ts';
+import { comparatorOf, equalityOf } from '../../expressions/compare.ts';
+import { tupleIdentityOf } from '../../finite/identities.ts';
+import type { Row, SqlType, Value } from '../../types.ts';
+import type { AggregateBody } from '../definition.ts';
+import { Positions, replaceByLast } from './collections.ts';
+import { checkKept, listing } from './declare.ts';
+
+/** Returns how many of a call's arguments are the function's own. */
+export function ownCount(count: number, clauses: AggregateClauses | undefined): number {
+  return count - (clauses?.orderBy?.length ?? 0) - (clauses?.hasFilter ? 1 : 0);
+}
+
+/** `types` are those of all the call's arguments. */
+export function withClauses(body: AggregateBody, { orderBy, isDistinct, hasFilter }: AggregateClauses, types: readonly SqlType[]): AggregateBody {
+  const passed = hasFilter ? types.slice(0, -1) : types;
+  let result = body;
+  if (orderBy !== undefined) result = sorting(result, orderBy, passed);
+  if (isDistinct) result = distinct(result, passed);
+  return hasFilter ? filtering(result, passed.length) : result;
+}
+
+/** The state is that of the body. */
+function filtering(body: AggregateBody, at: number): AggregateBody {
+  const where = (method: 'add' | 'subtract') => (state: unknown, args: readonly Value[]) =>
+    args[at] === true ? body[method]?.(state, args.toSpliced(at, 1)) : state;
+  return { ...body, add: where('add'), ...(body.subtract && { subtract: where('subtract') }) };
+}
+
+/** The state has the arguments and the sort keys of each row. */
+function sorting(body: AggregateBody, orderBy: NonNullable<AggregateClauses['orderBy']>, types: readonly SqlType[]): AggregateBody<Row[]> {
+  const own = types.length - orderBy.length;
+  const keys = orderBy.map((order, at) => ({ ...order, at: own + at, compare: comparatorOf(types[own + at] as SqlType) }));
+  const compareRows = (one: Row, other: Row) => {
+    for (const { at, compare, isDescending, areNullsFirst } of keys) {
+      const [a, b] = [one[at] as Value, other[at] as Value];
+      if (a === b) continue;
+      if (a === null || b === null) return (a === null) === areNullsFirst ? -1 : 1;
+      const order = compare(a, b);
+      if (order !== 0) return isDescending ? -order : order;
+    }
+    return 0;
+  };
+  const equalities = types.map(equalityOf);
+  return listing<Row>(
+    (args) => args.slice(0, types.length),
+    (a, b) => equalities.every((isEqual, at) => isEqual(a[at] as Value, b[at] as Value)),
+    // Sorting in place keeps the state's meaning, and makes the next sort linear.
+    (rows) => body.result(rows.sort(compareRows).reduce((state, row, at) => body.add(state, [...row.slice(0, own), at]), body.initial())),
+  );
+}
+
+/** The distinct arguments, how many rows have each, and the state of the body. */
+type Distinct = [seen: Row[], counts: number[], inner: unknown];
+
+function distinct(body: AggregateBody, types: readonly SqlType[]): AggregateBody<Distinct> {
+  const identity = tupleIdentityOf(types);
+  const positions = new Positions((args) => identity(args as Row));
+  const added = (state: Distinct, args: Row, times: number): Distinct => {
+    const [seen, counts] = state;
+    const at = positions.find(seen, args);
+    if (at !== undefined) (counts[at] as number) += times;
+    else {
+      checkKept(seen.length + 1);
+      state[2] = body.add(state[2], args);
+      positions.insert(seen, args.slice(), Number.POSITIVE_INFINITY);
+      counts.push(times);
+    }
+    return state;
+  };
+  const subtract = (state: Distinct, args: readonly Value[]): Distinct => {
+    const [seen, counts, inner] = state;
+    const at = positions.find(seen, args as Row);
+    if (at === undefined || --(counts[at] as number) > 0) return state;
+    const rest = body.subtract?.(inner, seen[at] as Row);
+    positions.remove(seen, at);
+    replaceByLast(counts, at);
+    return [seen, counts, rest];
+  };
+  return {
+    initial: () => [[], [], body.initial()],
+    add: (state, args) => added(state, args as Row, 1),
+    ...(body.subtract && { subtract }),
+    merge: (earlier, [seen, counts]) => seen.reduce<Distinct>((state, args, at) => added(state, args, counts[at] as number), earlier),
+    result: (state) => body.result(state[2]),
+  };
+}

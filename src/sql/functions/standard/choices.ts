@@ -1,0 +1,33 @@
+/** PostgreSQL's functions that choose among their arguments, or count them. COALESCE and NULLIF are the same in both dialects. */
+import { SqlError } from '../../errors.ts';
+import { isOrderable } from '../../expressions/compare.ts';
+import { type SqlType, typeText, type Value } from '../../types.ts';
+import { firstType, overload, perCall, scalarsOf, withNulls } from '../declare.ts';
+import type { BoundSite, CallSite, ScalarOverload, SqlFunction } from '../definition.ts';
+import { extremeOf } from '../scalars/choices.ts';
+
+const scalar = scalarsOf('Choosing a value');
+
+export const CHOICE_FUNCTIONS: readonly SqlFunction[] = [
+  scalar('GREATEST', 'The largest argument that is not null. Numbers of all types mix.', extreme(1)),
+  scalar('LEAST', 'Like GREATEST, but the smallest.', extreme(-1)),
+  scalar('NUM_NULLS', 'Counts the arguments that are null.', counting(true)),
+  scalar('NUM_NONNULLS', 'Counts the arguments that are not null.', counting(false)),
+];
+
+function extreme(direction: number): ScalarOverload {
+  const create = ({ result }: BoundSite) => {
+    const best = extremeOf(result, direction);
+    return (...values: Value[]) => best(values);
+  };
+  return withNulls(perCall('(T, T...) => T', create, (site: CallSite) => requireOrder(firstType(site))));
+}
+
+/** @throws SqlError */
+export function requireOrder(type: SqlType): undefined {
+  if (!isOrderable(type)) throw new SqlError(`Values of the type ${typeText(type)} have no order.`);
+}
+
+function counting(isNull: boolean): ScalarOverload {
+  return withNulls(overload('(ANY, ANY...) => INTEGER', (...values: Value[]) => values.filter((each) => (each === null) === isNull).length));
+}

@@ -1,0 +1,93 @@
+/** PostgreSQL's functions that make and change JSON. */
+import { type JsonNode, printJson } from '../../../base/json/tree.ts';
+import { RowError, SqlError } from '../../errors.ts';
+import { jsonWriterFor } from '../../expressions/json-casts.ts';
+import { treeOf } from '../../expressions/json-values.ts';
+import { listed, quoted } from '../../expressions/text.ts';
+import type { SqlType, Value } from '../../types.ts';
+import { firstType, perCall, scalarsOf, withAliases, withNulls, withOptional } from '../declare.ts';
+import type { CallSite, ScalarOverload, SqlFunction } from '../definition.ts';
+import { limited } from '../scalars/text.ts';
+import { childOf, isPosition, ofTree } from './json.ts';
+
+const scalar = scalarsOf('JSON');
+const inBothForms = (name: string, doc: string, given: ScalarOverload) => withAliases([name.replace('JSONB', 'JSON')], scalar(name, doc, given));
+
+export const JSON_BUILDERS: readonly SqlFunction[] = [
+  ...inBothForms('TO_JSONB', 'Any value as JSON.', perCall('(ANY) => JSON', (site) => jsonOf(firstType(site)))),
+  scalar('ARRAY_TO_JSON', 'An array as JSON.', perCall('(ARRAY<T>) => JSON', (site) => jsonOf(firstType(site)))),
+  ...inBothForms('JSONB_BUILD_ARRAY', 'A JSON array of any values.', building(jsonArrayOf)),
+  ...inBothForms('JSONB_BUILD_OBJECT', 'A JSON object of names and values in turn. The last of equal names wins.', {
+    ...building(jsonObjectOf),
+    resultOf({ types }): undefined {
+      if (types.length % 2 === 1) throw new SqlError('A JSON object needs a value after each name.');
+    },
+  }),
+  ...inBothForms('JSONB_STRIP_NULLS', 'Leaves out the members that are null, at each level.', changing('(JSON) => JSON', stripped)),
+  scalar('JSONB_CONCAT', '`a || b` merges two objects, and joins any other JSON into one array.', changing('(JSON, JSON) => JSON', merged)),
+  scalar(
+    'JSONB_SET',
+    '`JSONB_SET(json, path, new[, create])` replaces the value at a path. It adds the last step if that is missing, unless `create` is false.',
+    ...withOptional(changing('(JSON, ARRAY<STRING>, JSON[, BOOLEAN]) => JSON', withValueAt)),
+  ),
+];
+
+/** Returns what writes a value as JSON, also null. */
+export function jsonOf(type: SqlType): (value: Value) => string {
+  const write = jsonWriterFor(type);
+  return (value) => (value === null ? 'null' : write(value));
+}
+
+export function jsonArrayOf(items: readonly string[]): string {
+  return listed('[', items, String, ',', ']');
+}
+
+/** It takes the JSON of names and values in turn. @throws RowError */
+export function jsonObjectOf(parts: readonly string[]): string {
+  const members = new Map<string, string>();
+  for (let at = 0; at < parts.length; at += 2) members.set(memberName(parts[at] as string), parts[at + 1] as string);
+  return listed('{', members, (member) => member.join(':'), ',', '}');
+}
+
+/** Returns the JSON of a simple value as that of a string. @throws RowError */
+export function memberName(json: string): string {
+  if (/^[n[{]/.test(json)) throw new RowError(`A member of a JSON object cannot have the name ${quoted(json)}.`);
+  return json.startsWith('"') ? json : `"${json}"`;
+}
+
+function building(build: (parts: string[]) => string): ScalarOverload {
+  const create = ({ types }: CallSite) => {
+    const writers = types.map(jsonOf);
+    return (...values: Value[]) => build(writers.map((write, at) => write(values[at] as Value)));
+  };
+  return withNulls(perCall('(ANY...) => JSON', create));
+}
+
+function changing(signature: string, change: (node: JsonNode, ...rest: never[]) => JsonNode): ScalarOverload {
+  return ofTree(signature, (node, ...rest) => limited(printJson(change(node, ...rest))));
+}
+
+function stripped(node: JsonNode): JsonNode {
+  if (!(node instanceof Map)) return Array.isArray(node) ? node.map(stripped) : node;
+  return new Map([...node].filter(([, value]) => value !== null).map(([name, value]) => [name, stripped(value)]));
+}
+
+function merged(first: JsonNode, json: string): JsonNode {
+  const second = treeOf(json);
+  return first instanceof Map && second instanceof Map ? new Map([...first, ...second]) : [first, second].flat();
+}
+
+function withValueAt(root: JsonNode, path: (string | null)[], json: string, creates = true): JsonNode {
+  if (!(root instanceof Map || Array.isArray(root)) || !path.every((step) => step !== null))
+    throw new RowError('JSONB_SET needs an object or an array, and a path without nulls.');
+  const [parent, last] = [path.slice(0, -1).reduce(childOf, root), path.at(-1)];
+  if (last === undefined) return root;
+  const exists = childOf(parent, last) !== undefined;
+  if (!exists && !creates) return root;
+  if (parent instanceof Map) parent.set(last, treeOf(json));
+  else if (Array.isArray(parent)) {
+    if (!isPosition(last)) throw new RowError(`${quoted(last)} is no position in an array.`);
+    parent.splice(Number(last), Number(exists), treeOf(json));
+  }
+  return root;
+}

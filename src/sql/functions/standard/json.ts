@@ -1,0 +1,127 @@
+/** PostgreSQL's functions that read JSON. Those named JSON_ keep the order of an object's members, and those named JSONB_ sort them. */
+import { type JsonNode, JsonNumber, type JsonObject, printJson } from '../../../base/json/tree.ts';
+import { RowError } from '../../errors.ts';
+import { compareTrees, jsonbText, sortedMembers, treeOf } from '../../expressions/json-values.ts';
+import { checkItems, checkLength } from '../../expressions/limits.ts';
+import type { Value } from '../../types.ts';
+import { overload, rowsOf, scalarsOf } from '../declare.ts';
+import type { ScalarOverload, SqlFunction } from '../definition.ts';
+
+/** Two arrays are compared item by item. */
+const MAX_COMPARISONS = 10_000_000;
+
+const scalar = scalarsOf('JSON');
+
+export const JSON_READERS: readonly SqlFunction[] = [
+  ...readers('JSON', (object) => [...object], printJson),
+  ...readers('JSONB', sortedMembers, jsonbText),
+  scalar('JSONB_CONTAINS', '`a @> b` says whether a has all members or items of b, at each level.', ofTree('(JSON, JSON) => BOOLEAN', contains)),
+  scalar(
+    'JSONB_EXISTS',
+    "`json ? 'name'` says whether an object has this member, or an array this string.",
+    ofTree('(JSON, STRING) => BOOLEAN', (node, name: string) => namesIn(node).has(name)),
+  ),
+  scalar('JSONB_EXISTS_ANY', 'Like JSONB_EXISTS, for any of the names.', having('some')),
+  scalar('JSONB_EXISTS_ALL', 'Like JSONB_EXISTS, for all of the names.', having('every')),
+  scalar('JSONB_PRETTY', 'Writes JSON on indented lines.', ofTree('(JSON) => STRING', indented)),
+];
+
+function readers(prefix: string, order: (object: JsonObject) => [string, JsonNode][], write: (node: JsonNode) => string): SqlFunction[] {
+  const membersOf = (node: JsonNode) => {
+    if (!(node instanceof Map)) throw new RowError(`This function needs a JSON object, and got the type ${typeOf(node)}.`);
+    checkItems(node.size);
+    return order(node);
+  };
+  const forms = (suffix: string, type: string, convert: (node: JsonNode) => Value): SqlFunction[] => {
+    const elements = ofTree(`(JSON) => ${type}`, (node) => itemsOf(node).map(convert));
+    const members = ofTree(`(JSON) => STRUCT<KEY STRING, VALUE ${type}>`, (node) =>
+      membersOf(node).map(([name, value]) => ({ KEY: name, VALUE: convert(value) })),
+    );
+    const atPath = ofTree(`(JSON, STRING, STRING...) => ${type}`, (node, ...path: string[]) => {
+      const found = path.reduce(childOf, node);
+      return found === undefined ? null : convert(found);
+    });
+    return [
+      { ...rowsOf(`${prefix}_ARRAY_ELEMENTS${suffix}`, 'Makes one row for each item of a JSON array.', elements), columns: ['VALUE'] },
+      { ...rowsOf(`${prefix}_EACH${suffix}`, 'Makes one row for each member of a JSON object.', members), columns: ['KEY', 'VALUE'] },
+      scalar(`${prefix}_EXTRACT_PATH${suffix}`, 'The value at a path of names, and of positions from 0. It is null if there is none.', atPath),
+    ];
+  };
+  return [
+    ...forms('', 'JSON', printJson),
+    ...forms('_TEXT', 'STRING', (node) => (node === null || typeof node === 'string' ? node : write(node))),
+    scalar(`${prefix}_TYPEOF`, 'One of `object`, `array`, `string`, `number`, `boolean` and `null`.', ofTree('(JSON) => STRING', typeOf)),
+    scalar(
+      `${prefix}_ARRAY_LENGTH`,
+      'The number of items in a JSON array. It fails on other JSON.',
+      ofTree('(JSON) => INTEGER', (node) => itemsOf(node).length),
+    ),
+    rowsOf(
+      `${prefix}_OBJECT_KEYS`,
+      'Makes one row for each name in a JSON object.',
+      ofTree('(JSON) => STRING', (node) => membersOf(node).map(([name]) => name)),
+    ),
+  ];
+}
+
+/** The body gets the first argument parsed. */
+export function ofTree(signature: string, body: (node: JsonNode, ...rest: never[]) => Value): ScalarOverload {
+  return overload(signature, (json: string, ...rest: never[]) => body(treeOf(json), ...rest));
+}
+
+/** A negative position counts from the end. */
+export function childOf(node: JsonNode | undefined, step: string): JsonNode | undefined {
+  if (node instanceof Map) return node.get(step);
+  return Array.isArray(node) && isPosition(step) ? node.at(Number(step)) : undefined;
+}
+
+export const isPosition = (step: string) => /^[+-]?\d+$/.test(step);
+
+function typeOf(node: JsonNode): string {
+  if (node === null) return 'null';
+  return node instanceof JsonNumber ? 'number' : Array.isArray(node) ? 'array' : typeof node;
+}
+
+function itemsOf(node: JsonNode): JsonNode[] {
+  if (!Array.isArray(node)) throw new RowError(`This function needs a JSON array, and got the type ${typeOf(node)}.`);
+  checkItems(node.length);
+  return node;
+}
+
+function namesIn(node: JsonNode): { has(name: string): boolean } {
+  return node instanceof Map ? node : new Set([node].flat());
+}
+
+function having(quantifier: 'some' | 'every'): ScalarOverload {
+  return ofTree('(JSON, ARRAY<STRING>) => BOOLEAN', (node, names: (string | null)[]) => {
+    const known = namesIn(node);
+    return names.filter((name) => name !== null)[quantifier]((name) => known.has(name));
+  });
+}
+
+function contains(whole: JsonNode, json: string): boolean {
+  let comparisons = 0;
+  const holds = (a: JsonNode | undefined, b: JsonNode): boolean => {
+    if (++comparisons > MAX_COMPARISONS) throw new RowError(`@> would take more than the limit of ${MAX_COMPARISONS} comparisons.`);
+    if (Array.isArray(b)) return Array.isArray(a) && b.every((wanted) => a.some((item) => holds(item, wanted)));
+    if (!(b instanceof Map)) return a !== undefined && compareTrees(a, b) === 0;
+    if (!(a instanceof Map)) return false;
+    for (const [name, wanted] of b) if (!holds(a.get(name), wanted)) return false;
+    return true;
+  };
+  const part = treeOf(json);
+  // Only at the top does an array contain a simple value.
+  return holds(whole, Array.isArray(whole) && !(part instanceof Map) ? [part].flat() : part);
+}
+
+function indented(node: JsonNode, margin = '\n'): string {
+  if (!(node instanceof Map || Array.isArray(node))) return jsonbText(node);
+  const inner = `${margin}    `;
+  const parts: [string | undefined, JsonNode][] = node instanceof Map ? sortedMembers(node) : node.map((item) => [undefined, item]);
+  let text = '';
+  for (const [name, value] of parts) {
+    text += `${text && ','}${inner}${name === undefined ? '' : `${JSON.stringify(name)}: `}${indented(value, inner)}`;
+    checkLength(text.length);
+  }
+  return node instanceof Map ? `{${text}${margin}}` : `[${text}${margin}]`;
+}

@@ -1,0 +1,123 @@
+/** PostgreSQL's rounding and exact arithmetic. */
+import { int64Of } from '../../../values/types.ts';
+import { RowError } from '../../errors.ts';
+import { fitted, fromDouble, negated, type RoundingMode, toDouble } from '../../expressions/decimals.ts';
+import { compareNumerics, decimalOfNumeric, divideNumerics, multiplyNumerics, numericOf, remainderOfNumerics, subtractNumerics } from '../../expressions/numerics.ts';
+import type { Decimal } from '../../../values/decimal.ts';
+import { decimalOf, NUMERIC, type Numeric } from '../../types.ts';
+import { firstType, overload, perCall, scalarsOf, withAliases } from '../declare.ts';
+import type { BoundSite, CallSite, ScalarOverload, SqlFunction } from '../definition.ts';
+import { absolute } from '../scalars/numbers.ts';
+import { toPlaces, wholeNumeric } from '../scalars/rounding.ts';
+
+/** That of the DECIMAL which shows the places of a rounded number, also if they are zeros. */
+const ROUNDED_PRECISION = 100;
+const MAX_SHOWN_PLACES = 30;
+/** The next has more digits than a NUMERIC. */
+const MAX_FACTORIAL = 449;
+
+const scalar = scalarsOf('Numbers');
+const signOf = (x: Numeric) => compareNumerics(x, 0);
+const halfAway = (x: number) => Math.sign(x) * Math.round(Math.abs(x));
+const halfEven = (x: number) => (Math.abs(x % 1) === 0.5 ? 2 * Math.round(x / 2) : Math.round(x));
+
+export const NUMBER_FUNCTIONS: readonly SqlFunction[] = [
+  scalar(
+    'ABS',
+    'The number without its sign. It fails on the lowest INTEGER and the lowest BIGINT.',
+    ...exact(1, absolute),
+    perCall('(DECIMAL) => ?', () => (x: Decimal) => (x.unscaled < 0n ? negated(x) : x), firstType),
+    overload('(DOUBLE) => DOUBLE', Math.abs),
+  ),
+  scalar('SIGN', '-1, 0 or 1.', overload('(NUMERIC) => NUMERIC', signOf), overload('(DOUBLE) => NUMERIC', signOf)),
+  scalar(
+    'ROUND',
+    '`ROUND(x[, places])` sends a half away from zero. Without places, that of a DOUBLE goes to the even neighbour.',
+    wholeNumeric(halfAway, 'half-up'),
+    ...roundings(halfEven, 'half-up'),
+  ),
+  scalar('TRUNC', '`TRUNC(x[, places])` cuts digits off.', wholeNumeric(Math.trunc, 'down'), ...roundings(Math.trunc, 'down')),
+  ...withAliases(
+    ['CEILING'],
+    scalar('CEIL', 'Rounds up to a whole number.', wholeNumeric(Math.ceil, 'ceiling'), overload('(DOUBLE) => DOUBLE', Math.ceil)),
+  ),
+  scalar('FLOOR', 'Rounds down to a whole number.', wholeNumeric(Math.floor, 'floor'), overload('(DOUBLE) => DOUBLE', Math.floor)),
+  scalar('MOD', 'The remainder of a division. It has the sign of the first number.', ...exact(2, remainderOfNumerics)),
+  scalar('DIV', 'The quotient without its fraction.', overload('(NUMERIC, NUMERIC) => NUMERIC', wholeQuotient)),
+  scalar('GCD', 'The greatest common divisor.', ...exact(2, commonDivisor)),
+  scalar('LCM', 'The least common multiple.', ...exact(2, commonMultiple)),
+  scalar('FACTORIAL', 'The product of the numbers from 1 to n.', overload('(INTEGER) => NUMERIC', factorial)),
+  scalar('TRIM_SCALE', 'The number without zeros at the end of its fraction.', overload('(NUMERIC) => NUMERIC', (x: Numeric) => x)),
+  scalar(
+    'WIDTH_BUCKET',
+    '`WIDTH_BUCKET(x, low, high, n)` says in which of n equal buckets x lies, from 1. It is 0 before them, and n + 1 after them. ' +
+      'An array gives the lower bounds of the buckets instead.',
+    overload('(NUMERIC, NUMERIC, NUMERIC, INTEGER) => INTEGER', bucketOf),
+    overload('(NUMERIC, ARRAY<NUMERIC>) => INTEGER', (x: Numeric, bounds: (Numeric | null)[]) => {
+      if (bounds.includes(null)) throw new RowError('The bounds of WIDTH_BUCKET must not be null.');
+      return bounds.findLastIndex((bound) => compareNumerics(bound as Numeric, x) <= 0) + 1;
+    }),
+  ),
+];
+
+/** For a whole number. @throws RowError if it needs more bits. */
+export function integerOf(x: Numeric, bits: 32 | 64): number | bigint {
+  if (typeof x === 'number' && (x | 0) === x) return x;
+  const { unscaled } = decimalOfNumeric(x);
+  if (BigInt.asIntN(bits, unscaled) !== unscaled) throw new RowError(`${x} is too large for ${bits === 32 ? 'an INTEGER' : 'a BIGINT'}.`);
+  return int64Of(unscaled);
+}
+
+/** The overloads for each exact type, which the result keeps. */
+function exact(count: number, body: (...args: Numeric[]) => Numeric): ScalarOverload[] {
+  const signatureOf = (type: string) => `(${new Array(count).fill(type).join(', ')}) => ${type}`;
+  return [
+    overload(signatureOf('INTEGER'), (...args: number[]) => integerOf(body(...args), 32)),
+    overload(signatureOf('BIGINT'), (...args: (number | bigint)[]) => integerOf(body(...args.map(numericOf)), 64)),
+    overload(signatureOf('NUMERIC'), body),
+  ];
+}
+
+function roundings(roundDouble: (x: number) => number, mode: RoundingMode): ScalarOverload[] {
+  const create = (site: BoundSite) => (x: Numeric, places: number) => {
+    const result = toPlaces(decimalOfNumeric(x), places, mode);
+    return site.result.kind === 'DECIMAL' ? fitted(result, site.result) : numericOf(result);
+  };
+  const typeOf = ({ constants: [, places] }: CallSite) =>
+    typeof places === 'number' && places > 0 && places <= MAX_SHOWN_PLACES ? decimalOf(ROUNDED_PRECISION, places) : NUMERIC;
+  return [
+    // Unlike a DOUBLE, a NUMERIC may stand where ksqlDB's BIGINT did.
+    overload('(DOUBLE) => NUMERIC', (x: number) => numericOf(roundDouble(x))),
+    perCall('(NUMERIC, INTEGER) => ?', create, typeOf),
+    overload('(DOUBLE, INTEGER) => DOUBLE', (x: number, places: number) => toDouble(toPlaces(fromDouble(x), places, mode))),
+  ];
+}
+
+function wholeQuotient(a: Numeric, b: Numeric): Numeric {
+  return divideNumerics(subtractNumerics(a, remainderOfNumerics(a, b)), b);
+}
+
+function commonDivisor(first: Numeric, second: Numeric): Numeric {
+  let [a, b] = [first, second];
+  while (b !== 0) [a, b] = [b, remainderOfNumerics(a, b)];
+  return absolute(a);
+}
+
+function commonMultiple(a: Numeric, b: Numeric): Numeric {
+  return a === 0 ? 0 : absolute(multiplyNumerics(divideNumerics(a, commonDivisor(a, b)), b));
+}
+
+function factorial(count: number): Numeric {
+  if (count < 0 || count > MAX_FACTORIAL) throw new RowError(`FACTORIAL takes 0 to ${MAX_FACTORIAL}, not ${count}.`);
+  let product = 1n;
+  for (let factor = 2n; factor <= count; factor++) product *= factor;
+  return numericOf(product);
+}
+
+function bucketOf(x: Numeric, low: Numeric, high: Numeric, count: number): number | bigint {
+  const direction = compareNumerics(high, low);
+  if (direction === 0 || count < 1) throw new RowError('WIDTH_BUCKET needs two different bounds, and at least one bucket.');
+  if (direction * compareNumerics(x, low) < 0) return 0;
+  if (direction * compareNumerics(x, high) >= 0) return integerOf(count + 1, 32);
+  return (wholeQuotient(multiplyNumerics(subtractNumerics(x, low), count), subtractNumerics(high, low)) as number) + 1;
+}

@@ -1,0 +1,57 @@
+/** The functions that write and read by PostgreSQL's templates. */
+import { decimalOfNumeric, numericOf } from '../../expressions/numerics.ts';
+import type { Interval, Numeric } from '../../types.ts';
+import { firstType, overload, perCall, reading, scalarsOf } from '../declare.ts';
+import type { CallSite, ScalarOverload, SqlFunction } from '../definition.ts';
+import { checkedTimestamp } from '../times/patterns.ts';
+import { formatNumber, type NumberTemplate, numberTemplateOf, parseNumber } from './number-templates.ts';
+import { intervalWriter, timestampWriter } from './times/format.ts';
+import { isLocal, wholeMs } from './times/index.ts';
+import { type TimeReader, timeReader } from './times/parse.ts';
+
+const scalar = scalarsOf('Templates');
+const OF_TIMESTAMP = '(TIMESTAMP, STRING) => STRING';
+
+/** An empty template gives null. */
+const written = <Given>(value: Given, write: (value: Given) => string) => write(value) || null;
+
+function ofTimestamp(site: CallSite): ScalarOverload {
+  return reading(OF_TIMESTAMP, { 1: (template) => timestampWriter(template, isLocal(firstType(site))) }, written<number>);
+}
+
+export const TEMPLATE_FUNCTIONS: readonly SqlFunction[] = [
+  scalar(
+    'TO_CHAR',
+    "Writes a time by a template such as `'YYYY-MM-DD HH24:MI'`, or a number by one such as `'FM999,990.00'`.",
+    perCall(
+      OF_TIMESTAMP,
+      (site) => ofTimestamp(site).create(site),
+      (site) => ofTimestamp(site).resultOf?.(site),
+    ),
+    reading('(INTERVAL, STRING) => STRING', { 1: intervalWriter }, written<Interval>),
+    reading('(TIME, STRING) => STRING', { 1: intervalWriter }, (ms: number, write: (interval: Interval) => string) =>
+      written({ months: 0, days: 0, ms }, write),
+    ),
+    reading('(NUMERIC, STRING) => STRING', { 1: numberTemplateOf }, (x: Numeric, template: NumberTemplate) =>
+      formatNumber(decimalOfNumeric(x), template),
+    ),
+  ),
+  scalar(
+    'TO_TIMESTAMP',
+    'The time that lies so many seconds after the start of 1970, or that a text stands for by a template of TO_CHAR.',
+    overload('(DOUBLE) => TIMESTAMP', (seconds: number) => checkedTimestamp(wholeMs(seconds))),
+    reading('(STRING, STRING) => TIMESTAMP', { 1: timeReader }, (text: string, read: TimeReader) => read(text).ms),
+  ),
+  scalar(
+    'TO_DATE',
+    'Reads a date by a template of TO_CHAR.',
+    reading('(STRING, STRING) => DATE', { 1: timeReader }, (text: string, read: TimeReader) => read(text).day),
+  ),
+  scalar(
+    'TO_NUMBER',
+    'Reads a number by a template of TO_CHAR.',
+    reading('(STRING, STRING) => NUMERIC', { 1: numberTemplateOf }, (text: string, template: NumberTemplate) =>
+      numericOf(parseNumber(text, template)),
+    ),
+  ),
+];

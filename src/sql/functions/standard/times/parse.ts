@@ -1,0 +1,169 @@
+/** TO_TIMESTAMP and TO_DATE. As in PostgreSQL, any separator stands for any other, and the text may end before the template or after it. */
+import { DAY_MS } from '../../../../java/calendar.ts';
+import { firstDay } from '../../../../java/time/fields.ts';
+import { RowError } from '../../../errors.ts';
+import { quoted } from '../../../expressions/text.ts';
+import { daysInMonth } from '../../times/arithmetic.ts';
+import { checkedTimestamp } from '../../times/patterns.ts';
+import { HOUR_MS, isoYearStart, MINUTE_MS } from './fields.ts';
+import { MONTHS, type Part, partsOf, WEEKDAYS } from './templates.ts';
+import { standardZone } from './zones.ts';
+
+type DateName = 'year' | 'month' | 'day' | 'dayOfYear' | 'week' | 'weekday';
+type Name = DateName | 'hour' | 'half' | 'minute' | 'second' | 'ms' | 'zoneSign' | 'zoneHour' | 'zoneMinute';
+type Fields = Partial<Record<Name, number>>;
+
+/** The field of each code, and its width. */
+const NUMBERS: Readonly<Record<string, readonly [Name, number]>> = {
+  YYYY: ['year', 4],
+  YY: ['year', 2],
+  IYYY: ['year', 4],
+  MM: ['month', 2],
+  DD: ['day', 2],
+  DDD: ['dayOfYear', 3],
+  IW: ['week', 2],
+  ID: ['weekday', 1],
+  HH: ['hour', 2],
+  HH12: ['hour', 2],
+  HH24: ['hour', 2],
+  MI: ['minute', 2],
+  SS: ['second', 2],
+  MS: ['ms', 3],
+  US: ['ms', 6],
+  FF3: ['ms', 3],
+  FF6: ['ms', 6],
+  TZM: ['zoneMinute', 2],
+};
+const short = (names: readonly string[]) => names.map((name) => name.slice(0, 3));
+const FROM_MONDAY = [...WEEKDAYS.slice(1), 'Sunday'];
+/** The field of each code, and the words for 1, 2 and so on. */
+const WORDS: Readonly<Record<string, readonly [Name, readonly string[]]>> = {
+  MONTH: ['month', MONTHS],
+  MON: ['month', short(MONTHS)],
+  DAY: ['weekday', FROM_MONDAY],
+  DY: ['weekday', short(FROM_MONDAY)],
+  AM: ['half', ['AM', 'PM']],
+  PM: ['half', ['AM', 'PM']],
+  'A.M.': ['half', ['A.M.', 'P.M.']],
+  'P.M.': ['half', ['A.M.', 'P.M.']],
+};
+const ZONES = ['TZ', 'TZH', 'OF'];
+const SEPARATOR = /^[\t-\r -/:-@[-`{-~]/;
+
+/** Gives the day that the text names, and its instant. @throws RowError */
+export type TimeReader = (text: string) => { readonly day: number; readonly ms: number };
+
+/** @throws RowError */
+export function timeReader(template: string): TimeReader {
+  const parts = partsOf(template);
+  const lacking = parts.find(({ code }) => code !== '' && !(code in NUMBERS || code in WORDS || ZONES.includes(code)));
+  if (lacking !== undefined) throw new RowError(`Times cannot be read by ${lacking.code}. Put plain text in double quotes.`);
+  const has = (codes: RegExp) => parts.some(({ code }) => codes.test(code));
+  if (has(/^I/) && has(/^(?:Y|MM|MON|DD)/)) throw new RowError('A template cannot mix IYYY, IW and ID with other fields of a date.');
+  const hasHalves = has(/^(?:HH|HH12|[AP]\.?M\.?)$/);
+  return (text) => {
+    const fields = new Reading(text).fieldsBy(parts);
+    const [day, clock] = [dayOf(fields), clockOf(fields, hasHalves)];
+    if (day === undefined || clock === undefined) throw new RowError(`There is no such date or time as ${quoted(text)}.`);
+    return { day, ms: checkedTimestamp(day * DAY_MS + clock) };
+  };
+}
+
+/** A month or a day of 0 counts as missing. */
+function dayOf({ year = 0, month = 0, day = 0, dayOfYear, week, weekday = 1 }: Fields): number | undefined {
+  if (week) return weekday < 1 || weekday > 7 ? undefined : isoYearStart(year) + 7 * (week - 1) + weekday - 1;
+  if (dayOfYear && month + day === 0) return dayOfYear > firstDay(year + 1) - firstDay(year) ? undefined : firstDay(year) + dayOfYear - 1;
+  return month > 12 || day > daysInMonth(year, month || 1) ? undefined : firstDay(year, month || 1) + (day || 1) - 1;
+}
+
+/** In UTC, so it may lie outside the day. */
+function clockOf(fields: Fields, hasHalves: boolean): number | undefined {
+  const { hour = 0, half = 1, minute = 0, second = 0, ms = 0, zoneSign = 1, zoneHour = 0, zoneMinute = 0 } = fields;
+  if ((hasHalves && (fields.hour === 0 || hour > 12)) || hour > 23 || ms > 999) return undefined;
+  if (Math.max(minute, second, zoneMinute) > 59 || zoneHour > 15) return undefined;
+  const hours = hasHalves ? (hour % 12) + 12 * (half - 1) : hour;
+  return (hours - zoneSign * zoneHour) * HOUR_MS + (minute - zoneSign * zoneMinute) * MINUTE_MS + second * 1_000 + ms;
+}
+
+class Reading {
+  readonly #text: string;
+  readonly #fields: Fields = {};
+  #rest: string;
+  /** How many more characters the text has had than the template, since the last field. */
+  #surplus = 0;
+
+  constructor(text: string) {
+    this.#text = text;
+    this.#rest = text;
+  }
+
+  fieldsBy(parts: readonly Part[]): Fields {
+    for (const [at, part] of parts.entries()) {
+      if (this.#rest === '') break;
+      if (part.code !== '' || at === 0) this.#surplus += this.#take(/^\s*/).length;
+      if (part.code === '') this.#skip(part);
+      else {
+        if (part.code in NUMBERS) this.#number(part, parts[at + 1]);
+        else if (part.code in WORDS) this.#word(part);
+        else this.#zone(part);
+        this.#surplus = this.#take(/^\s*/).length;
+      }
+    }
+    return this.#fields;
+  }
+
+  #skip({ text, isQuoted }: Part): void {
+    for (const character of text) {
+      if (!isQuoted && SEPARATOR.test(character)) this.#surplus += this.#take(SEPARATOR).length - 1;
+      else if (this.#surplus > 0) this.#surplus--;
+      else this.#take(/^./su);
+    }
+  }
+
+  /** A number takes all digits, unless another follows it at once. */
+  #number({ code, isPadded, ordinal }: Part, next: Part | undefined): void {
+    const [name, width] = NUMBERS[code] as readonly [Name, number];
+    const isFixed = isPadded && ordinal === undefined && next !== undefined && (next.code in NUMBERS || /^\d/.test(next.text));
+    const digits = this.#take(/^\d*/, isFixed ? width : undefined);
+    if (digits.length < (isFixed ? width : 1) || digits.length > (name === 'ms' ? width : 6)) this.#fail(code);
+    const value = Number(name === 'ms' ? digits.slice(0, 3).padEnd(3, '0') : digits);
+    if (code === 'YY' && digits.length === 3) this.#fail(code);
+    this.#set(code, name, code === 'YY' && digits.length < 3 ? value + (value < 70 ? 2_000 : 1_900) : value);
+    if (ordinal !== undefined) this.#take(/^..?/su);
+  }
+
+  #word({ code }: Part): void {
+    const [name, words] = WORDS[code] as readonly [Name, readonly string[]];
+    const word = words.find((each) => this.#rest.slice(0, each.length).toUpperCase() === each.toUpperCase()) ?? this.#fail(code);
+    this.#rest = this.#rest.slice(word.length);
+    this.#set(code, name, words.indexOf(word) + 1);
+  }
+
+  #zone({ code }: Part): void {
+    const abbreviation = code === 'TZ' ? this.#take(/^[a-z]*/i) : '';
+    if (abbreviation !== '') {
+      this.#fields.zoneHour = standardZone(abbreviation).offsetAt(0) / 3_600;
+      return;
+    }
+    // A separator of the template may have taken the minus.
+    const sign = this.#take(/^[+-]/) || (this.#surplus > 0 ? this.#text.at(-this.#rest.length - 1) : '');
+    this.#fields.zoneSign = sign === '-' ? -1 : 1;
+    this.#fields.zoneHour = Number(this.#take(code === 'TZH' ? /^\d\d?/ : /^\d+/) || this.#fail(code));
+    if (code !== 'TZH') this.#fields.zoneMinute = Number(this.#take(/^:\d+/).slice(1));
+  }
+
+  #set(code: string, name: Name, value: number): void {
+    if ((this.#fields[name] || value) !== value) this.#fail(code);
+    this.#fields[name] = value;
+  }
+
+  #take(pattern: RegExp, most?: number): string {
+    const taken = pattern.exec(this.#rest)?.[0].slice(0, most) ?? '';
+    this.#rest = this.#rest.slice(taken.length);
+    return taken;
+  }
+
+  #fail(code: string): never {
+    throw new RowError(`${quoted(this.#text)} does not fit the template at ${code}.`);
+  }
+}
