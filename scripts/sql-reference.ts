@@ -1,16 +1,17 @@
 /** The generated parts of SQL's manual. */
+import { meaningsOf } from '../src/sql/functions/definition.ts';
 import { BUILT_IN } from '../src/sql/functions/index.ts';
 import { SETTINGS } from '../src/sql/statements/settings.ts';
 import { RESERVED_WORDS } from '../src/sql/syntax/keywords.ts';
 import { table } from './markdown.ts';
 
 export function functionReference(): string {
-  const categories = Map.groupBy([...BUILT_IN.values()], ({ category }) => category);
+  const categories = Map.groupBy([...BUILT_IN.values()].flatMap(meaningsOf), ({ category }) => category);
   const sections = [...categories].map(([category, functions]) => {
     const rows = functions
-      .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+      .toSorted((a, b) => (a.name < b.name ? -1 : Number(a.name > b.name)))
       .map((each) => [
-        `\`${each.name}\``,
+        `\`${each.name}\`${BUILT_IN.get(each.name)?.namesake ? ` of ${each.isStandard ? 'PostgreSQL' : 'ksqlDB'}` : ''}`,
         each.overloads.map(({ signature }) => `\`${signature}\``).join('<br>'),
         each.kind === 'aggregate' && !each.worksOnTables ? `${each.doc} Not for streaming queries on tables.` : each.doc,
       ]);

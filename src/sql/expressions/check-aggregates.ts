@@ -6,7 +6,7 @@ import { BOOLEAN, typeText } from '../types.ts';
 import type { AggregateClauses, Checked, CheckedCall } from './checked.ts';
 import { isOrderable } from './compare.ts';
 import { literalOf } from './literals.ts';
-import { type Argument, WITH_CLAUSES } from './overloads.ts';
+import type { Argument } from './overloads.ts';
 import { columnsOf } from './walk.ts';
 
 interface Checks {
@@ -39,7 +39,7 @@ export function checkClauses(node: Call, fn: SqlFunction, args: readonly Argumen
 }
 
 export function withClause(call: CheckedCall, clause: AggregateClauses, args = call.args): CheckedCall {
-  return { ...call, signature: call.signature + (call.clauses ? '' : WITH_CLAUSES), args, clauses: { ...call.clauses, ...clause } };
+  return { ...call, args, clauses: { ...call.clauses, ...clause } };
 }
 
 function orderedSetArguments(node: Call, args: readonly Argument[], { check }: Checks): Argument[] {

@@ -13,7 +13,9 @@ import { type Place, SqlError } from '../errors.ts';
 import type { SqlFunction } from '../functions/definition.ts';
 import type { Call, ColumnReference, Expression, Lambda, Literal } from '../syntax/tree.ts';
 import { childrenOf } from '../syntax/walk.ts';
-import { BIGINT, BOOLEAN, type Column, heldTime, isLocalTime, type SqlType, TIMESTAMP, typeText } from '../types.ts';
+import { BIGINT, BOOLEAN, type Column, heldTime, type SqlType, TIMESTAMP, typeText } from '../types.ts';
+import { inPositions } from './arguments.ts';
+import { checkClauses } from './check-aggregates.ts';
 import { checkArray, checkField, checkMap, checkStruct, checkSubscript } from './check-containers.ts';
 import { checkPredicate, type Parts } from './check-predicates.ts';
 import { checkCalculation, checkCase, checkConstant, checkSign, checkWrittenCast } from './check-values.ts';
@@ -22,13 +24,14 @@ import { converted, forced } from './coercion.ts';
 import { usersOfParameters } from './lambdas.ts';
 import { MAX_ARGUMENTS } from './limits.ts';
 import { literalOf, stringOf } from './literals.ts';
-import { type Argument, functionNamed, resolveCall, unitPositions } from './overloads.ts';
+import { type Argument, functionNamed, positionsOf, resolveCall } from './overloads.ts';
 import { refuseRepeats } from './type-names.ts';
 
 export { commonType } from './widening.ts';
 
 /** These give one of their arguments. */
 const CHOICES = new Set(['COALESCE', 'IFNULL', 'NULLIF', 'GREATEST', 'LEAST']);
+const INTERVAL_PARTS = ['YEARS', 'MONTHS', 'WEEKS', 'DAYS', 'HOURS', 'MINS', 'SECS'];
 const UNITS = new Map(Object.entries({ MILLISECOND: 1, SECOND: 1000, MINUTE: 60_000, HOUR: 3_600_000, DAY: DAY_MS }));
 
 /** The type is NULL for a bare NULL, and holds NULL for a STRUCT with one. */
@@ -89,14 +92,21 @@ class Checker implements Parts {
 
   call(node: Call, fn: SqlFunction): CheckedCall {
     if (node.args.length > MAX_ARGUMENTS) throw new SqlError(`A call may have at most ${MAX_ARGUMENTS} arguments.`, node);
-    const units = unitPositions(fn, node.args.length);
-    const args = node.args.map((arg, at): Argument => {
+    const given = fn.isStandard && fn.name === 'MAKE_INTERVAL' ? inPositions(node, INTERVAL_PARTS) : node.args;
+    const units = positionsOf('UNIT', fn, given.length);
+    const times = fn.isStandard && fn.kind === 'scalar' ? positionsOf('TIMESTAMP', fn, given.length) : undefined;
+    const args = given.map((arg, at): Argument => {
       if (arg.kind === 'lambda') {
         return { kind: 'pending', parameterCount: arg.parameters.length, place: arg, checkBody: (types) => this.#body(arg, types) };
       }
+      if (times?.has(at)) return this.#asTime(this.check(arg));
       return arg.kind === 'column' && units.has(at) ? unitOf(arg) : this.check(arg);
     });
-    return resolveCall(fn, args, this.#scope.dialect.settings, node);
+    return checkClauses(node, fn, args, {
+      check: (part) => this.check(part),
+      condition: (part) => filterOf(this.typed(part, BOOLEAN, 'FILTER')),
+      resolve: (all) => resolveCall(fn, all, this.dialect, node),
+    });
   }
 
   #node(node: Expression): Checked {
@@ -202,10 +212,7 @@ class Checker implements Parts {
 
 /** Carries the marks of the arguments' types over to the result. */
 function withMarks(call: CheckedCall): Checked {
-  if (CHOICES.has(call.name)) return withHeldTime(call, call.args);
-  const times = call.args.filter(({ type }) => type.kind === 'TIMESTAMP');
-  const keepsClock = call.name === 'DATE_BIN' || (call.name === 'DATE_TRUNC' && call.args.length === 2);
-  return keepsClock && times[0] !== undefined && isLocalTime(times[0].type) ? { ...call, type: times[0].type } : call;
+  return CHOICES.has(call.name) ? withHeldTime(call, call.args) : call;
 }
 
 function unitOf(node: ColumnReference): Argument {

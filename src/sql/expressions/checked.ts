@@ -27,6 +27,17 @@ export interface CheckedCall {
   readonly name: string;
   readonly signature: string;
   readonly args: readonly Checked[];
+  /** Set for a function of PostgreSQL. One of ksqlDB or of an operator may have the same name and signature. */
+  readonly isStandard?: true;
+  readonly clauses?: AggregateClauses;
+}
+
+/** After its own arguments, the call has one for each item of `orderBy`, and then the condition of FILTER. */
+export interface AggregateClauses {
+  readonly orderBy?: readonly { readonly isDescending: boolean; readonly areNullsFirst: boolean }[];
+  readonly hasFilter?: true;
+  /** Only in a streaming query. A pull query finds the distinct values itself. */
+  readonly isDistinct?: true;
 }
 
 export type Comparison = '=' | '<>' | '<' | '<=' | '>' | '>=';

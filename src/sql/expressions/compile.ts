@@ -4,6 +4,7 @@ import { cannotFail } from './standard/nodes.ts';
 import { InvariantError, must } from '../../base/assert.ts';
 import { messageOf } from '../../base/errors.ts';
 import { RowError, SqlError } from '../errors.ts';
+import { ownCount, withClauses } from '../functions/aggregates/clauses.ts';
 import type { AggregateBody, Overload, ScalarBody, ScalarOverload, TableBody } from '../functions/definition.ts';
 import type { Row, Value } from '../types.ts';
 import { arithmeticOf, joined, negationOf } from './arithmetic.ts';
@@ -65,11 +66,17 @@ export function compileCondition(checked: Checked, runtime: Runtime): (row: Row)
 
 /** Creates the body of a call, for a function of any kind. @throws SqlError if a stored plan names an overload that is gone. */
 export function bind<Created extends Body = Body>(call: CheckedCall, runtime: Runtime): Created {
-  return overloadOf(call, runtime).create({ ...siteOf(call.args, runtime.settings), result: call.type, host: runtime.host }) as Created;
+  const { args, clauses } = call;
+  const site = siteOf(args.slice(0, ownCount(args.length, clauses)), runtime.settings);
+  const body = overloadOf(call, runtime).create({ ...site, result: call.type, host: runtime.host });
+  if (clauses === undefined) return body as Created;
+  const types = args.map(({ type }) => type);
+  return withClauses(body as AggregateBody, clauses, types) as Created;
 }
 
-function overloadOf({ name, signature }: CheckedCall, { functions }: Runtime): Overload<Body> {
-  const overloads: readonly Overload<Body>[] = functionNamed(functions, name).overloads;
+function overloadOf({ name, signature, isStandard }: CheckedCall, { functions }: Runtime): Overload<Body> {
+  const named = functionNamed(functions, name);
+  const overloads: readonly Overload<Body>[] = [named, named.namesake].find((fn) => fn?.isStandard === isStandard)?.overloads ?? [];
   const found = overloads.find((overload) => overload.signature === signature);
   if (found === undefined) throw new SqlError(`The query uses ${name}${signature}, but ${name} no longer has that signature.`);
   return found;
@@ -222,6 +229,7 @@ function call(node: CheckedCall, context: Context): Evaluate {
       ? lambda(arg, context, node.name === 'REDUCE')
       : metered(isCall(arg) ? item(arg, context) : built(arg, context), arg, node, context),
   );
+  if (node.isStandard && node.name === 'COALESCE') return (row) => args.reduce<Value>((value, arg) => value ?? arg(row), null);
   const [first, second, third] = args as [Evaluate, Evaluate, Evaluate];
   switch (args.length) {
     case 1:

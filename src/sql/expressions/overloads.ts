@@ -1,10 +1,12 @@
 /** Chooses the overload that a call means, and widens its arguments. */
-import { type Place, SqlError, suggestion } from '../errors.ts';
-import type { CallSite, Functions, Overload, SqlFunction } from '../functions/definition.ts';
-import { arrayOf, type Column, containsKind, decimalOf, isSameType, mapOf, NULL, type SqlType, structOf, typeText } from '../types.ts';
+import { type Place, RowError, SqlError } from '../errors.ts';
+import { type CallSite, type Functions, meaningsOf, type Overload, type SqlFunction } from '../functions/definition.ts';
+import { missingFunction } from '../functions/missing.ts';
+import { riskOf, standardArgument } from './arguments.ts';
+import { arrayOf, type Column, containsKind, BIGINT, decimalOf, isGuessedJson, STRING, isSameType, mapOf, NULL, type SqlType, structOf, typeText } from '../types.ts';
 import { fieldTypes } from './casts.ts';
-import type { Checked, CheckedCall } from './checked.ts';
-import { converted } from './coercion.ts';
+import type { Checked, CheckedCall, Dialect } from './checked.ts';
+import { converted, forced } from './coercion.ts';
 import { constantOf, stringOf } from './literals.ts';
 import { type Pattern, parametersFor, type Signature, signatureOf } from './signatures.ts';
 import { bounded } from './type-names.ts';
@@ -22,25 +24,33 @@ export type Argument = Checked | PendingLambda | { readonly kind: 'unit'; readon
 type Bindings = Map<string, SqlType>;
 type Settings = CallSite['settings'];
 
+interface Calling {
+  readonly fn: SqlFunction;
+  readonly dialect: Dialect;
+  readonly place: Place;
+}
+
 interface Fit {
+  readonly fn: SqlFunction;
   readonly overload: Overload<unknown>;
   readonly parameters: readonly Pattern[];
   readonly bindings: Bindings;
   readonly args: readonly (Checked | PendingLambda)[];
   readonly isExact: boolean;
+  readonly risk: number;
 }
 
 /** @throws SqlError */
 export function functionNamed(functions: Functions, name: string, place?: Place): SqlFunction {
   const found = functions.get(name);
-  if (found === undefined) throw new SqlError(`There is no function ${name}.${suggestion(name, functions.keys())}`, place);
+  if (found === undefined) throw new SqlError(missingFunction(name, functions.keys()), place);
   return found;
 }
 
-/** Where the overloads for this many arguments have a UNIT. */
-export function unitPositions(fn: SqlFunction, count: number): Set<number> {
+/** Where the overloads for this many arguments have a parameter of this kind. */
+export function positionsOf(kind: 'UNIT' | 'TIMESTAMP', fn: SqlFunction, count: number): Set<number> {
   const lists = fn.overloads.map(({ signature }) => parametersFor(signatureOf(signature), count) ?? []);
-  return new Set(lists.flatMap((parameters) => parameters.flatMap(({ kind }, at) => (kind === 'UNIT' ? [at] : []))));
+  return new Set(lists.flatMap((parameters) => parameters.flatMap((each, at) => ((each.kind === 'type' ? each.type : each).kind === kind ? [at] : []))));
 }
 
 export function siteOf(args: readonly Checked[], settings: Settings): CallSite {
@@ -48,38 +58,64 @@ export function siteOf(args: readonly Checked[], settings: Settings): CallSite {
 }
 
 /** @throws SqlError */
-export function resolveCall(fn: SqlFunction, given: readonly Argument[], settings: Settings, place: Place): CheckedCall {
-  const fit = chosen(fn, given, place);
+export function resolveCall(fn: SqlFunction, given: readonly Argument[], dialect: Dialect, place: Place): CheckedCall {
+  const fit = chosen(fn, given, dialect, place);
   const { signature, resultOf } = fit.overload;
-  const args = fit.args.map((arg, at) => (arg.kind === 'pending' ? checkLambda(arg, fit.parameters[at] as Signature, fit.bindings) : arg));
+  const args = fit.args.map((arg, at) => (arg.kind === 'pending' ? checkLambda(arg, fit.parameters[at] as Signature, fit.bindings, dialect) : arg));
   const { result } = signatureOf(signature);
   let computed: SqlType | undefined;
   try {
-    computed = resultOf?.(siteOf(args, settings));
+    computed = resultOf?.(siteOf(args, dialect.settings));
   } catch (error) {
-    throw error instanceof SqlError && error.place === undefined ? new SqlError(error.message, place, { cause: error }) : error;
+    const needsPlace = error instanceof RowError || (error instanceof SqlError && error.place === undefined);
+    throw needsPlace ? new SqlError(error.message, place, { cause: error }) : error;
   }
-  const type = bounded((result.kind === '?' ? computed : typeFor(result, NULL, fit.bindings)) ?? NULL, place);
+  const declared = typeFor(result, NULL, fit.bindings);
+  const type = bounded((result.kind === '?' || declared?.kind === 'TIMESTAMP' ? computed : undefined) ?? declared ?? NULL, place);
   if (containsKind(type, 'NULL')) throw new SqlError(`${fn.name} cannot tell its type from NULL. Write CAST(NULL AS type).`, place);
-  return { kind: 'call', type, name: fn.name, signature, args };
+  return { kind: 'call', type, name: fn.name, signature, args, ...(fit.fn.isStandard && { isStandard: true }) };
 }
 
-function chosen(fn: SqlFunction, given: readonly Argument[], place: Place): Fit {
-  const fits: Fit[] = [];
-  let badLiteral: SqlError | undefined;
-  for (const overload of fn.overloads) {
+/** Calls PostgreSQL's function in both dialects, also if an operator's has its name. @throws SqlError */
+export function standardCall(name: string, given: readonly Argument[], dialect: Dialect, place: Place): CheckedCall {
+  const fn = functionNamed(dialect.functions, name, place);
+  return resolveCall(fn.namesake ?? fn, given, dialect, place);
+}
+
+/** The dialect's own function comes first. */
+function chosen(named: SqlFunction, given: readonly Argument[], dialect: Dialect, place: Place): Fit {
+  const meanings = meaningsOf(named).filter(({ kind }) => kind === named.kind);
+  if (dialect.name === 'postgresql') meanings.reverse();
+  const badLiterals: SqlError[] = [];
+  for (const fn of meanings) {
+    const calling = { fn, dialect, place };
+    const fit = (fn.isOwn ? bestFit(asTexts(given, place), calling, []) : undefined) ?? bestFit(given, calling, badLiterals);
+    if (fit !== undefined) return fit;
+  }
+  const lists = meanings.flatMap(({ overloads }) => overloads.map(({ signature }) => signature.slice(0, signature.lastIndexOf('=>')).trim()));
+  const takes = [...new Set(lists)].join(' or ');
+  throw badLiterals[0] ?? new SqlError(`${named.name} does not take (${given.map(argumentText).join(', ')}). It takes ${takes}.`, place);
+}
+
+/** An operator's function gets a field of unknown type as text, if it takes text. */
+function asTexts(given: readonly Argument[], place: Place): Argument[] {
+  return given.map((arg) => ('type' in arg && isGuessedJson(arg.type) ? forced(arg, STRING, place) : arg));
+}
+
+function bestFit(given: readonly Argument[], calling: Calling, badLiterals: SqlError[]): Fit | undefined {
+  let best: Fit | undefined;
+  for (const overload of calling.fn.overloads) {
     try {
-      const fit = fitOf(overload, given, place);
-      if (fit?.isExact) return fit;
-      if (fit !== undefined) fits.push(fit);
+      const fit = fitOf(overload, given, calling);
+      if (fit === undefined || overload.declines?.(siteOf(fit.args as Checked[], calling.dialect.settings))) continue;
+      if (fit.isExact) return fit;
+      if (best === undefined || fit.risk < best.risk) best = fit;
     } catch (error) {
       if (!(error instanceof SqlError)) throw error;
-      badLiteral = error;
+      badLiterals.push(error);
     }
   }
-  if (fits[0] !== undefined) return fits[0];
-  const takes = fn.overloads.map(({ signature }) => signature.slice(0, signature.lastIndexOf('=>')).trim()).join(' or ');
-  throw badLiteral ?? new SqlError(`${fn.name} does not take (${given.map(argumentText).join(', ')}). It takes ${takes}.`, place);
+  return best;
 }
 
 function argumentText(arg: Argument): string {
@@ -89,26 +125,32 @@ function argumentText(arg: Argument): string {
     : typeText(arg.type);
 }
 
-function fitOf(overload: Overload<unknown>, given: readonly Argument[], place: Place): Fit | undefined {
+function fitOf(overload: Overload<unknown>, given: readonly Argument[], calling: Calling): Fit | undefined {
+  const { fn } = calling;
   const parameters = parametersFor(signatureOf(overload.signature), given.length);
   if (parameters === undefined) return undefined;
   const bindings = bindingsOf(parameters, given);
   const args: (Checked | PendingLambda)[] = [];
   let isExact = true;
+  let risk = 0;
   for (const [at, arg] of given.entries()) {
-    const passed = passedAs(parameters[at] as Pattern, arg, bindings, place);
+    const passed = passedAs(parameters[at] as Pattern, arg, bindings, calling);
     if (passed === undefined) return undefined;
-    if ('type' in arg && 'type' in passed) isExact &&= arg.type.kind === 'NULL' || isSameType(arg.type, passed.type);
+    if ('type' in arg && 'type' in passed) {
+      isExact &&= arg.type.kind === 'NULL' || isSameType(arg.type, passed.type);
+      risk += riskOf(arg.type, passed.type, fn.isStandard === true);
+    }
     args.push(passed);
   }
-  return { overload, parameters, bindings, args, isExact };
+  return { fn, overload, parameters, bindings, args, isExact, risk };
 }
 
-function passedAs(pattern: Pattern, arg: Argument, bindings: Bindings, place: Place): Checked | PendingLambda | undefined {
+function passedAs(pattern: Pattern, arg: Argument, bindings: Bindings, { fn, dialect, place }: Calling): Checked | PendingLambda | undefined {
   if (arg.kind === 'unit') return pattern.kind === 'UNIT' ? arg.literal : undefined;
   if (arg.kind === 'pending') return pattern.kind === 'lambda' && pattern.parameters.length === arg.parameterCount ? arg : undefined;
   const type = typeFor(pattern, arg.type, bindings);
-  return type && converted(arg, type, 'argument', place);
+  if (type === undefined) return undefined;
+  return fn.isStandard || dialect.name === 'postgresql' ? standardArgument(arg, type, place) : converted(arg, type, 'argument', place);
 }
 
 /** Literal strings come last, because they may stand for times. */
@@ -123,7 +165,8 @@ function bindingsOf(parameters: readonly Pattern[], given: readonly Argument[]):
 }
 
 /** Widens the pattern's variables to hold the type. One that cannot widen stays, and the argument then fails to convert. */
-function gather(pattern: Pattern, type: SqlType, bindings: Bindings): void {
+function gather(pattern: Pattern, given: SqlType, bindings: Bindings): void {
+  const type = openedFor(pattern, given);
   if (pattern.kind === 'variable') {
     const known = bindings.get(pattern.name) ?? NULL;
     bindings.set(pattern.name, sharedType(known, type) ?? known);
@@ -133,13 +176,20 @@ function gather(pattern: Pattern, type: SqlType, bindings: Bindings): void {
     gather(pattern.key, type.key, bindings);
     gather(pattern.value, type.value, bindings);
   } else if (pattern.kind === 'struct' && type.kind === 'STRUCT') {
-    const given = fieldTypes(type);
-    for (const field of pattern.fields) gather(field.pattern, given.get(field.name) ?? NULL, bindings);
+    const types = fieldTypes(type);
+    for (const field of pattern.fields) gather(field.pattern, types.get(field.name) ?? NULL, bindings);
   }
 }
 
+/** JSON may hold the container that a pattern asks for. */
+function openedFor({ kind }: Pattern, type: SqlType): SqlType {
+  if (type.kind !== 'JSON') return type;
+  return kind === 'array' ? arrayOf(type) : kind === 'map' ? mapOf(STRING, type) : type;
+}
+
 /** Returns the type that the pattern asks of a value of the given type. */
-function typeFor(pattern: Pattern, given: SqlType, bindings: Bindings): SqlType | undefined {
+function typeFor(pattern: Pattern, offered: SqlType, bindings: Bindings): SqlType | undefined {
+  const given = openedFor(pattern, offered);
   switch (pattern.kind) {
     case 'type':
       return pattern.type;
@@ -148,7 +198,7 @@ function typeFor(pattern: Pattern, given: SqlType, bindings: Bindings): SqlType 
     case 'ANY':
       return given;
     case 'DECIMAL':
-      return given.kind === 'NULL' ? decimalOf(1, 0) : asDecimal(given);
+      return given.kind === 'NULL' ? decimalOf(1, 0) : asDecimal(given.kind === 'NUMERIC' ? BIGINT : given);
     case 'STRUCT':
       return given.kind === 'STRUCT' ? given : structOf([]);
     case 'array': {
@@ -175,14 +225,14 @@ function unlessFieldsDiffer(bound: SqlType, given: SqlType): SqlType | undefined
   return containsKind(given, 'STRUCT') && sharedType(bound, given) === undefined ? undefined : bound;
 }
 
-function checkLambda({ parameterCount, place, checkBody }: PendingLambda, pattern: Signature, bindings: Bindings): Checked {
+function checkLambda({ parameterCount, place, checkBody }: PendingLambda, pattern: Signature, bindings: Bindings, dialect: Dialect): Checked {
   const given = checkBody(pattern.parameters.map((parameter) => typeFor(parameter, NULL, bindings) ?? NULL));
   // The other arguments have been widened already, so the result may only bind the variables that are still free.
   const found: Bindings = new Map();
   gather(pattern.result, given.type, found);
   for (const [name, type] of found) if ((bindings.get(name) ?? NULL).kind === 'NULL') bindings.set(name, type);
   const type = typeFor(pattern.result, given.type, bindings);
-  const body = type && converted(given, type, 'widening', place);
+  const body = type && (converted(given, type, 'widening', place) ?? (dialect.name === 'postgresql' ? standardArgument(given, type, place) : undefined));
   if (body !== undefined) return { kind: 'lambda', type: body.type, parameterCount, args: [body] };
   const wanted = type === undefined ? 'another type' : typeText(type);
   throw new SqlError(`This lambda gives ${typeText(given.type)}, but must give ${wanted}.`, place);

@@ -58,7 +58,8 @@ function reads(node: CheckedCall | CheckedOperation | CheckedStandard, arg: Chec
   switch (node.kind) {
     case 'call':
       // Taking a part of a text that has just grown copies all of it.
-      if (node.name === 'SUBSTRING' && isReducing && isGrowing(arg, true)) return true;
+      // PostgreSQL's counts the characters before the part.
+      if (node.name === 'SUBSTRING' && (node.isStandard || (isReducing && isGrowing(arg, true)))) return true;
       return !CHEAP.has(node.name) && !args.some(({ kind }) => kind === 'lambda');
     case 'standard':
       if (node.operator === '||') return !isGrowing(arg, isReducing);

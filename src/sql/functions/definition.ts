@@ -42,9 +42,12 @@ export interface BoundSite extends CallSite {
 
 export interface Overload<Body> {
   readonly signature: string;
-  /** It may throw a RowError or a SqlError without a place, to refuse the call. Without `?` in the signature, it only checks. */
+  /**
+   * It may throw a RowError or a SqlError without a place, to refuse the call. Without `?` in the signature, it only checks,
+   * and marks a TIMESTAMP as local.
+   */
   readonly resultOf?: ((site: CallSite) => SqlType | undefined) | undefined;
-  /** Whether it leaves a call that fits its signature to the function of ksqlDB. */
+  /** Whether it leaves a call that fits its signature to another overload, or to the function of ksqlDB. */
   readonly declines?: (site: CallSite) => boolean;
   /** Called once for each call in a query. */
   create(site: BoundSite): Body;

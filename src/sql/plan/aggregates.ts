@@ -1,6 +1,7 @@
 /** Plans GROUP BY, WINDOW and HAVING. */
 import { SqlError } from '../errors.ts';
 import { checkCondition } from '../expressions/check.ts';
+import { withClause } from '../expressions/check-aggregates.ts';
 import type { Checked, Dialect } from '../expressions/checked.ts';
 import type { Expression, Query } from '../syntax/tree.ts';
 import { INTEGER } from '../types.ts';
@@ -37,7 +38,7 @@ export function planGroups(query: Query, input: Relation, source: FieldScope, pl
     // Records without a key lie in all partitions.
     const stays = !isTable && !keepsNullKeys && keys.length > 0 && input.window === undefined && hasKey(input, keys);
     const kept = stays ? input.placement : undefined;
-    const calls = groups.aggregates.map(({ call }) => call);
+    const calls = groups.aggregates.map(({ call, node }) => (node.isDistinct ? withClause(call, { isDistinct: true }) : call));
     const name = planner.nameOf('aggregate');
     const aggregate: AggregateStep = { kind: 'aggregate', input: input.step, name, keys, calls, window, moves: kept === undefined, keepsNullKeys };
     const step = filtered(filtered(aggregate, hasRows), condition);
@@ -69,7 +70,6 @@ function hasRowsAt({ start, end }: Query): Expression {
 function checkAggregates(query: Query, { aggregates }: GroupScope, isTable: boolean): void {
   if (aggregates.length === 0) throw new SqlError('GROUP BY needs an aggregate, such as COUNT(*), in SELECT or HAVING.', query.groupBy[0]);
   for (const { node, function: called } of aggregates) {
-    if (node.isDistinct) throw new SqlError('DISTINCT works only in a query that ends. COUNT_DISTINCT(x) gives an estimate.', node);
     if (isTable && called.kind === 'aggregate' && !called.worksOnTables)
       throw new SqlError(`${node.name} needs a stream, because it cannot take back a row of a table that has changed.`, node);
   }

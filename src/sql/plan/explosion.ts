@@ -2,6 +2,7 @@
 import { SqlError } from '../errors.ts';
 import { checkCall } from '../expressions/check.ts';
 import type { Checked, CheckedCall, Dialect, Scope } from '../expressions/checked.ts';
+import { type SqlFunction, tableFunctionOf } from '../functions/definition.ts';
 import type { Call, ColumnReference, Expression, Query, SourceKind } from '../syntax/tree.ts';
 import { childrenOf } from '../syntax/walk.ts';
 import { columnAt } from './fields.ts';
@@ -16,12 +17,14 @@ export class Explosion implements Scope {
   readonly calls: CheckedCall[] = [];
   readonly #input: Scope;
   readonly #width: number;
+  readonly #series: ReadonlyMap<Expression, SqlFunction>;
   readonly #columns = new Map<Expression, Checked>();
 
   constructor(query: Query, input: Scope, width: number, kind: SourceKind) {
     this.dialect = input.dialect;
     this.#input = input;
     this.#width = width;
+    this.#series = new Map(itemsOf(query).flatMap((item) => seriesIn(item, input.dialect)));
     const first = this.#firstIn(itemsOf(query));
     if (first === undefined) return;
     if (kind === 'TABLE') throw new SqlError('A table function needs a stream, because a table has one row for each key.', first);
@@ -33,8 +36,13 @@ export class Explosion implements Scope {
     return this.#input.column(reference);
   }
 
+  /** Returns the table function that the node calls, if it calls one. */
+  functionOf(node: Expression): SqlFunction | undefined {
+    return this.#series.get(node) ?? functionOf(node, this.dialect, 'table');
+  }
+
   replace(node: Expression): Checked | undefined {
-    const found = functionOf(node, this.dialect, 'table');
+    const found = this.functionOf(node);
     if (found === undefined) return this.#input.replace?.(node);
     const known = this.#columns.get(node);
     if (known !== undefined) return known;
@@ -48,6 +56,17 @@ export class Explosion implements Scope {
   }
 
   #firstIn(expressions: readonly Expression[]): Expression | undefined {
-    return findIn(expressions, (node) => functionOf(node, this.dialect, 'table'));
+    return findIn(expressions, (node) => this.functionOf(node));
   }
+}
+
+/** In PostgreSQL's dialect GENERATE_SERIES makes rows. It stays ksqlDB's array inside anything that could take one, such as EXPLODE. */
+function seriesIn(node: Expression, dialect: Dialect): [Expression, SqlFunction][] {
+  if (dialect.name !== 'postgresql') return [];
+  const called = functionOf(node, dialect, 'scalar');
+  const series = called && tableFunctionOf(called);
+  if (series !== undefined) return [[node, series]];
+  const overloads = (called?.isStandard ? called : called?.namesake)?.overloads;
+  const takesItems = overloads?.every(({ signature }) => !/ARRAY|\bT\b/.test(signature)) ?? ['arithmetic', 'minus', 'cast', 'special'].includes(node.kind);
+  return takesItems ? childrenOf(node).flatMap((child) => seriesIn(child, dialect)) : [];
 }

@@ -126,7 +126,7 @@ export class GroupScope implements Scope {
     if (inner !== undefined) throw new SqlError('An aggregate cannot hold another one. Compute the inner one in a subquery.', inner);
     // As in ksqlDB, `MAX(*)` is `MAX(ROWTIME)`.
     const time: Expression = { kind: 'column', source: undefined, name: 'ROWTIME', start: node.start, end: node.end };
-    const args = node.args.length === 0 && node.name !== 'COUNT' ? [time] : node.args;
+    const args = node.args.length === 0 && node.name !== 'COUNT' && !found.isStandard ? [time] : node.args;
     const call = checkCall({ ...node, args, isDistinct: false }, found, this.#input);
     const id = `${node.isDistinct} ${idOf(call)}`;
     const known = this.#results.get(id);

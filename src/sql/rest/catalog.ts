@@ -2,6 +2,7 @@
 import type { SqlCatalog } from '../../base/sql-http.ts';
 import type { Call, SqlEngine } from '../cluster/engine.ts';
 import { reachOf } from '../cluster/rights.ts';
+import { meaningsOf } from '../functions/definition.ts';
 import { SETTINGS } from '../statements/settings.ts';
 import { typeText } from '../types.ts';
 import { type Asked, callInTime, jsonAnswer, type RestAnswer } from './call.ts';
@@ -24,7 +25,7 @@ async function catalogOf(engine: SqlEngine, call: Call): Promise<SqlCatalog> {
     types: byName(Array.from(catalog.types, ([name, type]) => ({ name, type: typeText(type) }))),
     functions: byName(functions.values()).map((each) => ({
       ...{ name: each.name, type: kindOf(each), category: each.category, doc: each.doc },
-      signatures: each.overloads.map(({ signature }) => signature),
+      signatures: [...new Set(meaningsOf(each).flatMap(({ overloads }) => overloads.map(({ signature }) => signature)))],
     })),
     queries: queries.map(({ id, statement, target, sources, plan, owner, status: { state, errors, lag, recordsPerSecond, failed } }) => ({
       ...{ id, statement, state, error: state === 'ERROR' ? (errors[0]?.message ?? null) : null, target, sources },

@@ -1,6 +1,7 @@
 /** Writes a checked expression for people to read. */
 import { operatorOf } from '../expressions/standard/nodes.ts';
-import type { Checked, CheckedOperation, CheckedStandard } from '../expressions/checked.ts';
+import type { Checked, CheckedCall, CheckedOperation, CheckedStandard } from '../expressions/checked.ts';
+import { ownCount } from '../functions/aggregates/clauses.ts';
 import { typeText } from '../types.ts';
 
 /** A step may use each column of the one before it many times, so whole texts could double with each step. */
@@ -31,9 +32,16 @@ function wholeText(checked: Checked, names: readonly string[], parameters: reado
       return expressionText(checked.args[0] as Checked, names, parameters);
     default: {
       const texts = checked.args.map((arg) => expressionText(arg, names, parameters));
-      return checked.kind === 'call' ? `${checked.name}(${texts.join(', ')})` : operationText(checked, texts);
+      return checked.kind === 'call' ? callText(checked, texts) : operationText(checked, texts);
     }
   }
+}
+
+function callText({ name, clauses }: CheckedCall, texts: readonly string[]): string {
+  const own = ownCount(texts.length, clauses);
+  const keys = clauses?.orderBy?.map(({ isDescending }, at) => `${texts[own + at]}${isDescending ? ' DESC' : ''}`);
+  const inside = `${clauses?.isDistinct ? 'DISTINCT ' : ''}${texts.slice(0, own).join(', ')}${keys ? ` ORDER BY ${keys.join(', ')}` : ''}`;
+  return `${name}(${inside})${clauses?.hasFilter ? ` FILTER (WHERE ${texts.at(-1)})` : ''}`;
 }
 
 function isInfix(checked: Checked): boolean {

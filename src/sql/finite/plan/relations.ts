@@ -44,10 +44,10 @@ export function subqueryRelation({ step, columns, hasTime }: Selection, alias: s
 }
 
 /** `clause` names what needs the time. @throws SqlError */
-export function timeOf({ times }: Relation, { functions, settings }: Dialect, clause: string, place: Place): Checked {
+export function timeOf({ times }: Relation, dialect: Dialect, clause: string, place: Place): Checked {
   if (times[0] === undefined)
     throw new SqlError(`${clause} needs rows with a time. Select one in the subquery, as in MAX(ROWTIME) AS ROWTIME.`, place);
-  return times.length === 1 ? times[0] : resolveCall(functionNamed(functions, 'GREATEST'), times, settings, place);
+  return times.length === 1 ? times[0] : resolveCall(functionNamed(dialect.functions, 'GREATEST'), times, dialect, place);
 }
 
 export function joinRelation(left: Relation, right: Relation, join: Join, around: Surroundings): Relation {

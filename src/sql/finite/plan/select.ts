@@ -50,7 +50,7 @@ export function planSelect(query: Query, outside: Surroundings, keepsTime = fals
 /** Checks the items of SELECT and ORDER BY, and adds the step of their table functions. */
 function planItems(query: Query, { step, scope: input }: Stage, selecting: Selecting, aliases: ItemAliases, planner: Planner) {
   const explosion = new Explosion(query, withSubqueries(input, planner), step.width, 'STREAM');
-  const explode = (node: Expression) => (functionOf(node, planner.dialect, 'table') ? explosion.replace(node) : undefined);
+  const explode = (node: Expression) => (explosion.functionOf(node) ? explosion.replace(node) : undefined);
   const scope = replacing(input, (node) => input.replace?.(node) ?? explode(node));
   const itemScope = withSubqueries(scope, planner);
   const selected = selectionOf(query.items, { ...selecting, itemScope });

@@ -8,7 +8,7 @@ import { overload, perCall, scalarsOf, withNulls } from '../declare.ts';
 import type { BoundSite, CallSite, ScalarOverload, SqlFunction } from '../definition.ts';
 
 const scalar = scalarsOf('Choosing a value');
-const firstPresent = (...values: Value[]) => values.find((value) => value !== null) ?? null;
+export const firstPresent = (...values: Value[]) => values.find((value) => value !== null) ?? null;
 
 export const CHOICE_FUNCTIONS: readonly SqlFunction[] = [
   scalar(

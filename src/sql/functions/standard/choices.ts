@@ -1,14 +1,15 @@
-/** PostgreSQL's functions that choose among their arguments, or count them. COALESCE and NULLIF are the same in both dialects. */
+/** PostgreSQL's functions that choose among their arguments, or count them. NULLIF is the same in both dialects. */
 import { SqlError } from '../../errors.ts';
 import { isOrderable } from '../../expressions/compare.ts';
 import { type SqlType, typeText, type Value } from '../../types.ts';
 import { firstType, overload, perCall, scalarsOf, withNulls } from '../declare.ts';
 import type { BoundSite, CallSite, ScalarOverload, SqlFunction } from '../definition.ts';
-import { extremeOf } from '../scalars/choices.ts';
+import { extremeOf, firstPresent } from '../scalars/choices.ts';
 
 const scalar = scalarsOf('Choosing a value');
 
 export const CHOICE_FUNCTIONS: readonly SqlFunction[] = [
+  scalar('COALESCE', 'The first argument that is not null. The later ones are not computed.', withNulls(overload('(T, T...) => T', firstPresent))),
   scalar('GREATEST', 'The largest argument that is not null. Numbers of all types mix.', extreme(1)),
   scalar('LEAST', 'Like GREATEST, but the smallest.', extreme(-1)),
   scalar('NUM_NULLS', 'Counts the arguments that are null.', counting(true)),

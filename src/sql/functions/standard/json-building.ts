@@ -4,7 +4,7 @@ import { RowError, SqlError } from '../../errors.ts';
 import { jsonWriterFor } from '../../expressions/json-casts.ts';
 import { treeOf } from '../../expressions/json-values.ts';
 import { listed, quoted } from '../../expressions/text.ts';
-import type { SqlType, Value } from '../../types.ts';
+import type { Value } from '../../types.ts';
 import { firstType, perCall, scalarsOf, withAliases, withNulls, withOptional } from '../declare.ts';
 import type { CallSite, ScalarOverload, SqlFunction } from '../definition.ts';
 import { limited } from '../scalars/text.ts';
@@ -14,8 +14,8 @@ const scalar = scalarsOf('JSON');
 const inBothForms = (name: string, doc: string, given: ScalarOverload) => withAliases([name.replace('JSONB', 'JSON')], scalar(name, doc, given));
 
 export const JSON_BUILDERS: readonly SqlFunction[] = [
-  ...inBothForms('TO_JSONB', 'Any value as JSON.', perCall('(ANY) => JSON', (site) => jsonOf(firstType(site)))),
-  scalar('ARRAY_TO_JSON', 'An array as JSON.', perCall('(ARRAY<T>) => JSON', (site) => jsonOf(firstType(site)))),
+  ...inBothForms('TO_JSONB', 'Any value as JSON.', perCall('(ANY) => JSON', (site) => jsonWriterFor(firstType(site)))),
+  scalar('ARRAY_TO_JSON', 'An array as JSON.', perCall('(ARRAY<T>) => JSON', (site) => jsonWriterFor(firstType(site)))),
   ...inBothForms('JSONB_BUILD_ARRAY', 'A JSON array of any values.', building(jsonArrayOf)),
   ...inBothForms('JSONB_BUILD_OBJECT', 'A JSON object of names and values in turn. The last of equal names wins.', {
     ...building(jsonObjectOf),
@@ -31,12 +31,6 @@ export const JSON_BUILDERS: readonly SqlFunction[] = [
     ...withOptional(changing('(JSON, ARRAY<STRING>, JSON[, BOOLEAN]) => JSON', withValueAt)),
   ),
 ];
-
-/** Returns what writes a value as JSON, also null. */
-export function jsonOf(type: SqlType): (value: Value) => string {
-  const write = jsonWriterFor(type);
-  return (value) => (value === null ? 'null' : write(value));
-}
 
 export function jsonArrayOf(items: readonly string[]): string {
   return listed('[', items, String, ',', ']');
@@ -57,7 +51,7 @@ export function memberName(json: string): string {
 
 function building(build: (parts: string[]) => string): ScalarOverload {
   const create = ({ types }: CallSite) => {
-    const writers = types.map(jsonOf);
+    const writers = types.map(jsonWriterFor);
     return (...values: Value[]) => build(writers.map((write, at) => write(values[at] as Value)));
   };
   return withNulls(perCall('(ANY...) => JSON', create));

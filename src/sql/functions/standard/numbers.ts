@@ -1,10 +1,9 @@
 /** PostgreSQL's rounding and exact arithmetic. */
-import { int64Of } from '../../../values/types.ts';
 import { RowError } from '../../errors.ts';
 import { fitted, fromDouble, negated, type RoundingMode, toDouble } from '../../expressions/decimals.ts';
-import { compareNumerics, decimalOfNumeric, divideNumerics, multiplyNumerics, numericOf, remainderOfNumerics, subtractNumerics } from '../../expressions/numerics.ts';
+import { compareNumerics, decimalOfNumeric, divideNumerics, multiplyNumerics, numericOf, remainderOfNumerics, subtractNumerics, wholeOf } from '../../expressions/numerics.ts';
 import type { Decimal } from '../../../values/decimal.ts';
-import { decimalOf, NUMERIC, type Numeric } from '../../types.ts';
+import { BIGINT, INTEGER, decimalOf, NUMERIC, type Numeric } from '../../types.ts';
 import { firstType, overload, perCall, scalarsOf, withAliases } from '../declare.ts';
 import type { BoundSite, CallSite, ScalarOverload, SqlFunction } from '../definition.ts';
 import { absolute } from '../scalars/numbers.ts';
@@ -60,20 +59,12 @@ export const NUMBER_FUNCTIONS: readonly SqlFunction[] = [
   ),
 ];
 
-/** For a whole number. @throws RowError if it needs more bits. */
-export function integerOf(x: Numeric, bits: 32 | 64): number | bigint {
-  if (typeof x === 'number' && (x | 0) === x) return x;
-  const { unscaled } = decimalOfNumeric(x);
-  if (BigInt.asIntN(bits, unscaled) !== unscaled) throw new RowError(`${x} is too large for ${bits === 32 ? 'an INTEGER' : 'a BIGINT'}.`);
-  return int64Of(unscaled);
-}
-
 /** The overloads for each exact type, which the result keeps. */
 function exact(count: number, body: (...args: Numeric[]) => Numeric): ScalarOverload[] {
   const signatureOf = (type: string) => `(${new Array(count).fill(type).join(', ')}) => ${type}`;
   return [
-    overload(signatureOf('INTEGER'), (...args: number[]) => integerOf(body(...args), 32)),
-    overload(signatureOf('BIGINT'), (...args: (number | bigint)[]) => integerOf(body(...args.map(numericOf)), 64)),
+    overload(signatureOf('INTEGER'), (...args: number[]) => wholeOf(body(...args), INTEGER)),
+    overload(signatureOf('BIGINT'), (...args: (number | bigint)[]) => wholeOf(body(...args.map(numericOf)), BIGINT)),
     overload(signatureOf('NUMERIC'), body),
   ];
 }
@@ -118,6 +109,6 @@ function bucketOf(x: Numeric, low: Numeric, high: Numeric, count: number): numbe
   const direction = compareNumerics(high, low);
   if (direction === 0 || count < 1) throw new RowError('WIDTH_BUCKET needs two different bounds, and at least one bucket.');
   if (direction * compareNumerics(x, low) < 0) return 0;
-  if (direction * compareNumerics(x, high) >= 0) return integerOf(count + 1, 32);
+  if (direction * compareNumerics(x, high) >= 0) return wholeOf(count + 1, INTEGER);
   return (wholeQuotient(multiplyNumerics(subtractNumerics(x, low), count), subtractNumerics(high, low)) as number) + 1;
 }

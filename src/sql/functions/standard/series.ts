@@ -3,13 +3,11 @@ import type { Zone } from '../../../java/time/zones.ts';
 import { RowError } from '../../errors.ts';
 import { intervalLength } from '../../expressions/intervals.ts';
 import { checkItems } from '../../expressions/limits.ts';
-import { addNumerics, compareNumerics, numericOf } from '../../expressions/numerics.ts';
-import { type Interval, LOCAL_TIMESTAMP, type Numeric, TIMESTAMP } from '../../types.ts';
+import { addNumerics, compareNumerics, numericOf, wholeOf } from '../../expressions/numerics.ts';
+import { BIGINT, type Interval, isLocalTime, LOCAL_TIMESTAMP, type Numeric, TIMESTAMP } from '../../types.ts';
 import { overload, reading, rowsOf, withOptional } from '../declare.ts';
 import type { CallSite, SqlFunction } from '../definition.ts';
 import { addToTimestamp } from '../times/arithmetic.ts';
-import { integerOf } from './numbers.ts';
-import { isLocal } from './times/index.ts';
 import { standardZone } from './times/zones.ts';
 
 export const GENERATE_SERIES: SqlFunction = rowsOf(
@@ -33,7 +31,7 @@ function numbers(start: Numeric, end: Numeric, step: Numeric = 1): Numeric[] {
 }
 
 function bigints(start: number | bigint, end: number | bigint, step: number | bigint = 1): (number | bigint)[] {
-  return numbers(numericOf(start), numericOf(end), numericOf(step)).map((item) => integerOf(item, 64));
+  return numbers(numericOf(start), numericOf(end), numericOf(step)).map((item) => wholeOf(item, BIGINT));
 }
 
 function times(start: number, end: number, step: Interval, zone?: Zone): number[] {
@@ -41,5 +39,5 @@ function times(start: number, end: number, step: Interval, zone?: Zone): number[
 }
 
 function timeType({ types }: CallSite) {
-  return types.length === 3 && types.slice(0, 2).every(isLocal) ? LOCAL_TIMESTAMP : TIMESTAMP;
+  return types.length === 3 && types.slice(0, 2).every(isLocalTime) ? LOCAL_TIMESTAMP : TIMESTAMP;
 }

@@ -1,12 +1,12 @@
 /** The functions that write and read by PostgreSQL's templates. */
 import { decimalOfNumeric, numericOf } from '../../expressions/numerics.ts';
-import type { Interval, Numeric } from '../../types.ts';
-import { firstType, overload, perCall, reading, scalarsOf } from '../declare.ts';
+import { type Interval, isLocalTime, type Numeric } from '../../types.ts';
+import { firstType, overload, reading, scalarsOf } from '../declare.ts';
 import type { CallSite, ScalarOverload, SqlFunction } from '../definition.ts';
 import { checkedTimestamp } from '../times/patterns.ts';
 import { formatNumber, type NumberTemplate, numberTemplateOf, parseNumber } from './number-templates.ts';
 import { intervalWriter, timestampWriter } from './times/format.ts';
-import { isLocal, wholeMs } from './times/index.ts';
+import { wholeMs } from './times/index.ts';
 import { type TimeReader, timeReader } from './times/parse.ts';
 
 const scalar = scalarsOf('Templates');
@@ -16,18 +16,20 @@ const OF_TIMESTAMP = '(TIMESTAMP, STRING) => STRING';
 const written = <Given>(value: Given, write: (value: Given) => string) => write(value) || null;
 
 function ofTimestamp(site: CallSite): ScalarOverload {
-  return reading(OF_TIMESTAMP, { 1: (template) => timestampWriter(template, isLocal(firstType(site))) }, written<number>);
+  return reading(OF_TIMESTAMP, { 1: (template) => timestampWriter(template, isLocalTime(firstType(site))) }, written<number>);
 }
 
 export const TEMPLATE_FUNCTIONS: readonly SqlFunction[] = [
   scalar(
     'TO_CHAR',
     "Writes a time by a template such as `'YYYY-MM-DD HH24:MI'`, or a number by one such as `'FM999,990.00'`.",
-    perCall(
-      OF_TIMESTAMP,
-      (site) => ofTimestamp(site).create(site),
-      (site) => ofTimestamp(site).resultOf?.(site),
-    ),
+    {
+      signature: OF_TIMESTAMP,
+      create: (site) => ofTimestamp(site).create(site),
+      resultOf: (site) => ofTimestamp(site).resultOf?.(site),
+      // Only the template says what a field of unknown type holds.
+      declines: ({ constants }) => /^(?:FM)?[SL$]?[90][90.,DG]*%?$/i.test(String(constants[1])),
+    },
     reading('(INTERVAL, STRING) => STRING', { 1: intervalWriter }, written<Interval>),
     reading('(TIME, STRING) => STRING', { 1: intervalWriter }, (ms: number, write: (interval: Interval) => string) =>
       written({ months: 0, days: 0, ms }, write),

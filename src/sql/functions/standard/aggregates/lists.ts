@@ -1,11 +1,12 @@
 /** PostgreSQL's aggregates that keep every value. Each is null without rows. */
 import { equalityOf } from '../../../expressions/compare.ts';
+import { jsonWriterFor } from '../../../expressions/json-casts.ts';
 import { arrayOf, type SqlType, STRING, type Value } from '../../../types.ts';
 import { aggregate, listing, overload } from '../../aggregates/declare.ts';
 import { firstType, withAliases } from '../../declare.ts';
 import type { CallSite, SqlFunction } from '../../definition.ts';
 import { joined } from '../../scalars/text.ts';
-import { jsonArrayOf, jsonObjectOf, jsonOf, memberName } from '../json-building.ts';
+import { jsonArrayOf, jsonObjectOf, memberName } from '../json-building.ts';
 
 function list<Item extends Value>(type: SqlType, itemOf: (args: readonly Value[]) => Item | undefined, finish: (items: Item[]) => Value) {
   return listing<Item>(itemOf, equalityOf(type), (items) => (items.length === 0 ? null : finish(items)));
@@ -22,13 +23,13 @@ function texts() {
 }
 
 function jsonItems(site: CallSite) {
-  const write = jsonOf(firstType(site));
+  const write = jsonWriterFor(firstType(site));
   return list(STRING, (args) => write(args[0] as Value), jsonArrayOf);
 }
 
 /** An item has the JSON of a name and of its value. */
 function jsonMembers(site: CallSite) {
-  const [writeName, write] = [jsonOf(firstType(site)), jsonOf(site.types[1] as SqlType)];
+  const [writeName, write] = [jsonWriterFor(firstType(site)), jsonWriterFor(site.types[1] as SqlType)];
   const itemOf = ([name, value]: readonly Value[]) => [memberName(writeName(name as Value)), write(value as Value)];
   return list(arrayOf(STRING), itemOf, (items) => jsonObjectOf(items.flat()));
 }

@@ -2,14 +2,13 @@
 import { MAX_DIGITS, type Decimal } from '../../../../values/decimal.ts';
 import { int64Of } from '../../../../values/types.ts';
 import { add, fitted, subtract } from '../../../expressions/decimals.ts';
-import { addNumerics, divideNumerics, numericOf, subtractNumerics } from '../../../expressions/numerics.ts';
-import { type DecimalType, decimalOf, type Interval, type Numeric, type Value } from '../../../types.ts';
+import { addNumerics, divideNumerics, numericOf, subtractNumerics, wholeOf } from '../../../expressions/numerics.ts';
+import { BIGINT, type DecimalType, decimalOf, type Interval, type Numeric, type Value } from '../../../types.ts';
 import { aggregate, overload, streamAggregate } from '../../aggregates/declare.ts';
 import { addExactly } from '../../aggregates/sums.ts';
 import { firstType, withAliases } from '../../declare.ts';
 import type { AggregateBody, CallSite, SqlFunction } from '../../definition.ts';
 import { addIntervals, dividedInterval, negatedInterval } from '../../times/arithmetic.ts';
-import { integerOf } from '../numbers.ts';
 
 /** Returns `a + sign * b`. */
 type Addition<Term> = (a: Term, b: Term, sign: 1 | -1) => Term;
@@ -70,7 +69,7 @@ export const SUMS: readonly SqlFunction[] = [
   aggregate(
     'SUM',
     'Adds up the values that are not null, and is null if there are none. It never wraps around.',
-    overload('(INTEGER) => BIGINT', () => summing(addExactly, (sum) => integerOf(numericOf(sum), 64))),
+    overload('(INTEGER) => BIGINT', () => summing(addExactly, (sum) => wholeOf(numericOf(sum), BIGINT))),
     overload('(BIGINT) => NUMERIC', () => summing(addExactly, numericOf)),
     overload('(DECIMAL) => ?', (site) => summing(decimals, (sum) => fitted(sum, site.result as DecimalType)), widened),
     overload('(NUMERIC) => NUMERIC', () => summing(numerics, same)),

@@ -4,7 +4,7 @@ import { firstDay } from '../../../../java/time/fields.ts';
 import { fixedZone, UTC, type Zone } from '../../../../java/time/zones.ts';
 import { RowError } from '../../../errors.ts';
 import { intervalLength, intervalOf } from '../../../expressions/intervals.ts';
-import { type Interval, LOCAL_TIMESTAMP, type SqlType, TIMESTAMP } from '../../../types.ts';
+import { type Interval, isLocalTime, LOCAL_TIMESTAMP, type SqlType, TIMESTAMP } from '../../../types.ts';
 import { overload, perCall, reading, scalarsOf, withAliases, withNulls, withOptional } from '../../declare.ts';
 import type { CallSite, ScalarOverload, SqlFunction } from '../../definition.ts';
 import { addToTimestamp, age, daysInMonth, MONTH_DAYS, negatedInterval, timestampDifference } from '../../times/arithmetic.ts';
@@ -95,10 +95,6 @@ export const TIME_FUNCTIONS: readonly SqlFunction[] = [
   ),
 ];
 
-export function isLocal(type: SqlType): boolean {
-  return type.kind === 'TIMESTAMP' && type.isLocal === true;
-}
-
 /** Rounds to microseconds, as PostgreSQL does, and then drops them, as reading a time's text does. */
 export function wholeMs(seconds: number): number {
   const nearest = Math.round(seconds * 1_000);
@@ -118,12 +114,12 @@ function extractors(result: string): ScalarOverload[] {
 
 function inZone(type: string, zoneOf: (given: never) => Zone): ScalarOverload {
   const create = (site: CallSite) => {
-    const convert = isLocal(secondType(site)) ? lastInstantOf : localTimeOf;
+    const convert = isLocalTime(secondType(site)) ? lastInstantOf : localTimeOf;
     return (zone: never, ms: number) => checkedTimestamp(convert(zoneOf(zone), ms));
   };
   return perCall(`(${type}, TIMESTAMP) => TIMESTAMP`, create, (site) => {
     if (site.constants[0]) zoneOf(site.constants[0] as never);
-    return isLocal(secondType(site)) ? TIMESTAMP : LOCAL_TIMESTAMP;
+    return isLocalTime(secondType(site)) ? TIMESTAMP : LOCAL_TIMESTAMP;
   });
 }
 
