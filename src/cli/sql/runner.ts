@@ -18,7 +18,7 @@ import { holdsSecret } from './secrets.ts';
 
 export const PROMPT = 'sql> ';
 const MAX_NESTED_SCRIPTS = 10;
-const QUERIES = new Set(['SELECT', 'WITH', 'PRINT']);
+const QUERIES = new Set(['SELECT', 'WITH', 'VALUES', '(', 'PRINT']);
 const WITHOUT_DEADLINE = new Set(['ASSERT', 'DELETE']);
 const OF_THE_SESSION = new Set(['SET', 'UNSET', 'DEFINE', 'UNDEFINE']);
 

@@ -26,7 +26,7 @@ export function* stepsOf(text: string): Generator<Step> {
         command = undefined;
       }
       if (token.text === ';' || (token.kind === 'comment' && !token.isUnfinished)) continue;
-      const firstWord = token.kind === 'word' ? token.value : '';
+      const firstWord = token.kind === 'word' || token.text === '(' ? token.value : '';
       if (command !== undefined) command = { ...command, end: token.end };
       else if (COMMANDS.has(firstWord)) command = { firstWord, start: token.start, end: token.end };
       else {

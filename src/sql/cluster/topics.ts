@@ -13,7 +13,7 @@ import type { Authorizer, NewRecord, NewTopic, TopicFacts, Topics } from '../sta
 import type { TopicListing } from './calls.ts';
 import type { Site } from './options.ts';
 import { isHidden, refuseHidden } from './rights.ts';
-import { sampleOf } from './scans.ts';
+import { rangesOf, sampleOf } from './scans.ts';
 
 type Listing = ReadonlyMap<string, TopicListing>;
 
@@ -181,6 +181,12 @@ export class CallerTopics implements Topics, Authorizer {
 
   requireAdministrator(): Promise<void> {
     return this.rights.require('alter', 'cluster', undefined, this.#signal);
+  }
+
+  async estimateRecords(topic: string): Promise<number> {
+    await this.require('read', topic);
+    const ranges = await rangesOf(this.#cluster.site.client, topic, this.#cluster.partitionsOf(topic), {}, this.#signal);
+    return ranges.reduce((count, { from, to }) => count + Math.max(0, to - from), 0);
   }
 
   async sample(topic: string) {

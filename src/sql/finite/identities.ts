@@ -1,6 +1,6 @@
 /** Makes keys for a Map or a Set from lists of values. */
 import { type Identity, identityOf } from '../expressions/compare.ts';
-import { type Row, type SqlType, structOf, type Value } from '../types.ts';
+import { arrayOf, INTEGER, mapOf, STRING, type Row, type SqlType, structOf, type Value } from '../types.ts';
 
 /** For groups and DISTINCT, where null equals null. It reads the first values of the row, one for each type. */
 export function tupleIdentityOf(types: readonly SqlType[]): (values: Row) => Identity {
@@ -24,4 +24,27 @@ export function matchIdentityOf(types: readonly SqlType[]): (values: Row) => Ide
     }
     return identity(values);
   };
+}
+
+/** For caches. It also tells apart values that are equal but print differently, such as two spellings of one time. */
+export function exactIdentityOf(types: readonly SqlType[]): (values: Row) => Identity {
+  return tupleIdentityOf(types.map(representationOf));
+}
+
+function representationOf(type: SqlType): SqlType {
+  switch (type.kind) {
+    case 'STRING':
+    case 'JSON':
+      return STRING;
+    case 'INTERVAL':
+      return structOf(['months', 'days', 'ms'].map((name) => ({ name, type: INTEGER })));
+    case 'ARRAY':
+      return arrayOf(representationOf(type.element));
+    case 'MAP':
+      return mapOf(representationOf(type.key), representationOf(type.value));
+    case 'STRUCT':
+      return structOf(type.fields.map(({ name, type }) => ({ name, type: representationOf(type) })));
+    default:
+      return type;
+  }
 }

@@ -11,10 +11,16 @@ import type { Column, DialectName, Row } from '../types.ts';
 import type { Data, Memory } from './data.ts';
 import { type Lookup, lookupOf } from './lookup.ts';
 import { explainPlan } from './plan/explain.ts';
-import { InnerScope, Planner, type Surroundings } from './plan/planner.ts';
+import { Planner, type Surroundings } from './plan/planner.ts';
 import { prunedPlan } from './plan/pruning.ts';
 import { sourceRelation } from './plan/relations.ts';
-import { planSelect, planSubqueries, planWhere } from './plan/select.ts';
+import { planSelect, planWhere } from './plan/select.ts';
+import { planSubqueries } from './plan/subqueries.ts';
+import { InnerScope } from './plan/names.ts';
+import { decorrelatedPlan } from './plan/decorrelation.ts';
+import type { Resolve } from '../plan/query.ts';
+import { selectAllFrom } from '../syntax/subqueries.ts';
+import { fromItemsOf, queriesIn } from '../syntax/walk.ts';
 import type { Plan } from './plan/steps.ts';
 import { Execution, quietRuntimeOf } from './run/execution.ts';
 import type { Location } from './run/fold.ts';
@@ -49,7 +55,7 @@ export interface FinitePlan {
 export async function planFinite(query: Query, context: Context): Promise<FinitePlan> {
   const around = await surroundingsOf(query, context);
   const { step, columns } = planSelect(query, around);
-  const plan = prunedPlan(step, [...columns.keys()], around.planner.subqueries.values());
+  const plan = decorrelatedPlan(prunedPlan(step, [...columns.keys()], around.planner.subqueries.values()));
   return {
     columns,
     sources: around.sources,
@@ -86,12 +92,29 @@ class Run implements FiniteRun {
 async function surroundingsOf(query: Query, context: Context): Promise<Surroundings & { readonly sources: readonly Source[] }> {
   const resolve = await resolverOf(query, context);
   const sources: Source[] = [];
-  const planner = new Planner(queryDialectOf(query, resolve, context), (item) => {
+  const use: Resolve = (item) => {
     const resolved = resolve(item);
     sources.push(resolved.source);
     return resolved;
-  });
-  return { planner, views: new Map(), outer: [], sources };
+  };
+  const planner = new Planner(queryDialectOf(query, resolve, context), use, await sizesOf(query, resolve, context));
+  return { planner, views: new Map(), outer: undefined, select: planSelect, sources };
+}
+
+/** Asks for the sizes of the streams if there is an order of joins to choose. A table's topic says little about its rows. */
+async function sizesOf(root: Query, resolve: Resolve, { topics }: Context): Promise<Map<string, number>> {
+  const [queries, sizes] = [[root, ...queriesIn(root)], new Map<string, number>()];
+  if (!queries.some(({ joins }) => joins.some(({ form, right }) => form === 'CROSS' && right.kind !== 'function'))) return sizes;
+  for (const item of queries.flatMap(fromItemsOf)) {
+    let source: Source | undefined;
+    try {
+      source = item.kind === 'source' ? resolve(item).source : undefined;
+    } catch {
+      // It may be a name of WITH. Otherwise the planner meets the same error.
+    }
+    if (source?.kind === 'STREAM' && !sizes.has(source.topic)) sizes.set(source.topic, (await topics.estimateRecords?.(source.topic)) ?? 1);
+  }
+  return sizes;
 }
 
 /**
@@ -126,14 +149,11 @@ function deletableSource(target: Name, { catalog }: Context): Source {
 
 async function planDelete({ target, where, start, end }: StatementOf<'delete'>, context: Context): Promise<Plan> {
   const from: FromItem = { ...target, kind: 'source', spelling: target.name, alias: undefined };
-  const query: Query = {
-    ...{ start, end, from, where, with: [], isDistinct: false, items: [], joins: [], groupBy: [], partitionBy: [], orderBy: [] },
-    ...{ window: undefined, having: undefined, qualify: undefined, emit: undefined, limit: undefined, offset: undefined },
-  };
+  const query: Query = { ...selectAllFrom(from), items: [], where, start, end };
   const around = await surroundingsOf(query, context);
   const { planner } = around;
   const table = sourceRelation(planner.resolve(from), target.name);
-  planSubqueries(where === undefined ? [] : [where], [table], around);
+  planSubqueries(where === undefined ? [] : [where], table.fields, around);
   const root = planWhere(query, { ...table.step, isLocating: true }, new InnerScope(around, table.fields), planner);
-  return prunedPlan(root, [], planner.subqueries.values());
+  return decorrelatedPlan(prunedPlan(root, [], planner.subqueries.values()));
 }

@@ -13,6 +13,10 @@ export interface Field extends Column {
   readonly index: number;
   /** `*` leaves out pseudo columns. A stored result leaves out the bounds that `*` gives. */
   readonly role: 'column' | 'pseudo' | 'bound';
+  /** Set if USING has merged it with its partner. Only a name with its source then means it. */
+  readonly isMerged?: boolean;
+  /** What PostgreSQL calls it, such as ID for O_ID. In a pull query that name finds it too. */
+  readonly standardName?: string | undefined;
   /** Called when the query reads it. */
   readonly use?: (() => void) | undefined;
 }
@@ -87,10 +91,14 @@ export class FieldScope implements Scope {
     return this.#byName.get(name) ?? [];
   }
 
+  matching({ source, name }: Pick<ColumnReference, 'source' | 'name'>): Field[] {
+    return this.named(name).filter((each) => source === undefined || each.source === source);
+  }
+
   /** @throws SqlError */
   field(reference: ColumnReference): Field {
-    const { source, name } = reference;
-    const [field, ...others] = this.named(name).filter((each) => source === undefined || each.source === source);
+    const { name } = reference;
+    const [field, ...others] = this.matching(reference);
     if (field === undefined) throw this.#unknown(reference);
     if (others.length === 0) return field;
     const choices = [field, ...others].map((each) => `${nameText(each.source ?? '')}.${nameText(name)}`).join(' or ');

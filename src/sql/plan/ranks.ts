@@ -29,6 +29,7 @@ export function rankingOf({ qualify, items }: Query): Ranking | undefined {
   const item = items.find((each) => each.kind === 'expression' && each.alias?.name === left.name);
   const call = item?.kind === 'expression' ? item.expression : undefined;
   if (call?.kind !== 'call' || call.name !== 'ROW_NUMBER' || call.args.length > 0 || !call.over?.orderBy.length) throw wrong;
+  if (call.over.base !== undefined || call.over.frame !== undefined) throw wrong;
   const limit = Number(right.text) - Number(operator === '<');
   if (operator !== '<' && operator !== '<=' && !(operator === '=' && limit === 1)) throw wrong;
   if (limit < 1 || limit > MAX_RANK) throw new SqlError(`A streaming query keeps 1 to ${MAX_RANK} rows of each group.`, right);
@@ -42,7 +43,9 @@ export function refuseOver(node: Expression): never {
 export function checkOrdering({ expression, ...order }: Query['orderBy'][number], scope: Scope): PlannedOrdering {
   const checked = check(expression, scope);
   if (!isOrderable(checked.type)) throw new SqlError(`Values of the type ${typeText(checked.type)} have no order.`, expression);
-  return { expression: checked, isDescending: order.isDescending, areNullsFirst: order.areNullsFirst };
+  // PostgreSQL takes null for the greatest value.
+  const { isDescending, areNullsFirst = isDescending && scope.dialect.name === 'postgresql' } = order;
+  return { expression: checked, isDescending, areNullsFirst };
 }
 
 /** Checks the clause. The function that it returns adds the step, once the input's width is final. */

@@ -10,6 +10,7 @@ import { Explosion } from './explosion.ts';
 import { columnAt, FieldScope, idOf, replacing, selectedFields } from './fields.ts';
 import { planJoin, withNamedKey } from './joins.ts';
 import { planPartitioning } from './partitioning.ts';
+import { refusePullForms } from './pull-only.ts';
 import { planRank, rankingOf, refuseOver } from './ranks.ts';
 import { type Planner, type Relation, type Stage, sourceRelation } from './relation.ts';
 import { checkDistinctNames, type Selected, selectionOf } from './selection.ts';
@@ -31,6 +32,7 @@ const RANK = columnAt(-1, BIGINT);
 
 /** `isPruned` is true if the query's sources may leave out the columns that it does not read. @throws SqlError */
 export function planSelect(query: Query, planner: Planner, outer: Views = new Map(), isPruned = false): Selection {
+  refusePullForms(query, planner.dialect);
   refuseFiniteClauses(query);
   const from = planFrom(query, planner, viewsOf(query, outer), isPruned || query.joins.length > 0);
   const aliases = query.items.flatMap((item) => (item.kind === 'expression' ? (item.alias?.name ?? []) : []));
@@ -78,7 +80,7 @@ function planFrom(query: Query, planner: Planner, views: Views, isPruned: boolea
     const alias = item.alias?.name ?? (item.kind === 'source' ? item.name : planner.nameOf('SUBQUERY').replace('-', '_'));
     if (aliases.has(alias)) throw new SqlError(`Two sources are named ${nameText(alias)}. Give one another name with AS.`, item);
     aliases.add(alias);
-    const view = item.kind === 'subquery' ? { query: item.query, views } : views.get(item.name);
+    const view = item.kind === 'subquery' ? { query: item.query, views } : item.kind === 'source' ? views.get(item.name) : undefined;
     if (view !== undefined) return subqueryRelation(view.query, planSelect(view.query, planner, view.views, isPruned), alias);
     const resolved = planner.resolve(item as FromItem & { kind: 'source' });
     const { name, kind, value, window } = resolved.source;

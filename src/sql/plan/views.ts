@@ -1,10 +1,17 @@
 /** The queries that WITH has named. */
 import { SqlError } from '../errors.ts';
 import { nameText } from '../syntax/names.ts';
-import type { Query } from '../syntax/tree.ts';
+import type { Name, Query } from '../syntax/tree.ts';
 
 /** Each comes with those that it can see. */
-export type Views = ReadonlyMap<string, { readonly query: Query; readonly views: Views }>;
+export type Views = ReadonlyMap<string, View>;
+
+export interface View {
+  readonly query: Query;
+  /** New names for its first columns. */
+  readonly columns?: readonly Name[] | undefined;
+  readonly views: Views;
+}
 
 const MAX_VIEWS = 100;
 
@@ -14,7 +21,7 @@ export function viewsOf(query: Query, outer: Views): Views {
     if (views.size >= MAX_VIEWS) throw new SqlError(`WITH can name at most ${MAX_VIEWS} queries.`, named);
     if (query.with.findIndex(({ name }) => name === named.name) < at)
       throw new SqlError(`WITH names ${nameText(named.name)} twice.`, named);
-    views = new Map(views).set(named.name, { query: named.query, views });
+    views = new Map(views).set(named.name, { query: named.query, columns: named.columns, views });
   }
   return views;
 }

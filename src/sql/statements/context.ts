@@ -39,6 +39,8 @@ export interface Topics {
   send(topic: string, records: readonly NewRecord[]): Promise<void>;
   /** The topics that a query may read without a declaration. */
   names(): Promise<readonly string[]>;
+  /** About how many records a topic has. Without it, joins by comma go by the order in which they are written. */
+  estimateRecords?(topic: string): Promise<number>;
   /** Returns some committed records of a topic. */
   sample(topic: string): Promise<readonly { readonly key: Uint8Array | null; readonly value: Uint8Array | null }[]>;
 }

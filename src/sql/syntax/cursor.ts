@@ -8,7 +8,7 @@ import type { Name, Query } from './tree.ts';
 
 export class Cursor {
   /** Queries and expressions hold each other. Expressions reach queries through this, so that their files need not import each other. */
-  readonly readQuery: (cursor: Cursor) => Query;
+  readonly readQuery: (cursor: Cursor, first?: Query) => Query;
   readonly #tokens: Iterator<Token, undefined>;
   /** Tokens are made as they are needed, so that a refusal comes quickly. Those before `#at` have been taken. */
   #ahead: Token[] = [];
@@ -20,7 +20,7 @@ export class Cursor {
   #alias: Attempt | undefined;
   #depth = 0;
 
-  constructor(tokens: Iterator<Token, undefined>, start: number, readQuery: (cursor: Cursor) => Query) {
+  constructor(tokens: Iterator<Token, undefined>, start: number, readQuery: Cursor['readQuery']) {
     this.#tokens = tokens;
     this.#scanned = start;
     this.readQuery = readQuery;

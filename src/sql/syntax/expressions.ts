@@ -8,10 +8,12 @@ import type { Grammar } from './grammar.ts';
 import { OTHER_OPERATORS } from './keywords.ts';
 import type { Token } from './lexer.ts';
 import { MAX_CHAIN_TERMS, tooManyTerms } from './limits.ts';
+import { readOrderBy, readOver } from './over.ts';
+import { readRestOfQuery, seesQuery } from './subqueries.ts';
 import { readPredicate } from './predicates.ts';
 import { readStandardForm } from './standard-forms.ts';
 import { readLiteral, readType } from './terms.ts';
-import type { ArithmeticOperator, Call, Expression, Lambda, Ordering, OtherOperator } from './tree.ts';
+import type { ArithmeticOperator, Call, Expression, Lambda, OtherOperator } from './tree.ts';
 
 const ARITHMETIC: readonly string[] = ['||', '+', '-', '*', '/', '%'];
 const LEVELS: ReadonlyMap<string | undefined, number> = new Map(
@@ -121,12 +123,14 @@ function readParenthesized(cursor: Cursor): Expression {
   const first = cursor.advance();
   const item = readExpression(cursor);
   const others = cursor.sees(',') && cursor.take(',') ? cursor.list(readExpression) : [];
+  const query = readRestOfQuery(cursor, [item, ...others]);
   cursor.expect(')');
+  if (query !== undefined) return { kind: 'subquery', query, ...cursor.since(first) };
   return others.length === 0 ? item : { kind: 'row', items: [item, ...others], ...cursor.since(first) };
 }
 
 function seesSubquery(cursor: Cursor): boolean {
-  return cursor.sees('(', 'SELECT') || cursor.sees('(', 'WITH');
+  return cursor.sees('(') && seesQuery(cursor, 1);
 }
 
 function readPrimary(cursor: Cursor): Expression {
@@ -153,6 +157,10 @@ function readSpecialForm(cursor: Cursor, keyword: string): Expression | undefine
     case 'EXISTS(':
       cursor.advance();
       return { kind: 'exists', query: cursor.parenthesized(cursor.readQuery), ...cursor.since(first) };
+    case 'ARRAY(':
+      if (!seesQuery(cursor, 2)) return undefined;
+      cursor.advance();
+      return { kind: 'subquery', query: cursor.parenthesized(cursor.readQuery), isArray: true, ...cursor.since(first) };
     case 'CAST(': {
       cursor.expect('CAST', '(');
       const operand = readExpression(cursor);
@@ -184,7 +192,7 @@ function readSpecialForm(cursor: Cursor, keyword: string): Expression | undefine
 
 function readWithinGroup(cursor: Cursor): Call['withinGroup'] {
   cursor.expect('WITHIN', 'GROUP');
-  return cursor.parenthesized(() => (cursor.sees('ORDER') ? readOrderBy(cursor) : cursor.fail('ORDER BY')));
+  return cursor.parenthesized(() => (cursor.sees('ORDER') ? readOrderBy(cursor, readExpression) : cursor.fail('ORDER BY')));
 }
 
 function readFilter(cursor: Cursor): Expression {
@@ -221,30 +229,12 @@ function readCall(cursor: Cursor, name: string, first: Token): Call {
   const isDistinct = cursor.sees('DISTINCT') && cursor.take('DISTINCT');
   if (!isDistinct && cursor.sees('ALL')) cursor.advance();
   const args = cursor.sees(')') && !isDistinct ? [] : cursor.list(readArgument);
-  const orderBy = cursor.sees('ORDER') ? readOrderBy(cursor) : undefined;
+  const orderBy = cursor.sees('ORDER') ? readOrderBy(cursor, readExpression) : undefined;
   cursor.expect(')');
   const withinGroup = cursor.sees('WITHIN', 'GROUP') ? readWithinGroup(cursor) : undefined;
   const filter = cursor.sees('FILTER', '(') ? readFilter(cursor) : undefined;
-  const over = cursor.sees('OVER', '(') && cursor.take('OVER') ? cursor.parenthesized(readOver) : undefined;
+  const over = readOver(cursor, readExpression);
   return { kind: 'call', name, args, isDistinct, orderBy, withinGroup, filter, over, ...cursor.since(first) };
-}
-
-function readOver(cursor: Cursor): Call['over'] {
-  const partitionBy = cursor.take('PARTITION', 'BY') ? cursor.list(readExpression) : [];
-  const orderBy = readOrderBy(cursor);
-  if (cursor.sees('ROWS') || cursor.sees('RANGE')) {
-    throw new SqlError('OVER takes no frame. Give it only PARTITION BY and ORDER BY, or aggregate with WINDOW.', cursor.peek());
-  }
-  return { partitionBy, orderBy };
-}
-
-export function readOrderBy(cursor: Cursor): Ordering[] {
-  if (!cursor.take('ORDER', 'BY')) return [];
-  return cursor.list(() => ({
-    expression: readExpression(cursor),
-    isDescending: cursor.takeOneOf('ASC', 'DESC') === 'DESC',
-    areNullsFirst: cursor.take('NULLS') && cursor.expectOneOf('FIRST', 'LAST') === 'FIRST',
-  }));
 }
 
 function readArgument(cursor: Cursor): Expression | Lambda {

@@ -11,24 +11,16 @@ export interface Attempt {
 }
 
 export const END_OF_TEXT = 'the end of the statement';
-export const CROSS_JOIN = 'A join needs a condition, so there is no CROSS JOIN. Write JOIN … ON with an equality.';
-export const NATURAL_JOIN = 'There is no NATURAL JOIN. Name the columns, as in JOIN b ON a.id = b.id.';
 
 /** Words and symbols of other dialects, with the way that works here. */
 const ALTERNATIVES = new Map([
-  ['UNION', 'There is no UNION. Create a stream from the first query, and add the second with INSERT INTO … SELECT.'],
-  ['INTERSECT', 'There is no INTERSECT. Use a join, or WHERE … IN (SELECT …).'],
-  ['EXCEPT', 'There is no EXCEPT. Use WHERE … NOT IN (SELECT …), or list the columns that you want.'],
   ['UPDATE', 'There is no UPDATE. To replace a row of a table, use INSERT INTO … VALUES with the same key.'],
   ['MERGE', 'There is no MERGE. INSERT INTO … VALUES adds a row to a table, or replaces the row with the same key.'],
   ['TRUNCATE', 'There is no TRUNCATE. Use DELETE FROM for the rows of a table.'],
   ['VIEW', 'There are no views. Use CREATE STREAM … AS SELECT or CREATE TABLE … AS SELECT.'],
   ['MATERIALIZED', 'There are no materialized views. CREATE TABLE … AS SELECT makes a table that stays up to date.'],
-  ['CROSS', CROSS_JOIN],
-  ['NATURAL', NATURAL_JOIN],
-  ['USING', 'A join has no USING. Name the columns, as in ON a.id = b.id.'],
+  ['TABLESAMPLE', 'There is no TABLESAMPLE. Write WHERE RANDOM() < 0.01.'],
   ['TOP', 'There is no TOP. Put LIMIT at the end of the query.'],
-  ['FETCH', 'There is no FETCH. Use LIMIT.'],
   ['SPOOL', 'SPOOL is a command of the shell. Type it in `flotilla sql`, or redirect the output to a file.'],
   ['==', 'There is no == operator. Compare with a single =.'],
   ['=>', 'A lambda can only be the argument of a function, as in TRANSFORM(items, x => x + 1). To compare, write >=.'],

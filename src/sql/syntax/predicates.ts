@@ -3,6 +3,7 @@ import { SqlError } from '../errors.ts';
 import type { Cursor } from './cursor.ts';
 import type { Grammar } from './grammar.ts';
 import type { Token } from './lexer.ts';
+import { readRestOfQuery } from './subqueries.ts';
 import { readString } from './terms.ts';
 import type { Expression, OrderOperator, Quantified } from './tree.ts';
 
@@ -45,6 +46,12 @@ function seesQuantifier(cursor: Cursor): boolean {
 
 function readQuantified(cursor: Cursor, operator: Quantified['operator'], left: Expression, first: Token, grammar: Grammar): Expression {
   const isAll = cursor.advance().value === 'ALL';
+  if (grammar.seesSubquery(cursor)) {
+    const query = cursor.parenthesized(cursor.readQuery);
+    const place = cursor.since(first);
+    if (operator !== 'like' && operator !== 'ilike') return { kind: 'inQuery', operand: left, query, quantifier: { operator, isAll }, ...place };
+    return { kind: 'quantified', operator, isAll, left, right: { kind: 'subquery', query, isArray: true, ...place }, ...place };
+  }
   return { kind: 'quantified', operator, isAll, left, right: cursor.parenthesized(grammar.readExpression), ...cursor.since(first) };
 }
 
@@ -81,9 +88,14 @@ function readPlainMatch(cursor: Cursor, operand: Expression, first: Token, gramm
       cursor.expect('AND');
       return { kind: isSymmetric ? 'symmetric' : 'between', operand, low, high: readOperand(cursor), ...cursor.since(first) };
     }
-    case 'IN':
+    case 'IN': {
       if (seesSubquery(cursor)) return { kind: 'inQuery', operand, query: cursor.parenthesized(cursor.readQuery), ...cursor.since(first) };
-      return { kind: 'in', operand, items: cursor.parenthesized(() => cursor.list(readExpression)), ...cursor.since(first) };
+      cursor.expect('(');
+      const items = cursor.list(readExpression);
+      const query = readRestOfQuery(cursor, items);
+      cursor.expect(')');
+      return query ? { kind: 'inQuery', operand, query, ...cursor.since(first) } : { kind: 'in', operand, items, ...cursor.since(first) };
+    }
     case 'SIMILAR':
       cursor.expect('TO');
       return { kind: 'similar', operand, pattern: readOperand(cursor), escape: readEscape(cursor), ...cursor.since(first) };

@@ -1,51 +1,127 @@
 /** Parses SELECT and its clauses. */
 import { readTimeWindow } from './time-windows.ts';
 import { SqlError } from '../errors.ts';
+import { CLAUSES, JOIN_TYPES, readAlias, readColumnNames } from './aliases.ts';
 import type { Cursor } from './cursor.ts';
-import { readExpression, readOrderBy } from './expressions.ts';
-import { MAX_JOINS } from './limits.ts';
-import { CROSS_JOIN, NATURAL_JOIN } from './mistakes.ts';
-import { readCount, readDurationMs, readTopicOrSource } from './terms.ts';
-import type { Expression, FromItem, Join, JoinType, Name, Query, SelectItem, WindowClause } from './tree.ts';
+import { readExpression } from './expressions.ts';
+import { readFrom } from './from.ts';
+import { readOrderBy, readWindowDefinition } from './over.ts';
+import { selectAllFrom } from './subqueries.ts';
+import { readCount, readDurationMs } from './terms.ts';
+import type { Expression, Query, SelectItem, SetOperator, WindowClause } from './tree.ts';
 
-/** The clauses in their order. */
-const CLAUSES = ['FROM', 'JOIN', 'WINDOW', 'WHERE', 'GROUP BY', 'PARTITION BY', 'HAVING', 'QUALIFY', 'ORDER BY', 'EMIT', 'LIMIT', 'OFFSET'];
-const JOIN_TYPES = { INNER: 'inner', LEFT: 'left', RIGHT: 'right', FULL: 'outer' } as const;
-/** Words that may be aliases, but mean something else if more of a clause follows. */
-const CLAUSE_WORDS = new Set(['EMIT', 'PARTITION', 'ORDER', 'QUALIFY', 'OFFSET', 'UNION', 'INTERSECT', 'EXCEPT', 'USING']);
-const AFTER_ALIAS = new Set(['', ';', ',', ')', 'FROM', 'JOIN', 'WITHIN', 'ON', 'WINDOW', 'WHERE', 'GROUP', 'HAVING', 'QUALIFY', 'LIMIT']);
-
-export function readQuery(cursor: Cursor): Query {
-  return cursor.nested(readClauses);
+/** `first` is its first operand, if the caller has read that already. */
+export function readQuery(cursor: Cursor, first?: Query): Query {
+  return cursor.nested(() => readClauses(cursor, first));
 }
 
-function readClauses(cursor: Cursor): Query {
-  const first = cursor.peek();
-  const named = cursor.take('WITH') ? cursor.list(readNamedQuery) : [];
-  cursor.expect('SELECT');
-  const isDistinct = cursor.sees('DISTINCT') && cursor.take('DISTINCT');
-  const items = cursor.list(readSelectItem);
-  const from = cursor.take('FROM') ? readFromItem(cursor) : undefined;
-  const clauses = {
-    joins: from === undefined ? [] : readJoins(cursor, from),
-    window: readWindow(cursor),
-    where: cursor.take('WHERE') ? readExpression(cursor) : undefined,
-    groupBy: cursor.take('GROUP', 'BY') ? readKeys(cursor) : [],
-    partitionBy: cursor.take('PARTITION', 'BY') ? readKeys(cursor) : [],
-    having: cursor.take('HAVING') ? readExpression(cursor) : undefined,
-    qualify: cursor.take('QUALIFY') ? readExpression(cursor) : undefined,
-    orderBy: readOrderBy(cursor),
+function readClauses(cursor: Cursor, given: Query | undefined): Query {
+  const first = given ?? cursor.peek();
+  const named = given === undefined && cursor.take('WITH') ? cursor.list(readNamedQuery) : [];
+  const readIntersection = (operand = readOperand(cursor)) => readSetOperations(cursor, operand, ['INTERSECT'], () => readOperand(cursor));
+  const body = readSetOperations(cursor, readIntersection(given), ['UNION', 'EXCEPT'], readIntersection);
+  const outer = {
+    with: named,
+    orderBy: readOrderBy(cursor, readExpression),
     emit: cursor.take('EMIT') ? cursor.expectOneOf('CHANGES', 'FINAL') : undefined,
-    limit: cursor.take('LIMIT') ? readCount(cursor) : undefined,
-    offset: cursor.take('OFFSET') ? readCount(cursor) : undefined,
+    ...readLimits(cursor),
   };
   refuseLateClause(cursor);
-  return { with: named, isDistinct, items, from, ...clauses, ...cursor.since(first) };
+  if (!hasOuterClauses(outer)) return body;
+  const place = cursor.since(first);
+  const inner = hasOuterClauses(body) ? selectAllFrom({ kind: 'subquery', query: body, alias: undefined, ...place }) : body;
+  return { ...inner, ...outer, ...place };
+}
+
+function hasOuterClauses(query: Pick<Query, 'with' | 'orderBy' | 'emit' | 'limit' | 'offset'>): boolean {
+  return query.with.length > 0 || query.orderBy.length > 0 || (query.emit ?? query.limit ?? query.offset) !== undefined;
+}
+
+/** A chain of one operator is one node, however long it is. */
+function readSetOperations(cursor: Cursor, first: Query, operators: readonly SetOperator[], read: () => Query): Query {
+  let query = first;
+  let chain: { operator: SetOperator; isAll: boolean; operands: Query[] } | undefined;
+  for (let operator = cursor.takeOneOf(...operators); operator !== undefined; operator = cursor.takeOneOf(...operators)) {
+    const isAll = cursor.takeOneOf('ALL', 'DISTINCT') === 'ALL';
+    if (chain?.operator !== operator || chain.isAll !== isAll) chain = { operator, isAll, operands: [query] };
+    chain.operands.push(read());
+    query = selectAllFrom({ kind: 'set', ...chain, alias: undefined, ...cursor.since(first) });
+  }
+  return query;
+}
+
+function readOperand(cursor: Cursor): Query {
+  if (cursor.sees('(')) return cursor.parenthesized(readQuery);
+  if (!cursor.sees('VALUES')) return readSelect(cursor);
+  const first = cursor.advance();
+  return selectAllFrom({ kind: 'values', rows: cursor.list(readTuple), alias: undefined, ...cursor.since(first) });
+}
+
+function readTuple(cursor: Cursor): Expression[] {
+  return cursor.parenthesized(() => cursor.list(readExpression));
+}
+
+/** Reads up to ORDER BY, which belongs to a whole set operation. */
+function readSelect(cursor: Cursor): Query {
+  const first = cursor.peek();
+  cursor.expect('SELECT');
+  const isDistinct = (cursor.sees('DISTINCT') || cursor.sees('ALL')) && cursor.advance().value === 'DISTINCT';
+  return {
+    with: [],
+    isDistinct,
+    distinctOn: isDistinct && cursor.take('ON') ? readTuple(cursor) : undefined,
+    items: cursor.list(readSelectItem),
+    ...(cursor.take('FROM') ? readFrom(cursor) : { from: undefined, joins: [] }),
+    window: seesNamedWindows(cursor) ? undefined : readWindow(cursor),
+    where: cursor.take('WHERE') ? readExpression(cursor) : undefined,
+    groupBy: cursor.take('GROUP', 'BY') ? readKeys(cursor, readGroupingElement) : [],
+    partitionBy: cursor.take('PARTITION', 'BY') ? readKeys(cursor, readExpression) : [],
+    having: cursor.take('HAVING') ? readExpression(cursor) : undefined,
+    namedWindows: seesNamedWindows(cursor) && cursor.take('WINDOW') ? cursor.list(readNamedWindow) : undefined,
+    qualify: cursor.take('QUALIFY') ? readExpression(cursor) : undefined,
+    orderBy: [],
+    emit: undefined,
+    limit: undefined,
+    offset: undefined,
+    ...cursor.since(first),
+  };
+}
+
+function seesNamedWindows(cursor: Cursor): boolean {
+  return cursor.sees('WINDOW') && cursor.keyword(2) === 'AS';
+}
+
+function readNamedWindow(cursor: Cursor): NonNullable<Query['namedWindows']>[number] {
+  const name = cursor.name("a window's name");
+  cursor.expect('AS');
+  return { ...name, over: readWindowDefinition(cursor, readExpression) };
+}
+
+/** The two stand in either order. */
+function readLimits(cursor: Cursor): Pick<Query, 'limit' | 'offset'> {
+  const limit = readLimit(cursor);
+  if (!cursor.take('OFFSET')) return { limit, offset: undefined };
+  const offset = readCount(cursor);
+  cursor.takeOneOf('ROWS', 'ROW');
+  return { limit: limit ?? readLimit(cursor), offset };
+}
+
+function readLimit(cursor: Cursor): number | undefined {
+  if (cursor.take('LIMIT')) return cursor.takeOneOf('ALL', 'NULL') ? undefined : readCount(cursor);
+  if (!cursor.take('FETCH')) return undefined;
+  cursor.expectOneOf('FIRST', 'NEXT');
+  const count = cursor.sees('ROW') || cursor.sees('ROWS') ? 1 : readCount(cursor);
+  cursor.expectOneOf('ROWS', 'ROW');
+  if (cursor.sees('WITH')) throw new SqlError(`There is no WITH TIES. Write QUALIFY RANK() OVER (ORDER BY …) <= ${count}.`, cursor.peek());
+  cursor.expect('ONLY');
+  return count;
 }
 
 function refuseLateClause(cursor: Cursor): void {
   if (cursor.sees('->', '*')) throw new SqlError('->* can only end an item of SELECT. Name one field here.', cursor.peek());
   const keyword = cursor.keyword() ?? '';
+  if (keyword === 'UNION' || keyword === 'INTERSECT' || keyword === 'EXCEPT')
+    throw new SqlError(`ORDER BY and LIMIT come after the last query of ${keyword}. To use them in one, put it in parentheses.`, cursor.peek());
   const clause = Object.hasOwn(JOIN_TYPES, keyword) ? 'JOIN' : CLAUSES.find((each) => each.split(' ')[0] === keyword);
   if (clause === undefined) return;
   throw new SqlError(`${clause} cannot stand here. The order of the clauses is ${CLAUSES.join(', ')}.`, cursor.peek());
@@ -56,8 +132,11 @@ function readNamedQuery(cursor: Cursor): Query['with'][number] {
     throw new SqlError('A query cannot be recursive. Leave out RECURSIVE, and write a join for each step.', cursor.peek());
   }
   const name = cursor.name();
+  const columns = readColumnNames(cursor);
   cursor.expect('AS');
-  return { ...name, query: cursor.parenthesized(readQuery) };
+  // These are hints to PostgreSQL's planner.
+  if (!cursor.take('NOT', 'MATERIALIZED')) cursor.take('MATERIALIZED');
+  return { ...name, columns, query: cursor.parenthesized(readQuery) };
 }
 
 function readSelectItem(cursor: Cursor): SelectItem {
@@ -71,78 +150,6 @@ function readSelectItem(cursor: Cursor): SelectItem {
   return { kind: 'expression', expression, alias: readAlias(cursor, ['FROM']), ...cursor.since(first) };
 }
 
-/** `clauses` are the keywords that a word here may be a misspelling of. */
-function readAlias(cursor: Cursor, clauses: readonly string[]): Name | undefined {
-  if (cursor.take('AS')) return cursor.name('an alias');
-  if (cursor.isName() && (!CLAUSE_WORDS.has(cursor.keyword() ?? '') || canFollowAlias(cursor))) return cursor.bareAlias(clauses);
-  cursor.note('an alias');
-  return undefined;
-}
-
-/** Whether the token after the next one fits behind an alias. */
-function canFollowAlias(cursor: Cursor): boolean {
-  const keyword = cursor.keyword(1);
-  if (keyword === undefined) return false;
-  if (keyword === 'EMIT') return cursor.keyword(2) === 'CHANGES' || cursor.keyword(2) === 'FINAL';
-  if (keyword === 'PARTITION' || keyword === 'ORDER') return cursor.keyword(2) === 'BY';
-  return AFTER_ALIAS.has(keyword) || Object.hasOwn(JOIN_TYPES, keyword);
-}
-
-function readFromItem(cursor: Cursor): FromItem {
-  const first = cursor.peek();
-  const clauses = [...Object.keys(JOIN_TYPES), 'WITHIN', ...CLAUSES.slice(1)];
-  if (cursor.sees('(')) {
-    return { kind: 'subquery', query: cursor.parenthesized(readQuery), alias: readAlias(cursor, clauses), ...cursor.since(first) };
-  }
-  const { name, spelling } = readTopicOrSource(cursor);
-  if (cursor.sees('(')) {
-    throw new SqlError('FROM takes a stream, a table, a topic or a subquery. A function such as EXPLODE goes in SELECT.', first);
-  }
-  return { kind: 'source', name, spelling, alias: readAlias(cursor, clauses), ...cursor.since(first) };
-}
-
-function readJoins(cursor: Cursor, from: FromItem): Join[] {
-  const joins: Join[] = [];
-  for (;;) {
-    const first = cursor.peek();
-    if (cursor.sees(',')) throw new SqlError('A comma does not join sources. Write FROM a JOIN b ON a.id = b.id.', first);
-    if (cursor.sees('OUTER')) throw new SqlError('OUTER needs LEFT, RIGHT or FULL in front of it.', first);
-    const type = readJoinType(cursor);
-    if (type === undefined) return joins;
-    if (joins.length === MAX_JOINS) {
-      throw new SqlError(`A query may have at most ${MAX_JOINS} joins. Store the result of some, and join that.`, first);
-    }
-    const right = readFromItem(cursor);
-    const within = cursor.take('WITHIN') ? readWithin(cursor) : undefined;
-    if (!cursor.sees('ON') && joins.length === 0) {
-      // These words are not reserved, so they have passed as the alias of the first source.
-      if (from.alias?.name === 'CROSS') throw new SqlError(CROSS_JOIN, from.alias);
-      if (from.alias?.name === 'NATURAL') throw new SqlError(NATURAL_JOIN, from.alias);
-    }
-    cursor.expect('ON');
-    joins.push({ type, right, within, on: readExpression(cursor), ...cursor.since(first) });
-    if (cursor.sees('WITHIN')) throw new SqlError('WITHIN comes before ON, as in JOIN b WITHIN 1 HOUR ON a.id = b.id.', cursor.peek());
-  }
-}
-
-function readJoinType(cursor: Cursor): JoinType | undefined {
-  const keyword = cursor.takeOneOf('JOIN', 'INNER', 'LEFT', 'RIGHT', 'FULL');
-  if (keyword === undefined) return undefined;
-  if (keyword === 'JOIN') return 'inner';
-  if (keyword !== 'INNER') cursor.take('OUTER');
-  cursor.expect('JOIN');
-  return JOIN_TYPES[keyword];
-}
-
-function readWithin(cursor: Cursor): Join['within'] {
-  const hasTwoSpans = cursor.take('(');
-  const beforeMs = readDurationMs(cursor);
-  if (hasTwoSpans) cursor.expect(',');
-  const afterMs = hasTwoSpans ? readDurationMs(cursor) : beforeMs;
-  if (hasTwoSpans) cursor.expect(')');
-  return { beforeMs, afterMs, graceMs: cursor.take('GRACE', 'PERIOD') ? readDurationMs(cursor) : undefined };
-}
-
 function readWindow(cursor: Cursor): WindowClause | undefined {
   const first = cursor.peek();
   if (!cursor.take('WINDOW')) return undefined;
@@ -152,18 +159,15 @@ function readWindow(cursor: Cursor): WindowClause | undefined {
 }
 
 /** Reads the list of GROUP BY or PARTITION BY, which may stand in parentheses. */
-function readKeys(cursor: Cursor): Expression[] {
-  return seesParenthesizedList(cursor) ? cursor.parenthesized(() => cursor.list(readExpression)) : cursor.list(readExpression);
+function readKeys(cursor: Cursor, read: (cursor: Cursor) => Expression): Expression[] {
+  return cursor.list(read).flatMap((key) => (key.kind === 'row' && key.items.length > 0 ? key.items : key));
 }
 
-/** It stops at a subquery, so that no token is looked at once for each level of nesting. */
-function seesParenthesizedList(cursor: Cursor): boolean {
-  if (!cursor.sees('(')) return false;
-  for (let distance = 1, depth = 1; depth > 0 && !cursor.isAtEnd(distance) && cursor.keyword(distance) !== 'SELECT'; distance++) {
-    const keyword = cursor.keyword(distance);
-    if (keyword === ',' && depth === 1) return true;
-    if (keyword === '(' || keyword === '[') depth++;
-    if (keyword === ')' || keyword === ']') depth--;
-  }
-  return false;
+function readGroupingElement(cursor: Cursor): Expression {
+  const first = cursor.peek();
+  if (cursor.sees('(', ')') && cursor.take('(', ')')) return { kind: 'row', items: [], ...cursor.since(first) };
+  if (!cursor.sees('GROUPING', 'SETS')) return readExpression(cursor);
+  cursor.expect('GROUPING', 'SETS');
+  const args = cursor.parenthesized(() => cursor.list(() => cursor.nested(readGroupingElement)));
+  return { kind: 'call', name: 'GROUPING SETS', args, isDistinct: false, over: undefined, ...cursor.since(first) };
 }

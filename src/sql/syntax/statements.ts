@@ -4,6 +4,7 @@ import type { Cursor } from './cursor.ts';
 import { readAlter, readConnectorName, readCreate, readDrop, readProperties } from './definitions.ts';
 import { readExpression } from './expressions.ts';
 import { readQuery } from './queries.ts';
+import { seesQuery } from './subqueries.ts';
 import { readCount, readDurationMs, readJoinedText, readSourceName, readString, readTopicOrSource } from './terms.ts';
 import type { Name, Statement, StatementBody } from './tree.ts';
 
@@ -41,7 +42,7 @@ export function readStatement(cursor: Cursor, textOf: TextOf): Statement {
 }
 
 function readBody(cursor: Cursor, textOf: TextOf): StatementBody {
-  if (cursor.sees('SELECT') || cursor.sees('WITH')) return { kind: 'query', query: readQuery(cursor) };
+  if (seesQuery(cursor) || cursor.sees('(')) return { kind: 'query', query: readQuery(cursor) };
   if (cursor.sees('RUN')) {
     throw new SqlError('RUN SCRIPT is a command of the shell. Use `flotilla sql -f FILE`, or send the text of the file.', cursor.peek());
   }

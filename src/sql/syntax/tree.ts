@@ -44,7 +44,28 @@ export interface Call extends Place {
   readonly orderBy?: readonly Ordering[] | undefined;
   /** `WITHIN GROUP (ORDER BY x)`. It is never empty. */
   readonly withinGroup?: readonly Ordering[] | undefined;
-  readonly over: { readonly partitionBy: readonly Expression[]; readonly orderBy: readonly Ordering[] } | undefined;
+  readonly over: Over | undefined;
+}
+
+export interface Over {
+  /** The named window that it builds on. */
+  readonly base?: Name | undefined;
+  readonly partitionBy: readonly Expression[];
+  readonly orderBy: readonly Ordering[];
+  readonly frame?: Frame | undefined;
+}
+
+export interface Frame {
+  readonly unit: 'ROWS' | 'RANGE' | 'GROUPS';
+  readonly from: FrameBound;
+  readonly to: FrameBound;
+  readonly exclusion: 'CURRENT' | 'GROUP' | 'TIES' | undefined;
+}
+
+/** PRECEDING and FOLLOWING without an offset are UNBOUNDED. */
+export interface FrameBound {
+  readonly side: 'PRECEDING' | 'CURRENT' | 'FOLLOWING';
+  readonly offset?: Expression | undefined;
 }
 
 export interface Lambda extends Place {
@@ -104,16 +125,23 @@ export type Expression =
         | { readonly kind: 'array'; readonly items: readonly Expression[] }
         | { readonly kind: 'map'; readonly entries: readonly { readonly key: Expression; readonly value: Expression }[] }
         | { readonly kind: 'struct'; readonly fields: readonly (Name & { readonly value: Expression })[] }
-        | { readonly kind: 'inQuery'; readonly operand: Expression; readonly query: Query }
-        /** `subquery` gives one value. */
-        | { readonly kind: 'subquery' | 'exists'; readonly query: Query }
+        /** Without a quantifier it is IN. */
+        | { readonly kind: 'inQuery'; readonly operand: Expression; readonly query: Query; readonly quantifier?: Quantifier }
+        /** `subquery` gives one value. In `ARRAY(SELECT …)`, that value has all its rows. */
+        | { readonly kind: 'subquery' | 'exists'; readonly query: Query; readonly isArray?: true }
       ));
+
+/** As in `> ALL` and `= ANY`. */
+export interface Quantifier {
+  readonly operator: OrderOperator;
+  readonly isAll: boolean;
+}
 
 export interface Ordering {
   readonly expression: Expression;
   readonly isDescending: boolean;
-  /** Nulls come last unless the query says NULLS FIRST. */
-  readonly areNullsFirst: boolean;
+  /** Undefined leaves it to the dialect. */
+  readonly areNullsFirst: boolean | undefined;
 }
 
 export type SelectItem = Place &
@@ -125,17 +153,30 @@ export type SelectItem = Place &
     | { readonly kind: 'fields'; readonly expression: Expression }
   );
 
-export type FromItem = Place &
-  (
+export interface Alias extends Name {
+  /** New names for the first columns, as in `AS t (a, b)`. */
+  readonly columns?: readonly Name[] | undefined;
+}
+
+export type SetOperator = 'UNION' | 'INTERSECT' | 'EXCEPT';
+
+/** VALUES and a set operation are each the only source of a `SELECT *` that the parser adds, and that has their ORDER BY and LIMIT. */
+export type FromItem = Place & { readonly alias: Alias | undefined } & (
     | {
         readonly kind: 'source';
         readonly name: string;
         /** The name as it was typed, without quotes. Topics' names have letter case. */
         readonly spelling: string;
-        readonly alias: Name | undefined;
       }
-    | { readonly kind: 'subquery'; readonly query: Query; readonly alias: Name | undefined }
+    | { readonly kind: 'subquery'; readonly query: Query; readonly isLateral?: true }
+    /** Joins in parentheses or after a comma. The query has only FROM and JOIN. */
+    | { readonly kind: 'joined'; readonly query: Query }
+    | { readonly kind: 'function'; readonly call: Call; readonly hasOrdinality: boolean }
+    | { readonly kind: 'values'; readonly rows: readonly (readonly Expression[])[] }
+    /** It applies from the left. */
+    | { readonly kind: 'set'; readonly operator: SetOperator; readonly isAll: boolean; readonly operands: readonly Query[] }
   );
+export type FromItemOf<Kind extends FromItem['kind']> = FromItem & { readonly kind: Kind };
 
 export type JoinType = 'inner' | 'left' | 'right' | 'outer';
 
@@ -144,7 +185,12 @@ export interface Join extends Place {
   readonly right: FromItem;
   /** `WITHIN n` sets both spans. */
   readonly within: { readonly beforeMs: number; readonly afterMs: number; readonly graceMs: number | undefined } | undefined;
+  /** TRUE if the join has a `form`. */
   readonly on: Expression;
+  /** Set for a join without ON. A comma is CROSS. */
+  readonly form?: 'CROSS' | 'NATURAL' | 'USING';
+  /** The columns of USING. */
+  readonly using?: readonly ColumnReference[];
 }
 
 export interface WindowClause extends Place {
@@ -161,16 +207,20 @@ export interface WindowClause extends Place {
 
 /** A clause that is left out is undefined or empty. */
 export interface Query extends Place {
-  readonly with: readonly (Name & { readonly query: Query })[];
+  readonly with: readonly (Alias & { readonly query: Query })[];
   readonly isDistinct: boolean;
+  readonly distinctOn?: readonly Expression[] | undefined;
   readonly items: readonly SelectItem[];
   readonly from: FromItem | undefined;
   readonly joins: readonly Join[];
   readonly window: WindowClause | undefined;
   readonly where: Expression | undefined;
+  /** ROLLUP, CUBE and GROUPING SETS are calls of those names, and a list in parentheses is a row. */
   readonly groupBy: readonly Expression[];
   readonly partitionBy: readonly Expression[];
   readonly having: Expression | undefined;
+  /** Those of `WINDOW name AS (…)`. */
+  readonly namedWindows?: readonly (Name & { readonly over: Over })[] | undefined;
   readonly qualify: Expression | undefined;
   readonly orderBy: readonly Ordering[];
   readonly emit: 'CHANGES' | 'FINAL' | undefined;

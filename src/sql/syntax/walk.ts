@@ -1,5 +1,5 @@
 /** Finds the parts of expressions and queries. */
-import type { Expression, Query } from './tree.ts';
+import type { Expression, FromItem, Over, Query } from './tree.ts';
 
 /** Returns the direct child expressions, in the order of the text. It includes lambdas' bodies and OVER, but enters no subquery. */
 export function childrenOf(expression: Expression): readonly Expression[] {
@@ -61,21 +61,31 @@ export function childrenOf(expression: Expression): readonly Expression[] {
         ...expression.args.map((arg) => (arg.kind === 'lambda' ? arg.body : arg)),
         ...[...(expression.orderBy ?? []), ...(expression.withinGroup ?? [])].map((ordering) => ordering.expression),
         ...present([expression.filter]),
-        ...(expression.over?.partitionBy ?? []),
-        ...(expression.over?.orderBy.map((ordering) => ordering.expression) ?? []),
+        ...(expression.over ? windowPartsOf(expression.over) : []),
       ];
   }
+}
+
+export function windowPartsOf({ partitionBy, orderBy, frame }: Over): Expression[] {
+  return present([...partitionBy, ...orderBy.map(({ expression }) => expression), frame?.from.offset, frame?.to.offset]);
+}
+
+export function fromItemsOf({ from, joins }: Query): FromItem[] {
+  return from === undefined ? [] : [from, ...joins.map(({ right }) => right)];
 }
 
 /** Returns the expressions of the query's own clauses, in the order of the text. */
 export function expressionsOf(query: Query): readonly Expression[] {
   return present([
+    ...(query.distinctOn ?? []),
     ...query.items.map((item) => (item.kind === 'columns' ? undefined : item.expression)),
-    ...query.joins.map(({ on }) => on),
+    ...fromItemsOf(query).flatMap((item) => (item.kind === 'function' ? [item.call] : item.kind === 'values' ? item.rows.flat() : [])),
+    ...query.joins.flatMap(({ on, using }): readonly Expression[] => using ?? [on]),
     query.where,
     ...query.groupBy,
     ...query.partitionBy,
     query.having,
+    ...(query.namedWindows ?? []).flatMap(({ over }) => windowPartsOf(over)),
     query.qualify,
     ...query.orderBy.map(({ expression }) => expression),
   ]);
@@ -84,10 +94,9 @@ export function expressionsOf(query: Query): readonly Expression[] {
 /** Returns the queries and expressions directly below a query or an expression. */
 export function partsOf(node: Query | Expression): readonly (Query | Expression)[] {
   if ('kind' in node) return 'query' in node ? [...childrenOf(node), node.query] : childrenOf(node);
-  const sources = [node.from, ...node.joins.map(({ right }) => right)];
   return [
     ...node.with.map(({ query }) => query),
-    ...sources.flatMap((source) => (source?.kind === 'subquery' ? [source.query] : [])),
+    ...fromItemsOf(node).flatMap((item) => ('query' in item ? [item.query] : item.kind === 'set' ? item.operands : [])),
     ...expressionsOf(node),
   ];
 }

@@ -3,7 +3,7 @@ import type { Runtime } from '../../expressions/checked.ts';
 import { fieldsOf } from '../../plan/fields.ts';
 import { nameText } from '../../syntax/names.ts';
 import { Reach } from './reach.ts';
-import type { JoinStep, Plan, ScanStep, Step, UnaryStep } from './steps.ts';
+import { inputsOf, type JoinStep, type Plan, type ScanStep, type SetStep, type Step, type Subquery, type UnaryStep } from './steps.ts';
 
 const JOINS = { inner: 'Inner', left: 'Left', right: 'Right', outer: 'Full' };
 
@@ -12,16 +12,29 @@ export function explainPlan({ root, subqueries }: Plan, runtime: Runtime): strin
   const linesOf = (step: Step, indent: string): string[] => {
     if (step.kind === 'single') return [`${indent}Make one row`];
     if (step.kind === 'scan') return [indent + scanText(step, new Reach(step, runtime))];
-    const [text, inputs] = step.kind === 'join' ? [joinText(step), [step.left.input, step.right.input]] : [stepText(step), [step.input]];
-    return [indent + text, ...inputs.flatMap((input) => linesOf(input, `${indent}  `))];
+    return [indent + stepText(step), ...inputsOf(step).flatMap((input) => linesOf(input, `${indent}  `))];
   };
-  return [...subqueries.flatMap((each) => [`Run ${each.name} first`, ...linesOf(each.root, '  ')]), ...linesOf(root, '')].join('\n');
+  return [...subqueries.flatMap((each) => [titleOf(each), ...linesOf(each.root, '  ')]), ...linesOf(root, '')].join('\n');
+}
+
+function titleOf({ name, parameters }: Subquery): string {
+  return `Run ${name} ${parameters.length === 0 ? 'first' : `for each value of ${counted(parameters, 'outer column')}`}`;
 }
 
 const counted = ({ length }: { readonly length: number }, noun: string) => `${length} ${noun}${length === 1 ? '' : 's'}`;
 
-function stepText(step: UnaryStep): string {
+function stepText(step: UnaryStep | JoinStep | SetStep): string {
   switch (step.kind) {
+    case 'join':
+      return joinText(step);
+    case 'set':
+      return step.operator === 'UNION' ? 'Append' : `${step.operator}${step.isAll ? ' ALL' : ''} by hash; holds the later inputs`;
+    case 'values':
+      return `Make ${counted(step.rows, 'row')} of VALUES`;
+    case 'lateral':
+      return `${step.conditions ? 'Left' : 'Inner'} lateral join with ${step.calls.map(({ name }) => name).join(', ')}`;
+    case 'apply':
+      return `Apply ${step.calls.map(({ name }) => name).join(', ')}`;
     case 'filter':
       return `Filter by ${counted(step.conditions, 'condition')}`;
     case 'project':
@@ -31,7 +44,8 @@ function stepText(step: UnaryStep): string {
     case 'group': {
       const zone = step.window?.calendar === undefined ? '' : ` in ${step.window.calendar.timeZone}`;
       const window = step.window === undefined ? '' : ` and ${step.window.kind} windows${zone}`;
-      return `Group by ${counted(step.keys, 'key')}${window}, with ${counted(step.aggregates, 'aggregate')}; holds the groups`;
+      const sets = step.sets === undefined ? '' : ` in ${counted(step.sets, 'grouping set')}`;
+      return `Group by ${counted(step.keys, 'key')}${sets}${window}, with ${counted(step.aggregates, 'aggregate')}; holds the groups`;
     }
     case 'over':
       return `Compute ${counted(step.calls, 'function')} with OVER; holds all rows`;
@@ -46,12 +60,12 @@ function stepText(step: UnaryStep): string {
   }
 }
 
-function joinText({ type, left: { keys }, within, conditions }: JoinStep): string {
+function joinText({ type, left: { keys }, within, conditions, isShared }: JoinStep): string {
   const parts = [
     `${JOINS[type]} join by ${keys.length === 0 ? 'nested loop' : `hash on ${counted(keys, 'key')}`}`,
     within && 'WITHIN',
     conditions.length > 0 && counted(conditions, 'other condition'),
-    'holds the second input',
+    isShared ? 'holds the second input for all runs' : 'holds the second input',
   ];
   return parts.filter(Boolean).join('; ');
 }

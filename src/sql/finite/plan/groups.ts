@@ -1,6 +1,6 @@
 /** Plans GROUP BY, WINDOW and HAVING. */
 import { SqlError } from '../../errors.ts';
-import { checkCall, checkCondition } from '../../expressions/check.ts';
+import { check, checkCall, checkCondition } from '../../expressions/check.ts';
 import type { CheckedCall, Scope } from '../../expressions/checked.ts';
 import type { SqlFunction } from '../../functions/definition.ts';
 import { itemsOf } from '../../plan/explosion.ts';
@@ -9,6 +9,10 @@ import { functionOf, GroupScope } from '../../plan/grouping.ts';
 import { type Selecting, selectionOf } from '../../plan/selection.ts';
 import { planWindow } from '../../plan/windows.ts';
 import type { Call, Expression, Query } from '../../syntax/tree.ts';
+import { windowPartsOf } from '../../syntax/walk.ts';
+import { columnsOf } from '../../expressions/walk.ts';
+import { hasParameter } from './correlation.ts';
+import { checkGrouping, groupingSetsOf } from './grouping-sets.ts';
 import { conjunctsIn, filtered } from './filters.ts';
 import { findAll, type Planner } from './planner.ts';
 import { type Relation, timeOf } from './relations.ts';
@@ -17,7 +21,8 @@ import { exploded, type GroupStep } from './steps.ts';
 
 /** Returns the expressions that are computed after HAVING. */
 export function lateExpressionsOf(query: Query): Expression[] {
-  return [...itemsOf(query), ...(query.qualify ? [query.qualify] : []), ...query.orderBy.map(({ expression }) => expression)];
+  const windows = (query.namedWindows ?? []).flatMap(({ over }) => windowPartsOf(over));
+  return [...itemsOf(query), ...(query.distinctOn ?? []), ...windows, ...(query.qualify ? [query.qualify] : []), ...query.orderBy.map(({ expression }) => expression)];
 }
 
 /** Returns undefined if the query has no groups. `selecting` is over the rows of `from`. */
@@ -29,18 +34,41 @@ export function planGroups(query: Query, from: Relation, selecting: Selecting, a
     if (clause !== undefined) throw new SqlError('WINDOW needs GROUP BY or an aggregate.', clause);
     return undefined;
   }
-  const groupBy = keysOf(query, selecting, aliases, planner);
-  const input = explodedFor(groupBy, { step: from.step, scope: selecting.itemScope });
+  const { input, groupBy, sets } = planKeys(query, from, selecting, aliases, planner);
+  if (sets && clause) throw new SqlError('WINDOW cannot go with grouping sets. Group by DATE_TRUNC of the time instead.', clause);
   const scope = new GroupScope(input.scope, groupBy, clause !== undefined);
   // The steps that follow append to the row, so its width must be final.
   for (const call of calls) scope.replace(call);
+  const foreign = scope.aggregates.find(({ call }) => hasParameter(call) && columnsOf(call).size === 0);
+  if (foreign) throw new SqlError('This aggregate uses only columns of the outer query. Compute it there.', foreign.node);
   const step: GroupStep = {
-    ...{ kind: 'group', input: input.step, keys: scope.keys, width: scope.width },
+    kind: 'group', input: input.step, keys: scope.keys, sets, width: scope.width + (sets ? 1 : 0),
     aggregates: scope.aggregates.map(({ call, node }) => ({ call, isDistinct: node.isDistinct })),
     // All rows are there, so none is late and no window expires.
     window: clause && { ...planWindow({ ...clause, retentionMs: undefined }, false, false), time: timeOf(from, dialect, 'WINDOW', clause) },
   };
-  return { step: having ? filtered(step, conjunctsIn(checkCondition(having, aliases.addTo(scope), 'HAVING'))) : step, scope };
+  const output = replacing(scope, (node) => {
+    if (node.kind === 'call' && node.name === 'GROUPING' && !dialect.functions.has(node.name)) return checkGrouping(node, scope, step);
+    // A column of an outer query is the same in all groups.
+    return scope.replace(node) ?? (node.kind === 'column' ? selecting.itemScope.replace?.(node) : undefined);
+  });
+  return { step: having ? filtered(step, conjunctsIn(checkCondition(having, aliases.addTo(output), 'HAVING'))) : step, scope: output };
+}
+
+/** Returns each key once, the rows from which the keys are computed, and the grouping sets if there are several. */
+function planKeys(query: Query, from: Relation, selecting: Selecting, aliases: ItemAliases, planner: Planner) {
+  const written = groupingSetsOf(query.groupBy, planner.dialect);
+  const nodes = [...new Set(written.flat())];
+  const meant = keysOf({ ...query, groupBy: nodes }, selecting, aliases, planner);
+  const input = explodedFor(meant, { step: from.step, scope: selecting.itemScope });
+  const ids = meant.map((key) => idOf(check(key, input.scope)));
+  const keys = new Map(meant.map((key, at) => [ids[at], key]));
+  const idOfNode = new Map(nodes.map((node, at) => [node, ids[at]]));
+  const sets = written.map((set) => {
+    const own = new Set(set.map((node) => idOfNode.get(node)));
+    return Array.from(keys.keys(), (id) => own.has(id));
+  });
+  return { input, groupBy: [...keys.values()], sets: sets.length > 1 ? sets : undefined };
 }
 
 /** Replaces positions and aliases by the expressions that they stand for. */

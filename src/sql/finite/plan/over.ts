@@ -9,17 +9,18 @@ import { checkKeys } from '../../plan/grouping.ts';
 import { checkOrdering } from '../../plan/ranks.ts';
 import { checkItem } from '../../plan/select.ts';
 import type { Call, Expression, Query } from '../../syntax/tree.ts';
-import { BIGINT, NULL } from '../../types.ts';
+import { BIGINT, DOUBLE, INTEGER, NULL } from '../../types.ts';
 import { conjunctsIn, filtered } from './filters.ts';
+import { checkFrame, NamedWindows } from './frames.ts';
 import { lateExpressionsOf } from './groups.ts';
-import { findAll } from './planner.ts';
+import { findAll, type Planner } from './planner.ts';
 import type { ItemAliases, Stage } from './scopes.ts';
 import type { OverCall, OverFunction, Step } from './steps.ts';
 
-const RANKINGS = ['ROW_NUMBER', 'RANK', 'DENSE_RANK'] as const;
-const NAMES: readonly string[] = [...RANKINGS, 'LAG', 'LEAD'];
+const RANKINGS = ['ROW_NUMBER', 'RANK', 'DENSE_RANK', 'PERCENT_RANK', 'CUME_DIST'] as const;
+const NAMES: readonly string[] = [...RANKINGS, 'NTILE', 'LAG', 'LEAD', 'FIRST_VALUE', 'LAST_VALUE', 'NTH_VALUE'];
 
-export function planOver(query: Query, input: Stage, aliases: ItemAliases): Stage {
+export function planOver(query: Query, input: Stage, aliases: ItemAliases, planner: Planner): Stage {
   const { functions } = input.scope.dialect;
   const needsOver = (node: Expression) => node.kind === 'call' && (node.over || (NAMES.includes(node.name) && !functions.has(node.name)));
   const nodes = findAll(lateExpressionsOf(query), needsOver) as Call[];
@@ -27,11 +28,12 @@ export function planOver(query: Query, input: Stage, aliases: ItemAliases): Stag
   if (nodes.length === 0 && qualify === undefined) return input;
   if (nodes.length === 0) throw new SqlError('QUALIFY needs a function with OVER. To filter rows, use WHERE or HAVING.', qualify);
   const inner = aliases.addTo(input.scope);
+  const windows = new NamedWindows(query, planner);
   const calls: OverCall[] = [];
   const byId = new Map<string, CheckedColumn>();
   const columns = new Map<Expression, CheckedColumn>();
   for (const node of nodes) {
-    const call = checkOver(node, inner);
+    const call = checkOver(node, windows, inner);
     const id = JSON.stringify(call);
     if (!byId.has(id)) byId.set(id, columnAt(input.step.width + calls.push(call) - 1, typeOf(call.function)));
     columns.set(node, byId.get(id) as CheckedColumn);
@@ -43,15 +45,19 @@ export function planOver(query: Query, input: Stage, aliases: ItemAliases): Stag
 }
 
 function typeOf(called: OverFunction) {
-  return called.kind === 'neighbour' ? called.value.type : called.kind === 'aggregate' ? called.call.type : BIGINT;
+  if (called.kind === 'PERCENT_RANK' || called.kind === 'CUME_DIST') return DOUBLE;
+  if (called.kind === 'NTILE') return INTEGER;
+  return 'value' in called ? called.value.type : called.kind === 'aggregate' ? called.call.type : BIGINT;
 }
 
-function checkOver(node: Call, scope: Scope): OverCall {
+function checkOver(node: Call, windows: NamedWindows, scope: Scope): OverCall {
   if (node.over === undefined) throw new SqlError(`${node.name} needs OVER, as in ${node.name}(…) OVER (ORDER BY column).`, node);
+  const over = windows.resolve(node.over);
   return {
     function: checkFunction(node, scope),
-    keys: checkKeys(node.over.partitionBy, scope, 'PARTITION BY'),
-    orderBy: node.over.orderBy.map((ordering) => checkOrdering(ordering, scope)),
+    keys: checkKeys(over.partitionBy, scope, 'PARTITION BY'),
+    orderBy: over.orderBy.map((ordering) => checkOrdering(ordering, scope)),
+    frame: checkFrame(over, scope),
   };
 }
 
@@ -64,10 +70,30 @@ function checkFunction(node: Call, scope: Scope): OverFunction {
     throw new SqlError(`OVER goes with ${NAMES.join(', ')} and the aggregates, and ${name} is none of them.${meant}`, node);
   }
   if (isDistinct) throw new SqlError(`DISTINCT is for aggregate functions, and ${name} is not one.`, node);
+  if (node.filter || node.orderBy || node.withinGroup)
+    throw new SqlError(`FILTER and an order of the arguments are for aggregate functions, and ${name} is not one.`, node);
+  if (name === 'NTILE') return { kind: name, buckets: countOf(node, 1) };
+  if (name.endsWith('_VALUE')) return checkNth(node, scope);
   const ranking = RANKINGS.find((each) => each === name);
   if (ranking === undefined) return checkNeighbour(node, scope);
   if (args[0] !== undefined) throw new SqlError(`${name} takes no arguments. Put the column into ORDER BY.`, args[0]);
   return { kind: ranking };
+}
+
+/** Returns the last of the call's `length` arguments. */
+function countOf(node: Call, length: number): number {
+  const last = node.args.at(-1);
+  const count = node.args.length === length && last?.kind === 'integer' ? Number(last.text) : 0;
+  if (count >= 1 && Number.isSafeInteger(count)) return count;
+  throw new SqlError(`${node.name} takes ${length > 1 ? 'a value and ' : ''}a whole number of 1 or more, as a literal.`, node);
+}
+
+function checkNth(node: Call, scope: Scope): OverFunction {
+  const { name, args } = node;
+  const place = name === 'NTH_VALUE' ? countOf(node, 2) - 1 : name === 'FIRST_VALUE' ? 0 : -1;
+  if (args[0] === undefined || args[0].kind === 'lambda' || (name !== 'NTH_VALUE' && args.length > 1))
+    throw new SqlError(`${name} takes one value.`, node);
+  return { kind: 'nth', value: checkItem(args[0], scope), place };
 }
 
 function checkNeighbour(node: Call, scope: Scope): OverFunction {

@@ -1,23 +1,36 @@
 /** What the SELECTs of one statement share, and the bounds on their expansion. */
 import { type Place, SqlError } from '../../errors.ts';
-import type { Dialect } from '../../expressions/checked.ts';
-import { type Field, FieldScope } from '../../plan/fields.ts';
+import type { Checked, Dialect } from '../../expressions/checked.ts';
 import { MAX_SOURCES, type Resolve } from '../../plan/query.ts';
 import type { Views } from '../../plan/views.ts';
 import { MAX_STATEMENT_CHARS } from '../../syntax/limits.ts';
-import { nameText } from '../../syntax/names.ts';
-import type { ColumnReference, Expression, Query } from '../../syntax/tree.ts';
+import type { Expression, Query } from '../../syntax/tree.ts';
 import { childrenOf } from '../../syntax/walk.ts';
 import type { Column } from '../../types.ts';
+import type { Outer } from './names.ts';
 import type { Step, Subquery } from './steps.ts';
 
 /** A query of WITH is planned once for each use, so a short text can name very many. */
 export const MAX_SELECTS = 250;
 
+export interface SelectedColumn extends Column {
+  readonly isKey: boolean;
+  /** See `Field`. */
+  readonly standardName?: string | undefined;
+  /** Set if it is a literal, which may still take the type of what it meets. */
+  readonly literal?: Checked | undefined;
+}
+
+/**
+ * Who gets the rows of a SELECT. A `source` in FROM keeps their times, for WINDOW and WITHIN. An `operand` of an expression or a set
+ * operation may repeat a name, and have a NULL without a type.
+ */
+export type Use = 'result' | 'source' | 'operand';
+
 export interface Selection {
   /** Its rows begin with the columns. Only those of a subquery in FROM have more. */
   readonly step: Step;
-  readonly columns: readonly (Column & { readonly isKey: boolean })[];
+  readonly columns: readonly SelectedColumn[];
   /** Set if the next value in the row is the time of the row that it was made from. */
   readonly hasTime: boolean;
 }
@@ -25,7 +38,13 @@ export interface Selection {
 export class Planner {
   readonly dialect: Dialect;
   /** The subqueries in expressions. They are planned before the expressions are checked, so that the stack stays low. */
-  readonly selections = new Map<Query, Selection>();
+  readonly selections = new Map<Query, Selection & { readonly outer: Outer }>();
+  /** The subqueries whose null means the same as false. */
+  readonly conjuncts = new Set<Expression>();
+  /** For each query of WITH, the query that names it, and what lies around that. */
+  readonly viewSites = new Map<Query, { readonly owner: Query; readonly outer: Outer | undefined }>();
+  /** About how many records some topics have. */
+  readonly sizes: ReadonlyMap<string, number>;
   /** Those of them that were checked. */
   readonly subqueries = new Map<Query, Subquery>();
   readonly #resolve: Resolve;
@@ -34,7 +53,8 @@ export class Planner {
   #repeatedChars = 0;
   #unnamed = 0;
 
-  constructor(dialect: Dialect, resolve: Resolve) {
+  constructor(dialect: Dialect, resolve: Resolve, sizes: ReadonlyMap<string, number>) {
+    this.sizes = sizes;
     this.dialect = dialect;
     this.#resolve = resolve;
   }
@@ -43,6 +63,10 @@ export class Planner {
     if (++this.#sources > MAX_SOURCES) throw new SqlError(`A query can read at most ${MAX_SOURCES} sources.`, item);
     return this.#resolve(item);
   };
+
+  get selectCount(): number {
+    return this.#selects;
+  }
 
   count(query: Query): void {
     if (++this.#selects > MAX_SELECTS)
@@ -67,25 +91,10 @@ export class Planner {
 export interface Surroundings {
   readonly planner: Planner;
   readonly views: Views;
-  /** The columns of the queries in whose expressions it stands. */
-  readonly outer: readonly FieldScope[];
-}
-
-/** It tells a column of an outer query from one that does not exist. */
-export class InnerScope extends FieldScope {
-  readonly #outer: readonly FieldScope[];
-
-  constructor({ planner, outer }: Surroundings, fields: readonly Field[], aliases?: readonly string[]) {
-    super(planner.dialect, fields, aliases);
-    this.#outer = outer;
-  }
-
-  override field(reference: ColumnReference): Field {
-    const { source, name } = reference;
-    const has = (scope: FieldScope) => scope.named(name).some((field) => source === undefined || field.source === source);
-    if (!this.#outer.some(has) || has(this)) return super.field(reference);
-    throw new SqlError(`${nameText(name)} belongs to the outer query, and a subquery cannot use its columns. Write a JOIN.`, reference);
-  }
+  /** Set inside a subquery of an expression or of LATERAL. */
+  readonly outer: Outer | undefined;
+  /** Queries hold each other. Their clauses reach `planSelect` through this, so that the files need not import each other. */
+  readonly select: (query: Query, around: Surroundings, use: Use) => Selection;
 }
 
 /** Returns the outermost nodes of the expressions that pass the test. */

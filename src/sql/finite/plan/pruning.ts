@@ -8,7 +8,7 @@ import { expressionsOf, type JoinSide, type Plan, type Step, type Subquery } fro
 export function prunedPlan(root: Step, needed: readonly number[], subqueries: Iterable<Subquery>): Plan {
   return {
     root: pruned(root, needed),
-    subqueries: Array.from(subqueries, (each) => ({ ...each, root: pruned(each.root, placesIn([each.value])) })),
+    subqueries: Array.from(subqueries, (each) => ({ ...each, root: pruned(each.root, placesIn(each.values)) })),
   };
 }
 
@@ -23,6 +23,8 @@ function pruned(step: Step, needed: readonly number[]): Step {
       const items = step.items.map((item, at) => (kept.has(at) ? item : literalOf(null, item.type)));
       return { ...step, items, input: pruned(step.input, placesIn(items)) };
     }
+    case 'set':
+      return { ...step, inputs: step.inputs.map((input) => pruned(input, placesIn(step.keys, needed))) };
     case 'join': {
       const places = placesIn(step.conditions, needed);
       const sideOf = (side: JoinSide, first: number): JoinSide => {
@@ -32,8 +34,8 @@ function pruned(step: Step, needed: readonly number[]): Step {
       return { ...step, left: sideOf(step.left, 0), right: sideOf(step.right, step.left.input.width) };
     }
     default: {
-      const passed = step.kind === 'group' ? [] : needed.filter((place) => place < step.input.width);
-      return { ...step, input: pruned(step.input, placesIn(expressionsOf(step), passed)) };
+      const places = placesIn(expressionsOf(step), step.kind === 'group' ? [] : needed).filter((place) => place < step.input.width);
+      return { ...step, input: pruned(step.input, places) };
     }
   }
 }

@@ -1,18 +1,15 @@
-/** Plans the sources of FROM, and their joins. */
+/** The rows that a source in FROM gives, with the names of their columns. */
 import { firstColumnOf } from '../../catalog/source.ts';
 import { type Place, SqlError } from '../../errors.ts';
-import { checkCondition } from '../../expressions/check.ts';
 import type { Checked, Dialect } from '../../expressions/checked.ts';
 import { functionNamed, resolveCall } from '../../expressions/overloads.ts';
-import { columnAt, type Field, FieldScope, fieldsOf, moved, selectedFields, shifted } from '../../plan/fields.ts';
+import { refuseRepeats } from '../../expressions/type-names.ts';
+import { columnAt, type Field, fieldsOf, selectedFields } from '../../plan/fields.ts';
 import type { Resolved } from '../../plan/relation.ts';
-import { Aliases } from '../../plan/selection.ts';
-import type { Join } from '../../syntax/tree.ts';
-import { BIGINT, BOOLEAN } from '../../types.ts';
-import { conjunctsIn, intoSides, sideOf } from './filters.ts';
-import { InnerScope, type Selection, type Surroundings } from './planner.ts';
-import { withSubqueries } from './scopes.ts';
-import { type JoinStep, projected, type ScanStep, type Step } from './steps.ts';
+import type { Name } from '../../syntax/tree.ts';
+import { BIGINT } from '../../types.ts';
+import type { Selection } from './planner.ts';
+import { SINGLE, type ScanStep, type Step } from './steps.ts';
 
 export interface Relation {
   readonly step: Step;
@@ -23,13 +20,14 @@ export interface Relation {
   readonly isTable: boolean;
 }
 
-export const NO_SOURCE: Relation = { step: { kind: 'single', width: 0 }, fields: [], times: [], isTable: false };
+export const NO_SOURCE: Relation = { step: SINGLE, fields: [], times: [], isTable: false };
 
-export function sourceRelation({ source, partitions }: Resolved, alias: string): Relation & { readonly step: ScanStep } {
+export function sourceRelation({ source, partitions }: Resolved, alias: string, records?: number): Relation & { readonly step: ScanStep } {
   const step: ScanStep = {
     kind: 'scan',
     source,
     partitions,
+    records,
     conditions: [],
     needed: [],
     width: firstColumnOf(source) + source.columns.length,
@@ -40,7 +38,29 @@ export function sourceRelation({ source, partitions }: Resolved, alias: string):
 export function subqueryRelation({ step, columns, hasTime }: Selection, alias: string): Relation {
   const named = columns.findIndex(({ name, type }) => name === 'ROWTIME' && type.kind === 'BIGINT');
   const times = named >= 0 || hasTime ? [columnAt(named >= 0 ? named : columns.length, BIGINT)] : [];
-  return { step, fields: selectedFields(columns, alias), times, isTable: false };
+  const fields = selectedFields(columns, alias).map((field, at) => ({ ...field, standardName: columns[at]?.standardName }));
+  return { step, fields, times, isTable: false };
+}
+
+/** Returns the fields that `*` gives. */
+export function starOf(fields: readonly Field[]): Field[] {
+  return fields.filter(({ role, isMerged }) => role !== 'pseudo' && !isMerged);
+}
+
+/** Gives the first columns the names of `AS t (a, b)`. @throws SqlError */
+export function renamed(relation: Relation, names: readonly Name[] | undefined): Relation {
+  if (names === undefined) return relation;
+  refuseRepeats(names, 'column');
+  // A subquery's ROWTIME is one of the columns that it has selected.
+  const columns = relation.step.kind === 'scan' ? starOf(relation.fields) : relation.fields;
+  if (names.length > columns.length)
+    throw new SqlError(`This names ${names.length} columns, and the source has only ${columns.length}.`, names[columns.length]);
+  const byField = new Map(names.map(({ name }, at) => [columns[at], name]));
+  const fields = relation.fields.map((field): Field => {
+    const name = byField.get(field);
+    return name === undefined ? field : { name, type: field.type, source: field.source, index: field.index, role: 'column' };
+  });
+  return { ...relation, fields };
 }
 
 /** `clause` names what needs the time. @throws SqlError */
@@ -48,60 +68,4 @@ export function timeOf({ times }: Relation, dialect: Dialect, clause: string, pl
   if (times[0] === undefined)
     throw new SqlError(`${clause} needs rows with a time. Select one in the subquery, as in MAX(ROWTIME) AS ROWTIME.`, place);
   return times.length === 1 ? times[0] : resolveCall(functionNamed(dialect.functions, 'GREATEST'), times, dialect, place);
-}
-
-export function joinRelation(left: Relation, right: Relation, join: Join, around: Surroundings): Relation {
-  const { planner } = around;
-  const { type, within } = join;
-  const { width } = left.step;
-  const fields = [...left.fields, ...shifted(right.fields, width)];
-  const on = checkCondition(join.on, withSubqueries(new InnerScope(around, fields), planner), 'ON');
-  const [leftKeys, rightKeys, others]: [Checked[], Checked[], Checked[]] = [[], [], []];
-  for (const condition of conjunctsIn(on)) {
-    const { left: [first] = [], right: [second] = [] } = Object.groupBy(
-      condition.kind === '=' ? condition.args : [],
-      (arg) => sideOf(arg, width) ?? 'neither',
-    );
-    if (first === undefined || second === undefined) others.push(condition);
-    else {
-      leftKeys.push(first);
-      rightKeys.push(moved(second, -width));
-    }
-  }
-  const sideFor = (side: Relation, keys: Checked[]) => ({
-    input: side.step,
-    keys,
-    time: within && timeOf(side, planner.dialect, 'WITHIN', join),
-  });
-  const plain: JoinStep = {
-    ...{ kind: 'join', type, within, conditions: [], width: width + right.step.width },
-    ...{ left: sideFor(left, leftKeys), right: sideFor(right, rightKeys) },
-  };
-  // A side whose rows come out also without a partner must not be filtered by ON.
-  const [step, conditions] = intoSides(plain, others, type === 'inner' || type === 'right', type === 'inner' || type === 'left');
-  const times = [
-    ...(left.isTable && !right.isTable ? [] : left.times),
-    ...(right.isTable && !left.isTable ? [] : right.times.map((time) => moved(time, width))),
-  ];
-  return { step: { ...step, conditions }, fields, times, isTable: left.isTable && right.isTable };
-}
-
-/** As in a streaming query, a key of the last join that no plain column shows becomes the column ROWKEY. */
-export function withNamedKeys(joined: Relation, dialect: Dialect): Relation {
-  const step = joined.step as JoinStep;
-  const isPlain = (key: Checked) => (key.kind === 'coerce' ? key.args[0] : key)?.kind === 'column';
-  const keys = step.left.keys.flatMap((left, at): Checked | [] => {
-    const right = moved(step.right.keys[at] as Checked, step.left.input.width);
-    if (step.type !== 'outer' && (isPlain(left) || isPlain(right))) return [];
-    return { kind: 'case', type: left.type, args: [{ kind: 'isNull', type: BOOLEAN, args: [left] }, right, left] };
-  });
-  if (keys.length === 0) return joined;
-  const aliases = new Aliases(new FieldScope(dialect, joined.fields));
-  const made = keys.map(
-    ({ type }, at): Field => ({ name: aliases.after('ROWKEY'), type, source: undefined, index: step.width + at, role: 'column' }),
-  );
-  // Only times have no field.
-  const kept = Array.from({ length: step.width }, (_, index) => columnAt(index, BIGINT));
-  for (const { index, type } of joined.fields) kept[index] = columnAt(index, type);
-  return { ...joined, step: projected(step, [...kept, ...keys]), fields: [...made, ...joined.fields] };
 }

@@ -1,40 +1,18 @@
-/** Adds to a scope what only a query that ends has: subqueries in expressions, and aliases in other clauses than SELECT. */
+/** Adds to a scope the aliases of SELECT, which a pull query can use in its other clauses. */
 import { SqlError } from '../../errors.ts';
 import { check } from '../../expressions/check.ts';
-import { comparable } from '../../expressions/check-operators.ts';
-import type { Checked, Scope } from '../../expressions/checked.ts';
-import { literalOf } from '../../expressions/literals.ts';
-import { columnAt, replacing } from '../../plan/fields.ts';
+import type { Scope } from '../../expressions/checked.ts';
+import { replacing } from '../../plan/fields.ts';
 import type { Expression, Query } from '../../syntax/tree.ts';
-import { BOOLEAN } from '../../types.ts';
-import type { Planner, Selection } from './planner.ts';
-import { limited, type Step } from './steps.ts';
+import type { Planner } from './planner.ts';
+import type { Step } from './steps.ts';
+import { withSubqueries } from './subqueries.ts';
+import { hasParameter } from './correlation.ts';
 
 /** The rows after a clause, and what the later clauses can name in them. */
 export interface Stage {
   readonly step: Step;
   readonly scope: Scope;
-}
-
-/** Add it last, because the value before IN is checked in the scope that it returns. */
-export function withSubqueries(inner: Scope, planner: Planner): Scope {
-  if (planner.selections.size === 0) return inner;
-  const scope: Scope = replacing(inner, (node) => inner.replace?.(node) ?? ('query' in node ? callOf(node, scope, planner) : undefined));
-  return scope;
-}
-
-function callOf(node: Extract<Expression, { readonly query: Query }>, scope: Scope, { selections, subqueries }: Planner): Checked {
-  const { kind, query } = node;
-  const { step, columns } = selections.get(query) as Selection;
-  const [column, other] = columns;
-  if (kind !== 'exists' && (column === undefined || other !== undefined))
-    throw new SqlError(`This subquery must select one column, and it selects ${columns.length}.`, query);
-  const own = kind === 'exists' ? literalOf(true, BOOLEAN) : columnAt(0, column?.type ?? BOOLEAN);
-  const [value, ...args] = (node.kind === 'inQuery' ? comparable([check(node.operand, scope), own], node).reverse() : [own]) as [Checked];
-  const name = subqueries.get(query)?.name ?? `subquery ${subqueries.size + 1}`;
-  // A second row shows that a subquery has no single value.
-  subqueries.set(query, { kind, name, value, root: kind === 'inQuery' ? step : limited(step, kind === 'exists' ? 1 : 2) });
-  return { kind: 'call', type: kind === 'subquery' ? own.type : BOOLEAN, name, signature: '', args };
 }
 
 /** The aliases of one SELECT. */
@@ -66,14 +44,14 @@ export class ItemAliases {
       const expression = this.expressionOf(node, first === 'columns' ? scope : undefined);
       return expression === undefined ? scope.replace?.(node) : check(expression, plain);
     };
-    return withSubqueries(replacing(scope, replace), this.#planner);
+    return withSubqueries(replacing(scope, replace), this.#planner, scope);
   }
 }
 
-function isKnown(node: Expression, scope: Scope): boolean {
+/** Whether the query's own sources give the node a meaning. */
+export function isKnown(node: Expression, scope: Scope): boolean {
   try {
-    check(node, scope);
-    return true;
+    return !hasParameter(check(node, scope));
   } catch (error) {
     if (error instanceof SqlError) return false;
     throw error;

@@ -2,7 +2,9 @@
 import type { Source } from '../../catalog/source.ts';
 import type { Checked, CheckedCall } from '../../expressions/checked.ts';
 import type { PlannedOrdering, PlannedWindow } from '../../plan/steps.ts';
-import type { JoinType } from '../../syntax/tree.ts';
+import { columnAt } from '../../plan/fields.ts';
+import type { Frame, FrameBound, JoinType, Quantifier, SetOperator } from '../../syntax/tree.ts';
+import { NULL } from '../../types.ts';
 
 interface Shaped {
   readonly width: number;
@@ -17,6 +19,8 @@ export interface ScanStep extends Shaped {
   readonly kind: 'scan';
   readonly source: Source;
   readonly partitions: number;
+  /** About how many records it has. It is known only where the planner chooses the order of joins. */
+  readonly records?: number | undefined;
   /** A row must meet them all. None is random. */
   readonly conditions: readonly Checked[];
   /** The places in the row that the query reads. */
@@ -28,6 +32,40 @@ export interface ScanStep extends Shaped {
 /** The one row of a query without FROM. */
 export interface SingleStep extends Shaped {
   readonly kind: 'single';
+}
+
+/** Its input is the single row. */
+export interface ValuesStep extends Unary {
+  readonly kind: 'values';
+  readonly rows: readonly (readonly Checked[])[];
+}
+
+/** The inputs have the same types. UNION keeps duplicates here, and reads its inputs in their order. The others hold all but the first. */
+export interface SetStep extends Shaped {
+  readonly kind: 'set';
+  readonly operator: SetOperator;
+  readonly isAll: boolean;
+  readonly inputs: readonly Step[];
+  /** The columns that are compared. UNION has none. */
+  readonly keys: readonly Checked[];
+}
+
+/** Joins each row with the rows that table functions or one subquery make from it. */
+export interface LateralStep extends Unary {
+  readonly kind: 'lateral';
+  readonly calls: readonly CheckedCall[];
+  /** The new columns, over a row of one item of each function and then its number. Undefined for a subquery. */
+  readonly items: readonly Checked[] | undefined;
+  /** Set for LEFT JOIN. They are over the joined row. */
+  readonly conditions: readonly Checked[] | undefined;
+}
+
+/** Passes its rows on once these correlated subqueries have run for them, so that the next step finds their results. */
+export interface ApplyStep extends Unary {
+  readonly kind: 'apply';
+  readonly calls: readonly CheckedCall[];
+  /** True if the next step holds rows, and asks for their results later. */
+  readonly keepsResults: boolean;
 }
 
 export interface FilterStep extends Unary {
@@ -64,6 +102,12 @@ export interface JoinStep extends Shaped {
   readonly conditions: readonly Checked[];
   /** How far the right row's time may lie before and after the left row's. */
   readonly within: { readonly beforeMs: number; readonly afterMs: number } | undefined;
+  /** True for a comma or CROSS JOIN without conditions, whose sides the planner may put in another order. */
+  readonly isCross?: boolean;
+  /** True in a correlated subquery if all its runs use one hash table of the right side. */
+  readonly isShared?: boolean;
+  /** How many rows of each key it needs. Default: all. */
+  readonly rowsPerKey?: number;
 }
 
 export interface AggregateCall {
@@ -77,16 +121,37 @@ export interface GroupStep extends Unary {
   readonly keys: readonly Checked[];
   readonly aggregates: readonly AggregateCall[];
   readonly window: (PlannedWindow & { readonly time: Checked }) | undefined;
+  /** For each grouping set, whether it has each key. The row then ends with the number of its set. */
+  readonly sets?: readonly (readonly boolean[])[] | undefined;
 }
 
+export type Ranking = 'ROW_NUMBER' | 'RANK' | 'DENSE_RANK' | 'PERCENT_RANK' | 'CUME_DIST';
+
 export type OverFunction =
-  | { readonly kind: 'ROW_NUMBER' | 'RANK' | 'DENSE_RANK' }
+  | { readonly kind: Ranking }
+  | { readonly kind: 'NTILE'; readonly buckets: number }
   /** LAG has a negative distance, and LEAD a positive one. */
   | { readonly kind: 'neighbour'; readonly value: Checked; readonly distance: number; readonly fallback: Checked }
+  /** The value at a place in the frame. The first is 0, and the last is -1. */
+  | { readonly kind: 'nth'; readonly value: Checked; readonly place: number }
   | ({ readonly kind: 'aggregate' } & AggregateCall);
+
+export type PlannedBound =
+  | { readonly kind: 'unbounded' }
+  /** A distance in rows or in groups of peers. PRECEDING is negative. */
+  | { readonly kind: 'ROWS' | 'GROUPS'; readonly distance: number }
+  /** The bound lies where the other rows' `key` passes this row's `limit`. Both have one type. */
+  | { readonly kind: 'RANGE'; readonly side: FrameBound['side']; readonly key: Checked; readonly limit: Checked };
+
+export interface PlannedFrame {
+  readonly from: PlannedBound;
+  readonly to: PlannedBound;
+  readonly exclusion: Frame['exclusion'];
+}
 
 export interface OverCall {
   readonly function: OverFunction;
+  readonly frame: PlannedFrame;
   readonly keys: readonly Checked[];
   readonly orderBy: readonly PlannedOrdering[];
 }
@@ -101,6 +166,8 @@ export interface OverStep extends Unary {
 export interface DistinctStep extends Unary {
   readonly kind: 'distinct';
   readonly keys: readonly Checked[];
+  /** For DISTINCT ON, the columns that say which row is the first. */
+  readonly orderBy: readonly PlannedOrdering[];
 }
 
 export interface SortStep extends Unary {
@@ -118,16 +185,24 @@ export interface LimitStep extends Unary {
   readonly count: number;
 }
 
-export type UnaryStep = FilterStep | ProjectStep | ExplodeStep | GroupStep | OverStep | DistinctStep | SortStep | LimitStep;
-export type Step = ScanStep | SingleStep | JoinStep | UnaryStep;
+export type UnaryStep =
+  | (FilterStep | ProjectStep | ExplodeStep | GroupStep | OverStep | DistinctStep | SortStep | LimitStep)
+  | (ValuesStep | LateralStep | ApplyStep);
+export type Step = ScanStep | SingleStep | JoinStep | SetStep | UnaryStep;
 
-/** A subquery in an expression. It runs first, and the expression calls its result as a function of this name. */
+/** A subquery in an expression or after LATERAL. Its user calls its result as a function of this name. See `correlation.ts`. */
 export interface Subquery {
-  readonly kind: 'subquery' | 'inQuery' | 'exists';
+  /** `array` gives the value of each row, and `lateral` the rows. */
+  readonly kind: 'subquery' | 'inQuery' | 'exists' | 'array' | 'lateral';
   readonly name: string;
   readonly root: Step;
   /** What it gives for one of its rows. */
-  readonly value: Checked;
+  readonly values: readonly Checked[];
+  /** The values of the outer query that it reads. Without any, it runs once, and first. */
+  readonly parameters: readonly CheckedCall[];
+  readonly quantifier?: Quantifier | undefined;
+  /** What IN, ANY and ALL give if a null leaves the answer open. */
+  readonly unknown?: null | false;
 }
 
 export interface Plan {
@@ -136,8 +211,46 @@ export interface Plan {
   readonly root: Step;
 }
 
+export const SINGLE: Step = { kind: 'single', width: 0 };
+
 export function projected(input: Step, items: readonly Checked[]): Step {
   return { kind: 'project', input, items, width: items.length };
+}
+
+/** Returns the places from `first` on. */
+export function placesFrom(first: number, count: number): number[] {
+  return Array.from({ length: count }, (_, at) => first + at);
+}
+
+/** Copies the values at these places, whatever their types, and appends the others. */
+export function rearranged(input: Step, places: readonly number[], others: readonly Checked[] = []): Step {
+  const isSame = others.length === 0 && places.length === input.width && places.every((place, at) => place === at);
+  return isSame ? input : projected(input, [...places.map((place) => columnAt(place, NULL)), ...others]);
+}
+
+/** It has no condition yet. */
+export function joined(left: Step, right: Step, type: JoinType = 'inner'): JoinStep {
+  const sideOf = (input: Step): JoinSide => ({ input, keys: [], time: undefined });
+  return { kind: 'join', type, left: sideOf(left), right: sideOf(right), conditions: [], within: undefined, width: left.width + right.width };
+}
+
+export function crossed(left: Step, right: Step): JoinStep {
+  return { ...joined(left, right), isCross: true };
+}
+
+export function concatenated(inputs: readonly Step[], width: number): Step {
+  return { kind: 'set', operator: 'UNION', isAll: true, inputs, keys: [], width };
+}
+
+export function inputsOf(step: Step): readonly Step[] {
+  if (step.kind === 'join') return [step.left.input, step.right.input];
+  return step.kind === 'set' ? step.inputs : 'input' in step ? [step.input] : [];
+}
+
+export function withInputs<Given extends Step>(step: Given, inputs: readonly Step[]): Given {
+  const [input, second] = inputs;
+  if (step.kind === 'join') return { ...step, left: { ...step.left, input }, right: { ...step.right, input: second } };
+  return step.kind === 'set' ? { ...step, inputs } : input === undefined ? step : { ...step, input };
 }
 
 export function exploded(input: Step, calls: readonly CheckedCall[]): Step {
@@ -149,27 +262,44 @@ export function limited(input: Step, count = Number.POSITIVE_INFINITY, offset = 
 }
 
 /** Returns what a step computes from its input's rows. */
-export function expressionsOf(step: UnaryStep): readonly Checked[] {
+export function expressionsOf(step: Step): readonly Checked[] {
   switch (step.kind) {
+    case 'join':
+      return [...step.left.keys, ...step.right.keys, ...step.conditions];
+    case 'values':
+      return step.rows.flat();
+    case 'lateral':
+      return [...step.calls, ...(step.conditions ?? [])];
+    case 'scan':
     case 'filter':
       return step.conditions;
     case 'project':
       return step.items;
+    case 'apply':
     case 'explode':
       return step.calls;
     case 'group':
       return [...step.keys, ...step.aggregates.map(({ call }) => call), ...(step.window ? [step.window.time] : [])];
     case 'over':
-      return step.calls.flatMap((call) => [...argumentsOf(call.function), ...call.keys, ...call.orderBy.map((each) => each.expression)]);
-    case 'distinct':
+      return step.calls.flatMap(partsOf);
+    case 'set':
       return step.keys;
+    case 'distinct':
+      return [...step.keys, ...step.orderBy.map(({ expression }) => expression)];
     case 'sort':
       return step.orderBy.map(({ expression }) => expression);
+    case 'single':
     case 'limit':
       return [];
   }
 }
 
+function partsOf({ function: called, keys, orderBy, frame }: OverCall): Checked[] {
+  const limits = [frame.from, frame.to].flatMap((bound) => (bound.kind === 'RANGE' ? [bound.limit] : []));
+  return [...argumentsOf(called), ...keys, ...orderBy.map(({ expression }) => expression), ...limits];
+}
+
 function argumentsOf(called: OverFunction): Checked[] {
+  if (called.kind === 'nth') return [called.value];
   return called.kind === 'neighbour' ? [called.value, called.fallback] : called.kind === 'aggregate' ? [called.call] : [];
 }

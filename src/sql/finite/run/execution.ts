@@ -54,6 +54,7 @@ export class Execution {
   #takenBytes = 0;
   /** Whether the present piece of work has reported a failure. */
   #hasFailed = false;
+  #stop: FlotillaError | undefined;
   #budget = CLOCK_COST;
   #turnEndMs: number;
 
@@ -92,6 +93,20 @@ export class Execution {
     this.#takenBytes = this.#heldBytes;
   }
 
+  get heldBytes(): number {
+    return this.#heldBytes;
+  }
+
+  /** Ends the query before it gives another batch. An expression cannot do that by throwing, since its failure becomes a null. */
+  stop(error: FlotillaError): void {
+    this.#stop ??= error;
+  }
+
+  throwIfStopped(): void {
+    throwIfAborted(this.signal);
+    if (this.#stop !== undefined) throw this.#stop;
+  }
+
   /** Adds to the cost of the present piece of work. */
   spend(cost: number): void {
     this.#budget -= cost;
@@ -103,7 +118,7 @@ export class Execution {
       const rows: Row[] = [];
       const end = this.#fill(rows, work, cost);
       isDone = end === 'done';
-      throwIfAborted(this.signal);
+      this.throwIfStopped();
       if (rows.length > 0) yield rows;
       if (end === 'due') await this.#pause();
     }
@@ -148,4 +163,17 @@ export interface Operator<Input = readonly Row[]> {
 export async function* drive<Input>(inputs: AsyncIterable<Input>, operator: Operator<Input>, run: Execution): Batches {
   for await (const input of inputs) yield* run.batchesOf(operator.take(input), operator.cost);
   if (operator.finish !== undefined) yield* run.batchesOf(operator.finish(), operator.cost);
+}
+
+export function forEachRow(cost: number, change: (row: Row) => Row | undefined): Operator {
+  return { cost, take: (rows) => mapped(rows, change) };
+}
+
+function* mapped(rows: readonly Row[], change: (row: Row) => Row | undefined): Work {
+  for (const row of rows) yield change(row);
+}
+
+/** Hands each row to `take`, and gives other work its turns. */
+export async function consume(input: Batches, cost: number, take: (row: Row) => void, run: Execution): Promise<void> {
+  for await (const _ of drive(input, forEachRow(cost, (row) => void take(row)), run));
 }

@@ -1,4 +1,4 @@
-/** GROUP BY, with or without windows. */
+/** GROUP BY, also with windows or grouping sets. */
 import { boundsOf } from '../../../streams/operators/window-bounds.ts';
 import { RowError } from '../../errors.ts';
 import type { Evaluate } from '../../expressions/checked.ts';
@@ -34,7 +34,7 @@ export class Grouping implements Operator {
   readonly #identity: (keys: Row) => Identity;
   /** Those of the present row. */
   readonly #keys: Row;
-  /** By the starts of their windows. Without WINDOW, all have the start 0. */
+  /** By the starts of their windows, or the numbers of their grouping sets. Without either, all are under 0. */
   readonly #windows = new Map<number, Map<Identity, Group>>();
 
   constructor(step: GroupStep, run: Execution) {
@@ -48,7 +48,8 @@ export class Grouping implements Operator {
   }
 
   *take(rows: readonly Row[]): Work {
-    const { window } = this.#step;
+    const { window, sets } = this.#step;
+    if (sets !== undefined) return yield* this.#takeInSets(rows, sets);
     if (window !== undefined) return yield* this.#takeWindowed(rows, window);
     const groups = this.#groupsAt(0);
     for (const row of rows) {
@@ -58,12 +59,27 @@ export class Grouping implements Operator {
   }
 
   *finish(): Work {
-    const { window, keys } = this.#step;
-    if (window === undefined && keys.length === 0) this.#groupOf(this.#groupsAt(0), this.#identity([]), 0);
+    const { window, keys, sets } = this.#step;
+    // A total without keys has its row also for no input.
+    for (const [number, set] of (sets ?? [keys.map(() => true)]).entries())
+      if (window === undefined && !set.includes(true)) this.#groupOf(this.#groupsAt(number), this.#identity(this.#keys.fill(null)), 0);
     for (const [start, groups] of this.#windows) {
       for (const [identity, group] of groups) {
         if (window?.kind === 'SESSION') yield* this.#session(start, identity, group, window.sizeMs);
+        else if (sets !== undefined) yield [...this.#rowOf(group, []), start];
         else yield this.#rowOf(group, window === undefined ? [] : [start, boundsOf(window).endOf(start)]);
+      }
+    }
+  }
+
+  *#takeInSets(rows: readonly Row[], sets: NonNullable<GroupStep['sets']>): Work {
+    for (const row of rows) {
+      const values = this.#evaluators.map((evaluate) => evaluate(row));
+      this.#totals.read(row);
+      for (const [number, set] of sets.entries()) {
+        for (const [at, value] of values.entries()) this.#keys[at] = set[at] ? value : null;
+        this.#totals.add(this.#groupOf(this.#groupsAt(number), this.#identity(this.#keys), 0).total);
+        yield;
       }
     }
   }

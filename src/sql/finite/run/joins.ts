@@ -5,7 +5,7 @@ import { compileRow } from '../../topology/evaluation.ts';
 import type { Row, Value } from '../../types.ts';
 import { matchIdentityOf } from '../identities.ts';
 import type { JoinSide, JoinStep } from '../plan/steps.ts';
-import { type Batches, costOf, drive, type Execution, type Work } from './execution.ts';
+import { type Batches, costOf, drive, type Execution, type Operator, type Work } from './execution.ts';
 import { ENTRY_BYTES, OBJECT_BYTES, sizeOf } from './sizes.ts';
 import { SORT_BYTES, sorted } from './sort.ts';
 
@@ -24,6 +24,7 @@ interface Reader {
 }
 
 const ADVICE = 'A join holds its right side. Name the smaller source after JOIN, select fewer of its columns, or filter it in a subquery.';
+const SHARED_ADVICE = 'A correlated subquery holds the rows that it may need. Add WHERE to it, or use fewer of their columns.';
 
 export class Join {
   readonly #step: JoinStep;
@@ -32,22 +33,31 @@ export class Join {
   readonly #table = new Map<Identity, Held[]>();
   readonly #keepsLeft: boolean;
   readonly #keepsRight: boolean;
+  readonly #prober: Operator;
 
   constructor(step: JoinStep, run: Execution) {
     this.#step = step;
     this.#run = run;
     this.#keepsLeft = step.type === 'left' || step.type === 'outer';
     this.#keepsRight = step.type === 'right' || step.type === 'outer';
+    const [left, test] = [this.#readerOf(step.left), run.testOf(step.conditions)];
+    this.#prober = { cost: costOf(step.conditions) + step.width / 8, take: (rows) => this.#match(rows, left, test) };
+    if (this.#keepsRight) this.#prober.finish = () => this.#unmatched();
   }
 
   async *rows(leftRows: Batches, rightRows: Batches): Batches {
-    const [step, run] = [this.#step, this.#run];
-    const [left, right] = [this.#readerOf(step.left), this.#readerOf(step.right)];
-    yield* drive(rightRows, { cost: right.cost, take: (rows) => this.#hold(rows, right), finish: () => this.#sort() }, run);
-    if (this.#table.size === 0 && !this.#keepsLeft) return;
-    const test = run.testOf(step.conditions);
-    const cost = costOf(step.conditions) + step.width / 8;
-    yield* drive(leftRows, { cost, take: (rows) => this.#match(rows, left, test), finish: () => this.#unmatched() }, run);
+    await this.build(rightRows);
+    if (this.#table.size > 0 || this.#keepsLeft) yield* this.probe(leftRows);
+  }
+
+  async build(rightRows: Batches): Promise<void> {
+    const right = this.#readerOf(this.#step.right);
+    for await (const _ of drive(rightRows, { cost: right.cost, take: (rows) => this.#hold(rows, right), finish: () => this.#sort() }, this.#run));
+  }
+
+  /** An inner or a left join may be probed many times. */
+  probe(leftRows: Batches): Batches {
+    return drive(leftRows, this.#prober, this.#run);
   }
 
   #readerOf({ keys, time }: JoinSide): Reader {
@@ -57,13 +67,15 @@ export class Join {
   }
 
   *#hold(rows: readonly Row[], reader: Reader): Work {
+    const { rowsPerKey = Number.POSITIVE_INFINITY, isShared } = this.#step;
+    const advice = isShared ? SHARED_ADVICE : ADVICE;
     for (const row of rows) {
       const time = reader.timeOf(row);
       const identity = time === null ? null : reader.identityOf(row);
-      if (identity !== null || this.#keepsRight) {
-        const list = this.#table.get(identity);
+      const list = this.#table.get(identity);
+      if ((identity !== null || this.#keepsRight) && (list?.length ?? 0) < rowsPerKey) {
         const held = { row, time: Number(time), isMatched: false };
-        this.#run.hold(OBJECT_BYTES + SORT_BYTES + sizeOf(row) + (list ? 0 : ENTRY_BYTES + OBJECT_BYTES + sizeOf(identity)), ADVICE);
+        this.#run.hold(OBJECT_BYTES + SORT_BYTES + sizeOf(row) + (list ? 0 : ENTRY_BYTES + OBJECT_BYTES + sizeOf(identity)), advice);
         if (list === undefined) this.#table.set(identity, [held]);
         else list.push(held);
       }
@@ -100,7 +112,6 @@ export class Join {
   }
 
   *#unmatched(): Work {
-    if (!this.#keepsRight) return;
     const noLeft: Row = new Array(this.#step.left.input.width).fill(null);
     for (const list of this.#table.values()) for (const { row, isMatched } of list) yield isMatched ? undefined : noLeft.concat(row);
   }

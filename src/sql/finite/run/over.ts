@@ -1,26 +1,21 @@
 /** The functions with OVER. Calls with the same PARTITION BY and ORDER BY share one sort. */
 import type { Identity } from '../../expressions/compare.ts';
-import { compileItem } from '../../expressions/compile.ts';
 import { columnAt } from '../../plan/fields.ts';
 import { compileRow } from '../../topology/evaluation.ts';
-import type { Row, Value } from '../../types.ts';
+import type { Row } from '../../types.ts';
 import { tupleIdentityOf } from '../identities.ts';
-import { expressionsOf, type OverCall, type OverFunction, type OverStep } from '../plan/steps.ts';
+import { expressionsOf, type OverCall, type OverStep } from '../plan/steps.ts';
 import { costOf, type Execution, type Operator, type Work } from './execution.ts';
 import { ENTRY_BYTES, OBJECT_BYTES, sizeOf } from './sizes.ts';
 import { rowOrderOf, SORT_BYTES, sorted } from './sort.ts';
-import { Totals } from './totals.ts';
+import { ADVICE, type Partition } from './frames.ts';
+import { fillerOf } from './window-functions.ts';
 
 interface Entry {
   readonly row: Row;
   /** The values of ORDER BY. */
   readonly order: Row;
 }
-
-/** Fills in one call's column for the sorted rows of one partition. Peers are rows that ORDER BY does not tell apart. */
-type Filler = (entries: readonly Entry[], arePeers: (a: Entry, b: Entry) => boolean) => Work;
-
-const ADVICE = 'A function with OVER holds all rows. Select fewer columns, or add WHERE.';
 
 export class Over implements Operator {
   readonly cost: number;
@@ -47,15 +42,15 @@ export class Over implements Operator {
 
   *finish(): Work {
     const { calls, input } = this.#step;
-    const placed = calls.map((call, at) => ({ ...call, fill: this.#fillerOf(call.function, input.width + at) }));
+    const placed = calls.map((call, at) => ({ ...call, fill: fillerOf(call, input.width + at, this.#run) }));
     for (const alike of Map.groupBy(placed, ({ keys, orderBy }) => JSON.stringify([keys, orderBy])).values()) {
       const first = alike[0] as OverCall;
       const order = rowOrderOf(first.orderBy.map((each, at) => ({ ...each, expression: columnAt(at, each.expression.type) })));
       const compare = (a: Entry, b: Entry) => order(a.order, b.order);
       const { partitions, bytes } = yield* this.#partitioned(first);
-      for (const partition of partitions) {
-        const entries = yield* sorted(partition, compare, this.#run);
-        for (const { fill } of alike) yield* fill(entries, (a, b) => compare(a, b) === 0);
+      for (const entries of partitions) {
+        const partition = yield* partitionOf(yield* sorted(entries, compare, this.#run), compare);
+        for (const { fill } of alike) yield* fill(partition);
       }
       this.#run.hold(-bytes, ADVICE);
     }
@@ -72,7 +67,7 @@ export class Over implements Operator {
     for (const row of this.#rows) {
       const [identity, entry] = [identityOf(keysOf(row)), { row, order: orderOf(row) }];
       const partition = partitions.get(identity);
-      const size = OBJECT_BYTES + SORT_BYTES + sizeOf(entry.order) + (partition ? 0 : ENTRY_BYTES + OBJECT_BYTES + sizeOf(identity));
+      const size = OBJECT_BYTES + 2 * SORT_BYTES + sizeOf(entry.order) + (partition ? 0 : ENTRY_BYTES + OBJECT_BYTES + sizeOf(identity));
       this.#run.hold(size, ADVICE);
       bytes += size;
       if (partition === undefined) partitions.set(identity, [entry]);
@@ -81,54 +76,16 @@ export class Over implements Operator {
     }
     return { partitions: partitions.values(), bytes };
   }
+}
 
-  #fillerOf(called: OverFunction, place: number): Filler {
-    if (called.kind === 'neighbour') return neighbours(called, place, this.#run);
-    return called.kind === 'aggregate' ? running(new Totals([called], this.#run, ADVICE), place, this.#run) : ranks(called.kind, place);
+function* partitionOf(entries: readonly Entry[], compare: (a: Entry, b: Entry) => number): Work<Partition> {
+  const [rows, groups, starts]: [Row[], number[], number[]] = [[], [], []];
+  for (const [at, entry] of entries.entries()) {
+    if (at === 0 || compare(entries[at - 1] as Entry, entry) !== 0) starts.push(at);
+    rows.push(entry.row);
+    groups.push(starts.length - 1);
+    yield;
   }
-}
-
-function ranks(kind: 'ROW_NUMBER' | 'RANK' | 'DENSE_RANK', place: number): Filler {
-  return function* (entries, arePeers) {
-    let rank = 0;
-    for (const [at, entry] of entries.entries()) {
-      if (kind === 'ROW_NUMBER' || at === 0 || !arePeers(entries[at - 1] as Entry, entry)) rank = kind === 'DENSE_RANK' ? rank + 1 : at + 1;
-      entry.row[place] = rank;
-      yield;
-    }
-  };
-}
-
-function neighbours({ value, fallback, distance }: OverFunction & { kind: 'neighbour' }, place: number, run: Execution): Filler {
-  const [evaluate, fallbackOf] = [compileItem(value, run.runtime), compileItem(fallback, run.runtime)];
-  return function* (entries) {
-    for (const [at, { row }] of entries.entries()) {
-      const other = entries[at + distance];
-      row[place] = other === undefined ? fallbackOf(row) : evaluate(other.row);
-      run.hold(sizeOf(row[place]), ADVICE);
-      yield;
-    }
-  };
-}
-
-/** An aggregate takes in the rows up to the last peer. Without ORDER BY, all rows are peers. */
-function running(totals: Totals, place: number, run: Execution): Filler {
-  return function* (entries, arePeers) {
-    const total = totals.start();
-    let filled = 0;
-    for (const [at, entry] of entries.entries()) {
-      totals.read(entry.row);
-      totals.add(total);
-      yield;
-      const next = entries[at + 1];
-      if (next !== undefined && arePeers(entry, next)) continue;
-      const result = totals.results(total)[0] as Value;
-      run.hold(sizeOf(result), ADVICE);
-      for (; filled <= at; filled++) {
-        (entries[filled] as Entry).row[place] = result;
-        yield;
-      }
-    }
-    totals.release(total);
-  };
+  starts.push(entries.length);
+  return { rows, groups, starts };
 }

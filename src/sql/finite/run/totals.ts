@@ -97,6 +97,11 @@ export class Totals {
     later.seen?.fill(undefined);
   }
 
+  /** Adds the rows of `part`, which stays as it is. It is only for states of a fixed size, without DISTINCT. */
+  include(total: Total, part: Total): void {
+    for (const [at, { body }] of this.#calls.entries()) total.states[at] = guarded(() => body.merge(total.states[at], part.states[at]));
+  }
+
   results({ states }: Total): Row {
     return guarded(() => this.#calls.map(({ body }, at) => body.result(states[at])));
   }

@@ -1,0 +1,96 @@
+/** Plans FROM: each of its sources, and then its join with those before it. */
+import { SqlError } from '../../errors.ts';
+import type { CheckedCall } from '../../expressions/checked.ts';
+import type { Field } from '../../plan/fields.ts';
+import type { View } from '../../plan/views.ts';
+import { nameText } from '../../syntax/names.ts';
+import type { FromItem, FromItemOf, Query } from '../../syntax/tree.ts';
+import { expressionsOf, fromItemsOf, queriesIn } from '../../syntax/walk.ts';
+import { RANDOM_FUNCTIONS } from './filters.ts';
+import { joinRelation, type Partner, withNamedKeys } from './joins.ts';
+import { InnerScope } from './names.ts';
+import { findAll, type Selection, type Surroundings } from './planner.ts';
+import { NO_SOURCE, type Relation, renamed, sourceRelation, subqueryRelation } from './relations.ts';
+import { setRelation, valuesRelation } from './sets.ts';
+import { SINGLE } from './steps.ts';
+import { planNested, rowsCallOf } from './subqueries.ts';
+import { functionRelation } from './table-functions.ts';
+
+export function planFrom(query: Query, around: Surroundings): Relation {
+  const relation = planJoins(query, around, new Set());
+  const hasOnlyOn = query.joins.length > 0 && query.joins.every(({ form }) => form === undefined);
+  return hasOnlyOn ? withNamedKeys(relation, around.planner.dialect) : relation;
+}
+
+/** `aliases` collects the names of the sources. */
+function planJoins({ from, joins }: Query, around: Surroundings, aliases: Set<string>): Relation {
+  let relation = from === undefined ? NO_SOURCE : planItem(from, [], around, aliases);
+  for (const join of joins) relation = joinRelation(relation, planItem(join.right, relation.fields, around, aliases), join, around);
+  return relation;
+}
+
+/** `before` has the fields that a lateral item may use. */
+function planItem(item: FromItem, before: readonly Field[], around: Surroundings, aliases: Set<string>): Partner {
+  if (item.kind === 'joined') return planJoins(item.query, around, aliases);
+  if (item.kind === 'set') return setRelation(item, around);
+  if (item.kind === 'values') return valuesRelation(item, around);
+  const alias = item.alias?.name ?? (item.kind === 'source' ? item.name : item.kind === 'function' ? item.call.name : around.planner.nextAlias());
+  if (aliases.has(alias)) throw new SqlError(`Two sources are named ${nameText(alias)}. Give one another name with AS.`, item);
+  aliases.add(alias);
+  const names = item.alias?.columns;
+  if (item.kind === 'source') return renamed(namedRelation(item, alias, around), names);
+  if (item.kind === 'function') return renamed(functionRelation(item, alias, before, around), names);
+  if (item.isLateral && before.length > 0) return renamed(lateralRelation(item.query, alias, before, around), names);
+  return renamed(subqueryRelation(around.select(item.query, around, 'source'), alias), names);
+}
+
+function namedRelation(item: FromItemOf<'source'>, alias: string, around: Surroundings): Relation {
+  const { planner, views } = around;
+  const view = views.get(item.name);
+  if (view === undefined) {
+    const resolved = planner.resolve(item);
+    return sourceRelation(resolved, alias, planner.sizes.get(resolved.source.topic));
+  }
+  planner.expand(item, view.query);
+  return renamed(subqueryRelation(planView(item.name, view, around), alias), view.columns);
+}
+
+/** A query of WITH is planned for each use, so that conditions reach its sources. A random one is held, so that its uses agree. */
+function planView(name: string, { query, views }: View, around: Surroundings): Selection {
+  const { planner } = around;
+  const site = planner.viewSites.get(query);
+  // It must not see the columns around the place where it is used.
+  const own = { ...around, views, outer: site?.outer === around.outer ? around.outer : undefined };
+  if (site === undefined || !hasRandom(query, views) || useCount(name, site.owner) < 2) return around.select(query, own, 'source');
+  return fromCall(planNested(query, [], own, 'source'), rowsCallOf(query, new InnerScope(own, []), planner));
+}
+
+const randomness = new WeakMap<Query, boolean>();
+
+function hasRandom(root: Query, views: View['views']): boolean {
+  const readsRandom = (item: FromItem) => {
+    const view = item.kind === 'source' ? views.get(item.name) : undefined;
+    return view !== undefined && hasRandom(view.query, view.views);
+  };
+  const isRandom = (query: Query) =>
+    fromItemsOf(query).some(readsRandom) || findAll(expressionsOf(query), (node) => node.kind === 'call' && RANDOM_FUNCTIONS.has(node.name)).length > 0;
+  const result = randomness.get(root) ?? [root, ...queriesIn(root)].some(isRandom);
+  randomness.set(root, result);
+  return result;
+}
+
+function useCount(name: string, owner: Query): number {
+  return [owner, ...queriesIn(owner)].flatMap(fromItemsOf).filter((item) => item.kind === 'source' && item.name === name).length;
+}
+
+function lateralRelation(query: Query, alias: string, before: readonly Field[], around: Surroundings): Partner {
+  const nested = planNested(query, before, around, 'source');
+  if (nested.outer.uses.length === 0) return subqueryRelation(nested, alias);
+  const call = rowsCallOf(query, new InnerScope(around, before), around.planner);
+  return { ...subqueryRelation(fromCall(nested, call), alias), isLateral: true };
+}
+
+function fromCall(selection: Selection, call: CheckedCall): Selection {
+  const { width } = selection.step;
+  return { ...selection, step: { kind: 'lateral', input: SINGLE, calls: [call], items: undefined, conditions: undefined, width } };
+}

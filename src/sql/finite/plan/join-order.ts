@@ -1,0 +1,57 @@
+/** Chooses the order of the sources that commas and CROSS JOIN list. */
+import type { Checked } from '../../expressions/checked.ts';
+import { columnsOf } from '../../expressions/walk.ts';
+import { crossed, inputsOf, joined, placesFrom, rearranged, type Step } from './steps.ts';
+
+interface Factor {
+  readonly step: Step;
+  /** Its places in the row of the cross product. */
+  readonly places: readonly number[];
+  readonly rows: number;
+}
+
+/**
+ * The largest source comes first, so that no join holds it. Then comes the largest that an equality ties to those before it, since a
+ * large table tends to have few rows for each key. The result has the same rows, and still lacks the conditions.
+ * Returns undefined if no equality ties two sources.
+ */
+export function inJoinOrder(product: Step, equalities: readonly (readonly Checked[])[]): Step | undefined {
+  const factors = factorsOf(product, 0);
+  const owners = factors.flatMap((factor) => factor.places.map(() => factor));
+  const ties = equalities
+    .map((pair) => pair.map((side) => Array.from(columnsOf(side), (place) => owners[place] as Factor)))
+    .filter((pair) => pair.every((side) => side.length > 0) && new Set(pair.flat()).size > 1)
+    .flatMap(([one = [], other = []]) => [{ from: one, to: other }, { from: other, to: one }]);
+  const waiting = new Set(factors.toSorted((a, b) => b.rows - a.rows));
+  const chains: Factor[][] = [];
+  for (const first of waiting) {
+    const chain = new Set<Factor>();
+    for (let next: Factor | undefined = first; next !== undefined; ) {
+      chain.add(next);
+      waiting.delete(next);
+      const usable = ties.filter(({ from, to }) => from.every((each) => chain.has(each)) && to.every((each) => each === to[0]));
+      const tied = new Set(usable.map(({ to }) => to[0]));
+      next = [...waiting].find((factor) => tied.has(factor));
+    }
+    chains.push([...chain]);
+  }
+  if (chains.length === factors.length) return undefined;
+  const steps = chains.map((chain) => chain.map(({ step }) => step).reduce((left, right) => joined(left, right)));
+  const places: number[] = new Array(product.width);
+  for (const [at, place] of chains.flat().flatMap((factor) => factor.places).entries()) places[place] = at;
+  return rearranged(steps.reduce(crossed), places);
+}
+
+function factorsOf(step: Step, first: number): Factor[] {
+  if (step.kind !== 'join' || !step.isCross) return [{ step, places: placesFrom(first, step.width), rows: estimatedRows(step) }];
+  return [...factorsOf(step.left.input, first), ...factorsOf(step.right.input, first + step.left.input.width)];
+}
+
+/** It ignores conditions, so it errs on the side of holding little. */
+function estimatedRows(step: Step): number {
+  if (step.kind === 'scan') return step.records ?? 1;
+  const rows = Math.max(1, ...inputsOf(step).map(estimatedRows));
+  if (step.kind === 'limit') return Math.min(rows, step.count);
+  // Groups are in memory anyway.
+  return step.kind === 'group' ? 1 : rows;
+}

@@ -1,0 +1,71 @@
+/** Plans DISTINCT, DISTINCT ON, ORDER BY and LIMIT. */
+import { SqlError } from '../../errors.ts';
+import { check } from '../../expressions/check.ts';
+import type { Checked, Scope } from '../../expressions/checked.ts';
+import { columnAt, type Field, idOf, replacing } from '../../plan/fields.ts';
+import { checkOrdering } from '../../plan/ranks.ts';
+import type { Item } from '../../plan/select.ts';
+import type { PlannedOrdering } from '../../plan/steps.ts';
+import { nameText } from '../../syntax/names.ts';
+import type { Expression, Query } from '../../syntax/tree.ts';
+import { InnerScope } from './names.ts';
+import { isKnown, positionOf } from './scopes.ts';
+import { limited, projected, type Step } from './steps.ts';
+
+export interface NamedItem extends Item {
+  /** See `Field`. */
+  readonly standardName: string | undefined;
+}
+
+export interface Order {
+  readonly orderBy: readonly PlannedOrdering[];
+  readonly distinctOn?: readonly Checked[] | undefined;
+}
+
+/** @throws SqlError */
+export function checkOrder(query: Query, items: readonly NamedItem[], scope: Scope): Order {
+  if (query.orderBy.length === 0 && query.distinctOn === undefined) return { orderBy: [] };
+  const itemOf = itemFinderOf(items, scope);
+  const distinctOn = query.distinctOn?.map((node) => itemOf(node) ?? check(node, scope));
+  const selected = query.isDistinct && !distinctOn ? new Set(items.map(({ checked }) => idOf(checked))) : undefined;
+  const orderBy = query.orderBy.map((ordering) => {
+    const item = itemOf(ordering.expression);
+    const checked = checkOrdering(ordering, item === undefined ? scope : replacing(scope, () => item));
+    if (item !== undefined || selected === undefined || selected.has(idOf(checked.expression))) return checked;
+    throw new SqlError('With DISTINCT, ORDER BY can use only what is selected. Add this to SELECT.', ordering.expression);
+  });
+  return { orderBy, distinctOn };
+}
+
+/** A whole number and a bare name mean a column of the result first. */
+function itemFinderOf(items: readonly NamedItem[], scope: Scope): (node: Expression) => Checked | undefined {
+  const fields = items.map(({ name, standardName, checked }, index): Field => ({ name, standardName, type: checked.type, source: undefined, index, role: 'column' }));
+  const results = new InnerScope({ planner: scope, outer: undefined }, fields);
+  return (node) => {
+    if (node.kind !== 'column' || node.source !== undefined) return items[positionOf(node, items.length) ?? -1]?.checked;
+    const [item, ...others] = results.matching(node).map(({ index }) => items[index] as NamedItem);
+    if (item === undefined || item.name === node.name) return item?.checked;
+    const isClear = others.every(({ checked }) => idOf(checked) === idOf(item.checked));
+    // Only in PostgreSQL's dialect does the name that it gives an item hide a column.
+    if ((!isClear || scope.dialect.name === 'ksqldb') && isKnown(node, scope)) return undefined;
+    if (isClear) return item.checked;
+    throw new SqlError(`${nameText(node.name)} could mean several items of SELECT. Write the position of one, or give it an alias.`, node);
+  };
+}
+
+/** Adds the steps of SELECT, DISTINCT, ORDER BY and LIMIT. */
+export function finish({ isDistinct, limit, offset = 0 }: Query, input: Step, values: readonly Checked[], order: Order): Step {
+  if (!isDistinct && order.orderBy.length === 0) return projected(limited(input, limit, offset), values);
+  const items = [...values];
+  const places = new Map<Checked | string, number>(values.flatMap((value, at) => [[value, at] as const, [idOf(value), at] as const]));
+  const columnFor = (value: Checked) => columnAt(places.get(value) ?? places.get(idOf(value)) ?? items.push(value) - 1, value.type);
+  const orderBy = order.orderBy.map((ordering) => ({ ...ordering, expression: columnFor(ordering.expression) }));
+  const keys = order.distinctOn?.map(columnFor);
+  const columns = values.map(({ type }, at) => columnAt(at, type));
+  const { length: width } = items;
+  let step = projected(input, items);
+  if (isDistinct) step = { kind: 'distinct', input: step, keys: keys ?? columns, orderBy: keys ? orderBy : [], width };
+  if (orderBy.length > 0) step = { kind: 'sort', input: step, orderBy, count: offset + (limit ?? Number.POSITIVE_INFINITY), width };
+  step = limited(step, limit, offset);
+  return width === values.length ? step : projected(step, columns);
+}

@@ -1,0 +1,57 @@
+/** Plans UNION, INTERSECT, EXCEPT and VALUES. Each gives the values in one place of its rows a common type. */
+import { type Place, SqlError } from '../../errors.ts';
+import { check } from '../../expressions/check.ts';
+import type { Checked } from '../../expressions/checked.ts';
+import { isNull, unifiedList } from '../../expressions/coercion.ts';
+import { literalOf, stringOf } from '../../expressions/literals.ts';
+import { commonType } from '../../expressions/widening.ts';
+import { columnAt, type Field } from '../../plan/fields.ts';
+import type { FromItemOf } from '../../syntax/tree.ts';
+import { type SqlType, STRING } from '../../types.ts';
+import type { SelectedColumn, Selection, Surroundings } from './planner.ts';
+import type { Relation } from './relations.ts';
+import { concatenated, projected, SINGLE, type Step } from './steps.ts';
+import { scopeFor } from './subqueries.ts';
+
+export function setRelation({ operator, isAll, operands }: FromItemOf<'set'>, around: Surroundings): Relation {
+  const selections = operands.map((query) => around.select(query, around, 'operand'));
+  const given = selections.map(({ columns }) => columns.map(({ type, literal }, at) => literal ?? columnAt(at, type)));
+  const { types, rows } = unifiedRows(given, operands, `query of ${operator}`);
+  const inputs = selections.map(({ step }, at) => projected(step, rows[at] as Checked[]));
+  const [keys, width] = [types.map((type, at) => columnAt(at, type)), types.length];
+  let step: Step = operator === 'UNION' ? concatenated(inputs, width) : { kind: 'set', operator, isAll, inputs, keys, width };
+  if (operator === 'UNION' && !isAll) step = { kind: 'distinct', input: step, keys, orderBy: [], width };
+  return relationOf(step, (selections[0] as Selection).columns, types);
+}
+
+export function valuesRelation(item: FromItemOf<'values'>, around: Surroundings): Relation {
+  const scope = scopeFor(item.rows.flat(), [], around);
+  const given = item.rows.map((row) => row.map((value) => check(value, scope)));
+  const places = item.rows.map((row) => ({ start: (row[0] as Place).start, end: (row.at(-1) as Place).end }));
+  const { types, rows } = unifiedRows(given, places, 'row of VALUES');
+  const names = types.map((_, at) => ({ name: `COLUMN${at + 1}` }));
+  return relationOf({ kind: 'values', input: SINGLE, rows, width: types.length }, names, types);
+}
+
+function relationOf(step: Step, names: readonly Pick<SelectedColumn, 'name' | 'standardName'>[], types: readonly SqlType[]): Relation {
+  const fields = names.map(({ name, standardName }, index): Field => ({ name, standardName, type: types[index] as SqlType, source: undefined, index, role: 'column' }));
+  const times = fields.flatMap(({ name, type, index }) => (name === 'ROWTIME' && type.kind === 'BIGINT' ? columnAt(index, type) : []));
+  return { step, fields, times, isTable: false };
+}
+
+function unifiedRows(rows: readonly Checked[][], places: readonly Place[], what: string): { types: SqlType[]; rows: Checked[][] } {
+  const first = rows[0] as Checked[];
+  const odd = rows.findIndex(({ length }) => length !== first.length);
+  if (odd >= 0)
+    throw new SqlError(`Each ${what} needs the same number of columns. The first has ${first.length}, and this has ${rows[odd]?.length}.`, places[odd]);
+  const columns = first.map((_, at) => unifiedColumn(rows.map((row) => row[at] as Checked), places));
+  return { types: columns.map(({ type }) => type), rows: rows.map((_, at) => columns.map(({ items }) => items[at] as Checked)) };
+}
+
+/** A string literal and NULL take the type of the others, also if they come first. */
+function unifiedColumn(values: readonly Checked[], places: readonly Place[]): { type: SqlType; items: Checked[] } {
+  const leader = values.find((value) => value.type.kind !== 'NULL' && stringOf(value) === undefined) ?? literalOf('', STRING);
+  const { type, items } = unifiedList([leader, ...values], [places[0] as Place, ...places]);
+  // A text stays a guessed time only if all are.
+  return { type: items.reduce((common, item) => (isNull(item) ? common : (commonType(common, item.type) ?? common)), type), items: items.slice(1) };
+}

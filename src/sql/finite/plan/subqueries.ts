@@ -1,0 +1,109 @@
+/** Plans the subqueries of expressions and of LATERAL, and makes the calls that stand for them. */
+import { SqlError } from '../../errors.ts';
+import { check } from '../../expressions/check.ts';
+import { compared } from '../../expressions/standard/check-conditions.ts';
+import type { Checked, CheckedCall, Scope } from '../../expressions/checked.ts';
+import { isOrderable } from '../../expressions/compare.ts';
+import { columnAt, type Field, replacing } from '../../plan/fields.ts';
+import type { Expression, Query } from '../../syntax/tree.ts';
+import { childrenOf } from '../../syntax/walk.ts';
+import { arrayOf, BOOLEAN, NULL, type SqlType, STRING, typeText } from '../../types.ts';
+import { CORRELATED } from './correlation.ts';
+import { InnerScope, Outer } from './names.ts';
+import { findAll, type Planner, type Selection, type Surroundings, type Use } from './planner.ts';
+import { limited, placesFrom, type Subquery } from './steps.ts';
+
+type Nested = Selection & { readonly outer: Outer };
+
+/** To tell null from false, IN hashes each row once for each set of its columns. */
+const MAX_NULLABLE_COLUMNS = 4;
+
+/** Plans the subqueries in expressions that are over these fields. */
+export function planSubqueries(expressions: readonly Expression[], fields: readonly Field[], around: Surroundings): void {
+  for (let level = expressions; level.length > 0; level = level.flatMap(childrenOf)) {
+    level = findAll(level, (node) => 'query' in node);
+    for (const node of level) if ('query' in node) planNested(node.query, fields, around, 'operand');
+  }
+}
+
+/** Plans a query that may use these fields. */
+export function planNested(query: Query, fields: readonly Field[], around: Surroundings, use: Use): Nested {
+  const { selections, selectCount } = around.planner;
+  const known = selections.get(query);
+  if (known !== undefined) return known;
+  const outer = new Outer(new InnerScope(around, fields), selectCount);
+  const nested = { ...around.select(query, { ...around, outer }, use), outer };
+  selections.set(query, nested);
+  return nested;
+}
+
+/** Returns the scope in which to check these expressions of FROM. */
+export function scopeFor(expressions: readonly Expression[], fields: readonly Field[], around: Surroundings): Scope {
+  planSubqueries(expressions, fields, around);
+  return withSubqueries(new InnerScope(around, fields), around.planner);
+}
+
+/** Add it last, because the value before IN is checked in the scope that it returns. The subqueries see the names of `columns`. */
+export function withSubqueries(inner: Scope, planner: Planner, columns = inner): Scope {
+  if (planner.selections.size === 0) return inner;
+  const scope: Scope = replacing(inner, (node) => {
+    const replaced = inner.replace?.(node);
+    if (replaced !== undefined || !('query' in node)) return replaced;
+    return callOf(node.query, node.kind === 'inQuery' ? comparisonOf(node, scope, planner) : resultOf(node, planner), columns, planner);
+  });
+  return scope;
+}
+
+/** Returns the call that gives all rows of a query that {@link planNested} has planned. */
+export function rowsCallOf(query: Query, scope: Scope, planner: Planner): CheckedCall {
+  const { step } = planner.selections.get(query) as Nested;
+  const values = placesFrom(0, step.width).map((place) => columnAt(place, NULL));
+  return callOf(query, { kind: 'lateral', root: step, values, type: arrayOf(NULL) }, scope, planner);
+}
+
+interface Usage extends Omit<Subquery, 'name' | 'parameters'> {
+  readonly type: SqlType;
+  readonly operands?: readonly Checked[];
+}
+
+function callOf(query: Query, { type, operands = [], ...usage }: Usage, scope: Scope, { selections, subqueries }: Planner): CheckedCall {
+  const { uses } = (selections.get(query) as Nested).outer;
+  const args = [...uses.map(({ reference }) => check(reference, scope)), ...operands];
+  const name = subqueries.get(query)?.name ?? `subquery ${subqueries.size + 1}`;
+  subqueries.set(query, { ...usage, name, parameters: uses.map(({ parameter }) => parameter) });
+  return { kind: 'call', type, name, signature: uses.length === 0 ? '' : CORRELATED, args };
+}
+
+function valuesOf(query: Query, { columns }: Selection, count: number): Checked[] {
+  if (columns.length === count) return columns.map(({ type }, at) => columnAt(at, type));
+  throw new SqlError(`This subquery must select ${count === 1 ? 'one column' : `${count} columns`}, and it selects ${columns.length}.`, query);
+}
+
+function resultOf({ kind, query, isArray }: Expression & { kind: 'subquery' | 'exists' }, { selections }: Planner): Usage {
+  const selection = selections.get(query) as Nested;
+  if (kind === 'exists') return { kind, root: limited(selection.step, 1), values: [], type: BOOLEAN };
+  const values = valuesOf(query, selection, 1);
+  const type = values.find((value) => value.type.kind !== 'NULL')?.type ?? STRING;
+  if (isArray) return { kind: 'array', root: selection.step, values, type: arrayOf(type) };
+  // A second row shows that a subquery has no single value.
+  return { kind, root: limited(selection.step, 2), values, type };
+}
+
+function comparisonOf(node: Expression & { kind: 'inQuery' }, scope: Scope, planner: Planner): Usage {
+  const { operand, query, quantifier } = node;
+  const selection = planner.selections.get(query) as Nested;
+  const given = operand.kind === 'row' ? operand.items : [operand];
+  const pairs = valuesOf(query, selection, given.length).map((value, at) => {
+    return compared([check(given[at] as Expression, scope), value], quantifier?.operator ?? '=', node) as [Checked, Checked];
+  });
+  const [operands, values] = [pairs.map(([first]) => first), pairs.map(([, second]) => second)];
+  const unknown = scope.dialect.name === 'postgresql' && !planner.conjuncts.has(node) ? null : false;
+  if (quantifier !== undefined && quantifier.operator !== (quantifier.isAll ? '<>' : '=')) {
+    const { type } = values[0] as Checked;
+    if (given.length > 1) throw new SqlError('Several columns can be compared with a subquery only by IN and NOT IN. Write EXISTS.', node);
+    if (!isOrderable(type)) throw new SqlError(`Values of the type ${typeText(type)} have no order. Write IN or EXISTS.`, node);
+  }
+  if (given.length > MAX_NULLABLE_COLUMNS && (unknown === null || quantifier?.isAll))
+    throw new SqlError(`Here IN can compare at most ${MAX_NULLABLE_COLUMNS} columns. Write EXISTS or NOT EXISTS.`, node);
+  return { kind: 'inQuery', root: selection.step, values, operands, quantifier, unknown, type: BOOLEAN };
+}

@@ -1,0 +1,111 @@
+/**
+ * An aggregate over each row's frame. A frame that only grows keeps its total. One that moves is put together from a segment tree, whose
+ * blocks are computed when they are first needed. Nothing is subtracted, so a sum of doubles keeps no error of the rows that have left.
+ */
+import { columnAt } from '../../plan/fields.ts';
+import { compileRow } from '../../topology/evaluation.ts';
+import type { Row, Value } from '../../types.ts';
+import type { AggregateCall, OverCall } from '../plan/steps.ts';
+import type { Execution, Work } from './execution.ts';
+import { ADVICE, compileFrame, type Partition, type Span } from './frames.ts';
+import { sizeOf } from './sizes.ts';
+import { type Total, Totals } from './totals.ts';
+
+/** Their states have a fixed size, and merging neither changes nor shares the later one. Others take each row of each frame. */
+const MERGEABLE = /^(?:COUNT|SUM|AVG|MIN|MAX|BOOL_AND|BOOL_OR|EVERY|VARIANCE|STDDEV|(?:VAR|STDDEV)_(?:POP|SAMP))$/;
+/** How many rows or smaller blocks a block has. */
+const FANOUT = 8;
+
+export class FrameAggregate {
+  readonly #run: Execution;
+  readonly #totals: Totals;
+  readonly #frameOf: (partition: Partition, at: number) => Span[];
+  /** Set if a row may be added many times. Its arguments are then computed first, so that a failure counts once. */
+  readonly #argsOf: ((row: Row) => Row) | undefined;
+  readonly #usesBlocks: boolean;
+  /** By the sum of their two ends, which no two blocks share. */
+  readonly #blocks = new Map<number, Total>();
+
+  constructor({ call, isDistinct }: AggregateCall, over: OverCall, run: Execution) {
+    const moves = over.frame.from.kind !== 'unbounded' || over.frame.exclusion !== undefined;
+    const args = call.args.map((arg, at) => (moves && arg.kind !== 'literal' ? columnAt(at, arg.type) : arg));
+    this.#run = run;
+    this.#totals = new Totals([{ call: { ...call, args }, isDistinct }], run, ADVICE);
+    this.#frameOf = compileFrame(over, run);
+    this.#argsOf = moves ? compileRow(call.args, run.runtime) : undefined;
+    this.#usesBlocks = moves && !isDistinct && MERGEABLE.test(call.name) && !run.runtime.functions.get(call.name)?.isOwn;
+  }
+
+  *fill(partition: Partition, place: number): Work {
+    const totals = this.#totals;
+    const { inputs, bytes } = yield* this.#inputsOf(partition);
+    let total = totals.start();
+    let last: Span[] = [];
+    let result: Value | undefined;
+    for (const [at, row] of partition.rows.entries()) {
+      const spans = this.#frameOf(partition, at);
+      const growth = growthOf(last, spans);
+      if (growth === undefined) {
+        totals.release(total);
+        total = totals.start();
+      }
+      for (const span of growth ?? spans) yield* this.#add(total, inputs, span, this.#usesBlocks ? inputs.length : 1);
+      if (result === undefined || growth?.length !== 0) {
+        result = totals.results(total)[0] as Value;
+        this.#run.hold(sizeOf(result), ADVICE);
+      }
+      row[place] = result;
+      last = spans;
+      yield;
+    }
+    for (const each of [total, ...this.#blocks.values()]) totals.release(each);
+    this.#blocks.clear();
+    this.#run.hold(-bytes, ADVICE);
+  }
+
+  *#inputsOf({ rows }: Partition): Work<{ inputs: readonly Row[]; bytes: number }> {
+    if (this.#argsOf === undefined) return { inputs: rows, bytes: 0 };
+    const inputs: Row[] = [];
+    let bytes = 0;
+    for (const row of rows) {
+      const args = this.#argsOf(row);
+      const size = sizeOf(args);
+      this.#run.hold(size, ADVICE);
+      bytes += size;
+      inputs.push(args);
+      yield;
+    }
+    return { inputs, bytes };
+  }
+
+  /** Adds the span by the largest blocks that fit, up to `maxSize` rows each. */
+  *#add(total: Total, inputs: readonly Row[], [from, to]: Span, maxSize: number): Work {
+    for (let at = from; at < to; ) {
+      let size = 1;
+      while (size * FANOUT <= Math.min(maxSize, to - at) && at % (size * FANOUT) === 0) size *= FANOUT;
+      if (size > 1) this.#totals.include(total, this.#blocks.get(2 * at + size) ?? (yield* this.#block(inputs, at, size)));
+      else {
+        this.#totals.read(inputs[at] as Row);
+        this.#totals.add(total);
+      }
+      at += size;
+      if (!this.#usesBlocks) yield;
+    }
+  }
+
+  *#block(inputs: readonly Row[], from: number, size: number): Work<Total> {
+    const block = this.#totals.start();
+    yield* this.#add(block, inputs, [from, from + size], size / FANOUT);
+    this.#blocks.set(2 * from + size, block);
+    yield;
+    return block;
+  }
+}
+
+/** Returns what a frame has gained at its end, or undefined if it has changed otherwise. */
+function growthOf(before: Span[], after: Span[]): Span[] | undefined {
+  const [[old], [now]] = [before, after];
+  if (old === undefined) return after;
+  if (now === undefined || before.length + after.length > 2 || now[0] !== old[0] || now[1] < old[1]) return undefined;
+  return now[1] === old[1] ? [] : [[old[1], now[1]]];
+}

@@ -1,0 +1,78 @@
+/** Finds the rows in the frame of a function with OVER. */
+import { FlotillaError } from '../../../base/errors.ts';
+import { comparatorOf } from '../../expressions/compare.ts';
+import { compileItem } from '../../expressions/compile.ts';
+import type { PlannedOrdering } from '../../plan/steps.ts';
+import type { Row } from '../../types.ts';
+import type { OverCall, PlannedBound } from '../plan/steps.ts';
+import type { Execution } from './execution.ts';
+
+export const ADVICE = 'A function with OVER holds all rows. Select fewer columns, or add WHERE.';
+
+/** Peers are rows that ORDER BY does not tell apart. Without ORDER BY, all rows are peers. */
+export interface Partition {
+  /** In their order. */
+  readonly rows: readonly Row[];
+  /** The number of each row's group of peers. */
+  readonly groups: readonly number[];
+  /** The place of each group's first row, and then the number of rows. */
+  readonly starts: readonly number[];
+}
+
+/** The place of a first row, and the place after a last one. */
+export type Span = readonly [from: number, to: number];
+type Finder<Found> = (partition: Partition, at: number) => Found;
+
+export function peersOf({ groups, starts }: Partition, at: number): Span {
+  const group = groups[at] as number;
+  return [starts[group] as number, starts[group + 1] as number];
+}
+
+/** The spans are in order, and none is empty. Only EXCLUDE makes several. */
+export function compileFrame({ frame, orderBy }: OverCall, run: Execution): Finder<Span[]> {
+  const [fromOf, toOf] = [compileBound(frame.from, 0, orderBy, run), compileBound(frame.to, 1, orderBy, run)];
+  return (partition, at) => {
+    const [from, to] = [fromOf(partition, at), toOf(partition, at)];
+    if (frame.exclusion === undefined) return from < to ? [[from, to]] : [];
+    const own: Span = [at, at + 1];
+    const [gapFrom, gapTo] = frame.exclusion === 'CURRENT' ? own : peersOf(partition, at);
+    const kept: Span[] = [[from, gapFrom], ...(frame.exclusion === 'TIES' ? [own] : []), [gapTo, to]];
+    return kept.map(([first, end]): Span => [Math.max(first, from), Math.min(end, to)]).filter(([first, end]) => first < end);
+  };
+}
+
+/** `edge` is 0 for the start of a span, and 1 for its end. */
+function compileBound(bound: PlannedBound, edge: 0 | 1, orderBy: readonly PlannedOrdering[], run: Execution): Finder<number> {
+  const clamped = (place: number, most: number) => Math.max(0, Math.min(place, most));
+  switch (bound.kind) {
+    case 'unbounded':
+      return ({ rows }) => edge * rows.length;
+    case 'ROWS':
+      return ({ rows }, at) => clamped(at + bound.distance + edge, rows.length);
+    case 'GROUPS':
+      return ({ groups, starts }, at) => starts[clamped((groups[at] as number) + bound.distance + edge, starts.length - 1)] as number;
+    case 'RANGE':
+      return compileRange(bound, edge, orderBy[0] as PlannedOrdering, run);
+  }
+}
+
+function compileRange(bound: PlannedBound & { kind: 'RANGE' }, edge: 0 | 1, ordering: PlannedOrdering, run: Execution): Finder<number> {
+  const [keyOf, limitOf] = [compileItem(bound.key, run.quietRuntime), compileItem(bound.limit, run.quietRuntime)];
+  const [compare, sign] = [comparatorOf(bound.key.type), ordering.isDescending ? -1 : 1];
+  return (partition, at) => {
+    const { rows } = partition;
+    const own = keyOf(rows[at] as Row);
+    if (own === null) return peersOf(partition, at)[edge];
+    const limit = limitOf(rows[at] as Row);
+    if (limit === null || sign * compare(limit, own) * (bound.side === 'PRECEDING' ? -1 : 1) < 0)
+      throw new FlotillaError('QUERY_FAILED', 'The offset of RANGE is null, negative or too large. Write a smaller one of 0 or more.');
+    let [low, high] = [0, rows.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const key = keyOf(rows[middle] as Row);
+      if (key === null ? ordering.areNullsFirst : sign * Math.sign(compare(key, limit)) < edge) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  };
+}

@@ -1,0 +1,160 @@
+/** Runs the subqueries of expressions and of LATERAL, and offers their results as functions. See `plan/decorrelation.ts`. */
+import { must } from '../../../base/assert.ts';
+import type { Identity } from '../../expressions/compare.ts';
+import type { ScalarBody, SqlFunction } from '../../functions/definition.ts';
+import { compileRow } from '../../topology/evaluation.ts';
+import type { Row, Value } from '../../types.ts';
+import { exactIdentityOf } from '../identities.ts';
+import { CORRELATED, PARAMETER } from '../plan/correlation.ts';
+import { type ApplyStep, inputsOf, type JoinStep, type Step, type Subquery } from '../plan/steps.ts';
+import { type Batches, CLOCK_COST, consume, costOf, type Execution } from './execution.ts';
+import { Join } from './joins.ts';
+import { ENTRY_BYTES, sizeOf } from './sizes.ts';
+import { emptyResultOf, type Result } from './subquery-results.ts';
+
+/** The results of a correlated subquery, by the values of its parameters. */
+interface Cache {
+  readonly subquery: Subquery;
+  readonly identity: (args: Row) => Identity;
+  readonly results: Map<Identity, Result>;
+  /** Past this it is emptied as soon as it has no readers. */
+  maxBytes: number;
+  bytes: number;
+  /** The steps that may still ask for one of the results. */
+  readers: number;
+  /** The values of the parameters in the present run. */
+  args: Row;
+}
+
+/** A cache may also take as much as its subquery's shared rows, so that a few large results do not push each other out. */
+const CACHE_BYTES = 1024 * 1024;
+/** The closures of an empty result. */
+const RESULT_BYTES = 400;
+const IN_ADVICE = 'IN holds each different value of its subquery. Add WHERE to the subquery.';
+const ADVICE = 'The value of a subquery is held. Make it smaller.';
+
+export class Subqueries {
+  readonly #run: Execution;
+  readonly #rowsOf: (step: Step) => Batches;
+  readonly #joins = new Map<JoinStep, Join>();
+  readonly #caches = new Map<string, Cache>();
+  #cachedBytes = 0;
+
+  constructor(run: Execution, rowsOf: (step: Step) => Batches) {
+    this.#run = run;
+    this.#rowsOf = rowsOf;
+  }
+
+  /** Reads all sources of the subqueries, one after another. */
+  async prepare(subqueries: readonly Subquery[]): Promise<void> {
+    const run = this.#run;
+    const functions = new Map(run.runtime.functions);
+    const define = (name: string, signature: string, body: ScalarBody) => functions.set(name, functionOf(name, signature, body));
+    run.setFunctions(functions);
+    for (const subquery of subqueries) {
+      const { name, parameters, root } = subquery;
+      if (parameters.length === 0) {
+        const { result } = await this.#resultOf(subquery);
+        define(name, '', (...operands: Row) => result.answer(operands));
+        continue;
+      }
+      const identity = exactIdentityOf(parameters.map(({ type }) => type));
+      const cache: Cache = { subquery, identity, results: new Map(), maxBytes: CACHE_BYTES, bytes: 0, readers: 0, args: [] };
+      this.#caches.set(name, cache);
+      for (const [at, parameter] of parameters.entries()) define(parameter.name, PARAMETER, () => cache.args[at] as Value);
+      define(name, CORRELATED, (...args: Row) =>
+        must(cache.results.get(identity(args)), 'a subquery has not run for its row').answer(args.slice(parameters.length)),
+      );
+      const before = this.#stepBytes;
+      await this.#buildSharedJoins(root);
+      cache.maxBytes += this.#stepBytes - before;
+    }
+  }
+
+  sharedJoin(step: JoinStep): Join {
+    return must(this.#joins.get(step), 'a shared join was not built');
+  }
+
+  /** A batch ends early when its results have filled a cache. */
+  async *apply(input: Batches, { calls, keepsResults }: ApplyStep): Batches {
+    const uses = calls.map(({ name, args }) => ({ cache: this.#caches.get(name) as Cache, argsOf: compileRow(args, this.#run.runtime) }));
+    const caches = uses.map(({ cache }) => cache);
+    const isFull = ({ bytes, maxBytes, readers }: Cache) => bytes > maxBytes && readers === 0;
+    for await (const rows of input) {
+      for (let at = 0; at < rows.length; ) {
+        const start = at;
+        for (const cache of caches) if (isFull(cache)) this.#empty(cache);
+        do {
+          const row = rows[at++] as Row;
+          for (const { cache, argsOf } of uses) {
+            const args = argsOf(row);
+            const key = cache.identity(args);
+            if (!cache.results.has(key)) await this.#runFor(cache, key, args);
+          }
+        } while (at < rows.length && !caches.some(isFull));
+        for (const cache of caches) cache.readers++;
+        try {
+          yield rows.slice(start, at);
+        } finally {
+          if (!keepsResults) for (const cache of caches) cache.readers--;
+        }
+      }
+    }
+  }
+
+  /** What the query holds outside the caches. */
+  get #stepBytes(): number {
+    return this.#run.heldBytes - this.#cachedBytes;
+  }
+
+  async #buildSharedJoins(root: Step): Promise<void> {
+    const steps = [root];
+    for (const step of steps) {
+      steps.push(...inputsOf(step));
+      if (step.kind !== 'join' || !step.isShared) continue;
+      const join = new Join(step, this.#run);
+      this.#joins.set(step, join);
+      await join.build(this.#rowsOf(step.right.input));
+    }
+  }
+
+  async #runFor(cache: Cache, key: Identity, args: Row): Promise<void> {
+    cache.args = args;
+    this.#run.spend(CLOCK_COST);
+    const { result, bytes } = await this.#resultOf(cache.subquery);
+    const entryBytes = ENTRY_BYTES + RESULT_BYTES + sizeOf(key);
+    this.#run.hold(entryBytes, ADVICE);
+    cache.results.set(key, result);
+    cache.bytes += bytes + entryBytes;
+    this.#cachedBytes += bytes + entryBytes;
+  }
+
+  #empty(cache: Cache): void {
+    this.#run.hold(-cache.bytes, ADVICE);
+    this.#cachedBytes -= cache.bytes;
+    cache.bytes = 0;
+    cache.results.clear();
+  }
+
+  /** Only the result's bytes stay charged. No other step works meanwhile, so all else that was charged belonged to this run. */
+  async #resultOf(subquery: Subquery): Promise<{ result: Result; bytes: number }> {
+    const run = this.#run;
+    const before = this.#stepBytes;
+    const [result, valuesOf] = [emptyResultOf(subquery, this.#stop), compileRow(subquery.values, run.runtime)];
+    let bytes = 0;
+    const add = (row: Row) => {
+      const added = result.add(valuesOf(row));
+      run.hold(added, subquery.kind === 'inQuery' ? IN_ADVICE : ADVICE);
+      bytes += added;
+    };
+    await consume(this.#rowsOf(subquery.root), costOf(subquery.values), add, run);
+    run.hold(before + bytes - this.#stepBytes, ADVICE);
+    return { result, bytes };
+  }
+
+  readonly #stop: Execution['stop'] = (error) => this.#run.stop(error);
+}
+
+function functionOf(name: string, signature: string, body: ScalarBody): SqlFunction {
+  return { kind: 'scalar', name, doc: '', category: '', overloads: [{ signature, takesNulls: true, create: () => body }] };
+}

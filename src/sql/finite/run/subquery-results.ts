@@ -1,0 +1,111 @@
+/** Reduces the rows of a subquery to what its expression asks of them. */
+import { FlotillaError } from '../../../base/errors.ts';
+import type { Checked, Comparison } from '../../expressions/checked.ts';
+import { comparatorOf, type Identity } from '../../expressions/compare.ts';
+import { testOf } from '../../expressions/compile-conditions.ts';
+import type { Quantifier } from '../../syntax/tree.ts';
+import type { Row, Value } from '../../types.ts';
+import { matchIdentityOf, tupleIdentityOf } from '../identities.ts';
+import type { Subquery } from '../plan/steps.ts';
+import { ENTRY_BYTES, MAP_BYTES, sizeOf } from './sizes.ts';
+
+export interface Result {
+  /** Takes the values of one row. Returns how many more bytes it holds. */
+  add(values: Row): number;
+  /** `operands` are the values before IN, ANY or ALL. */
+  answer(operands: Row): Value;
+}
+
+const NEGATED: Readonly<Record<Comparison, Comparison>> = { '=': '<>', '<>': '=', '<': '>=', '<=': '>', '>': '<=', '>=': '<' };
+const IN: Quantifier = { operator: '=', isAll: false };
+
+/** `stop` ends the query. */
+export function emptyResultOf(subquery: Subquery, stop: (error: FlotillaError) => void): Result {
+  const { kind } = subquery;
+  if (kind === 'inQuery') return quantified(subquery);
+  const items: Value[] = [];
+  return {
+    add(values) {
+      items.push(kind === 'lateral' ? values : (values[0] ?? null));
+      return sizeOf(items.at(-1));
+    },
+    answer() {
+      if (kind !== 'subquery') return kind === 'exists' ? items.length > 0 : items;
+      if (items.length > 1)
+        stop(new FlotillaError('QUERY_FAILED', 'A subquery that stands for one value gave several rows. Add LIMIT 1 to it, or use IN.'));
+      return items[0] ?? null;
+    },
+  };
+}
+
+/** A comparison holds for ALL rows unless its opposite holds for ANY. */
+function quantified({ values, quantifier = IN, unknown = null }: Subquery): Result {
+  const { isAll } = quantifier;
+  const operator = isAll ? NEGATED[quantifier.operator] : quantifier.operator;
+  let any = operator === '=' ? membersOf(values) : extremesOf(operator, values[0] as Checked);
+  if (isAll || unknown === null) any = values.length === 1 ? withNulls(any) : withNullsInRows(any, values);
+  return {
+    add: any.add,
+    answer(operands) {
+      const found = any.answer(operands);
+      return found === null ? unknown : found !== isAll;
+    },
+  };
+}
+
+function bytesOfAdding(seen: Set<Identity>, identity: Identity): number {
+  if (identity === null || seen.has(identity)) return 0;
+  return ENTRY_BYTES + sizeOf(identity) + (seen.add(identity).size === 1 ? MAP_BYTES : 0);
+}
+
+function membersOf(values: readonly Checked[]): Result {
+  const [identity, seen] = [matchIdentityOf(values.map(({ type }) => type)), new Set<Identity>()];
+  return { add: (row) => bytesOfAdding(seen, identity(row)), answer: (operands) => seen.has(identity(operands)) };
+}
+
+/** If any value passes a test other than `=`, the least or the greatest does. */
+function extremesOf(operator: Comparison, { type }: Checked): Result {
+  const [compare, test] = [comparatorOf(type), testOf(operator, type)];
+  let [least, greatest]: [Value, Value] = [null, null];
+  return {
+    add([value = null]) {
+      if (value === null) return 0;
+      const before = sizeOf(least) + sizeOf(greatest);
+      if (least === null || compare(value, least) < 0) least = value;
+      if (greatest === null || compare(value, greatest) > 0) greatest = value;
+      return sizeOf(least) + sizeOf(greatest) - before;
+    },
+    answer: ([operand = null]) => operand !== null && least !== null && (test(operand, least) || test(operand, greatest)),
+  };
+}
+
+/** Answers null, and not false, if a null could have been a match. */
+function withNulls(any: Result): Result {
+  let [hasRow, hasNull] = [false, false];
+  return {
+    add(values) {
+      hasRow = true;
+      hasNull ||= values[0] === null;
+      return any.add(values);
+    },
+    answer: (operands) => any.answer(operands) || (hasNull || (hasRow && operands[0] === null) ? null : false),
+  };
+}
+
+/** The same for several columns: two rows could match if they agree wherever neither has a null. A mask has a bit for each null. */
+function withNullsInRows(any: Result, values: readonly Checked[]): Result {
+  const identity = tupleIdentityOf(values.map(({ type }) => type));
+  const maskOf = (row: Row) => row.reduce((mask: number, value, at) => (value === null ? mask | (1 << at) : mask), 0);
+  /** `own` is the mask of the operands, so that the rows are hashed once for each that they may have. */
+  const keyOf = (row: Row, own: number, other = 0) => `${own} ${identity(row.map((value, at) => ((own | other) & (1 << at) ? null : value)))}`;
+  const [masks, seen] = [new Set<number>(), new Set<Identity>()];
+  return {
+    add(row) {
+      let bytes = any.add(row);
+      masks.add(maskOf(row));
+      for (let own = row.includes(null) ? 0 : 1; own < 1 << values.length; own++) bytes += bytesOfAdding(seen, keyOf(row, own));
+      return bytes;
+    },
+    answer: (row) => any.answer(row) || ([...masks].some((mask) => seen.has(keyOf(row, maskOf(row), mask))) ? null : false),
+  };
+}

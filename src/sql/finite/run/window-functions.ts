@@ -1,0 +1,74 @@
+/** Computes each function with OVER for the rows of one partition. */
+import { compileItem } from '../../expressions/compile.ts';
+import type { Row, Value } from '../../types.ts';
+import type { OverCall, OverFunction, Ranking } from '../plan/steps.ts';
+import type { Execution, Work } from './execution.ts';
+import { FrameAggregate } from './frame-aggregates.ts';
+import { ADVICE, compileFrame, type Partition, peersOf, type Span } from './frames.ts';
+import { sizeOf } from './sizes.ts';
+
+type Compute = (partition: Partition, at: number) => Value;
+
+const RANKINGS: Readonly<Record<Ranking, Compute>> = {
+  ROW_NUMBER: (_, at) => at + 1,
+  RANK: (partition, at) => peersOf(partition, at)[0] + 1,
+  DENSE_RANK: ({ groups }, at) => (groups[at] as number) + 1,
+  PERCENT_RANK: (partition, at) => peersOf(partition, at)[0] / Math.max(1, partition.rows.length - 1),
+  CUME_DIST: (partition, at) => peersOf(partition, at)[1] / partition.rows.length,
+};
+
+/** The work writes each row's result at `place`. */
+export function fillerOf(call: OverCall, place: number, run: Execution): (partition: Partition) => Work {
+  if (call.function.kind === 'aggregate') {
+    const aggregate = new FrameAggregate(call.function, call, run);
+    return (partition) => aggregate.fill(partition, place);
+  }
+  const compute = compileFunction(call.function, call, run);
+  return function* (partition) {
+    for (const [at, row] of partition.rows.entries()) {
+      row[place] = compute(partition, at);
+      run.hold(sizeOf(row[place]), ADVICE);
+      yield;
+    }
+  };
+}
+
+function compileFunction(called: Exclude<OverFunction, { kind: 'aggregate' }>, call: OverCall, run: Execution): Compute {
+  switch (called.kind) {
+    case 'NTILE':
+      return ({ rows }, at) => bucketOf(at, rows.length, called.buckets);
+    case 'neighbour': {
+      const [evaluate, fallbackOf] = [compileItem(called.value, run.runtime), compileItem(called.fallback, run.runtime)];
+      return ({ rows }, at) => {
+        const other = rows[at + called.distance];
+        return other === undefined ? fallbackOf(rows[at] as Row) : evaluate(other);
+      };
+    }
+    case 'nth': {
+      const [evaluate, frameOf] = [compileItem(called.value, run.runtime), compileFrame(call, run)];
+      return (partition, at) => {
+        const other = partition.rows[placeIn(frameOf(partition, at), called.place)];
+        return other === undefined ? null : evaluate(other);
+      };
+    }
+    default:
+      return RANKINGS[called.kind];
+  }
+}
+
+/** The first buckets get one row more. */
+function bucketOf(at: number, rowCount: number, buckets: number): number {
+  const [size, larger] = [Math.floor(rowCount / buckets), rowCount % buckets];
+  return 1 + Math.floor(at < larger * (size + 1) ? at / (size + 1) : (at - larger) / size);
+}
+
+/** Turns a place in the frame into one in the partition. Returns -1 if the frame is too short. */
+function placeIn(spans: readonly Span[], place: number): number {
+  if (place < 0) return (spans.at(-1)?.[1] ?? 0) - 1;
+  let rest = place;
+  for (const [from, to] of spans) {
+    if (from + rest < to) return from + rest;
+    rest -= to - from;
+  }
+  return -1;
+}

@@ -1,0 +1,38 @@
+/** Refuses in a streaming query the forms of FROM, GROUP BY and WITH that only a pull query has. */
+import { type Place, SqlError } from '../errors.ts';
+import type { Dialect } from '../expressions/checked.ts';
+import type { Expression, Query } from '../syntax/tree.ts';
+import { fromItemsOf } from '../syntax/walk.ts';
+
+const GROUPING_FORMS = new Set(['ROLLUP', 'CUBE', 'GROUPING SETS']);
+
+/** Returns ROLLUP, CUBE or GROUPING SETS if an item of GROUP BY is one. An operator's function of that name comes first. */
+export function groupingFormOf(node: Expression, { functions }: Dialect): string | undefined {
+  return node.kind === 'call' && GROUPING_FORMS.has(node.name) && !functions.has(node.name) ? node.name : undefined;
+}
+
+/** @throws SqlError */
+export function refusePullForms(query: Query, dialect: Dialect): void {
+  const items = fromItemsOf(query);
+  for (const item of items) {
+    if (item.kind === 'values') refuse('VALUES', 'Insert the rows into a table, and read that.', item);
+    if (item.kind === 'function') refuse('A function in FROM', 'Call EXPLODE in SELECT.', item);
+    if (item.kind === 'subquery' && item.isLateral) refuse('LATERAL', 'Write JOIN … ON.', item);
+    if (item.kind === 'joined') refuse('A nested join', 'Put it into a subquery.', item);
+    if (item.kind !== 'set') continue;
+    const advice = 'Create a stream from the first query, and add the second with INSERT INTO … SELECT.';
+    refuse(item.operator, item.operator === 'UNION' ? advice : 'Join with a table instead.', item);
+  }
+  for (const join of query.joins) if (join.form) refuse('A join without ON', 'Write a JOIN b ON a.id = b.id.', join);
+  for (const alias of [...query.with, ...items.map((item) => item.alias)])
+    if (alias?.columns) refuse('A list of column names', 'Name the columns with AS in SELECT.', alias);
+  for (const key of query.groupBy) {
+    const form = groupingFormOf(key, dialect);
+    if (form !== undefined) refuse(form, 'Write one query for each set of keys.', key);
+  }
+  if (query.namedWindows?.[0]) refuse('A named window', 'Write it after OVER.', query.namedWindows[0]);
+}
+
+function refuse(form: string, advice: string, place: Place): never {
+  throw new SqlError(`${form} works only in a pull query. ${advice}`, place);
+}
