@@ -5,6 +5,8 @@
  *   APPLICATION/losses/TASK        the task's totals, written in the transaction of the work that they count
  *   APPLICATION/wait/TASK          written again while it lasts, and deleted afterwards
  *   APPLICATION/failure            why an instance stopped, until one runs well again
+ *   APPLICATION/seenField/FIELD    SQL: a record has had a field that none had when the query was planned
+ *   APPLICATION/omittedField/N     SQL: a record has had a field that the query's `*` lacks
  *   APPLICATION/commitIntervalMs   only if it is so long that the application would look stalled
  */
 import type { Position } from './flows.ts';
@@ -36,6 +38,18 @@ export interface Wait extends Incident {
   readonly isStuck: boolean;
 }
 
+/** A field of a topic's records, such as `customer.city`. */
+export interface FieldNote {
+  readonly topic: string;
+  readonly path: string;
+}
+
+/** Such as `the field coupon of orders`. */
+export function fieldListText(notes: readonly FieldNote[]): string {
+  const texts = new Set(notes.map(({ topic, path }) => `${path} of ${topic}`));
+  return `the ${texts.size === 1 ? 'field' : 'fields'} ${[...texts].join(', ')}`;
+}
+
 export interface IncidentEntry {
   readonly losses?: Losses | undefined;
   /** Beside `losses`: where the application writes its dead letters. */
@@ -43,6 +57,10 @@ export interface IncidentEntry {
   readonly wait?: Wait | undefined;
   readonly failure?: Incident | undefined;
   readonly commitIntervalMs?: number | undefined;
+  readonly seenField?: FieldNote | undefined;
+  readonly omittedField?: FieldNote | undefined;
+  /** Beside `omittedField`: the query's revision. */
+  readonly revision?: number | undefined;
 }
 
 export const MAX_INCIDENT_CHARS = 1_000;
@@ -82,7 +100,7 @@ export function sumOfLosses(all: readonly (Losses | undefined)[]): Losses {
 
 /** Keeps only what has the right shape, because an application can write anything. */
 export function parseIncidentEntry(json: unknown): IncidentEntry | undefined {
-  const { version, losses, deadLetterTopics, wait, failure, commitIntervalMs } = Object(json);
+  const { version, losses, deadLetterTopics, wait, failure, commitIntervalMs, seenField, omittedField, revision } = Object(json);
   if (version !== 1) return undefined;
   const waiting = parseIncident(wait);
   return {
@@ -91,6 +109,9 @@ export function parseIncidentEntry(json: unknown): IncidentEntry | undefined {
     wait: waiting && { ...waiting, isStuck: wait.isStuck === true },
     failure: parseIncident(failure),
     commitIntervalMs: isCount(commitIntervalMs) ? commitIntervalMs : undefined,
+    seenField: parseFieldNote(seenField),
+    omittedField: parseFieldNote(omittedField),
+    revision: isCount(revision) ? revision : undefined,
   };
 }
 
@@ -98,6 +119,11 @@ export function parseIncidentEntry(json: unknown): IncidentEntry | undefined {
 const MAX_COUNT = 8.64e15;
 const isCount = (value: unknown): value is number => Number.isInteger(value) && Number(value) >= 0 && Number(value) <= MAX_COUNT;
 const isText = (value: unknown): value is string => typeof value === 'string' && value.length <= MAX_INCIDENT_CHARS;
+
+function parseFieldNote(json: unknown): FieldNote | undefined {
+  const { topic, path } = Object(json);
+  return isText(topic) && isText(path) ? { topic, path } : undefined;
+}
 
 function parseLoss(json: unknown): Loss | undefined {
   const incident = parseIncident(json);

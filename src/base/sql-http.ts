@@ -82,7 +82,8 @@ export function sqlFailure({ code, message }: Pick<SqlFailure, 'code' | 'message
 
 /**
  * BIGINT and DECIMAL are numbers with all their digits, so do not read them with a plain `JSON.parse`. BYTES are base64. DATE, TIME and
- * TIMESTAMP are ISO texts in UTC without a zone. A DOUBLE that is not finite is a text. A MAP and a STRUCT are objects.
+ * TIMESTAMP are ISO texts in UTC without a zone. A DOUBLE that is not finite is a text. A MAP and a STRUCT are objects. A NUMERIC has all
+ * its digits, an INTERVAL is a text, and JSON stands as it is.
  */
 export type RowValues = readonly unknown[];
 
@@ -92,8 +93,10 @@ export interface QueryWarning {
    * - stopped: a persistent query that feeds a source is paused, has failed, or was terminated.
    * - incomplete: a persistent query that feeds a table has skipped or lost records.
    * - skipped-rows: this query has failed on rows. With details, {@link QuerySummary} says that instead.
+   * - unknown-field: the query names a field that no record has had so far.
+   * - omitted-field: the query selects all fields, and a record has one that was not known when the query started.
    */
-  readonly kind: 'stopped' | 'incomplete' | 'skipped-rows';
+  readonly kind: 'stopped' | 'incomplete' | 'skipped-rows' | 'unknown-field' | 'omitted-field';
   readonly message: string;
 }
 
@@ -101,7 +104,7 @@ export interface QueryHeader {
   /** `/close-query` takes it. */
   readonly queryId: string;
   readonly columnNames: readonly string[];
-  /** Such as `DECIMAL(4, 2)` and ``STRUCT<`A` INTEGER>``. */
+  /** Such as `DECIMAL(4, 2)` and ``STRUCT<`A` INTEGER>``. Only ksqlDB's types occur: NUMERIC is a DECIMAL, and INTERVAL and JSON are STRING. */
   readonly columnTypes: readonly string[];
   /**
    * Flotilla's, with details: the names of the columns that identify a table's row, with a window's bounds. Absent if the query does not

@@ -1,4 +1,5 @@
 /** What is wrong with a statement, and what fails on a row. */
+import { type Column } from './types.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { nearest } from '../base/nearest.ts';
 
@@ -17,6 +18,28 @@ export class SqlError extends FlotillaError {
     super('INVALID_SQL', message, options);
     this.place = place && { start: place.start, end: place.end };
   }
+}
+
+/** A statement names a column or a field that is not known. A topic without a declaration may still have it. */
+export class UnknownName extends SqlError {
+  /** As it was typed. */
+  readonly spelling: string;
+  /** The fields of the struct that lacks it. Undefined for a column. */
+  readonly struct: readonly Column[] | undefined;
+  /** Whether SELECT gives this name with AS. */
+  readonly isAlias: boolean;
+
+  constructor(message: string, name: Place & Pick<Column, 'name' | 'spelling'>, facts: { struct?: readonly Column[]; isAlias?: boolean } = {}) {
+    super(message, name);
+    this.spelling = name.spelling ?? name.name;
+    this.struct = facts.struct;
+    this.isAlias = facts.isAlias ?? false;
+  }
+}
+
+/** Refuses a name that fits several fields, and none of them exactly. */
+export function caseClash(fields: readonly Column[], place: Place): SqlError {
+  return new SqlError(`The fields ${fields.map(({ name }) => name).join(' and ')} differ only in case. Write one of them exactly.`, place);
 }
 
 /** An expression or a format fails on one row. It has no stack, because a query may meet a million of them. */

@@ -13,6 +13,12 @@ export interface ScalarType {
   readonly holds?: 'DATE' | 'TIMESTAMP';
   /** On the JSON of a field whose type is not known. Where text is asked for, a string in it loses its quotes. */
   readonly isGuessed?: true;
+  /** On guessed JSON whose sample had several types. Each value is read as a string, so that 5 and "5" are equal. */
+  readonly isMixed?: true;
+  /** On guessed JSON: the members that its objects are known to have, which a dot can name. */
+  readonly members?: readonly Column[];
+  /** On a NUMERIC whose sample had fractions, or whole numbers beyond 53 or 64 bits. Binary formats choose its encoding by this. */
+  readonly sampled?: 'fractions' | 'long' | 'huge';
   /** On a TIMESTAMP that is the reading of a clock in some zone, as PostgreSQL's `timestamp` is. Any other is its `timestamptz`. */
   readonly isLocal?: true;
 }
@@ -45,6 +51,8 @@ export type SqlType = ScalarType | { readonly kind: 'NULL' } | DecimalType | Arr
 export interface Column {
   readonly name: string;
   readonly type: SqlType;
+  /** Set if it comes from a topic without a declaration: the name as the records have it. */
+  readonly spelling?: string | undefined;
 }
 
 /**

@@ -1,6 +1,7 @@
+import { fieldFindings } from './query-fields.ts';
 import type { Component, ComponentFinding } from '../../base/flows.ts';
 import { many } from '../../base/format-value.ts';
-import { byApplication, type IncidentEntry, parseIncidentEntry } from '../../base/incidents.ts';
+import { byApplication, type IncidentEntry, parseIncidentEntry, type FieldNote } from '../../base/incidents.ts';
 import { WORKERS_GROUP } from '../../base/internal-topics.ts';
 import {
   CATALOG_TOPIC,
@@ -22,7 +23,7 @@ import { type OwnerState, ownerFindings, ownerStates } from './owners.ts';
 
 /** The parts of `sql/plan/steps.ts` that name topics. */
 interface Step {
-  readonly source?: { readonly topic: string };
+  readonly source?: { readonly topic: string; readonly guess?: { readonly unseen: readonly string[] } };
   readonly input?: Step;
   readonly left?: Step;
   readonly right?: Step;
@@ -34,6 +35,7 @@ interface Query extends Pick<Component, 'reads' | 'writes'> {
   readonly revision: number;
   readonly owner: Caller;
   readonly isPaused: boolean;
+  readonly unseen: readonly FieldNote[];
 }
 
 interface Facts {
@@ -110,12 +112,14 @@ function parseQuery(json: unknown): Query | undefined {
   const { id, application, revision, isPaused, plan } = query;
   const owner = ownerIn<Caller>(query);
   const writes = [plan.sink?.topic ?? [], plan.deadLetterTopic ?? []].flat();
-  return { id, application, revision, owner, isPaused, reads: [...new Set(topicsOf(plan.root))], writes };
+  const sources = sourcesOf(plan.root);
+  const unseen = sources.flatMap(({ topic, guess }) => guess?.unseen.map((path) => ({ topic, path })) ?? []);
+  return { id, application, revision, owner, isPaused, unseen, reads: [...new Set(sources.map(({ topic }) => topic))], writes };
 }
 
-function topicsOf(step: Step | undefined): string[] {
+function sourcesOf(step: Step | undefined): NonNullable<Step['source']>[] {
   if (step === undefined) return [];
-  return step.source === undefined ? [step.input, step.left, step.right].flatMap(topicsOf) : [step.source.topic];
+  return step.source === undefined ? [step.input, step.left, step.right].flatMap(sourcesOf) : [step.source];
 }
 
 function componentOf(query: Query, facts: Facts): Component {
@@ -130,6 +134,7 @@ function componentOf(query: Query, facts: Facts): Component {
     state === 'stopped' ? NO_WORKER : [],
     state === 'running' ? waitFindings(incidents, ADVICE, nowMs) : [],
     lossFindings(incidents, ADVICE, application),
+    fieldFindings(query, incidents),
   ].flat();
   const groups = [application, streamsNames.instances(application)];
   return { type: 'query', name: id, state, reads, writes, groups, stalledAfterMs: STALLED_AFTER_MS, findings };

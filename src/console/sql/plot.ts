@@ -23,8 +23,8 @@ export interface Bar {
 }
 
 const isDate = ({ type }: ResultColumn) => type === 'TIMESTAMP' || type === 'DATE';
-/** A BIGINT counts as milliseconds since the epoch. */
-export const mayBeTime = (column: ResultColumn): boolean => isDate(column) || column.type === 'BIGINT';
+/** A BIGINT, and a DECIMAL such as a guessed number, counts as milliseconds since the epoch. */
+export const mayBeTime = (column: ResultColumn): boolean => isDate(column) || /^(?:BIGINT|DECIMAL)/.test(column.type);
 const isTime = (column: ResultColumn) =>
   isDate(column) || (mayBeTime(column) && /(?:^|_|ROW|WINDOW)(?:TIME|TIMESTAMP|TS|AT|START|END)$/i.test(column.name));
 const isId = ({ name, isKey }: ResultColumn) => isKey || /(?:^|_)ID$|^ROW(?:KEY|PARTITION|OFFSET)$/i.test(name);

@@ -61,6 +61,8 @@ export class MemoryTopics implements Topics {
     return [];
   }
 
+  async *scan(): AsyncIterable<[]> {}
+
   async sample(): Promise<[]> {
     return [];
   }

@@ -2,7 +2,7 @@
 import type { WindowCalendar } from '../../base/period.ts';
 import type { Caller } from '../../admin/rights.ts';
 import { byIdentity } from '../../base/cache.ts';
-import type { FormatChoice, Layout } from '../formats/layout.ts';
+import { type FormatChoice, type Layout, type Guess } from '../formats/layout.ts';
 import { tokensOf } from '../syntax/lexer.ts';
 import type { SourceKind } from '../syntax/tree.ts';
 import { BIGINT, type Column, type DialectName, INTEGER } from '../types.ts';
@@ -49,6 +49,8 @@ export interface Source {
   readonly owner?: string | undefined;
   /** Whose rights decide what its name may stand for. Use `declarerOf`, because earlier releases did not store it. */
   readonly declarer?: Caller | undefined;
+  /** Set for a topic that is read without a declaration, except in the plans of earlier releases. */
+  readonly guess?: Guess | undefined;
   /** Empty for a topic that is read without a declaration. */
   readonly statement: string;
 }
@@ -78,7 +80,7 @@ export function columnsIn({ columns }: Pick<Source, 'columns'>, role: SourceColu
 }
 
 export function layoutOf(source: Source, part: 'key' | 'value'): Layout {
-  const columns = columnsIn(source, part).map(({ name, type }) => ({ name, type }));
+  const columns = columnsIn(source, part).map(({ name, type, spelling }) => ({ name, type, ...(spelling !== undefined && { spelling }) }));
   return { topic: source.topic, part, source: source.name, columns, ...source[part] };
 }
 

@@ -20,7 +20,7 @@ export interface Call {
 
 /** `version` is the catalog's after the statement: ksqlDB's `commandSequenceNumber`. */
 export type Outcome = { readonly version: number } & (
-  | ({ readonly kind: 'change' } & Pick<Change, 'commandId' | 'message' | 'queryId' | 'isSkipped'>)
+  | ({ readonly kind: 'change' } & Pick<Change, 'commandId' | 'message' | 'warnings' | 'queryId' | 'isSkipped'>)
   /** INSERT VALUES or DELETE, with the number of rows. */
   | { readonly kind: 'rows'; readonly count: number }
 );

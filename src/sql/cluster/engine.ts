@@ -123,9 +123,9 @@ export class SqlEngine {
     throwIfAborted(site.signal);
     this.#totals.statements++;
     if (isChanging(statement)) {
-      const { commandId, message, queryId, isSkipped } = await applyStatement(this.#parts, statement, this.#contextOf(call));
+      const { commandId, message, warnings, queryId, isSkipped } = await applyStatement(this.#parts, statement, this.#contextOf(call));
       if (!isSkipped) site.log.info('sql.catalog-changed', { command: commandId, query: queryId, principal: call.caller.principal });
-      return { kind: 'change', commandId, message, queryId, isSkipped, version: catalogLog.version };
+      return { kind: 'change', commandId, message, warnings, queryId, isSkipped, version: catalogLog.version };
     }
     if (statement.kind !== 'insertValues' && statement.kind !== 'delete') throw new SqlError('This statement changes nothing.', statement);
     await catalogLog.sync(call.signal);
@@ -281,7 +281,7 @@ export class SqlEngine {
     const prepare = async (context: Context) => {
       const plan = await planFinite(query, context);
       if (call.script !== undefined) this.#lookups.remember(call.script, plan, context.catalog);
-      return { ...prepareFinite(plan, dataOf(this.#parts, context.catalog, slot), slot), warnings: () => warnings.ofAll(plan.sources) };
+      return prepareFinite(plan, dataOf(this.#parts, context.catalog, slot), slot, warnings);
     };
     if (catalogLog.version >= (call.version ?? 0) && isPull(query, catalogLog.catalog, lasting)) {
       try {

@@ -1,4 +1,5 @@
 /** Runs the queries that end on the cluster's topics and on the state of lasting queries. */
+import { type SourceWarnings } from './warnings.ts';
 import type { ProcessingLog } from './processing-log.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { nextTurn } from '../../streams/runtime/wakeup.ts';
@@ -67,7 +68,7 @@ export function dataOf({ topics, lasting, processingLog }: Parts, catalog: Catal
   };
 }
 
-export function prepareFinite(plan: FinitePlan, data: Data, slot: Slot): Prepared {
+export function prepareFinite(plan: FinitePlan, data: Data, slot: Slot, warnings?: SourceWarnings): Prepared {
   let run: FiniteRun | undefined;
   async function* batches(): AsyncGenerator<Batch> {
     let hasRows = false;
@@ -90,5 +91,6 @@ export function prepareFinite(plan: FinitePlan, data: Data, slot: Slot): Prepare
     topics: [],
     batches: batches(),
     failures: () => ({ count: run?.failedRows ?? 0, first: run?.firstFailure }),
+    warnings: () => [...(warnings?.ofAll(plan.sources) ?? []), ...(run?.warnings ?? [])],
   };
 }

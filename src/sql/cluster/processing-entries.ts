@@ -80,7 +80,7 @@ export function rowEntryOf(failure: RowFailure, sink: string | undefined, includ
 function partOf({ step, error }: RowFailure): ProcessingEntry['part'] {
   if (error instanceof Error && error.name === 'RecordRefused') return 'productionError';
   if (error instanceof TimestampError) return 'recordProcessingError';
-  return step === 'source' ? 'deserializationError' : step === 'to' ? 'serializationError' : 'recordProcessingError';
+  return step === 'source' || step === 'decode' ? 'deserializationError' : step === 'to' ? 'serializationError' : 'recordProcessingError';
 }
 
 export function stopEntryOf(error: unknown, worker: string): ProcessingEntry {

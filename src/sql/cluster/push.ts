@@ -1,6 +1,7 @@
 /** A push query. It runs its whole topology in memory, as one partition, and has no topics or groups of its own. */
 
 import { queryDialectOf } from '../statements/dialect.ts';
+import { FieldNotes } from '../guess/notes.ts';
 import type { ProcessingLog } from './processing-log.ts';
 import type { Failure } from '../../streams/task/policy.ts';
 import { MemoryRun } from '../../streams/memory-run.ts';
@@ -12,7 +13,7 @@ import type { Host } from '../functions/definition.ts';
 import { type Pushed, planPushed } from '../plan/query.ts';
 import { kindOf, PLAN_VERSION, sourcesOf, stepsOf } from '../plan/steps.ts';
 import { type Context } from '../statements/context.ts';
-import { resolverOf } from '../statements/resolve.ts';
+import { resolveQuery } from '../statements/resolve.ts';
 import { OFFSET_RESET } from '../statements/settings.ts';
 import type { Query } from '../syntax/tree.ts';
 import { buildTopology } from '../topology/build.ts';
@@ -46,14 +47,15 @@ interface Parts {
 export async function preparePush(query: Query, context: Context, parts: Parts, slot: Slot): Promise<Prepared> {
   const { topics, catalogLog, processingLog, warnings } = parts;
   const { functions, host, settings, signal } = context;
-  const resolve = await resolverOf(query, context);
-  const pushed = planPushed(query, queryDialectOf(query, resolve, context), resolve);
+  const { planned } = await resolveQuery(query, context, { isPull: false });
+  const pushed = await planned(planPushed);
   const { root, columns } = pushed;
   const keyPlaces = keyPlacesOf(pushed);
   const results = new Results(pushed, query.limit ?? Number.POSITIVE_INFINITY, slot);
   const { read } = reachOf({ root });
   const onFailure = (failure: Failure) => processingLog.rowFailed({ id: slot.id, owner: slot.owner, read }, failure);
-  const building = { application: 'push', functions, host, registry: context.topics.registry, signal, emit: results.add, onFailure };
+  const notes = new FieldNotes();
+  const building = { application: 'push', functions, host, registry: context.topics.registry, signal, notes, emit: results.add, onFailure };
   const { definition } = await buildTopology({ version: PLAN_VERSION, rules: 2, root, settings }, building);
   const isEarliest = settings[OFFSET_RESET] === 'earliest';
   const isMerged = read.some((topic) => topics.partitionsOf(topic) > 1);
@@ -91,7 +93,7 @@ export async function preparePush(query: Query, context: Context, parts: Parts, 
     topics: read,
     batches: batches(),
     failures,
-    warnings: () => warnings.ofAll(sourcesOf(root)),
+    warnings: () => [...warnings.ofAll(sourcesOf(root)), ...notes.warningsOf(sourcesOf(root))],
   };
 }
 

@@ -1,4 +1,5 @@
 /** Keeps one revision of a lasting query running on this worker. After a failure it tries again, less and less often. */
+import { FieldReports } from './field-reports.ts';
 import type { LoggedQuery, ProcessingLog } from './processing-log.ts';
 import type { Failure } from '../../streams/task/policy.ts';
 import { Rights } from '../../admin/rights.ts';
@@ -42,6 +43,7 @@ export class Runner {
   readonly #failures: FailureLog;
   readonly #processingLog: ProcessingLog;
   readonly #logged: LoggedQuery;
+  readonly #fields: FieldReports;
   readonly #stopping = new AbortController();
   #failuresInRow = 0;
 
@@ -53,6 +55,7 @@ export class Runner {
     this.#failures = failures;
     this.#processingLog = processingLog;
     this.#logged = { id: query.id, owner: query.owner, read: reachOf(query.plan).read, sink: query.plan.sink?.topic };
+    this.#fields = new FieldReports(site, query);
     this.ended = this.#run(previous);
   }
 
@@ -89,6 +92,7 @@ export class Runner {
       await pause(environment, withJitter(waitMs, environment.uint32() / 2 ** 32), signal);
     }
     void this.#failures.recovered(this.query);
+    await this.#fields.flush();
   }
 
   async #attempt(signal: AbortSignal): Promise<void> {
@@ -99,7 +103,7 @@ export class Runner {
     await requireReach(site, owner, reach, signal);
     const registry = new Rights(site, owner).registry(signal);
     const onFailure = (failure: Failure) => this.#processingLog.rowFailed(this.#logged, failure);
-    const built = await buildTopology(plan, { application, functions, host, registry, signal, ordersSink: true, onFailure });
+    const built = await buildTopology(plan, { application, functions, host, registry, signal, ordersSink: true, notes: this.#fields.notes, onFailure });
     const writersOf = (topic: string) => upstreamOf(this.#catalogLog.catalog, topic, application);
     const definition = { ...built.definition, revision, incidents, writersOf, delays: delaysOf(this.#catalogLog.catalog, plan.root) };
     const given = { directory, memory: limits.lastingMemoryBytes, sessionTimeout: site.sessionTimeoutMs };
@@ -122,6 +126,7 @@ export class Runner {
     for (let wasRestoring = false; ; wasRestoring = isRestoring()) {
       await pause(environment, WELL_MS, signal);
       if (signal.aborted) return;
+      await this.#fields.flush();
       if (wasRestoring || isRestoring()) continue;
       this.#failuresInRow = 0;
       void this.#failures.recovered(this.query);

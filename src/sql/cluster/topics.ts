@@ -1,4 +1,5 @@
 /** The cluster's topics, as each caller may use them. The worker calls with its own login, so every method checks the caller first. */
+import { nextTurn } from '../../streams/runtime/wakeup.ts';
 import { callerKey, RIGHTS_MS, Rights } from '../../admin/rights.ts';
 import { unless } from '../../admin/streams.ts';
 import { abortable } from '../../base/abort.ts';
@@ -13,12 +14,13 @@ import type { Authorizer, NewRecord, NewTopic, TopicFacts, Topics } from '../sta
 import type { TopicListing } from './calls.ts';
 import type { Site } from './options.ts';
 import { isHidden, refuseHidden } from './rights.ts';
-import { rangesOf, sampleOf } from './scans.ts';
+import { sampleOf, batchesOf, rangesOf } from './scans.ts';
 
 type Listing = ReadonlyMap<string, TopicListing>;
 
 const REFRESH_MS = 10_000;
 const CHECKS_AT_ONCE = 32;
+const RECORDS_PER_TURN = 2_000;
 const RECORDS_AT_ONCE = 10_000;
 
 const namesByUpperCase = byIdentity((listing: Listing) => Map.groupBy(listing.keys(), (name) => name.toUpperCase()));
@@ -187,6 +189,18 @@ export class CallerTopics implements Topics, Authorizer {
     await this.require('read', topic);
     const ranges = await rangesOf(this.#cluster.site.client, topic, this.#cluster.partitionsOf(topic), {}, this.#signal);
     return ranges.reduce((count, { from, to }) => count + Math.max(0, to - from), 0);
+  }
+
+  async *scan(topic: string) {
+    await this.require('read', topic);
+    const { client, environment } = this.#cluster.site;
+    const ranges = await rangesOf(client, topic, this.#cluster.partitionsOf(topic), {}, this.#signal);
+    for await (const { records } of batchesOf(client, topic, ranges, this.#signal)) {
+      for (let at = 0; at < records.length; at += RECORDS_PER_TURN) {
+        yield records.slice(at, at + RECORDS_PER_TURN);
+        await nextTurn(environment);
+      }
+    }
   }
 
   async sample(topic: string) {

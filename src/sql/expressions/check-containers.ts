@@ -1,8 +1,8 @@
 /** The type rules for making arrays, maps and structs, and for reading from them. The parts are checked already. */
 import { standard } from './standard/nodes.ts';
-import { type Place, SqlError, suggestion } from '../errors.ts';
+import { type Place, SqlError, suggestion, caseClash, UnknownName } from '../errors.ts';
 import type { Name } from '../syntax/tree.ts';
-import { arrayOf, BIGINT, mapOf, type SqlType, STRING, structOf, typeText } from '../types.ts';
+import { arrayOf, BIGINT, mapOf, type SqlType, STRING, structOf, typeText, type Column, containsKind, GUESSED_JSON } from '../types.ts';
 import type { Checked } from './checked.ts';
 import { converted, forced, unifiedList } from './coercion.ts';
 import { literalOf } from './literals.ts';
@@ -60,12 +60,30 @@ export function checkSubscript(operand: Checked, index: Checked, place: Place): 
 
 export function checkField(operand: Checked, field: Name): Checked {
   const { type } = operand;
+  if (type.kind === 'JSON' && type.members !== undefined) return memberOf(operand, fieldNamed(type.members, field));
   if (type.kind !== 'STRUCT') {
-    const hint = type.kind === 'MAP' ? " Read from a map with ['key']." : '';
+    const hint = type.kind === 'MAP' ? " Read from a map with ['key']." : type.kind === 'JSON' ? " Read from JSON with ->>'key'." : '';
     throw new SqlError(`-> reads from a struct, not from ${typeText(type)}.${hint}`, field);
   }
-  const found = type.fields.find(({ name }) => name === field.name);
-  if (found !== undefined) return { kind: 'field', type: found.type, args: [operand, literalOf(field.name, STRING)] };
-  const names = type.fields.map(({ name }) => name);
-  throw new SqlError(`The struct has no field ${field.name}.${suggestion(field.name, names)}`, field);
+  const found = fieldNamed(type.fields, field);
+  return { kind: 'field', type: found.type, args: [operand, literalOf(found.name, STRING)] };
+}
+
+/** Among guessed fields, letter case counts only between names that differ in nothing else. */
+function fieldNamed(fields: readonly Column[], field: Name): Column {
+  const { name, spelling = name } = field;
+  const exact = fields.find((each) => each.spelling === spelling) ?? fields.find((each) => each.name === name);
+  const found = exact === undefined ? fields.filter((each) => each.spelling?.toUpperCase() === name.toUpperCase()) : [exact];
+  if (found.length > 1) throw caseClash(found, field);
+  if (found[0] !== undefined) return found[0];
+  const names = fields.map((each) => each.name);
+  throw new UnknownName(`The struct has no field ${name}.${suggestion(name, names)}`, field, { struct: fields });
+}
+
+/** A scalar gets the type that it would have in a struct. */
+function memberOf(json: Checked, { name, spelling = name, type }: Column): Checked {
+  const inner: SqlType = type.kind === 'STRUCT' ? { kind: 'JSON', isGuessed: true, members: type.fields } : type.kind === 'JSON' && type.members ? type : GUESSED_JSON;
+  const object: Checked = { kind: 'cast', type: mapOf(STRING, inner), args: [json] };
+  const member: Checked = { kind: 'subscript', type: inner, args: [object, literalOf(spelling, STRING)] };
+  return type.kind === 'JSON' || containsKind(type, 'STRUCT') ? member : { kind: 'cast', type, args: [member] };
 }

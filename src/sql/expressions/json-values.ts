@@ -69,7 +69,7 @@ export function compareTrees(a: JsonNode, b: JsonNode): number {
 }
 
 /** A sort cannot fail, so a number of more than 1,000 digits counts as the nearest double. */
-function numberIn({ text }: JsonNumber): Numeric {
+export function numberIn({ text }: JsonNumber): Numeric {
   return parseNumeric(text) ?? Math.max(-Number.MAX_VALUE, Math.min(Number.MAX_VALUE, Number(text)));
 }
 

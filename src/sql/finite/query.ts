@@ -1,10 +1,11 @@
 /** Queries that end: every SELECT without EMIT, and DELETE. */
 import { queryDialectOf } from '../statements/dialect.ts';
+import { type QueryWarning } from '../../base/sql-http.ts';
 import type { Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import { type Context, type NewRecord } from '../statements/context.ts';
 import { writableSource } from '../statements/lasting.ts';
-import { resolverOf } from '../statements/resolve.ts';
+import { resolveQuery } from '../statements/resolve.ts';
 import type { Shape } from '../syntax/shape.ts';
 import type { FromItem, Name, Query, StatementOf } from '../syntax/tree.ts';
 import type { Column, DialectName, Row } from '../types.ts';
@@ -37,6 +38,8 @@ export interface FiniteRun extends AsyncIterable<Row[]> {
   readonly failedRows: number;
   /** The message of the first of them. */
   readonly firstFailure: string | undefined;
+  /** So far: the fields of guessed topics that its result leaves out. */
+  readonly warnings: readonly QueryWarning[];
 }
 
 /** It may be run many times, also at once. It holds its sources as they were declared, and their numbers of partitions. */
@@ -52,8 +55,11 @@ export interface FinitePlan {
 }
 
 /** It checks that the caller may read each source. @throws SqlError, and what `context.topics` throws */
-export async function planFinite(query: Query, context: Context): Promise<FinitePlan> {
-  const around = await surroundingsOf(query, context);
+export function planFinite(given: Query, context: Context): Promise<FinitePlan> {
+  return withSurroundings(given, context, (query, around) => finitePlanOf(query, around, context));
+}
+
+function finitePlanOf(query: Query, around: Outermost, context: Context): FinitePlan {
   const { step, columns } = planSelect(query, around);
   const plan = decorrelatedPlan(prunedPlan(step, [...columns.keys()], around.planner.subqueries.values()));
   return {
@@ -83,22 +89,32 @@ class Run implements FiniteRun {
     return this.#execution.firstFailure;
   }
 
+  get warnings(): readonly QueryWarning[] {
+    return this.#execution.notes.warningsOf([]);
+  }
+
   [Symbol.asyncIterator](): AsyncIterator<Row[]> {
     return this.#batches[Symbol.asyncIterator]();
   }
 }
 
-/** `sources` grows while the planner works. */
-async function surroundingsOf(query: Query, context: Context): Promise<Surroundings & { readonly sources: readonly Source[] }> {
-  const resolve = await resolverOf(query, context);
-  const sources: Source[] = [];
-  const use: Resolve = (item) => {
-    const resolved = resolve(item);
-    sources.push(resolved.source);
-    return resolved;
-  };
-  const planner = new Planner(queryDialectOf(query, resolve, context), use, await sizesOf(query, resolve, context));
-  return { planner, views: new Map(), outer: undefined, select: planSelect, sources };
+interface Outermost extends Surroundings {
+  /** It grows while the planner works. */
+  readonly sources: readonly Source[];
+}
+
+async function withSurroundings<Result>(given: Query, context: Context, plan: (query: Query, around: Outermost) => Result): Promise<Result> {
+  const { query, dialect, resolve, planned } = await resolveQuery(given, context, { isPull: true });
+  const sizes = await sizesOf(query, resolve, context);
+  return planned(() => {
+    const sources: Source[] = [];
+    const use: Resolve = (item) => {
+      const resolved = resolve(item);
+      sources.push(resolved.source);
+      return resolved;
+    };
+    return plan(query, { planner: new Planner(dialect, use, sizes), views: new Map(), outer: undefined, select: planSelect, sources });
+  });
 }
 
 /** Asks for the sizes of the streams if there is an order of joins to choose. A table's topic says little about its rows. */
@@ -147,13 +163,14 @@ function deletableSource(target: Name, { catalog }: Context): Source {
   throw new SqlError(`A query writes ${source.name}. It would keep the rows in its state, and write them again. ${advice}`, target);
 }
 
-async function planDelete({ target, where, start, end }: StatementOf<'delete'>, context: Context): Promise<Plan> {
+function planDelete({ target, where, start, end }: StatementOf<'delete'>, context: Context): Promise<Plan> {
   const from: FromItem = { ...target, kind: 'source', spelling: target.name, alias: undefined };
-  const query: Query = { ...selectAllFrom(from), items: [], where, start, end };
-  const around = await surroundingsOf(query, context);
+  const given: Query = { ...selectAllFrom(from), items: [], where, start, end };
+  return withSurroundings(given, context, (query, around) => {
   const { planner } = around;
   const table = sourceRelation(planner.resolve(from), target.name);
-  planSubqueries(where === undefined ? [] : [where], table.fields, around);
+  planSubqueries(query.where === undefined ? [] : [query.where], table.fields, around);
   const root = planWhere(query, { ...table.step, isLocating: true }, new InnerScope(around, table.fields), planner);
   return decorrelatedPlan(prunedPlan(root, [], planner.subqueries.values()));
+  });
 }

@@ -31,7 +31,7 @@ const OPTIONS: readonly (readonly [keyof FormatChoice, string, readonly FormatNa
   ['nullableRepresentation', 'PROTOBUF_NULLABLE_REPRESENTATION', ['PROTOBUF', 'PROTOBUF_NOSR']],
 ];
 
-const KAFKA_KINDS: readonly SqlType['kind'][] = ['INTEGER', 'BIGINT', 'DOUBLE', 'STRING', 'BYTES'];
+const KAFKA_KINDS: readonly SqlType['kind'][] = ['INTEGER', 'BIGINT', 'DOUBLE', 'STRING', 'BYTES', 'NUMERIC', 'JSON'];
 const NAME = /^[A-Za-z_]\w*$/;
 const NAME_RULE = 'A name has only letters, digits and underscores, and does not begin with a digit.';
 

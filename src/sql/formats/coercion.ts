@@ -1,4 +1,6 @@
 /** Converts between the type that a schema stores and the type that a column has. */
+import { parseNumeric } from '../expressions/numerics.ts';
+import { carrying } from './carriers.ts';
 import { quoted } from '../../base/format-value.ts';
 import type { JsonNode } from '../../base/json/tree.ts';
 import { floatText } from '../../java/numbers.ts';
@@ -13,6 +15,7 @@ import { jsonReaderOf } from './json-text.ts';
 import { unfit } from './row-errors.ts';
 import { inRange, isWhole, scalarParser, scalarPrinter } from './scalars.ts';
 
+const READ_FROM_TEXT: readonly SqlType['kind'][] = ['NUMERIC', 'INTERVAL', 'JSON', 'DATE', 'TIME', 'TIMESTAMP'];
 const PER_MILLISECOND: Readonly<Record<string, bigint>> = { micros: 1_000n, nanos: 1_000_000n };
 
 /** The function throws a `Mismatch` for a value that the column cannot take. Null always passes. */
@@ -61,6 +64,9 @@ function scalarReading(stored: StoredType, wanted: SqlType): Convert | undefined
   }
   if (isCount && isWhole(wanted)) return countReading(stored, wanted);
   if (stored.kind === wanted.kind) return same;
+  if (wanted.kind === 'NUMERIC' && (isCount || stored.kind === 'DOUBLE' || stored.kind === 'DECIMAL'))
+    return (value) => parseNumeric(String(value)) ?? unfit(wanted, value);
+  if (stored.kind === 'STRING' && READ_FROM_TEXT.includes(wanted.kind)) return scalarParser(wanted) as Convert;
   if (wanted.kind === 'DOUBLE') return isCount || stored.kind === 'DECIMAL' ? (value) => Number(String(value)) : undefined;
   if (wanted.kind !== 'STRING' || !(isCount || ['BOOLEAN', 'DOUBLE', 'DECIMAL'].includes(stored.kind))) return undefined;
   return stored.form === 'float' ? (floatText as Convert) : scalarPrinter(stored);
@@ -87,6 +93,8 @@ export function writing(given: SqlType, stored: StoredType, isExact: boolean): C
   if (given.kind === 'STRUCT' && stored.kind === 'STRUCT')
     return orNull(structWriting(given.fields, stored, isExact, (name) => (struct: Struct) => struct[name] as Value) as Convert);
   if (isSameType(given, stored)) return same;
+  const carry = carrying(given, stored);
+  if (carry !== undefined) return orNull(carry);
   throw new Mismatch(
     `the column has ${typeText(given)}, and the schema has ${stored.kind === 'NULL' ? 'no type of SQL' : typeText(stored)}`,
   );

@@ -1,4 +1,6 @@
 /** Reads and writes records that begin with their schema's id. */
+import { containsKind } from '../types.ts';
+import { guessedJsonReader } from './json-guessed.ts';
 import { must } from '../../base/assert.ts';
 import { BoundedCache, byIdentity } from '../../base/cache.ts';
 import { quoted } from '../../base/format-value.ts';
@@ -7,7 +9,7 @@ import { Mismatch } from '../../schema/mismatch.ts';
 import { RowError, SqlError } from '../errors.ts';
 import { type Codec, isSupported } from './codec.ts';
 import { jsonReader } from './json.ts';
-import type { Layout, Reader, Registry, Writer } from './layout.ts';
+import { type Layout, type Reader, type Registry, type Writer, type Guessing } from './layout.ts';
 import { guardedReader } from './row-errors.ts';
 import { rowReader, rowWriter } from './rows.ts';
 import {
@@ -33,9 +35,13 @@ interface Loaded {
   uses: number;
 }
 
-export function framedReader(layout: Layout, registry: Registry, needed: ReadonlySet<number> | undefined): Reader {
+export function framedReader(layout: Layout, registry: Registry, needed: ReadonlySet<number> | undefined, guessing?: Guessing): Reader {
   const cache = new BoundedCache<number | string, Loaded>();
-  const readerOf = byIdentity((codec: Codec) => (codec.isPlainJson ? jsonReader(layout, needed) : rowReader(layout, codec)));
+  const readerOf = byIdentity((codec: Codec) => {
+    // A schema has JSON as a string.
+    if (!codec.isPlainJson || layout.columns.some(({ type }) => containsKind(type, 'JSON'))) return rowReader(layout, codec, needed, guessing);
+    return guessing !== undefined && layout.isWrapped ? guessedJsonReader(layout, needed, guessing) : jsonReader(layout, needed);
+  });
   const failing = (reason: string, uses: number): Loaded => ({
     uses,
     read() {

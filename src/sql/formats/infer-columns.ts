@@ -1,4 +1,5 @@
 /** Takes the columns of a key or a value from its registered schema. */
+import { PSEUDO_COLUMNS, WINDOW_BOUNDS } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import { arrayOf, type Column, decimalOf, mapOf, type SqlType, STRING, structOf } from '../types.ts';
 import { checkOptions, traitsOf } from './check.ts';
@@ -9,6 +10,8 @@ import { chosenCodec, chosenSchema, schemaText } from './schemas.ts';
 export type Inferred = Pick<Layout, 'columns' | 'isWrapped' | 'format'>;
 
 export const BARE_NAMES = { key: 'ROWKEY', value: 'ROWVAL' } as const;
+/** In a topic without a declaration, a field that would get one of these names keeps its case. One that has it already is left out. */
+export const RESERVED_NAMES = [...PSEUDO_COLUMNS, ...WINDOW_BOUNDS].map(({ name }) => name);
 
 /**
  * Uses the schema that `schemaId` names, or else the subject's latest. Returns undefined if the subject has none, or the format has no
@@ -31,7 +34,7 @@ export async function inferColumns(
   const codec = await chosenCodec(layout, schema);
   const refusal = (reason: string) => new SqlError(`The ${part} columns cannot be taken from ${schemaText(layout)}, because ${reason}.`);
   if (codec.isRecursive) throw refusal('one of its types holds itself. Declare the columns that you need');
-  const type = isSupported(codec.type) ? inferredType(codec.type, given.schemaId !== undefined) : undefined;
+  const type = isSupported(codec.type) ? inferredType(codec.type, given.schemaId === undefined ? 'folded' : 'kept') : undefined;
   const format = part === 'key' ? { ...given, schemaId: schema.id, schemaFullName: given.schemaFullName ?? codec.name } : given;
   if (type !== undefined && wantsBare && canUnwrap) return { columns: [{ name: BARE_NAMES[part], type }], isWrapped: false, format };
   if (type !== undefined && type.kind !== 'STRUCT') throw refusal('it is no record. Set WRAP_SINGLE_VALUE=false to read it as one column');
@@ -40,25 +43,30 @@ export async function inferColumns(
 }
 
 /** Returns the plain type for a supported one that a schema stores. `reserved` applies to its outermost fields. */
-export function inferredType(stored: SqlType, keepsCase: boolean, reserved: readonly string[] = []): SqlType {
+export function inferredType(stored: SqlType, names: 'kept' | 'folded' | 'spelled', reserved: readonly string[] = []): SqlType {
   switch (stored.kind) {
     case 'DECIMAL':
       return decimalOf(stored.precision, stored.scale);
     case 'ARRAY':
-      return arrayOf(inferredType(stored.element, keepsCase));
+      return arrayOf(inferredType(stored.element, names));
     case 'MAP':
-      return mapOf(STRING, inferredType(stored.value, keepsCase));
+      return mapOf(STRING, inferredType(stored.value, names));
     case 'STRUCT': {
-      const fields = stored.fields.flatMap(({ name, type }) => (isSupported(type) ? { name, type: inferredType(type, keepsCase) } : []));
-      return structOf(keepsCase ? fields : inUpperCase(fields, reserved));
+      const fields = stored.fields.flatMap(({ name, type }) => (isSupported(type) ? { name, type: inferredType(type, names) } : []));
+      return structOf(names === 'kept' ? fields : inUpperCase(names === 'spelled' ? fields.map(spelled) : fields, reserved));
     }
     default:
       return { kind: stored.kind };
   }
 }
 
+/** Returns a field that remembers its name, also after that is folded. */
+export function spelled(field: Column): Column {
+  return { ...field, spelling: field.name };
+}
+
 /** A name keeps its case if it would become another field's, or a reserved one. */
 export function inUpperCase(fields: readonly Column[], reserved: readonly string[]): Column[] {
   const groups = Map.groupBy([...reserved, ...fields.map(({ name }) => name)], (name) => name.toUpperCase());
-  return fields.map(({ name, type }) => ({ name: groups.get(name.toUpperCase())?.length === 1 ? name.toUpperCase() : name, type }));
+  return fields.map((field) => (groups.get(field.name.toUpperCase())?.length === 1 ? { ...field, name: field.name.toUpperCase() } : field));
 }

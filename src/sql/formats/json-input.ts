@@ -8,6 +8,8 @@ export const OPEN_ARRAY = 0x5b;
 export const CLOSE_ARRAY = 0x5d;
 export const OPEN_OBJECT = 0x7b;
 export const CLOSE_OBJECT = 0x7d;
+/** The first byte of `null`. */
+export const LETTER_N = 0x6e;
 const PLUS = 0x2b;
 const MINUS = 0x2d;
 const POINT = 0x2e;
@@ -32,6 +34,19 @@ export class JsonInput {
   at = 0;
   /** Whether the last number was written as a whole one of at most 15 digits. */
   isShortWhole = false;
+  readonly #maxDepth: number;
+
+  /** It gives up on a skipped value that is nested deeper than `maxDepth`. */
+  constructor(maxDepth = MAX_SKIPPED_DEPTH) {
+    this.#maxDepth = maxDepth;
+  }
+
+  /** Begins a document, after its byte order mark. Returns its first byte. */
+  begin(bytes: Uint8Array): number {
+    this.bytes = bytes;
+    this.at = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? 3 : 0;
+    return this.peek();
+  }
 
   /** Skips white space, and returns the next byte or -1. */
   peek(): number {
@@ -142,7 +157,7 @@ export class JsonInput {
     const first = this.peek();
     if (first === QUOTE) this.skipString();
     else if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
-      if (depth === MAX_SKIPPED_DEPTH) throw GIVE_UP;
+      if (depth === this.#maxDepth) throw GIVE_UP;
       const close = first === OPEN_OBJECT ? CLOSE_OBJECT : CLOSE_ARRAY;
       for (let hasMore = this.open(close); hasMore; hasMore = this.next(close)) {
         if (first === OPEN_OBJECT) {

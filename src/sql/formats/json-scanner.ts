@@ -11,15 +11,22 @@ import { documentOf, jsonReaderOf, type ReadStyle } from './json-text.ts';
 import { isWhole, RANGES } from './scalars.ts';
 
 /** `first` is the value's first byte. It throws GIVE_UP or a `Mismatch`. */
-type Scan = (input: JsonInput, first: number) => Value;
+export type Scan = (input: JsonInput, first: number) => Value;
+
+/** What becomes of the members with one name. */
+export interface Binding {
+  /** The position of their field, or -1. */
+  readonly index: number;
+  /** Undefined skips them. */
+  readonly scan: Scan | undefined;
+  /** What to do if an earlier member has filled the field. */
+  readonly onRepeat: 'give up' | 'replace' | 'skip';
+}
 
 /** A name that records have. */
-interface Member {
+interface Member extends Binding {
   /** With its quotes and its colon. */
   readonly bytes: Uint8Array;
-  /** The position of its field, or -1. */
-  readonly index: number;
-  readonly scan: Scan | undefined;
   /** The name that followed it last time. */
   next: Member | undefined;
 }
@@ -28,18 +35,16 @@ const MAX_EXTRA_NAMES = 1_000;
 const MAX_NAME_BYTES = 300;
 
 export class ObjectScanner {
-  readonly #scans: readonly Scan[];
-  readonly #positions: ReadonlyMap<string, number>;
+  readonly #bind: (name: string) => Binding;
   readonly #known = new Map<string, Member>();
-  readonly #start: Member = { bytes: NO_BYTES, index: -1, scan: undefined, next: undefined };
+  readonly #start: Member = { bytes: NO_BYTES, index: -1, scan: undefined, onRepeat: 'skip', next: undefined };
   /** For each field, the number of the last object that had it. */
   readonly #seen: Float64Array;
   #count = 0;
 
-  constructor(fields: readonly Column[], isNeeded: (index: number) => boolean, style?: ReadStyle) {
-    this.#scans = fields.map(({ type }, index) => scannerOf(type, isNeeded(index), style));
-    this.#positions = new Map(fields.map(({ name }, index) => [name, index]));
-    this.#seen = new Float64Array(fields.length);
+  constructor(fieldCount: number, bind: (name: string) => Binding) {
+    this.#bind = bind;
+    this.#seen = new Float64Array(fieldCount);
   }
 
   /** The input is at the opening brace. */
@@ -53,11 +58,11 @@ export class ObjectScanner {
       last = last.next !== undefined && input.take(last.next.bytes) ? last.next : this.#member(input, last);
       const { index, scan } = last;
       if (scan === undefined) input.skip(0);
-      else if (seen[index] === count) throw GIVE_UP;
-      else {
+      else if (seen[index] !== count || last.onRepeat === 'replace') {
         seen[index] = count;
         row[at + index] = scan(input, input.peek());
-      }
+      } else if (last.onRepeat === 'skip') input.skip(0);
+      else throw GIVE_UP;
     }
   }
 
@@ -67,19 +72,28 @@ export class ObjectScanner {
     input.expect(COLON);
     let member = this.#known.get(name);
     if (member === undefined) {
-      const folded = this.#positions.get(name.toUpperCase());
-      const index = this.#positions.get(name) ?? folded ?? -1;
-      // The member may fill two fields.
-      if (folded !== undefined && folded !== index) throw GIVE_UP;
-      const isKept = input.at - start <= MAX_NAME_BYTES && this.#known.size < this.#scans.length + MAX_EXTRA_NAMES;
+      const { index, scan, onRepeat } = this.#bind(name);
+      const isKept = input.at - start <= MAX_NAME_BYTES && this.#known.size < this.#seen.length + MAX_EXTRA_NAMES;
       const bytes = isKept ? copyOf(input.bytes.subarray(start, input.at)) : NO_BYTES;
-      member = { bytes, index, scan: this.#scans[index], next: undefined };
+      member = { bytes, index, scan, onRepeat, next: undefined };
       if (!isKept) return member;
       this.#known.set(name, member);
     }
     last.next = member;
     return member;
   }
+}
+
+export function objectScannerOf(fields: readonly Column[], isNeeded: (index: number) => boolean, style?: ReadStyle): ObjectScanner {
+  const scans = fields.map(({ type }, index) => scannerOf(type, isNeeded(index), style));
+  const positions = new Map(fields.map(({ name }, index) => [name, index]));
+  return new ObjectScanner(fields.length, (name) => {
+    const folded = positions.get(name.toUpperCase());
+    const index = positions.get(name) ?? folded ?? -1;
+    // The member may fill two fields.
+    if (folded !== undefined && folded !== index) throw GIVE_UP;
+    return { index, scan: scans[index], onRepeat: 'give up' };
+  });
 }
 
 /** A value that is not needed is checked all the same, and may come out as null. */
@@ -95,6 +109,7 @@ export function scannerOf(type: SqlType, isNeeded: boolean, style?: ReadStyle): 
   };
   if (type.kind === 'STRING') return isNeeded ? (input, first) => (first === QUOTE ? input.string() : other(input, first)) : skipped;
   if (type.kind === 'DOUBLE') return doubleScanner(other, isNeeded);
+  if (type.kind === 'NUMERIC') return numericScanner(other);
   return isWhole(type) ? wholeScanner(type, other) : (containerScanner(type, other, isNeeded, style) ?? other);
 }
 
@@ -116,6 +131,17 @@ function doubleScanner(other: Scan, isNeeded: boolean): Scan {
   };
 }
 
+function numericScanner(other: Scan): Scan {
+  return (input, first) => {
+    if (!isNumber(first)) return other(input, first);
+    const start = input.at;
+    const value = input.number();
+    if (!Number.isNaN(value)) return value + 0;
+    input.at = start;
+    return other(input, first);
+  };
+}
+
 function wholeScanner({ kind }: SqlType, other: Scan): Scan {
   const [least, most] = RANGES[kind] ?? [Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER];
   return (input, first) => {
@@ -130,38 +156,45 @@ function wholeScanner({ kind }: SqlType, other: Scan): Scan {
 }
 
 function containerScanner(type: SqlType, other: Scan, isNeeded: boolean, style: ReadStyle | undefined): Scan | undefined {
-  if (type.kind === 'ARRAY') {
-    const scan = scannerOf(type.element, isNeeded, style);
-    return (input, first) => {
-      if (first !== OPEN_ARRAY) return other(input, first);
-      const items: Value[] | null = isNeeded ? [] : null;
-      for (let hasMore = input.open(CLOSE_ARRAY); hasMore; hasMore = input.next(CLOSE_ARRAY)) {
-        const item = scan(input, input.peek());
-        items?.push(item);
-      }
-      return items;
-    };
-  }
-  if (type.kind === 'MAP') {
-    const scan = scannerOf(type.value, isNeeded, style);
-    return (input, first) => {
-      if (first !== OPEN_OBJECT) return other(input, first);
-      const map = isNeeded ? new Map<Value, Value>() : null;
-      for (let hasMore = input.open(CLOSE_OBJECT); hasMore; hasMore = input.next(CLOSE_OBJECT)) {
-        const key = isNeeded ? input.string() : input.skipString();
-        input.expect(COLON);
-        const item = scan(input, input.peek());
-        map?.set(key, item);
-      }
-      return map;
-    };
-  }
+  if (type.kind === 'ARRAY') return arrayScanner(scannerOf(type.element, isNeeded, style), other, isNeeded);
+  if (type.kind === 'MAP') return mapScanner(scannerOf(type.value, isNeeded, style), other, isNeeded);
   if (type.kind !== 'STRUCT') return undefined;
-  const object = new ObjectScanner(type.fields, () => isNeeded, style);
-  const values: Value[] = type.fields.map(() => null);
+  const object = objectScannerOf(type.fields, () => isNeeded, style);
+  return structScanner(type.fields, object, other, isNeeded);
+}
+
+/** `other` gets what is no array. */
+export function arrayScanner(scan: Scan, other: Scan, isNeeded = true): Scan {
+  return (input, first) => {
+    if (first !== OPEN_ARRAY) return other(input, first);
+    const items: Value[] | null = isNeeded ? [] : null;
+    for (let hasMore = input.open(CLOSE_ARRAY); hasMore; hasMore = input.next(CLOSE_ARRAY)) {
+      const item = scan(input, input.peek());
+      items?.push(item);
+    }
+    return items;
+  };
+}
+
+export function mapScanner(scan: Scan, other: Scan, isNeeded = true): Scan {
+  return (input, first) => {
+    if (first !== OPEN_OBJECT) return other(input, first);
+    const map = isNeeded ? new Map<Value, Value>() : null;
+    for (let hasMore = input.open(CLOSE_OBJECT); hasMore; hasMore = input.next(CLOSE_OBJECT)) {
+      const key = isNeeded ? input.string() : input.skipString();
+      input.expect(COLON);
+      const item = scan(input, input.peek());
+      map?.set(key, item);
+    }
+    return map;
+  };
+}
+
+export function structScanner(fields: readonly Column[], object: ObjectScanner, other: Scan, isNeeded = true): Scan {
+  const values: Value[] = fields.map(() => null);
   const build = structReader<Value[]>(
-    type.fields.map(({ name }) => name),
-    type.fields.map((_, index) => (all) => all[index] as Value),
+    fields.map(({ name }) => name),
+    fields.map((_, index) => (all) => all[index] as Value),
   );
   return (input, first) => {
     if (first !== OPEN_OBJECT) return other(input, first);

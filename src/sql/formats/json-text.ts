@@ -58,7 +58,10 @@ function usualWriter(type: SqlType, style: WriteStyle): JsonWriter {
   switch (type.kind) {
     case 'STRING':
       return (value) => JSON.stringify(value);
+    case 'JSON':
+      return String;
     case 'BYTES':
+    case 'INTERVAL':
       return (value) => `"${print(value)}"`;
     case 'DOUBLE':
       return (value) => (Number.isFinite(value) ? print(value) : `"${value}"`);
@@ -134,6 +137,8 @@ function usualReader(type: SqlType, style: ReadStyle): JsonReader {
       return (json) => (typeof json === 'boolean' ? json : unfit(type, json));
     case 'STRING':
       return (json) => (typeof json === 'string' ? json : printJson(json));
+    case 'JSON':
+      return (json) => printJson(json);
     case 'ARRAY': {
       const item = jsonReaderOf(type.element, style);
       return (json) => (Array.isArray(json) ? mapItems(json, item) : unfit(type, json));

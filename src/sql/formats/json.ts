@@ -2,7 +2,7 @@
 import { Mismatch } from '../../schema/mismatch.ts';
 import { type Column, type Struct, structOf, type Value } from '../types.ts';
 import { GIVE_UP, JsonInput, NO_BYTES, OPEN_OBJECT } from './json-input.ts';
-import { ObjectScanner, scannerOf } from './json-scanner.ts';
+import { objectScannerOf, scannerOf } from './json-scanner.ts';
 import { documentOf, exactStyle, jsonReaderOf, jsonWriterOf, memberWriters, RECORD_STYLE, type ReadStyle } from './json-text.ts';
 import type { Layout, Reader, Writer } from './layout.ts';
 import { spreader, typeOf } from './rows.ts';
@@ -32,7 +32,7 @@ function scanner(
   needed: ReadonlySet<number> | undefined,
   style: ReadStyle | undefined,
 ): (input: JsonInput, row: Value[], at: number) => boolean {
-  const object = layout.isWrapped ? new ObjectScanner(layout.columns, (index) => needed?.has(index) ?? true, style) : undefined;
+  const object = layout.isWrapped ? objectScannerOf(layout.columns, (index) => needed?.has(index) ?? true, style) : undefined;
   const bare = scannerOf(layout.isWrapped ? structOf([]) : typeOf(layout), true, style);
   return (input, row, at) => {
     const first = input.peek();

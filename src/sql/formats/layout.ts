@@ -15,7 +15,7 @@ export interface FormatChoice {
   readonly nullableRepresentation?: 'OPTIONAL' | 'WRAPPER' | undefined;
   /** JSON only: the document is the `payload` of Connect's envelope. No option of WITH sets it. Default: false. */
   readonly hasEnvelope?: boolean | undefined;
-  /** JSON only: the types come from a sample, so a number that does not fit its whole type fails instead of losing digits. */
+  /** JSON only, in plans without a {@link Guess}: a number that does not fit its whole type fails instead of losing digits. */
   readonly isSampled?: boolean | undefined;
 }
 
@@ -29,6 +29,33 @@ export interface Layout {
   readonly columns: readonly Column[];
   /** False if the only column stands bare, and not in a record. */
   readonly isWrapped: boolean;
+}
+
+/** Marks a source whose columns were guessed for one query. Plans store it. */
+export interface Guess {
+  /** All names in the query, in upper case. */
+  readonly names: readonly string[];
+  /** Those of them of which the query reads only the fields that it names. */
+  readonly partial: readonly string[];
+  /** Whether the query has a `*`. */
+  readonly hasStar: boolean;
+  /** The paths of the fields that the query names, and that no record had when it was planned. */
+  readonly unseen: readonly string[];
+}
+
+/** Hears where records differ from a guess. A path has the records' own names, as in `customer.city`. It may hear of a path again. */
+export interface FieldListener {
+  /** A record has one of the unseen fields. */
+  seen(path: string): void;
+  /** A record has a field that the query leaves out, although it selects all fields there. */
+  omitted(path: string): void;
+}
+
+export interface Guessing {
+  readonly guess: Guess;
+  readonly listener: FieldListener | undefined;
+  /** Gets the reason for each value that does not fit, and is null instead. */
+  misfit(reason: string): void;
 }
 
 export type Registry = Pick<SchemaAdmin, 'register' | 'lookUp' | 'get' | 'byId'>;

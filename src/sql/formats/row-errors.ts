@@ -40,3 +40,17 @@ export function guardedWriter(write: Writer): Writer {
     }
   };
 }
+
+/** Returns a reader for which a record that fails has null in all its `count` columns. */
+export function lenientReader(read: Reader['read'], count: number, report: ((reason: string) => void) | undefined): Reader['read'] {
+  return (bytes, row, at) => {
+    try {
+      return read(bytes, row, at);
+    } catch (error) {
+      if (!(error instanceof RowError)) throw error;
+      row.fill(null, at, at + count);
+      report?.(error.message);
+      return true;
+    }
+  };
+}

@@ -1,9 +1,9 @@
 /** Puts the value of a key or a value into a row's columns, and takes it from them. */
-import { within } from '../../schema/mismatch.ts';
+import { within, Mismatch } from '../../schema/mismatch.ts';
 import { type SqlType, type Struct, structOf, type Value } from '../types.ts';
 import type { Codec } from './codec.ts';
 import { fieldReadings, reading, structWriting, writing } from './coercion.ts';
-import type { Layout, Reader } from './layout.ts';
+import { type Layout, type Reader, type Guessing } from './layout.ts';
 
 /** The type of the whole key or value. */
 export function typeOf({ columns, isWrapped }: Layout): SqlType {
@@ -20,12 +20,13 @@ export function spreader({ columns, isWrapped }: Layout): (value: Value, row: Va
   };
 }
 
-export function rowReader(layout: Layout, { type, read }: Codec): Reader['read'] {
+/** `needed` counts only with `guessing`. */
+export function rowReader(layout: Layout, { type, read }: Codec, needed?: ReadonlySet<number>, guessing?: Guessing): Reader['read'] {
   if (!layout.isWrapped || type.kind !== 'STRUCT') {
     const [convert, spread] = [reading(type, typeOf(layout)), spreader(layout)];
     return (body, row, at) => spread(convert(read(body)), row, at);
   }
-  const fields = fieldReadings(type, layout.columns).map((get, index) => ({ get, index }));
+  const fields = fieldReadings(type, layout.columns).map((get, index) => ({ get, index })).filter(({ index }) => guessing === undefined || (needed?.has(index) ?? true));
   return (body, row, at) => {
     const struct = read(body) as Struct | null;
     if (struct === null) return false;
@@ -33,7 +34,10 @@ export function rowReader(layout: Layout, { type, read }: Codec): Reader['read']
       try {
         row[at + index] = get(struct);
       } catch (error) {
-        throw within(layout.columns[index]?.name ?? index, error);
+        within(layout.columns[index]?.name ?? index, error);
+        if (guessing === undefined || !(error instanceof Mismatch)) throw error;
+        guessing.misfit(error.message);
+        row[at + index] = null;
       }
     }
     return true;

@@ -1,4 +1,9 @@
-/** Scalars as the text formats spell them: BYTES in base64, and times as their counts. */
+/** Scalars as the text formats spell them: BYTES in base64, and times as their counts. ISO times can be read too. */
+import { parseTime } from '../expressions/times.ts';
+import { numericText, parseNumeric } from '../expressions/numerics.ts';
+import { parseJsonValue, unquotedJson } from '../expressions/json-values.ts';
+import { parseIsoTime } from '../expressions/iso-times.ts';
+import { intervalText, parseInterval } from '../expressions/intervals.ts';
 import { fromLenientBase64, toBase64 } from '../../base/base64.ts';
 import { DAY_MS, MAX_TIME_MS } from '../../java/calendar.ts';
 import { doubleText, parseFloating, parseInteger } from '../../java/numbers.ts';
@@ -68,15 +73,40 @@ export function tryingParser(type: SqlType): (text: string) => Value | undefined
     }
     case 'BYTES':
       return fromLenientBase64;
-    default:
+    case 'NUMERIC':
+      return parseNumeric;
+    case 'INTERVAL':
+      return parseInterval;
+    case 'JSON':
+      return type.isGuessed ? (text) => JSON.stringify(text) : parseJsonValue;
+    default: {
       if (!isWhole(type)) return () => undefined;
-      return (text) => inRange(type, /^-?[1-9]\d{0,14}$/.test(text) ? Number(text) : parseInteger(text, 64));
+      const parseIso = ISO_PARSERS[type.kind];
+      return (text) => inRange(type, /^-?[1-9]\d{0,14}$/.test(text) ? Number(text) : (parseInteger(text, 64) ?? parseIso?.(text)));
+    }
   }
 }
 
+const ISO_PARSERS: Readonly<Partial<Record<SqlType['kind'], (text: string) => number | undefined>>> = {
+  TIMESTAMP: parseIsoTime,
+  TIME: parseTime,
+  DATE(text) {
+    const ms = parseIsoTime(text);
+    return ms === undefined ? undefined : Math.floor(ms / DAY_MS);
+  },
+};
+
+const PRINTERS: Readonly<Partial<Record<SqlType['kind'], (value: never) => string>>> = {
+  DOUBLE: quickDoubleText,
+  BYTES: toBase64,
+  NUMERIC: numericText,
+  INTERVAL: intervalText,
+};
+
 /** The value is not null. */
-export function scalarPrinter({ kind }: SqlType): (value: Value) => string {
-  return (kind === 'DOUBLE' ? quickDoubleText : kind === 'BYTES' ? toBase64 : String) as (value: Value) => string;
+export function scalarPrinter(type: SqlType): (value: Value) => string {
+  if (type.kind === 'JSON' && type.isGuessed) return (json) => unquotedJson(json as string) ?? 'null';
+  return (PRINTERS[type.kind] ?? String) as (value: Value) => string;
 }
 
 /** In this range, JavaScript prints the same digits as Java. */

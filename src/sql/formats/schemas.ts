@@ -1,4 +1,5 @@
 /** Fetches registered schemas, and loads the library of each kind on first use. */
+import { withSchemaTypes } from './carriers.ts';
 import { BoundedCache, byIdentity } from '../../base/cache.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
@@ -42,7 +43,7 @@ export function ownSchema(layout: Layout): Promise<Schema> {
   const { name } = layout.format;
   const type = name === 'AVRO' ? 'AVRO' : name === 'JSON_SR' ? 'JSON' : 'PROTOBUF';
   return refusing(`The columns have no schema in the format ${name}.`, async () => {
-    const spec = { type, schema: (await DIALECTS[type]()).describe(layout), references: [] } as const;
+    const spec = { type, schema: (await DIALECTS[type]()).describe(withSchemaTypes(layout)), references: [] } as const;
     const key = `${type} ${spec.schema}`;
     return ownSchemas.get(key) ?? ownSchemas.set(key, await opened(spec, spec), key.length);
   });

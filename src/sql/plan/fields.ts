@@ -1,6 +1,6 @@
 /** The columns that a clause can name, and their places in the row. */
 import { firstColumnOf, isReserved, PSEUDO_COLUMNS, type Source, WINDOW_BOUNDS } from '../catalog/source.ts';
-import { SqlError, suggestion } from '../errors.ts';
+import { SqlError, suggestion, UnknownName, caseClash } from '../errors.ts';
 import type { Checked, CheckedColumn, Dialect, Scope } from '../expressions/checked.ts';
 import { mapColumns } from '../expressions/walk.ts';
 import { nameText } from '../syntax/names.ts';
@@ -39,7 +39,7 @@ export function idOf(checked: Checked): string {
 export function fieldsOf(source: Source, alias: string, needed: Set<number>): Field[] {
   const field = (role: Field['role'], first: number) => (column: Column, at: number) => {
     const index = first + at;
-    return { name: column.name, type: column.type, source: alias, index, role, use: () => void needed.add(index) };
+    return { name: column.name, type: column.type, spelling: column.spelling, source: alias, index, role, use: () => void needed.add(index) };
   };
   const columns = source.columns.map(field('column', firstColumnOf(source)));
   const bounds = source.window === undefined ? [] : WINDOW_BOUNDS.map(field('bound', PSEUDO_COLUMNS.length));
@@ -76,6 +76,7 @@ export class FieldScope implements Scope {
   readonly dialect: Dialect;
   readonly fields: readonly Field[];
   readonly #byName: ReadonlyMap<string, readonly Field[]>;
+  #byUpperCase: ReadonlyMap<string, readonly Field[]> | undefined;
   readonly #aliases: readonly string[];
 
   /** `aliases` are the names that SELECT gives, for a better message. */
@@ -91,8 +92,19 @@ export class FieldScope implements Scope {
     return this.#byName.get(name) ?? [];
   }
 
-  matching({ source, name }: Pick<ColumnReference, 'source' | 'name'>): Field[] {
-    return this.named(name).filter((each) => source === undefined || each.source === source);
+  /**
+   * Returns the fields that the reference may mean. In PostgreSQL's dialect, and for a guessed column, letter case counts only between
+   * names that differ in nothing else.
+   */
+  matching({ source, name, spelling = name }: Pick<ColumnReference, 'source' | 'name' | 'spelling'>): Field[] {
+    const isReached = (field: Field) => source === undefined || field.source === source;
+    const isLenient = (field: Field) => field.role === 'column' && (this.dialect.name === 'postgresql' || field.spelling !== undefined);
+    const exact = this.named(name).filter(isReached);
+    const typed = spelling === name ? [] : this.named(spelling).filter(isReached).filter(isLenient);
+    if (exact.length > 0) return exact.map((field) => (isLenient(field) && typed.find((each) => each.source === field.source)) || field);
+    if (typed.length > 0) return typed;
+    this.#byUpperCase ??= Map.groupBy(this.fields.filter(isLenient), (field) => field.name.toUpperCase());
+    return this.#byUpperCase.get(name.toUpperCase())?.filter(isReached) ?? [];
   }
 
   /** @throws SqlError */
@@ -101,6 +113,7 @@ export class FieldScope implements Scope {
     const [field, ...others] = this.matching(reference);
     if (field === undefined) throw this.#unknown(reference);
     if (others.length === 0) return field;
+    if (others.every((each) => each.source === field.source && each.name !== field.name)) throw caseClash([field, ...others], reference);
     const choices = [field, ...others].map((each) => `${nameText(each.source ?? '')}.${nameText(name)}`).join(' or ');
     throw new SqlError(`Several sources have a column ${nameText(name)}. Write ${choices}.`, reference);
   }
@@ -116,11 +129,13 @@ export class FieldScope implements Scope {
   of(source: string, place: SqlError['place']): Field[] {
     const fields = this.fields.filter((field) => field.source === source);
     if (fields.length > 0) return fields;
+    throw new SqlError(this.#noSourceText(source, []), place);
+  }
+
+  #noSourceText(source: string, columns: readonly string[]): string {
     const sources = new Set(this.fields.flatMap((field) => field.source ?? []));
-    const advice = this.named(source).some(({ type }) => type.kind === 'STRUCT')
-      ? ' To read a field of a struct, write -> instead of the dot.'
-      : suggestion(source, sources) || ` It has ${[...sources].map(nameText).join(', ') || 'none'}.`;
-    throw new SqlError(`There is no source ${nameText(source)} at this point of the query.${advice}`, place);
+    const advice = suggestion(source, sources) || suggestion(source, columns) || ` It has ${[...sources].map(nameText).join(', ') || 'none'}.`;
+    return `There is no source ${nameText(source)} at this point of the query.${advice}`;
   }
 
   #unknown(reference: ColumnReference): SqlError {
@@ -131,11 +146,13 @@ export class FieldScope implements Scope {
         `${name} needs a windowed source. With a WINDOW clause, it may stand only in SELECT, outside of aggregates.`,
         reference,
       );
+    if (reference.isBeforeDot) return new UnknownName(this.#noSourceText(name, names), reference);
     const isAlias = source === undefined && this.#aliases.includes(name);
     const advice = isAlias ? ' Only a later query sees a name of AS. Repeat its expression here.' : suggestion(name, names);
-    return new SqlError(
+    return new UnknownName(
       `There is no column ${nameText(name)}${source === undefined ? '' : ` in ${nameText(source)}`}.${advice}`,
       reference,
+      { isAlias },
     );
   }
 }

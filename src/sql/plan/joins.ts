@@ -1,17 +1,18 @@
 /** Plans a join of two streams or tables. */
+import { adapted, meetingType } from './key-types.ts';
 import { DAY_MS } from '../../java/calendar.ts';
 import { SqlError } from '../errors.ts';
 import { check } from '../expressions/check.ts';
 import type { Checked } from '../expressions/checked.ts';
 import { columnsOf } from '../expressions/walk.ts';
 import type { Expression, Join } from '../syntax/tree.ts';
-import { containsKind, isSameType, typeText } from '../types.ts';
+import { containsKind, isSameType, typeText, type SqlType } from '../types.ts';
 import { conjunctsOf } from './conditions.ts';
 import { keepMsOf } from './expiry.ts';
 import { columnAt, type Field, FieldScope, moved, shifted } from './fields.ts';
 import { hasKey, isEqualTo, type KeyColumn, OWN_PLACEMENT, type Placement, type Planner, type Relation } from './relation.ts';
 import { Aliases } from './selection.ts';
-import { hasNullGroups, type JoinStep, kindOf } from './steps.ts';
+import { hasNullGroups, type JoinStep, kindOf, type JoinSide } from './steps.ts';
 
 /** One equality of ON. Each side is an expression over its own row. */
 interface Pair {
@@ -22,28 +23,38 @@ interface Pair {
 export function planJoin(left: Relation, right: Relation, join: Join, planner: Planner): Relation {
   const fields = [...left.fields, ...shifted(right.fields, left.width)];
   const pairs = ordered(pairsOf(join.on, new FieldScope(planner.dialect, fields), left.width), left, right);
-  const [leftKeys, rightKeys] = [pairs.map((pair) => pair.left), pairs.map((pair) => pair.right)];
-  const isOnKeys = [hasKey(left, leftKeys), hasKey(right, rightKeys)] as const;
+  const [leftGiven, rightGiven] = [pairs.map((pair) => pair.left), pairs.map((pair) => pair.right)];
+  const isOnKeys = [hasKey(left, leftGiven), hasKey(right, rightGiven)] as const;
   const isForeign = kindOf(left.step) === 'TABLE' && !isOnKeys[0];
   checkKinds(left, right, join, isForeign, isOnKeys);
+  const isLookup = isForeign || kindOf(left.step) !== kindOf(right.step);
+  const types = pairs.map((pair) => meetingType(pair.left.type, pair.right.type, isLookup) as SqlType);
+  const [leftKeys, rightKeys] = [leftGiven, rightGiven].map((keys) => keys.map((key, at) => adapted(key, types[at] as SqlType))) as [Checked[], Checked[]];
+  if (isForeign && !hasKey(right, rightKeys)) throw new SqlError("The right table's key has no fixed type. CAST it in the query that makes the table.", join.on);
   const [movesLeft, movesRight, placement] = isForeign ? [false, false, left.placement] : movesOf(left, right, leftKeys, rightKeys);
   const spans = [left, right].flatMap((side) => (side.window && keepMsOf(side.step)) ?? []);
   const step: JoinStep = {
     ...{ kind: 'join', name: planner.nameOf('join'), type: join.type, isForeign, window: left.window, within: withinOf(join) },
-    left: { input: left.step, width: left.width, keys: leftKeys, isOnKey: isOnKeys[0], moves: movesLeft },
-    right: { input: right.step, width: right.width, keys: rightKeys, isOnKey: isOnKeys[1], moves: movesRight },
+    left: joinSideOf(left, leftKeys, isOnKeys[0], movesLeft),
+    right: joinSideOf(right, rightKeys, isOnKeys[1], movesRight),
     keepMs: spans.length === 0 ? undefined : Math.max(...spans),
   };
   const width = left.width + right.width;
   if (isForeign) return { step, width, fields, key: left.key, window: undefined, placement };
   const key = pairs.map((pair, at): KeyColumn => {
     const earlier = isOnKeys[0] ? (left.key[at]?.equals ?? []) : [];
-    const own = columnAt(width + at, pair.left.type);
+    const type = types[at] as SqlType;
+    const own = columnAt(width + at, type);
     const equals = join.type === 'outer' ? [own] : [...earlier, pair.left, moved(pair.right, left.width), own];
     const names = fields.filter(({ index }) => equals.some((each) => each.kind === 'column' && each.index === index));
-    return { type: pair.left.type, equals, label: names.map(({ source, name }) => `${source}.${name}`).join(' or ') };
+    return { type, equals, label: names.map(({ source, name }) => `${source}.${name}`).join(' or ') };
   });
   return { step, width: width + pairs.length, fields, key, window: left.window, placement };
+}
+
+function joinSideOf(side: Relation, keys: readonly Checked[], isOnKey: boolean, moves: boolean): JoinSide {
+  const converted = isOnKey && !hasKey(side, keys) ? side.key.map(({ type }, at) => adapted(columnAt(at, type), (keys[at] as Checked).type)) : undefined;
+  return { input: side.step, width: side.width, keys, isOnKey, moves, converted };
 }
 
 /** A stored result can take only a plain column as the key. If the last join has none, its key becomes the column ROWKEY. */
@@ -78,7 +89,7 @@ function pairsOf(on: Expression, scope: FieldScope, leftWidth: number): Pair[] {
     if (first.isRight === second.isRight)
       throw new SqlError('One side of = in ON must use the source that is joined, and the other an earlier one.', part);
     const [left, right] = first.isRight ? [second.checked, first.checked] : [first.checked, second.checked];
-    if (!isSameType(left.type, right.type)) {
+    if (meetingType(left.type, right.type, false) === undefined) {
       const types = [first, second].map(({ checked }) => typeText(checked.type)).join(' and ');
       throw new SqlError(`The sides of = in ON must have one type, and these are ${types}. CAST one of them.`, part);
     }

@@ -1,4 +1,5 @@
 /** Plans a whole streaming query: a lasting one, whose result is stored, or a push query. */
+import { adapted } from './key-types.ts';
 import { firstColumnOf, isReserved, type KeyWindow, type Source, type SourceColumn } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import type { Checked, Dialect } from '../expressions/checked.ts';
@@ -51,8 +52,9 @@ export function planStored(query: Query, dialect: Dialect, resolve: Resolve): St
   const reserved = items.find((item) => isReserved(item.name) && !(kindOf(input.step) === 'STREAM' && isTimeKey(item)));
   if (reserved !== undefined)
     throw new SqlError(`${reserved.name} is reserved, so a stored result cannot have it. Rename it with AS.`, reserved.expression);
-  const keys = input.key.map((column) => keyItemOf(column, items, query));
-  const values = items.filter((item) => !keys.includes(item));
+  const keyItems = input.key.map((column) => keyItemOf(column, items, query));
+  const values = items.filter((item) => !keyItems.includes(item));
+  const keys = keyItems.map(({ name, checked }, at) => ({ name, checked: adapted(checked, (input.key[at] as KeyColumn).type) }));
   if (values.length === 0)
     throw new SqlError('A stored result needs a column besides its key. AS_VALUE(column) copies a key column.', query.items[0]);
   const columnOf = (role: SourceColumn['role']) => (item: Pick<Item, 'name' | 'checked'>) => ({

@@ -2,13 +2,13 @@
 import { columnsIn, firstColumnOf, type KeyWindow, type Source } from '../catalog/source.ts';
 import type { Checked, Dialect, Scope } from '../expressions/checked.ts';
 import type { FromItem } from '../syntax/tree.ts';
-import type { SqlType } from '../types.ts';
+import { type SqlType, isSameType } from '../types.ts';
 import { columnAt, type Field, type FieldScope, fieldsOf, idOf } from './fields.ts';
 import type { Step } from './steps.ts';
 
 export interface KeyColumn {
   readonly type: SqlType;
-  /** The expressions over the row that are known to equal it. A stored result takes the first that it selects as its key. */
+  /** The expressions over the row that are known to equal it, perhaps in another type. A stored result takes the first that it selects as its key. */
   readonly equals: readonly Checked[];
   /** What a message calls it. */
   readonly label: string;
@@ -79,13 +79,15 @@ function keyBytesOf(source: Source): string | undefined {
   const [column, other] = columnsIn(source, 'key');
   if (column === undefined || other !== undefined || source.window !== undefined) return undefined;
   const [format, { kind }] = [source.key.format.name, column.type];
+  if (kind === 'JSON') return undefined;
+  if (format === 'KAFKA' && column.type.kind === 'NUMERIC' && column.type.sampled === 'fractions') return 'KAFKA NUMERIC as DOUBLE';
   if (format === 'KAFKA' && kind === 'STRING') return OWN_PLACEMENT.bytes;
   return format === 'KAFKA' || (format === 'JSON' && ['STRING', 'INTEGER', 'BIGINT'].includes(kind)) ? `${format} ${kind}` : undefined;
 }
 
-export function isEqualTo({ equals }: KeyColumn, checked: Checked): boolean {
+export function isEqualTo({ type, equals }: KeyColumn, checked: Checked): boolean {
   const id = idOf(checked);
-  return equals.some((each) => idOf(each) === id);
+  return isSameType(type, checked.type) && equals.some((each) => idOf(each) === id);
 }
 
 /** Whether the expressions are the relation's key, in its order. */

@@ -56,9 +56,13 @@ export interface Selecting {
 export function selectionOf(items: readonly SelectItem[], { scope, itemScope, star, isJoin }: Selecting): Selected[] {
   const aliases = new Aliases(scope, items.some(({ kind }) => kind === 'columns') ? star : []);
   const prefixed = ({ source, name }: Field) => (isJoin && source !== undefined ? `${source}_${name}` : name);
+  const plain = Map.groupBy(items, (item) => item.kind === 'expression' && !item.alias && item.expression.kind === 'column' && item.expression.name);
   const nameOf = (expression: Expression) => {
     if (expression.kind !== 'column') return aliases.of(expression);
-    return scope.named(expression.name).length > 1 ? prefixed(scope.field(expression)) : expression.name;
+    const { name, spelling = name } = expression;
+    if (scope.matching({ source: undefined, name, spelling }).length > 1) return prefixed(scope.field(expression));
+    // The fields `e` and `E` cannot both be E.
+    return (plain.get(name)?.length ?? 0) > 1 && scope.matching(expression)[0]?.name === spelling ? spelling : name;
   };
   const expand = (item: SelectItem): Selected[] => {
     if (item.kind === 'expression') return [{ name: item.alias?.name ?? nameOf(item.expression), expression: item.expression }];

@@ -86,6 +86,8 @@ export interface JoinSide {
   readonly isOnKey: boolean;
   /** True if its records must go through a topic to meet those of the other side. */
   readonly moves: boolean;
+  /** Set if it is on its key, but in other types: the join's key, over a row that has only the columns of its own key. */
+  readonly converted?: readonly Checked[] | undefined;
 }
 
 /** Its row has the left row, the right row, and the columns of the key. A join by a foreign key keeps the left key and appends nothing. */

@@ -9,7 +9,7 @@ import { planPushed } from '../plan/query.ts';
 import { type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
 import { type Context } from '../statements/context.ts';
 import { prepare } from '../statements/lasting.ts';
-import { resolverOf } from '../statements/resolve.ts';
+import { resolveQuery } from '../statements/resolve.ts';
 import type { Query, Statement, StatementOf } from '../syntax/tree.ts';
 import { queriesIn } from '../syntax/walk.ts';
 import type { Column, DialectName } from '../types.ts';
@@ -61,9 +61,8 @@ async function plannedOf(statement: Statement, context: Context): Promise<Pick<Q
     throw new SqlError("EXPLAIN takes a query's id, a SELECT, a CREATE … AS SELECT or an INSERT INTO … SELECT.", statement);
   const { query } = statement;
   if (query.emit !== undefined) {
-    const resolve = await resolverOf(query, context);
-    const dialect = queryDialectOf(query, resolve, context);
-    const { root, columns } = planPushed(query, dialect, resolve);
+    const { dialect, planned } = await resolveQuery(query, context, { isPull: false });
+    const { root, columns } = await planned(planPushed);
     return { queryType: 'PUSH', ...streaming({ root, dialect: dialect.name }, columns) };
   }
   const plan = await planFinite(query, context);

@@ -91,7 +91,7 @@ async function execute(statement: Statement, { parts, call }: Running): Promise<
   const { commandId, message, queryId, version, isSkipped } = outcome;
   // Clients expect a status from every DROP.
   if (isSkipped && !statement.kind.startsWith('drop')) return { '@type': 'warning_entity', message };
-  return done(commandId, message, version, queryId);
+  return { ...done(commandId, message, version, queryId), warnings: outcome.warnings?.map(({ message }) => ({ message })) ?? [] };
 }
 
 /** TERMINATE also takes the id of a push query, which the catalog does not have. */

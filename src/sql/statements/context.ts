@@ -43,6 +43,8 @@ export interface Topics {
   estimateRecords?(topic: string): Promise<number>;
   /** Returns some committed records of a topic. */
   sample(topic: string): Promise<readonly { readonly key: Uint8Array | null; readonly value: Uint8Array | null }[]>;
+  /** Gives the committed records of a topic in batches, from the oldest on. */
+  scan(topic: string): AsyncIterable<readonly { readonly value: Uint8Array | null }[]>;
 }
 
 /** Knows more than the caller may see. */
@@ -74,6 +76,7 @@ export interface Change {
   /** As in ksqlDB's answers, such as ``stream/`ORDERS`/create``. */
   readonly commandId: string;
   readonly message: string;
+  readonly warnings?: readonly { readonly message: string }[] | undefined;
   /** The query that it starts or replaces. */
   readonly queryId?: string | undefined;
   /** True if IF EXISTS or IF NOT EXISTS has left nothing to do. */

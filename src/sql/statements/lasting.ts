@@ -1,6 +1,9 @@
 /** CREATE … AS SELECT and INSERT INTO … SELECT. */
 
+import { FieldNotes } from '../guess/notes.ts';
 import { queryDialectOf } from './dialect.ts';
+import { columnAt } from '../plan/fields.ts';
+import { adapted, adaptsTo } from '../plan/key-types.ts';
 import { withVersion } from '../plan/versions.ts';
 import { topicRetentionOf } from '../plan/windows.ts';
 import { edits } from '../catalog/catalog.ts';
@@ -10,7 +13,7 @@ import { assigned, coerced } from '../expressions/check.ts';
 import type { Checked } from '../expressions/checked.ts';
 import { planStored, type Stored } from '../plan/query.ts';
 import { stateLostBy } from '../plan/replacement.ts';
-import { kindOf, type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
+import { kindOf, type Plan, sourcesOf, stepsOf, type RekeyStep } from '../plan/steps.ts';
 import type { Query, StatementOf } from '../syntax/tree.ts';
 import { openEncoder } from '../topology/records.ts';
 import { columnText, isSameType } from '../types.ts';
@@ -18,7 +21,7 @@ import { type Change, type Context, type NewTopic } from './context.ts';
 import { checkReplacement, commandIdOf, existingOf, newQuery, requireControl, skipped } from './lifecycle.ts';
 import { checkInsertTarget, checkNewName } from './namesakes.ts';
 import { PROPERTIES, Properties } from './properties.ts';
-import { resolverOf } from './resolve.ts';
+import { resolveQuery } from './resolve.ts';
 import { OFFSET_RESET, TOPIC_PREFIX } from './settings.ts';
 import { checkFormats, encodingOf, formatOf, missingTopic, timestampOf } from './storage.ts';
 
@@ -34,9 +37,8 @@ export interface Prepared {
 export async function prepare(statement: Lasting, context: Context): Promise<Prepared> {
   const properties = new Properties(statement.properties, PROPERTIES[statement.kind]);
   const replaced = statement.kind === 'createAs' ? context.catalog.creatorOf(statement.target.name)?.plan : undefined;
-  const resolve = await resolverOf(statement.query, context);
-  const dialect = queryDialectOf(statement.query, resolve, context, replaced);
-  const stored = planStored(statement.query, dialect, resolve);
+  const { dialect, planned } = await resolveQuery(statement.query, context, { isPull: false, replaced });
+  const stored = await planned(planStored);
   const mark = dialect.name === 'postgresql' && { dialect: dialect.name };
   const shared = { ...mark, settings: context.settings, deadLetterTopic: properties.topic('DEAD_LETTER_TOPIC') };
   if (statement.kind === 'insertSelect') {
@@ -85,6 +87,7 @@ export async function startQuery(statement: Lasting, context: Context): Promise<
       await topics.create({ name: deadLetterTopic, partitions: undefined, replicas: undefined, configs: {} });
   };
   const read = sourcesOf(plan.root);
+  const warnings = new FieldNotes().warningsOf(read);
   const draft = {
     statement: statement.text,
     target: name,
@@ -95,7 +98,7 @@ export async function startQuery(statement: Lasting, context: Context): Promise<
   const declared = statement.kind === 'createAs' ? [edits.source(name, { ...sink, declarer: context.owner })] : [];
   if (replaced !== undefined) {
     const edit = edits.query(replaced.id, { ...replaced, ...draft, revision: replaced.revision + 1, owner: context.owner });
-    return { edits: [...declared, edit], commandId, queryId: replaced.id, message: `Replaced query with ID ${replaced.id}`, provision };
+    return { edits: [...declared, edit], commandId, queryId: replaced.id, message: `Replaced query with ID ${replaced.id}`, warnings, provision };
   }
   const prefix = statement.kind === 'insertSelect' ? 'INSERTQUERY' : `${sink.kind === 'TABLE' ? 'CTAS' : 'CSAS'}_${name}`;
   const started = newQuery({ ...draft, prefix, id: statement.kind === 'insertSelect' ? queryIdOf(statement) : undefined }, context);
@@ -108,6 +111,7 @@ export async function startQuery(statement: Lasting, context: Context): Promise<
     commandId,
     queryId: started.id,
     message: `Created query with ID ${started.id}`,
+    warnings,
     skippedTopics,
     provision,
   };
@@ -158,14 +162,24 @@ function fitted({ root, columns, window }: Stored, sink: Source, query: Query): 
   const items = sink.columns.map(({ name, type, role }, at) => {
     const [column, item] = [columns[at], root.items[at] as Checked];
     if (column?.name !== name || column.role !== role) return undefined;
-    if (role === 'key') return isSameType(column.type, type) ? item : undefined;
+    if (role === 'key') return isSameType(column.type, type) || adaptsTo(column.type, type) ? item : undefined;
+    if (adaptsTo(item.type, type)) return adapted(item, type);
     return (
       coerced(item, type, query) ?? (item.kind === 'literal' && item.type.kind === 'DECIMAL' ? assigned(item, type, query) : undefined)
     );
   });
-  if (columns.length === items.length && !items.includes(undefined)) return { ...root, items: items as Checked[] };
+  if (columns.length === items.length && !items.includes(undefined)) return withKeyTypes({ ...root, items: items as Checked[] }, sink);
   const listed = (some: Source['columns']) => some.map((each) => columnText(each) + (each.role === 'key' ? ' KEY' : '')).join(', ');
   throw new SqlError(`The query gives (${listed(columns)}), but ${sink.name} has (${listed(sink.columns)}).`, query.items[0]);
+}
+
+/** Converts a guessed key to the target's types. */
+function withKeyTypes(root: Stored['root'], sink: Source): Stored['root'] {
+  const row = root.items.map(({ type }, at) => columnAt(at, type));
+  const keys = columnsIn(sink, 'key').map(({ type }, at) => adapted(row[at] as Checked, type));
+  if (keys.every((key, at) => key === row[at])) return root;
+  const input: RekeyStep = { kind: 'rekey', input: root, keys, isWindowed: sink.window !== undefined, oldKey: keys.map((_, at) => [at]) };
+  return { kind: 'project', input, items: [...keys.map(({ type }, at) => columnAt(row.length + at, type)), ...row.slice(keys.length)] };
 }
 
 /** A query that fed itself would write without end. */

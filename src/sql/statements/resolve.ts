@@ -1,5 +1,13 @@
 /** Finds what the names in FROM stand for: a stream, a table, or else a topic. Planning is synchronous, so this comes first. */
 
+import { queryDialectOf } from './dialect.ts';
+import { withFieldDots } from '../syntax/dots.ts';
+import { type Plan, sourcesOf } from '../plan/steps.ts';
+import { usageOf } from '../guess/usage.ts';
+import { GuessedTopic } from '../guess/topic.ts';
+import { planGuessed } from '../guess/planning.ts';
+import { NO_USAGE } from '../formats/json-columns.ts';
+import { type Dialect } from '../expressions/checked.ts';
 import { isTopicName } from '../../base/group-name.ts';
 import type { Source, SourceColumn } from '../catalog/source.ts';
 import { SqlError, suggestion } from '../errors.ts';
@@ -8,7 +16,7 @@ import type { Layout } from '../formats/layout.ts';
 import type { Resolve } from '../plan/query.ts';
 import type { Resolved } from '../plan/relation.ts';
 import type { FromItem, Name, Query } from '../syntax/tree.ts';
-import { queriesIn } from '../syntax/walk.ts';
+import { queriesIn, fromItemsOf } from '../syntax/walk.ts';
 import type { Context } from './context.ts';
 import { standInError, topicHiddenBy } from './namesakes.ts';
 
@@ -16,30 +24,66 @@ type Named = FromItem & { readonly kind: 'source' };
 
 const MAX_NAMES = 100;
 
-/** It also checks that the caller may read each topic. A name that WITH defines may fail here, so a refusal waits until it is used. */
-export async function resolverOf(root: Query, context: Context): Promise<Resolve> {
-  const found = new Map<string, Resolved | Error>();
+export interface QueryUse {
+  readonly isPull: boolean;
+  /** The plan that OR REPLACE goes on from. */
+  readonly replaced?: Plan | undefined;
+}
+
+export interface Resolution {
+  /** Plan this one, in which dots are resolved. */
+  readonly query: Query;
+  readonly dialect: Dialect;
+  readonly resolve: Resolve;
+  /** Returns the result of `plan`, which runs again whenever a topic has turned out to have a field that it has missed. */
+  planned<Result>(plan: (query: Query, dialect: Dialect, resolve: Resolve) => Result): Promise<Result>;
+}
+
+/** It also checks that the caller may read each topic. */
+export async function resolveQuery(given: Query, context: Context, { isPull, replaced }: QueryUse): Promise<Resolution> {
+  const query = withFieldDots(given);
+  const usage = usageOf(query);
+  const guesses = new Map<string, GuessedTopic>();
+  const resolve = await resolverOf(query, context, async (topic) => {
+    const earlier = replaced && sourcesOf(replaced.root).find((source) => source.topic === topic && source.statement === '');
+    const guess = guesses.get(topic) ?? (await GuessedTopic.open(topic, usage, context, earlier));
+    guesses.set(topic, guess);
+    return guess;
+  });
+  const dialect = queryDialectOf(query, resolve, context, replaced);
+  const topics = [...guesses.values()];
+  return { query, dialect, resolve, planned: (plan) => planGuessed({ query, usage, isPull, topics, plan: () => plan(query, dialect, resolve) }) };
+}
+
+type GuessOf = (topic: string) => Promise<GuessedTopic>;
+
+/** A name that WITH defines may fail here, so a refusal waits until it is used. */
+async function resolverOf(root: Query, context: Context, guessOf: GuessOf): Promise<Resolve> {
+  const found = new Map<string, (() => Resolved) | Error>();
   const keyOf = ({ name, spelling }: Named) => JSON.stringify([name, spelling]);
-  for (const { from, joins } of [root, ...queriesIn(root)]) {
-    for (const item of [from, ...joins.map(({ right }) => right)]) {
-      if (item?.kind !== 'source' || found.has(keyOf(item))) continue;
-      if (found.size === MAX_NAMES) throw new SqlError(`A query can read at most ${MAX_NAMES} sources.`, item);
-      found.set(keyOf(item), await resolve(item, context).catch((error: Error) => error));
-    }
+  for (const item of [root, ...queriesIn(root)].flatMap(fromItemsOf)) {
+    if (item.kind !== 'source' || found.has(keyOf(item))) continue;
+    if (found.size === MAX_NAMES) throw new SqlError(`A query can read at most ${MAX_NAMES} sources.`, item);
+    found.set(keyOf(item), await resolve(item, context, guessOf).catch((error: Error) => error));
   }
   return (item) => {
-    const resolved = found.get(keyOf(item)) as Resolved | Error;
+    const resolved = found.get(keyOf(item)) as (() => Resolved) | Error;
     if (resolved instanceof Error) throw resolved;
-    return resolved;
+    return resolved();
   };
 }
 
-async function resolve(item: Named, context: Context): Promise<Resolved> {
-  const source = (await declared(item, context)) ?? (await undeclared(item, context));
-  await context.topics.require('read', source.topic);
-  const facts = await context.topics.describe(source.topic);
-  if (facts === undefined) throw new SqlError(`The topic ${source.topic} of ${source.name} was deleted. Create it again.`, item);
-  return { source, partitions: facts.partitions };
+/** The function gives the source as it is known at its call. */
+async function resolve(item: Named, context: Context, guessOf: GuessOf): Promise<() => Resolved> {
+  const found = (await declared(item, context)) ?? (await topicOrBuiltIn(item, context));
+  const topic = typeof found === 'string' ? found : found.topic;
+  await context.topics.require('read', topic);
+  const facts = await context.topics.describe(topic);
+  if (facts === undefined) throw new SqlError(`The topic ${topic} of ${item.name} was deleted. Create it again.`, item);
+  const { partitions } = facts;
+  if (typeof found !== 'string') return () => ({ source: found, partitions });
+  const guess = await guessOf(topic);
+  return () => ({ source: guess.source(item.name), partitions });
 }
 
 /** Returns undefined if the name stands for a topic. */
@@ -53,7 +97,12 @@ async function declared({ name, spelling }: Named, context: Context): Promise<So
 }
 
 /** Returns the stream that a topic without a declaration stands for. */
-export async function undeclared(item: Name & Pick<Named, 'spelling'>, { catalog, topics, builtInStream, signal }: Context): Promise<Source> {
+export async function undeclared(item: Name & Pick<Named, 'spelling'>, context: Context): Promise<Source> {
+  const found = await topicOrBuiltIn(item, context);
+  return typeof found === 'string' ? (await GuessedTopic.open(found, NO_USAGE, context)).source(item.name) : found;
+}
+
+async function topicOrBuiltIn(item: Name & Pick<Named, 'spelling'>, { catalog, topics, builtInStream }: Context): Promise<string | Source> {
   const names = isTopicName(item.spelling) ? await topics.names() : [];
   const [topic, other] = names.includes(item.spelling)
     ? [item.spelling]
@@ -66,13 +115,5 @@ export async function undeclared(item: Name & Pick<Named, 'spelling'>, { catalog
       item,
     );
   if (other !== undefined) throw new SqlError(`The topics ${topic} and ${other} differ only in case. Write one of them exactly.`, item);
-  const records = await topics.sample(topic);
-  const samples = { topic, keys: records.map(({ key }) => key), values: records.map(({ value }) => value) };
-  const { key, value } = await inferTopic(samples, topics.registry, signal);
-  const columnsOf = ({ columns, part }: Layout) => columns.map((each): SourceColumn => ({ ...each, role: part }));
-  return {
-    ...{ name: item.name, kind: 'STREAM', topic, columns: [...columnsOf(key), ...columnsOf(value)], statement: '' },
-    key: { format: key.format, isWrapped: key.isWrapped },
-    value: { format: value.format, isWrapped: value.isWrapped },
-  };
+  return topic;
 }

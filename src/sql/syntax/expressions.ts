@@ -13,7 +13,7 @@ import { readRestOfQuery, seesQuery } from './subqueries.ts';
 import { readPredicate } from './predicates.ts';
 import { readStandardForm } from './standard-forms.ts';
 import { readLiteral, readType } from './terms.ts';
-import type { ArithmeticOperator, Call, Expression, Lambda, OtherOperator } from './tree.ts';
+import { type ArithmeticOperator, type Call, type Expression, type Lambda, type OtherOperator, type Name } from './tree.ts';
 
 const ARITHMETIC: readonly string[] = ['||', '+', '-', '*', '/', '%'];
 const LEVELS: ReadonlyMap<string | undefined, number> = new Map(
@@ -99,7 +99,7 @@ function readAccesses(cursor: Cursor, primary: Expression, first: Token): Expres
       operand = { kind: 'cast', isStandard: true, operand, type: cursor.nested(readType), ...cursor.since(first) };
     } else if (keyword === '.' || (keyword === '->' && ['word', 'quoted'].includes(cursor.peek(1).kind))) {
       cursor.advance();
-      operand = { kind: 'field', operand, field: cursor.label("a field's name"), ...cursor.since(first) };
+      operand = { kind: 'field', operand, field: readSpelled(cursor, "a field's name"), ...cursor.since(first) };
     } else if (keyword === 'COLLATE' && cursor.peek(1).kind === 'quoted') {
       cursor.advance();
       const collation = cursor.name();
@@ -145,9 +145,18 @@ function readPrimary(cursor: Cursor): Expression {
   if (form !== undefined) return form;
   const { name } = cursor.name('an expression');
   if (cursor.keyword() === '(') return readCall(cursor, name, first);
-  if (cursor.keyword() !== '.') return { kind: 'column', source: undefined, name, start: first.start, end: first.end };
+  if (cursor.keyword() !== '.') return { kind: 'column', source: undefined, name, spelling: spellingOf(first), start: first.start, end: first.end };
   cursor.advance();
-  return { kind: 'column', source: name, name: cursor.label("a column's name").name, ...cursor.since(first) };
+  return { kind: 'column', source: name, sourceSpelling: spellingOf(first), ...readSpelled(cursor, "a column's name"), ...cursor.since(first) };
+}
+
+function readSpelled(cursor: Cursor, what: string): Name {
+  const spelling = spellingOf(cursor.peek());
+  return { ...cursor.label(what), spelling };
+}
+
+function spellingOf({ kind, text }: Token): string | undefined {
+  return kind === 'word' ? text : undefined;
 }
 
 /** Reads the forms whose first word means something else without the token after it. */

@@ -5,6 +5,8 @@ import type { OTHER_OPERATORS } from './keywords.ts';
 
 export interface Name extends Place {
   readonly name: string;
+  /** Set for a field without quotes: the name as it was typed. */
+  readonly spelling?: string | undefined;
 }
 
 /** `named` is a built-in type with its numbers, as in DECIMAL(4, 2), or a type of CREATE TYPE. VARCHAR(STRING) is STRING. */
@@ -29,6 +31,11 @@ export interface ColumnReference extends Place {
   readonly kind: 'column';
   readonly source: string | undefined;
   readonly name: string;
+  /** Set for names without quotes: as they were typed. */
+  readonly spelling?: string | undefined;
+  readonly sourceSpelling?: string | undefined;
+  /** Set if a source may have been meant. */
+  readonly isBeforeDot?: true;
 }
 
 /** `COUNT(*)` has no arguments. A time unit, as in `DATEADD(DAYS, …)`, and a lambda's parameter are parsed as columns. */

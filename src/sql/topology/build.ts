@@ -1,4 +1,5 @@
 /** Turns a plan into a streams topology. It makes no choices: the plan has them all. */
+import { type FieldNotes } from '../guess/notes.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { type Flow, Graph, type TableFlow } from '../../streams/dsl/graph.ts';
 import { byKey } from '../../streams/dsl/topics.ts';
@@ -25,7 +26,7 @@ import { buildJoin } from './joins.ts';
 import { type Key, splitWindow, topicKeys, withoutEscapes } from './keys.ts';
 import { buildRank } from './ranks.ts';
 import { openEncoder, RowDecoder, TimestampError, timeReaderOf } from './records.ts';
-import { buildExplode, buildFilter, buildProject, buildRekey } from './rows.ts';
+import { buildExplode, buildFilter, buildProject, buildRekey, onStream } from './rows.ts';
 import { nullGroupCheckOf, sinkKeysOf } from './sink-keys.ts';
 
 export interface BuildOptions {
@@ -37,6 +38,8 @@ export interface BuildOptions {
   /** True if each partition of the sink must be in the order of event time, for the queries that may read it. */
   readonly ordersSink?: boolean | undefined;
   readonly onFailure?: Policies['onFailure'];
+  /** Learns where records differ from the plan's guesses. */
+  readonly notes?: FieldNotes | undefined;
   /** Gets each result of a plan without a sink. A null row is a tombstone. */
   readonly emit?: ((key: Key, row: Row | null) => void) | undefined;
 }
@@ -99,19 +102,24 @@ function buildStep(building: Building, step: Exclude<Step, SourceStep>, built: R
   }
 }
 
-async function buildSource({ graph, plan }: Building, step: SourceStep, { registry, signal }: BuildOptions): Promise<Built> {
+async function buildSource(building: Building, step: SourceStep, { registry, signal, notes }: BuildOptions): Promise<Built> {
+  const { graph, plan, failures } = building;
   const { source, name, isPlaced } = step;
   const isTable = source.kind === 'TABLE';
-  const decoder = await RowDecoder.open(source, step.needed, registry, signal, plan.rules === undefined);
+  const decoder = await RowDecoder.open(source, step.needed, registry, signal, { hasFirstRules: plan.rules === undefined, listener: notes?.listenerOf(source) });
+  // A record may also be read ahead, for its time. So its misfit counts only once its item is passed on.
+  const misfits = new WeakMap<Item, Error>();
   const isText = source.key.format.name === 'KAFKA' && columnsIn(source, 'key')[0]?.type.kind === 'STRING';
   const ownKeys = async () =>
     isText ? computedKeys : topicKeys(decoder.keyReader, await openWriter(layoutOf(source, 'key'), registry, signal));
   const keys = isPlaced ? await ownKeys() : undefined;
   const read: NodeSource['read'] = (record, needsId, partition) => {
     try {
-      const { key, row, timestamp } = decoder.decode(record, record.partition ?? partition);
+      const { key, row, timestamp, misfit } = decoder.decode(record, record.partition ?? partition);
       if (key === null && isTable) return undefined;
-      return itemOf(key, needsId && key !== null ? keys?.idOf(key) : undefined, row, timestamp, record.headers);
+      const item = itemOf(key, needsId && key !== null ? keys?.idOf(key) : undefined, row, timestamp, record.headers);
+      if (misfit !== undefined) misfits.set(item, misfit);
+      return item;
     } catch (error) {
       throw stopping(plan, error);
     }
@@ -122,6 +130,11 @@ async function buildSource({ graph, plan }: Building, step: SourceStep, { regist
       : undefined;
   const spec = { topic: source.topic, isTable, hasOwnTime: source.timestamp !== undefined, load: decoder.load, partitionKeyOf, read };
   const node = graph.add({ kind: 'source', parents: [], source: spec, create: (task) => ({ process: (item) => task.forward(item) }) });
+  const reportMisfit = (item: Item) => {
+    if (misfits.has(item)) failures.report(misfits.get(item));
+    return item;
+  };
+  if (source.guess !== undefined) return { flow: onStream(building, { graph, node, keys }, 'decode', reportMisfit) };
   if (!isTable) return { flow: { graph, node, keys } };
   const values = padded(firstColumnOf(source) + source.columns.length);
   const placed = byKey({ graph, node, keys }, name, {
@@ -159,7 +172,7 @@ function padded(width: number): Codec {
   };
 }
 
-async function buildSink({ graph, plan }: Building, { node }: Flow, { registry, signal, emit, ordersSink }: BuildOptions): Promise<void> {
+async function buildSink({ graph, plan, failures }: Building, { node }: Flow, { registry, signal, emit, ordersSink }: BuildOptions): Promise<void> {
   const { sink, timestamp: time } = plan;
   if (sink === undefined) {
     const process = ({ key, value, kind }: Item) => void (kind === 'expiry' || emit?.(key as Key, value as Row | null));
@@ -167,7 +180,7 @@ async function buildSink({ graph, plan }: Building, { node }: Flow, { registry, 
     return;
   }
   const { topic } = sink;
-  const encode = await openEncoder(sink, registry, signal);
+  const encode = await openEncoder(sink, registry, signal, failures.report);
   const timeAt = sink.columns.findIndex(({ name }) => name === time?.column);
   const readTime = time && timeReaderOf(time);
   const keyCount = sink.window === undefined ? columnsIn(sink, 'key').length : 0;
@@ -185,6 +198,7 @@ async function buildSink({ graph, plan }: Building, { node }: Flow, { registry, 
         checkNullGroup?.(item.key as Key);
         const row = item.value as Row | null;
         let output: Output;
+        failures.clear();
         try {
           const timestamp = readTime === undefined || row === null ? item.timestamp : readTime(row[timeAt] as Value);
           const { key, value, partition } = encode((item.key as Key) ?? keyIn(row), row, partitions);
@@ -194,6 +208,7 @@ async function buildSink({ graph, plan }: Building, { node }: Flow, { registry, 
             ? stopping(plan, error)
             : new UnskippableError(`A row cannot be written to ${topic}`, error);
         }
+        failures.flush(task, item);
         task.send(output);
       },
     };

@@ -10,8 +10,8 @@ import { withKey } from '../../streams/topology/item.ts';
 import type { JoinSide, JoinStep } from '../plan/steps.ts';
 import type { Row, Value } from '../types.ts';
 import type { Building, Built } from './context.ts';
-import { compileKey } from './evaluation.ts';
-import { endOf, valuesOfKey } from './keys.ts';
+import { compileKey, compileRow } from './evaluation.ts';
+import { endOf, valuesOfKey, type Key, keyOf as keyOfValues } from './keys.ts';
 import { onStream } from './rows.ts';
 import { toWindowCopy } from './window-copy.ts';
 
@@ -73,16 +73,28 @@ function placed(building: Building, step: JoinStep, which: 'left' | 'right', { f
   const resized = (key: Windowed<Value> | null) => (key === null || window?.sizeMs === undefined ? key : { ...key, end: endOf(window, key.start) });
   // A record's key of several columns may hold a null, which equals nothing. `keyOf` gives null for it.
   const keepsKey = side.isOnKey && (materialized !== undefined || step.window !== undefined || side.keys.length === 1);
+  const convert = keyConversion(building, side, step.window !== undefined);
   const keepsUnmatched = step.type === which || step.type === 'outer';
   const keyed = onStream(building, materialized ? toStream(flow as TableFlow) : flow, 'join on', (item) => {
     if (item.value === null && materialized === undefined) return undefined;
     // The other side needs its key for the window, so it is this side that stays away.
     if (step.window !== undefined && !keepsUnmatched && hasNull(step, item.key)) return undefined;
-    return withKey(item, keepsKey ? resized(item.key as Windowed<Value> | null) : keyOf(item.value as Row), item.value);
+    return withKey(item, keepsKey ? resized(convert(item.key as Key) as Windowed<Value> | null) : keyOf(item.value as Row), item.value);
   });
   const name = `${step.name}-${which}`;
   const needsKey = materialized !== undefined || !keepsUnmatched;
   const moved = repartition(keyed, name, { keys, values, needsKey });
   if (materialized === undefined) return moved;
   return step.keepMs === undefined ? toTable(moved, name, undefined) : toWindowCopy(moved, name, step.keepMs);
+}
+
+function keyConversion({ runtime }: Building, { converted }: JoinSide, isWindowed: boolean): (key: Key) => Key {
+  if (converted === undefined) return (key) => key;
+  const valuesOf = compileRow(converted, runtime);
+  return (key) => {
+    if (key === null) return null;
+    const windowed = isWindowed ? (key as Windowed<Value>) : undefined;
+    const inner = keyOfValues(valuesOf([...valuesOfKey(windowed === undefined ? (key as Value) : windowed.key, converted.length)]));
+    return windowed === undefined || inner === null ? inner : { ...windowed, key: inner };
+  };
 }

@@ -1,4 +1,5 @@
 /** Turns the records of a stream or a table into rows, and rows into records. */
+import { parseIsoTime } from '../expressions/iso-times.ts';
 import { withNullBytes } from '../formats/absent-bytes.ts';
 import { copyOf } from '../../base/bytes.ts';
 import { partitionForKey, type RecordHeader } from '../../client/index.ts';
@@ -6,8 +7,8 @@ import type { Windowed } from '../../streams/state/keys.ts';
 import type { Loader, SourceRecord } from '../../streams/topology/node.ts';
 import { columnsIn, firstColumnOf, layoutOf, type Source, type TimestampColumn } from '../catalog/source.ts';
 import { RowError } from '../errors.ts';
-import { openReader, openWriter } from '../formats/index.ts';
-import type { Reader, Registry, Writer } from '../formats/layout.ts';
+import { openReader, openWriter, openGuessedReader } from '../formats/index.ts';
+import { type Reader, type Registry, type Writer, type FieldListener } from '../formats/layout.ts';
 import { timestampParser } from '../functions/times/index.ts';
 import type { Row, Value } from '../types.ts';
 import { type Key, keyOf, splitWindow, valuesOfKey, withWindow } from './keys.ts';
@@ -18,6 +19,13 @@ export interface Decoded {
   /** Null for a tombstone. */
   readonly row: Row | null;
   readonly timestamp: number;
+  /** Set if a value does not fit its guessed column, and is null instead. It names the record and the first such field. */
+  readonly misfit: RowError | undefined;
+}
+
+/** Where the readers of a guessed source leave the first reason. */
+interface Misfits {
+  first: string | undefined;
 }
 
 /** The time column is missing, wrong or negative. */
@@ -25,17 +33,23 @@ export class TimestampError extends RowError {}
 
 /** Returns a function that reads a time from a column's value. @throws SyntaxError */
 export function timeReaderOf({ column, format }: TimestampColumn): (value: Value) => number {
-  const parse = format === undefined ? undefined : timestampParser(format);
+  const parse = format === undefined ? isoTimeOf : timestampParser(format);
   return (value) => {
     let time = value;
     try {
-      if (typeof value === 'string' && parse !== undefined) time = parse(value);
+      if (typeof value === 'string') time = parse(value);
     } catch (error) {
       throw new TimestampError(`The time in ${column} cannot be read. ${(error as Error).message}`);
     }
-    if (typeof time === 'number' && time >= 0) return time;
+    if (typeof time === 'number' && time >= 0 && time <= Number.MAX_SAFE_INTEGER) return Math.floor(time);
     throw new TimestampError(`The time in ${column} is ${time === null ? 'null' : 'before 1970, or too large'}.`);
   };
+}
+
+function isoTimeOf(text: string): number {
+  const time = parseIsoTime(text);
+  if (time === undefined) throw new RowError('It is no ISO time.');
+  return time;
 }
 
 export class RowDecoder {
@@ -44,6 +58,7 @@ export class RowDecoder {
   /** Set if records name their schemas. */
   readonly load: Loader | undefined;
   readonly #valueReader: Reader;
+  readonly #misfits: Misfits;
   readonly #first: number;
   readonly #keyCount: number;
   readonly #empty: Row;
@@ -53,20 +68,31 @@ export class RowDecoder {
   readonly #time: { readonly index: number; readonly read: (value: Value) => number } | undefined;
 
   /** `needed` has the places in the row that will be read. Default: all. See `Plan.rules` for `hasFirstRules`. */
-  static async open(source: Source, needed: readonly number[] | undefined, registry: Registry, signal: AbortSignal, hasFirstRules = false): Promise<RowDecoder> {
+  static async open(source: Source, needed: readonly number[] | undefined, registry: Registry, signal: AbortSignal, { hasFirstRules = false, listener }: { hasFirstRules?: boolean; listener?: FieldListener | undefined } = {}): Promise<RowDecoder> {
     const places = placesOf(source, 'value');
     const wanted = new Set([...(needed ?? places), timePlaceOf(source)]);
     const columns = new Set([...places.keys()].filter((at) => wanted.has(places[at] as number)));
-    const key = await openReader(layoutOf(source, 'key'), registry, signal);
-    const value = await openReader(layoutOf(source, 'value'), registry, signal, columns);
-    return new RowDecoder(source, key, hasFirstRules ? value : withNullBytes(value, layoutOf(source, 'value')), needed);
+    const { guess } = source;
+    const misfits: Misfits = { first: undefined };
+    const misfit = (reason: string) => {
+      misfits.first ??= reason;
+    };
+    const readerOf = (part: 'key' | 'value', used: ReadonlySet<number> | undefined) => {
+      const layout = layoutOf(source, part);
+      return guess === undefined ? openReader(layout, registry, signal, used) : openGuessedReader(layout, registry, signal, used, { guess, listener, misfit });
+    };
+    const isKeyUnused = guess !== undefined && needed?.includes(firstColumnOf(source)) === false;
+    const key = await readerOf('key', isKeyUnused ? new Set() : undefined);
+    const value = await readerOf('value', columns);
+    return new RowDecoder(source, key, hasFirstRules ? value : withNullBytes(value, layoutOf(source, 'value')), needed, misfits);
   }
 
-  private constructor(source: Source, key: Reader, value: Reader, needed: readonly number[] | undefined) {
+  private constructor(source: Source, key: Reader, value: Reader, needed: readonly number[] | undefined, misfits: Misfits) {
     const places = placesOf(source, 'value');
     this.source = source;
     this.keyReader = key;
     this.#valueReader = value;
+    this.#misfits = misfits;
     this.#first = firstColumnOf(source);
     this.#keyCount = columnsIn(source, 'key').length;
     this.#empty = Array.from({ length: this.#first + source.columns.length }, () => null);
@@ -80,6 +106,7 @@ export class RowDecoder {
   /** @throws RowError */
   decode(record: SourceRecord, partition: number): Decoded {
     const row = this.#empty.slice();
+    this.#misfits.first = undefined;
     let key: Key;
     try {
       key = record.key === null || this.#keyCount === 0 ? null : this.#readKey(record.key, row);
@@ -94,7 +121,13 @@ export class RowDecoder {
     row[0] = timestamp;
     row[1] = partition;
     row[2] = record.offset;
-    return { key, row: hasRow ? row : null, timestamp };
+    return { key, row: hasRow ? row : null, timestamp, misfit: this.#misfitOf(record, partition) };
+  }
+
+  #misfitOf({ offset }: SourceRecord, partition: number): RowError | undefined {
+    const { first } = this.#misfits;
+    if (first === undefined) return undefined;
+    return new RowError(`The record at offset ${offset} of partition ${partition} of ${this.source.topic} gives a null. ${first}`);
   }
 
   #readKey(bytes: Uint8Array, row: Row): Key {
@@ -162,8 +195,8 @@ export type RowEncoder = (key: Key, row: Row | null, partitions: number) => Enco
 
 const utf8 = new TextEncoder();
 
-/** Registers the source's schemas. @throws SqlError */
-export async function openEncoder(source: Source, registry: Registry, signal: AbortSignal): Promise<RowEncoder> {
+/** Registers the source's schemas. For `report`, see {@link openWriter}. @throws SqlError */
+export async function openEncoder(source: Source, registry: Registry, signal: AbortSignal, report?: (error: Error) => void): Promise<RowEncoder> {
   const keyWriter = await openWriter(layoutOf(source, 'key'), registry, signal);
   const writeKey: Writer = (values) => {
     try {
@@ -175,7 +208,7 @@ export async function openEncoder(source: Source, registry: Registry, signal: Ab
   // Null would be a tombstone.
   const emptyValue = () => (source.value.format.name === 'JSON' ? '{}' : '');
   const isKeyOnly = source.kind === 'STREAM' && columnsIn(source, 'value').length === 0;
-  const writeValue = isKeyOnly ? emptyValue : await openWriter(layoutOf(source, 'value'), registry, signal);
+  const writeValue = isKeyOnly ? emptyValue : await openWriter(layoutOf(source, 'value'), registry, signal, report);
   const count = columnsIn(source, 'key').length;
   const { window } = source;
   return (key, row, partitions) => {

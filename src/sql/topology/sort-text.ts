@@ -4,10 +4,15 @@
  * A null is `!` or `~`. Any other value is `=`, then hex digits, and then `.`. In descending order, each digit d becomes 15 - d, and the
  * `.` becomes `z`.
  */
+import { parseIsoTime } from '../expressions/iso-times.ts';
+import { intervalLength } from '../expressions/intervals.ts';
+import { decimalOfNumeric } from '../expressions/numerics.ts';
+import { numberIn, sortedMembers, treeOf } from '../expressions/json-values.ts';
+import { type JsonNode, JsonNumber } from '../../base/json/tree.ts';
 import { hex } from '../../base/bytes.ts';
 import type { Decimal } from '../../values/decimal.ts';
 import type { PlannedOrdering } from '../plan/steps.ts';
-import type { Row, SqlType, Value } from '../types.ts';
+import { type Row, type SqlType, type Value, type Numeric, type Interval } from '../types.ts';
 
 const DIGITS = '0123456789abcdef';
 const float = new DataView(new ArrayBuffer(8));
@@ -18,7 +23,7 @@ export function sortTextOf(orderBy: readonly PlannedOrdering[]): (values: Row) =
     return (value: Value) => {
       if (value === null) return areNullsFirst ? '!' : '~';
       const digits = digitsOf(value as never);
-      return isDescending ? `=${Array.from(digits, (digit) => DIGITS[15 - DIGITS.indexOf(digit)]).join('')}z` : `=${digits}.`;
+      return isDescending ? `=${inverted(digits)}z` : `=${digits}.`;
     };
   });
   return (values) => writers.map((write, at) => write(values[at] as Value)).join('');
@@ -27,7 +32,13 @@ export function sortTextOf(orderBy: readonly PlannedOrdering[]): (values: Row) =
 function digitWriterOf(type: SqlType): (value: never) => string {
   switch (type.kind) {
     case 'STRING':
-      return (text: string) => Array.from({ length: text.length }, (_, at) => text.charCodeAt(at).toString(16).padStart(4, '0')).join('');
+      return type.holds === undefined ? textDigits : timeDigits;
+    case 'NUMERIC':
+      return numericDigits;
+    case 'INTERVAL':
+      return (interval: Interval) => numericDigits(intervalLength(interval));
+    case 'JSON':
+      return (json: string) => (json === '[]' ? '' : jsonDigits(treeOf(json)));
     case 'BYTES':
       return hex;
     case 'DECIMAL':
@@ -45,4 +56,37 @@ function digitWriterOf(type: SqlType): (value: never) => string {
 
 function wholeDigits(value: number | bigint | boolean): string {
   return (BigInt(value) + 2n ** 63n).toString(16).padStart(16, '0');
+}
+
+function inverted(digits: string): string {
+  return Array.from(digits, (digit) => DIGITS[15 - DIGITS.indexOf(digit)]).join('');
+}
+
+function textDigits(text: string): string {
+  return Array.from({ length: text.length }, (_, at) => text.charCodeAt(at).toString(16).padStart(4, '0')).join('');
+}
+
+/** Texts that are no times come last. */
+function timeDigits(text: string): string {
+  const time = parseIsoTime(text);
+  return time === undefined ? `1${textDigits(text)}` : `0${wholeDigits(time)}`;
+}
+
+/** The sign, the exponent, each significant digit plus one, and a 0. */
+function numericDigits(value: Numeric): string {
+  const { unscaled, scale } = decimalOfNumeric(value);
+  if (unscaled === 0n) return '1';
+  const digits = String(unscaled < 0n ? -unscaled : unscaled);
+  const raised = Array.from(digits.replace(/0+$/, ''), (digit) => DIGITS[Number(digit) + 1]).join('');
+  const size = `${(0x8000 + digits.length - scale).toString(16)}${raised}0`;
+  return unscaled < 0n ? `0${inverted(size)}` : `2${size}`;
+}
+
+/** The kind, and then the content. No result begins another, so items can follow each other. */
+function jsonDigits(node: JsonNode): string {
+  if (node === null) return '0';
+  if (typeof node === 'string') return `1${textDigits(node).replace(/.{4}/g, '1$&')}0`;
+  if (node instanceof JsonNumber) return `2${numericDigits(numberIn(node))}`;
+  if (typeof node === 'boolean') return `3${Number(node)}`;
+  return Array.isArray(node) ? `4${wholeDigits(node.length)}${node.map(jsonDigits).join('')}` : `5${jsonDigits(sortedMembers(node))}`;
 }

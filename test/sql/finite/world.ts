@@ -1,4 +1,5 @@
 /** A catalog with topics and stored tables in memory, for queries that end. It notes what they read. */
+import { Readable } from 'node:stream';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { partitionForKey } from '../../../src/client/index.ts';
 import { MemoryRegistry } from '../../../src/sql/cases/registry.ts';
@@ -73,6 +74,7 @@ export class World implements Data {
     send: async (topic, records) => this.put(topic, ...records),
     names: async () => [...this.logs.keys()],
     sample: async (topic) => this.#logOf(topic).flat(),
+    scan: (topic) => Readable.from(this.#logOf(topic)),
   };
 
   static async of(script: string): Promise<World> {

@@ -1,4 +1,5 @@
 /** What the steps of one run share: its turns, its memory and its count of failures. */
+import { FieldNotes } from '../../guess/notes.ts';
 import { throwIfAborted } from '../../../base/abort.ts';
 import { FlotillaError, messageOf } from '../../../base/errors.ts';
 import type { Checked, Runtime } from '../../expressions/checked.ts';
@@ -44,6 +45,7 @@ export class Execution {
   readonly data: Data;
   readonly registry: Registry;
   readonly signal: AbortSignal;
+  readonly notes = new FieldNotes();
   failedRows = 0;
   firstFailure: string | undefined;
   /** It counts the rows that fail. */

@@ -13,7 +13,7 @@ export class Records {
   readonly #run: Execution;
 
   static async open({ source, needed }: ScanStep, run: Execution): Promise<Records> {
-    return new Records(await RowDecoder.open(source, needed, run.registry, run.signal), run);
+    return new Records(await RowDecoder.open(source, needed, run.registry, run.signal, { listener: run.notes.listenerOf(source) }), run);
   }
 
   private constructor(decoder: RowDecoder, run: Execution) {
@@ -34,7 +34,11 @@ export class Records {
   decode(record: SourceRecord, partition: number): Decoded | undefined {
     this.#run.spend(((record.key?.length ?? 0) + (record.value?.length ?? 0)) / BYTES_PER_COST);
     try {
-      return this.#decoder.decode(record, partition);
+      const decoded = this.#decoder.decode(record, partition);
+      if (decoded.misfit === undefined) return decoded;
+      this.#run.data.unreadable?.(this.#decoder.source.topic, partition, record, decoded.misfit);
+      this.#run.runtime.report(decoded.misfit);
+      return decoded;
     } catch (error) {
       if (!(error instanceof RowError)) throw error;
       const { runtime } = this.#run;

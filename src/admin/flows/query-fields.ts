@@ -1,0 +1,40 @@
+/** The findings of a query whose guess of a topic's fields differs from the records. Only `detail` names a field. */
+import type { ComponentFinding } from '../../base/flows.ts';
+import { many } from '../../base/format-value.ts';
+import { type FieldNote, fieldListText, type IncidentEntry } from '../../base/incidents.ts';
+
+interface Query {
+  readonly application: string;
+  readonly revision: number;
+  /** The fields that it names, and that no record had when it was planned. */
+  readonly unseen: readonly FieldNote[];
+}
+
+export function fieldFindings({ application, revision, unseen }: Query, entries: readonly IncidentEntry[]): ComponentFinding[] {
+  const unknown = unseen.filter(({ topic, path }) => !entries.some(({ seenField }) => seenField?.topic === topic && seenField.path === path));
+  const omitted = entries.flatMap((entry) => (entry.revision === revision ? (entry.omittedField ?? []) : []));
+  const series = `${application}.${revision}`;
+  const findings: ComponentFinding[] = [
+    {
+      kind: 'query-unknown-field',
+      severity: 'degraded',
+      count: unknown.length,
+      summary: `names ${many(unknown.length, 'field')} that no record has`,
+      cause: 'The query reads null for a field that no record has had so far.',
+      detail: `No record has had ${fieldListText(unknown)}.`,
+      remedy: 'If a name is misspelled, create the query again. Otherwise this ends with the first record that has the field.',
+      series,
+    },
+    {
+      kind: 'query-omitted-field',
+      severity: 'notice',
+      count: omitted.length,
+      summary: `leaves out ${many(omitted.length, 'new field')}`,
+      cause: 'The query selects all fields, but has only those that were known when it was created.',
+      detail: `Its result lacks ${fieldListText(omitted)}.`,
+      remedy: 'If you need them, use CREATE OR REPLACE, or create the query again.',
+      series,
+    },
+  ];
+  return findings.filter(({ count }) => count > 0);
+}

@@ -1,0 +1,29 @@
+/** Stores what a persistent query has learned about its guessed topics, for its findings. */
+import { type IncidentEntry, incidentKey } from '../../base/incidents.ts';
+import type { LastingQuery } from '../catalog/catalog.ts';
+import { FieldNotes } from '../guess/notes.ts';
+import type { Site } from './options.ts';
+
+export class FieldReports {
+  readonly notes = new FieldNotes();
+  readonly #site: Site;
+  readonly #query: LastingQuery;
+  #written = 0;
+
+  constructor(site: Site, query: LastingQuery) {
+    this.#site = site;
+    this.#query = query;
+  }
+
+  /** Writes the notes if they have grown. It never rejects, because the next call tries again. */
+  async flush(): Promise<void> {
+    const { application, revision } = this.#query;
+    const { seen, omitted } = this.notes;
+    const count = seen.length + omitted.length;
+    if (count === this.#written) return;
+    const edits = new Map<string, IncidentEntry>();
+    for (const seenField of seen) edits.set(incidentKey(application, 'seenField', `${seenField.topic}/${seenField.path}`), { seenField });
+    for (const [at, omittedField] of omitted.entries()) edits.set(incidentKey(application, 'omittedField', String(at)), { omittedField, revision });
+    if (await this.#site.incidents.write(edits)) this.#written = count;
+  }
+}

@@ -1,0 +1,83 @@
+/** NUMERIC, INTERVAL and JSON for the schemas and the clients that lack them. Each travels as a type that those have. */
+import { RowError } from '../errors.ts';
+import { isJson } from '../../base/json/text.ts';
+import { Mismatch } from '../../schema/mismatch.ts';
+import { unquotedJson } from '../expressions/json-values.ts';
+import { decimalOfNumeric, doubleOfNumeric, numericText } from '../expressions/numerics.ts';
+import { arrayOf, BIGINT, DOUBLE, decimalOf, mapOf, type Numeric, type ScalarType, type SqlType, STRING, structOf, typeText, containsKind } from '../types.ts';
+import type { Convert } from './codec.ts';
+import { type Layout, type Writer } from './layout.ts';
+import { scalarPrinter, tryingParser } from './scalars.ts';
+
+/** A schema's field cannot hold a NUMERIC's value. */
+class NumberMismatch extends Mismatch {}
+
+function carrierOf(type: SqlType, ofNumeric: (type: ScalarType) => SqlType): SqlType {
+  switch (type.kind) {
+    case 'NUMERIC':
+      return ofNumeric(type);
+    case 'INTERVAL':
+    case 'JSON':
+      return STRING;
+    case 'ARRAY':
+      return arrayOf(carrierOf(type.element, ofNumeric));
+    case 'MAP':
+      return mapOf(carrierOf(type.key, ofNumeric), carrierOf(type.value, ofNumeric));
+    case 'STRUCT':
+      return structOf(type.fields.map((field) => ({ name: field.name, type: carrierOf(field.type, ofNumeric) })));
+    default:
+      return type;
+  }
+}
+
+/** The type that ksqlDB's clients are told. They read a DECIMAL with all its digits, whatever its scale. */
+export function clientTypeOf(type: SqlType): SqlType {
+  return carrierOf(type, () => decimalOf(38, 9));
+}
+
+/** Returns the layout with the types that its schema gets. */
+export function withSchemaTypes(layout: Layout): Layout {
+  const ofNumeric = ({ sampled }: ScalarType) => (sampled === 'long' ? BIGINT : sampled === 'huge' ? decimalOf(38, 0) : DOUBLE);
+  return { ...layout, columns: layout.columns.map(({ name, type }) => ({ name, type: carrierOf(type, ofNumeric) })) };
+}
+
+/** Returns undefined if a field of the type `stored` cannot carry the type `given`. The function throws a {@link NumberMismatch}. */
+export function carrying(given: SqlType, stored: SqlType): Convert | undefined {
+  if (given.kind === 'INTERVAL' || given.kind === 'JSON') return stored.kind === 'STRING' ? scalarPrinter(given) : undefined;
+  if (given.kind !== 'NUMERIC' || !['INTEGER', 'BIGINT', 'DOUBLE', 'DECIMAL'].includes(stored.kind)) return undefined;
+  const parse = tryingParser(stored);
+  return (value) => {
+    const result = stored.kind === 'DOUBLE' ? doubleFor(value as Numeric) : parse(numericText(value as Numeric));
+    if (result === undefined) throw new NumberMismatch(`the number does not fit the schema's ${typeText(stored)}`);
+    return result;
+  };
+}
+
+/** A long fraction, such as a quotient, is rounded. A whole number may be an id, and is not. */
+function doubleFor(value: Numeric): number | undefined {
+  return typeof value === 'number' || decimalOfNumeric(value).scale > 0 ? doubleOfNumeric(value) : undefined;
+}
+
+/** Returns guessed JSON as a key's text. A string loses its quotes, unless it would then pass for another value. */
+export function jsonKeyText(json: string): string {
+  const bare = unquotedJson(json) ?? json;
+  return isJson(bare) ? json : bare;
+}
+
+/** Returns a writer that reports a {@link NumberMismatch}, and writes null in its column. */
+export function withNullForMisfits(write: Writer, { columns, isWrapped }: Layout, report: (error: Error) => void): Writer {
+  if (!isWrapped || !columns.some(({ type }) => containsKind(type, 'NUMERIC'))) return write;
+  const names = columns.map(({ name }) => name);
+  return function lenient(values): ReturnType<Writer> {
+    try {
+      return write(values);
+    } catch (error) {
+      if (!(error instanceof NumberMismatch)) throw error;
+      const field = String(error.steps.at(-1));
+      const at = names.indexOf(names.includes(field) ? field : field.toUpperCase());
+      if ((values[at] ?? null) === null) throw error;
+      report(new RowError(error.message));
+      return lenient(values.with(at, null));
+    }
+  };
+}

@@ -1,0 +1,103 @@
+/** Gives columns to the shape of JSON records. */
+import { arrayOf, BOOLEAN, type Column, ISO_DATE, ISO_TIMESTAMP, mapOf, NUMERIC, type SqlType, STRING, structOf } from '../types.ts';
+import { inUpperCase, RESERVED_NAMES, spelled } from './infer-columns.ts';
+import { pathTo } from './json-guessed.ts';
+import { Shape } from './json-shape.ts';
+
+/** How a query uses names, as far as its text shows. They are in upper case. */
+export interface Usage {
+  readonly names: ReadonlySet<string>;
+  /** Those that it uses other than to reach a field. */
+  readonly whole: ReadonlySet<string>;
+  /** Those that a field follows directly. */
+  readonly parents: ReadonlySet<string>;
+  /** Those that a JSON operator or function takes. */
+  readonly json: ReadonlySet<string>;
+  readonly hasStar: boolean;
+}
+
+export const NO_USAGE: Usage = { names: new Set(), whole: new Set(), parents: new Set(), json: new Set(), hasStar: false };
+
+/** An object in which a query may name a field. */
+export interface Owner {
+  readonly shape: Shape;
+  /** Whether it can get a field that no record has. The reader must be able to tell when one comes. */
+  readonly isOpen: boolean;
+}
+
+interface Position {
+  /** In upper case. */
+  readonly name: string;
+  readonly path: string;
+  readonly isOpen: boolean;
+}
+
+export class JsonColumns {
+  readonly columns: readonly Column[];
+  /** By the identity of a type's list of fields. */
+  readonly owners = new Map<readonly Column[], Owner>();
+  readonly unseen: string[] = [];
+  /** Whether the query uses a field of which only nulls are known. */
+  usesUntyped = false;
+  /** Whether the query uses all fields of some struct. */
+  usesWholeStruct = false;
+  readonly #usage: Usage;
+
+  constructor(root: Shape, usage: Usage) {
+    this.#usage = usage;
+    this.columns = this.#fields(root, '', true, RESERVED_NAMES).filter(({ name }) => !RESERVED_NAMES.includes(name));
+  }
+
+  #fields({ members }: Shape, parent: string, isOpen: boolean, reserved: readonly string[] = []): Column[] {
+    const fields = Array.from(members, ([name, shape]) => {
+      const path = pathTo(parent, name);
+      if (shape.isUnseen && shape.members.size === 0) this.unseen.push(path);
+      return spelled({ name, type: this.#type(shape, { name: name.toUpperCase(), path, isOpen }) });
+    });
+    return inUpperCase(fields, reserved);
+  }
+
+  #type(shape: Shape, at: Position): SqlType {
+    const { names, whole, parents, json } = this.#usage;
+    const [kind = shape.members.size > 0 ? 'object' : undefined, other] = shape.kinds;
+    if (kind === undefined) {
+      this.usesUntyped ||= names.has(at.name);
+      return this.#json(shape, at);
+    }
+    const isText = other !== undefined && !json.has(at.name) && !parents.has(at.name);
+    if (isText) return { kind: 'JSON', isGuessed: true, isMixed: true };
+    if (other !== undefined || (json.has(at.name) && staysJson(shape))) return this.#json(shape, { ...at, isOpen: false });
+    if (kind === 'array') return arrayOf(this.#type(shape.element as Shape, at));
+    if (kind !== 'object') return kind === 'boolean' ? BOOLEAN : kind === 'number' ? numberType(shape) : stringType(shape);
+    if (shape.isMap && !parents.has(at.name)) {
+      const values = Shape.union([...shape.members.values(), shape.others ?? new Shape()]);
+      return mapOf(STRING, this.#type(values, { ...at, isOpen: false }));
+    }
+    this.usesWholeStruct ||= whole.has(at.name);
+    const type = structOf(this.#fields(shape, at.path, at.isOpen));
+    this.owners.set(type.fields, { shape, isOpen: at.isOpen });
+    return type;
+  }
+
+  #json(shape: Shape, { path, isOpen }: Position): SqlType {
+    const members = this.#fields(shape, path, false);
+    this.owners.set(members, { shape, isOpen });
+    return { kind: 'JSON', isGuessed: true, members };
+  }
+}
+
+/** Whether a type of SQL would lose something that JSON's operators see, such as the difference between null and missing. */
+function staysJson({ kinds, element }: Shape): boolean {
+  return kinds.size > 1 || kinds.has('object') || (kinds.has('array') && staysJson(element as Shape));
+}
+
+function numberType({ counts }: Shape): SqlType {
+  const sampled = (['fractions', 'huge', 'long'] as const).find((kind) => counts[kind] > 0);
+  return sampled === undefined ? NUMERIC : { kind: 'NUMERIC', sampled };
+}
+
+/** One empty string must not make all times compare as text. */
+function stringType({ counts: { strings, dates, timestamps } }: Shape): SqlType {
+  if (2 * (dates + timestamps) <= strings) return STRING;
+  return timestamps > 0 ? ISO_TIMESTAMP : ISO_DATE;
+}

@@ -1,0 +1,125 @@
+/** Reads JSON whose columns were guessed. It decodes only what the query uses, and a value that does not fit is a null that is reported. */
+import { Mismatch } from '../../schema/mismatch.ts';
+import { isReserved } from '../catalog/source.ts';
+import { RowError } from '../errors.ts';
+import { type Column, type SqlType, STRING, type Value } from '../types.ts';
+import { CLOSE_OBJECT, COLON, GIVE_UP, JsonInput, LETTER_N, NO_BYTES, OPEN_OBJECT } from './json-input.ts';
+import { arrayScanner, mapScanner, ObjectScanner, type Scan, scannerOf, structScanner } from './json-scanner.ts';
+import { exactStyle, MAX_JSON_DEPTH } from './json-text.ts';
+import type { Guessing, Layout, Reader } from './layout.ts';
+
+/** The layout is wrapped. The function throws a RowError for a record that is no JSON object, unless no column is needed. */
+export function guessedJsonReader({ columns, format }: Layout, needed: ReadonlySet<number> | undefined, guessing: Guessing): Reader['read'] {
+  const isUnused = needed?.size === 0;
+  const object = new Scanners(guessing).object(columns, '', (index) => needed?.has(index) ?? true, guessing.guess.hasStar);
+  const input = new JsonInput(MAX_JSON_DEPTH);
+  const record = (row: Value[], at: number): boolean => {
+    const isObject = input.peek() === OPEN_OBJECT;
+    if (isObject) object.scan(input, row, at);
+    else input.word('null');
+    return isObject;
+  };
+  return (bytes, row, at) => {
+    try {
+      const first = input.begin(bytes);
+      const isInside = format.hasEnvelope === true && first === OPEN_OBJECT && seekPayload(input);
+      if (isUnused && input.peek() !== LETTER_N) return true;
+      const hasRow = record(row, at);
+      if (!isInside) input.end();
+      return hasRow;
+    } catch (error) {
+      if (error !== GIVE_UP) throw error;
+      throw new RowError('The value is not a JSON object.');
+    } finally {
+      input.bytes = NO_BYTES;
+    }
+  };
+}
+
+/** Checks the object at the input, and moves to its member `payload`. Returns false, and stays, if it is not Connect's envelope. */
+export function seekPayload(input: JsonInput): boolean {
+  const start = input.at;
+  let payload = start;
+  for (let hasMore = input.open(CLOSE_OBJECT); hasMore; hasMore = input.next(CLOSE_OBJECT)) {
+    const name = input.string();
+    input.expect(COLON);
+    if (name === 'payload') payload = input.at;
+    input.skip(0);
+  }
+  input.end();
+  input.at = payload;
+  return payload !== start;
+}
+
+export function pathTo(parent: string, name: string): string {
+  return parent === '' ? name : `${parent}.${name}`;
+}
+
+class Scanners {
+  readonly #guessing: Guessing;
+  readonly #names: ReadonlySet<string>;
+  readonly #partial: ReadonlySet<string>;
+
+  constructor(guessing: Guessing) {
+    this.#guessing = guessing;
+    this.#names = new Set(guessing.guess.names);
+    this.#partial = new Set(guessing.guess.partial);
+  }
+
+  /** A field takes the last member with its spelling, or else the first in another letter case. `isWhole`: all fields are selected. */
+  object(fields: readonly Column[], path: string, isNeeded: (index: number) => boolean, isWhole: boolean): ObjectScanner {
+    const { guess, listener } = this.#guessing;
+    const spellings = fields.map(({ name, spelling = name }) => spelling);
+    const paths = spellings.map((spelling) => pathTo(path, spelling));
+    const scans = fields.map(({ name, type }, index) =>
+      isNeeded(index) ? this.#value(type, paths[index] as string, isWhole || !this.#partial.has(name.toUpperCase())) : undefined,
+    );
+    const exact = new Map(spellings.map((spelling, index) => [spelling, index]));
+    const folded = new Map(fields.map(({ name }, index) => [name, index]));
+    return new ObjectScanner(fields.length, (name) => {
+      const index = exact.get(name) ?? folded.get(name.toUpperCase()) ?? -1;
+      const own = paths[index];
+      if (own !== undefined && guess.unseen.includes(own)) listener?.seen(own);
+      if (own === undefined && isWhole && !isReserved(pathTo(path, name))) listener?.omitted(pathTo(path, name));
+      return { index, scan: scans[index], onRepeat: exact.has(name) ? 'replace' : 'skip' };
+    });
+  }
+
+  #value(type: SqlType, path: string, isWhole: boolean): Scan {
+    const misfit: Scan = (input, first) => {
+      input.skip(0);
+      if (first !== LETTER_N) this.#guessing.misfit(`The field ${path} has ${KINDS[String.fromCharCode(first)] ?? 'a number'} that is no ${type.kind}.`);
+      return null;
+    };
+    if (type.kind === 'ARRAY') return arrayScanner(this.#value(type.element, path, isWhole), misfit);
+    if (type.kind === 'MAP') return mapScanner(this.#value(type.value, path, isWhole), misfit);
+    if (type.kind !== 'STRUCT') return orElse(scalarScanner(type), misfit);
+    const isNeeded = (index: number) => isWhole || this.#names.has((type.fields[index] as Column).name.toUpperCase());
+    return structScanner(type.fields, this.object(type.fields, path, isNeeded, isWhole), misfit);
+  }
+}
+
+/** By a value's first character. */
+const KINDS: Readonly<Record<string, string>> = { '"': 'a string', '{': 'an object', '[': 'an array', t: 'a boolean', f: 'a boolean' };
+
+function scalarScanner(type: SqlType): Scan {
+  if (type.kind !== 'JSON' || !type.isMixed) return scannerOf(type, true, exactStyle);
+  const scanText = scannerOf(STRING, true);
+  return (input, first) => {
+    const text = scanText(input, first);
+    return text === null ? null : JSON.stringify(text);
+  };
+}
+
+function orElse(scan: Scan, misfit: Scan): Scan {
+  return (input, first) => {
+    const start = input.at;
+    try {
+      return scan(input, first);
+    } catch (error) {
+      if (!(error instanceof Mismatch || error instanceof RowError)) throw error;
+      input.at = start;
+      return misfit(input, first);
+    }
+  };
+}

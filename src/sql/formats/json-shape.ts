@@ -1,0 +1,165 @@
+/** What the JSON values at one place of a topic's records have been so far. */
+import { type FormatChoice } from './layout.ts';
+import { parseInteger } from '../../java/numbers.ts';
+import { parseIsoTime } from '../expressions/iso-times.ts';
+import { seekPayload } from './json-guessed.ts';
+import { CLOSE_ARRAY, CLOSE_OBJECT, COLON, GIVE_UP, JsonInput, LETTER_N, OPEN_ARRAY, OPEN_OBJECT, QUOTE } from './json-input.ts';
+import { MAX_JSON_DEPTH } from './json-text.ts';
+
+export type JsonKind = 'boolean' | 'number' | 'string' | 'array' | 'object';
+
+const MAX_COLUMNS = 1_000;
+/** An inner object with more different names is a map. */
+const MAX_FIELDS = 100;
+/** What lies deeper stays JSON. */
+const MAX_LEVELS = 20;
+/** The members at all levels, and the characters of their names. */
+const MAX_MEMBERS = 20_000;
+const MAX_NAME_CHARS = 1 << 20;
+const DAY = /^\d{4}-\d\d-\d\d/;
+const DAY_CHARS = 10;
+
+export class Shape {
+  /** Null is no kind. */
+  readonly kinds = new Set<JsonKind>();
+  readonly counts = { strings: 0, dates: 0, timestamps: 0, fractions: 0, long: 0, huge: 0 };
+  /** In the order in which they first appeared. */
+  readonly members = new Map<string, Shape>();
+  /** The members for which there was no room. */
+  others: Shape | undefined;
+  element: Shape | undefined;
+  /** Set once later records may add members, but no longer change the type. */
+  settled: { readonly isMap: boolean } | undefined;
+  /** True if a query names it, and no record has it. */
+  isUnseen = false;
+
+  get isMap(): boolean {
+    return this.settled?.isMap ?? (this.members.size === 0 || this.others !== undefined);
+  }
+
+  /** Returns the member that has this name in any letter case. */
+  member(name: string): Shape | undefined {
+    const folded = name.toUpperCase();
+    return this.members.entries().find(([own]) => own.toUpperCase() === folded)?.[1];
+  }
+
+  settle(): void {
+    if (this.kinds.size > 0) this.settled = { isMap: this.isMap };
+    for (const inner of [...this.members.values(), this.others, this.element]) inner?.settle();
+  }
+
+  /** Returns the shape that the values of all these have together. */
+  static union(all: readonly Shape[]): Shape {
+    const union = new Shape();
+    const settled = all.filter((shape) => shape.settled !== undefined);
+    for (const { kinds, counts } of settled.length > 0 ? settled : all) {
+      for (const kind of kinds) union.kinds.add(kind);
+      for (const name of Object.keys(counts) as (keyof typeof counts)[]) union.counts[name] += counts[name];
+    }
+    const others = all.flatMap((shape) => shape.others ?? []);
+    const members = all.flatMap((shape) => [...shape.members]);
+    for (const [name, namesakes] of Map.groupBy(members, ([name]) => name)) {
+      const member = Shape.union(namesakes.map(([, shape]) => shape));
+      if (union.members.size < MAX_FIELDS) union.members.set(name, member);
+      else others.push(member);
+    }
+    const elements = all.flatMap((shape) => shape.element ?? []);
+    if (others.length > 0) union.others = Shape.union(others);
+    if (elements.length > 0) union.element = Shape.union(elements);
+    return union;
+  }
+}
+
+/** Collects the shape of records. */
+export class Survey {
+  readonly root = new Shape();
+  readonly format: FormatChoice;
+  readonly #input = new JsonInput(MAX_JSON_DEPTH);
+  readonly #names: ReadonlySet<string>;
+  #members = 0;
+  #nameChars = 0;
+
+  /** A member whose name in upper case is among `names` is kept also in an object that is full. */
+  constructor(hasEnvelope: boolean, names: ReadonlySet<string>) {
+    this.format = { name: 'JSON', ...(hasEnvelope && { hasEnvelope }) };
+    this.#names = names;
+  }
+
+  /** It ignores a value that is no JSON object. */
+  add(bytes: Uint8Array): void {
+    const input = this.#input;
+    try {
+      if (input.begin(bytes) !== OPEN_OBJECT) return;
+      if (this.format.hasEnvelope) seekPayload(input);
+      else {
+        input.skip(0);
+        input.end();
+        input.begin(bytes);
+      }
+    } catch (error) {
+      if (error === GIVE_UP) return;
+      throw error;
+    }
+    if (input.peek() === OPEN_OBJECT) this.#object(this.root, 0);
+  }
+
+  #value(shape: Shape, level: number): void {
+    const input = this.#input;
+    const kind = level > MAX_LEVELS ? undefined : kindOf(input.peek());
+    const isOpen = kind !== undefined && shape.settled === undefined;
+    if (isOpen) shape.kinds.add(kind);
+    if (kind === 'object') this.#object(shape, level);
+    else if (kind === 'array') {
+      shape.element ??= new Shape();
+      for (let hasMore = input.open(CLOSE_ARRAY); hasMore; hasMore = input.next(CLOSE_ARRAY)) this.#value(shape.element, level + 1);
+    } else if (isOpen && kind === 'string') countString(shape, input.string());
+    else if (isOpen && kind === 'number') countNumber(shape, input);
+    else input.skip(0);
+  }
+
+  #object(shape: Shape, level: number): void {
+    const input = this.#input;
+    for (let hasMore = input.open(CLOSE_OBJECT); hasMore; hasMore = input.next(CLOSE_OBJECT)) {
+      const name = input.string();
+      input.expect(COLON);
+      const member = shape.members.get(name) ?? this.#newMember(shape, name, level);
+      if (member === undefined) input.skip(0);
+      else this.#value(member, level + 1);
+    }
+  }
+
+  #newMember(shape: Shape, name: string, level: number): Shape | undefined {
+    const isNamed = this.#names.has(name.toUpperCase());
+    const factor = isNamed ? 2 : 1;
+    if (this.#members >= factor * MAX_MEMBERS || this.#nameChars >= factor * MAX_NAME_CHARS) return shape.others;
+    const isKept = isNamed || shape.members.size < (level === 0 ? MAX_COLUMNS : MAX_FIELDS);
+    if (!isKept && shape.others !== undefined) return shape.others;
+    const member = new Shape();
+    this.#members++;
+    this.#nameChars += name.length;
+    if (isKept) shape.members.set(name, member);
+    else shape.others = member;
+    return member;
+  }
+}
+
+function kindOf(first: number): JsonKind | undefined {
+  if (first === QUOTE) return 'string';
+  if (first === OPEN_OBJECT) return 'object';
+  if (first === OPEN_ARRAY) return 'array';
+  return first === LETTER_N ? undefined : first > OPEN_ARRAY ? 'boolean' : 'number';
+}
+
+function countString({ counts }: Shape, text: string): void {
+  counts.strings++;
+  if (DAY.test(text) && parseIsoTime(text) !== undefined) counts[text.length === DAY_CHARS ? 'dates' : 'timestamps']++;
+}
+
+function countNumber({ counts }: Shape, input: JsonInput): void {
+  const start = input.at;
+  input.number();
+  if (input.isShortWhole) return;
+  const text = input.text(start, input.at);
+  if (/[.eE]/.test(text)) counts.fractions++;
+  else if (!Number.isSafeInteger(Number(text))) counts[parseInteger(text, 64) === undefined ? 'huge' : 'long']++;
+}

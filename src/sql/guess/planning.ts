@@ -1,0 +1,104 @@
+/** Plans a query over guessed topics. Whenever the planner meets a name that it does not know, the guess grows, and it starts again. */
+import { SqlError, UnknownName } from '../errors.ts';
+import { BARE_NAMES } from '../formats/infer-columns.ts';
+import type { Owner } from '../formats/json-columns.ts';
+import { Shape } from '../formats/json-shape.ts';
+import type { Query } from '../syntax/tree.ts';
+import type { GuessedTopic } from './topic.ts';
+import type { QueryUsage } from './usage.ts';
+
+/** How many records are searched for fields. Only a pull query that names a missing field reads on to the end. */
+const SEARCH_RECORDS = 100_000;
+/** For a query that shows only the first rows. */
+const PREVIEW_RECORDS = 10_000;
+const MAX_ATTEMPTS = 300;
+/** The length of the query, times its attempts. */
+const MAX_PLANNED_CHARS = 4 << 20;
+
+export interface Planning<Plan> {
+  readonly query: Query;
+  readonly usage: QueryUsage;
+  readonly isPull: boolean;
+  readonly topics: readonly GuessedTopic[];
+  /** @throws SqlError */
+  plan(): Plan;
+}
+
+interface Candidate extends Owner {
+  readonly topic: GuessedTopic;
+}
+
+/** @throws SqlError, and what reading a topic throws */
+export async function planGuessed<Plan>(planning: Planning<Plan>): Promise<Plan> {
+  const { query, topics } = planning;
+  if (topics.length === 0) return planning.plan();
+  for (const topic of topics) await topic.search(firstSearchOf(topic, planning));
+  let attemptsLeft = Math.min(MAX_ATTEMPTS, MAX_PLANNED_CHARS / (query.end - query.start));
+  const attempt = (): Plan | SqlError => {
+    if (attemptsLeft-- <= 0) throw new SqlError('The query names too many fields that the newest records lack. Declare a stream.', query);
+    try {
+      return planning.plan();
+    } catch (error) {
+      if (error instanceof SqlError) return error;
+      throw error;
+    }
+  };
+  for (;;) {
+    const result = attempt();
+    if (!(result instanceof SqlError)) return result;
+    if (!(result instanceof UnknownName)) throw result;
+    await learn(result, planning, attempt);
+  }
+}
+
+/** Returns how many records to search for what the planner would not miss. */
+function firstSearchOf({ json }: GuessedTopic, { query, usage, isPull, topics }: Planning<unknown>): number {
+  if (json?.usesUntyped || (usage.hasSubquery && topics.length > 1)) return SEARCH_RECORDS;
+  if (!usage.hasStar && !json?.usesWholeStruct) return 0;
+  const isPreview = query.limit !== undefined && query.where === undefined && query.orderBy.length === 0;
+  return isPreview || (!isPull && query.emit !== undefined) ? PREVIEW_RECORDS : SEARCH_RECORDS;
+}
+
+/** Gives some topic the field. @throws SqlError if none can have it */
+async function learn(unknown: UnknownName, { topics, isPull }: Planning<unknown>, attempt: () => unknown): Promise<void> {
+  const { spelling, place } = unknown;
+  const isSame = (result: unknown): result is UnknownName =>
+    result instanceof UnknownName && result.spelling === spelling && result.place?.start === place?.start;
+  if (unknown.struct === undefined && spelling.toUpperCase() === BARE_NAMES.key) {
+    for (const topic of topics.filter(({ isKeyNamed }) => !isKeyNamed)) {
+      topic.isKeyNamed = true;
+      if (!isSame(attempt())) return;
+      topic.isKeyNamed = false;
+    }
+  }
+  const candidates = topics.flatMap((topic): Candidate | [] => {
+    const owner = topic.ownerOf(unknown);
+    return owner === undefined || owner.shape.member(spelling) !== undefined ? [] : { ...owner, topic };
+  });
+  // Only the planner knows which sources a name can reach.
+  const reached = candidates.filter((candidate) => {
+    setUnseen(candidate, spelling, true);
+    const result = attempt();
+    setUnseen(candidate, spelling, false);
+    return !isSame(result);
+  });
+  const [first, second] = reached;
+  if (first === undefined) throw unknown;
+  for (const { topic, shape } of reached)
+    await topic.search(isPull ? Number.POSITIVE_INFINITY : SEARCH_RECORDS, () => Boolean(shape.member(spelling)?.kinds.size));
+  if (reached.some(({ shape }) => shape.member(spelling) !== undefined)) return;
+  const lack = `No record of ${reached.map(({ topic }) => topic.name).join(' or ')} has the field ${spelling}.`;
+  if (isPull || unknown.isAlias || !first.isOpen) {
+    // The search may have found what was meant.
+    const again = attempt();
+    throw new SqlError(`${(isSame(again) ? again : unknown).message} ${lack}`, place);
+  }
+  if (second !== undefined) throw new SqlError(`${unknown.message} ${lack} If later ones will, write its source before it.`, place);
+  setUnseen(first, spelling, true);
+}
+
+function setUnseen({ topic, shape }: Candidate, name: string, isThere: boolean): void {
+  if (isThere) shape.members.set(name, Object.assign(new Shape(), { isUnseen: true }));
+  else shape.members.delete(name);
+  topic.refresh();
+}

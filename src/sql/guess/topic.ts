@@ -1,0 +1,119 @@
+/** What one statement has learned about a topic without a declaration. */
+import { columnsIn, type Source, type SourceColumn } from '../catalog/source.ts';
+import type { UnknownName } from '../errors.ts';
+import { BARE_NAMES } from '../formats/infer-columns.ts';
+import { type InferredTopic, inferTopic, keyNameBeside } from '../formats/infer-topic.ts';
+import { JsonColumns, type Owner, type Usage } from '../formats/json-columns.ts';
+import type { Context, Topics } from '../statements/context.ts';
+import { arrayOf, type Column, type SqlType, STRING, structOf } from '../types.ts';
+
+/** A search ends early if its records are larger than this on average. */
+const BYTES_PER_RECORD = 512;
+/** A field's type comes from this many records, from the first that has it on. */
+const TYPE_RECORDS = 1_000;
+
+export class GuessedTopic {
+  readonly name: string;
+  /** Gives it a key column, although no record of the sample has a key. */
+  isKeyNamed = false;
+  readonly #inferred: InferredTopic;
+  readonly #usage: Usage;
+  readonly #topics: Topics;
+  readonly #earlier: Source | undefined;
+  #json: JsonColumns | undefined;
+  /** The highest limit up to which a search has read. */
+  #searched = 0;
+
+  /** `earlier` is the topic as the query that is being replaced reads it. Its columns keep their places and types, as the state needs. */
+  static async open(topic: string, usage: Usage, { topics, signal }: Context, earlier?: Source): Promise<GuessedTopic> {
+    const records = await topics.sample(topic);
+    const sample = { topic, keys: records.map(({ key }) => key), values: records.map(({ value }) => value) };
+    return new GuessedTopic(await inferTopic(sample, topics.registry, signal, usage.names), usage, topics, earlier);
+  }
+
+  private constructor(inferred: InferredTopic, usage: Usage, topics: Topics, earlier: Source | undefined) {
+    this.name = inferred.value.topic;
+    this.#inferred = inferred;
+    this.#usage = usage;
+    this.#topics = topics;
+    this.#earlier = inferred.survey !== undefined && earlier?.value.format.name === 'JSON' ? earlier : undefined;
+    this.refresh();
+  }
+
+  /** Undefined if the records are not plain JSON. */
+  get json(): JsonColumns | undefined {
+    return this.#json;
+  }
+
+  /** Call it after a shape has changed. */
+  refresh(): void {
+    const { survey } = this.#inferred;
+    this.#json = survey && new JsonColumns(survey.root, this.#usage);
+  }
+
+  /** Returns the object that could have the field, if it belongs to this topic. */
+  ownerOf({ struct }: UnknownName): Owner | undefined {
+    const { survey } = this.#inferred;
+    return struct === undefined ? survey && { shape: survey.root, isOpen: true } : this.#json?.owners.get(struct);
+  }
+
+  /** Learns the fields of up to `limit` records from the topic's start. It ends soon after `isFound` holds. */
+  async search(limit: number, isFound?: () => boolean): Promise<void> {
+    const { survey } = this.#inferred;
+    if (survey === undefined || limit <= this.#searched) return;
+    let [count, bytes, end] = [0, 0, limit];
+    for await (const records of this.#topics.scan(this.name)) {
+      for (const { value } of records) {
+        if (value !== null) survey.add(value);
+        bytes += value?.length ?? 0;
+      }
+      count += records.length;
+      if (isFound?.()) end = Math.min(end, count + TYPE_RECORDS);
+      if (count >= end || bytes >= limit * BYTES_PER_RECORD) break;
+    }
+    if (end === limit) this.#searched = limit;
+    this.refresh();
+  }
+
+  /** Returns the stream that the topic stands for. */
+  source(name: string): Source {
+    const { key, value, survey } = this.#inferred;
+    const { names, whole, hasStar } = this.#usage;
+    const earlier = this.#earlier;
+    const fresh = this.#json?.columns ?? [];
+    const fields = earlier === undefined ? fresh : this.#extended(columnsIn(earlier, 'value'), fresh, hasStar);
+    const isJson = survey !== undefined && fields.length > 0 && (value.isWrapped || !names.has(BARE_NAMES.value));
+    const values = isJson ? fields : value.columns;
+    const keyType = (earlier === undefined ? key.columns : columnsIn(earlier, 'key'))[0]?.type ?? (this.isKeyNamed ? STRING : undefined);
+    const keys: SourceColumn[] = keyType === undefined ? [] : [{ name: keyNameBeside(values), type: keyType, role: 'key' }];
+    const stillUnseen = earlier?.guess?.unseen.filter((path) => path.toUpperCase().split('.').every((part) => names.has(part))) ?? [];
+    const unseen = [...stillUnseen, ...(this.#json?.unseen ?? [])];
+    return {
+      name,
+      kind: 'STREAM',
+      topic: this.name,
+      columns: [...keys, ...values.map((column): SourceColumn => ({ ...column, role: 'value' }))],
+      statement: '',
+      key: earlier?.key ?? { format: key.format, isWrapped: key.isWrapped },
+      value: earlier?.value ?? { format: isJson ? survey.format : value.format, isWrapped: isJson || value.isWrapped },
+      guess: { names: [...names], partial: [...names].filter((each) => !whole.has(each)), hasStar, unseen },
+    };
+  }
+
+  /** Returns the old fields, and after them the fresh ones that the query uses. */
+  #extended(old: readonly Column[], fresh: readonly Column[], takesAll: boolean): Column[] {
+    const isSame = (one: Column, other: Column) => one.name === other.name || one.spelling === other.spelling;
+    const kept = old.map((field) => ({ ...field, type: this.#extendedType(field.type, fresh.find((each) => isSame(field, each))?.type) }));
+    const used = fresh.filter(({ name }) => takesAll || this.#usage.names.has(name.toUpperCase()));
+    return [...kept, ...used.filter((field) => !old.some((each) => isSame(each, field)))];
+  }
+
+  #extendedType(old: SqlType, fresh: SqlType | undefined): SqlType {
+    if (old.kind === 'ARRAY' && fresh?.kind === 'ARRAY') return arrayOf(this.#extendedType(old.element, fresh.element));
+    if (old.kind !== 'STRUCT' || fresh?.kind !== 'STRUCT') return old;
+    const type = structOf(this.#extended(old.fields, fresh.fields, false));
+    const { owners } = this.#json as JsonColumns;
+    owners.set(type.fields, owners.get(fresh.fields) as Owner);
+    return type;
+  }
+}

@@ -1,0 +1,51 @@
+/** Finds how a query uses names. It goes by the text alone, so namesakes in different sources count as one. */
+import type { Usage } from '../formats/json-columns.ts';
+import type { Expression, Query } from '../syntax/tree.ts';
+import { childrenOf, fromItemsOf, partsOf } from '../syntax/walk.ts';
+
+const JSON_OPERATORS: readonly string[] = ['->', '->>', '#>', '#>>', '?', '?|', '?&', '@>', '<@'];
+/** PostgreSQL's functions that take JSON apart. */
+const JSON_FUNCTIONS = /^(?:JSONB_|TO_JSONB?$|JSON_(?:TYPEOF|EXTRACT_PATH|OBJECT_|EACH|ARRAY_ELEMENTS|AGG|BUILD_|STRIP))/;
+
+export interface QueryUsage extends Usage {
+  /** Whether an expression has a subquery. A name that its sources lack would silently mean a column of the outer query. */
+  readonly hasSubquery: boolean;
+}
+
+export function usageOf(root: Query): QueryUsage {
+  const empty = () => new Set<string>();
+  const usage = { names: empty(), whole: empty(), parents: empty(), json: empty(), hasStar: false, hasSubquery: false };
+  const note = (set: Set<string>, node: Expression) => {
+    if (node.kind === 'column' || node.kind === 'field') set.add((node.kind === 'field' ? node.field : node).name.toUpperCase());
+  };
+  const visit = (node: Query | Expression, isWhole: boolean): void => {
+    if (!('kind' in node)) {
+      usage.hasStar ||= usesAllColumns(node, isWhole);
+      for (const part of partsOf(node)) visit(part, !fromItemsOf(node).some((item) => item.kind === 'joined' && item.query === part));
+      return;
+    }
+    note(usage.names, node);
+    if (isWhole) note(usage.whole, node);
+    if (node.kind === 'field') note(usage.parents, node.operand);
+    if (takesJson(node)) for (const child of childrenOf(node)) note(usage.json, child);
+    usage.hasSubquery ||= 'query' in node;
+    for (const part of partsOf(node))
+      visit(part, node.kind === 'subscript' && part === node.operand ? isWhole : node.kind !== 'field' && node.kind !== 'exists');
+  };
+  visit(root, true);
+  return usage;
+}
+
+/** `areItemsRead` is false in EXISTS. */
+function usesAllColumns(query: Query, areItemsRead: boolean): boolean {
+  const items = fromItemsOf(query);
+  if (query.joins.some(({ form }) => form === 'NATURAL') || items.some(({ kind, alias }) => kind === 'source' && alias?.columns)) return true;
+  const readsSource = items.some(({ kind }) => kind === 'source' || kind === 'joined');
+  return areItemsRead && readsSource && query.items.some(({ kind }) => kind === 'columns');
+}
+
+function takesJson(node: Expression): boolean {
+  if (node.kind === 'operator') return JSON_OPERATORS.includes(node.operator);
+  if (node.kind === 'cast') return node.type.kind === 'named' && /^JSONB?$/.test(node.type.name);
+  return node.kind === 'call' && JSON_FUNCTIONS.test(node.name);
+}

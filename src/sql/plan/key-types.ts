@@ -1,0 +1,35 @@
+/** Brings keys to one type where a guess has left the type open. */
+import type { Checked } from '../expressions/checked.ts';
+import { isSameType, type SqlType } from '../types.ts';
+
+const NUMBERS: readonly SqlType['kind'][] = ['INTEGER', 'BIGINT', 'DOUBLE', 'DECIMAL', 'NUMERIC'];
+
+function isGuessedJson(type: SqlType): boolean {
+  return type.kind === 'JSON' && type.isGuessed === true;
+}
+
+/** Whether a key of a guessed type can stand for one of the other type. A value that would change fails. */
+export function adaptsTo(guessed: SqlType, other: SqlType): boolean {
+  if (guessed.kind === 'NUMERIC') return NUMBERS.includes(other.kind);
+  if (isGuessedJson(guessed)) return NUMBERS.includes(other.kind) || other.kind === 'STRING' || other.kind === 'BOOLEAN';
+  if (guessed.kind === 'ARRAY' && other.kind === 'ARRAY') return adaptsTo(guessed.element, other.element);
+  if (guessed.kind === 'STRING') return guessed.holds === other.kind;
+  if (guessed.kind !== 'STRUCT' || other.kind !== 'STRUCT' || guessed.fields.length !== other.fields.length) return false;
+  return other.fields.every(({ name, type }, at) => {
+    const field = guessed.fields[at];
+    return field?.name === name && (isSameType(field.type, type) || adaptsTo(field.type, type));
+  });
+}
+
+/** Returns the type in which the sides of a join meet, or undefined. `keepsRight` is true if a table is looked up by its key. */
+export function meetingType(left: SqlType, right: SqlType, keepsRight: boolean): SqlType | undefined {
+  if (isSameType(left, right)) return left;
+  const [guessed, other] = adaptsTo(left, right) ? [left, right] : [right, left];
+  if (!adaptsTo(guessed, other)) return undefined;
+  if (guessed.kind !== 'NUMERIC') return other;
+  return keepsRight ? right : guessed;
+}
+
+export function adapted(key: Checked, type: SqlType): Checked {
+  return isSameType(key.type, type) ? key : { kind: 'coerce', type, args: [key] };
+}

@@ -1,0 +1,46 @@
+/** Tells `source.column` from `struct.field`. The parser cannot, because FROM comes later. */
+import type { ColumnReference, Expression, Query, SelectItem } from './tree.ts';
+import { fromItemsOf } from './walk.ts';
+
+/** Returns the query with `a->b` for each `a.b`, and `a->*` for each `a.*`, where no source in reach is named `a`. */
+export function withFieldDots(query: Query): Query {
+  return rewritten(query, []) as Query;
+}
+
+/** It copies only the nodes that change. */
+function rewritten(node: unknown, outer: readonly string[]): unknown {
+  if (typeof node !== 'object' || node === null) return node;
+  const field = fieldFor(node as Expression | SelectItem, outer);
+  if (field !== undefined) return field;
+  const sources = 'joins' in node ? [...outer, ...sourceNamesOf(node as Query)] : outer;
+  let copy: object | undefined;
+  for (const [key, part] of Object.entries(node)) {
+    // A query of WITH does not see the sources of the query that has it.
+    const next = rewritten(part, key === 'with' || isClosedSubquery(node, key) ? outer : sources);
+    if (!Object.is(next, part)) copy = Object.assign(copy ?? (Array.isArray(node) ? [...node] : { ...node }), { [key]: next });
+  }
+  return copy ?? node;
+}
+
+function isClosedSubquery(node: object, key: string): boolean {
+  return key === 'from' && (node as Query).from?.kind === 'subquery';
+}
+
+function fieldFor(node: Expression | SelectItem, sources: readonly string[]): Expression | SelectItem | undefined {
+  const { start, end } = node;
+  // Planners name the subqueries that have no alias.
+  const isSource = (name: string) => sources.includes(name) || /^SUBQUERY_\d+$/.test(name);
+  const struct = (name: string, spelling: string | undefined): ColumnReference => ({ kind: 'column', source: undefined, name, spelling, isBeforeDot: true, start, end });
+  if (node.kind === 'columns' && node.source !== undefined && !isSource(node.source.name))
+    return { kind: 'fields', expression: { ...struct(node.source.name, node.source.spelling), end: node.source.end }, start, end };
+  if (node.kind !== 'column' || node.source === undefined || isSource(node.source)) return undefined;
+  return { kind: 'field', operand: struct(node.source, node.sourceSpelling), field: { name: node.name, spelling: node.spelling, start, end }, start, end };
+}
+
+function sourceNamesOf(query: Query): string[] {
+  return fromItemsOf(query).flatMap((item) => {
+    const inner = item.kind === 'joined' ? sourceNamesOf(item.query) : [];
+    const name = item.alias?.name ?? (item.kind === 'source' ? item.name : item.kind === 'function' ? item.call.name : undefined);
+    return name === undefined ? inner : [name, ...inner];
+  });
+}
