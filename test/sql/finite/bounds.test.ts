@@ -30,6 +30,13 @@ describe('memory', () => {
     ["SELECT MAX(LPAD('', n * 20, 'x')) FROM s", 'DISTINCT and its aggregates keep'],
     ['SELECT 1 FROM (SELECT 1 AS n) a JOIN s ON a.n = s.n', 'Name the smaller source after JOIN'],
     ['SELECT 1 IN (SELECT n FROM s)', 'IN holds'],
+    ['SELECT n FROM s UNION SELECT 1', 'Write UNION ALL'],
+    ['SELECT 1 INTERSECT SELECT n FROM s', 'INTERSECT and EXCEPT hold'],
+    ['SELECT n FROM s EXCEPT SELECT 1', 'INTERSECT and EXCEPT hold'],
+    ['SELECT DISTINCT ON (n) word FROM s ORDER BY n', 'DISTINCT ON holds'],
+    ['SELECT n FROM s GROUP BY ROLLUP (n)', 'Make fewer groups'],
+    ['SELECT (SELECT word FROM s WHERE n = m) FROM (SELECT 1 AS m)', 'A correlated subquery holds'],
+    ['SELECT ARRAY(SELECT word FROM s)', 'The value of a subquery'],
     ['SELECT RANK() OVER (ORDER BY n) FROM s', 'OVER holds all rows'],
     ['SELECT COLLECT_LIST(n) OVER (ORDER BY n) FROM s WHERE n < 120', 'OVER holds all rows'],
     ['SELECT COUNT(*) FROM t', 'CREATE SOURCE TABLE'],
@@ -47,9 +54,16 @@ describe('memory', () => {
     ['SELECT MAX(word), AVG(n), TOPK(word, 3), LATEST_BY_OFFSET(word), COUNT(DISTINCT n % 7), COLLECT_SET(n % 7) FROM s GROUP BY n % 2', 2],
     ['SELECT 1 FROM s JOIN (SELECT 1 AS n) a ON a.n = s.n', 1],
     ['SELECT 1 FROM (SELECT 1 AS n) a JOIN s ON a.n = s.n WHERE s.n < 9', 1],
+    ['SELECT DISTINCT ON (n % 2) word FROM s ORDER BY n % 2, n', 2],
+    ['SELECT (SELECT MAX(word) FROM s WHERE n % 2 = m), EXISTS (SELECT * FROM s WHERE n % 2 = m) FROM (SELECT 1 AS m)', 1],
     ['SELECT k FROM t WHERE n < 5', 5],
   ])('%s holds little', async (sql, count) => {
     expect(await worldWith({ maxBytes: 50_000, batchSize: 100 }).rows(sql)).toHaveLength(count);
+  });
+
+  test('a correlated subquery gives back the memory of its runs and of its old results', async () => {
+    const sql = "SELECT SUM(LEN((SELECT LPAD('', 100000 + n, 'x') ORDER BY 1))) FROM GENERATE_SERIES(1, 50) n";
+    expect(await worldWith({ maxBytes: 2_000_000 }).rows(sql)).toEqual([[5_001_275]]);
   });
 
   test('a row whose arrays share their items is not as small as it looks', async () => {
@@ -121,6 +135,10 @@ describe('long work', () => {
     [`SELECT -n FROM ${series(9_000)} ORDER BY 1`, `SELECT -n FROM ${series(9_000)}`],
     ['SELECT 1 FROM s WINDOW HOPPING (SIZE 3 SECONDS, ADVANCE BY 1 MILLISECOND) WHERE ROWOFFSET = 0 HAVING false', 'SELECT 1'],
     [`SELECT LAG(n) OVER () FROM ${series(3_000)}`, `SELECT n FROM ${series(3_000)}`],
+    [`SELECT 1 INTERSECT SELECT n FROM ${series(3_000)}`, `SELECT 1 UNION ALL SELECT n FROM ${series(3_000)}`],
+    ['SELECT 1 FROM GENERATE_SERIES(1, 4000) LIMIT 1 OFFSET 4000', 'SELECT 1'],
+    [`SELECT (SELECT n) FROM ${series(30)}`, `SELECT ABS(n) FROM ${series(30)}`],
+    [`SELECT TOPK(n, 1) OVER (ROWS 9 PRECEDING) FROM ${series(30)}`, `SELECT TOPK(n, 1) OVER (ROWS 0 PRECEDING) FROM ${series(30)}`],
     ['SELECT UCASE(word) FROM s LIMIT 20', 'SELECT word FROM s LIMIT 20'],
   ])('%s gives other work turns', async (sql, without) => {
     expect(await yieldsOf(sql)).toBeGreaterThan((await yieldsOf(without)) + 10);

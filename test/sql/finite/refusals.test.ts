@@ -34,8 +34,24 @@ test.each([
   ['SELECT tags FROM orders ORDER BY «1»', 'have no order'],
   ['SELECT DISTINCT user_id FROM orders ORDER BY «id»', 'only what is selected'],
   ['SELECT id FROM orders ORDER BY «EXPLODE(tags)»', 'cannot call a table function'],
-  ['SELECT id FROM orders o WHERE EXISTS (SELECT 1 FROM users u WHERE u.id = «o.user_id»)', 'belongs to the outer query'],
-  ['SELECT (SELECT MAX(x) FROM (SELECT «amount» AS x FROM users)) FROM orders', 'belongs to the outer query'],
+  ['SELECT (SELECT «MAX(amount)» FROM users) FROM orders', 'only columns of the outer query'],
+  ['SELECT (SELECT «amount») FROM orders GROUP BY id', 'no single value in a group'],
+  ['SELECT (SELECT «o.amount» FROM users o) FROM orders o', 'no column AMOUNT in O'],
+  ['WITH t AS (SELECT «amount») SELECT (SELECT * FROM t) FROM orders', 'no column AMOUNT'],
+  ['SELECT 1 FROM orders, (SELECT «amount») t', 'no column AMOUNT'],
+  ['SELECT 1 FROM orders «RIGHT JOIN UNNEST(tags) t ON true»', 'needs JOIN or LEFT JOIN'],
+  ['SELECT 1 FROM orders JOIN users USING («age»)', 'no column AGE'],
+  ['SELECT 1 FROM «ABS(1)»', 'no table function'],
+  ['SELECT 1 FROM (VALUES (1)) t (a, «b»)', 'has only 1'],
+  ['SELECT 1 UNION «SELECT 1, 2»', 'the same number of columns'],
+  ['SELECT id FROM orders UNION «SELECT id FROM users»', 'does not convert'],
+  ['SELECT «(1, 2) < ANY (SELECT 1, 2)»', 'only by IN and NOT IN'],
+  ['SELECT GROUPING(«amount») FROM orders GROUP BY ROLLUP (id)', 'this is none'],
+  ['SELECT 1 FROM orders GROUP BY CUBE (id, id, id, id, id, id, id, id, «id»)', 'at most 256 grouping sets'],
+  ['SELECT RANK() OVER «w» FROM orders', 'There is no window W'],
+  ['SELECT «NTILE(0) OVER ()» FROM orders', '1 or more'],
+  ['SELECT SUM(id) OVER (RANGE «1» PRECEDING) FROM orders', 'exactly one expression'],
+  ['SELECT SUM(id) OVER (ROWS «id» PRECEDING) FROM orders', 'as a literal'],
   ['SELECT 1 IN («SELECT * FROM users»)', 'must select one column, and it selects 3'],
   ['SELECT «1 IN (SELECT id FROM users)»', 'cannot be compared'],
   ['SELECT «ROW_NUMBER()» FROM orders', 'needs OVER'],
@@ -61,7 +77,18 @@ test.each([
 test('the caller must be allowed to read each source, also that of a subquery', async () => {
   const guarded = await World.of(SHOP);
   guarded.denied.add('read users');
-  await expect(guarded.plan('SELECT id FROM orders ORDER BY (SELECT MAX(age) FROM users)')).rejects.toThrow('may not read users');
+  for (const sql of [
+    'SELECT id FROM orders ORDER BY (SELECT MAX(age) FROM users)',
+    'SELECT id FROM orders EXCEPT SELECT age FROM users',
+    'SELECT 1 FROM orders a, orders b JOIN users ON true',
+    'SELECT 1 FROM orders, LATERAL (SELECT 1 FROM users WHERE age = amount) t',
+    'SELECT 1 FROM UNNEST(ARRAY(SELECT age FROM users))',
+    'VALUES (1 > ALL (SELECT age FROM users))',
+    'SELECT DISTINCT ON ((SELECT age FROM users)) 1',
+    'SELECT COUNT(*) OVER w FROM orders WINDOW w AS (ORDER BY id RANGE (SELECT age FROM users) PRECEDING)',
+    'SELECT 1 GROUP BY GROUPING SETS (EXISTS (SELECT 1 FROM users), ())',
+  ])
+    await expect(guarded.plan(sql), sql).rejects.toThrow('may not read users');
 });
 
 const chain = (first: string, next: (last: string) => string, count: number) =>

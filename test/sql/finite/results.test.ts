@@ -83,6 +83,8 @@ const WINDOWS: Cases = [
 
 const PAIRS = 'SELECT o.id, u.id FROM orders o';
 const JOINS: Cases = [
+  ['SELECT cross.id fetch FROM orders cross JOIN users lateral ON user_id = lateral.id AND age = 30', '2'],
+  ['SELECT item.n FROM UNNEST(ARRAY[STRUCT(n := 1), STRUCT(n := 2)]) item GROUP BY item.n', '1, 2'],
   [`${PAIRS} JOIN users u ON o.user_id = u.id`, '1 ann, 2 bob, 3 ann, 6 ann'],
   [`${PAIRS} LEFT JOIN users u ON u.id = o.user_id AND o.id > 2`, '1 null, 2 null, 3 ann, 4 null, 5 null, 6 ann'],
   [`${PAIRS} RIGHT JOIN users u ON o.user_id = u.id AND u.city = 'Oslo'`, '2 bob, null ann, null cat'],

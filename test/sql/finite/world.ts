@@ -73,6 +73,7 @@ export class World implements Data {
     },
     send: async (topic, records) => this.put(topic, ...records),
     names: async () => [...this.logs.keys()],
+    estimateRecords: async (topic) => this.#logOf(topic).flat().length,
     sample: async (topic) => this.#logOf(topic).flat(),
     scan: (topic) => Readable.from(this.#logOf(topic)),
   };

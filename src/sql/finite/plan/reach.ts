@@ -106,10 +106,10 @@ export class Reach {
     if (condition.kind === 'or') return hullOf(condition.args.map((arg) => this.#spanOf(conjunctsIn(arg), place)));
     const values = this.#valuesOf(condition, place);
     if (values !== undefined) return hullOf(values.map((value) => ({ from: Number(value), to: Number(value) })));
-    const { operator, value } = this.#comparisonOf(condition, place) ?? {};
-    if (typeof value !== 'number') return ALL;
-    if (operator === '>' || operator === '>=') return { from: value + Number(operator === '>'), to: ALL.to };
-    return operator === '<' || operator === '<=' ? { from: 0, to: value - Number(operator === '<') } : ALL;
+    const { operator, value } = this.#comparisonOf(withoutWidening(condition), place) ?? {};
+    if (typeof value !== 'number' || Number.isNaN(value)) return ALL;
+    if (operator === '>' || operator === '>=') return { from: operator === '>' ? Math.floor(value) + 1 : Math.ceil(value), to: ALL.to };
+    return operator === '<' || operator === '<=' ? { from: 0, to: operator === '<' ? Math.ceil(value) - 1 : Math.floor(value) } : ALL;
   }
 
   #tuplesOf(conditions: readonly Checked[]): Row[] | undefined {
@@ -157,6 +157,12 @@ export class Reach {
     if (checked.kind === 'column' || checked.kind === 'literal') return true;
     return (checked.kind !== 'call' || this.#runtime.functions.has(checked.name)) && checked.args.every((arg) => this.#canRun(arg));
   }
+}
+
+/** A whole number is the same JavaScript number in these types, so a bound on the widened column is a bound on the column. */
+function withoutWidening(condition: Checked): Checked {
+  const isWidened = (arg: Checked) => arg.kind === 'coerce' && arg.args[0]?.kind === 'column' && ['NUMERIC', 'DOUBLE'].includes(arg.type.kind);
+  return 'args' in condition ? { ...condition, args: condition.args.flatMap((arg) => ('args' in arg && isWidened(arg) ? arg.args : arg)) } : condition;
 }
 
 function isColumn(checked: Checked | undefined, place: number): boolean {
