@@ -14,7 +14,8 @@ export function tupleIdentityOf(types: readonly SqlType[]): (values: Row) => Ide
 
 /** For joins and IN, which follow `=`. It gives null for values that equal nothing. It may change the row. */
 export function matchIdentityOf(types: readonly SqlType[]): (values: Row) => Identity {
-  const identity = tupleIdentityOf(types);
+  // Where a guessed time is still a text, the other side may be any text.
+  const identity = tupleIdentityOf(types.map((type) => (type.kind === 'STRING' ? STRING : type)));
   return (values) => {
     for (let at = 0; at < types.length; at++) {
       const value = values[at];

@@ -12,7 +12,7 @@ import type { StoredRow } from './data.ts';
 import type { Plan, ScanStep } from './plan/steps.ts';
 
 /** Numbers of this many digits fit the type, and a double holds them exactly. */
-const SAFE_DIGITS: Partial<Record<SqlType['kind'], number>> = { INTEGER: 9, BIGINT: 15 };
+const SAFE_DIGITS: Partial<Record<SqlType['kind'], number>> = { INTEGER: 9, BIGINT: 15, NUMERIC: 15 };
 
 export interface Lookup {
   readonly source: Source;

@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { SHOP, textOf, World } from './world.ts';
 
-const STANDARD = `${SHOP} SET 'flotilla.sql.dialect' = 'postgresql';`;
+const STANDARD = `${SHOP}
+  CREATE TABLE counts (id INT PRIMARY KEY, n INT) WITH (KAFKA_TOPIC='counts', VALUE_FORMAT='JSON');
+  SET 'flotilla.sql.dialect' = 'postgresql';`;
 const world = await World.of(STANDARD);
 const explained = async (sql: string) => (await world.plan(sql)).explain();
 
@@ -27,6 +29,7 @@ test.each([
   ["SELECT age FROM users WHERE (id, age) = ('a', 1)", '1 key'],
   ["SELECT age FROM users WHERE id = 'a' OR id = 'b'", '2 keys'],
   ["SELECT age FROM users WHERE id BETWEEN 'a' AND 'b'", 'a range of keys'],
+  ['SELECT n FROM counts WHERE id IN (1 + 1, 3)', '2 keys'],
   ["SELECT age FROM users WHERE id NOT IN ('a')", 'all keys'],
   ["SELECT * FROM (SELECT id FROM users UNION SELECT user_id FROM orders) t WHERE id = 'a'", 'USERS; 1 key'],
   ["SELECT 1 FROM users u, orders WHERE u.id = user_id AND u.id = 'a'", 'USERS; 1 key'],

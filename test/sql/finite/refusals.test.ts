@@ -12,7 +12,7 @@ test.each([
   ['SELECT «amont» FROM orders', 'Did you mean AMOUNT?'],
   ['SELECT * FROM «order_s»', 'There is no stream, table or topic'],
   ['SELECT «*»', 'Add FROM'],
-  ['SELECT «NULL»', 'has no type'],
+  ['SELECT «NULL» FROM orders', 'has no type'],
   ['SELECT id FROM orders PARTITION BY «id»', 'Leave it out'],
   ['SELECT * FROM («SELECT * FROM orders EMIT CHANGES»)', 'cannot hold one with EMIT'],
   ['SELECT * FROM orders JOIN «orders» ON true', 'Two sources are named ORDERS'],

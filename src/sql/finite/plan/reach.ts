@@ -1,4 +1,5 @@
 /** Works out from a scan's conditions which records or keys it needs. Each answer may take in too much, and never too little. */
+import { isInteger } from '../../../values/scalars.ts';
 import { columnsIn, firstColumnOf } from '../../catalog/source.ts';
 import type { Checked, Comparison, Runtime } from '../../expressions/checked.ts';
 import { compileItem } from '../../expressions/compile.ts';
@@ -134,6 +135,12 @@ export class Reach {
       const lists = condition.args.map((arg) => this.#valuesOf(arg, place));
       return lists.every((list) => list !== undefined) ? lists.flat() : undefined;
     }
+    const narrow = withoutWidening(condition);
+    if (narrow !== condition) {
+      const values = this.#valuesOf(narrow, place);
+      // These fit every type of whole numbers.
+      return values?.every((value) => isInteger(value, 32) && !Object.is(value, -0)) ? values : undefined;
+    }
     const compared = condition.kind === '=' ? this.#comparisonOf(condition, place) : undefined;
     const isList = condition.kind === 'in' && isColumn(condition.args[0], place);
     const values = isList ? condition.args.slice(1).map((item) => this.#constantOf(item)) : [compared?.value];
@@ -161,8 +168,12 @@ export class Reach {
 
 /** A whole number is the same JavaScript number in these types, so a bound on the widened column is a bound on the column. */
 function withoutWidening(condition: Checked): Checked {
-  const isWidened = (arg: Checked) => arg.kind === 'coerce' && arg.args[0]?.kind === 'column' && ['NUMERIC', 'DOUBLE'].includes(arg.type.kind);
-  return 'args' in condition ? { ...condition, args: condition.args.flatMap((arg) => ('args' in arg && isWidened(arg) ? arg.args : arg)) } : condition;
+  if (!('args' in condition)) return condition;
+  const args = condition.args.map((arg) => {
+    const inner = arg.kind === 'coerce' && ['BIGINT', 'NUMERIC', 'DOUBLE'].includes(arg.type.kind) ? arg.args[0] : undefined;
+    return inner?.kind === 'column' && ['INTEGER', 'BIGINT'].includes(inner.type.kind) ? inner : arg;
+  });
+  return args.every((arg, at) => arg === condition.args[at]) ? condition : { ...condition, args };
 }
 
 function isColumn(checked: Checked | undefined, place: number): boolean {

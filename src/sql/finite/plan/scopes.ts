@@ -3,7 +3,7 @@ import { SqlError } from '../../errors.ts';
 import { check } from '../../expressions/check.ts';
 import type { Scope } from '../../expressions/checked.ts';
 import { replacing } from '../../plan/fields.ts';
-import type { Expression, Query } from '../../syntax/tree.ts';
+import type { ColumnReference, Expression, Query } from '../../syntax/tree.ts';
 import type { Planner } from './planner.ts';
 import type { Step } from './steps.ts';
 import { withSubqueries } from './subqueries.ts';
@@ -31,10 +31,17 @@ export class ItemAliases {
 
   /** Returns what the node stands for if it is an alias. A column of that name in `rival` comes first. */
   expressionOf(node: Expression, rival: Scope | undefined): Expression | undefined {
-    const expression = node.kind === 'column' && node.source === undefined ? this.#expressions.get(node.name) : undefined;
+    const expression = node.kind === 'column' && node.source === undefined ? this.#named(node) : undefined;
     if (expression === undefined || (rival !== undefined && isKnown(node, rival))) return undefined;
     this.#planner.expand(node, expression);
     return expression;
+  }
+
+  #named({ name }: ColumnReference): Expression | undefined {
+    const exact = this.#expressions.get(name);
+    if (exact !== undefined || this.#planner.dialect.name === 'ksqldb') return exact;
+    // For PostgreSQL, `total` and `"total"` are one name.
+    return this.#expressions.get(name.toLowerCase()) ?? this.#expressions.get(name.toUpperCase());
   }
 
   /** Returns the scope with the aliases, and with subqueries. */

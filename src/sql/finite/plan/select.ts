@@ -2,7 +2,9 @@
 import { firstColumnOf, PSEUDO_COLUMNS, WINDOW_BOUNDS } from '../../catalog/source.ts';
 import { SqlError } from '../../errors.ts';
 import { check, checkCondition } from '../../expressions/check.ts';
-import type { Scope } from '../../expressions/checked.ts';
+import { literalOf } from '../../expressions/literals.ts';
+import { STRING } from '../../types.ts';
+import type { Checked, Scope } from '../../expressions/checked.ts';
 import { Explosion } from '../../plan/explosion.ts';
 import { replacing } from '../../plan/fields.ts';
 import { functionOf } from '../../plan/grouping.ts';
@@ -69,13 +71,18 @@ function planItems(query: Query, { step, scope: input }: Stage, selecting: Selec
   const items = selected.map(({ name, expression, field }): NamedItem => {
     const exact = field && field.source === undefined ? { ...expression, source: NO_SOURCE_NAME } : expression;
     const standardName = aliased.has(expression) ? undefined : (field?.standardName ?? standardNameOf(expression));
-    return { name, expression, standardName, checked: (use === 'operand' ? check : checkItem)(exact, itemScope) };
+    return { name, expression, standardName, checked: checkSelected(exact, itemScope, use) };
   });
   const callCount = explosion.calls.length;
   const order = checkOrder(query, items, aliases.addTo(scope));
   if (explosion.calls.length > callCount)
     throw new SqlError('ORDER BY cannot call a table function. Give it an alias in SELECT, and write that.', query.orderBy[0]?.expression);
   return { step: exploded(step, explosion.calls), items, order };
+}
+
+function checkSelected(node: Expression, scope: Scope, use: Use): Checked {
+  if (use === 'operand') return check(node, scope);
+  return node.kind === 'null' && scope.dialect.name === 'postgresql' ? literalOf(null, STRING) : checkItem(node, scope);
 }
 
 /** An answer's columns need different names, so a second ID becomes ID_1. */
