@@ -2,7 +2,7 @@
 import { crc32 } from 'node:zlib';
 import { afterEach, describe, expect, test } from 'vitest';
 import { describeStreams } from '../../src/admin/streams.ts';
-import { defineStreams, type Sources, type StreamsApplication, type TableQueries } from '../../src/streams/index.ts';
+import { defineStreams, type Sources, type StreamsApplication, type TableQueries, tumbling } from '../../src/streams/index.ts';
 import { TestCluster } from '../../src/testing/index.ts';
 import { topicOf } from './batch/steps.ts';
 import { Instances } from './instances.ts';
@@ -124,6 +124,15 @@ describe('a deploy', () => {
     await expect(instances.start(2, swapped)).rejects.toMatchObject(refusal(/has state from other topics than rows/));
     await sendAll();
     await expectAll(stores['first'], 2);
+  });
+
+  test("is refused if it changes a window's time zone", async () => {
+    const daily = (timeZone?: string) =>
+      defineStreams('app', (from) => void from.stream(events).groupByKey().window(tumbling('1d', { grace: 0, timeZone })).count('days'));
+    const { instances } = await begin(daily('Europe/Oslo'));
+    await instances.start(1);
+    for (const timeZone of ['Asia/Tokyo', undefined])
+      await expect(instances.start(2, daily(timeZone))).rejects.toMatchObject(refusal(/was "count in windows of 1 day .* Europe.Oslo/));
   });
 
   test('repeats no record when a repartition stops being ordered amid a merge', async () => {

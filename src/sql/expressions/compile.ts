@@ -1,4 +1,5 @@
 /** Turns checked expressions into closures. A closure keeps state between rows, so it must not be called from within itself. */
+import { hasFirstRules } from '../functions/declare.ts';
 import { compileStandard } from './standard/compile.ts';
 import { cannotFail } from './standard/nodes.ts';
 import { InvariantError, must } from '../../base/assert.ts';
@@ -206,7 +207,13 @@ function conversion(node: CheckedOperation, context: Context): Evaluate {
   const cast = must(castOf((args[0] as Checked).type, type), 'a plan has a cast that does not exist', type);
   if (cast === UNCHANGED) return operand;
   const read = metered(operand, args[0] as Checked, node, context);
+  if (type.kind === 'TIMESTAMP' && args[0]?.type.kind === 'STRING' && hasFirstRules(context.runtime)) return counted((row) => cast(withoutHour24(read(row))), context.work);
   return counted((row) => cast(read(row)), context.work);
+}
+
+function withoutHour24(value: Value): Value {
+  if (typeof value === 'string' && value.includes('T24')) throw new RowError('A query of an earlier release cannot read the hour 24.');
+  return value;
 }
 
 function choice({ kind, args }: CheckedOperation, parts: readonly Evaluate[]): Evaluate {

@@ -5,6 +5,7 @@ import { RowError } from '../errors.ts';
 
 const DATE = /^(\d{4})(?:-(\d\d)(?:-(\d\d))?)?$/;
 const TIME = /^([01]\d|2[0-3])(?::([0-5]\d)(?::([0-5]\d)(?:\.(\d{0,9}))?)?)?$/;
+const END_OF_DAY = /^24(?::00(?::00(?:\.0*)?)?)?$/;
 const TIMESTAMP = /^([\d-]{4,10})(?:T([\d:.]{0,18})(?:Z|([+-])(0\d|1[0-8])(?::?([0-5]\d))?)?)?$/;
 
 /** Returns days since 1970. */
@@ -24,7 +25,7 @@ export function parseTime(text: string): number | undefined {
 export function parseTimestamp(text: string): number | undefined {
   const [, date = '', clock, sign, hours = '0', minutes = '0'] = TIMESTAMP.exec(text) ?? [];
   const days = parseDate(date);
-  const ms = clock ? parseTime(clock) : 0;
+  const ms = clock ? (END_OF_DAY.test(clock) ? DAY_MS : parseTime(clock)) : 0;
   if (days === undefined || ms === undefined) return undefined;
   return days * DAY_MS + ms - (sign === '-' ? -60_000 : 60_000) * (Number(hours) * 60 + Number(minutes));
 }

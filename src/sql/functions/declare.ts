@@ -30,7 +30,7 @@ export function firstType({ types }: CallSite): SqlType {
 export const FIRST_RULES = 'flotilla.first.rules';
 
 /** Whether the call must give what the first release gave. `plan/versions.ts` lists the functions that ask. */
-export function hasFirstRules({ settings }: CallSite): boolean {
+export function hasFirstRules({ settings }: Pick<CallSite, 'settings'>): boolean {
   return settings[FIRST_RULES] !== undefined;
 }
 

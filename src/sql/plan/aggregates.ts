@@ -1,9 +1,10 @@
 /** Plans GROUP BY, WINDOW and HAVING. */
+import { WINDOW_BOUNDS } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import { checkCondition } from '../expressions/check.ts';
 import { withClause } from '../expressions/check-aggregates.ts';
 import type { Checked, Dialect } from '../expressions/checked.ts';
-import type { Expression, Query } from '../syntax/tree.ts';
+import type { ColumnReference, Expression, Query } from '../syntax/tree.ts';
 import { INTEGER } from '../types.ts';
 import { itemsOf } from './explosion.ts';
 import { columnAt, type FieldScope } from './fields.ts';
@@ -27,7 +28,8 @@ export function planGroups(query: Query, input: Relation, source: FieldScope, pl
     throw new SqlError('GROUP BY sets the key already. Leave PARTITION BY out.', query.partitionBy[0]);
   if (isTable && query.window !== undefined) throw new SqlError('WINDOW needs a stream, because the rows of a table change.', query.window);
   const window = query.window && planWindow(query.window, query.emit === 'FINAL', planner.isLasting);
-  const groups = new GroupScope(source, query.groupBy, window !== undefined);
+  const groupBy = query.groupBy.map((key) => itemNamedBy(key, query, source) ?? key);
+  const groups = new GroupScope(source, groupBy, window !== undefined);
   const finish = (): Relation => {
     groups.allowsBounds = false;
     const condition = query.having && checkCondition(query.having, groups, 'HAVING');
@@ -42,7 +44,7 @@ export function planGroups(query: Query, input: Relation, source: FieldScope, pl
     const name = planner.nameOf('aggregate');
     const aggregate: AggregateStep = { kind: 'aggregate', input: input.step, name, keys, calls, window, moves: kept === undefined, keepsNullKeys };
     const step = filtered(filtered(aggregate, hasRows), condition);
-    const key = keys.map(({ type }, at) => ({ type, equals: [columnAt(at, type)], label: labelOf(query.groupBy[at] as Expression, at) }));
+    const key = keys.map(({ type }, at) => ({ type, equals: [columnAt(at, type)], label: labelOf(groupBy[at] as Expression, at) }));
     const onlyKey: KeyColumn = { type: INTEGER, equals: [], label: 'ROWKEY', isImplicit: true };
     const keyWindow = window && { kind: window.kind, sizeMs: window.kind === 'SESSION' ? undefined : window.sizeMs, calendar: window.calendar };
     return {
@@ -55,6 +57,21 @@ export function planGroups(query: Query, input: Relation, source: FieldScope, pl
     };
   };
   return { scope: source, itemScope: groups, star: starOf(input), finish };
+}
+
+/**
+ * Returns the item whose alias or position the key is. In ksqlDB's scripts `GROUP BY 1` is a constant, so it stays one unless that item
+ * needs a key: it reads a column, and has no aggregate.
+ */
+function itemNamedBy(key: Expression, query: Query, source: FieldScope): Expression | undefined {
+  const items = query.items.filter((item) => item.kind === 'expression');
+  if (key.kind === 'column' && key.source === undefined && source.matching(key).length === 0)
+    return items.find(({ alias }) => alias?.name === key.name)?.expression;
+  const item = key.kind === 'integer' && items.length === query.items.length ? items[Number(key.text) - 1]?.expression : undefined;
+  if (item === undefined || findIn([item], (node) => functionOf(node, source.dialect, 'aggregate'))) return undefined;
+  const isGroupedBy = ({ name }: ColumnReference) => query.groupBy.some((other) => other.kind === 'column' && other.name === name);
+  const isBound = ({ name }: ColumnReference) => query.window !== undefined && WINDOW_BOUNDS.some((bound) => bound.name === name);
+  return findIn([item], (node) => node.kind === 'column' && !isGroupedBy(node) && !isBound(node)) && item;
 }
 
 function filtered(input: Step, condition: Checked | undefined): Step {

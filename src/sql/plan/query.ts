@@ -6,6 +6,7 @@ import type { Checked, Dialect } from '../expressions/checked.ts';
 import type { Query } from '../syntax/tree.ts';
 import type { Column } from '../types.ts';
 import { ONLY_KEY } from './aggregates.ts';
+import { refuseClockOnTables } from './clock.ts';
 import { columnAt, idOf } from './fields.ts';
 import { isEqualTo, type KeyColumn, type Planner, sourceRelation } from './relation.ts';
 import { type Item, planSelect, type Selection } from './select.ts';
@@ -31,6 +32,7 @@ function select(query: Query, dialect: Dialect, resolve: Resolve, isLasting: boo
       return `${kind}-${counts.get(kind)}`;
     },
   });
+  refuseClockOnTables(selection.input.step, query);
   for (const task of tasks) task();
   return selection;
 }

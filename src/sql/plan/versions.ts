@@ -1,7 +1,7 @@
 /** Gives a plan the lowest version that can hold it. So older workers run all that they can compute, and refuse the rest. */
 import { isOfFirstFormat, objectsIn } from '../catalog/first-format.ts';
 import { layoutOf } from '../catalog/source.ts';
-import type { CheckedCall } from '../expressions/checked.ts';
+import type { Checked } from '../expressions/checked.ts';
 import { mayLackBytes } from '../formats/absent-bytes.ts';
 import { PLAN_VERSION, type Plan, type Step, sourcesOf } from './steps.ts';
 
@@ -16,6 +16,11 @@ export function withVersion<Draft extends Omit<Plan, 'version'>>(draft: Draft, r
 }
 
 function dependsOnRules(root: Step): boolean {
-  const isRevised = ({ kind, name, signature }: Partial<CheckedCall>) => kind === 'call' && REVISED_CALL.test(`${name}${signature}`);
-  return sourcesOf(root).some((source) => mayLackBytes(layoutOf(source, 'value'))) || objectsIn(root).some(isRevised);
+  return sourcesOf(root).some((source) => mayLackBytes(layoutOf(source, 'value'))) || (objectsIn(root) as Checked[]).some(isRevised);
+}
+
+function isRevised(node: Checked): boolean {
+  // The first rules refuse the hour 24.
+  if (node.kind === 'cast' || node.kind === 'coerce') return node.type.kind === 'TIMESTAMP' && node.args[0]?.type.kind === 'STRING';
+  return node.kind === 'call' && REVISED_CALL.test(node.name + node.signature);
 }

@@ -40,6 +40,11 @@ export class Failures {
     this.#first = undefined;
   }
 
+  /** Throws the first failure since {@link clear}, if there is one. */
+  rethrow(): void {
+    if (this.#first !== undefined) throw this.#first;
+  }
+
   /** Counts the item as failed, and sends it to the dead letters, if an expression has failed since {@link clear}. */
   flush(step: TaskStep, item: Item): void {
     const error = this.#first;

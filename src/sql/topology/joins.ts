@@ -11,7 +11,7 @@ import type { JoinSide, JoinStep } from '../plan/steps.ts';
 import type { Row, Value } from '../types.ts';
 import type { Building, Built } from './context.ts';
 import { compileKey, compileRow } from './evaluation.ts';
-import { endOf, valuesOfKey, type Key, keyOf as keyOfValues } from './keys.ts';
+import { endOf, isNullGroup, valuesOfKey, type Key, keyOf as keyOfValues } from './keys.ts';
 import { onStream } from './rows.ts';
 import { toWindowCopy } from './window-copy.ts';
 
@@ -44,7 +44,14 @@ export function buildJoin(building: Building, step: JoinStep, leftInput: Built, 
   const stored = (table: TableFlow): Built => ({ flow: table, materialized: { table, rowOf: (row) => row as Row } });
   if (isForeign) {
     const keyOf = compileKey(step.left.keys, building.runtime);
-    return stored(joinTables(leftInput.flow as TableFlow, rightInput.flow as TableFlow, join({ on: (row: Row) => keyOf(row) })));
+    const on = (row: Row) => {
+      building.failures.clear();
+      const key = keyOf(row);
+      // The join counts the failure, and takes the key for null.
+      if (key === null) building.failures.rethrow();
+      return key;
+    };
+    return stored(joinTables(leftInput.flow as TableFlow, rightInput.flow as TableFlow, join({ on })));
   }
   const staying = step.right.moves ? (step.left.moves ? undefined : leftInput) : rightInput;
   const keys = staying?.flow.keys ?? (window === undefined ? computedKeys : windowedKeys(computedKeys));
@@ -94,6 +101,7 @@ function keyConversion({ runtime }: Building, { converted }: JoinSide, isWindowe
   return (key) => {
     if (key === null) return null;
     const windowed = isWindowed ? (key as Windowed<Value>) : undefined;
+    if (isNullGroup(windowed?.key ?? key)) return key;
     const inner = keyOfValues(valuesOf([...valuesOfKey(windowed === undefined ? (key as Value) : windowed.key, converted.length)]));
     return windowed === undefined || inner === null ? inner : { ...windowed, key: inner };
   };

@@ -14,13 +14,17 @@ export type Key = Value | Windowed<Value>;
 /** Stands for null as the only key of a group, because steps drop records without a key. No value of SQL is a set. Stores hold it. */
 export const NULL_GROUP = new Set() as unknown as Value;
 
+export function isNullGroup(key: unknown): boolean {
+  return key instanceof Set;
+}
+
 export function keyOf(values: readonly Value[]): Value {
   return values.length > 1 ? (values as Value[]) : (values[0] ?? null);
 }
 
 /** `key` has no window. */
 export function valuesOfKey(key: Value, count: number): readonly Value[] {
-  return count === 1 ? [key instanceof Set ? null : key] : ((key as Value[] | null) ?? new Array<Value>(count).fill(null));
+  return count === 1 ? [isNullGroup(key) ? null : key] : ((key as Value[] | null) ?? new Array<Value>(count).fill(null));
 }
 
 /** Returns the format in which a topic has its keys of one column. */

@@ -76,14 +76,24 @@ it('the final windows have every click, and each comes once', () =>
     expect(await cluster.records('VISITS')).toHaveLength(Object.keys(views).length);
   }));
 
+it("the daily windows have each click in its day in Oslo", () =>
+  withWorkers(1, async (workers, cluster) => {
+    const clicks = historyOf(96, 47 * HOUR, () => ({ value: { page: '/' } }));
+    await fill(cluster, 'clicks', clicks);
+    await workers.run(exampleOf(STREAMING, 'CREATE TABLE daily_visits'));
+    const { format } = new Intl.DateTimeFormat('sv', { timeZone: 'Europe/Oslo' });
+    const query = "SELECT TIMESTAMPTOSTRING(WINDOWSTART, 'yyyy-MM-dd', 'Europe/Oslo'), views FROM daily_visits;";
+    await expectRows(workers, cluster, query, totalsOf(clicks, ({ timestamp }) => format(timestamp)));
+    expect(await workers.rows(exampleOf('docs/sql/processing-log.md', 'SELECT'))).toEqual([]);
+  }));
+
 it('the subquery counts the customers by their orders', () =>
   withWorkers(2, async (workers, cluster, random) => {
     const orders = historyOf(600, HOUR, () => ({ value: { customer: `customer-${random.below(80)}` } }));
     await fill(cluster, 'orders', orders);
     await workers.run(exampleOf(STREAMING, 'CREATE TABLE customers_by_orders'));
     const counts = Object.values(totalsOf(orders, ({ value }) => value.customer));
-    // A group that all rows have left stays, with a count of 0.
-    await expectRows(workers, cluster, 'SELECT * FROM customers_by_orders WHERE customers <> 0;', totalsOf(counts, String));
+    await expectRows(workers, cluster, 'SELECT * FROM customers_by_orders;', totalsOf(counts, String));
   }));
 
 it("the ranking has each shop's best sellers", () =>

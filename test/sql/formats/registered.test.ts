@@ -368,6 +368,7 @@ describe('a writer', () => {
       [new Map([['7', 'x']])],
       '{"a":{"7":"x"},"b":false}',
     ],
+    [jsonSchema(object({ a: { type: 'string' }, b: { type: 'string' } })), { a: STRING }, ['x'], '{"a":"x","b":null}'],
   ])('with an id uses that schema in case %#', async (topic, fields, values, json) => {
     const registry = await registryWith({ ...topic, name: 'other', valueSchemaId: 50 });
     expect(await writtenJson(layoutOf(formatOf(topic, { schemaId: 50 }), fields), values, registry)).toBe(json);
@@ -380,7 +381,7 @@ describe('a writer', () => {
     [avro(withDefaults), { b: STRING }, "in the schema's order"],
     [avro(record({ a: 'int', b: 'int' })), { a: INTEGER }, "allows no null in the field 'b'"],
     [avro('int'), { a: INTEGER }, 'the schema has INTEGER'],
-    [jsonSchema(object({ a: { type: 'string' }, b: { type: 'string' } })), { a: STRING }, "allows no null in the field 'b'"],
+    [jsonSchema(object({ a: { type: 'string' }, b: { type: 'string' } }, { required: ['b'] })), { a: STRING }, "allows no null in the field 'b'"],
   ])('with an id refuses case %#', async (topic, fields, reason) => {
     const opening = openWriter(layoutOf(formatOf(topic, { schemaId: 1 }), fields), await registryWith(topic), signal);
     await expect(opening).rejects.toMatchObject(refusal(reason));

@@ -23,8 +23,9 @@ it('sends rows in each form, with all their digits', () =>
       ['/query-stream', '*/*', pull, DELIMITED_TYPE, `${HEADER}\n${FIRST}\n${SECOND}\n`],
       ['/query-stream', '', push, DELIMITED_TYPE, `${HEADER}\n${FIRST}\n${SECOND}\n`],
       ['/query-stream', 'application/json', push, 'application/json', `[${HEADER},${FIRST},${SECOND}]`],
-      ['/query-stream', KSQL_TYPE, pull, KSQL_TYPE, `${items}]`],
-      ['/query', 'application/json', pull, 'application/json', `${items}]`],
+      ['/query-stream', KSQL_TYPE, pull, KSQL_TYPE, `${items},\n{"finalMessage":"Query Completed"}]`],
+      ['/query', 'application/json', pull, 'application/json', `${items},\n{"finalMessage":"Query Completed"}]`],
+      ['/query', '', 'SELECT * FROM orders LIMIT 2;', KSQL_TYPE, `${items},\n{"finalMessage":"Limit Reached"}]`],
       ['/query', '', push, KSQL_TYPE, `${items},\n{"finalMessage":"Limit Reached"}]`],
     ] as const;
     for (const [path, accept, sql, type, text] of cases) {

@@ -2,10 +2,13 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { resume, type Snapshot } from './snapshots.ts';
+import { Catalog } from '../../../src/sql/catalog/catalog.ts';
+import { isHidden } from '../../../src/sql/cluster/rights.ts';
+import { entriesAfter, planIn, resume, type Snapshot } from './snapshots.ts';
 
 const snapshots = readdirSync(import.meta.dirname)
   .filter((name) => name.endsWith('.ndjson'))
+  .sort()
   .flatMap((name) =>
     readFileSync(join(import.meta.dirname, name), 'utf8')
       .trim()
@@ -22,4 +25,31 @@ test.for(snapshots)('$statement goes on from its stored plan and state', async (
 test('a plan of a later release is refused', async () => {
   const [snapshot] = snapshots as [Snapshot];
   await expect(resume({ ...snapshot, plan: { ...snapshot.plan, version: 1_000 } })).rejects.toThrow(/Upgrade this worker/);
+});
+
+test('a statement with nothing new is planned as in the first release, and any other has a later version', async () => {
+  const newest = new Map(snapshots.map((snapshot) => [snapshot.statement, snapshot.plan]));
+  // Sources have gained their declarer, which changes no result.
+  const stepsOf = (root: unknown) => JSON.parse(JSON.stringify(root, (name, value) => (['declarer', 'owner'].includes(name) ? undefined : value)));
+  for (const [statement, stored] of newest) {
+    const plan = planIn(await entriesAfter(statement));
+    expect(plan.version, statement).toBe(stored.version);
+    if (stored.version === 1) expect(stepsOf(plan.root), statement).toEqual(stepsOf(stored.root));
+  }
+});
+
+test('a query that is replaced keeps its rules', async () => {
+  const { statement, plan } = snapshots.find((each) => each.plan.version === 1 && each.statement.includes('JSON_RECORDS'))!;
+  const entries = await entriesAfter(statement);
+  const replaced = async () => planIn(await entriesAfter(statement.replace('CREATE', 'CREATE OR REPLACE'), entries));
+  expect(await replaced()).toMatchObject({ version: 2, rules: 2 });
+  for (const [key, entry] of entries) if ('query' in entry) entries.set(key, { ...entry, query: { ...entry.query, plan } });
+  const { version, rules } = await replaced();
+  expect([version, rules]).toEqual([1, undefined]);
+});
+
+test('a source that an older worker would misread has a topic that it refuses', async () => {
+  const entries = await entriesAfter('CREATE TABLE o AS SELECT k, COUNT(*) FROM a WINDOW TUMBLING (SIZE 1 MONTH) GROUP BY k;');
+  expect([...entries].filter(([, entry]) => 'source' in entry && isHidden(entry.source.topic)).map(([key]) => key)).toEqual(['source/O']);
+  expect(new Catalog(entries).sources.get('O')?.topic).toBe('O');
 });

@@ -6,8 +6,9 @@
 import { toBase64 } from '../../../src/base/base64.ts';
 import { MemoryTopics } from '../../../src/sql/cases/memory-topics.ts';
 import { Catalog, type Entry } from '../../../src/sql/catalog/catalog.ts';
-import type { Plan } from '../../../src/sql/plan/steps.ts';
+import { type Plan, sourcesOf } from '../../../src/sql/plan/steps.ts';
 import { type Changing, changeOf } from '../../../src/sql/statements/change.ts';
+import { Session } from '../../../src/sql/statements/session.ts';
 import { parseScript } from '../../../src/sql/syntax/parser.ts';
 import { buildTopology } from '../../../src/sql/topology/build.ts';
 import { MemoryRun, type Written } from '../../../src/streams/memory-run.ts';
@@ -43,49 +44,67 @@ export async function resume({ plan, stores, inputs }: Omit<Snapshot, 'statement
 }
 
 const COLUMNS = 'n INT, d DECIMAL(6, 2), x DOUBLE, s STRING';
-const SOURCES = ['STREAM a (k INT KEY', 'STREAM b (k INT KEY', 'TABLE t (k INT PRIMARY KEY', 'TABLE u (k INT PRIMARY KEY']
+const SOURCES = ['STREAM a (k INT KEY', 'STREAM b (k INT KEY', 'STREAM days (k INT KEY', 'TABLE t (k INT PRIMARY KEY', 'TABLE u (k INT PRIMARY KEY']
   .map((head) => `CREATE ${head}, ${COLUMNS}) WITH (KAFKA_TOPIC = '${head.split(' ')[1]}', FORMAT = 'JSON');`)
+  .concat("CREATE STREAM p (k INT KEY, b BYTES) WITH (KAFKA_TOPIC = 'p', KEY_FORMAT = 'JSON', VALUE_FORMAT = 'PROTOBUF_NOSR');")
   .join('');
-const ON_TABLES =
-  'COUNT(*), SUM(n), SUM(d), AVG(x), SUM_LIST(ARRAY[n]), COLLECT_LIST(s), HISTOGRAM(s), ATTR(n), STDDEV_SAMPLE(n), CORRELATION(x, x)';
-const ON_STREAMS =
-  'MIN(d), MAX(s), TOPK(n, 2), TOPK(n, s, 2), TOPKDISTINCT(n, 2), COLLECT_SET(n), COUNT_DISTINCT(s), EARLIEST_BY_OFFSET(s, 2)';
+const POSTGRESQL = "SET 'flotilla.sql.dialect' = 'postgresql';";
+/** What the newest file holds. Each snapshot names its statement. */
 const STATEMENTS = [
-  "STREAM o AS SELECT s, EXPLODE(TRANSFORM(ARRAY[1, 2], i => i * n)), CASE WHEN s LIKE 's1%' THEN d END FROM a WHERE n IN (1, 2) PARTITION BY s",
-  `TABLE o AS SELECT n, ${ON_TABLES} FROM t GROUP BY n HAVING COUNT(*) > 0`,
-  `TABLE o AS SELECT k, ${ON_STREAMS} FROM a WINDOW SESSION (100 MILLISECONDS) GROUP BY k`,
-  'TABLE o AS SELECT k, s, COUNT(*) FROM a WINDOW HOPPING (SIZE 60 MILLISECONDS, ADVANCE BY 30 MILLISECONDS) GROUP BY k, s EMIT FINAL',
-  "TABLE o WITH (TTL = '50 MILLISECONDS') AS SELECT n, LATEST_BY_OFFSET(d) FROM a GROUP BY n",
-  'STREAM o AS SELECT a.n, b.s, t.d FROM a LEFT JOIN b WITHIN 90 MILLISECONDS GRACE PERIOD 0 SECONDS ON a.n = b.n LEFT JOIN t ON a.n = t.k',
-  'TABLE o AS SELECT t.k, u.s FROM t LEFT JOIN u ON t.n = u.k',
-  'TABLE o AS SELECT ROWKEY, t.s, u.d FROM t FULL JOIN u ON t.k = u.k',
-  'TABLE o AS SELECT ROW_NUMBER() OVER (ORDER BY d DESC, s, x) AS place, k FROM t QUALIFY place <= 2',
+  `CREATE STREAM o AS SELECT k, JSON_RECORDS(TO_JSON_STRING(STRUCT(s := s))), EXTRACTJSONFIELD('[1]' + s, '$[0]'), PARSE_DATE('1971' + s, 'yyyy'),
+    CAST('1970-01-01T2' + CAST(n + 2 AS STRING) AS TIMESTAMP), REDUCE(MAP('b' := 1, 'a' := 2), s, (r, name, v) => r + name) FROM a;`,
+  'CREATE STREAM o WITH (VALUE_FORMAT = \'JSON\') AS SELECT k, b IS NULL FROM p;',
+  "CREATE TABLE o AS SELECT k, WINDOWEND AS e, COUNT(*) FROM days WINDOW TUMBLING (SIZE 1 MONTH, TIME ZONE 'America/New_York') GROUP BY k EMIT FINAL;",
+  "CREATE TABLE o AS SELECT WINDOWEND AS e, COUNT(*) FROM days WINDOW HOPPING (SIZE 3 WEEKS, ADVANCE BY 1 WEEK, TIME ZONE '+05:30');",
+  `${POSTGRESQL} CREATE STREAM o AS SELECT k, d / 3, s || n, n NOT IN (1, NULL), TO_JSONB(ARRAY[s])->>0, n * INTERVAL '1 day', x::INT
+    FROM a WHERE s ILIKE 'S%';`,
+  `${POSTGRESQL} CREATE TABLE o AS SELECT c, COUNT(*), SUM(total), AVG(total) FROM
+    (SELECT NULLIF(n, 1), COUNT(*) AS c, SUM(d) AS total FROM a GROUP BY 1) GROUP BY c;`,
+  `${POSTGRESQL} CREATE TABLE o AS SELECT k, COUNT(DISTINCT s), SUM(n) FILTER (WHERE n > 1), STRING_AGG(s, ',' ORDER BY d DESC), ARRAY_AGG(n),
+    PERCENTILE_CONT(0.5) WITHIN GROUP (ORDER BY x), MODE() WITHIN GROUP (ORDER BY n), STDDEV_SAMP(d), CORR(x, n), BOOL_OR(n = 2), MAX(d) FROM a GROUP BY k;`,
+  'CREATE TABLE o AS SELECT n, SUM(d), MAX(x), COUNT(unseen) FROM raw GROUP BY n;',
+  "CREATE TABLE o WITH (KEY_FORMAT = 'JSON') AS SELECT ROW_NUMBER() OVER (ORDER BY d DESC) AS place, d, s FROM raw QUALIFY place <= 5;",
+  'CREATE STREAM o AS SELECT raw.n, raw.x, t.s FROM raw JOIN t ON raw.n = t.k;',
 ];
+const DAY_MS = 86_400_000;
 
 function inputsFrom(first: number): Input[] {
-  return Array.from({ length: 24 }, (_, at) => {
+  const inputs = Array.from({ length: 24 }, (_, at): Input => {
     const number = first + at;
     const value = { n: (number % 7) % 3, d: ((number * 37) % 100) / 4, x: number / 8, s: `s${number % 5}` };
     return ['abtu'[number % 4] as string, String((number * 7) % 3), number % 11 === 10 ? null : JSON.stringify(value), number * 5];
   });
+  // The other topics get a record for each one of `a`. Those of `days` lie 16 days apart, and those of `p` are empty messages.
+  return inputs.flatMap((input): Input[] => {
+    const [topic, key, value, time] = input;
+    return topic === 'a' ? [input, ['raw', key, value, time], ['days', key, value, (time / 20) * 16 * DAY_MS], ['p', key, '', time]] : [input];
+  });
+}
+
+/** Returns the catalog's entries after the script, as they are stored. The topic `raw` has no declaration. */
+export async function entriesAfter(script: string, before: Iterable<[string, Entry]> = []): Promise<Map<string, Entry>> {
+  const sample = async () => [{ key: null, value: new TextEncoder().encode('{"n": 1, "d": 2, "x": 0.5, "s": "s"}') }];
+  const topics = Object.assign(new MemoryTopics(false), { names: async () => ['raw'], sample });
+  for (const name of ['raw', 'a']) await topics.create({ name, partitions: 1, replicas: 1, configs: {} });
+  const [entries, session, owner] = [new Map(before), new Session(), { principal: 'User:ANONYMOUS', host: '' }];
+  for (const each of parseScript(entries.size === 0 ? SOURCES + script : script)) {
+    if (session.apply(each)) continue;
+    const context = { ...caseOptions, catalog: new Catalog(entries), topics, settings: session.settings, owner };
+    for (const [key, entry] of (await changeOf(each as Changing, context)).edits) entries.set(key, JSON.parse(JSON.stringify(entry)));
+  }
+  return entries;
+}
+
+export function planIn(entries: Iterable<[string, Entry]>): Plan {
+  return [...new Catalog(entries).queries.values()][0]!.plan;
 }
 
 async function snapshotOf(statement: string): Promise<Snapshot> {
-  const [entries, topics] = [new Map<string, Entry>(), new MemoryTopics(false)];
-  for (const each of parseScript(`${SOURCES} ${statement}`)) {
-    const context = {
-      ...caseOptions,
-      catalog: new Catalog(entries),
-      topics,
-      settings: {},
-      owner: { principal: 'User:ANONYMOUS', host: '' },
-    };
-    for (const [key, entry] of (await changeOf(each as Changing, context)).edits) entries.set(key, entry as Entry);
-  }
-  const plan: Plan = JSON.parse(JSON.stringify([...new Catalog(entries).queries.values()][0]?.plan));
-  const { stores } = await resume({ plan, stores: {}, inputs: inputsFrom(0) });
-  const inputs = inputsFrom(24);
+  const plan = planIn(await entriesAfter(statement));
+  const isRead = ([topic]: Input) => sourcesOf(plan.root).some((source) => source.topic === topic);
+  const { stores } = await resume({ plan, stores: {}, inputs: inputsFrom(0).filter(isRead) });
+  const inputs = inputsFrom(24).filter(isRead);
   return { statement, plan, stores, inputs, outputs: (await resume({ plan, stores, inputs })).outputs };
 }
 
-if (import.meta.main) for (const statement of STATEMENTS) console.log(JSON.stringify(await snapshotOf(`CREATE ${statement};`)));
+if (import.meta.main) for (const text of STATEMENTS) console.log(JSON.stringify(await snapshotOf(text.replace(/\s+/g, ' '))));

@@ -1,6 +1,6 @@
 /** A row on which an aggregate fails, and keys that are spelled in two ways. */
 import { expect, test } from 'vitest';
-import { type Input, json, outcome, results } from './run.ts';
+import { type Input, json, outcome, results, SHOP } from './run.ts';
 
 const SALES = `CREATE STREAM sales (id STRING KEY, price DECIMAL(5, 2)) ${json('sales')};`;
 const sums = (properties: string) =>
@@ -31,4 +31,12 @@ test('equal struct keys meet, whatever the order of their fields', async () => {
     ['s', { a: 1, b: 2 }, { v: 0 }],
   ];
   expect(await results(script, inputs)).toEqual([[{ A: 1, B: 2 }, { W: 7 }]]);
+});
+
+test('a foreign key that fails leaves its row unmatched, and gives a dead letter', async () => {
+  const script = `${SHOP} CREATE STREAM dead (score INT) ${json('dead')}; CREATE STREAM out AS SELECT * FROM dead;
+    CREATE TABLE joined WITH (DEAD_LETTER_TOPIC = 'dead') AS
+      SELECT name, country FROM customers LEFT JOIN cities ON CAST(1 / score AS STRING) = cities.city;`;
+  const { outputs } = await outcome(script, [['customers', 'ada', { score: 0 }]]);
+  expect(Object.fromEntries(outputs.map(({ topic, value }) => [topic, value]))).toEqual({ JOINED: { COUNTRY: null }, OUT: { SCORE: 0 } });
 });

@@ -1,0 +1,26 @@
+/** A step computes a table's old row again to take it back. If that read the clock, it would take back what it never added. */
+import { objectsIn } from '../catalog/first-format.ts';
+import { type Place, SqlError } from '../errors.ts';
+import type { Checked, CheckedCall } from '../expressions/checked.ts';
+import { kindOf, type Step, stepsOf } from './steps.ts';
+
+/** `step` is what the query's last SELECT reads. ksqlDB's own functions of the clock stay allowed. @throws SqlError */
+export function refuseClockOnTables(step: Step, place: Place): void {
+  const call: Partial<CheckedCall> | undefined = objectsIn(stepsOf(step).map(onTablesIn)).find(readsClock);
+  if (call === undefined) return;
+  const advice = 'Use it in the last SELECT, on a stream, or in a pull query.';
+  throw new SqlError(`A table's rows are computed only when they change, so they cannot depend on ${call.name} here. ${advice}`, place);
+}
+
+function readsClock({ kind, isStandard, name, args, type }: Partial<CheckedCall>): boolean {
+  if (kind !== 'call' || !isStandard) return false;
+  return name === 'AGE' ? args?.length === 1 : args?.length === 0 && ['DATE', 'TIME', 'TIMESTAMP'].includes(type?.kind ?? '');
+}
+
+function onTablesIn(step: Step): readonly Checked[] {
+  if (step.kind === 'join') return step.isForeign ? step.left.keys : [];
+  if (step.kind === 'source' || kindOf(step.input) === 'STREAM') return [];
+  if (step.kind === 'aggregate') return [...step.keys, ...step.calls];
+  if (step.kind === 'rank') return [...step.keys, ...step.orderBy.map(({ expression }) => expression)];
+  return step.kind === 'filter' ? [step.condition] : step.kind === 'project' ? step.items : [];
+}

@@ -1,0 +1,40 @@
+/** Streaming queries in PostgreSQL's dialect. */
+import { expect, test } from 'vitest';
+import { folded, type Input, outcome, results, SHOP } from './run.ts';
+
+const TABLE = `${SHOP} SET 'flotilla.sql.dialect' = 'postgresql'; CREATE TABLE out AS`;
+const table = async (select: string, ...inputs: Input[]) => folded(await results(`${TABLE} ${select};`, inputs));
+const order = (customer: string | null, amount: number | null): Input => ['orders', null, { customer, amount }];
+const counts = (key: string, source: string) => `(SELECT ${key} AS k, COUNT(*) AS n FROM ${source} GROUP BY 1)`;
+
+test('null is a value in a key of several columns', async () => {
+  const select = 'SELECT UPPER(customer) AS who, amount, COUNT(*) AS n FROM orders GROUP BY who, 2';
+  expect(await table(select, order('a', null), order(null, null), order('A', null))).toEqual({
+    '{"WHO":"A","AMOUNT":null}': { N: 2 },
+    '{"WHO":null,"AMOUNT":null}': { N: 1 },
+  });
+});
+
+test("a subquery has the group of null, and a table's group leaves with its last row", async () => {
+  const select = `SELECT n, COUNT(*) AS shops FROM ${counts('customer', 'orders')} GROUP BY n`;
+  expect(await table(select, order(null, 1), order(null, 1))).toEqual({ 2: { SHOPS: 1 } });
+});
+
+test.for([
+  ['another group of null', 'customer', `${counts('customer', 'payments')} b ON a.k = b.k`],
+  ['a declared table', 'customer', '(SELECT name, score AS n FROM customers) b ON a.k = b.name'],
+  ['keys of another type', 'amount', `${counts('amount::NUMERIC', 'payments')} b ON a.k = b.k`],
+] as const)('the group of null stays unmatched in a left join with %s', async ([, key, right]) => {
+  const select = `SELECT COUNT(*) AS kept, COUNT(b.n) AS met FROM ${counts(key, 'orders')} a LEFT JOIN ${right}`;
+  expect(await table(select, ['payments', null, {}], order(null, null))).toEqual({ 1: { KEPT: 1, MET: 0 } });
+});
+
+test("GROUP BY 1 stays ksqlDB's constant if the first item is an aggregate", async () => {
+  expect(await table('SELECT COUNT(*) AS n, 1 AS k FROM orders GROUP BY 1', order('a', 1), order('b', 1))).toEqual({ 1: { N: 2 } });
+});
+
+test("the clock may filter a stream's rows, but not a table's", async () => {
+  const recent = (source: string) => `SELECT COUNT(*) AS n, NOW() AS seen FROM ${source} WHERE FROM_UNIXTIME(ROWTIME) <= NOW()`;
+  expect(await table(recent('orders'), order('a', 1))).toMatchObject({ 1: { N: 1 } });
+  expect((await outcome(`${TABLE} ${recent('customers')};`)).error).toContain('cannot depend on NOW');
+});
