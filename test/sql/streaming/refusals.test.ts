@@ -15,7 +15,7 @@ test.for<[string, RegExp]>([
   [`${STREAM} id, amont FROM orders`, /no column AMONT\. Did you mean AMOUNT\?/],
   [`${STREAM} id, amount FROM order_s`, /no stream, table or topic order_s\. Did you mean ORDERS\?/],
   [`${STREAM} x.id FROM orders`, /no source X at this point of the query\. It has ORDERS/],
-  [`${TABLE} id + 1 AS next, COUNT(*) FROM orders GROUP BY next`, /Repeat its expression/],
+  [`${TABLE} id + 1 AS next, COUNT(*) FROM orders WHERE next > 1 GROUP BY next`, /Repeat its expression/],
   [`${STREAM} amount FROM orders`, /must select its key\. Add ID/],
   [`${STREAM} id, id AS again, amount FROM orders`, /only once/],
   [`${STREAM} id, amount, amount FROM orders`, /Two columns are named AMOUNT/],
