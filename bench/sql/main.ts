@@ -3,10 +3,14 @@
  * the method.
  *
  *   --only rates       the rates of four lasting queries, as shares of the same topologies written with `flotilla/streams`
- *   --only scan        a query that filters and counts JSON records of 200 bytes
+ *   --only scan        a query that filters and counts JSON records of 200 bytes, declared and undeclared
+ *   --only memory      how far a worker grows before it refuses a query that is past its memory limit
  *   --only pull        the rate and the latency of pull queries by key
  *   --only start       time from CREATE TABLE … AS SELECT to its first committed result
  *   --loads LIST       of `rates`: filter-map, count, window, join (default: all)
+ *   --steps LIST       of `memory`, such as sort,join (default: all of memory.ts)
+ *   --limit MIB        of `memory` (default 128)
+ *   --beside FOLDER    `scan` also measures the workers of this checkout
  *   --records N        records of each load, and of the scan (default 2,000,000)
  *   --rounds N         rounds of each load, of which the median counts (default 3)
  *   --connections N    of `pull`, each with one query under way (default 16)
@@ -22,15 +26,17 @@ import { connect } from '../../src/client/index.ts';
 import { DEFAULT_LIMITS } from '../../src/sql/cluster/options.ts';
 import { TemporaryDirectory } from '../../test/processes.ts';
 import { numberFlag, PeerError, runBenchmark } from '../command.ts';
-import { chosen, Figures, type Goal, median, percentile, sum } from '../figures.ts';
+import { chosen, Figures, median, percentile, sum } from '../figures.ts';
 import { startFlotilla } from '../peers/flotilla.ts';
 import { cpuSecondsOf, pause, readyAfter } from '../processes.ts';
 import type { InstanceOptions } from '../streams/instance.ts';
 import { LOADS, orderOf, USERS } from '../streams/loads.ts';
-import { COMMITTED, checkOutput, createTopic, fill, fillShop, largeOrders } from '../streams/topics.ts';
+import { COMMITTED, checkOutput, createTopic, fill, fillShop } from '../streams/topics.ts';
+import { noteGrowth, STEPS } from './memory.ts';
 import { pull } from './pulls.ts';
-import { DECLARE_USERS, declareOrders, longOrderOf, QUERIES } from './queries.ts';
-import { SqlWorker } from './worker.ts';
+import { DECLARE_USERS, declareOrders, QUERIES } from './queries.ts';
+import { noteScans } from './scan.ts';
+import { SqlWorker, type WorkerOptions } from './worker.ts';
 
 type Load = (typeof LOADS)[number];
 
@@ -42,12 +48,14 @@ interface Rates {
 const text = { type: 'string' } as const;
 const flag = { type: 'boolean', default: false } as const;
 const { values } = parseArgs({
-  options: { only: text, loads: text, records: text, rounds: text, connections: text, profile: text, smoke: flag, json: flag },
+  options: { only: text, loads: text, steps: text, limit: text, beside: text, records: text, rounds: text, connections: text, profile: text, smoke: flag, json: flag },
 });
 const records = numberFlag('records', values.records ?? (values.smoke ? '20000' : '2000000'), 2);
 const rounds = numberFlag('rounds', values.rounds ?? (values.smoke ? '1' : '3'), 1);
 const connections = numberFlag('connections', values.connections ?? '16', 1);
-const scenarios = chosen(values.only, ['rates', 'scan', 'pull', 'start']);
+const scenarios = chosen(values.only, ['rates', 'scan', 'pull', 'start', 'memory']);
+const limitMib = numberFlag('limit', values.limit ?? (values.smoke ? '8' : String(DEFAULT_LIMITS.queryMemoryBytes >> 20)), 8);
+const steps = chosen(values.steps ?? (values.smoke ? 'table' : undefined), Object.keys(STEPS) as (keyof typeof STEPS)[]);
 const loads = chosen(values.loads, LOADS);
 const figures = new Figures(values.json);
 const STALLED_AFTER_MS = 120_000;
@@ -59,9 +67,10 @@ let applications = 0;
 
 await runBenchmark(async () => {
   if (scenarios.has('rates')) await noteRates();
-  if (scenarios.has('scan')) await noteScan();
+  if (scenarios.has('scan')) await noteScans({ client, figures, records, rounds, beside: values.beside, startWorker: (checkout) => startWorker('scan', { checkout }) });
   if (scenarios.has('pull')) await notePull();
   if (scenarios.has('start')) await noteStart();
+  if (scenarios.has('memory')) await noteGrowth({ client, figures, limitMib, steps, startWorker: (settings) => startWorker('memory', { settings }) });
   figures.end();
 });
 
@@ -69,14 +78,14 @@ function profiling(name: string): string[] {
   return values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${resolve(values.profile, name)}`];
 }
 
-function startWorker(name: string): Promise<SqlWorker> {
-  return SqlWorker.start({ bootstrap: cluster.bootstrap, directory: directory.join('worker'), nodeFlags: profiling(name) });
+function startWorker(name: string, options?: Pick<WorkerOptions, 'checkout' | 'settings'>): Promise<SqlWorker> {
+  return SqlWorker.start({ bootstrap: cluster.bootstrap, directory: directory.join('worker'), nodeFlags: profiling(name), ...options });
 }
 
-function noteMedians(name: string, all: readonly Rates[], goal?: Goal): Rates {
+function noteMedians(name: string, all: readonly Rates[]): Rates {
   const [perSecond, perCpuSecond] = [median(all.map((each) => each.perSecond)), median(all.map((each) => each.perCpuSecond))];
-  figures.note(`${name}, records a second`, Math.round(perSecond), goal);
-  figures.note(`${name}, records a CPU second`, Math.round(perCpuSecond), goal);
+  figures.note(`${name}, records a second`, Math.round(perSecond));
+  figures.note(`${name}, records a CPU second`, Math.round(perCpuSecond));
   return { perSecond, perCpuSecond };
 }
 
@@ -154,21 +163,6 @@ async function noteRates(): Promise<void> {
     figures.note(`${load}, share of the rate`, ours.perSecond / theirs.perSecond, { atLeast: 0.8 });
     figures.note(`${load}, share for a CPU second`, ours.perCpuSecond / theirs.perCpuSecond, { atLeast: 0.8 });
   }
-}
-
-async function noteScan(): Promise<void> {
-  await fill(client, 'scanned', records, (at) => ({ key: orderOf(at).user, value: longOrderOf(at) }));
-  await using worker = await startWorker('scan');
-  await worker.execute(declareOrders('scanned'));
-  const all: Rates[] = [];
-  for (let round = 0; round <= rounds; round++) {
-    const [startMs, cpu] = [performance.now(), cpuSecondsOf([worker.pid])];
-    const rows = JSON.stringify(await worker.query('SELECT COUNT(*) FROM scanned WHERE amount >= 500;'));
-    if (rows !== `[[${largeOrders(records)}]]`) throw new PeerError(`The scan gave ${rows} instead of ${largeOrders(records)}.`);
-    all.push({ perSecond: (1000 * records) / (performance.now() - startMs), perCpuSecond: records / (cpuSecondsOf([worker.pid]) - cpu) });
-  }
-  // The first round warms the compiler.
-  noteMedians('scan', all.slice(1), { atLeast: 500_000 });
 }
 
 async function notePull(): Promise<void> {

@@ -3,10 +3,10 @@ import { type LOADS, orderOf } from '../streams/loads.ts';
 
 const RECORD_BYTES = 200;
 
-/** Declares a topic of orders as a stream of the same name. */
-export function declareOrders(topic: string): string {
+/** Declares a topic of orders as a stream. */
+export function declareOrders(topic: string, name = topic): string {
   const columns = 'buyer STRING KEY, id INT, user STRING, product STRING, amount INT, currency STRING, note STRING';
-  return `CREATE STREAM IF NOT EXISTS ${topic} (${columns}) WITH (KAFKA_TOPIC = '${topic}', VALUE_FORMAT = 'JSON');`;
+  return `CREATE STREAM IF NOT EXISTS ${name} (${columns}) WITH (KAFKA_TOPIC = '${topic}', VALUE_FORMAT = 'JSON');`;
 }
 
 export const DECLARE_USERS = `CREATE TABLE IF NOT EXISTS users (user STRING PRIMARY KEY, name STRING, country STRING)

@@ -11,15 +11,17 @@ export interface WorkerOptions {
   readonly nodeFlags: readonly string[];
   /** Each is KEY=VALUE. */
   readonly settings?: readonly string[];
+  /** The folder whose code it runs. Default: this checkout. */
+  readonly checkout?: string | undefined;
 }
 
 export class SqlWorker implements AsyncDisposable {
   readonly url: string;
   readonly #process: Running;
 
-  private constructor(url: string, { bootstrap, directory, nodeFlags, settings = [] }: WorkerOptions) {
+  private constructor(url: string, { bootstrap, directory, nodeFlags, settings = [], checkout }: WorkerOptions) {
     const keys = [`listeners=${url}`, `flotilla.sql.state.dir=${directory}`, ...settings].map((key) => `--set=${key}`);
-    const main = join(import.meta.dirname, '../../bin/flotilla.js');
+    const main = checkout === undefined ? join(import.meta.dirname, '../../bin/flotilla.js') : join(checkout, 'bin/flotilla.js');
     this.url = url;
     this.#process = new Running(process.execPath, [...nodeFlags, main, 'worker', '--bootstrap', bootstrap, ...keys]);
   }
