@@ -46,6 +46,8 @@ export class World implements Data {
   /** The rights that the caller lacks, such as `read orders`. */
   readonly denied = new Set<string>();
   batchSize = 3;
+  /** How many of each partition's last records a sample has. */
+  sampleSize = Number.POSITIVE_INFINITY;
   /** Whether it gives only what was asked for. */
   isExact = true;
   maxBytes = 64 * 1024 * 1024;
@@ -74,7 +76,7 @@ export class World implements Data {
     send: async (topic, records) => this.put(topic, ...records),
     names: async () => [...this.logs.keys()],
     estimateRecords: async (topic) => this.#logOf(topic).flat().length,
-    sample: async (topic) => this.#logOf(topic).flat(),
+    sample: async (topic) => this.#logOf(topic).flatMap((log) => log.slice(-this.sampleSize)),
     scan: (topic) => Readable.from(this.#logOf(topic)),
   };
 

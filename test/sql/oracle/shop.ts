@@ -72,7 +72,7 @@ const CUSTOMERS: Record<string, Field> = {
 /** Returns each value at least once, with a null and a missing one, in random order. */
 function dealt(values: readonly unknown[], count: number, random: SeededRandom): unknown[] {
   const all = values.length === 0 ? [undefined] : [null, undefined, ...values];
-  const ranked = upTo(count).map((at) => ({ value: at <= all.length ? all[at - 1] : random.pick(all), rank: random.uint32() }));
+  const ranked = upTo(count).map((at) => ({ value: all[at <= all.length ? at - 1 : random.below(all.length)], rank: random.uint32() }));
   return ranked.sort((a, b) => a.rank - b.rank).map(({ value }) => value);
 }
 
