@@ -154,6 +154,7 @@ it('explains what a query stores, and where its rows move', () =>
       '        INNER JOIN ON ORDERS.N = SHOPS.N [repartitions: the left side]',
       '          READ STREAM ORDERS (topic orders)',
       '          READ TABLE SHOPS (topic shops) [stores: the latest row of each key]',
+      'Dialect: ksqldb',
     ]);
     const expressions = [
       "CASE WHEN ID IS NULL THEN 'it''s' ELSE NULL END",
@@ -162,8 +163,12 @@ it('explains what a query stores, and where its rows move', () =>
       'TRANSFORM(ARRAY[N], (x1) => x1 + N)',
       "NOT (ID LIKE 'a%')",
       'N IN (1, 2)',
+      "(ID ILIKE 'a%') IS TRUE",
+      'N > ALL (ARRAY[1, 2])',
+      "(N, ID) < (1, 'a')",
     ];
     for (const text of expressions) expect((await planOf(`SELECT ${text} AS x FROM orders EMIT CHANGES`))[0]).toBe(`SELECT ${text} AS X`);
+    expect((await planOf('SELECT 1')).at(-1)).toBe('Dialect: postgresql');
     const doubling = Array.from({ length: 40 }).reduce((inner) => `(SELECT n + n AS n FROM ${inner})`, 'orders');
     expect((await planOf(`SELECT n FROM ${doubling} EMIT CHANGES`)).join('').length).toBeLessThan(20_000);
   }));
