@@ -1,18 +1,38 @@
 /** ksqlDB's casts, and the conversions that the checker adds. A NUMERIC or JSON converts only if it loses no digit. */
-import { BIGINT, heldTime, INTEGER, NUMERIC, type Numeric, STRING, arrayOf, mapOf, ISO_TIMESTAMP, TIMESTAMP, isGuessedJson } from '../types.ts';
-import { parseInterval } from './intervals.ts';
-import { parseIsoTime } from './iso-times.ts';
-import { jsonWriterFor, partsOfJson } from './json-casts.ts';
-import { parseJsonValue, unquotedJson } from './json-values.ts';
-import { decimalOfNumeric, doubleOfNumeric, numericOf, parseNumeric, wholeOf } from './numerics.ts';
+
 import { DAY_MS, modulo } from '../../java/calendar.ts';
 import { parseFloating, parseInteger, truncated, wrapped } from '../../java/numbers.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { put } from '../../values/types.ts';
 import { RowError } from '../errors.ts';
-import { type DecimalType, isSameType, type MapType, type SqlType, type Struct, type StructType, typeText, type Value } from '../types.ts';
+import {
+  arrayOf,
+  BIGINT,
+  type DecimalType,
+  heldTime,
+  INTEGER,
+  ISO_TIMESTAMP,
+  isGuessedJson,
+  isSameType,
+  type MapType,
+  mapOf,
+  NUMERIC,
+  type Numeric,
+  type SqlType,
+  STRING,
+  type Struct,
+  type StructType,
+  TIMESTAMP,
+  typeText,
+  type Value,
+} from '../types.ts';
 import { mapMakerOf, type ValueMap } from './compare.ts';
 import { fitted, fromDouble, fromInteger, toDouble } from './decimals.ts';
+import { parseInterval } from './intervals.ts';
+import { parseIsoTime } from './iso-times.ts';
+import { jsonWriterFor, partsOfJson } from './json-casts.ts';
+import { parseJsonValue, unquotedJson } from './json-values.ts';
+import { decimalOfNumeric, doubleOfNumeric, numericOf, parseNumeric, wholeOf } from './numerics.ts';
 import { quoted, textOf } from './text.ts';
 import { parseDate, parseTime, parseTimestamp } from './times.ts';
 

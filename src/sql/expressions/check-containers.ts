@@ -1,11 +1,12 @@
 /** The type rules for making arrays, maps and structs, and for reading from them. The parts are checked already. */
-import { standard } from './standard/nodes.ts';
-import { type Place, SqlError, suggestion, caseClash, UnknownName } from '../errors.ts';
+
+import { caseClash, type Place, SqlError, suggestion, UnknownName } from '../errors.ts';
 import type { Name } from '../syntax/tree.ts';
-import { arrayOf, BIGINT, mapOf, type SqlType, STRING, structOf, typeText, type Column, containsKind, GUESSED_JSON } from '../types.ts';
+import { arrayOf, BIGINT, type Column, containsKind, GUESSED_JSON, mapOf, type SqlType, STRING, structOf, typeText } from '../types.ts';
 import type { Checked } from './checked.ts';
 import { converted, forced, unifiedList } from './coercion.ts';
 import { literalOf } from './literals.ts';
+import { standard } from './standard/nodes.ts';
 import { bounded, refuseRepeats } from './type-names.ts';
 
 export function checkArray(parts: readonly Checked[], places: readonly Place[], place: Place): Checked {
@@ -41,7 +42,8 @@ export function checkSubscript(operand: Checked, index: Checked, place: Place): 
   if (type.kind === 'JSON') {
     if (['STRING', 'INTEGER'].includes(index.type.kind) && !type.isGuessed) return standard('#>', type, [operand, index]);
     // A field that the sample lacked is read as it would be if the sample had had it.
-    if (type.isGuessed) return checkSubscript(forced(operand, index.type.kind === 'STRING' ? mapOf(STRING, type) : arrayOf(type), place), index, place);
+    if (type.isGuessed)
+      return checkSubscript(forced(operand, index.type.kind === 'STRING' ? mapOf(STRING, type) : arrayOf(type), place), index, place);
   }
   if (type.kind === 'ARRAY') {
     if (index.type.kind === 'NUMERIC' || index.type.kind === 'JSON') return checkSubscript(operand, forced(index, BIGINT, place), place);
@@ -82,7 +84,12 @@ function fieldNamed(fields: readonly Column[], field: Name): Column {
 
 /** A scalar gets the type that it would have in a struct. */
 function memberOf(json: Checked, { name, spelling = name, type }: Column): Checked {
-  const inner: SqlType = type.kind === 'STRUCT' ? { kind: 'JSON', isGuessed: true, members: type.fields } : type.kind === 'JSON' && type.members ? type : GUESSED_JSON;
+  const inner: SqlType =
+    type.kind === 'STRUCT'
+      ? { kind: 'JSON', isGuessed: true, members: type.fields }
+      : type.kind === 'JSON' && type.members
+        ? type
+        : GUESSED_JSON;
   const object: Checked = { kind: 'cast', type: mapOf(STRING, inner), args: [json] };
   const member: Checked = { kind: 'subscript', type: inner, args: [object, literalOf(spelling, STRING)] };
   return type.kind === 'JSON' || containsKind(type, 'STRUCT') ? member : { kind: 'cast', type, args: [member] };

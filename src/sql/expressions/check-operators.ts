@@ -1,5 +1,5 @@
 /** ksqlDB's type rules of arithmetic, comparisons and CAST. The operands are checked already. */
-import { withTimes, withTypedLiterals } from './standard/untyped.ts';
+
 import { MAX_DIGITS } from '../../values/decimal.ts';
 import { type Place, RowError, SqlError } from '../errors.ts';
 import type { ComparisonOperator } from '../syntax/tree.ts';
@@ -9,6 +9,7 @@ import type { Arithmetic, Checked, CheckedOperation } from './checked.ts';
 import { converted, exactly, forced, isNull, unifiedList } from './coercion.ts';
 import { isOrderable } from './compare.ts';
 import { literalOf, valueOfLiteral } from './literals.ts';
+import { withTimes, withTypedLiterals } from './standard/untyped.ts';
 import { asDecimal, commonType, isNumeric, isTemporal, sharedType, wholeDigits } from './widening.ts';
 
 const MIN_QUOTIENT_SCALE = 6;

@@ -70,7 +70,9 @@ export function checkWrittenCast(node: Expression & { kind: 'cast' }, operandFor
 export function checkCase(node: Expression & { kind: 'case' }, parts: Parts): Checked {
   const tests = testsOf(node, parts);
   const operand = node.operand === undefined ? [] : tests.splice(0, 1);
-  const given = [...node.branches.map(({ result }) => result), node.otherwise].map((each) => (each ? parts.check(each) : literalOf(null, NULL)));
+  const given = [...node.branches.map(({ result }) => result), node.otherwise].map((each) =>
+    each ? parts.check(each) : literalOf(null, NULL),
+  );
   const typed = withTypedLiterals(given, node);
   const type = resultType(typed, node);
   const results = typed.map((result) => forced(result, type, node));
@@ -91,7 +93,10 @@ function resultType(results: readonly Checked[], place: Place): SqlType {
   for (const result of results) {
     const both = sharedType(type, result.type);
     if (both === undefined)
-      throw new SqlError(`The results of a CASE need one type, but these are ${typeText(type)} and ${typeText(result.type)}. Cast one.`, place);
+      throw new SqlError(
+        `The results of a CASE need one type, but these are ${typeText(type)} and ${typeText(result.type)}. Cast one.`,
+        place,
+      );
     type = both;
   }
   if (type.kind === 'NULL') throw new SqlError('All results of this CASE are NULL. Write CAST(NULL AS type) for one of them.', place);

@@ -1,16 +1,9 @@
 /** Resolves the names and types of an expression. Every function here throws a SqlError to refuse it. */
-import { CLOCK_WORDS } from '../syntax/keywords.ts';
-import type { Dialect } from './checked.ts';
-import { standardCall } from './overloads.ts';
-import { withHeldTime } from './standard/check-casts.ts';
-import { required } from './standard/check-conditions.ts';
-import { checkOperator, checkSlice } from './standard/check-operators.ts';
-import { filterOf } from './standard/filters.ts';
-import { retyped } from './standard/nodes.ts';
-import { isTemporal } from './widening.ts';
+
 import { DAY_MS } from '../../java/calendar.ts';
 import { type Place, SqlError } from '../errors.ts';
 import type { SqlFunction } from '../functions/definition.ts';
+import { CLOCK_WORDS } from '../syntax/keywords.ts';
 import type { Call, ColumnReference, Expression, Lambda, Literal } from '../syntax/tree.ts';
 import { childrenOf } from '../syntax/walk.ts';
 import { BIGINT, BOOLEAN, type Column, heldTime, type SqlType, TIMESTAMP, typeText } from '../types.ts';
@@ -19,13 +12,19 @@ import { checkClauses } from './check-aggregates.ts';
 import { checkArray, checkField, checkMap, checkStruct, checkSubscript } from './check-containers.ts';
 import { checkPredicate, type Parts } from './check-predicates.ts';
 import { checkCalculation, checkCase, checkConstant, checkSign, checkWrittenCast } from './check-values.ts';
-import type { Checked, CheckedCall, Scope } from './checked.ts';
+import type { Checked, CheckedCall, Dialect, Scope } from './checked.ts';
 import { converted, forced } from './coercion.ts';
 import { usersOfParameters } from './lambdas.ts';
 import { MAX_ARGUMENTS } from './limits.ts';
 import { literalOf, stringOf } from './literals.ts';
-import { type Argument, functionNamed, positionsOf, resolveCall } from './overloads.ts';
+import { type Argument, functionNamed, positionsOf, resolveCall, standardCall } from './overloads.ts';
+import { withHeldTime } from './standard/check-casts.ts';
+import { required } from './standard/check-conditions.ts';
+import { checkOperator, checkSlice } from './standard/check-operators.ts';
+import { filterOf } from './standard/filters.ts';
+import { retyped } from './standard/nodes.ts';
 import { refuseRepeats } from './type-names.ts';
+import { isTemporal } from './widening.ts';
 
 export { commonType } from './widening.ts';
 
@@ -133,7 +132,11 @@ class Checker implements Parts {
       case 'plus':
         return checkSign(node.kind, this.check(node.operand), this, node);
       case 'cast':
-        return checkWrittenCast(node, (type) => (isTemporal(type) ? this.#asTime(this.check(node.operand)) : this.check(node.operand)), this);
+        return checkWrittenCast(
+          node,
+          (type) => (isTemporal(type) ? this.#asTime(this.check(node.operand)) : this.check(node.operand)),
+          this,
+        );
       case 'subscript':
         return checkSubscript(this.check(node.operand), this.check(node.index), node);
       case 'slice':
@@ -205,7 +208,8 @@ class Checker implements Parts {
     const parts = nodes.map((node) => this.check(node));
     if (!parts.some((part) => this.#times.has(part))) return parts;
     // The column stays as it is, so that planners see its bounds.
-    const isTime = (part: Checked) => stringOf(part) !== undefined || ['DATE', 'TIMESTAMP'].includes((heldTime(part.type) ?? part.type).kind);
+    const isTime = (part: Checked) =>
+      stringOf(part) !== undefined || ['DATE', 'TIMESTAMP'].includes((heldTime(part.type) ?? part.type).kind);
     return parts.map((part, at) => (isTime(part) ? retyped(forced(part, TIMESTAMP, nodes[at] as Place), BIGINT) : part));
   }
 }

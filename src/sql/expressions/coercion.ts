@@ -1,13 +1,25 @@
 /** The conversions that the checker adds by itself. It converts literals at once. */
-import { isOrderable } from './compare.ts';
+
 import { fromBase64 } from '../../base/base64.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { fitted, isInteger } from '../../values/scalars.ts';
 import { int64Of } from '../../values/types.ts';
 import { type Place, RowError, SqlError } from '../errors.ts';
-import { arrayOf, ISO_TIMESTAMP, isGuessedJson, isSameType, mapOf, NULL, type SqlType, type StructType, structOf, typeText } from '../types.ts';
+import {
+  arrayOf,
+  ISO_TIMESTAMP,
+  isGuessedJson,
+  isSameType,
+  mapOf,
+  NULL,
+  type SqlType,
+  type StructType,
+  structOf,
+  typeText,
+} from '../types.ts';
 import { type Cast, castOf, fieldTypes, parseBoolean, trimmed } from './casts.ts';
 import type { Checked, CheckedLiteral, CheckedOperation } from './checked.ts';
+import { isOrderable } from './compare.ts';
 import { fromInteger } from './decimals.ts';
 import { literalOf, numberLiteral, stringOf, valueOfLiteral } from './literals.ts';
 import { quoted } from './text.ts';

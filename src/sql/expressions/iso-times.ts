@@ -3,7 +3,8 @@ import { DAY_MS, modulo } from '../../java/calendar.ts';
 import { hoursText } from './intervals.ts';
 import { dateText } from './times.ts';
 
-const ISO = /^\d{4}-\d\d?-\d\d?(?:[T ]\d\d?:[0-5]\d(?::(?:[0-5]\d|60)(?:\.\d{1,9})?)? ?(?:Z|UTC|GMT|[+-](?:0\d|1[0-8])(?::?[0-5]\d)?|[+-]\d)?)?$/i;
+const ISO =
+  /^\d{4}-\d\d?-\d\d?(?:[T ]\d\d?:[0-5]\d(?::(?:[0-5]\d|60)(?:\.\d{1,9})?)? ?(?:Z|UTC|GMT|[+-](?:0\d|1[0-8])(?::?[0-5]\d)?|[+-]\d)?)?$/i;
 const DAYS_BEFORE_MONTH = [0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365];
 const DAYS_BEFORE_1970 = 719_162;
 

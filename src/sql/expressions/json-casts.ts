@@ -36,7 +36,8 @@ function writerOf(type: SqlType): (value: never) => string {
     }
     case 'STRUCT': {
       const fields = type.fields.map(({ name, type }) => ({ name, write: jsonWriterFor(type) }));
-      return (struct: Struct) => listed('{', fields, ({ name, write }) => `${JSON.stringify(name)}:${write(struct[name] ?? null)}`, ',', '}');
+      return (struct: Struct) =>
+        listed('{', fields, ({ name, write }) => `${JSON.stringify(name)}:${write(struct[name] ?? null)}`, ',', '}');
     }
     default: {
       const text = standardTextOf(type);

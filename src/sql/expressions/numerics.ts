@@ -1,6 +1,7 @@
 /** The values of NUMERIC and their arithmetic, which is exact except for division. Most are doubles, so that a scan allocates nothing. */
-import { int64Of } from '../../values/types.ts';
+
 import { Decimal, MAX_DIGITS } from '../../values/decimal.ts';
+import { int64Of } from '../../values/types.ts';
 import { RowError } from '../errors.ts';
 import type { Numeric, SqlType } from '../types.ts';
 import { add, divisionByZero, fromDouble, fromInteger, multiply, negated, remainder, rounded, toDouble } from './decimals.ts';

@@ -1,12 +1,12 @@
 /** Values as text, as CAST to STRING writes them. */
 import { toBase64 } from '../../base/base64.ts';
+import { hex } from '../../base/bytes.ts';
 import { doubleText } from '../../java/numbers.ts';
 import type { SqlType, Struct, Value } from '../types.ts';
 import type { ValueMap } from './compare.ts';
-import { hex } from '../../base/bytes.ts';
+import { hoursText, intervalText } from './intervals.ts';
 import { spacedTimestampText } from './iso-times.ts';
 import { jsonbText, treeOf, unquotedJson } from './json-values.ts';
-import { hoursText, intervalText } from './intervals.ts';
 import { checkLength } from './limits.ts';
 import { numericText } from './numerics.ts';
 import { dateText, timestampText, timeText } from './times.ts';

@@ -57,7 +57,9 @@ export function resolveType(node: TypeNode, customTypes: ReadonlyMap<string, Sql
       const type = SIMPLE_TYPES.get(node.name) ?? customTypes.get(node.name) ?? STANDARD_TYPES.get(node.name);
       if (type === undefined) {
         const nearest = NEAREST_TYPES.get(node.name);
-        const hint = nearest ? ` Use ${nearest}.` : suggestion(node.name, [...SIMPLE_TYPES.keys(), 'DECIMAL', ...customTypes.keys(), ...STANDARD_TYPES.keys()]);
+        const hint = nearest
+          ? ` Use ${nearest}.`
+          : suggestion(node.name, [...SIMPLE_TYPES.keys(), 'DECIMAL', ...customTypes.keys(), ...STANDARD_TYPES.keys()]);
         throw new SqlError(`There is no type ${node.name}.${hint}`, node);
       }
       if (node.parameters.length > 0) throw new SqlError(`${node.name} has no size. Remove the parentheses.`, node);

@@ -1,7 +1,23 @@
 /** Which types widen to which: INTEGER, BIGINT, DECIMAL, NUMERIC, DOUBLE, and DATE to TIMESTAMP, also inside containers. */
-import { heldTime, ISO_TIMESTAMP, isGuessedJson, isLocalTime, NUMERIC, STRING } from '../types.ts';
+
 import { MAX_DIGITS } from '../../values/decimal.ts';
-import { arrayOf, type DecimalType, DOUBLE, decimalOf, isSameType, mapOf, type SqlType, type StructType, structOf } from '../types.ts';
+import {
+  arrayOf,
+  type DecimalType,
+  DOUBLE,
+  decimalOf,
+  heldTime,
+  ISO_TIMESTAMP,
+  isGuessedJson,
+  isLocalTime,
+  isSameType,
+  mapOf,
+  NUMERIC,
+  type SqlType,
+  STRING,
+  type StructType,
+  structOf,
+} from '../types.ts';
 import { castOf, fieldTypes } from './casts.ts';
 
 const INTEGER_AS_DECIMAL = decimalOf(10, 0);

@@ -1,11 +1,12 @@
 /** Counts a lambda's work for one row. Each call and operator is bounded by itself, but a lambda could run a million of the largest. */
-import { operatorOf } from './standard/nodes.ts';
+
 import { Decimal } from '../../values/decimal.ts';
 import { RowError } from '../errors.ts';
 import type { Value } from '../types.ts';
 import type { Checked, CheckedCall, CheckedOperation, CheckedStandard, Evaluate } from './checked.ts';
 import { isPrimitive } from './compare.ts';
 import { CHARS_PER_STEP, MAX_LAMBDA_READS, MAX_LAMBDA_STEPS } from './limits.ts';
+import { operatorOf } from './standard/nodes.ts';
 
 export interface Work {
   steps: number;

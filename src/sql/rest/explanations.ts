@@ -1,5 +1,5 @@
 /** EXPLAIN, of a query's id or of a statement. */
-import { queryDialectOf } from '../statements/dialect.ts';
+
 import type { QueryDescription } from '../../base/sql-http.ts';
 import type { SourceColumn } from '../catalog/source.ts';
 import type { PushListing } from '../cluster/engine.ts';
@@ -7,7 +7,7 @@ import { SqlError } from '../errors.ts';
 import { planFinite } from '../finite/query.ts';
 import { planPushed } from '../plan/query.ts';
 import { type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
-import { type Context } from '../statements/context.ts';
+import type { Context } from '../statements/context.ts';
 import { prepare } from '../statements/lasting.ts';
 import { resolveQuery } from '../statements/resolve.ts';
 import type { Query, Statement, StatementOf } from '../syntax/tree.ts';

@@ -1,6 +1,7 @@
 /** Writes a checked expression for people to read. */
-import { operatorOf } from '../expressions/standard/nodes.ts';
+
 import type { Checked, CheckedCall, CheckedOperation, CheckedStandard } from '../expressions/checked.ts';
+import { operatorOf } from '../expressions/standard/nodes.ts';
 import { ownCount } from '../functions/aggregates/clauses.ts';
 import { typeText } from '../types.ts';
 

@@ -90,7 +90,10 @@ export interface Change {
 }
 
 /** `usual` holds unless the setting names a dialect. Queries use `queryDialectOf`. */
-export function dialectOf({ functions, catalog, settings }: Pick<Context, 'functions' | 'catalog' | 'settings'>, usual: DialectName = 'ksqldb'): Dialect {
+export function dialectOf(
+  { functions, catalog, settings }: Pick<Context, 'functions' | 'catalog' | 'settings'>,
+  usual: DialectName = 'ksqldb',
+): Dialect {
   const chosen = settings[DIALECT];
   return { name: chosen === 'ksqldb' || chosen === 'postgresql' ? chosen : usual, functions, types: catalog.types, settings };
 }

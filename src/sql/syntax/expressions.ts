@@ -9,11 +9,11 @@ import { OTHER_OPERATORS } from './keywords.ts';
 import type { Token } from './lexer.ts';
 import { MAX_CHAIN_TERMS, tooManyTerms } from './limits.ts';
 import { readOrderBy, readOver } from './over.ts';
-import { readRestOfQuery, seesQuery } from './subqueries.ts';
 import { readPredicate } from './predicates.ts';
 import { readStandardForm } from './standard-forms.ts';
+import { readRestOfQuery, seesQuery } from './subqueries.ts';
 import { readLiteral, readType } from './terms.ts';
-import { type ArithmeticOperator, type Call, type Expression, type Lambda, type OtherOperator, type Name } from './tree.ts';
+import type { ArithmeticOperator, Call, Expression, Lambda, Name, OtherOperator } from './tree.ts';
 
 const ARITHMETIC: readonly string[] = ['||', '+', '-', '*', '/', '%'];
 const LEVELS: ReadonlyMap<string | undefined, number> = new Map(
@@ -115,7 +115,9 @@ function readSubscript(cursor: Cursor, operand: Expression, first: Token): Expre
   const to = isSlice && !cursor.sees(']') ? readExpression(cursor) : undefined;
   cursor.expect(']');
   const place = cursor.since(first);
-  return isSlice || index === undefined ? { kind: 'slice', operand, from: index, to, ...place } : { kind: 'subscript', operand, index, ...place };
+  return isSlice || index === undefined
+    ? { kind: 'slice', operand, from: index, to, ...place }
+    : { kind: 'subscript', operand, index, ...place };
 }
 
 /** Parentheses make a row if they hold a comma. */
@@ -145,9 +147,16 @@ function readPrimary(cursor: Cursor): Expression {
   if (form !== undefined) return form;
   const { name } = cursor.name('an expression');
   if (cursor.keyword() === '(') return readCall(cursor, name, first);
-  if (cursor.keyword() !== '.') return { kind: 'column', source: undefined, name, spelling: spellingOf(first), start: first.start, end: first.end };
+  if (cursor.keyword() !== '.')
+    return { kind: 'column', source: undefined, name, spelling: spellingOf(first), start: first.start, end: first.end };
   cursor.advance();
-  return { kind: 'column', source: name, sourceSpelling: spellingOf(first), ...readSpelled(cursor, "a column's name"), ...cursor.since(first) };
+  return {
+    kind: 'column',
+    source: name,
+    sourceSpelling: spellingOf(first),
+    ...readSpelled(cursor, "a column's name"),
+    ...cursor.since(first),
+  };
 }
 
 function readSpelled(cursor: Cursor, what: string): Name {

@@ -49,7 +49,8 @@ function readQuantified(cursor: Cursor, operator: Quantified['operator'], left: 
   if (grammar.seesSubquery(cursor)) {
     const query = cursor.parenthesized(cursor.readQuery);
     const place = cursor.since(first);
-    if (operator !== 'like' && operator !== 'ilike') return { kind: 'inQuery', operand: left, query, quantifier: { operator, isAll }, ...place };
+    if (operator !== 'like' && operator !== 'ilike')
+      return { kind: 'inQuery', operand: left, query, quantifier: { operator, isAll }, ...place };
     return { kind: 'quantified', operator, isAll, left, right: { kind: 'subquery', query, isArray: true, ...place }, ...place };
   }
   return { kind: 'quantified', operator, isAll, left, right: cursor.parenthesized(grammar.readExpression), ...cursor.since(first) };

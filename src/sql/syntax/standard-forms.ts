@@ -64,7 +64,11 @@ function readInterval(cursor: Cursor): Expression {
   const unit = INTERVAL_UNIT.test(cursor.keyword() ?? '') ? cursor.advance().value : undefined;
   if (unit === undefined ? count.kind === 'number' : !/^[+-]?\d+$/.test(count.value))
     throw new SqlError("Put the numbers and the units into one string, as in INTERVAL '1.5 hours'.", cursor.since(first));
-  const operand: Expression = { kind: 'string', value: unit === undefined ? count.value : `${count.value} ${unit}`, ...cursor.since(count) };
+  const operand: Expression = {
+    kind: 'string',
+    value: unit === undefined ? count.value : `${count.value} ${unit}`,
+    ...cursor.since(count),
+  };
   return { kind: 'cast', isStandard: true, operand, type, ...cursor.since(first) };
 }
 

@@ -115,10 +115,20 @@ export type Expression =
         | { readonly kind: 'not' | 'isNull' | 'isTrue' | 'isFalse' | 'minus' | 'plus'; readonly operand: Expression }
         | { readonly kind: 'between' | 'symmetric'; readonly operand: Expression; readonly low: Expression; readonly high: Expression }
         | { readonly kind: 'in'; readonly operand: Expression; readonly items: readonly Expression[] }
-        | { readonly kind: 'like' | 'ilike' | 'similar'; readonly operand: Expression; readonly pattern: Expression; readonly escape: string | undefined }
+        | {
+            readonly kind: 'like' | 'ilike' | 'similar';
+            readonly operand: Expression;
+            readonly pattern: Expression;
+            readonly escape: string | undefined;
+          }
         /** `::` and typed literals are standard: they follow PostgreSQL in both dialects. */
         | { readonly kind: 'cast'; readonly operand: Expression; readonly type: TypeNode; readonly isStandard?: true }
-        | { readonly kind: 'slice'; readonly operand: Expression; readonly from: Expression | undefined; readonly to: Expression | undefined }
+        | {
+            readonly kind: 'slice';
+            readonly operand: Expression;
+            readonly from: Expression | undefined;
+            readonly to: Expression | undefined;
+          }
         | { readonly kind: 'row'; readonly items: readonly Expression[] }
         | { readonly kind: 'subscript'; readonly operand: Expression; readonly index: Expression }
         | { readonly kind: 'field'; readonly operand: Expression; readonly field: Name }

@@ -103,7 +103,12 @@ const FUNCTIONS: SqlFunction[] = [
 ];
 
 export const SCOPE: Scope = {
-  dialect: { name: 'ksqldb', functions: new Map(FUNCTIONS.map((fn) => [fn.name, fn])), types: new Map([['TAGS', typeOf('ARRAY<STRING>')]]), settings: {} },
+  dialect: {
+    name: 'ksqldb',
+    functions: new Map(FUNCTIONS.map((fn) => [fn.name, fn])),
+    types: new Map([['TAGS', typeOf('ARRAY<STRING>')]]),
+    settings: {},
+  },
   column(reference) {
     const index = COLUMNS.findIndex(({ name }) => name === reference.name);
     const column = COLUMNS[index];

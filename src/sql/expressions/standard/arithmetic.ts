@@ -17,7 +17,15 @@ import { arithmeticOf, negationOf } from '../arithmetic.ts';
 import type { Arithmetic } from '../checked.ts';
 import { divisionByZero } from '../decimals.ts';
 import { intervalOf } from '../intervals.ts';
-import { addNumerics, divideNumerics, multiplyNumerics, negateNumeric, remainderOfNumerics, subtractNumerics, wholeOf } from '../numerics.ts';
+import {
+  addNumerics,
+  divideNumerics,
+  multiplyNumerics,
+  negateNumeric,
+  remainderOfNumerics,
+  subtractNumerics,
+  wholeOf,
+} from '../numerics.ts';
 
 type Long = number | bigint;
 type Operation = (a: never, b: never) => Value;

@@ -2,7 +2,19 @@
 import { MAX_DIGITS } from '../../../values/decimal.ts';
 import { isInteger } from '../../../values/scalars.ts';
 import { type Place, SqlError } from '../../errors.ts';
-import { BIGINT, DOUBLE, heldTime, INTEGER, INTERVAL, LOCAL_TIMESTAMP, NUMERIC, type SqlType, STRING, TIMESTAMP, typeText } from '../../types.ts';
+import {
+  BIGINT,
+  DOUBLE,
+  heldTime,
+  INTEGER,
+  INTERVAL,
+  LOCAL_TIMESTAMP,
+  NUMERIC,
+  type SqlType,
+  STRING,
+  TIMESTAMP,
+  typeText,
+} from '../../types.ts';
 import { decimalResult } from '../check-operators.ts';
 import type { Arithmetic, Checked } from '../checked.ts';
 import { forced } from '../coercion.ts';

@@ -62,6 +62,7 @@ export function isTimeLiteral(checked: Checked): boolean {
 /** A choice among guessed times and literal times, as by CASE or COALESCE, is a guessed time too. */
 export function withHeldTime(choice: Checked, among: readonly Checked[]): Checked {
   const [first, ...others] = among.filter((each) => !isTimeLiteral(each) && !(each.kind === 'literal' && each.value === null));
-  if (choice.type.kind !== 'STRING' || heldTime(choice.type) || !first || ![first, ...others].every(({ type }) => heldTime(type))) return choice;
+  if (choice.type.kind !== 'STRING' || heldTime(choice.type) || !first || ![first, ...others].every(({ type }) => heldTime(type)))
+    return choice;
   return retyped(choice, (others.find(({ type }) => heldTime(type)?.kind === 'TIMESTAMP') ?? first).type);
 }

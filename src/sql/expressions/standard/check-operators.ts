@@ -76,7 +76,9 @@ export function checkPath(operand: Checked, path: readonly Checked[], operator: 
     if (!containsKind(part.type, 'STRUCT')) return checkPath(standard('json', JSON_TYPE, [part]), rest, operator, place);
     return rest.length === 0 && !operator.endsWith('>>') ? part : checkPath(part, rest, operator, place);
   }
-  const steps = path.map((each) => (each.type.kind === 'STRING' || each.type.kind === 'JSON' ? forced(each, STRING, place) : positionOf(each, place)));
+  const steps = path.map((each) =>
+    each.type.kind === 'STRING' || each.type.kind === 'JSON' ? forced(each, STRING, place) : positionOf(each, place),
+  );
   return standard(operator, operator.endsWith('>>') ? STRING : JSON_TYPE, [asJson(operand, place), ...steps]);
 }
 
