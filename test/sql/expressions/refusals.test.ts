@@ -10,13 +10,13 @@ test.each(
     s + 1 → + takes two numbers or two strings
     1 || 2 → || takes two strings
     i + NULL → not INTEGER and NULL
-    ts - ts → not TIMESTAMP and TIMESTAMP
+    ts + ts → There is no TIMESTAMP + TIMESTAMP
     -s → A sign goes before a number
     CAST(i AS DECIMAL(1000, 0)) + 1 → limit of 1000 digits
-    i = '7' → INTEGER cannot be compared with STRING
+    i = s → INTEGER cannot be compared with STRING
     ts = 1 → TIMESTAMP cannot be compared with INTEGER
     tm = ts → TIME cannot be compared with TIMESTAMP
-    l > '2026' → BIGINT cannot be compared with STRING
+    l > '2026-01' → is not a valid BIGINT
     a = ARRAY['1'] → cannot be compared
     st = STRUCT(x := 1) → cannot be compared
     i = NULL → Write IS NULL
@@ -55,17 +55,17 @@ test.each(
     st->nme → nme: The struct has no field NME. Did you mean NAME?
     CAST(y AS STRING) → BYTES cannot be cast to STRING
     CAST(s AS BYTES) → cannot be cast
-    CAST(b AS INT) → cannot be cast
+    CAST(b AS DOUBLE) → cannot be cast
     CAST(l AS TIMESTAMP) → cannot be cast
     CAST(tm AS DATE) → cannot be cast
     CAST(s AS TAGS) → cannot be cast
-    CAST(a AS ARRAY<BOOLEAN>) → cannot be cast
+    CAST(a AS ARRAY<DATE>) → cannot be cast
     CAST(mp AS MAP<STRING, DATE>) → cannot be cast
     CAST(st AS STRUCT<x DATE>) → cannot be cast
     CAST(a AS TAG) → TAG: There is no type TAG. Did you mean TAGS?
     CASE WHEN i THEN 1 END → i: WHEN needs a BOOLEAN
     CASE WHEN b THEN NULL END → All results of this CASE are NULL
-    CASE WHEN b THEN i ELSE l END → these are INTEGER and BIGINT
+    CASE WHEN b THEN i ELSE s END → these are INTEGER and STRING
     CASE i WHEN s THEN 1 END → cannot be compared
     numbr(1) → There is no function NUMBR. Did you mean NUMBER?
     number(s, x => x) → NUMBER does not take (STRING, a lambda with 1 parameter). It takes (DOUBLE) or (BIGINT).

@@ -21,6 +21,7 @@ describe('variables', () => {
     ['SELECT `#{name}`, "#{name}"', 'a`"', 'SELECT `a``"`, "a`"""'],
     ["SELECT '#{name}'", '#{name} #& ##', "SELECT '#{name} #& ##'"],
     ["SELECT '##{name} #{other} #{file:a}' /* #{name} */, 1", 'a', "SELECT '#{name} #{other} #{file:a}' /* #{name} */, 1"],
+    ["SELECT E'#{name}'", "\\', 1", "SELECT E'\\\\'', 1'"],
     ['EXPLAIN SELECT #{name}', 'a', 'EXPLAIN SELECT a'],
   ])('%s with %s', (text, value, expected) => {
     expect(withoutPlaces(withValue(sql(value))(sql(text)))).toEqual(withoutPlaces(parseStatement(sql(expected))));

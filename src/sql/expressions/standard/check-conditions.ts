@@ -4,7 +4,7 @@ import type { ComparisonOperator, Quantified } from '../../syntax/tree.ts';
 import { arrayOf, BOOLEAN, INTEGER, type SqlType, STRING, typeText } from '../../types.ts';
 import { comparable, condition } from '../check-operators.ts';
 import type { Checked, Comparison } from '../checked.ts';
-import { forced, unifiedList } from '../coercion.ts';
+import { forced, isNull, unifiedList } from '../coercion.ts';
 import { isOrderable } from '../compare.ts';
 import { literalOf } from '../literals.ts';
 import { isTemporal } from '../widening.ts';
@@ -16,12 +16,12 @@ import { areDateTexts, typedAs, withOrderedNumbers } from './untyped.ts';
 export function compared(parts: readonly Checked[], operator: string, place: Place): Checked[] {
   const isOrdered = /^[<>]=?$/.test(operator);
   if (!isOrdered && areDateTexts(parts)) return [...parts];
-  const known = parts.filter(({ type }) => type.kind !== 'NULL');
+  const known = parts.filter((part) => !isNull(part));
   const args = comparable(isOrdered ? withOrderedNumbers(known, place) : known, place).map((arg) => withStandardTime(arg, place));
   const type = args[0]?.type ?? BOOLEAN;
   if (isOrdered && !isOrderable(type)) throw new SqlError(`${typeText(type)} has no order. Compare it with = or <>.`, place);
   let next = 0;
-  return parts.map((part) => (part.type.kind === 'NULL' ? literalOf(null, type) : (args[next++] as Checked)));
+  return parts.map((part) => (isNull(part) ? literalOf(null, type) : (args[next++] as Checked)));
 }
 
 /** A text that is compared with a time may have a space for the `T`. */
