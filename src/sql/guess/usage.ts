@@ -10,13 +10,19 @@ const JSON_FUNCTIONS = /^(?:JSONB_|TO_JSONB?$|JSON_(?:TYPEOF|EXTRACT_PATH|OBJECT
 export interface QueryUsage extends Usage {
   /** Whether an expression has a subquery. A name that its sources lack would silently mean a column of the outer query. */
   readonly hasSubquery: boolean;
+  /** Whether it spells a name in two ways, which may be two fields. */
+  readonly hasCaseVariants: boolean;
 }
 
 export function usageOf(root: Query): QueryUsage {
   const empty = () => new Set<string>();
   const usage = { names: empty(), whole: empty(), parents: empty(), json: empty(), hasStar: false, hasSubquery: false };
+  const spellings = empty();
   const note = (set: Set<string>, node: Expression) => {
-    if (node.kind === 'column' || node.kind === 'field') set.add((node.kind === 'field' ? node.field : node).name.toUpperCase());
+    if (node.kind !== 'column' && node.kind !== 'field') return;
+    const { name, spelling = name } = node.kind === 'field' ? node.field : node;
+    set.add(name.toUpperCase());
+    spellings.add(spelling);
   };
   const visit = (node: Query | Expression, isWhole: boolean): void => {
     if (!('kind' in node)) {
@@ -33,7 +39,7 @@ export function usageOf(root: Query): QueryUsage {
       visit(part, node.kind === 'subscript' && part === node.operand ? isWhole : node.kind !== 'field' && node.kind !== 'exists');
   };
   visit(root, true);
-  return usage;
+  return { ...usage, hasCaseVariants: spellings.size > usage.names.size };
 }
 
 /** `areItemsRead` is false in EXISTS. */

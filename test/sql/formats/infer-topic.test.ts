@@ -5,8 +5,8 @@ import { frame } from '../../../src/schema/framing.ts';
 import { MemoryRegistry } from '../../../src/sql/cases/registry.ts';
 import { inferTopic, openReader } from '../../../src/sql/formats/index.ts';
 import type { Layout } from '../../../src/sql/formats/layout.ts';
-import { columnText } from '../../../src/sql/types.ts';
-import { avro, bytesOf, proto, read, record, registryWith, signal, write } from './layouts.ts';
+import { columnText, arrayOf, BIGINT } from '../../../src/sql/types.ts';
+import { avro, bytesOf, proto, read, record, registryWith, signal, write, layoutOf, struct } from './layouts.ts';
 
 type Parts = readonly (Uint8Array | string | null)[];
 
@@ -19,15 +19,15 @@ const shown = ({ format, columns }: Layout) => `${format.name} ${columns.map(col
 const manyNames = JSON.stringify(Object.fromEntries(Array.from({ length: 101 }, (_, at) => [`k${at}`, at])));
 
 test.each<[Parts, string]>([
-  [['{"b":1,"a":null}', null, '{"c":true,"b":2.5}', 'junk'], 'JSON B DOUBLE, A STRING, C BOOLEAN'],
-  [['{"id":1,"ID":"x","n":9223372036854775808}'], 'JSON id BIGINT, ID STRING, N DECIMAL(38, 0)'],
+  [['{"b":1,"a":null}', null, '{"c":true,"b":2.5}', 'junk'], 'JSON B NUMERIC, A JSON, C BOOLEAN'],
+  [['{"id":1,"ID":"x","n":9223372036854775808}'], 'JSON id NUMERIC, ID STRING, N NUMERIC'],
   [
     ['{"a":[{"x":1}],"m":1,"e":[]}', '{"a":[{"y":"s"},null],"m":"s","o":{}}'],
-    'JSON A ARRAY<STRUCT<X BIGINT, Y STRING>>, M STRING, E ARRAY<STRING>, O MAP<STRING, STRING>',
+    'JSON A ARRAY<STRUCT<X NUMERIC, Y STRING>>, M JSON, E ARRAY<JSON>, O MAP<STRING, JSON>',
   ],
-  [[`{"m":${manyNames}}`], 'JSON M MAP<STRING, BIGINT>'],
-  [[`{"a":${'['.repeat(30)}${']'.repeat(30)}}`], `JSON A ${'ARRAY<'.repeat(20)}STRING${'>'.repeat(20)}`],
-  [['{"windowStart":1,"ROWTIME":2}'], 'JSON windowStart BIGINT'],
+  [[`{"m":${manyNames}}`], 'JSON M MAP<STRING, NUMERIC>'],
+  [[`{"a":${'['.repeat(30)}${']'.repeat(30)}}`], `JSON A ${'ARRAY<'.repeat(20)}JSON${'>'.repeat(20)}`],
+  [['{"windowStart":1,"ROWTIME":2}'], 'JSON windowStart NUMERIC'],
   [['{"a":1}', 'text'], 'KAFKA ROWVAL STRING'],
   [['{}'], 'KAFKA ROWVAL STRING'],
   [[], 'KAFKA ROWVAL STRING'],
@@ -50,7 +50,7 @@ test.each<[Parts, string]>([
 test("Connect's envelope is opened", async () => {
   const text = '{"schema":{"type":"struct"},"payload":{"id":1}}';
   const { value } = await infer([], [text, '{"schema":null,"payload":null}']);
-  expect([shown(value), await read(value, text), await read(value, '{"payload":null}')]).toEqual(['JSON ID BIGINT', [1], null]);
+  expect([shown(value), await read(value, text), await read(value, '{"payload":null}')]).toEqual(['JSON ID NUMERIC', [1], null]);
   expect(await read(value, (await write(value, [2]))!)).toEqual([2]);
 });
 
@@ -77,10 +77,9 @@ test('a cluster needs no registry', async () => {
   expect(shown((await infer([], [], registry)).value)).toBe('KAFKA ROWVAL STRING');
 });
 
-test('a number that the sample did not foresee fails, instead of losing its fraction', async () => {
-  const sample = { topic: 't', keys: [], values: [new TextEncoder().encode('{"price": 12, "parts": [{"size": 1}]}')] };
-  const registry = new MemoryRegistry();
-  const reader = await openReader((await inferTopic(sample, registry, signal)).value, registry, signal);
+test('in the plan of an earlier release, a number that the sample did not foresee fails, instead of losing its fraction', async () => {
+  const layout = layoutOf({ name: 'JSON', isSampled: true }, { PRICE: BIGINT, PARTS: arrayOf(struct({ SIZE: BIGINT })) });
+  const reader = await openReader(layout, new MemoryRegistry(), signal);
   const read = (text: string) => reader.read(new TextEncoder().encode(text), [], 0);
   expect(read('{"price": 12.0}')).toBe(true);
   expect(() => read('{"price": 12.5}')).toThrow(/PRICE/);
