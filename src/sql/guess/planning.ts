@@ -76,12 +76,15 @@ async function learn(unknown: UnknownName, { topics, isPull }: Planning<unknown>
     return owner === undefined || owner.shape.member(spelling) !== undefined ? [] : { ...owner, topic };
   });
   // Only the planner knows which sources a name can reach.
-  const reached = candidates.filter((candidate) => {
-    setUnseen(candidate, spelling, true);
+  const helps = (some: readonly Candidate[]) => {
+    for (const candidate of some) setUnseen(candidate, spelling, true);
     const result = attempt();
-    setUnseen(candidate, spelling, false);
+    for (const candidate of some) setUnseen(candidate, spelling, false);
     return !isSame(result);
-  });
+  };
+  const alone = candidates.filter((candidate) => helps([candidate]));
+  // USING needs the field on both sides.
+  const reached = alone.length === 0 && candidates.length > 1 && helps(candidates) ? candidates : alone;
   const [first, second] = reached;
   if (first === undefined) throw unknown;
   for (const { topic, shape } of reached)

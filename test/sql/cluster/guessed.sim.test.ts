@@ -23,7 +23,8 @@ it('keeps the records that the sample did not foresee, and says what it lacks', 
     await send('{"id": 1, "amount": 30}');
     const totals = 'TABLE totals AS SELECT id, COUNT(*) AS n, SUM(amount) AS total, SUM(extra.tip) AS tips FROM orders GROUP BY id;';
     expect(await workers.run(`CREATE ${totals}`)).toMatchObject({ warnings: [{ kind: 'unknown-field' }] });
-    expect(await findings()).toMatchObject([{ kind: 'query-unknown-field', detail: 'No record has had the field extra.tip of orders.' }]);
+    const unknown = { kind: 'query-unknown-field', detail: 'No record has had the field extra.tip of orders.' };
+    await cluster.until(async () => expect(await findings()).toMatchObject([unknown]));
     await workers.run('CREATE STREAM copy AS SELECT * FROM orders;');
     await send('{"amount": 12.5, "id": 1, "extra": {"tip": 2}}');
     await send('{"id": 1.5, "amount": "much"}');

@@ -44,6 +44,9 @@ function itemFinderOf(items: readonly NamedItem[], scope: Scope): (node: Express
   return (node) => {
     if (node.kind !== 'column' || node.source !== undefined) return items[positionOf(node, items.length) ?? -1]?.checked;
     const [item, ...others] = results.matching(node).map(({ index }) => items[index] as NamedItem);
+    // The item `e` is named E, which may be another field.
+    const own = item?.expression;
+    if (own?.kind === 'column' && own.name === node.name && own.spelling !== node.spelling && isKnown(node, scope)) return undefined;
     if (item === undefined || item.name === node.name) return item?.checked;
     const isClear = others.every(({ checked }) => idOf(checked) === idOf(item.checked));
     // Only in PostgreSQL's dialect does the name that it gives an item hide a column.
