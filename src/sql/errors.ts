@@ -1,7 +1,8 @@
 /** What is wrong with a statement, and what fails on a row. */
-import { type Column } from './types.ts';
+
 import { FlotillaError } from '../base/errors.ts';
 import { nearest } from '../base/nearest.ts';
+import type { Column } from './types.ts';
 
 /** A part of a script's text, in UTF-16 code units. */
 export interface Place {
@@ -29,7 +30,11 @@ export class UnknownName extends SqlError {
   /** Whether SELECT gives this name with AS. */
   readonly isAlias: boolean;
 
-  constructor(message: string, name: Place & Pick<Column, 'name' | 'spelling'>, facts: { struct?: readonly Column[]; isAlias?: boolean } = {}) {
+  constructor(
+    message: string,
+    name: Place & Pick<Column, 'name' | 'spelling'>,
+    facts: { struct?: readonly Column[]; isAlias?: boolean } = {},
+  ) {
     super(message, name);
     this.spelling = name.spelling ?? name.name;
     this.struct = facts.struct;

@@ -1,7 +1,6 @@
-import { fieldFindings } from './query-fields.ts';
 import type { Component, ComponentFinding } from '../../base/flows.ts';
 import { many } from '../../base/format-value.ts';
-import { byApplication, type IncidentEntry, parseIncidentEntry, type FieldNote } from '../../base/incidents.ts';
+import { byApplication, type FieldNote, type IncidentEntry, parseIncidentEntry } from '../../base/incidents.ts';
 import { WORKERS_GROUP } from '../../base/internal-topics.ts';
 import {
   CATALOG_TOPIC,
@@ -20,6 +19,7 @@ import { type Caller, callerKey } from '../rights.ts';
 import type { Collector } from './collector.ts';
 import { type Advice, lossFindings, STALLED_AFTER_MS, waitFindings } from './incidents.ts';
 import { type OwnerState, ownerFindings, ownerStates } from './owners.ts';
+import { fieldFindings } from './query-fields.ts';
 
 /** The parts of `sql/plan/steps.ts` that name topics. */
 interface Step {

@@ -11,7 +11,9 @@ interface Query {
 }
 
 export function fieldFindings({ application, revision, unseen }: Query, entries: readonly IncidentEntry[]): ComponentFinding[] {
-  const unknown = unseen.filter(({ topic, path }) => !entries.some(({ seenField }) => seenField?.topic === topic && seenField.path === path));
+  const unknown = unseen.filter(
+    ({ topic, path }) => !entries.some(({ seenField }) => seenField?.topic === topic && seenField.path === path),
+  );
   const omitted = entries.flatMap((entry) => (entry.revision === revision ? (entry.omittedField ?? []) : []));
   const series = `${application}.${revision}`;
   const findings: ComponentFinding[] = [

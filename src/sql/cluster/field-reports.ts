@@ -23,7 +23,8 @@ export class FieldReports {
     if (count === this.#written) return;
     const edits = new Map<string, IncidentEntry>();
     for (const seenField of seen) edits.set(incidentKey(application, 'seenField', `${seenField.topic}/${seenField.path}`), { seenField });
-    for (const [at, omittedField] of omitted.entries()) edits.set(incidentKey(application, 'omittedField', String(at)), { omittedField, revision });
+    for (const [at, omittedField] of omitted.entries())
+      edits.set(incidentKey(application, 'omittedField', String(at)), { omittedField, revision });
     if (await this.#site.incidents.write(edits)) this.#written = count;
   }
 }

@@ -1,18 +1,16 @@
 /** A push query. It runs its whole topology in memory, as one partition, and has no topics or groups of its own. */
 
-import { queryDialectOf } from '../statements/dialect.ts';
-import { FieldNotes } from '../guess/notes.ts';
-import type { ProcessingLog } from './processing-log.ts';
-import type { Failure } from '../../streams/task/policy.ts';
 import { MemoryRun } from '../../streams/memory-run.ts';
 import type { Windowed } from '../../streams/state/keys.ts';
 import { PartitionTime } from '../../streams/task/partition-time.ts';
+import type { Failure } from '../../streams/task/policy.ts';
 import { TimeBound } from '../../streams/task/time-bound.ts';
 import { loaderOf } from '../../streams/topology/plan.ts';
 import type { Host } from '../functions/definition.ts';
+import { FieldNotes } from '../guess/notes.ts';
 import { type Pushed, planPushed } from '../plan/query.ts';
 import { kindOf, PLAN_VERSION, sourcesOf, stepsOf } from '../plan/steps.ts';
-import { type Context } from '../statements/context.ts';
+import type { Context } from '../statements/context.ts';
 import { resolveQuery } from '../statements/resolve.ts';
 import { OFFSET_RESET } from '../statements/settings.ts';
 import type { Query } from '../syntax/tree.ts';
@@ -25,6 +23,7 @@ import type { CatalogLog } from './catalog-log.ts';
 import { delaysOf, upstreamOf } from './chains.ts';
 import { Feed, type FeedTopic, type Taker } from './feed.ts';
 import type { Prepared, Slot } from './open-queries.ts';
+import type { ProcessingLog } from './processing-log.ts';
 import { reachOf } from './rights.ts';
 import type { ClusterTopics } from './topics.ts';
 import type { SourceWarnings } from './warnings.ts';

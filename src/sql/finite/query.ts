@@ -1,28 +1,26 @@
-/** Queries that end: every SELECT without EMIT, and DELETE. */
-import { queryDialectOf } from '../statements/dialect.ts';
-import { type QueryWarning } from '../../base/sql-http.ts';
+import type { QueryWarning } from '../../base/sql-http.ts';
 import type { Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
-import { type Context, type NewRecord } from '../statements/context.ts';
+import type { Resolve } from '../plan/query.ts';
+import type { Context, NewRecord } from '../statements/context.ts';
 import { writableSource } from '../statements/lasting.ts';
 import { resolveQuery } from '../statements/resolve.ts';
 import type { Shape } from '../syntax/shape.ts';
+import { selectAllFrom } from '../syntax/subqueries.ts';
 import type { FromItem, Name, Query, StatementOf } from '../syntax/tree.ts';
+import { fromItemsOf, queriesIn } from '../syntax/walk.ts';
 import type { Column, DialectName, Row } from '../types.ts';
 import type { Data, Memory } from './data.ts';
 import { type Lookup, lookupOf } from './lookup.ts';
+import { decorrelatedPlan } from './plan/decorrelation.ts';
 import { explainPlan } from './plan/explain.ts';
+import { InnerScope } from './plan/names.ts';
 import { Planner, type Surroundings } from './plan/planner.ts';
 import { prunedPlan } from './plan/pruning.ts';
 import { sourceRelation } from './plan/relations.ts';
 import { planSelect, planWhere } from './plan/select.ts';
-import { planSubqueries } from './plan/subqueries.ts';
-import { InnerScope } from './plan/names.ts';
-import { decorrelatedPlan } from './plan/decorrelation.ts';
-import type { Resolve } from '../plan/query.ts';
-import { selectAllFrom } from '../syntax/subqueries.ts';
-import { fromItemsOf, queriesIn } from '../syntax/walk.ts';
 import type { Plan } from './plan/steps.ts';
+import { planSubqueries } from './plan/subqueries.ts';
 import { Execution, quietRuntimeOf } from './run/execution.ts';
 import type { Location } from './run/fold.ts';
 import { runPlan } from './run/steps.ts';
@@ -103,7 +101,11 @@ interface Outermost extends Surroundings {
   readonly sources: readonly Source[];
 }
 
-async function withSurroundings<Result>(given: Query, context: Context, plan: (query: Query, around: Outermost) => Result): Promise<Result> {
+async function withSurroundings<Result>(
+  given: Query,
+  context: Context,
+  plan: (query: Query, around: Outermost) => Result,
+): Promise<Result> {
   const { query, dialect, resolve, planned } = await resolveQuery(given, context, { isPull: true });
   const sizes = await sizesOf(query, resolve, context);
   return planned(() => {
@@ -167,10 +169,10 @@ function planDelete({ target, where, start, end }: StatementOf<'delete'>, contex
   const from: FromItem = { ...target, kind: 'source', spelling: target.name, alias: undefined };
   const given: Query = { ...selectAllFrom(from), items: [], where, start, end };
   return withSurroundings(given, context, (query, around) => {
-  const { planner } = around;
-  const table = sourceRelation(planner.resolve(from), target.name);
-  planSubqueries(query.where === undefined ? [] : [query.where], table.fields, around);
-  const root = planWhere(query, { ...table.step, isLocating: true }, new InnerScope(around, table.fields), planner);
-  return decorrelatedPlan(prunedPlan(root, [], planner.subqueries.values()));
+    const { planner } = around;
+    const table = sourceRelation(planner.resolve(from), target.name);
+    planSubqueries(query.where === undefined ? [] : [query.where], table.fields, around);
+    const root = planWhere(query, { ...table.step, isLocating: true }, new InnerScope(around, table.fields), planner);
+    return decorrelatedPlan(prunedPlan(root, [], planner.subqueries.values()));
   });
 }

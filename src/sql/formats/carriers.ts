@@ -1,12 +1,26 @@
 /** NUMERIC, INTERVAL and JSON for the schemas and the clients that lack them. Each travels as a type that those have. */
-import { RowError } from '../errors.ts';
+
 import { isJson } from '../../base/json/text.ts';
 import { Mismatch } from '../../schema/mismatch.ts';
+import { RowError } from '../errors.ts';
 import { unquotedJson } from '../expressions/json-values.ts';
 import { decimalOfNumeric, doubleOfNumeric, numericText } from '../expressions/numerics.ts';
-import { arrayOf, BIGINT, DOUBLE, decimalOf, mapOf, type Numeric, type ScalarType, type SqlType, STRING, structOf, typeText, containsKind } from '../types.ts';
+import {
+  arrayOf,
+  BIGINT,
+  containsKind,
+  DOUBLE,
+  decimalOf,
+  mapOf,
+  type Numeric,
+  type ScalarType,
+  type SqlType,
+  STRING,
+  structOf,
+  typeText,
+} from '../types.ts';
 import type { Convert } from './codec.ts';
-import { type Layout, type Writer } from './layout.ts';
+import type { Layout, Writer } from './layout.ts';
 import { scalarPrinter, tryingParser } from './scalars.ts';
 
 /** A schema's field cannot hold a NUMERIC's value. */

@@ -1,6 +1,5 @@
 /** Converts between the type that a schema stores and the type that a column has. */
-import { parseNumeric } from '../expressions/numerics.ts';
-import { carrying } from './carriers.ts';
+
 import { quoted } from '../../base/format-value.ts';
 import type { JsonNode } from '../../base/json/tree.ts';
 import { floatText } from '../../java/numbers.ts';
@@ -9,7 +8,9 @@ import { Decimal } from '../../values/decimal.ts';
 import { mapItems } from '../../values/refusals.ts';
 import { fitted } from '../../values/scalars.ts';
 import { structReader } from '../../values/structs.ts';
+import { parseNumeric } from '../expressions/numerics.ts';
 import { type Column, isSameType, type SqlType, type Struct, type StructType, typeText, type Value } from '../types.ts';
+import { carrying } from './carriers.ts';
 import { type Convert, fieldFinder, orNull, type StoredType, same } from './codec.ts';
 import { jsonReaderOf } from './json-text.ts';
 import { unfit } from './row-errors.ts';

@@ -1,15 +1,16 @@
 /** Reads and writes records that begin with their schema's id. */
-import { containsKind } from '../types.ts';
-import { guessedJsonReader } from './json-guessed.ts';
+
 import { must } from '../../base/assert.ts';
 import { BoundedCache, byIdentity } from '../../base/cache.ts';
 import { quoted } from '../../base/format-value.ts';
 import { frame, subjectOf, unframe } from '../../schema/framing.ts';
 import { Mismatch } from '../../schema/mismatch.ts';
 import { RowError, SqlError } from '../errors.ts';
+import { containsKind } from '../types.ts';
 import { type Codec, isSupported } from './codec.ts';
 import { jsonReader } from './json.ts';
-import { type Layout, type Reader, type Registry, type Writer, type Guessing } from './layout.ts';
+import { guessedJsonReader } from './json-guessed.ts';
+import type { Guessing, Layout, Reader, Registry, Writer } from './layout.ts';
 import { guardedReader } from './row-errors.ts';
 import { rowReader, rowWriter } from './rows.ts';
 import {
@@ -39,7 +40,8 @@ export function framedReader(layout: Layout, registry: Registry, needed: Readonl
   const cache = new BoundedCache<number | string, Loaded>();
   const readerOf = byIdentity((codec: Codec) => {
     // A schema has JSON as a string.
-    if (!codec.isPlainJson || layout.columns.some(({ type }) => containsKind(type, 'JSON'))) return rowReader(layout, codec, needed, guessing);
+    if (!codec.isPlainJson || layout.columns.some(({ type }) => containsKind(type, 'JSON')))
+      return rowReader(layout, codec, needed, guessing);
     return guessing !== undefined && layout.isWrapped ? guessedJsonReader(layout, needed, guessing) : jsonReader(layout, needed);
   });
   const failing = (reason: string, uses: number): Loaded => ({

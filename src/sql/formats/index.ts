@@ -1,13 +1,14 @@
 /** SQL's formats: what each can hold, and the readers and writers of keys and values. */
-import { withNullForMisfits } from './carriers.ts';
-import { guessedJsonReader } from './json-guessed.ts';
+
 import { throwIfAborted } from '../../base/abort.ts';
+import { withNullForMisfits } from './carriers.ts';
 import { checkLayout, traitsOf } from './check.ts';
 import { delimitedReader, delimitedWriter } from './delimited.ts';
 import { declareSubject, framedReader, framedWriter, unframedCodec } from './framed.ts';
 import { jsonReader, jsonWriter } from './json.ts';
+import { guessedJsonReader } from './json-guessed.ts';
 import { kafkaReader, kafkaWriter } from './kafka.ts';
-import { type Layout, type Reader, type Registry, type Writer, type Guessing } from './layout.ts';
+import type { Guessing, Layout, Reader, Registry, Writer } from './layout.ts';
 import { guardedReader, guardedWriter, lenientReader } from './row-errors.ts';
 import { rowReader, rowWriter } from './rows.ts';
 
@@ -28,9 +29,18 @@ export async function openReader(layout: Layout, registry: Registry, signal: Abo
 }
 
 /** As {@link openReader}, but `read` fails on no record. What is needed and cannot be read is null, and goes to `guessing.misfit`. */
-export async function openGuessedReader(layout: Layout, registry: Registry, signal: AbortSignal, needed: ReadonlySet<number> | undefined, guessing: Guessing): Promise<Reader> {
+export async function openGuessedReader(
+  layout: Layout,
+  registry: Registry,
+  signal: AbortSignal,
+  needed: ReadonlySet<number> | undefined,
+  guessing: Guessing,
+): Promise<Reader> {
   const { name } = layout.format;
-  const lenient = ({ load, read }: Reader): Reader => ({ load, read: lenientReader(read, layout.columns.length, needed?.size === 0 ? undefined : guessing.misfit) });
+  const lenient = ({ load, read }: Reader): Reader => ({
+    load,
+    read: lenientReader(read, layout.columns.length, needed?.size === 0 ? undefined : guessing.misfit),
+  });
   if (name === 'JSON') return lenient({ load: undefined, read: guessedJsonReader(layout, needed, guessing) });
   return traitsOf(name).usesRegistry ? lenient(framedReader(layout, registry, needed, guessing)) : openReader(layout, registry, signal);
 }
@@ -41,7 +51,12 @@ export async function openGuessedReader(layout: Layout, registry: Registry, sign
  * @param report if it is given, a NUMERIC that the schema cannot hold makes its column null, and the reason goes there
  * @throws SqlError
  */
-export async function openWriter(layout: Layout, registry: Registry, signal: AbortSignal, report?: (error: Error) => void): Promise<Writer> {
+export async function openWriter(
+  layout: Layout,
+  registry: Registry,
+  signal: AbortSignal,
+  report?: (error: Error) => void,
+): Promise<Writer> {
   checkLayout(layout);
   if (layout.columns.length === 0) return () => null;
   const write = await (traitsOf(layout.format.name).usesRegistry ? framedWriter(layout, registry, signal) : plainWriter(layout));

@@ -1,30 +1,15 @@
 /** Finds the formats and the columns of a topic that nobody has declared, from a sample of its records. */
-import { Survey } from './json-shape.ts';
-import { JsonColumns, NO_USAGE } from './json-columns.ts';
-import { type JsonNode, JsonNumber, type JsonObject } from '../../base/json/tree.ts';
-import { parseInteger } from '../../java/numbers.ts';
+
+import type { JsonNode, JsonObject } from '../../base/json/tree.ts';
 import { Mismatch } from '../../schema/mismatch.ts';
-import { MAX_DIGITS } from '../../values/decimal.ts';
 import { utf8Of } from '../../values/primitives.ts';
-import { PSEUDO_COLUMNS, WINDOW_BOUNDS } from '../catalog/source.ts';
 import { RowError } from '../errors.ts';
-import {
-  arrayOf,
-  BIGINT,
-  BOOLEAN,
-  BYTES,
-  type Column,
-  containsKind,
-  DOUBLE,
-  decimalOf,
-  mapOf,
-  type SqlType,
-  STRING,
-  structOf,
-} from '../types.ts';
+import { BYTES, type Column, containsKind, type SqlType, STRING, structOf } from '../types.ts';
 import { type Codec, isSupported } from './codec.ts';
 import { bodyOf, idOf } from './framed.ts';
-import { BARE_NAMES, type Inferred, inferredType, inUpperCase, RESERVED_NAMES } from './infer-columns.ts';
+import { BARE_NAMES, type Inferred, inferredType, RESERVED_NAMES } from './infer-columns.ts';
+import { JsonColumns, NO_USAGE } from './json-columns.ts';
+import { Survey } from './json-shape.ts';
 import { documentOf } from './json-text.ts';
 import type { FormatChoice, Layout, Registry } from './layout.ts';
 import { lenientText } from './scalars.ts';
@@ -61,7 +46,11 @@ export async function inferTopic(sample: Sample, registry: Registry, signal: Abo
     columns: found ? [{ name, type: found.type }] : [],
     isWrapped: false,
   };
-  return { key: { topic, source: topic, part: 'key', ...key }, value: { topic, source: topic, part: 'value', ...value }, survey: json?.survey };
+  return {
+    key: { topic, source: topic, part: 'key', ...key },
+    value: { topic, source: topic, part: 'value', ...value },
+    survey: json?.survey,
+  };
 }
 
 export function keyNameBeside(columns: readonly Column[]): string {
@@ -102,7 +91,9 @@ async function registered(
     const schema = latest !== undefined && (own === undefined || own.spec.type === latest.spec.type) ? latest : own;
     if (schema === undefined) return undefined;
     const { type } = schema === own ? (written as Codec) : schema.codecs.named(written?.name);
-    return isSupported(type) ? { format: { name: FORMAT_OF[schema.spec.type] }, type: inferredType(type, 'spelled', RESERVED_NAMES) } : undefined;
+    return isSupported(type)
+      ? { format: { name: FORMAT_OF[schema.spec.type] }, type: inferredType(type, 'spelled', RESERVED_NAMES) }
+      : undefined;
   } catch (error) {
     const isUnread = error instanceof Mismatch || error instanceof RowError;
     // A cluster without a registry answers UNSUPPORTED_VERSION.

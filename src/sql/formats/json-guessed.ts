@@ -9,7 +9,11 @@ import { exactStyle, MAX_JSON_DEPTH } from './json-text.ts';
 import type { Guessing, Layout, Reader } from './layout.ts';
 
 /** The layout is wrapped. The function throws a RowError for a record that is no JSON object, unless no column is needed. */
-export function guessedJsonReader({ columns, format }: Layout, needed: ReadonlySet<number> | undefined, guessing: Guessing): Reader['read'] {
+export function guessedJsonReader(
+  { columns, format }: Layout,
+  needed: ReadonlySet<number> | undefined,
+  guessing: Guessing,
+): Reader['read'] {
   const isUnused = needed?.size === 0;
   const object = new Scanners(guessing).object(columns, '', (index) => needed?.has(index) ?? true, guessing.guess.hasStar);
   const input = new JsonInput(MAX_JSON_DEPTH);
@@ -88,7 +92,8 @@ class Scanners {
   #value(type: SqlType, path: string, isWhole: boolean): Scan {
     const misfit: Scan = (input, first) => {
       input.skip(0);
-      if (first !== LETTER_N) this.#guessing.misfit(`The field ${path} has ${KINDS[String.fromCharCode(first)] ?? 'a number'} that is no ${type.kind}.`);
+      if (first !== LETTER_N)
+        this.#guessing.misfit(`The field ${path} has ${KINDS[String.fromCharCode(first)] ?? 'a number'} that is no ${type.kind}.`);
       return null;
     };
     if (type.kind === 'ARRAY') return arrayScanner(this.#value(type.element, path, isWhole), misfit);

@@ -1,10 +1,11 @@
 /** What the JSON values at one place of a topic's records have been so far. */
-import { type FormatChoice } from './layout.ts';
+
 import { parseInteger } from '../../java/numbers.ts';
 import { parseIsoTime } from '../expressions/iso-times.ts';
 import { seekPayload } from './json-guessed.ts';
 import { CLOSE_ARRAY, CLOSE_OBJECT, COLON, GIVE_UP, JsonInput, LETTER_N, OPEN_ARRAY, OPEN_OBJECT, QUOTE } from './json-input.ts';
 import { MAX_JSON_DEPTH } from './json-text.ts';
+import type { FormatChoice } from './layout.ts';
 
 export type JsonKind = 'boolean' | 'number' | 'string' | 'array' | 'object';
 

@@ -4,17 +4,18 @@
  * A NUMERIC is the 8 bytes of a BIGINT, or of a DOUBLE if its sample had fractions. A value that those cannot hold is its decimal text,
  * with a space after it if it has 8 characters. JSON is text.
  */
-import { typeOf } from './rows.ts';
-import { same } from './codec.ts';
-import { jsonKeyText } from './carriers.ts';
-import { numericOf, numericText } from '../expressions/numerics.ts';
-import { parseJsonValue, unquotedJson } from '../expressions/json-values.ts';
-import { parseInteger } from '../../java/numbers.ts';
+
 import { copyOf } from '../../base/bytes.ts';
+import { parseInteger } from '../../java/numbers.ts';
 import { numberFormats } from '../../values/primitives.ts';
 import type { Format } from '../../values/types.ts';
-import { type Value, type Numeric, type SqlType } from '../types.ts';
+import { parseJsonValue, unquotedJson } from '../expressions/json-values.ts';
+import { numericOf, numericText } from '../expressions/numerics.ts';
+import type { Numeric, SqlType, Value } from '../types.ts';
+import { jsonKeyText } from './carriers.ts';
+import { same } from './codec.ts';
 import type { Layout, Reader, Writer } from './layout.ts';
+import { typeOf } from './rows.ts';
 import { lenientText, scalarParser } from './scalars.ts';
 
 const NUMBERS: Readonly<Record<string, Format>> = {

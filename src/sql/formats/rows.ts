@@ -1,9 +1,9 @@
 /** Puts the value of a key or a value into a row's columns, and takes it from them. */
-import { within, Mismatch } from '../../schema/mismatch.ts';
+import { Mismatch, within } from '../../schema/mismatch.ts';
 import { type SqlType, type Struct, structOf, type Value } from '../types.ts';
 import type { Codec } from './codec.ts';
 import { fieldReadings, reading, structWriting, writing } from './coercion.ts';
-import { type Layout, type Reader, type Guessing } from './layout.ts';
+import type { Guessing, Layout, Reader } from './layout.ts';
 
 /** The type of the whole key or value. */
 export function typeOf({ columns, isWrapped }: Layout): SqlType {
@@ -26,7 +26,9 @@ export function rowReader(layout: Layout, { type, read }: Codec, needed?: Readon
     const [convert, spread] = [reading(type, typeOf(layout)), spreader(layout)];
     return (body, row, at) => spread(convert(read(body)), row, at);
   }
-  const fields = fieldReadings(type, layout.columns).map((get, index) => ({ get, index })).filter(({ index }) => guessing === undefined || (needed?.has(index) ?? true));
+  const fields = fieldReadings(type, layout.columns)
+    .map((get, index) => ({ get, index }))
+    .filter(({ index }) => guessing === undefined || (needed?.has(index) ?? true));
   return (body, row, at) => {
     const struct = read(body) as Struct | null;
     if (struct === null) return false;

@@ -1,14 +1,15 @@
 /** Scalars as the text formats spell them: BYTES in base64, and times as their counts. ISO times can be read too. */
-import { parseTime } from '../expressions/times.ts';
-import { numericText, parseNumeric } from '../expressions/numerics.ts';
-import { parseJsonValue, unquotedJson } from '../expressions/json-values.ts';
-import { parseIsoTime } from '../expressions/iso-times.ts';
-import { intervalText, parseInterval } from '../expressions/intervals.ts';
+
 import { fromLenientBase64, toBase64 } from '../../base/base64.ts';
 import { DAY_MS, MAX_TIME_MS } from '../../java/calendar.ts';
 import { doubleText, parseFloating, parseInteger } from '../../java/numbers.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { fitted } from '../../values/scalars.ts';
+import { intervalText, parseInterval } from '../expressions/intervals.ts';
+import { parseIsoTime } from '../expressions/iso-times.ts';
+import { parseJsonValue, unquotedJson } from '../expressions/json-values.ts';
+import { numericText, parseNumeric } from '../expressions/numerics.ts';
+import { parseTime } from '../expressions/times.ts';
 import type { SqlType, Value } from '../types.ts';
 import { unfit } from './row-errors.ts';
 

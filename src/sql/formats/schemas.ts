@@ -1,5 +1,5 @@
 /** Fetches registered schemas, and loads the library of each kind on first use. */
-import { withSchemaTypes } from './carriers.ts';
+
 import { BoundedCache, byIdentity } from '../../base/cache.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
@@ -8,6 +8,7 @@ import { subjectOf } from '../../schema/framing.ts';
 import { sourceOf } from '../../schema/sources.ts';
 import type { ParsedSchema, SchemaSource, SchemaType } from '../../schema/types.ts';
 import { SqlError } from '../errors.ts';
+import { withSchemaTypes } from './carriers.ts';
 import type { Codec, Codecs, Dialect } from './codec.ts';
 import type { FormatName, Layout, Registry } from './layout.ts';
 

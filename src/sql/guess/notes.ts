@@ -28,8 +28,16 @@ export class FieldNotes {
     const named = sources.flatMap(({ topic, guess }) => guess?.unseen.map((path) => ({ topic, path })) ?? []);
     const unseen = named.filter((note) => !has(this.seen, note));
     const warnings: QueryWarning[] = [];
-    if (unseen.length > 0) warnings.push({ kind: 'unknown-field', message: `No record has had ${fieldListText(unseen)} so far, so the query reads null. Check the spelling.` });
-    if (this.omitted.length > 0) warnings.push({ kind: 'omitted-field', message: `The result leaves out ${fieldListText(this.omitted)}. Name a field in the query to get it.` });
+    if (unseen.length > 0)
+      warnings.push({
+        kind: 'unknown-field',
+        message: `No record has had ${fieldListText(unseen)} so far, so the query reads null. Check the spelling.`,
+      });
+    if (this.omitted.length > 0)
+      warnings.push({
+        kind: 'omitted-field',
+        message: `The result leaves out ${fieldListText(this.omitted)}. Name a field in the query to get it.`,
+      });
     return warnings;
   }
 }

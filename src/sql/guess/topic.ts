@@ -86,7 +86,13 @@ export class GuessedTopic {
     const values = isJson ? fields : value.columns;
     const keyType = (earlier === undefined ? key.columns : columnsIn(earlier, 'key'))[0]?.type ?? (this.isKeyNamed ? STRING : undefined);
     const keys: SourceColumn[] = keyType === undefined ? [] : [{ name: keyNameBeside(values), type: keyType, role: 'key' }];
-    const stillUnseen = earlier?.guess?.unseen.filter((path) => path.toUpperCase().split('.').every((part) => names.has(part))) ?? [];
+    const stillUnseen =
+      earlier?.guess?.unseen.filter((path) =>
+        path
+          .toUpperCase()
+          .split('.')
+          .every((part) => names.has(part)),
+      ) ?? [];
     const unseen = [...stillUnseen, ...(this.#json?.unseen ?? [])];
     return {
       name,

@@ -45,7 +45,8 @@ export function usageOf(root: Query): QueryUsage {
 /** `areItemsRead` is false in EXISTS. */
 function usesAllColumns(query: Query, areItemsRead: boolean): boolean {
   const items = fromItemsOf(query);
-  if (query.joins.some(({ form }) => form === 'NATURAL') || items.some(({ kind, alias }) => kind === 'source' && alias?.columns)) return true;
+  if (query.joins.some(({ form }) => form === 'NATURAL') || items.some(({ kind, alias }) => kind === 'source' && alias?.columns))
+    return true;
   const readsSource = items.some(({ kind }) => kind === 'source' || kind === 'joined');
   return areItemsRead && readsSource && query.items.some(({ kind }) => kind === 'columns');
 }

@@ -1,6 +1,6 @@
 /** The columns that a clause can name, and their places in the row. */
 import { firstColumnOf, isReserved, PSEUDO_COLUMNS, type Source, WINDOW_BOUNDS } from '../catalog/source.ts';
-import { SqlError, suggestion, UnknownName, caseClash } from '../errors.ts';
+import { caseClash, SqlError, suggestion, UnknownName } from '../errors.ts';
 import type { Checked, CheckedColumn, Dialect, Scope } from '../expressions/checked.ts';
 import { mapColumns } from '../expressions/walk.ts';
 import { nameText } from '../syntax/names.ts';
@@ -39,7 +39,15 @@ export function idOf(checked: Checked): string {
 export function fieldsOf(source: Source, alias: string, needed: Set<number>): Field[] {
   const field = (role: Field['role'], first: number) => (column: Column, at: number) => {
     const index = first + at;
-    return { name: column.name, type: column.type, spelling: column.spelling, source: alias, index, role, use: () => void needed.add(index) };
+    return {
+      name: column.name,
+      type: column.type,
+      spelling: column.spelling,
+      source: alias,
+      index,
+      role,
+      use: () => void needed.add(index),
+    };
   };
   const columns = source.columns.map(field('column', firstColumnOf(source)));
   const bounds = source.window === undefined ? [] : WINDOW_BOUNDS.map(field('bound', PSEUDO_COLUMNS.length));
@@ -134,7 +142,8 @@ export class FieldScope implements Scope {
 
   #noSourceText(source: string, columns: readonly string[]): string {
     const sources = new Set(this.fields.flatMap((field) => field.source ?? []));
-    const advice = suggestion(source, sources) || suggestion(source, columns) || ` It has ${[...sources].map(nameText).join(', ') || 'none'}.`;
+    const advice =
+      suggestion(source, sources) || suggestion(source, columns) || ` It has ${[...sources].map(nameText).join(', ') || 'none'}.`;
     return `There is no source ${nameText(source)} at this point of the query.${advice}`;
   }
 

@@ -1,18 +1,19 @@
 /** Plans a join of two streams or tables. */
-import { adapted, meetingType } from './key-types.ts';
+
 import { DAY_MS } from '../../java/calendar.ts';
 import { SqlError } from '../errors.ts';
 import { check } from '../expressions/check.ts';
 import type { Checked } from '../expressions/checked.ts';
 import { columnsOf } from '../expressions/walk.ts';
 import type { Expression, Join } from '../syntax/tree.ts';
-import { containsKind, isSameType, typeText, type SqlType } from '../types.ts';
+import { containsKind, type SqlType, typeText } from '../types.ts';
 import { conjunctsOf } from './conditions.ts';
 import { keepMsOf } from './expiry.ts';
 import { columnAt, type Field, FieldScope, moved, shifted } from './fields.ts';
+import { adapted, meetingType } from './key-types.ts';
 import { hasKey, isEqualTo, type KeyColumn, OWN_PLACEMENT, type Placement, type Planner, type Relation } from './relation.ts';
 import { Aliases } from './selection.ts';
-import { hasNullGroups, type JoinStep, kindOf, type JoinSide } from './steps.ts';
+import { hasNullGroups, type JoinSide, type JoinStep, kindOf } from './steps.ts';
 
 /** One equality of ON. Each side is an expression over its own row. */
 interface Pair {
@@ -29,8 +30,12 @@ export function planJoin(left: Relation, right: Relation, join: Join, planner: P
   checkKinds(left, right, join, isForeign, isOnKeys);
   const isLookup = isForeign || kindOf(left.step) !== kindOf(right.step);
   const types = pairs.map((pair) => meetingType(pair.left.type, pair.right.type, isLookup) as SqlType);
-  const [leftKeys, rightKeys] = [leftGiven, rightGiven].map((keys) => keys.map((key, at) => adapted(key, types[at] as SqlType))) as [Checked[], Checked[]];
-  if (isForeign && !hasKey(right, rightKeys)) throw new SqlError("The right table's key has no fixed type. CAST it in the query that makes the table.", join.on);
+  const [leftKeys, rightKeys] = [leftGiven, rightGiven].map((keys) => keys.map((key, at) => adapted(key, types[at] as SqlType))) as [
+    Checked[],
+    Checked[],
+  ];
+  if (isForeign && !hasKey(right, rightKeys))
+    throw new SqlError("The right table's key has no fixed type. CAST it in the query that makes the table.", join.on);
   const [movesLeft, movesRight, placement] = isForeign ? [false, false, left.placement] : movesOf(left, right, leftKeys, rightKeys);
   const spans = [left, right].flatMap((side) => (side.window && keepMsOf(side.step)) ?? []);
   const step: JoinStep = {
@@ -53,7 +58,8 @@ export function planJoin(left: Relation, right: Relation, join: Join, planner: P
 }
 
 function joinSideOf(side: Relation, keys: readonly Checked[], isOnKey: boolean, moves: boolean): JoinSide {
-  const converted = isOnKey && !hasKey(side, keys) ? side.key.map(({ type }, at) => adapted(columnAt(at, type), (keys[at] as Checked).type)) : undefined;
+  const converted =
+    isOnKey && !hasKey(side, keys) ? side.key.map(({ type }, at) => adapted(columnAt(at, type), (keys[at] as Checked).type)) : undefined;
   return { input: side.step, width: side.width, keys, isOnKey, moves, converted };
 }
 

@@ -56,7 +56,10 @@ export interface Selecting {
 export function selectionOf(items: readonly SelectItem[], { scope, itemScope, star, isJoin }: Selecting): Selected[] {
   const aliases = new Aliases(scope, items.some(({ kind }) => kind === 'columns') ? star : []);
   const prefixed = ({ source, name }: Field) => (isJoin && source !== undefined ? `${source}_${name}` : name);
-  const plain = Map.groupBy(items, (item) => item.kind === 'expression' && !item.alias && item.expression.kind === 'column' && item.expression.name);
+  const plain = Map.groupBy(
+    items,
+    (item) => item.kind === 'expression' && !item.alias && item.expression.kind === 'column' && item.expression.name,
+  );
   const nameOf = (expression: Expression) => {
     if (expression.kind !== 'column') return aliases.of(expression);
     const { name, spelling = name } = expression;

@@ -1,23 +1,22 @@
 /** CREATE … AS SELECT and INSERT INTO … SELECT. */
 
-import { FieldNotes } from '../guess/notes.ts';
-import { queryDialectOf } from './dialect.ts';
-import { columnAt } from '../plan/fields.ts';
-import { adapted, adaptsTo } from '../plan/key-types.ts';
-import { withVersion } from '../plan/versions.ts';
-import { topicRetentionOf } from '../plan/windows.ts';
 import { edits } from '../catalog/catalog.ts';
 import { columnsIn, type Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import { assigned, coerced } from '../expressions/check.ts';
 import type { Checked } from '../expressions/checked.ts';
+import { FieldNotes } from '../guess/notes.ts';
+import { columnAt } from '../plan/fields.ts';
+import { adapted, adaptsTo } from '../plan/key-types.ts';
 import { planStored, type Stored } from '../plan/query.ts';
 import { stateLostBy } from '../plan/replacement.ts';
-import { kindOf, type Plan, sourcesOf, stepsOf, type RekeyStep } from '../plan/steps.ts';
+import { kindOf, type Plan, type RekeyStep, sourcesOf, stepsOf } from '../plan/steps.ts';
+import { withVersion } from '../plan/versions.ts';
+import { topicRetentionOf } from '../plan/windows.ts';
 import type { Query, StatementOf } from '../syntax/tree.ts';
 import { openEncoder } from '../topology/records.ts';
 import { columnText, isSameType } from '../types.ts';
-import { type Change, type Context, type NewTopic } from './context.ts';
+import type { Change, Context, NewTopic } from './context.ts';
 import { checkReplacement, commandIdOf, existingOf, newQuery, requireControl, skipped } from './lifecycle.ts';
 import { checkInsertTarget, checkNewName } from './namesakes.ts';
 import { PROPERTIES, Properties } from './properties.ts';
@@ -98,7 +97,14 @@ export async function startQuery(statement: Lasting, context: Context): Promise<
   const declared = statement.kind === 'createAs' ? [edits.source(name, { ...sink, declarer: context.owner })] : [];
   if (replaced !== undefined) {
     const edit = edits.query(replaced.id, { ...replaced, ...draft, revision: replaced.revision + 1, owner: context.owner });
-    return { edits: [...declared, edit], commandId, queryId: replaced.id, message: `Replaced query with ID ${replaced.id}`, warnings, provision };
+    return {
+      edits: [...declared, edit],
+      commandId,
+      queryId: replaced.id,
+      message: `Replaced query with ID ${replaced.id}`,
+      warnings,
+      provision,
+    };
   }
   const prefix = statement.kind === 'insertSelect' ? 'INSERTQUERY' : `${sink.kind === 'TABLE' ? 'CTAS' : 'CSAS'}_${name}`;
   const started = newQuery({ ...draft, prefix, id: statement.kind === 'insertSelect' ? queryIdOf(statement) : undefined }, context);

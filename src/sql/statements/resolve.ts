@@ -1,23 +1,21 @@
 /** Finds what the names in FROM stand for: a stream, a table, or else a topic. Planning is synchronous, so this comes first. */
 
-import { queryDialectOf } from './dialect.ts';
-import { withFieldDots } from '../syntax/dots.ts';
-import { type Plan, sourcesOf } from '../plan/steps.ts';
-import { usageOf } from '../guess/usage.ts';
-import { GuessedTopic } from '../guess/topic.ts';
-import { planGuessed } from '../guess/planning.ts';
-import { NO_USAGE } from '../formats/json-columns.ts';
-import { type Dialect } from '../expressions/checked.ts';
 import { isTopicName } from '../../base/group-name.ts';
-import type { Source, SourceColumn } from '../catalog/source.ts';
+import type { Source } from '../catalog/source.ts';
 import { SqlError, suggestion } from '../errors.ts';
-import { inferTopic } from '../formats/index.ts';
-import type { Layout } from '../formats/layout.ts';
+import type { Dialect } from '../expressions/checked.ts';
+import { NO_USAGE } from '../formats/json-columns.ts';
+import { planGuessed } from '../guess/planning.ts';
+import { GuessedTopic } from '../guess/topic.ts';
+import { usageOf } from '../guess/usage.ts';
 import type { Resolve } from '../plan/query.ts';
 import type { Resolved } from '../plan/relation.ts';
+import { type Plan, sourcesOf } from '../plan/steps.ts';
+import { withFieldDots } from '../syntax/dots.ts';
 import type { FromItem, Name, Query } from '../syntax/tree.ts';
-import { queriesIn, fromItemsOf } from '../syntax/walk.ts';
+import { fromItemsOf, queriesIn } from '../syntax/walk.ts';
 import type { Context } from './context.ts';
+import { queryDialectOf } from './dialect.ts';
 import { standInError, topicHiddenBy } from './namesakes.ts';
 
 type Named = FromItem & { readonly kind: 'source' };
@@ -52,7 +50,12 @@ export async function resolveQuery(given: Query, context: Context, { isPull, rep
   });
   const dialect = queryDialectOf(query, resolve, context, replaced);
   const topics = [...guesses.values()];
-  return { query, dialect, resolve, planned: (plan) => planGuessed({ query, usage, isPull, topics, plan: () => plan(query, dialect, resolve) }) };
+  return {
+    query,
+    dialect,
+    resolve,
+    planned: (plan) => planGuessed({ query, usage, isPull, topics, plan: () => plan(query, dialect, resolve) }),
+  };
 }
 
 type GuessOf = (topic: string) => Promise<GuessedTopic>;

@@ -87,7 +87,8 @@ export function timestampOf(properties: Properties, columns: readonly Column[]):
         columns.map((column) => column.name),
       )}`,
     );
-  if (type.kind === 'STRING' && type.holds === undefined && format === undefined) throw refuse(`${name} is a STRING, so TIMESTAMP_FORMAT must give its pattern.`);
+  if (type.kind === 'STRING' && type.holds === undefined && format === undefined)
+    throw refuse(`${name} is a STRING, so TIMESTAMP_FORMAT must give its pattern.`);
   if (type.kind !== 'STRING' && format !== undefined) throw refuse(`TIMESTAMP_FORMAT is for a STRING, and ${name} is ${typeText(type)}.`);
   if (!['STRING', 'BIGINT', 'NUMERIC', 'TIMESTAMP'].includes(type.kind))
     throw refuse(`The time must be a BIGINT, a TIMESTAMP or a STRING, and ${name} is ${typeText(type)}.`);

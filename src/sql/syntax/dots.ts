@@ -30,11 +30,26 @@ function fieldFor(node: Expression | SelectItem, sources: readonly string[]): Ex
   const { start, end } = node;
   // Planners name the subqueries that have no alias.
   const isSource = (name: string) => sources.includes(name) || /^SUBQUERY_\d+$/.test(name);
-  const struct = (name: string, spelling: string | undefined): ColumnReference => ({ kind: 'column', source: undefined, name, spelling, isBeforeDot: true, start, end });
+  const struct = (name: string, spelling: string | undefined): ColumnReference => ({
+    kind: 'column',
+    source: undefined,
+    name,
+    spelling,
+    isBeforeDot: true,
+    start,
+    end,
+  });
   if (node.kind === 'columns' && node.source !== undefined && !isSource(node.source.name) && !sources.includes(`${node.source.name}.*`))
     return { kind: 'fields', expression: { ...struct(node.source.name, node.source.spelling), end: node.source.end }, start, end };
-  if (node.kind !== 'column' || node.source === undefined || isSource(node.source) || sources.includes(`${node.source}.${node.name}`)) return undefined;
-  return { kind: 'field', operand: struct(node.source, node.sourceSpelling), field: { name: node.name, spelling: node.spelling, start, end }, start, end };
+  if (node.kind !== 'column' || node.source === undefined || isSource(node.source) || sources.includes(`${node.source}.${node.name}`))
+    return undefined;
+  return {
+    kind: 'field',
+    operand: struct(node.source, node.sourceSpelling),
+    field: { name: node.name, spelling: node.spelling, start, end },
+    start,
+    end,
+  };
 }
 
 /** A name with a dot is a source only before that column. */
@@ -43,7 +58,8 @@ function sourceNamesOf(query: Query): string[] {
     const inner = item.kind === 'joined' ? sourceNamesOf(item.query) : [];
     const name = item.alias?.name ?? (item.kind === 'source' ? item.name : item.kind === 'function' ? item.call.name : undefined);
     // After `UNNEST(items) AS item`, `item.sku` is a field of the column ITEM.
-    if (item.kind === 'function' && item.call.name === 'UNNEST' && !item.alias?.columns) return [name, 'ORDINALITY', '*'].map((column) => `${name}.${column}`);
+    if (item.kind === 'function' && item.call.name === 'UNNEST' && !item.alias?.columns)
+      return [name, 'ORDINALITY', '*'].map((column) => `${name}.${column}`);
     return name === undefined ? inner : [name, ...inner];
   });
 }

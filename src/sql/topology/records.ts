@@ -1,14 +1,15 @@
 /** Turns the records of a stream or a table into rows, and rows into records. */
-import { parseIsoTime } from '../expressions/iso-times.ts';
-import { withNullBytes } from '../formats/absent-bytes.ts';
+
 import { copyOf } from '../../base/bytes.ts';
 import { partitionForKey, type RecordHeader } from '../../client/index.ts';
 import type { Windowed } from '../../streams/state/keys.ts';
 import type { Loader, SourceRecord } from '../../streams/topology/node.ts';
 import { columnsIn, firstColumnOf, layoutOf, type Source, type TimestampColumn } from '../catalog/source.ts';
 import { RowError } from '../errors.ts';
-import { openReader, openWriter, openGuessedReader } from '../formats/index.ts';
-import { type Reader, type Registry, type Writer, type FieldListener } from '../formats/layout.ts';
+import { parseIsoTime } from '../expressions/iso-times.ts';
+import { withNullBytes } from '../formats/absent-bytes.ts';
+import { openGuessedReader, openReader, openWriter } from '../formats/index.ts';
+import type { FieldListener, Reader, Registry, Writer } from '../formats/layout.ts';
 import { timestampParser } from '../functions/times/index.ts';
 import type { Row, Value } from '../types.ts';
 import { type Key, keyOf, splitWindow, valuesOfKey, withWindow } from './keys.ts';
@@ -68,7 +69,13 @@ export class RowDecoder {
   readonly #time: { readonly index: number; readonly read: (value: Value) => number } | undefined;
 
   /** `needed` has the places in the row that will be read. Default: all. See `Plan.rules` for `hasFirstRules`. */
-  static async open(source: Source, needed: readonly number[] | undefined, registry: Registry, signal: AbortSignal, { hasFirstRules = false, listener }: { hasFirstRules?: boolean; listener?: FieldListener | undefined } = {}): Promise<RowDecoder> {
+  static async open(
+    source: Source,
+    needed: readonly number[] | undefined,
+    registry: Registry,
+    signal: AbortSignal,
+    { hasFirstRules = false, listener }: { hasFirstRules?: boolean; listener?: FieldListener | undefined } = {},
+  ): Promise<RowDecoder> {
     const places = placesOf(source, 'value');
     const wanted = new Set([...(needed ?? places), timePlaceOf(source)]);
     const columns = new Set([...places.keys()].filter((at) => wanted.has(places[at] as number)));
@@ -79,7 +86,9 @@ export class RowDecoder {
     };
     const readerOf = (part: 'key' | 'value', used: ReadonlySet<number> | undefined) => {
       const layout = layoutOf(source, part);
-      return guess === undefined ? openReader(layout, registry, signal, used) : openGuessedReader(layout, registry, signal, used, { guess, listener, misfit });
+      return guess === undefined
+        ? openReader(layout, registry, signal, used)
+        : openGuessedReader(layout, registry, signal, used, { guess, listener, misfit });
     };
     const isKeyUnused = guess !== undefined && needed?.includes(firstColumnOf(source)) === false;
     const key = await readerOf('key', isKeyUnused ? new Set() : undefined);
@@ -196,7 +205,12 @@ export type RowEncoder = (key: Key, row: Row | null, partitions: number) => Enco
 const utf8 = new TextEncoder();
 
 /** Registers the source's schemas. For `report`, see {@link openWriter}. @throws SqlError */
-export async function openEncoder(source: Source, registry: Registry, signal: AbortSignal, report?: (error: Error) => void): Promise<RowEncoder> {
+export async function openEncoder(
+  source: Source,
+  registry: Registry,
+  signal: AbortSignal,
+  report?: (error: Error) => void,
+): Promise<RowEncoder> {
   const keyWriter = await openWriter(layoutOf(source, 'key'), registry, signal);
   const writeKey: Writer = (values) => {
     try {

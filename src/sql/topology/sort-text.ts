@@ -4,15 +4,16 @@
  * A null is `!` or `~`. Any other value is `=`, then hex digits, and then `.`. In descending order, each digit d becomes 15 - d, and the
  * `.` becomes `z`.
  */
-import { parseIsoTime } from '../expressions/iso-times.ts';
-import { intervalLength } from '../expressions/intervals.ts';
-import { decimalOfNumeric } from '../expressions/numerics.ts';
-import { numberIn, sortedMembers, treeOf } from '../expressions/json-values.ts';
-import { type JsonNode, JsonNumber } from '../../base/json/tree.ts';
+
 import { hex } from '../../base/bytes.ts';
+import { type JsonNode, JsonNumber } from '../../base/json/tree.ts';
 import type { Decimal } from '../../values/decimal.ts';
+import { intervalLength } from '../expressions/intervals.ts';
+import { parseIsoTime } from '../expressions/iso-times.ts';
+import { numberIn, sortedMembers, treeOf } from '../expressions/json-values.ts';
+import { decimalOfNumeric } from '../expressions/numerics.ts';
 import type { PlannedOrdering } from '../plan/steps.ts';
-import { type Row, type SqlType, type Value, type Numeric, type Interval } from '../types.ts';
+import type { Interval, Numeric, Row, SqlType, Value } from '../types.ts';
 
 const DIGITS = '0123456789abcdef';
 const float = new DataView(new ArrayBuffer(8));

@@ -73,7 +73,9 @@ test.each([
 test('columns are named as they are typed, and a misfit by its place', async () => {
   const { columns, firstFailure } = await (await worldOf(TOPICS)).query('SELECT orderId, "price", customer.age, e FROM t');
   expect(columns.map(({ name }) => name)).toEqual(['ORDERID', 'price', 'AGE', 'E']);
-  expect(firstFailure).toBe('The record at offset 0 of partition 0 of t gives a null. The field customer.age has a string that is no NUMERIC.');
+  expect(firstFailure).toBe(
+    'The record at offset 0 of partition 0 of t gives a null. The field customer.age has a string that is no NUMERIC.',
+  );
 });
 
 test('a query whose fields the sample has searches nothing', async () => {
@@ -95,9 +97,19 @@ test('* warns of a field that its search has not met', async () => {
 
 test('a record whose schema has another type for one field keeps the others', async () => {
   const world = await worldOf({ t: ['junk', frame(1, Uint8Array.of(2, 1)), frame(2, Uint8Array.of(4, 6)), frame(2, Uint8Array.of(6, 8))] });
-  for (const [subject, type] of [['old', 'boolean'], ['t-value', 'int']] as const) {
-    const fields = [{ name: 'orderId', type: 'int' }, { name: 'b', type }];
-    await world.context.topics.registry.register(subject, { type: 'AVRO', schema: JSON.stringify({ type: 'record', name: 'R', fields }), references: [] });
+  for (const [subject, type] of [
+    ['old', 'boolean'],
+    ['t-value', 'int'],
+  ] as const) {
+    const fields = [
+      { name: 'orderId', type: 'int' },
+      { name: 'b', type },
+    ];
+    await world.context.topics.registry.register(subject, {
+      type: 'AVRO',
+      schema: JSON.stringify({ type: 'record', name: 'R', fields }),
+      references: [],
+    });
   }
   expect(await world.query('SELECT COUNT(*) FROM t')).toMatchObject({ rows: [[4]], failedRows: 0 });
   expect(await world.query('SELECT SUM("orderId"), SUM(b) FROM t')).toMatchObject({ rows: [[6, 7]], failedRows: 2 });

@@ -5,7 +5,20 @@ import { comparatorOf } from '../../../src/sql/expressions/compare.ts';
 import { openWriter } from '../../../src/sql/formats/index.ts';
 import { columnAt } from '../../../src/sql/plan/fields.ts';
 import { sortTextOf } from '../../../src/sql/topology/sort-text.ts';
-import { BIGINT, DATE, DOUBLE, GUESSED_JSON, INTERVAL, ISO_TIMESTAMP, JSON_TYPE, NUMERIC, type SqlType, TIME, TIMESTAMP, type Value } from '../../../src/sql/types.ts';
+import {
+  BIGINT,
+  DATE,
+  DOUBLE,
+  GUESSED_JSON,
+  INTERVAL,
+  ISO_TIMESTAMP,
+  JSON_TYPE,
+  NUMERIC,
+  type SqlType,
+  TIME,
+  TIMESTAMP,
+  type Value,
+} from '../../../src/sql/types.ts';
 import { decimal, KEY, layoutOf, read, signal, write } from './layouts.ts';
 
 const LONG = decimal('9007199254740993');
@@ -20,7 +33,11 @@ test.each(['JSON', 'DELIMITED', 'AVRO', 'JSON_SR', 'PROTOBUF', 'PROTOBUF_NOSR'] 
 
 test('a KAFKA key holds any guessed value, in the usual bytes if it can', async () => {
   const keyOf = (type: SqlType) => layoutOf('KAFKA', { K: type }, KEY);
-  for (const [type, values] of [[NUMERIC, NUMBERS], [FRACTIONS, NUMBERS], [GUESSED_JSON, ['"a"', '"1"', '1', '""', '[1]']]] as const)
+  for (const [type, values] of [
+    [NUMERIC, NUMBERS],
+    [FRACTIONS, NUMBERS],
+    [GUESSED_JSON, ['"a"', '"1"', '1', '""', '[1]']],
+  ] as const)
     for (const value of values) expect(await read(keyOf(type), (await write(keyOf(type), [value]))!)).toEqual([value]);
   expect(await write(keyOf(NUMERIC), [7])).toEqual(await write(keyOf(BIGINT), [7]));
   expect(await write(keyOf(FRACTIONS), [7])).toEqual(await write(keyOf(DOUBLE), [7]));
@@ -36,7 +53,9 @@ test('a whole number that a schema would round is a null that is reported', asyn
 
 test('declared times read ISO text', async () => {
   const fields = { A: TIMESTAMP, B: DATE, C: TIME };
-  expect(await read(layoutOf('JSON', fields), '{"a":"1970-01-01T02:00:01+02:00","b":"1970-01-03","c":"00:00:03"}')).toEqual([1000, 2, 3000]);
+  expect(await read(layoutOf('JSON', fields), '{"a":"1970-01-01T02:00:01+02:00","b":"1970-01-03","c":"00:00:03"}')).toEqual([
+    1000, 2, 3000,
+  ]);
   expect(await read(layoutOf('DELIMITED', fields), '1970-01-01 00:00:01,2,03')).toEqual([1000, 2, 3]);
 });
 

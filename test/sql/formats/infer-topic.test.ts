@@ -5,8 +5,8 @@ import { frame } from '../../../src/schema/framing.ts';
 import { MemoryRegistry } from '../../../src/sql/cases/registry.ts';
 import { inferTopic, openReader } from '../../../src/sql/formats/index.ts';
 import type { Layout } from '../../../src/sql/formats/layout.ts';
-import { columnText, arrayOf, BIGINT } from '../../../src/sql/types.ts';
-import { avro, bytesOf, proto, read, record, registryWith, signal, write, layoutOf, struct } from './layouts.ts';
+import { arrayOf, BIGINT, columnText } from '../../../src/sql/types.ts';
+import { avro, bytesOf, layoutOf, proto, read, record, registryWith, signal, struct, write } from './layouts.ts';
 
 type Parts = readonly (Uint8Array | string | null)[];
 

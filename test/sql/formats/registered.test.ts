@@ -381,7 +381,11 @@ describe('a writer', () => {
     [avro(withDefaults), { b: STRING }, "in the schema's order"],
     [avro(record({ a: 'int', b: 'int' })), { a: INTEGER }, "allows no null in the field 'b'"],
     [avro('int'), { a: INTEGER }, 'the schema has INTEGER'],
-    [jsonSchema(object({ a: { type: 'string' }, b: { type: 'string' } }, { required: ['b'] })), { a: STRING }, "allows no null in the field 'b'"],
+    [
+      jsonSchema(object({ a: { type: 'string' }, b: { type: 'string' } }, { required: ['b'] })),
+      { a: STRING },
+      "allows no null in the field 'b'",
+    ],
   ])('with an id refuses case %#', async (topic, fields, reason) => {
     const opening = openWriter(layoutOf(formatOf(topic, { schemaId: 1 }), fields), await registryWith(topic), signal);
     await expect(opening).rejects.toMatchObject(refusal(reason));
