@@ -1,6 +1,6 @@
 /** Makes keys for a Map or a Set from lists of values. */
 import { type Identity, identityOf } from '../expressions/compare.ts';
-import { arrayOf, INTEGER, mapOf, STRING, type Row, type SqlType, structOf, type Value } from '../types.ts';
+import { arrayOf, INTEGER, mapOf, type Row, type SqlType, STRING, structOf, type Value } from '../types.ts';
 
 /** For groups and DISTINCT, where null equals null. It reads the first values of the row, one for each type. */
 export function tupleIdentityOf(types: readonly SqlType[]): (values: Row) => Identity {

@@ -3,7 +3,20 @@ import type { Cursor } from './cursor.ts';
 import type { Name } from './tree.ts';
 
 /** The clauses in their order. */
-export const CLAUSES = ['FROM', 'JOIN', 'WINDOW', 'WHERE', 'GROUP BY', 'PARTITION BY', 'HAVING', 'QUALIFY', 'ORDER BY', 'EMIT', 'LIMIT', 'OFFSET'];
+export const CLAUSES = [
+  'FROM',
+  'JOIN',
+  'WINDOW',
+  'WHERE',
+  'GROUP BY',
+  'PARTITION BY',
+  'HAVING',
+  'QUALIFY',
+  'ORDER BY',
+  'EMIT',
+  'LIMIT',
+  'OFFSET',
+];
 export const JOIN_TYPES = { INNER: 'inner', LEFT: 'left', RIGHT: 'right', FULL: 'outer' } as const;
 /** Words that may be aliases, but mean something else if more of a clause follows. */
 const CLAUSE_WORDS = new Set(['EMIT', 'PARTITION', 'ORDER', 'QUALIFY', 'OFFSET', 'UNION', 'INTERSECT', 'EXCEPT', 'USING', 'FETCH']);

@@ -1,5 +1,5 @@
 /** Parses SELECT and its clauses. */
-import { readTimeWindow } from './time-windows.ts';
+
 import { SqlError } from '../errors.ts';
 import { CLAUSES, JOIN_TYPES, readAlias, readColumnNames } from './aliases.ts';
 import type { Cursor } from './cursor.ts';
@@ -8,6 +8,7 @@ import { readFrom } from './from.ts';
 import { readOrderBy, readWindowDefinition } from './over.ts';
 import { selectAllFrom } from './subqueries.ts';
 import { readCount, readDurationMs } from './terms.ts';
+import { readTimeWindow } from './time-windows.ts';
 import type { Expression, Query, SelectItem, SetOperator, WindowClause } from './tree.ts';
 
 /** `first` is its first operand, if the caller has read that already. */
@@ -121,7 +122,10 @@ function refuseLateClause(cursor: Cursor): void {
   if (cursor.sees('->', '*')) throw new SqlError('->* can only end an item of SELECT. Name one field here.', cursor.peek());
   const keyword = cursor.keyword() ?? '';
   if (keyword === 'UNION' || keyword === 'INTERSECT' || keyword === 'EXCEPT')
-    throw new SqlError(`ORDER BY and LIMIT come after the last query of ${keyword}. To use them in one, put it in parentheses.`, cursor.peek());
+    throw new SqlError(
+      `ORDER BY and LIMIT come after the last query of ${keyword}. To use them in one, put it in parentheses.`,
+      cursor.peek(),
+    );
   const clause = Object.hasOwn(JOIN_TYPES, keyword) ? 'JOIN' : CLAUSES.find((each) => each.split(' ')[0] === keyword);
   if (clause === undefined) return;
   throw new SqlError(`${clause} cannot stand here. The order of the clauses is ${CLAUSES.join(', ')}.`, cursor.peek());

@@ -26,7 +26,8 @@ export function correlatedCallsIn(expressions: readonly Checked[], parameterCoun
   const visit = (node: Checked): void => {
     if (node.kind === 'column' || node.kind === 'literal') return;
     node.args.forEach(visit);
-    if (node.kind === 'call' && node.signature === CORRELATED) calls.push({ ...node, args: node.args.slice(0, parameterCountOf(node.name)) });
+    if (node.kind === 'call' && node.signature === CORRELATED)
+      calls.push({ ...node, args: node.args.slice(0, parameterCountOf(node.name)) });
   };
   expressions.forEach(visit);
   return calls;

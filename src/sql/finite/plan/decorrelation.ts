@@ -8,7 +8,22 @@ import { columnsOf } from '../../expressions/walk.ts';
 import { columnAt, moved } from '../../plan/fields.ts';
 import { correlatedCallsIn, hasCorrelatedCall, hasParameter } from './correlation.ts';
 import { filterAbove, intoSides, isRandom, sideOf, split, withKeys } from './filters.ts';
-import { concatenated, expressionsOf, type FilterStep, type GroupStep, inputsOf, type JoinStep, joined, limited, type Plan, placesFrom, rearranged, SINGLE, type Step, withInputs } from './steps.ts';
+import {
+  concatenated,
+  expressionsOf,
+  type FilterStep,
+  type GroupStep,
+  inputsOf,
+  type JoinStep,
+  joined,
+  limited,
+  type Plan,
+  placesFrom,
+  rearranged,
+  SINGLE,
+  type Step,
+  withInputs,
+} from './steps.ts';
 
 type CallsIn = (expressions: readonly Checked[]) => CheckedCall[];
 
@@ -19,7 +34,10 @@ export function decorrelatedPlan(plan: Plan): Plan {
   const callsIn: CallsIn = (expressions) => correlatedCallsIn(expressions, (name) => counts.get(name) ?? 0);
   return {
     root: withApplies(plan.root, callsIn),
-    subqueries: plan.subqueries.map((each) => ({ ...each, root: withApplies(each.parameters.length > 0 ? decorrelated(each.root) : each.root, callsIn) })),
+    subqueries: plan.subqueries.map((each) => ({
+      ...each,
+      root: withApplies(each.parameters.length > 0 ? decorrelated(each.root) : each.root, callsIn),
+    })),
   };
 }
 
@@ -102,7 +120,10 @@ function groupedOnce(step: GroupStep): Step {
 
 /** Puts an apply step below each step that calls a correlated subquery. */
 function withApplies(given: Step, callsIn: CallsIn): Step {
-  const step = withInputs(given, inputsOf(given).map((input) => withApplies(input, callsIn)));
+  const step = withInputs(
+    given,
+    inputsOf(given).map((input) => withApplies(input, callsIn)),
+  );
   if (step.kind === 'join') return joinWithApplies(step, callsIn);
   if (step.kind === 'lateral' && step.conditions?.some(hasCorrelatedCall))
     throw new SqlError('The ON of a lateral LEFT JOIN cannot have a correlated subquery. Put the condition inside LATERAL (SELECT …).');
@@ -118,7 +139,8 @@ function joinWithApplies(step: JoinStep, callsIn: CallsIn): Step {
   const { width } = left.input;
   const sideOfCall = (call: CheckedCall) => (columnsOf(call).size === 0 ? 'left' : (sideOf(call, width) ?? 'both'));
   const calls = Object.groupBy(callsIn(step.conditions), sideOfCall);
-  if (calls.both) throw new SqlError('In the ON of an outer join, a subquery can use the columns of only one side. Write LEFT JOIN LATERAL.');
+  if (calls.both)
+    throw new SqlError('In the ON of an outer join, a subquery can use the columns of only one side. Write LEFT JOIN LATERAL.');
   const later = (calls.right ?? []).map((call) => moved(call, -width) as CheckedCall);
   return withInputs(step, [
     applied(left.input, [...callsIn(left.keys), ...(calls.left ?? [])]),

@@ -64,7 +64,9 @@ function absorbed(step: Step, conditions: readonly Checked[]): Step {
       return { ...step, conditions: [...step.conditions, ...conditions] };
     case 'project': {
       const [taken, rest] = split(conditions, (each) => [...columnsOf(each)].every((place) => step.items[place]?.kind === 'column'));
-      const below = taken.map((each) => mapColumns(each, (column) => ({ ...column, index: (step.items[column.index] as CheckedColumn).index })));
+      const below = taken.map((each) =>
+        mapColumns(each, (column) => ({ ...column, index: (step.items[column.index] as CheckedColumn).index })),
+      );
       return filterAbove({ ...step, input: filtered(step.input, below) }, rest);
     }
     case 'filter': {

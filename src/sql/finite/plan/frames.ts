@@ -61,7 +61,12 @@ function checkRange(side: FrameBound['side'], offset: Expression, { orderBy }: O
     throw new SqlError('RANGE with an offset needs ORDER BY with exactly one expression. To count rows, write ROWS.', offset);
   if (columnsOf(check(offset, scope)).size > 0) throw new SqlError('The offset of RANGE cannot use a column.', offset);
   const place = { start: offset.start, end: offset.end };
-  const cast = (operand: Expression, name: string): Expression => ({ kind: 'cast', operand, type: { kind: 'named', name, parameters: [], ...place }, ...place });
+  const cast = (operand: Expression, name: string): Expression => ({
+    kind: 'cast',
+    operand,
+    type: { kind: 'named', name, parameters: [], ...place },
+    ...place,
+  });
   const own = check(ordering.expression, scope);
   const type = heldTime(own.type) ?? own.type;
   if (type.kind === 'STRING' || type.kind === 'JSON' || type.kind === 'TIME')
@@ -70,6 +75,9 @@ function checkRange(side: FrameBound['side'], offset: Expression, { orderBy }: O
   const left = type.kind === 'INTEGER' ? cast(ordering.expression, 'BIGINT') : ordering.expression;
   const right = offset.kind === 'string' && isTemporal(type) ? cast(offset, 'INTERVAL') : offset;
   const operator = (side === 'PRECEDING') === ordering.isDescending ? '+' : '-';
-  const [key, limit] = comparable([own, check({ kind: 'arithmetic', operator, left, right, ...place }, scope)], offset) as [Checked, Checked];
+  const [key, limit] = comparable([own, check({ kind: 'arithmetic', operator, left, right, ...place }, scope)], offset) as [
+    Checked,
+    Checked,
+  ];
   return { kind: 'RANGE', side, key, limit };
 }

@@ -34,7 +34,8 @@ function planItem(item: FromItem, before: readonly Field[], around: Surroundings
   if (item.kind === 'joined') return planJoins(item.query, around, aliases);
   if (item.kind === 'set') return setRelation(item, around);
   if (item.kind === 'values') return valuesRelation(item, around);
-  const alias = item.alias?.name ?? (item.kind === 'source' ? item.name : item.kind === 'function' ? item.call.name : around.planner.nextAlias());
+  const alias =
+    item.alias?.name ?? (item.kind === 'source' ? item.name : item.kind === 'function' ? item.call.name : around.planner.nextAlias());
   if (aliases.has(alias)) throw new SqlError(`Two sources are named ${nameText(alias)}. Give one another name with AS.`, item);
   aliases.add(alias);
   const names = item.alias?.columns;
@@ -73,7 +74,8 @@ function hasRandom(root: Query, views: View['views']): boolean {
     return view !== undefined && hasRandom(view.query, view.views);
   };
   const isRandom = (query: Query) =>
-    fromItemsOf(query).some(readsRandom) || findAll(expressionsOf(query), (node) => node.kind === 'call' && RANDOM_FUNCTIONS.has(node.name)).length > 0;
+    fromItemsOf(query).some(readsRandom) ||
+    findAll(expressionsOf(query), (node) => node.kind === 'call' && RANDOM_FUNCTIONS.has(node.name)).length > 0;
   const result = randomness.get(root) ?? [root, ...queriesIn(root)].some(isRandom);
   randomness.set(root, result);
   return result;

@@ -2,6 +2,7 @@
 import { SqlError } from '../../errors.ts';
 import { check, checkCall, checkCondition } from '../../expressions/check.ts';
 import type { CheckedCall, Scope } from '../../expressions/checked.ts';
+import { columnsOf } from '../../expressions/walk.ts';
 import type { SqlFunction } from '../../functions/definition.ts';
 import { itemsOf } from '../../plan/explosion.ts';
 import { columnAt, idOf, replacing } from '../../plan/fields.ts';
@@ -10,10 +11,9 @@ import { type Selecting, selectionOf } from '../../plan/selection.ts';
 import { planWindow } from '../../plan/windows.ts';
 import type { Call, Expression, Query } from '../../syntax/tree.ts';
 import { windowPartsOf } from '../../syntax/walk.ts';
-import { columnsOf } from '../../expressions/walk.ts';
 import { hasParameter } from './correlation.ts';
-import { checkGrouping, groupingSetsOf } from './grouping-sets.ts';
 import { conjunctsIn, filtered } from './filters.ts';
+import { checkGrouping, groupingSetsOf } from './grouping-sets.ts';
 import { findAll, type Planner } from './planner.ts';
 import { type Relation, timeOf } from './relations.ts';
 import { type ItemAliases, positionOf, type Stage } from './scopes.ts';
@@ -22,7 +22,13 @@ import { exploded, type GroupStep } from './steps.ts';
 /** Returns the expressions that are computed after HAVING. */
 export function lateExpressionsOf(query: Query): Expression[] {
   const windows = (query.namedWindows ?? []).flatMap(({ over }) => windowPartsOf(over));
-  return [...itemsOf(query), ...(query.distinctOn ?? []), ...windows, ...(query.qualify ? [query.qualify] : []), ...query.orderBy.map(({ expression }) => expression)];
+  return [
+    ...itemsOf(query),
+    ...(query.distinctOn ?? []),
+    ...windows,
+    ...(query.qualify ? [query.qualify] : []),
+    ...query.orderBy.map(({ expression }) => expression),
+  ];
 }
 
 /** Returns undefined if the query has no groups. `selecting` is over the rows of `from`. */
@@ -42,7 +48,11 @@ export function planGroups(query: Query, from: Relation, selecting: Selecting, a
   const foreign = scope.aggregates.find(({ call }) => hasParameter(call) && columnsOf(call).size === 0);
   if (foreign) throw new SqlError('This aggregate uses only columns of the outer query. Compute it there.', foreign.node);
   const step: GroupStep = {
-    kind: 'group', input: input.step, keys: scope.keys, sets, width: scope.width + (sets ? 1 : 0),
+    kind: 'group',
+    input: input.step,
+    keys: scope.keys,
+    sets,
+    width: scope.width + (sets ? 1 : 0),
     aggregates: scope.aggregates.map(({ call, node }) => ({ call, isDistinct: node.isDistinct })),
     // All rows are there, so none is late and no window expires.
     window: clause && { ...planWindow({ ...clause, retentionMs: undefined }, false, false), time: timeOf(from, dialect, 'WINDOW', clause) },

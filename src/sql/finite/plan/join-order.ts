@@ -21,7 +21,10 @@ export function inJoinOrder(product: Step, equalities: readonly (readonly Checke
   const ties = equalities
     .map((pair) => pair.map((side) => Array.from(columnsOf(side), (place) => owners[place] as Factor)))
     .filter((pair) => pair.every((side) => side.length > 0) && new Set(pair.flat()).size > 1)
-    .flatMap(([one = [], other = []]) => [{ from: one, to: other }, { from: other, to: one }]);
+    .flatMap(([one = [], other = []]) => [
+      { from: one, to: other },
+      { from: other, to: one },
+    ]);
   const waiting = new Set(factors.toSorted((a, b) => b.rows - a.rows));
   const chains: Factor[][] = [];
   for (const first of waiting) {
@@ -38,7 +41,11 @@ export function inJoinOrder(product: Step, equalities: readonly (readonly Checke
   if (chains.length === factors.length) return undefined;
   const steps = chains.map((chain) => chain.map(({ step }) => step).reduce((left, right) => joined(left, right)));
   const places: number[] = new Array(product.width);
-  for (const [at, place] of chains.flat().flatMap((factor) => factor.places).entries()) places[place] = at;
+  for (const [at, place] of chains
+    .flat()
+    .flatMap((factor) => factor.places)
+    .entries())
+    places[place] = at;
   return rearranged(steps.reduce(crossed), places);
 }
 

@@ -74,8 +74,13 @@ function appended(input: Step, lateral: LateralStep): Step {
   if (input.kind === 'join' && input.isCross) {
     const [left, right] = [input.left.input, input.right.input];
     const side = sideOf(allOf(lateral.calls), left.width);
-    if (side === 'right') return crossed(left, appended(right, { ...lateral, calls: lateral.calls.map((call) => moved(call, -left.width) as CheckedCall) }));
-    const places = [...placesFrom(0, left.width), ...placesFrom(left.width + lateral.width, right.width), ...placesFrom(left.width, lateral.width)];
+    if (side === 'right')
+      return crossed(left, appended(right, { ...lateral, calls: lateral.calls.map((call) => moved(call, -left.width) as CheckedCall) }));
+    const places = [
+      ...placesFrom(0, left.width),
+      ...placesFrom(left.width + lateral.width, right.width),
+      ...placesFrom(left.width, lateral.width),
+    ];
     if (side === 'left') return rearranged(crossed(appended(left, lateral), right), places);
   }
   return { ...lateral, input, width: input.width + lateral.width };
@@ -96,7 +101,9 @@ function commonOf(left: readonly Field[], right: readonly Field[], join: Join, {
 function sharedNames(left: readonly Field[], right: readonly Field[], { start, end }: Join): ColumnReference[] {
   const namesOf = (fields: readonly Field[]) => new Set(starOf(fields).map(({ name, standardName }) => standardName ?? name));
   const others = namesOf(right);
-  return [...namesOf(left)].filter((name) => name !== 'ROWKEY' && others.has(name)).map((name) => ({ kind: 'column', source: undefined, name, start, end }));
+  return [...namesOf(left)]
+    .filter((name) => name !== 'ROWKEY' && others.has(name))
+    .map((name) => ({ kind: 'column', source: undefined, name, start, end }));
 }
 
 /** Makes one column of each pair, which `*` gives first. */

@@ -27,7 +27,10 @@ export class Outer {
   parameterOf(reference: ColumnReference): CheckedCall {
     const value = check(reference, this.scope);
     const name = `parameter ${this.#id}.${this.#uses.size}`;
-    const use = this.#uses.get(idOf(value)) ?? { reference, parameter: { kind: 'call', type: value.type, name, signature: PARAMETER, args: [] } };
+    const use = this.#uses.get(idOf(value)) ?? {
+      reference,
+      parameter: { kind: 'call', type: value.type, name, signature: PARAMETER, args: [] },
+    };
     this.#uses.set(idOf(value), use);
     return use.parameter;
   }
@@ -52,7 +55,10 @@ export class InnerScope extends FieldScope {
     const isVisible = ({ isMerged }: Field) => !isMerged || reference.source !== undefined;
     const found = super.matching(reference).filter(isVisible);
     if (found.length > 0) return found;
-    this.#standard ??= new FieldScope(this.dialect, this.fields.flatMap((field) => (field.standardName ? { ...field, name: field.standardName } : [])));
+    this.#standard ??= new FieldScope(
+      this.dialect,
+      this.fields.flatMap((field) => (field.standardName ? { ...field, name: field.standardName } : [])),
+    );
     return this.#standard.matching(reference).filter(isVisible);
   }
 
@@ -73,7 +79,10 @@ export class InnerScope extends FieldScope {
 
   /** A source hides an outer one of the same name, with all its columns. */
   #owns(reference: ColumnReference): boolean {
-    return this.matching(reference).length > 0 || (reference.source !== undefined && this.fields.some(({ source }) => source === reference.source));
+    return (
+      this.matching(reference).length > 0 ||
+      (reference.source !== undefined && this.fields.some(({ source }) => source === reference.source))
+    );
   }
 }
 

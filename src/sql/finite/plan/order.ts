@@ -39,7 +39,16 @@ export function checkOrder(query: Query, items: readonly NamedItem[], scope: Sco
 
 /** A whole number and a bare name mean a column of the result first. */
 function itemFinderOf(items: readonly NamedItem[], scope: Scope): (node: Expression) => Checked | undefined {
-  const fields = items.map(({ name, standardName, checked }, index): Field => ({ name, standardName, type: checked.type, source: undefined, index, role: 'column' }));
+  const fields = items.map(
+    ({ name, standardName, checked }, index): Field => ({
+      name,
+      standardName,
+      type: checked.type,
+      source: undefined,
+      index,
+      role: 'column',
+    }),
+  );
   const results = new InnerScope({ planner: scope, outer: undefined }, fields);
   return (node) => {
     if (node.kind !== 'column' || node.source !== undefined) return items[positionOf(node, items.length) ?? -1]?.checked;

@@ -9,7 +9,7 @@ import type { Resolved } from '../../plan/relation.ts';
 import type { Name } from '../../syntax/tree.ts';
 import { BIGINT } from '../../types.ts';
 import type { Selection } from './planner.ts';
-import { SINGLE, type ScanStep, type Step } from './steps.ts';
+import { type ScanStep, SINGLE, type Step } from './steps.ts';
 
 export interface Relation {
   readonly step: Step;

@@ -4,10 +4,10 @@ import { check } from '../../expressions/check.ts';
 import type { Scope } from '../../expressions/checked.ts';
 import { replacing } from '../../plan/fields.ts';
 import type { ColumnReference, Expression, Query } from '../../syntax/tree.ts';
+import { hasParameter } from './correlation.ts';
 import type { Planner } from './planner.ts';
 import type { Step } from './steps.ts';
 import { withSubqueries } from './subqueries.ts';
-import { hasParameter } from './correlation.ts';
 
 /** The rows after a clause, and what the later clauses can name in them. */
 export interface Stage {

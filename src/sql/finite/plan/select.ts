@@ -2,9 +2,9 @@
 import { firstColumnOf, PSEUDO_COLUMNS, WINDOW_BOUNDS } from '../../catalog/source.ts';
 import { SqlError } from '../../errors.ts';
 import { check, checkCondition } from '../../expressions/check.ts';
-import { literalOf } from '../../expressions/literals.ts';
-import { STRING } from '../../types.ts';
 import type { Checked, Scope } from '../../expressions/checked.ts';
+import { literalOf } from '../../expressions/literals.ts';
+import { conjunctsOf } from '../../plan/conditions.ts';
 import { Explosion } from '../../plan/explosion.ts';
 import { replacing } from '../../plan/fields.ts';
 import { functionOf } from '../../plan/grouping.ts';
@@ -13,13 +13,13 @@ import { checkDistinctNames, type Selected, type Selecting, selectionOf } from '
 import { viewsOf } from '../../plan/views.ts';
 import type { Expression, Query } from '../../syntax/tree.ts';
 import { expressionsOf } from '../../syntax/walk.ts';
+import { STRING } from '../../types.ts';
 import { conjunctsIn, filtered } from './filters.ts';
-import { planGroups } from './groups.ts';
-import { planOver } from './over.ts';
-import { conjunctsOf } from '../../plan/conditions.ts';
 import { planFrom } from './from.ts';
+import { planGroups } from './groups.ts';
 import { InnerScope, NO_SOURCE_NAME, standardNameOf } from './names.ts';
 import { checkOrder, finish, type NamedItem } from './order.ts';
+import { planOver } from './over.ts';
 import type { Planner, Selection, Surroundings, Use } from './planner.ts';
 import { starOf, timeOf } from './relations.ts';
 import { ItemAliases, type Stage } from './scopes.ts';

@@ -34,7 +34,16 @@ export function valuesRelation(item: FromItemOf<'values'>, around: Surroundings)
 }
 
 function relationOf(step: Step, names: readonly Pick<SelectedColumn, 'name' | 'standardName'>[], types: readonly SqlType[]): Relation {
-  const fields = names.map(({ name, standardName }, index): Field => ({ name, standardName, type: types[index] as SqlType, source: undefined, index, role: 'column' }));
+  const fields = names.map(
+    ({ name, standardName }, index): Field => ({
+      name,
+      standardName,
+      type: types[index] as SqlType,
+      source: undefined,
+      index,
+      role: 'column',
+    }),
+  );
   const times = fields.flatMap(({ name, type, index }) => (name === 'ROWTIME' && type.kind === 'BIGINT' ? columnAt(index, type) : []));
   return { step, fields, times, isTable: false };
 }
@@ -43,8 +52,16 @@ function unifiedRows(rows: readonly Checked[][], places: readonly Place[], what:
   const first = rows[0] as Checked[];
   const odd = rows.findIndex(({ length }) => length !== first.length);
   if (odd >= 0)
-    throw new SqlError(`Each ${what} needs the same number of columns. The first has ${first.length}, and this has ${rows[odd]?.length}.`, places[odd]);
-  const columns = first.map((_, at) => unifiedColumn(rows.map((row) => row[at] as Checked), places));
+    throw new SqlError(
+      `Each ${what} needs the same number of columns. The first has ${first.length}, and this has ${rows[odd]?.length}.`,
+      places[odd],
+    );
+  const columns = first.map((_, at) =>
+    unifiedColumn(
+      rows.map((row) => row[at] as Checked),
+      places,
+    ),
+  );
   return { types: columns.map(({ type }) => type), rows: rows.map((_, at) => columns.map(({ items }) => items[at] as Checked)) };
 }
 
@@ -53,5 +70,8 @@ function unifiedColumn(values: readonly Checked[], places: readonly Place[]): { 
   const leader = values.find((value) => value.type.kind !== 'NULL' && stringOf(value) === undefined) ?? literalOf('', STRING);
   const { type, items } = unifiedList([leader, ...values], [places[0] as Place, ...places]);
   // A text stays a guessed time only if all are.
-  return { type: items.reduce((common, item) => (isNull(item) ? common : (commonType(common, item.type) ?? common)), type), items: items.slice(1) };
+  return {
+    type: items.reduce((common, item) => (isNull(item) ? common : (commonType(common, item.type) ?? common)), type),
+    items: items.slice(1),
+  };
 }

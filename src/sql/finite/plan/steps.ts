@@ -1,8 +1,8 @@
 /** The plan of a query that ends. It is never stored. Each step gives rows of `width` values, in which unused columns may be null. */
 import type { Source } from '../../catalog/source.ts';
 import type { Checked, CheckedCall } from '../../expressions/checked.ts';
-import type { PlannedOrdering, PlannedWindow } from '../../plan/steps.ts';
 import { columnAt } from '../../plan/fields.ts';
+import type { PlannedOrdering, PlannedWindow } from '../../plan/steps.ts';
 import type { Frame, FrameBound, JoinType, Quantifier, SetOperator } from '../../syntax/tree.ts';
 import { NULL } from '../../types.ts';
 
@@ -231,7 +231,15 @@ export function rearranged(input: Step, places: readonly number[], others: reado
 /** It has no condition yet. */
 export function joined(left: Step, right: Step, type: JoinType = 'inner'): JoinStep {
   const sideOf = (input: Step): JoinSide => ({ input, keys: [], time: undefined });
-  return { kind: 'join', type, left: sideOf(left), right: sideOf(right), conditions: [], within: undefined, width: left.width + right.width };
+  return {
+    kind: 'join',
+    type,
+    left: sideOf(left),
+    right: sideOf(right),
+    conditions: [],
+    within: undefined,
+    width: left.width + right.width,
+  };
 }
 
 export function crossed(left: Step, right: Step): JoinStep {

@@ -1,9 +1,9 @@
 /** Plans the subqueries of expressions and of LATERAL, and makes the calls that stand for them. */
 import { SqlError } from '../../errors.ts';
 import { check } from '../../expressions/check.ts';
-import { compared } from '../../expressions/standard/check-conditions.ts';
 import type { Checked, CheckedCall, Scope } from '../../expressions/checked.ts';
 import { isOrderable } from '../../expressions/compare.ts';
+import { compared } from '../../expressions/standard/check-conditions.ts';
 import { columnAt, type Field, replacing } from '../../plan/fields.ts';
 import type { Expression, Query } from '../../syntax/tree.ts';
 import { childrenOf } from '../../syntax/walk.ts';
@@ -76,7 +76,10 @@ function callOf(query: Query, { type, operands = [], ...usage }: Usage, scope: S
 
 function valuesOf(query: Query, { columns }: Selection, count: number): Checked[] {
   if (columns.length === count) return columns.map(({ type }, at) => columnAt(at, type));
-  throw new SqlError(`This subquery must select ${count === 1 ? 'one column' : `${count} columns`}, and it selects ${columns.length}.`, query);
+  throw new SqlError(
+    `This subquery must select ${count === 1 ? 'one column' : `${count} columns`}, and it selects ${columns.length}.`,
+    query,
+  );
 }
 
 function resultOf({ kind, query, isArray }: Expression & { kind: 'subquery' | 'exists' }, { selections }: Planner): Usage {

@@ -52,7 +52,11 @@ export class Join {
 
   async build(rightRows: Batches): Promise<void> {
     const right = this.#readerOf(this.#step.right);
-    for await (const _ of drive(rightRows, { cost: right.cost, take: (rows) => this.#hold(rows, right), finish: () => this.#sort() }, this.#run));
+    for await (const _ of drive(
+      rightRows,
+      { cost: right.cost, take: (rows) => this.#hold(rows, right), finish: () => this.#sort() },
+      this.#run,
+    ));
   }
 
   /** An inner or a left join may be probed many times. */

@@ -6,9 +6,9 @@ import type { Row } from '../../types.ts';
 import { tupleIdentityOf } from '../identities.ts';
 import { expressionsOf, type OverCall, type OverStep } from '../plan/steps.ts';
 import { costOf, type Execution, type Operator, type Work } from './execution.ts';
+import { ADVICE, type Partition } from './frames.ts';
 import { ENTRY_BYTES, OBJECT_BYTES, sizeOf } from './sizes.ts';
 import { rowOrderOf, SORT_BYTES, sorted } from './sort.ts';
-import { ADVICE, type Partition } from './frames.ts';
 import { fillerOf } from './window-functions.ts';
 
 interface Entry {

@@ -2,17 +2,17 @@
 import { throwIfAborted } from '../../../base/abort.ts';
 import { compileExplosion, compileRow } from '../../topology/evaluation.ts';
 import type { Row } from '../../types.ts';
-import { expressionsOf, type LimitStep, type Plan, type Step, type ApplyStep, type UnaryStep } from '../plan/steps.ts';
+import { type ApplyStep, expressionsOf, type LimitStep, type Plan, type Step, type UnaryStep } from '../plan/steps.ts';
 import { type Batches, CLOCK_COST, costOf, drive, type Execution, forEachRow, type Operator, type Work } from './execution.ts';
 import { Grouping } from './groups.ts';
 import { Join } from './joins.ts';
+import { lateralOf } from './lateral.ts';
 import { Over } from './over.ts';
 import { scan } from './scans.ts';
-import { sizeOf } from './sizes.ts';
-import { lateralOf } from './lateral.ts';
 import { distinctOf, setRows } from './sets.ts';
-import { Subqueries } from './subqueries.ts';
+import { sizeOf } from './sizes.ts';
 import { Sort } from './sort.ts';
+import { Subqueries } from './subqueries.ts';
 
 /** Whoever gets a batch may turn it into one text. */
 const MAX_BATCH_BYTES = 1024 * 1024;

@@ -97,7 +97,8 @@ function withNullsInRows(any: Result, values: readonly Checked[]): Result {
   const identity = tupleIdentityOf(values.map(({ type }) => type));
   const maskOf = (row: Row) => row.reduce((mask: number, value, at) => (value === null ? mask | (1 << at) : mask), 0);
   /** `own` is the mask of the operands, so that the rows are hashed once for each that they may have. */
-  const keyOf = (row: Row, own: number, other = 0) => `${own} ${identity(row.map((value, at) => ((own | other) & (1 << at) ? null : value)))}`;
+  const keyOf = (row: Row, own: number, other = 0) =>
+    `${own} ${identity(row.map((value, at) => ((own | other) & (1 << at) ? null : value)))}`;
   const [masks, seen] = [new Set<number>(), new Set<Identity>()];
   return {
     add(row) {
