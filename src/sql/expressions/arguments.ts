@@ -37,7 +37,8 @@ export function standardArgument(arg: Checked, type: SqlType, place: Place): Che
   // In this dialect, arithmetic on integers gives a BIGINT. By way of NUMERIC, one that is too large fails and does not wrap.
   if ((kind === 'BIGINT' && type.kind === 'INTEGER') || (kind === 'DOUBLE' && type.kind === 'NUMERIC'))
     return forced(forced(arg, NUMERIC, place), type, place);
-  if (type.kind === 'JSON' && (kind === 'ARRAY' || kind === 'MAP') && !containsKind(arg.type, 'STRUCT')) return standard('json', type, [arg]);
+  if (type.kind === 'JSON' && (kind === 'ARRAY' || kind === 'MAP') && !containsKind(arg.type, 'STRUCT'))
+    return standard('json', type, [arg]);
   return converted(arg, type, 'argument', place);
 }
 

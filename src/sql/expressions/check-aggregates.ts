@@ -46,7 +46,8 @@ function orderedSetArguments(node: Call, args: readonly Argument[], { check }: C
   const [ordering, second] = node.withinGroup ?? [];
   if (ordering === undefined || second !== undefined || node.orderBy || node.isDistinct)
     throw new SqlError(`Write ${node.name}(${node.name === 'MODE' ? '' : '0.5'}) WITHIN GROUP (ORDER BY x).`, node);
-  if (args.some((arg) => 'type' in arg && columnsOf(arg).size > 0)) throw new SqlError(`${node.name} takes a column only in WITHIN GROUP.`, node);
+  if (args.some((arg) => 'type' in arg && columnsOf(arg).size > 0))
+    throw new SqlError(`${node.name} takes a column only in WITHIN GROUP.`, node);
   return [...args, check(ordering.expression), literalOf(ordering.isDescending, BOOLEAN)];
 }
 

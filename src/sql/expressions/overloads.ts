@@ -2,8 +2,23 @@
 import { type Place, RowError, SqlError } from '../errors.ts';
 import { type CallSite, type Functions, meaningsOf, type Overload, type SqlFunction } from '../functions/definition.ts';
 import { missingFunction } from '../functions/missing.ts';
+import {
+  arrayOf,
+  BIGINT,
+  type Column,
+  containsKind,
+  decimalOf,
+  isGuessedJson,
+  isSameType,
+  mapOf,
+  NULL,
+  NUMERIC,
+  type SqlType,
+  STRING,
+  structOf,
+  typeText,
+} from '../types.ts';
 import { riskOf, standardArgument } from './arguments.ts';
-import { arrayOf, type Column, containsKind, BIGINT, decimalOf, isGuessedJson, STRING, isSameType, mapOf, NULL, type SqlType, structOf, typeText } from '../types.ts';
 import { fieldTypes } from './casts.ts';
 import type { Checked, CheckedCall, Dialect } from './checked.ts';
 import { converted, forced } from './coercion.ts';
@@ -50,7 +65,9 @@ export function functionNamed(functions: Functions, name: string, place?: Place)
 /** Where the overloads for this many arguments have a parameter of this kind. */
 export function positionsOf(kind: 'UNIT' | 'TIMESTAMP', fn: SqlFunction, count: number): Set<number> {
   const lists = fn.overloads.map(({ signature }) => parametersFor(signatureOf(signature), count) ?? []);
-  return new Set(lists.flatMap((parameters) => parameters.flatMap((each, at) => ((each.kind === 'type' ? each.type : each).kind === kind ? [at] : []))));
+  return new Set(
+    lists.flatMap((parameters) => parameters.flatMap((each, at) => ((each.kind === 'type' ? each.type : each).kind === kind ? [at] : []))),
+  );
 }
 
 export function siteOf(args: readonly Checked[], settings: Settings): CallSite {
@@ -61,7 +78,9 @@ export function siteOf(args: readonly Checked[], settings: Settings): CallSite {
 export function resolveCall(fn: SqlFunction, given: readonly Argument[], dialect: Dialect, place: Place): CheckedCall {
   const fit = chosen(fn, given, dialect, place);
   const { signature, resultOf } = fit.overload;
-  const args = fit.args.map((arg, at) => (arg.kind === 'pending' ? checkLambda(arg, fit.parameters[at] as Signature, fit.bindings, dialect) : arg));
+  const args = fit.args.map((arg, at) =>
+    arg.kind === 'pending' ? checkLambda(arg, fit.parameters[at] as Signature, fit.bindings, dialect) : arg,
+  );
   const { result } = signatureOf(signature);
   let computed: SqlType | undefined;
   try {
@@ -92,7 +111,9 @@ function chosen(named: SqlFunction, given: readonly Argument[], dialect: Dialect
     const fit = (fn.isOwn ? bestFit(asTexts(given, place), calling, []) : undefined) ?? bestFit(given, calling, badLiterals);
     if (fit !== undefined) return fit;
   }
-  const lists = meanings.flatMap(({ overloads }) => overloads.map(({ signature }) => signature.slice(0, signature.lastIndexOf('=>')).trim()));
+  const lists = meanings.flatMap(({ overloads }) =>
+    overloads.map(({ signature }) => signature.slice(0, signature.lastIndexOf('=>')).trim()),
+  );
   const takes = [...new Set(lists)].join(' or ');
   throw badLiterals[0] ?? new SqlError(`${named.name} does not take (${given.map(argumentText).join(', ')}). It takes ${takes}.`, place);
 }
@@ -130,6 +151,7 @@ function fitOf(overload: Overload<unknown>, given: readonly Argument[], calling:
   const parameters = parametersFor(signatureOf(overload.signature), given.length);
   if (parameters === undefined) return undefined;
   const bindings = bindingsOf(parameters, given);
+  if (fn.name === 'REDUCE' && calling.dialect.name === 'postgresql') widenState(parameters[1] as Pattern, bindings);
   const args: (Checked | PendingLambda)[] = [];
   let isExact = true;
   let risk = 0;
@@ -145,7 +167,18 @@ function fitOf(overload: Overload<unknown>, given: readonly Argument[], calling:
   return { fn, overload, parameters, bindings, args, isExact, risk };
 }
 
-function passedAs(pattern: Pattern, arg: Argument, bindings: Bindings, { fn, dialect, place }: Calling): Checked | PendingLambda | undefined {
+/** The start of REDUCE, such as 0, must not limit a sum of guessed numbers to its digits. */
+function widenState(state: Pattern, bindings: Bindings): void {
+  const hasNumerics = [...bindings.values()].some((type) => containsKind(type, 'NUMERIC') || containsKind(type, 'JSON'));
+  if (hasNumerics && state.kind === 'variable' && asDecimal(bindings.get(state.name) ?? NULL)) bindings.set(state.name, NUMERIC);
+}
+
+function passedAs(
+  pattern: Pattern,
+  arg: Argument,
+  bindings: Bindings,
+  { fn, dialect, place }: Calling,
+): Checked | PendingLambda | undefined {
   if (arg.kind === 'unit') return pattern.kind === 'UNIT' ? arg.literal : undefined;
   if (arg.kind === 'pending') return pattern.kind === 'lambda' && pattern.parameters.length === arg.parameterCount ? arg : undefined;
   const type = typeFor(pattern, arg.type, bindings);
@@ -225,14 +258,21 @@ function unlessFieldsDiffer(bound: SqlType, given: SqlType): SqlType | undefined
   return containsKind(given, 'STRUCT') && sharedType(bound, given) === undefined ? undefined : bound;
 }
 
-function checkLambda({ parameterCount, place, checkBody }: PendingLambda, pattern: Signature, bindings: Bindings, dialect: Dialect): Checked {
+function checkLambda(
+  { parameterCount, place, checkBody }: PendingLambda,
+  pattern: Signature,
+  bindings: Bindings,
+  dialect: Dialect,
+): Checked {
   const given = checkBody(pattern.parameters.map((parameter) => typeFor(parameter, NULL, bindings) ?? NULL));
   // The other arguments have been widened already, so the result may only bind the variables that are still free.
   const found: Bindings = new Map();
   gather(pattern.result, given.type, found);
   for (const [name, type] of found) if ((bindings.get(name) ?? NULL).kind === 'NULL') bindings.set(name, type);
   const type = typeFor(pattern.result, given.type, bindings);
-  const body = type && (converted(given, type, 'widening', place) ?? (dialect.name === 'postgresql' ? standardArgument(given, type, place) : undefined));
+  const body =
+    type &&
+    (converted(given, type, 'widening', place) ?? (dialect.name === 'postgresql' ? standardArgument(given, type, place) : undefined));
   if (body !== undefined) return { kind: 'lambda', type: body.type, parameterCount, args: [body] };
   const wanted = type === undefined ? 'another type' : typeText(type);
   throw new SqlError(`This lambda gives ${typeText(given.type)}, but must give ${wanted}.`, place);

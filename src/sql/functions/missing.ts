@@ -36,5 +36,11 @@ export function missingFunction(name: string, known: Iterable<string>): string {
   if (substitute !== undefined) return `${start} Use ${substitute}.`;
   if (LACKING.test(name)) return `${start} Flotilla has only PostgreSQL's everyday functions, which SHOW FUNCTIONS lists.`;
   // People seldom mistype the first letter.
-  return start + suggestion(name, [...known].filter((each) => each[0] === name[0]?.toUpperCase()));
+  return (
+    start +
+    suggestion(
+      name,
+      [...known].filter((each) => each[0] === name[0]?.toUpperCase()),
+    )
+  );
 }

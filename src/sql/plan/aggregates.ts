@@ -1,9 +1,12 @@
 /** Plans GROUP BY, WINDOW and HAVING. */
+
+import { objectsIn } from '../catalog/first-format.ts';
 import { WINDOW_BOUNDS } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import { checkCondition } from '../expressions/check.ts';
 import { withClause } from '../expressions/check-aggregates.ts';
 import type { Checked, Dialect } from '../expressions/checked.ts';
+import { readsClock } from '../functions/standard/times/index.ts';
 import type { ColumnReference, Expression, Query } from '../syntax/tree.ts';
 import { INTEGER } from '../types.ts';
 import { itemsOf } from './explosion.ts';
@@ -41,12 +44,26 @@ export function planGroups(query: Query, input: Relation, source: FieldScope, pl
     const stays = !isTable && !keepsNullKeys && keys.length > 0 && input.window === undefined && hasKey(input, keys);
     const kept = stays ? input.placement : undefined;
     const calls = groups.aggregates.map(({ call, node }) => (node.isDistinct ? withClause(call, { isDistinct: true }) : call));
+    if (isTable) refuseClock([keys, calls], input.step, query);
     const name = planner.nameOf('aggregate');
-    const aggregate: AggregateStep = { kind: 'aggregate', input: input.step, name, keys, calls, window, moves: kept === undefined, keepsNullKeys };
+    const aggregate: AggregateStep = {
+      kind: 'aggregate',
+      input: input.step,
+      name,
+      keys,
+      calls,
+      window,
+      moves: kept === undefined,
+      keepsNullKeys,
+    };
     const step = filtered(filtered(aggregate, hasRows), condition);
     const key = keys.map(({ type }, at) => ({ type, equals: [columnAt(at, type)], label: labelOf(groupBy[at] as Expression, at) }));
     const onlyKey: KeyColumn = { type: INTEGER, equals: [], label: 'ROWKEY', isImplicit: true };
-    const keyWindow = window && { kind: window.kind, sizeMs: window.kind === 'SESSION' ? undefined : window.sizeMs, calendar: window.calendar };
+    const keyWindow = window && {
+      kind: window.kind,
+      sizeMs: window.kind === 'SESSION' ? undefined : window.sizeMs,
+      calendar: window.calendar,
+    };
     return {
       step,
       width: groups.width,
@@ -90,4 +107,12 @@ function checkAggregates(query: Query, { aggregates }: GroupScope, isTable: bool
     if (isTable && called.kind === 'aggregate' && !called.worksOnTables)
       throw new SqlError(`${node.name} needs a stream, because it cannot take back a row of a table that has changed.`, node);
   }
+}
+
+/** To take a table's old row back, the query computes it again, also through the steps before. That must give what it gave at first. */
+function refuseClock(expressions: object, input: Step, query: Query): void {
+  if (objectsIn(expressions).some(readsClock))
+    throw new SqlError('A streaming aggregate of a table cannot depend on the present time. Ask for it in a pull query.', query);
+  if (input.kind === 'filter') refuseClock(input.condition, input.input, query);
+  else if ('items' in input) refuseClock(input.items, input.input, query);
 }

@@ -1,5 +1,6 @@
 /** Checks and binds one call of a built-in function, over the columns A, B, C and so on. */
 import { checkCall } from '../../../src/sql/expressions/check.ts';
+import { withClause } from '../../../src/sql/expressions/check-aggregates.ts';
 import type { Runtime, Scope } from '../../../src/sql/expressions/checked.ts';
 import { bind, compile } from '../../../src/sql/expressions/compile.ts';
 import { functionNamed } from '../../../src/sql/expressions/overloads.ts';
@@ -7,13 +8,18 @@ import type { AggregateBody, TableBody } from '../../../src/sql/functions/defini
 import { BUILT_IN } from '../../../src/sql/functions/index.ts';
 import { parseExpression } from '../../../src/sql/syntax/parser.ts';
 import type { Call } from '../../../src/sql/syntax/tree.ts';
-import { type Row, type SqlType, typeText } from '../../../src/sql/types.ts';
+import { type DialectName, type Row, type SqlType, typeText } from '../../../src/sql/types.ts';
 
 export const NOW_MS = Date.UTC(2024, 1, 29, 23, 59);
 
-export function callOf(text: string, types: readonly SqlType[] = [], settings: Record<string, string> = {}) {
+export function callOf(
+  text: string,
+  types: readonly SqlType[] = [],
+  settings: Record<string, string> = {},
+  dialect: DialectName = 'ksqldb',
+) {
   const scope: Scope = {
-    dialect: { functions: BUILT_IN, types: new Map(), settings },
+    dialect: { name: dialect, functions: BUILT_IN, types: new Map(), settings },
     column: ({ name }) => {
       const index = 'ABCDEF'.indexOf(name);
       return { kind: 'column', index, type: types[index] as SqlType };
@@ -25,10 +31,12 @@ export function callOf(text: string, types: readonly SqlType[] = [], settings: R
   };
   const runtime: Runtime = { functions: BUILT_IN, settings, host, report };
   const call = parseExpression(text) as Call;
-  const checked = checkCall(call, functionNamed(BUILT_IN, call.name), scope);
+  const plain = checkCall(call, functionNamed(BUILT_IN, call.name), scope);
+  const checked = call.isDistinct ? withClause(plain, { isDistinct: true }) : plain;
   const args = checked.args.map((arg) => compile(arg, runtime));
   return {
     type: typeText(checked.type),
+    result: checked.type,
     argsOf: (row: Row) => args.map((arg) => arg(row)),
     scalar: () => compile(checked, runtime),
     aggregate: () => bind<AggregateBody>(checked, runtime),

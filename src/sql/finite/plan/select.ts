@@ -7,7 +7,6 @@ import { literalOf } from '../../expressions/literals.ts';
 import { conjunctsOf } from '../../plan/conditions.ts';
 import { Explosion } from '../../plan/explosion.ts';
 import { replacing } from '../../plan/fields.ts';
-import { functionOf } from '../../plan/grouping.ts';
 import { checkItem, type Item } from '../../plan/select.ts';
 import { checkDistinctNames, type Selected, type Selecting, selectionOf } from '../../plan/selection.ts';
 import { viewsOf } from '../../plan/views.ts';

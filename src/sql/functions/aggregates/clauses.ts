@@ -13,7 +13,11 @@ export function ownCount(count: number, clauses: AggregateClauses | undefined): 
 }
 
 /** `types` are those of all the call's arguments. */
-export function withClauses(body: AggregateBody, { orderBy, isDistinct, hasFilter }: AggregateClauses, types: readonly SqlType[]): AggregateBody {
+export function withClauses(
+  body: AggregateBody,
+  { orderBy, isDistinct, hasFilter }: AggregateClauses,
+  types: readonly SqlType[],
+): AggregateBody {
   const passed = hasFilter ? types.slice(0, -1) : types;
   let result = body;
   if (orderBy !== undefined) result = sorting(result, orderBy, passed);

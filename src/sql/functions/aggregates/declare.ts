@@ -43,7 +43,8 @@ export function sizeArgument(name: string, { constants }: CallSite, index: numbe
 
 /** Call it before a state grows. @throws RowError */
 export function checkKept(count: number): void {
-  if (count > MAX_ITEMS) throw new RowError(`A group would keep more than the limit of ${MAX_ITEMS} values. Make smaller groups, or use a window.`);
+  if (count > MAX_ITEMS)
+    throw new RowError(`A group would keep more than the limit of ${MAX_ITEMS} values. Make smaller groups, or use a window.`);
 }
 
 /** The state has an item for each row, in the order of arrival. A row whose item is undefined is skipped. */

@@ -55,7 +55,8 @@ function decimalTotal(type: DecimalType): AggregateBody<Numeric> {
 
 /** The state is the total. It takes numbers, or arrays of them. */
 function numericTotal(): AggregateBody<Exact> {
-  const termOf = (value: Value | undefined): Exact => (Array.isArray(value) ? value.map(termOf).reduce(addNumerics, 0) : ((value ?? 0) as Exact));
+  const termOf = (value: Value | undefined): Exact =>
+    Array.isArray(value) ? value.map(termOf).reduce(addNumerics, 0) : ((value ?? 0) as Exact);
   return {
     initial: () => 0,
     add: (state, args) => addNumerics(state, termOf(args[0])),

@@ -45,7 +45,9 @@ function roundings(roundDouble: (x: number) => number, round: Round, carry: numb
     overload('(BIGINT, INTEGER) => BIGINT', ofInteger(64)),
     keepingType('(DECIMAL, INTEGER) => ?', round),
     overload('(DOUBLE, INTEGER) => DOUBLE', (x: number, places: number) => toDouble(round(fromDouble(x), places))),
-    ...withOptional(overload('(NUMERIC[, INTEGER]) => NUMERIC', (x: Numeric, places: number = 0) => numericOf(round(decimalOfNumeric(x), places)))),
+    ...withOptional(
+      overload('(NUMERIC[, INTEGER]) => NUMERIC', (x: Numeric, places: number = 0) => numericOf(round(decimalOfNumeric(x), places))),
+    ),
   ];
 }
 

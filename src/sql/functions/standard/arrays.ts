@@ -13,10 +13,18 @@ const scalar = scalarsOf('Arrays');
 const OF_DIMENSION = '(ARRAY<T>, INTEGER) => INTEGER';
 
 export const ARRAY_FUNCTIONS: readonly SqlFunction[] = [
-  scalar('CARDINALITY', 'The number of items in all dimensions.', overload('(ARRAY<T>) => INTEGER', (items: Items) => leavesOf(items).length)),
+  scalar(
+    'CARDINALITY',
+    'The number of items in all dimensions.',
+    overload('(ARRAY<T>) => INTEGER', (items: Items) => leavesOf(items).length),
+  ),
   ...withAliases(
     ['ARRAY_UPPER'],
-    scalar('ARRAY_LENGTH', '`ARRAY_LENGTH(array, 1)` is the length of a dimension, or null if it is empty.', overload(OF_DIMENSION, lengthOf)),
+    scalar(
+      'ARRAY_LENGTH',
+      '`ARRAY_LENGTH(array, 1)` is the length of a dimension, or null if it is empty.',
+      overload(OF_DIMENSION, lengthOf),
+    ),
   ),
   scalar(
     'ARRAY_LOWER',
@@ -54,7 +62,11 @@ export const ARRAY_FUNCTIONS: readonly SqlFunction[] = [
     '`ARRAY_REPLACE(array, old, new)` replaces each item that equals a value.',
     finding('(ARRAY<T>, T, T) => ARRAY<T>', (items, isWanted, other: Value) => items.map((item) => (isWanted(item) ? other : item))),
   ),
-  scalar('ARRAY_REVERSE', 'The items in reverse order.', overload('(ARRAY<T>) => ARRAY<T>', (items: Items) => items.toReversed())),
+  scalar(
+    'ARRAY_REVERSE',
+    'The items in reverse order.',
+    overload('(ARRAY<T>) => ARRAY<T>', (items: Items) => items.toReversed()),
+  ),
   scalar(
     'TRIM_ARRAY',
     'Removes the last n items.',
@@ -68,7 +80,11 @@ export const ARRAY_FUNCTIONS: readonly SqlFunction[] = [
   rowsOf(
     'UNNEST',
     'Makes one row for each item of an array, in all its dimensions.',
-    perCall('(ARRAY<T>) => ?', () => leavesOf, (site) => leafType(firstType(site))),
+    perCall(
+      '(ARRAY<T>) => ?',
+      () => leavesOf,
+      (site) => leafType(firstType(site)),
+    ),
   ),
   rowsOf(
     'GENERATE_SUBSCRIPTS',

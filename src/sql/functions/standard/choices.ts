@@ -9,7 +9,11 @@ import { extremeOf, firstPresent } from '../scalars/choices.ts';
 const scalar = scalarsOf('Choosing a value');
 
 export const CHOICE_FUNCTIONS: readonly SqlFunction[] = [
-  scalar('COALESCE', 'The first argument that is not null. The later ones are not computed.', withNulls(overload('(T, T...) => T', firstPresent))),
+  scalar(
+    'COALESCE',
+    'The first argument that is not null. The later ones are not computed.',
+    withNulls(overload('(T, T...) => T', firstPresent)),
+  ),
   scalar('GREATEST', 'The largest argument that is not null. Numbers of all types mix.', extreme(1)),
   scalar('LEAST', 'Like GREATEST, but the smallest.', extreme(-1)),
   scalar('NUM_NULLS', 'Counts the arguments that are null.', counting(true)),
@@ -30,5 +34,7 @@ export function requireOrder(type: SqlType): undefined {
 }
 
 function counting(isNull: boolean): ScalarOverload {
-  return withNulls(overload('(ANY, ANY...) => INTEGER', (...values: Value[]) => values.filter((each) => (each === null) === isNull).length));
+  return withNulls(
+    overload('(ANY, ANY...) => INTEGER', (...values: Value[]) => values.filter((each) => (each === null) === isNull).length),
+  );
 }

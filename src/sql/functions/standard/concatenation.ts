@@ -6,6 +6,7 @@ import type { SqlType, Value } from '../../types.ts';
 import { firstType, overload, perCall, scalarsOf, withNulls, withOptional } from '../declare.ts';
 import type { CallSite, ScalarBody, ScalarOverload, SqlFunction } from '../definition.ts';
 import { joined, limited } from '../scalars/text.ts';
+import { leafType, leavesOf } from './arrays.ts';
 import { characterCount } from './characters.ts';
 
 type Text = string | null;
@@ -13,7 +14,11 @@ type Text = string | null;
 const scalar = scalarsOf('Text');
 
 export const CONCATENATIONS: readonly SqlFunction[] = [
-  scalar('CONCAT', 'Joins the texts of any values. It skips nulls.', ofTexts('(ANY, ANY...) => STRING', (texts) => joined(texts, ''))),
+  scalar(
+    'CONCAT',
+    'Joins the texts of any values. It skips nulls.',
+    ofTexts('(ANY, ANY...) => STRING', (texts) => joined(texts, '')),
+  ),
   scalar(
     'CONCAT_WS',
     '`CONCAT_WS(separator, …)` joins the texts of any values with a separator. It skips nulls.',
@@ -44,18 +49,15 @@ function ofTexts(signature: string, body: (texts: Text[]) => Text): ScalarOverlo
     const outputs = types.map(outputOf);
     return (...values: Value[]) => body(outputs.map((output, at) => output(values[at] as Value)));
   };
-  // ksqlDB joins bytes into bytes.
-  return { ...withNulls(perCall(signature, create)), declines: ({ types }) => types.every(({ kind }) => kind === 'BYTES') };
+  // ksqlDB joins bytes into bytes, and refuses to mix them with text.
+  return { ...withNulls(perCall(signature, create)), declines: ({ types }) => types.some(({ kind }) => kind === 'BYTES') };
 }
 
 function joining(site: CallSite): ScalarBody {
-  let type = firstType(site);
-  let depth = -1;
-  for (; type.kind === 'ARRAY'; type = type.element) depth++;
-  const output = outputOf(type);
-  return (items: unknown[] | null, separator: Text, none: Text = null) => {
+  const output = outputOf(leafType(firstType(site)));
+  return (items: Value[] | null, separator: Text, none: Text = null) => {
     if (items === null || separator === null) return null;
-    const texts = items.flat(depth).map((item) => output(item as Value) ?? none);
+    const texts = leavesOf(items).map((item) => output(item) ?? none);
     return joined(texts, separator);
   };
 }

@@ -22,7 +22,11 @@ export const ENCODING_FUNCTIONS: readonly SqlFunction[] = [
   scalar('DECODE', "Reads bytes from `'hex'` or `'base64'`.", reading('(STRING, STRING) => BYTES', { 1: encodingNamed }, toBytes)),
   scalar('CONVERT_TO', "The bytes of a text in `'UTF8'`.", reading('(STRING, STRING) => BYTES', { 1: charsetNamed }, toBytes)),
   scalar('CONVERT_FROM', "The text of bytes in `'UTF8'`.", reading('(BYTES, STRING) => STRING', { 1: charsetNamed }, validText)),
-  scalar('MD5', 'The MD5 hash of bytes.', perCall('(BYTES) => STRING', (site) => (bytes: Uint8Array) => hex(site.host.md5(bytes)))),
+  scalar(
+    'MD5',
+    'The MD5 hash of bytes.',
+    perCall('(BYTES) => STRING', (site) => (bytes: Uint8Array) => hex(site.host.md5(bytes))),
+  ),
   scalar(
     'TO_HEX',
     "Writes a whole number in hex digits, and a negative one in two's complement.",

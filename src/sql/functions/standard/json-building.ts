@@ -11,11 +11,20 @@ import { limited } from '../scalars/text.ts';
 import { childOf, isPosition, ofTree } from './json.ts';
 
 const scalar = scalarsOf('JSON');
-const inBothForms = (name: string, doc: string, given: ScalarOverload) => withAliases([name.replace('JSONB', 'JSON')], scalar(name, doc, given));
+const inBothForms = (name: string, doc: string, given: ScalarOverload) =>
+  withAliases([name.replace('JSONB', 'JSON')], scalar(name, doc, given));
 
 export const JSON_BUILDERS: readonly SqlFunction[] = [
-  ...inBothForms('TO_JSONB', 'Any value as JSON.', perCall('(ANY) => JSON', (site) => jsonWriterFor(firstType(site)))),
-  scalar('ARRAY_TO_JSON', 'An array as JSON.', perCall('(ARRAY<T>) => JSON', (site) => jsonWriterFor(firstType(site)))),
+  ...inBothForms(
+    'TO_JSONB',
+    'Any value as JSON.',
+    perCall('(ANY) => JSON', (site) => jsonWriterFor(firstType(site))),
+  ),
+  scalar(
+    'ARRAY_TO_JSON',
+    'An array as JSON.',
+    perCall('(ARRAY<T>) => JSON', (site) => jsonWriterFor(firstType(site))),
+  ),
   ...inBothForms('JSONB_BUILD_ARRAY', 'A JSON array of any values.', building(jsonArrayOf)),
   ...inBothForms('JSONB_BUILD_OBJECT', 'A JSON object of names and values in turn. The last of equal names wins.', {
     ...building(jsonObjectOf),

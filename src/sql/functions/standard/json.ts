@@ -15,7 +15,11 @@ const scalar = scalarsOf('JSON');
 export const JSON_READERS: readonly SqlFunction[] = [
   ...readers('JSON', (object) => [...object], printJson),
   ...readers('JSONB', sortedMembers, jsonbText),
-  scalar('JSONB_CONTAINS', '`a @> b` says whether a has all members or items of b, at each level.', ofTree('(JSON, JSON) => BOOLEAN', contains)),
+  scalar(
+    'JSONB_CONTAINS',
+    '`a @> b` says whether a has all members or items of b, at each level.',
+    ofTree('(JSON, JSON) => BOOLEAN', contains),
+  ),
   scalar(
     'JSONB_EXISTS',
     "`json ? 'name'` says whether an object has this member, or an array this string.",
@@ -44,7 +48,11 @@ function readers(prefix: string, order: (object: JsonObject) => [string, JsonNod
     return [
       { ...rowsOf(`${prefix}_ARRAY_ELEMENTS${suffix}`, 'Makes one row for each item of a JSON array.', elements), columns: ['VALUE'] },
       { ...rowsOf(`${prefix}_EACH${suffix}`, 'Makes one row for each member of a JSON object.', members), columns: ['KEY', 'VALUE'] },
-      scalar(`${prefix}_EXTRACT_PATH${suffix}`, 'The value at a path of names, and of positions from 0. It is null if there is none.', atPath),
+      scalar(
+        `${prefix}_EXTRACT_PATH${suffix}`,
+        'The value at a path of names, and of positions from 0. It is null if there is none.',
+        atPath,
+      ),
     ];
   };
   return [

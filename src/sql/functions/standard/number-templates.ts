@@ -44,7 +44,15 @@ export function formatNumber(given: Decimal, template: NumberTemplate): string {
   const [before, after] = signsOf(codes, isNegative, blank);
   const first = places.findIndex((place) => place !== blank);
   const fixed = new Map(
-    Object.entries({ FM: '', S: '', PR: '', L: ' ', MI: isNegative ? '-' : blank, PL: isNegative ? blank : '+', SG: isNegative ? '-' : '+' }),
+    Object.entries({
+      FM: '',
+      S: '',
+      PR: '',
+      L: ' ',
+      MI: isNegative ? '-' : blank,
+      PL: isNegative ? blank : '+',
+      SG: isNegative ? '-' : '+',
+    }),
   );
   let at = -1;
   const texts = parts.map(({ code, text }) => {

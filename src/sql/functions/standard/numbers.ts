@@ -1,9 +1,19 @@
 /** PostgreSQL's rounding and exact arithmetic. */
+
+import type { Decimal } from '../../../values/decimal.ts';
 import { RowError } from '../../errors.ts';
 import { fitted, fromDouble, negated, type RoundingMode, toDouble } from '../../expressions/decimals.ts';
-import { compareNumerics, decimalOfNumeric, divideNumerics, multiplyNumerics, numericOf, remainderOfNumerics, subtractNumerics, wholeOf } from '../../expressions/numerics.ts';
-import type { Decimal } from '../../../values/decimal.ts';
-import { BIGINT, INTEGER, decimalOf, NUMERIC, type Numeric } from '../../types.ts';
+import {
+  compareNumerics,
+  decimalOfNumeric,
+  divideNumerics,
+  multiplyNumerics,
+  numericOf,
+  remainderOfNumerics,
+  subtractNumerics,
+  wholeOf,
+} from '../../expressions/numerics.ts';
+import { BIGINT, decimalOf, INTEGER, NUMERIC, type Numeric } from '../../types.ts';
 import { firstType, overload, perCall, scalarsOf, withAliases } from '../declare.ts';
 import type { BoundSite, CallSite, ScalarOverload, SqlFunction } from '../definition.ts';
 import { absolute } from '../scalars/numbers.ts';
@@ -46,7 +56,11 @@ export const NUMBER_FUNCTIONS: readonly SqlFunction[] = [
   scalar('GCD', 'The greatest common divisor.', ...exact(2, commonDivisor)),
   scalar('LCM', 'The least common multiple.', ...exact(2, commonMultiple)),
   scalar('FACTORIAL', 'The product of the numbers from 1 to n.', overload('(INTEGER) => NUMERIC', factorial)),
-  scalar('TRIM_SCALE', 'The number without zeros at the end of its fraction.', overload('(NUMERIC) => NUMERIC', (x: Numeric) => x)),
+  scalar(
+    'TRIM_SCALE',
+    'The number without zeros at the end of its fraction.',
+    overload('(NUMERIC) => NUMERIC', (x: Numeric) => x),
+  ),
   scalar(
     'WIDTH_BUCKET',
     '`WIDTH_BUCKET(x, low, high, n)` says in which of n equal buckets x lies, from 1. It is 0 before them, and n + 1 after them. ' +

@@ -147,7 +147,10 @@ function padders(join: (text: string, padding: string) => string): ScalarOverloa
 function translated(text: string, from: string, to: string): string {
   const others = [...to];
   const changes = new Map(Array.from(from, (character, at) => [character, others[at] ?? ''] as const).reverse());
-  return joined(Array.from(text, (character) => changes.get(character) ?? character), '');
+  return joined(
+    Array.from(text, (character) => changes.get(character) ?? character),
+    '',
+  );
 }
 
 function partsOf(text: string, delimiter: string, most?: number): string[] {

@@ -32,7 +32,11 @@ describe('in a streaming query', () => {
     const add = (state: unknown, row: Row) => body.add(state, [...argsOf(row), 0]);
     const subtract = (state: unknown, row: Row) => stored(body.subtract?.(state, [...argsOf(row), 0]));
     const stateOf = (rows: readonly Row[]) => rows.reduce((state, row) => stored(add(state, row)), body.initial());
-    const answer = (state: unknown) => answerOf([body.result(state)].map((value) => (value === null ? null : standardTextOf(result)(value))), result.kind);
+    const answer = (state: unknown) =>
+      answerOf(
+        [body.result(state)].map((value) => (value === null ? null : standardTextOf(result)(value))),
+        result.kind,
+      );
     return { body, add, subtract, stateOf, answer };
   }
 

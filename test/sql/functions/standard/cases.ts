@@ -1,6 +1,6 @@
 /**
  * Reads `cases.txt`. A line `# title` starts a section. Each other has an expression, an arrow, and what PostgreSQL answers: `fails`, or the
- * text of each row's value. Run `postgresql.e2e.test.ts` with `--update` to fill in the answers.
+ * text of each row's value. Run `postgresql.long.test.ts` with `--update` to fill in the answers.
  */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -48,7 +48,12 @@ export function answerOf(texts: readonly unknown[], kind: string | undefined): s
 export async function ourAnswer(world: World, query: string): Promise<string> {
   try {
     const { rows, columns, failedRows } = await world.query(query);
-    return failedRows > 0 ? 'fails' : answerOf(rows.map((row) => row[1]), columns[0]?.type.kind);
+    return failedRows > 0
+      ? 'fails'
+      : answerOf(
+          rows.map((row) => row[1]),
+          columns[0]?.type.kind,
+        );
   } catch (error) {
     if (!(error instanceof FlotillaError)) throw error;
     // It must fail on its values, as PostgreSQL does.

@@ -60,6 +60,9 @@ test.each([
   ["SUBSTRING('abcd', mixed)", 'cd'],
   ["TO_CHAR(mixed, 'FM00')", '03'],
   ['SUM(mixed)', '3'],
+  ["FORMAT_TIMESTAMP(SUBSTRING(created, 1, 7), 'MM') || FORMAT_DATE('2024-05', 'MM')", '0305'],
+  ["COALESCE(mixed, 'none')", '3'],
+  ['JSONB_ARRAY_LENGTH(ns)', '2'],
 ])('%s takes guessed columns', async (item, answer) => {
   const { rows, firstFailure } = await (await guessing()).query(`SELECT ${item} FROM orders WHERE n = 2`);
   expect([textOf(rows), firstFailure]).toEqual([answer, undefined]);
@@ -75,7 +78,13 @@ function scopeOf(name: DialectName, types: readonly SqlType[], functions = BUILT
 
 test('each overload of ksqlDB for numbers, texts and times takes their guessed types', () => {
   const numbers = { INTEGER: NUMERIC, BIGINT: NUMERIC, DOUBLE: NUMERIC, DECIMAL: NUMERIC, 'ARRAY<T>': arrayOf(NUMERIC), T: NUMERIC };
-  const guesses: Record<string, SqlType> = { ...numbers, ANY: NUMERIC, STRING: ISO_TIMESTAMP, TIMESTAMP: ISO_TIMESTAMP, DATE: ISO_TIMESTAMP };
+  const guesses: Record<string, SqlType> = {
+    ...numbers,
+    ANY: NUMERIC,
+    STRING: ISO_TIMESTAMP,
+    TIMESTAMP: ISO_TIMESTAMP,
+    DATE: ISO_TIMESTAMP,
+  };
   let count = 0;
   for (const fn of [...BUILT_IN.values()].filter(({ isStandard }) => !isStandard)) {
     for (const { signature } of fn.overloads) {
@@ -153,4 +162,11 @@ test.each([
 ])('%s is a failure that is counted', async (item, message) => {
   const { rows, firstFailure } = await (await guessing()).query(`SELECT ${item} FROM orders WHERE n = 2`);
   expect([rows, firstFailure]).toEqual([[[null]], expect.stringContaining(message)]);
+});
+
+test.each([
+  'COUNT(*) FILTER (WHERE age > EXTRACT(DAY FROM NOW())) FROM users',
+  'COUNT(*) FROM users WHERE age > EXTRACT(DAY FROM CURRENT_DATE)',
+])('a persistent query refuses %s, because it could not take an old row back', async (select) => {
+  await expect(World.of(`${SHOP} CREATE TABLE t AS SELECT ${select};`)).rejects.toThrow('cannot depend on the present time');
 });

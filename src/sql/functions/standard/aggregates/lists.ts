@@ -13,7 +13,11 @@ function list<Item extends Value>(type: SqlType, itemOf: (args: readonly Value[]
 }
 
 function values(site: CallSite) {
-  return list(firstType(site), (args) => args[0], (items) => items.slice());
+  return list(
+    firstType(site),
+    (args) => args[0],
+    (items) => items.slice(),
+  );
 }
 
 /** An item is a delimiter and the text after it. */
@@ -36,10 +40,21 @@ function jsonMembers(site: CallSite) {
 
 export const LISTS: readonly SqlFunction[] = [
   aggregate('ARRAY_AGG', 'Returns all values as an array, nulls too.', overload('(T) => ARRAY<T>', values)),
-  aggregate('STRING_AGG', "`STRING_AGG(text, ', ' ORDER BY x)` joins the texts that are not null.", overload('(STRING, STRING) => STRING', texts)),
-  ...withAliases(['JSON_AGG'], aggregate('JSONB_AGG', 'Returns all values as a JSON array, nulls too.', overload('(ANY) => JSON', jsonItems))),
+  aggregate(
+    'STRING_AGG',
+    "`STRING_AGG(text, ', ' ORDER BY x)` joins the texts that are not null.",
+    overload('(STRING, STRING) => STRING', texts),
+  ),
+  ...withAliases(
+    ['JSON_AGG'],
+    aggregate('JSONB_AGG', 'Returns all values as a JSON array, nulls too.', overload('(ANY) => JSON', jsonItems)),
+  ),
   ...withAliases(
     ['JSON_OBJECT_AGG'],
-    aggregate('JSONB_OBJECT_AGG', 'Returns a JSON object of names and values. A null name fails.', overload('(ANY, ANY) => JSON', jsonMembers)),
+    aggregate(
+      'JSONB_OBJECT_AGG',
+      'Returns a JSON object of names and values. A null name fails.',
+      overload('(ANY, ANY) => JSON', jsonMembers),
+    ),
   ),
 ].map((each) => ({ ...each, sortsDistinct: true }));

@@ -70,7 +70,10 @@ function checkedFraction(fraction: number): number {
 }
 
 /** The overloads for one fraction, and for an array of them. `valueAt` takes a rank from 0. */
-function percentiles(type: string, find: (fraction: number, count: number, valueAt: (rank: number) => Value) => Value): AggregateOverload[] {
+function percentiles(
+  type: string,
+  find: (fraction: number, count: number, valueAt: (rank: number) => Value) => Value,
+): AggregateOverload[] {
   const finish: Finish = (entries, fraction) => {
     if (fraction === null) return null;
     if (Array.isArray(fraction)) return fraction.map((each) => finish(entries, each));

@@ -1,5 +1,12 @@
 /** PostgreSQL's statistics. Their sums are exact, so close values lose no digits, and a row that a table takes back leaves no trace. */
-import { decimalOfNumeric, divideNumerics, doubleOfNumeric, multiplyNumerics, quotientScale, subtractNumerics } from '../../../expressions/numerics.ts';
+import {
+  decimalOfNumeric,
+  divideNumerics,
+  doubleOfNumeric,
+  multiplyNumerics,
+  quotientScale,
+  subtractNumerics,
+} from '../../../expressions/numerics.ts';
 import type { Numeric, Value } from '../../../types.ts';
 import { aggregate, overload } from '../../aggregates/declare.ts';
 import { withAliases } from '../../declare.ts';
@@ -39,7 +46,11 @@ function ofValues(name: string, what: string, lost: number, divide: typeof divid
   const finish = ([x, xx]: Squares, count: number) =>
     count === lost ? null : divide(spread(count, x, x, xx), multiplyNumerics(count, count - lost));
   const doc = `Returns the ${what} of a ${lost ? 'sample, or null for fewer than two' : 'population, or null for no'} values.`;
-  return aggregate(name, doc, overload('(NUMERIC) => NUMERIC', () => summing(addEach<Squares>, finish, squaresOf)));
+  return aggregate(
+    name,
+    doc,
+    overload('(NUMERIC) => NUMERIC', () => summing(addEach<Squares>, finish, squaresOf)),
+  );
 }
 
 function ofPoints(name: string, what: string, compute: (moments: Moments) => number | null): SqlFunction {

@@ -1,5 +1,5 @@
 /** PostgreSQL's sums, means and logical aggregates. Each skips nulls, and is null without values. */
-import { MAX_DIGITS, type Decimal } from '../../../../values/decimal.ts';
+import { type Decimal, MAX_DIGITS } from '../../../../values/decimal.ts';
 import { int64Of } from '../../../../values/types.ts';
 import { add, fitted, subtract } from '../../../expressions/decimals.ts';
 import { addNumerics, divideNumerics, numericOf, subtractNumerics, wholeOf } from '../../../expressions/numerics.ts';
@@ -83,10 +83,17 @@ export const SUMS: readonly SqlFunction[] = [
     overload('(DOUBLE) => DOUBLE', () => summing(doubles, (sum, count) => sum / count)),
     overload('(INTERVAL) => INTERVAL', () => summing(intervals, dividedInterval)),
   ),
-  ...withAliases(['EVERY'], logical('BOOL_AND', 'Says whether all values that are not null are true.', (trues, count) => trues === count)),
+  ...withAliases(
+    ['EVERY'],
+    logical('BOOL_AND', 'Says whether all values that are not null are true.', (trues, count) => trues === count),
+  ),
   logical('BOOL_OR', 'Says whether any value is true.', (trues) => trues > 0),
   bitwise('AND', (a, b) => a & b),
   bitwise('OR', (a, b) => a | b),
   bitwise('XOR', (a, b) => a ^ b),
-  streamAggregate('ANY_VALUE', 'Returns one of the values that are not null.', overload('(T) => T', () => folding(same))),
+  streamAggregate(
+    'ANY_VALUE',
+    'Returns one of the values that are not null.',
+    overload('(T) => T', () => folding(same)),
+  ),
 ];

@@ -56,8 +56,16 @@ export function javaPatternOf(pattern: string, givenFlags: string): string {
 
 /** Whether the pattern has syntax that Java knows and PostgreSQL refuses, such as `\p{L}` or a named group. */
 export function isOnlyJava(pattern: string): boolean {
-  const isJava = (token: string) => /^(?:\\[pPQzhHGV]|\(\?|[*+?{].*\+)$/.test(token) || (token.startsWith('[') && /[^\\]\\[pP]\{/.test(token));
-  return pattern.length <= MAX_LENGTH && (pattern.replace(/^\(\?[bceimnpqstwx]+\)|\(\?#/g, '').match(TOKENS)?.some(isJava) ?? false);
+  const isJava = (token: string) =>
+    /^(?:\\[pPQzhHGV]|\(\?|[*+?{].*\+)$/.test(token) || (token.startsWith('[') && /[^\\]\\[pP]\{/.test(token));
+  return (
+    pattern.length <= MAX_LENGTH &&
+    (pattern
+      .replace(/^\(\?[bceimnpqstwx]+\)|\(\?#/g, '')
+      .match(TOKENS)
+      ?.some(isJava) ??
+      false)
+  );
 }
 
 /** `lines` is the flag that says how line breaks count. */

@@ -3,6 +3,7 @@ import { DAY_MS, modulo } from '../../../../java/calendar.ts';
 import { firstDay } from '../../../../java/time/fields.ts';
 import { fixedZone, UTC, type Zone } from '../../../../java/time/zones.ts';
 import { RowError } from '../../../errors.ts';
+import type { CheckedCall } from '../../../expressions/checked.ts';
 import { intervalLength, intervalOf } from '../../../expressions/intervals.ts';
 import { type Interval, isLocalTime, LOCAL_TIMESTAMP, type SqlType, TIMESTAMP } from '../../../types.ts';
 import { overload, perCall, reading, scalarsOf, withAliases, withNulls, withOptional } from '../../declare.ts';
@@ -28,7 +29,14 @@ export const TIME_FUNCTIONS: readonly SqlFunction[] = [
   ),
   scalar('LOCALTIMESTAMP', 'NOW as a local time in UTC.', { ...now('TIMESTAMP'), resultOf: local }),
   scalar('CURRENT_DATE', 'The day of NOW in UTC.', now('DATE', dayOf)),
-  ...withAliases(['LOCALTIME'], scalar('CURRENT_TIME', 'The time of day of NOW in UTC.', now('TIME', (ms) => modulo(ms, DAY_MS)))),
+  ...withAliases(
+    ['LOCALTIME'],
+    scalar(
+      'CURRENT_TIME',
+      'The time of day of NOW in UTC.',
+      now('TIME', (ms) => modulo(ms, DAY_MS)),
+    ),
+  ),
   scalar('DATE', 'The day of a timestamp in UTC.', overload('(TIMESTAMP) => DATE', dayOf)),
   scalar(
     'EXTRACT',
@@ -50,7 +58,7 @@ export const TIME_FUNCTIONS: readonly SqlFunction[] = [
   ),
   scalar(
     'TIMEZONE',
-    "`TIMEZONE(zone, x)` is `x AT TIME ZONE zone`: the local time of an instant, or the instant of a local time.",
+    '`TIMEZONE(zone, x)` is `x AT TIME ZONE zone`: the local time of an instant, or the instant of a local time.',
     inZone('STRING', standardZone),
     inZone('INTERVAL', (offset: Interval) => fixedZone('', fixedLength(offset) / 1_000)),
   ),
@@ -59,7 +67,11 @@ export const TIME_FUNCTIONS: readonly SqlFunction[] = [
     '`DATE_ADD(x, interval[, zone])` adds an interval. Its days and months keep the time of day in the zone.',
     ...shifts(addToTimestamp),
   ),
-  scalar('DATE_SUBTRACT', 'Like DATE_ADD, but it subtracts.', ...shifts((ms, span, zone) => addToTimestamp(ms, negatedInterval(span), zone))),
+  scalar(
+    'DATE_SUBTRACT',
+    'Like DATE_ADD, but it subtracts.',
+    ...shifts((ms, span, zone) => addToTimestamp(ms, negatedInterval(span), zone)),
+  ),
   scalar(
     'AGE',
     '`AGE(a, b)` is `a - b` in years, months and days. `AGE(b)` counts to the start of today.',
@@ -94,6 +106,11 @@ export const TIME_FUNCTIONS: readonly SqlFunction[] = [
     justifiedDays(timestampDifference(intervalLength(span), 0)),
   ),
 ];
+
+/** Whether a node is a call of NOW, or of a function that depends on it. */
+export function readsClock({ isStandard, name, args }: Partial<CheckedCall>): boolean {
+  return isStandard === true && (name === 'AGE' ? args?.length === 1 : /^(?:NOW$|CURRENT_|LOCAL|STATEMENT_|TRANSACTION_)/.test(name ?? ''));
+}
 
 /** Rounds to microseconds, as PostgreSQL does, and then drops them, as reading a time's text does. */
 export function wholeMs(seconds: number): number {
