@@ -72,7 +72,7 @@ function placesOf(number: Decimal, { codes, whole, fraction }: NumberTemplate, b
   const kept = blank === '' ? decimals.replace(/0+$/, '').padEnd(fraction.lastIndexOf('0') + 1, '0') : decimals;
   const shown = (digits === '0' && kept !== '' ? '' : digits).padStart(whole.replace(/^9+/, '').length, '0');
   const blanks = (count: number) => new Array<string>(count).fill(blank);
-  return [...blanks(whole.length - shown.length), ...shown, ...point, ...kept, ...blanks(fraction.length - kept.length)];
+  return [...blanks(whole.length - shown.length), ...shown, ...point.map(() => fraction && '.'), ...kept, ...blanks(fraction.length - kept.length)];
 }
 
 /** Returns what stands right before the digits, and right after them. */
@@ -85,7 +85,7 @@ function signsOf(codes: readonly string[], isNegative: boolean, blank: string): 
 }
 
 /** Each 9, 0 and point takes one character, which counts only if it is a digit or the point. @throws RowError */
-export function parseNumber(text: string, { parts, codes, fraction }: NumberTemplate): Decimal {
+export function parseNumber(text: string, { parts, codes, whole, fraction }: NumberTemplate): Decimal {
   let rest = text;
   const take = (pattern: RegExp) => {
     const [taken = ''] = pattern.exec(rest) ?? [];
@@ -105,7 +105,8 @@ export function parseNumber(text: string, { parts, codes, fraction }: NumberTemp
     else if (code === 'MI' || code === 'PL' || code === 'SG') signs += take(/^[^\d.,]/);
     else if (code === '') rest = rest.slice(plain.length);
   }
-  const number = Decimal.parse((/[<-]/.test(signs) ? '-' : '') + digits);
-  if (number === undefined) throw new RowError(`${quoted(text)} is no number of this template.`);
+  const isNegative = signs.includes('-') || (signs.includes('<') && codes.includes('PR'));
+  const number = Decimal.parse((isNegative ? '-' : '') + digits);
+  if (number === undefined || number.precision - number.scale > whole.length) throw new RowError(`${quoted(text)} is no number of this template.`);
   return rounded(number, fraction.length, 'down');
 }
