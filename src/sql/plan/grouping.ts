@@ -127,7 +127,7 @@ export class GroupScope implements Scope {
     // As in ksqlDB, `MAX(*)` is `MAX(ROWTIME)`.
     const time: Expression = { kind: 'column', source: undefined, name: 'ROWTIME', start: node.start, end: node.end };
     const args = node.args.length === 0 && node.name !== 'COUNT' && !found.isStandard ? [time] : node.args;
-    const call = checkCall({ ...node, args, isDistinct: false }, found, this.#input);
+    const call = checkCall({ ...node, args }, found, this.#input);
     const id = `${node.isDistinct} ${idOf(call)}`;
     const known = this.#results.get(id);
     if (known !== undefined) return known;

@@ -47,7 +47,7 @@ describe('text', () => {
     ["REPLACE(LPAD('', 9000, 'x'), 'x', LPAD('', 9000, 'y'))", 'longer than the limit'],
     ["SPLIT(LPAD('', 1000001, 'x'), '')", 'more than the limit'],
   ]);
-  isRefused([["CONCAT('a', 1)", 'does not take (STRING, INTEGER)']]);
+  isRefused([["CONCAT('a', TO_BYTES('b', 'utf8'))", 'does not take (STRING, BYTES)']]);
 });
 
 describe('masks', () => {
