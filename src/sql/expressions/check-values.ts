@@ -18,7 +18,7 @@ import { filterOf } from './standard/filters.ts';
 import { guarded, retyped } from './standard/nodes.ts';
 import { withTypedLiterals } from './standard/untyped.ts';
 import { isStandardTypeName, resolveType } from './type-names.ts';
-import { isNumeric, sharedType } from './widening.ts';
+import { asDecimal, isNumeric, sharedType } from './widening.ts';
 
 const isOfKsqldb = ({ kind }: SqlType) => kind !== 'NUMERIC' && kind !== 'JSON' && kind !== 'INTERVAL';
 const isPlainNumber = ({ type }: Checked) => isNumeric(type) && isOfKsqldb(type);
@@ -74,7 +74,10 @@ export function checkCase(node: Expression & { kind: 'case' }, parts: Parts): Ch
     each ? parts.check(each) : literalOf(null, NULL),
   );
   const typed = withTypedLiterals(given, node);
-  const type = resultType(typed, node);
+  const shared = resultType(typed, node);
+  // PostgreSQL gives no result the scale of another.
+  const scales = new Set(typed.flatMap((result) => asDecimal(result.type)?.scale ?? []));
+  const type = parts.isStandard && shared.kind === 'DECIMAL' && scales.size > 1 ? NUMERIC : shared;
   const results = typed.map((result) => forced(result, type, node));
   const pairs = tests.flatMap((test, at) => [test, results[at] as Checked]);
   return withHeldTime({ kind: operand.length === 0 ? 'case' : 'match', type, args: [...operand, ...pairs, ...results.slice(-1)] }, results);

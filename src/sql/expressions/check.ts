@@ -20,7 +20,7 @@ import { literalOf, stringOf } from './literals.ts';
 import { type Argument, functionNamed, positionsOf, resolveCall, standardCall } from './overloads.ts';
 import { withHeldTime } from './standard/check-casts.ts';
 import { required } from './standard/check-conditions.ts';
-import { checkOperator, checkSlice } from './standard/check-operators.ts';
+import { checkOperator, checkSlice, checkStandardSubscript } from './standard/check-operators.ts';
 import { filterOf } from './standard/filters.ts';
 import { retyped } from './standard/nodes.ts';
 import { refuseRepeats } from './type-names.ts';
@@ -98,6 +98,10 @@ class Checker implements Parts {
       if (arg.kind === 'lambda') {
         return { kind: 'pending', parameterCount: arg.parameters.length, place: arg, checkBody: (types) => this.#body(arg, types) };
       }
+      if (arg.kind === 'row' && fn.name === 'COUNT') {
+        const names = arg.items.map(({ start, end }, place) => ({ name: `F${place + 1}`, start, end }));
+        return checkStruct(names, this.#parts(arg), arg);
+      }
       if (times?.has(at)) return this.#asTime(this.check(arg));
       return arg.kind === 'column' && units.has(at) ? unitOf(arg) : this.check(arg);
     });
@@ -138,7 +142,7 @@ class Checker implements Parts {
           this,
         );
       case 'subscript':
-        return checkSubscript(this.check(node.operand), this.check(node.index), node);
+        return (this.isStandard ? checkStandardSubscript : checkSubscript)(this.check(node.operand), this.check(node.index), node);
       case 'slice':
         return checkSlice(this.check(node.operand), node.from && this.check(node.from), node.to && this.check(node.to), node);
       case 'row':

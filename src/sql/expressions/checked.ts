@@ -96,6 +96,7 @@ export interface CheckedOperation {
  *   cast, json          to the node's type, and as `to_jsonb`
  *   -> ->> #> #>>       JSON and the steps into it
  *   without             JSON and a key or a position
+ *   position            a position in an array; fails if it is negative
  *   item, slice         an array and a position from 0, or two positions from 1
  */
 export interface CheckedStandard {
@@ -103,7 +104,7 @@ export interface CheckedStandard {
   readonly operator:
     | ('value' | 'and' | 'or' | 'not' | 'isTrue' | 'isFalse' | Comparison | 'between' | 'symmetric' | 'in' | 'any' | 'all' | 'rows')
     | ('like' | 'ilike' | Arithmetic | 'minus' | '&' | '|' | '#' | '<<' | '>>' | '||' | 'cast' | 'json')
-    | ('->' | '->>' | '#>' | '#>>' | 'without' | 'item' | 'slice');
+    | ('->' | '->>' | '#>' | '#>>' | 'without' | 'position' | 'item' | 'slice');
   readonly type: SqlType;
   readonly args: readonly Checked[];
 }

@@ -108,7 +108,7 @@ test.each([
   ['MAP<STRING, ARRAY<INT>>', 'MAP<STRING, ARRAY<DOUBLE>>', 'MAP<STRING, ARRAY<DOUBLE>>'],
   ['STRUCT<a INT, b INT>', 'STRUCT<c DATE, a BIGINT>', 'STRUCT<a BIGINT, b INT, c DATE>'],
   ['STRUCT<a INT>', 'STRUCT<a STRING>', undefined],
-  ['DATE', 'TIMESTAMP', undefined],
+  ['DATE', 'TIMESTAMP', 'TIMESTAMP'],
 ])('%s and %s have the common type %s', (a, b, expected) => {
   expect(commonType(typeOf(a), typeOf(b))).toEqual(expected && typeOf(expected));
 });

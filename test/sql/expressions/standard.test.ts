@@ -91,6 +91,8 @@ const NUMBERS = table(`
   -(qty::int * 0 - 2147483647 - 1) → null!
   1e308::float8 * qty → null!
   CASE WHEN nb THEN price::float8 ELSE 0 END → 0
+  CASE WHEN paid THEN 3 ELSE 1.5 END → 3
+  COUNT(DISTINCT (nn, nb)) → 1
   CASE nn WHEN NULL THEN 1 ELSE 2.5 END → 2.5`);
 
 const CASTS_AND_TEXTS = table(String.raw`
@@ -186,7 +188,8 @@ test.each(
     name IN (1, 'Ann_B') → true
     at <> '' AND at LIKE '%+02:00' → true
     SUBSTRING(name, LEN(name) - 1) → _B
-    tags[-1] → b c
+    tags[-1] → null!
+    -qty::float8 * 0 → 0
     CAST('x' AS INT) → null!
     CAST('2026-01-01T10:00+02' AS TIMESTAMP) → 2026-01-01 08:00:00
     REDUCE(ARRAY[qty], CAST(0 AS BIGINT), (sum, x) => sum + x) → 7
@@ -201,6 +204,7 @@ test.each(
     2147483647 + qty → -2147483642
     CAST(2.5 AS INT) → 2
     2.5::int → 3
+    ARRAY[1, 2][-1] → 2
     ns || qty → 7
     qty = '7' → true
     ns ILIKE 'a%' OR paid → true

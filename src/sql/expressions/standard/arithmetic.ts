@@ -85,7 +85,8 @@ export function standardArithmeticOf(operator: Arithmetic, left: SqlType, right:
       if (divides && b === 0) throw divisionByZero();
       const result = onDoubles(a, b);
       if (!Number.isFinite(result) && Number.isFinite(a) && Number.isFinite(b)) throw new RowError('The result is too large for DOUBLE.');
-      return result;
+      // Groups and keys tell -0 from 0, and PostgreSQL's do not.
+      return result + 0;
     };
   }
   return (a: Long, b: Long) => {
@@ -97,6 +98,7 @@ export function standardArithmeticOf(operator: Arithmetic, left: SqlType, right:
 
 export function standardNegationOf(type: SqlType): (value: never) => Value {
   if (type.kind === 'INTEGER' || type.kind === 'BIGINT') return (value: Long) => wholeOf(value === 0 ? 0 : -value, type);
+  if (type.kind === 'DOUBLE') return (value: number) => 0 - value;
   return type.kind === 'NUMERIC' ? negateNumeric : type.kind === 'INTERVAL' ? negatedInterval : negationOf(type);
 }
 

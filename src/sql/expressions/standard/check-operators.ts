@@ -2,10 +2,10 @@
 import { type Place, SqlError } from '../../errors.ts';
 import type { OtherOperator } from '../../syntax/tree.ts';
 import { containsKind, INTEGER, isGuessedJson, JSON_TYPE, STRING, typeText } from '../../types.ts';
-import { checkField } from '../check-containers.ts';
+import { checkField, checkSubscript } from '../check-containers.ts';
 import type { Checked, Dialect } from '../checked.ts';
 import { forced } from '../coercion.ts';
-import { literalOf, stringOf } from '../literals.ts';
+import { constantOf, literalOf, stringOf } from '../literals.ts';
 import { standardCall } from '../overloads.ts';
 import { isWhole } from '../widening.ts';
 import { checkBits } from './check-arithmetic.ts';
@@ -97,6 +97,13 @@ function positionOf(checked: Checked, place: Place): Checked {
   const { type } = checked;
   if (isWhole(type) || ['NUMERIC', 'JSON', 'NULL'].includes(type.kind)) return forced(checked, INTEGER, place);
   throw new SqlError(`A position in an array is an INTEGER, not ${typeText(type)}.`, place);
+}
+
+export function checkStandardSubscript(operand: Checked, index: Checked, place: Place): Checked {
+  const checked = checkSubscript(operand, index, place);
+  if (checked.kind !== 'subscript') return checked;
+  const [array, at] = checked.args as [Checked, Checked];
+  return !isArray(array) || Number(constantOf(at)) >= 0 ? checked : { ...checked, args: [array, standard('position', at.type, [at])] };
 }
 
 /** An end that is left out is that of the array. */

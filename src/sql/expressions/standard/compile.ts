@@ -114,6 +114,8 @@ function bodyOf({ operator, type, args }: CheckedStandard): (...values: never[])
       return pathReaderOf(operator.startsWith('#'), operator.endsWith('>>'));
     case 'without':
       return without;
+    case 'position':
+      return position;
     case 'item':
       return (items: Value[], at: number) => items.at(at) ?? null;
     case 'slice':
@@ -145,4 +147,10 @@ function without(json: string, key: string | number): string {
   if (!(tree instanceof Map) || typeof key !== 'string') throw new RowError('- takes a key out of an object, or an item out of an array.');
   tree.delete(key);
   return printJson(tree);
+}
+
+/** PostgreSQL gives null without a word. But whoever comes from ksqlDB means the end of the array, and must be told. */
+function position(at: number): number {
+  if (at < 0) throw new RowError("In PostgreSQL's dialect, a position cannot be negative. The last item of a is a[CARDINALITY(a)].");
+  return at;
 }
