@@ -25,7 +25,7 @@ import { converted, forced } from './coercion.ts';
 import { constantOf, stringOf } from './literals.ts';
 import { type Pattern, parametersFor, type Signature, signatureOf } from './signatures.ts';
 import { bounded } from './type-names.ts';
-import { asDecimal, sharedType } from './widening.ts';
+import { asDecimal, isNumeric, sharedType } from './widening.ts';
 
 /** A lambda's body is checked once, after the other arguments have chosen the overload. */
 export interface PendingLambda {
@@ -115,7 +115,13 @@ function chosen(named: SqlFunction, given: readonly Argument[], dialect: Dialect
     overloads.map(({ signature }) => signature.slice(0, signature.lastIndexOf('=>')).trim()),
   );
   const takes = [...new Set(lists)].join(' or ');
-  throw badLiterals[0] ?? new SqlError(`${named.name} does not take (${given.map(argumentText).join(', ')}). It takes ${takes}.`, place);
+  const isNumber = (arg: Argument | undefined) => arg !== undefined && 'type' in arg && isNumeric(arg.type);
+  const wantsTime = named.isStandard && [...positionsOf('TIMESTAMP', named, given.length)].some((at) => isNumber(given[at]));
+  const advice = wantsTime ? ' FROM_UNIXTIME makes a TIMESTAMP of milliseconds, and TO_TIMESTAMP of seconds.' : '';
+  throw (
+    badLiterals[0] ??
+    new SqlError(`${named.name} does not take (${given.map(argumentText).join(', ')}). It takes ${takes}.${advice}`, place)
+  );
 }
 
 /** An operator's function gets a field of unknown type as text, if it takes text. */

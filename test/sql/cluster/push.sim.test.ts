@@ -39,6 +39,14 @@ it('starts where it was opened, with whole tables, and leaves nothing in the clu
     expect(workers.get().metrics).toMatchObject({ open: { push: 0 }, memoryBytes: 0, totals: { queries: 4, rowsReturned: 5 } });
   }));
 
+it("computes PostgreSQL's functions, and aggregates with clauses", () =>
+  withWorkers(1, async (workers) => {
+    await workers.run(`${SOURCES} INSERT INTO s VALUES ('a', 4), ('a', 4), ('a', 1);`);
+    const items = "UPPER(k), COUNT(DISTINCT v), STRING_AGG(v::text, '' ORDER BY v), COUNT(*) FILTER (WHERE v > 1)";
+    const sql = `SELECT ${items} FROM s WHERE ROWTIME > NOW() - INTERVAL '1 day' GROUP BY k HAVING COUNT(*) = 3 EMIT CHANGES LIMIT 1;`;
+    expect(await rowsOf(await workers.open(sql, { settings: EARLIEST }))).toEqual([['A', 2, '144', 2]]);
+  }));
+
 it('counts the rows that fail, and says why the first did', () =>
   withWorkers(1, async (workers) => {
     await workers.run(`${SOURCES} INSERT INTO s VALUES ('a', 0), ('a', 0), ('a', 2);`);

@@ -36,7 +36,7 @@ export const JSON_BUILDERS: readonly SqlFunction[] = [
   scalar('JSONB_CONCAT', '`a || b` merges two objects, and joins any other JSON into one array.', changing('(JSON, JSON) => JSON', merged)),
   scalar(
     'JSONB_SET',
-    '`JSONB_SET(json, path, new[, create])` replaces the value at a path. It adds the last step if that is missing, unless `create` is false.',
+    '`JSONB_SET(json, path, new[, create])` replaces the value at a path. It adds a missing last step, unless `create` is false.',
     ...withOptional(changing('(JSON, ARRAY<STRING>, JSON[, BOOLEAN]) => JSON', withValueAt)),
   ),
 ];

@@ -72,7 +72,13 @@ function placesOf(number: Decimal, { codes, whole, fraction }: NumberTemplate, b
   const kept = blank === '' ? decimals.replace(/0+$/, '').padEnd(fraction.lastIndexOf('0') + 1, '0') : decimals;
   const shown = (digits === '0' && kept !== '' ? '' : digits).padStart(whole.replace(/^9+/, '').length, '0');
   const blanks = (count: number) => new Array<string>(count).fill(blank);
-  return [...blanks(whole.length - shown.length), ...shown, ...point.map(() => fraction && '.'), ...kept, ...blanks(fraction.length - kept.length)];
+  return [
+    ...blanks(whole.length - shown.length),
+    ...shown,
+    ...point.map(() => fraction && '.'),
+    ...kept,
+    ...blanks(fraction.length - kept.length),
+  ];
 }
 
 /** Returns what stands right before the digits, and right after them. */
@@ -107,6 +113,7 @@ export function parseNumber(text: string, { parts, codes, whole, fraction }: Num
   }
   const isNegative = signs.includes('-') || (signs.includes('<') && codes.includes('PR'));
   const number = Decimal.parse((isNegative ? '-' : '') + digits);
-  if (number === undefined || number.precision - number.scale > whole.length) throw new RowError(`${quoted(text)} is no number of this template.`);
+  if (number === undefined || number.precision - number.scale > whole.length)
+    throw new RowError(`${quoted(text)} is no number of this template.`);
   return rounded(number, fraction.length, 'down');
 }

@@ -1,6 +1,6 @@
 /**
- * Reads `cases.txt`. A line `# title` starts a section. Each other has an expression, an arrow, and what PostgreSQL answers: `fails`, or the
- * text of each row's value. Run `postgresql.long.test.ts` with `--update` to fill in the answers.
+ * Reads `cases.txt`. A line `# title` starts a section. Each other has an expression, an arrow, and what PostgreSQL answers: `fails`, or
+ * the text of each row's value. Run `postgresql.long.test.ts` with `--update` to fill in the answers.
  */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

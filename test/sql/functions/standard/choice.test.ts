@@ -137,6 +137,7 @@ test.each([
 test.each([
   ['LOWR(name)', 'Did you mean LOWER?'],
   ['TOWER(name)', /^There is no function TOWER\.$/],
+  ["DATE_TRUNC('day', ms)", 'FROM_UNIXTIME makes a TIMESTAMP of milliseconds'],
   ['SIND(n)', 'RADIANS'],
   ['MEDIAN(n)', 'Use PERCENTILE_CONT(0.5)'],
   ['TO_BIN(n)', "only PostgreSQL's everyday functions"],

@@ -54,8 +54,11 @@ const ABBREVIATIONS =
 const CLOCK_CODES = 'YYYY-YYY-YY-Y MM-DD FMMM-FMDD-FMMS HH-HH24-MI-SS SSSS MS-US-FF1-FF5 am-P.M. DDTH';
 const DATE_CODES = 'IYYY-IYY-IY-I-IW-ID-IDDD CC-Q-WW-W-DDD-D-J Month-mon-RM-rm-DAY-Dy-TMDay bc-A.D. TZ-tz-TZH:TZM-OF today DDTHH24 "a\\"b"';
 const NUMBER_TEMPLATES =
-  '9 999 0999 9099 990.99 999.00 FM999.99 FM990.09 FM999.00 9,999.9 FM9G999D0 S999 999S FM99.99S MI999 999MI FM99MI SG99 PL99 99.9PR FM99PR L99 0,000 99. 9"x"9';
-const PATTERNS = String.raw`(a|ab)(c|bcd)?(.*) (a*)* (a*)+ (a+|b+)* (a|b)*?(b.*) (.*?)(b+) a*(ab)?(b*) (a?)(ab)?(.?) ((a)|b)+ (\w+)\W*(\w*?)$ (a{1,2}){2} (a|ab){0,2}(.*) (?<=a)(b+)(?!c) \y(\w) ([^[:lower:]\s]+) (a*?)* .*?(a.*)|(b) (a*)(b?)(.*)b (.)\1+ [\W\d]+`;
+  '9 999 0999 9099 990.99 999.00 FM999.99 FM990.09 FM999.00 9,999.9 FM9G999D0 ' +
+  'S999 999S FM99.99S MI999 999MI FM99MI SG99 PL99 99.9PR FM99PR L99 0,000 99. 9"x"9';
+const PATTERNS =
+  String.raw`(a|ab)(c|bcd)?(.*) (a*)* (a*)+ (a+|b+)* (a|b)*?(b.*) (.*?)(b+) a*(ab)?(b*) (a?)(ab)?(.?) ((a)|b)+ (\w+)\W*(\w*?)$ (a{1,2}){2} ` +
+  String.raw`(a|ab){0,2}(.*) (?<=a)(b+)(?!c) \y(\w) ([^[:lower:]\s]+) (a*?)* .*?(a.*)|(b) (a*)(b?)(.*)b (.)\1+ [\W\d]+`;
 
 /** An expression, and the values for its `$1` and its `$2`. */
 const PRODUCTS: [string, string, string][] = [

@@ -102,7 +102,7 @@ function interpolating<Item extends Value>(type: string, between: (low: Item, hi
 export const PERCENTILES: readonly SqlFunction[] = [
   aggregate(
     'PERCENTILE_CONT',
-    '`PERCENTILE_CONT(0.5) WITHIN GROUP (ORDER BY x)` is the median. It interpolates between two values, and also takes an array of fractions.',
+    '`PERCENTILE_CONT(0.5) WITHIN GROUP (ORDER BY x)` is the median. It interpolates, and also takes an array of fractions.',
     ...interpolating<number>('DOUBLE', (low, high, share) => low + share * (high - low)),
     ...interpolating<Interval>('INTERVAL', (low, high, share) =>
       addIntervals(low, multipliedInterval(addIntervals(high, negatedInterval(low)), share)),
