@@ -79,7 +79,7 @@ it('scans and samples only committed records, and deletes rows', () =>
       const hanging = Promise.withResolvers<void>();
       const open = write(['{"open":1}'], () => hanging.promise);
       await sleep(100);
-      expect((await workers.open('SELECT * FROM raw LIMIT 0;')).columns.map(({ name }) => name)).toEqual(['ROWKEY', 'V']);
+      expect((await workers.open('SELECT * FROM raw LIMIT 0;')).columns.map(({ name }) => name)).toEqual(['ROWKEY', 'V', 'OLD']);
       expect(await workers.rows('SELECT COUNT(*), MAX(v) FROM raw;')).toEqual([[300, 299]]);
       expect(await workers.rows('SELECT v FROM raw WHERE ROWPARTITION IN (1, 9) AND ROWOFFSET BETWEEN 60 AND 61;')).toEqual([[121], [123]]);
       expect(await workers.rows('SELECT v FROM raw WHERE ROWTIME >= 298 ORDER BY v;')).toEqual([[298], [299]]);
