@@ -42,7 +42,7 @@ export class MemoryRegistry implements Registry {
       const [given, id] = [topic.get(`${part}SchemaReferences`), topic.get(`${part}SchemaId`)];
       const references: SchemaReference[] = [];
       for (const each of Array.isArray(given) ? given : []) references.push(await this.#addReference(each));
-      const entry = await this.#parse({ ...specOf(topic.get(`${part}Format`), schema), references });
+      const entry = await this.#parse({ ...specOf(topic.get(`${part}Format`) ?? 'AVRO', schema), references });
       this.#append(subjectOf(String(topic.get('name')), part), this.#keep(entry, id instanceof JsonNumber ? Number(id.text) : undefined));
     }
   }

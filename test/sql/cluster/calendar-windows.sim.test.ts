@@ -16,7 +16,7 @@ const NAMES: Record<string, (date: string) => unknown> = {
 /** Returns the times at which a new window begins. */
 function boundariesOf(unit: string, timeZone: string, from: number, days: number): number[] {
   const { format } = new Intl.DateTimeFormat('sv', { timeZone });
-  const names = upTo(48 * days).map((step) => NAMES[unit]!(format(from + step * STEP_MS)));
+  const names = Array.from({ length: 48 * days }, (_, step) => NAMES[unit]!(format(from + step * STEP_MS)));
   return names.flatMap((name, step) => (step > 0 && name !== names[step - 1] ? from + step * STEP_MS : []));
 }
 

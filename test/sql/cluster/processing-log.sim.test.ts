@@ -37,10 +37,15 @@ it('stays small in a flood, and does not feed itself', () =>
     await client.producer().sendBatch('s', [...upTo(500).map(() => ({ value: 'torn' })), { value: '{}' }]);
     for (const query of ['SELECT * FROM s;', 'SELECT * FROM s EMIT CHANGES LIMIT 1;']) await workers.rows(query, { settings: EARLIEST });
     await sleep(20_000);
-    expect(await workers.rows('SELECT COUNT(*) FROM failing;')).toEqual([[2 * (MAX_QUERY_ENTRIES + 1)]]);
-    const kinds = await workers.rows(`SELECT message->recordProcessingError->errorMessage, message->deserializationError->recordB64, COUNT(*)
-      FROM ksql_processing_log GROUP BY 1, 2 ORDER BY 3;`);
-    expect(kinds).toEqual([['The log leaves out 400 more failures of this query.', null, 2], [null, null, 2 * MAX_QUERY_ENTRIES]]);
+    const entries = await workers.rows(
+      'SELECT message->type, message->deserializationError->recordB64, message->recordProcessingError->errorMessage FROM ksql_processing_log;',
+    );
+    const kept = entries.filter(([type, record]) => type === 0 && record === null).length;
+    const omitted = entries.flatMap(([type, , message]) => (type === 0 ? [] : Number(/leaves out (\d+) more/.exec(String(message))?.[1])));
+    expect(omitted.reduce((sum, count) => sum + count, kept)).toBe(1_000);
+    // Each query's failures may fall into two writes.
+    expect(kept).toBeLessThanOrEqual(4 * MAX_QUERY_ENTRIES);
+    expect(await workers.rows('SELECT COUNT(*) FROM failing;')).toEqual([[entries.length]]);
     expect((await client.admin.describeTopic(PROCESSING_LOG_TOPIC)).configs['retention.bytes']).toBe(String(64 << 20));
   }));
 

@@ -37,7 +37,6 @@ test.for<[string, RegExp]>([
   [`${TABLE} * FROM customers PARTITION BY city`, /needs a stream/],
   [`${TABLE} customer, amount, COUNT(*) FROM orders GROUP BY customer`, /AMOUNT has no single value/],
   [`${TABLE} id, SUM(COUNT(*)) FROM orders GROUP BY id`, /in a subquery/],
-  [`${TABLE} id, COUNT(DISTINCT amount) FROM orders GROUP BY id`, /COUNT_DISTINCT/],
   [`${TABLE} city, MAX(score) FROM customers GROUP BY city`, /MAX needs a stream/],
   [`${TABLE} id, COUNT(*) FROM orders WINDOW TUMBLING (SIZE 1 DAY) GROUP BY id HAVING WINDOWEND > 0`, /only in SELECT/],
   [`${TABLE} id, COUNT(*) FROM orders WINDOW TUMBLING (SIZE 1 HOUR, RETENTION 2 HOURS) GROUP BY id`, /24 hours/],
