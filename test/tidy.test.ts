@@ -348,7 +348,9 @@ describe('the house is in order', () => {
       'connect/task/stall.ts',
       'connect/transforms/timestamp-converter.ts',
       'controller/controller.ts',
-      ...['catalog-log', 'failure-log', 'open-queries', 'options', 'processing-log', 'push', 'upkeep'].map((name) => `sql/cluster/${name}.ts`),
+      ...['catalog-log', 'failure-log', 'open-queries', 'options', 'processing-log', 'push', 'upkeep'].map(
+        (name) => `sql/cluster/${name}.ts`,
+      ),
       'sql/finite/query.ts',
       'sql/finite/run/execution.ts',
       'sql/functions/definition.ts',

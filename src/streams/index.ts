@@ -30,7 +30,16 @@ export type {
   WindowedTable,
   WindowOptions,
 } from './dsl/types.ts';
-export { hopping, type SessionWindows, type SlidingWindows, session, sliding, type TimeWindowOptions, type TimeWindows, tumbling } from './dsl/windows.ts';
+export {
+  hopping,
+  type SessionWindows,
+  type SlidingWindows,
+  session,
+  sliding,
+  type TimeWindowOptions,
+  type TimeWindows,
+  tumbling,
+} from './dsl/windows.ts';
 export type { KeyValueStore, Processor, ProcessorContext, ProcessorRecord, SortedStore, TimeDomain } from './operators/processor.ts';
 export type { QueriesOf, QueryOptions, RangeOptions, SpanOptions, TableQueries, WindowQueries, WindowResult } from './query/stores.ts';
 export type { QueryRequest, QueryResponse } from './query/wire.ts';

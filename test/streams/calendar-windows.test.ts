@@ -64,7 +64,10 @@ test("grace and retention count from a long day's real end", async () => {
   const driver = defineStreams('app', (from) => {
     const windows = tumbling('1d', { grace: '10m', timeZone: 'Europe/Oslo' });
     const days = from.stream(visits).groupByKey().window(windows).count('days', { emit: 'final', retention: '1h' });
-    days.toStream().selectKey((_, { start, end }) => shown(start, end)).to(out);
+    days
+      .toStream()
+      .selectKey((_, { start, end }) => shown(start, end))
+      .to(out);
     return { days };
   }).test();
   const after = async (...times: string[]) => {

@@ -128,7 +128,15 @@ describe('a deploy', () => {
 
   test("is refused if it changes a window's time zone", async () => {
     const daily = (timeZone?: string) =>
-      defineStreams('app', (from) => void from.stream(events).groupByKey().window(tumbling('1d', { grace: 0, timeZone })).count('days'));
+      defineStreams(
+        'app',
+        (from) =>
+          void from
+            .stream(events)
+            .groupByKey()
+            .window(tumbling('1d', { grace: 0, timeZone }))
+            .count('days'),
+      );
     const { instances } = await begin(daily('Europe/Oslo'));
     await instances.start(1);
     for (const timeZone of ['Asia/Tokyo', undefined])

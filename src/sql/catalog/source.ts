@@ -1,8 +1,9 @@
 /** A stream or a table: a topic with columns. It is plain JSON, and the catalog and plans store it. */
-import type { WindowCalendar } from '../../base/period.ts';
+
 import type { Caller } from '../../admin/rights.ts';
 import { byIdentity } from '../../base/cache.ts';
-import { type FormatChoice, type Layout, type Guess } from '../formats/layout.ts';
+import type { WindowCalendar } from '../../base/period.ts';
+import type { FormatChoice, Guess, Layout } from '../formats/layout.ts';
 import { tokensOf } from '../syntax/lexer.ts';
 import type { SourceKind } from '../syntax/tree.ts';
 import { BIGINT, type Column, type DialectName, INTEGER } from '../types.ts';

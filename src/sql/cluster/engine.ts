@@ -202,7 +202,11 @@ export class SqlEngine {
     const context = this.#contextOf(call);
     const catalog = await visibleCatalog(context.catalog, call.caller, context.topics);
     const { name, topic } = processingLog.stream;
-    if (site.processingLog.hasStream && !context.catalog.sources.has(name) && (await context.topics.allows(call.caller, 'describe', topic))) {
+    if (
+      site.processingLog.hasStream &&
+      !context.catalog.sources.has(name) &&
+      (await context.topics.allows(call.caller, 'describe', topic))
+    ) {
       // Listings must work although the worker cannot create the topic.
       const stream = await processingLog.streamNamed(name, call.signal).catch(() => undefined);
       if (stream !== undefined) catalog.sources.set(name, stream);

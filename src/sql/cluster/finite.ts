@@ -1,6 +1,5 @@
 /** Runs the queries that end on the cluster's topics and on the state of lasting queries. */
-import { type SourceWarnings } from './warnings.ts';
-import type { ProcessingLog } from './processing-log.ts';
+
 import { FlotillaError } from '../../base/errors.ts';
 import { nextTurn } from '../../streams/runtime/wakeup.ts';
 import type { Catalog } from '../catalog/catalog.ts';
@@ -11,9 +10,11 @@ import { queriesIn } from '../syntax/walk.ts';
 import type { Batch } from './calls.ts';
 import type { LastingQueries } from './lasting.ts';
 import type { Prepared, Slot } from './open-queries.ts';
+import type { ProcessingLog } from './processing-log.ts';
 import { watchReach } from './rights.ts';
 import { batchesOf, rangesOf, SCAN_BYTES } from './scans.ts';
 import type { ClusterTopics } from './topics.ts';
+import type { SourceWarnings } from './warnings.ts';
 
 interface Parts {
   readonly topics: ClusterTopics;

@@ -1,7 +1,5 @@
 /** Keeps one revision of a lasting query running on this worker. After a failure it tries again, less and less often. */
-import { FieldReports } from './field-reports.ts';
-import type { LoggedQuery, ProcessingLog } from './processing-log.ts';
-import type { Failure } from '../../streams/task/policy.ts';
+
 import { Rights } from '../../admin/rights.ts';
 import { abortable } from '../../base/abort.ts';
 import { exponentialMs, withJitter } from '../../base/backoff.ts';
@@ -10,13 +8,16 @@ import { STATE_PATH } from '../../base/sql-http.ts';
 import { together } from '../../streams/runtime/follower.ts';
 import { StreamsInstance } from '../../streams/runtime/instance.ts';
 import { instanceSettings } from '../../streams/runtime/settings.ts';
+import type { Failure } from '../../streams/task/policy.ts';
 import type { LastingQuery } from '../catalog/catalog.ts';
 import type { StoredTable } from '../finite/data.ts';
 import { buildTopology } from '../topology/build.ts';
 import type { CatalogLog } from './catalog-log.ts';
 import { delaysOf, upstreamOf } from './chains.ts';
 import type { FailureLog } from './failure-log.ts';
+import { FieldReports } from './field-reports.ts';
 import type { Site } from './options.ts';
+import type { LoggedQuery, ProcessingLog } from './processing-log.ts';
 import { reachOf, requireReach, watchReach } from './rights.ts';
 import { storedTableOf } from './stored.ts';
 
@@ -103,7 +104,16 @@ export class Runner {
     await requireReach(site, owner, reach, signal);
     const registry = new Rights(site, owner).registry(signal);
     const onFailure = (failure: Failure) => this.#processingLog.rowFailed(this.#logged, failure);
-    const built = await buildTopology(plan, { application, functions, host, registry, signal, ordersSink: true, notes: this.#fields.notes, onFailure });
+    const built = await buildTopology(plan, {
+      application,
+      functions,
+      host,
+      registry,
+      signal,
+      ordersSink: true,
+      notes: this.#fields.notes,
+      onFailure,
+    });
     const writersOf = (topic: string) => upstreamOf(this.#catalogLog.catalog, topic, application);
     const definition = { ...built.definition, revision, incidents, writersOf, delays: delaysOf(this.#catalogLog.catalog, plan.root) };
     const given = { directory, memory: limits.lastingMemoryBytes, sessionTimeout: site.sessionTimeoutMs };

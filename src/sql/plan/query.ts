@@ -1,5 +1,5 @@
 /** Plans a whole streaming query: a lasting one, whose result is stored, or a push query. */
-import { adapted } from './key-types.ts';
+
 import { firstColumnOf, isReserved, type KeyWindow, type Source, type SourceColumn } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import type { Checked, Dialect } from '../expressions/checked.ts';
@@ -8,6 +8,7 @@ import type { Column } from '../types.ts';
 import { ONLY_KEY } from './aggregates.ts';
 import { refuseClockOnTables } from './clock.ts';
 import { columnAt, idOf } from './fields.ts';
+import { adapted } from './key-types.ts';
 import { isEqualTo, type KeyColumn, type Planner, sourceRelation } from './relation.ts';
 import { type Item, planSelect, type Selection } from './select.ts';
 import { kindOf, type ProjectStep } from './steps.ts';

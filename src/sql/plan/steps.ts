@@ -5,10 +5,11 @@
  * Each step passes on records with a key and a row. A key of one column is its value, and a key of several is an array. A windowed key is
  * `{ key, start, end }`. A null row is a tombstone.
  */
-import type { DialectName } from '../types.ts';
+
 import type { KeyWindow, Source, TimestampColumn } from '../catalog/source.ts';
 import type { Checked, CheckedCall } from '../expressions/checked.ts';
 import type { JoinType, SourceKind } from '../syntax/tree.ts';
+import type { DialectName } from '../types.ts';
 
 /** The newest that this release runs. `versions.ts` chooses a stored plan's. */
 export const PLAN_VERSION = 2;

@@ -1,6 +1,7 @@
 /** Gives a WINDOW clause its defaults. */
-import { problemOf } from '../../streams/operators/window-bounds.ts';
+
 import { DAY_MS } from '../../java/calendar.ts';
+import { problemOf } from '../../streams/operators/window-bounds.ts';
 import { SqlError } from '../errors.ts';
 import type { WindowClause } from '../syntax/tree.ts';
 import { type PlannedWindow, type Step, stepsOf } from './steps.ts';

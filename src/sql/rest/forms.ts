@@ -1,11 +1,11 @@
 /** The forms in which a query's rows are sent. */
 
-import { clientTypeOf, withSchemaTypes } from '../formats/carriers.ts';
 import { toBase64 } from '../../base/base64.ts';
 import { byIdentity } from '../../base/cache.ts';
 import type { QueryHeader, QuerySummary, SqlFailure } from '../../base/sql-http.ts';
 import type { Call, QueryFacts } from '../cluster/engine.ts';
 import { timestampText } from '../expressions/times.ts';
+import { clientTypeOf, withSchemaTypes } from '../formats/carriers.ts';
 import { openWriter } from '../formats/index.ts';
 import { HTTP_STYLE, jsonWriterOf } from '../formats/json-text.ts';
 import type { Layout, Registry } from '../formats/layout.ts';
@@ -82,13 +82,20 @@ export async function protobufForm(query: QueryFacts, limit: number | undefined,
   const columns = query.columns.map(({ name, type }) => ({ name, type }));
   const layout: Layout = { topic: '', part: 'value', source: '', format: { name: 'PROTOBUF_NOSR' }, columns, isWrapped: true };
   const write = await openWriter(layout, registry, signal);
-  return itemsForm(query, limit, { protoSchema: protoFileOf(withSchemaTypes(layout)) }, (row) => `"protobufBytes":"${toBase64(write(row) as Uint8Array)}"`);
+  return itemsForm(
+    query,
+    limit,
+    { protoSchema: protoFileOf(withSchemaTypes(layout)) },
+    (row) => `"protobufBytes":"${toBase64(write(row) as Uint8Array)}"`,
+  );
 }
 
 function itemsForm(query: QueryFacts, limit: number | undefined, more: object, member: (row: Row) => string): Form {
   const { id, kind, columns } = query;
   const isPush = kind === 'push';
-  const schema = columns.map((column) => columnText({ name: column.name, type: clientTypeOf(column.type) }) + (column.isKey ? ' KEY' : '')).join(', ');
+  const schema = columns
+    .map((column) => columnText({ name: column.name, type: clientTypeOf(column.type) }) + (column.isKey ? ' KEY' : ''))
+    .join(', ');
   // A push query's line must be whole at once. It always has a last item, so each can end with a comma.
   const item = isPush ? (json: string) => `${json},\n` : (json: string) => `,\n${json}`;
   const warnings = new WarningsMember(() => warningsOf(query));

@@ -1,6 +1,7 @@
 /** Reads the properties of WITH. */
-import { type Period, periodOf } from '../../base/period.ts';
+
 import { isTopicName } from '../../base/group-name.ts';
+import { type Period, periodOf } from '../../base/period.ts';
 import { SqlError, suggestion } from '../errors.ts';
 import { UNIT_MS } from '../syntax/keywords.ts';
 import type { Property } from '../syntax/tree.ts';

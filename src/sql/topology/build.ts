@@ -1,5 +1,5 @@
 /** Turns a plan into a streams topology. It makes no choices: the plan has them all. */
-import { type FieldNotes } from '../guess/notes.ts';
+
 import { FlotillaError } from '../../base/errors.ts';
 import { type Flow, Graph, type TableFlow } from '../../streams/dsl/graph.ts';
 import { byKey } from '../../streams/dsl/topics.ts';
@@ -17,6 +17,7 @@ import { openWriter } from '../formats/index.ts';
 import type { Registry } from '../formats/layout.ts';
 import { FIRST_RULES } from '../functions/declare.ts';
 import type { Functions, Host } from '../functions/definition.ts';
+import type { FieldNotes } from '../guess/notes.ts';
 import { PLAN_VERSION, type Plan, type SourceStep, type Step, stepsOf } from '../plan/steps.ts';
 import { limitIn, MAX_TIME_AHEAD, QUIET_AFTER, THROW_ON_BAD_TIME } from '../statements/settings.ts';
 import type { Row, Value } from '../types.ts';
@@ -74,7 +75,11 @@ export async function buildTopology(plan: Plan, options: BuildOptions): Promise<
   const definition: Definition = {
     topology: building.graph,
     tables: new Map(materialized && [[RESULT, materialized.table as Queryable]]),
-    policies: { onError: plan.deadLetterTopic === undefined ? 'skip' : { deadLetter: plan.deadLetterTopic }, onLate: 'skip', onFailure: options.onFailure },
+    policies: {
+      onError: plan.deadLetterTopic === undefined ? 'skip' : { deadLetter: plan.deadLetterTopic },
+      onLate: 'skip',
+      onFailure: options.onFailure,
+    },
     idleAfterMs: plan.ttlMs === undefined || hasWindows ? undefined : EXPIRY_IDLE_MS,
     quietAfterMs: limitIn(plan.settings, QUIET_AFTER) ?? DEFAULT_QUIET_AFTER_MS,
     maxTimeAheadMs: limitIn(plan.settings, MAX_TIME_AHEAD),
@@ -106,7 +111,10 @@ async function buildSource(building: Building, step: SourceStep, { registry, sig
   const { graph, plan, failures } = building;
   const { source, name, isPlaced } = step;
   const isTable = source.kind === 'TABLE';
-  const decoder = await RowDecoder.open(source, step.needed, registry, signal, { hasFirstRules: plan.rules === undefined, listener: notes?.listenerOf(source) });
+  const decoder = await RowDecoder.open(source, step.needed, registry, signal, {
+    hasFirstRules: plan.rules === undefined,
+    listener: notes?.listenerOf(source),
+  });
   // A record may also be read ahead, for its time. So its misfit counts only once its item is passed on.
   const misfits = new WeakMap<Item, Error>();
   const isText = source.key.format.name === 'KAFKA' && columnsIn(source, 'key')[0]?.type.kind === 'STRING';
@@ -172,7 +180,11 @@ function padded(width: number): Codec {
   };
 }
 
-async function buildSink({ graph, plan, failures }: Building, { node }: Flow, { registry, signal, emit, ordersSink }: BuildOptions): Promise<void> {
+async function buildSink(
+  { graph, plan, failures }: Building,
+  { node }: Flow,
+  { registry, signal, emit, ordersSink }: BuildOptions,
+): Promise<void> {
   const { sink, timestamp: time } = plan;
   if (sink === undefined) {
     const process = ({ key, value, kind }: Item) => void (kind === 'expiry' || emit?.(key as Key, value as Row | null));

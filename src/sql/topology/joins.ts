@@ -11,7 +11,7 @@ import type { JoinSide, JoinStep } from '../plan/steps.ts';
 import type { Row, Value } from '../types.ts';
 import type { Building, Built } from './context.ts';
 import { compileKey, compileRow } from './evaluation.ts';
-import { endOf, isNullGroup, valuesOfKey, type Key, keyOf as keyOfValues } from './keys.ts';
+import { endOf, isNullGroup, type Key, keyOf as keyOfValues, valuesOfKey } from './keys.ts';
 import { onStream } from './rows.ts';
 import { toWindowCopy } from './window-copy.ts';
 
@@ -77,7 +77,8 @@ function placed(building: Building, step: JoinStep, which: 'left' | 'right', { f
   const keyOf = compileKey(side.keys, building.runtime);
   const { window } = step;
   // The bytes of a time window have only its start, so windows of different sizes meet.
-  const resized = (key: Windowed<Value> | null) => (key === null || window?.sizeMs === undefined ? key : { ...key, end: endOf(window, key.start) });
+  const resized = (key: Windowed<Value> | null) =>
+    key === null || window?.sizeMs === undefined ? key : { ...key, end: endOf(window, key.start) };
   // A record's key of several columns may hold a null, which equals nothing. `keyOf` gives null for it.
   const keepsKey = side.isOnKey && (materialized !== undefined || step.window !== undefined || side.keys.length === 1);
   const convert = keyConversion(building, side, step.window !== undefined);

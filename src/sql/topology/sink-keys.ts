@@ -52,7 +52,9 @@ export function nullGroupCheckOf(root: Step, sink: Source): ((key: Key) => void)
     const column = columns[valuesOfKey(inner, columns.length).indexOf(null)];
     if (column === undefined) return;
     const advice = 'Give it a value with COALESCE, or leave its rows out with WHERE.';
-    const error = new RowError(`The topic ${sink.topic} lacks the group whose ${column.name} is null, because no key stands for it. ${advice}`);
+    const error = new RowError(
+      `The topic ${sink.topic} lacks the group whose ${column.name} is null, because no key stands for it. ${advice}`,
+    );
     throw Object.assign(error, { isOfKey: true });
   };
 }

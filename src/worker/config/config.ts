@@ -1,8 +1,9 @@
 /** Checks a worker's keys, and turns them into its configuration. */
-import { isTopicName } from '../../base/group-name.ts';
-import { isInternal, isWorkersOwn, SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
+
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
+import { isTopicName } from '../../base/group-name.ts';
+import { isInternal, isWorkersOwn, SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
 import { ConfigReader } from '../../connect/config/reader.ts';
 import type { ConfigOf, Problem, RawConfig } from '../../connect/index.ts';
 import { HostLimits } from '../system/hosts.ts';

@@ -76,14 +76,19 @@ it('the final windows have every click, and each comes once', () =>
     expect(await cluster.records('VISITS')).toHaveLength(Object.keys(views).length);
   }));
 
-it("the daily windows have each click in its day in Oslo", () =>
+it('the daily windows have each click in its day in Oslo', () =>
   withWorkers(1, async (workers, cluster) => {
     const clicks = historyOf(96, 47 * HOUR, () => ({ value: { page: '/' } }));
     await fill(cluster, 'clicks', clicks);
     await workers.run(exampleOf(STREAMING, 'CREATE TABLE daily_visits'));
     const { format } = new Intl.DateTimeFormat('sv', { timeZone: 'Europe/Oslo' });
     const query = "SELECT TIMESTAMPTOSTRING(WINDOWSTART, 'yyyy-MM-dd', 'Europe/Oslo'), views FROM daily_visits;";
-    await expectRows(workers, cluster, query, totalsOf(clicks, ({ timestamp }) => format(timestamp)));
+    await expectRows(
+      workers,
+      cluster,
+      query,
+      totalsOf(clicks, ({ timestamp }) => format(timestamp)),
+    );
     expect(await workers.rows(exampleOf('docs/sql/processing-log.md', 'SELECT'))).toEqual([]);
   }));
 

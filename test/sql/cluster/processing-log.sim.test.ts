@@ -15,14 +15,24 @@ it('says why records and queries fail', () =>
       expect([...(await workers.get().context(callOf())).catalog.sources.keys()]).toContain('PROBLEMS');
       const log = await workers.open('SELECT logger, message FROM problems EMIT CHANGES LIMIT 4;');
       const producer = (await cluster.client()).producer();
-      await producer.sendBatch('s', [{ key: '1', value: 'torn' }, { key: 'one', value: '{}' }, { key: '1', value: '{"v":0}' }]);
+      await producer.sendBatch('s', [
+        { key: '1', value: 'torn' },
+        { key: 'one', value: '{}' },
+        { key: '1', value: '{"v":0}' },
+      ]);
       await sleep(5_000);
       await workers.run('INSERT INTO s VALUES (1, 1), (1, 1);');
       const cause = ['The record at offset 0 of partition 0 of s.'];
       expect(await rowsOf(log)).toMatchObject([
-        ['processing.CTAS_T_0.source', { TYPE: 0, DESERIALIZATIONERROR: { TARGET: 'value', RECORDB64: btoa('torn'), TOPIC: 's', CAUSE: cause } }],
+        [
+          'processing.CTAS_T_0.source',
+          { TYPE: 0, DESERIALIZATIONERROR: { TARGET: 'value', RECORDB64: btoa('torn'), TOPIC: 's', CAUSE: cause } },
+        ],
         ['processing.CTAS_T_0.source', { TYPE: 0, DESERIALIZATIONERROR: { TARGET: 'key', RECORDB64: btoa('one') } }],
-        ['processing.CTAS_T_0.group by', { TYPE: 1, RECORDPROCESSINGERROR: { ERRORMESSAGE: expect.stringContaining('zero'), RECORD: '{"v":0}' } }],
+        [
+          'processing.CTAS_T_0.group by',
+          { TYPE: 1, RECORDPROCESSINGERROR: { ERRORMESSAGE: expect.stringContaining('zero'), RECORD: '{"v":0}' } },
+        ],
         ['processing.CTAS_T_0', { TYPE: 4, DESERIALIZATIONERROR: null, KAFKASTREAMSTHREADERROR: { THREADNAME: workers.get().workerId } }],
       ]);
     },

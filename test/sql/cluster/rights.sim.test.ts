@@ -254,6 +254,7 @@ it('keeps records and literals out of the processing log', () =>
     await root.admin.acls.create(rulesOf(`bob read topic:${PROCESSING_LOG_TOPIC}`));
     await sleep(10_000);
     const log = JSON.stringify(await workers.rows('SELECT * FROM ksql_processing_log;', bob));
-    for (const shown of ["The step 'select' failed", 'could not be decoded', 'offset 1 of partition 0 of a-in']) expect(log).toContain(shown);
+    for (const shown of ["The step 'select' failed", 'could not be decoded', 'offset 1 of partition 0 of a-in'])
+      expect(log).toContain(shown);
     expect(log).not.toMatch(/secret|"RECORD(B64)?":"/);
   }));

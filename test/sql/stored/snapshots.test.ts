@@ -30,7 +30,8 @@ test('a plan of a later release is refused', async () => {
 test('a statement with nothing new is planned as in the first release, and any other has a later version', async () => {
   const newest = new Map(snapshots.map((snapshot) => [snapshot.statement, snapshot.plan]));
   // Sources have gained their declarer, which changes no result.
-  const stepsOf = (root: unknown) => JSON.parse(JSON.stringify(root, (name, value) => (['declarer', 'owner'].includes(name) ? undefined : value)));
+  const stepsOf = (root: unknown) =>
+    JSON.parse(JSON.stringify(root, (name, value) => (['declarer', 'owner'].includes(name) ? undefined : value)));
   for (const [statement, stored] of newest) {
     const plan = planIn(await entriesAfter(statement));
     expect(plan.version, statement).toBe(stored.version);

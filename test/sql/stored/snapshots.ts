@@ -44,7 +44,13 @@ export async function resume({ plan, stores, inputs }: Omit<Snapshot, 'statement
 }
 
 const COLUMNS = 'n INT, d DECIMAL(6, 2), x DOUBLE, s STRING';
-const SOURCES = ['STREAM a (k INT KEY', 'STREAM b (k INT KEY', 'STREAM slow (k INT KEY', 'TABLE t (k INT PRIMARY KEY', 'TABLE u (k INT PRIMARY KEY']
+const SOURCES = [
+  'STREAM a (k INT KEY',
+  'STREAM b (k INT KEY',
+  'STREAM slow (k INT KEY',
+  'TABLE t (k INT PRIMARY KEY',
+  'TABLE u (k INT PRIMARY KEY',
+]
   .map((head) => `CREATE ${head}, ${COLUMNS}) WITH (KAFKA_TOPIC = '${head.split(' ')[1]}', FORMAT = 'JSON');`)
   .concat("CREATE STREAM p (k INT KEY, b BYTES) WITH (KAFKA_TOPIC = 'p', KEY_FORMAT = 'JSON', VALUE_FORMAT = 'PROTOBUF_NOSR');")
   .join('');
@@ -53,7 +59,7 @@ const POSTGRESQL = "SET 'flotilla.sql.dialect' = 'postgresql';";
 const STATEMENTS = [
   `CREATE STREAM o AS SELECT k, JSON_RECORDS(TO_JSON_STRING(STRUCT(s := s))), EXTRACTJSONFIELD('[1]' + s, '$[0]'), PARSE_DATE('1971' + s, 'yyyy'),
     CAST('1970-01-01T2' + CAST(n + 2 AS STRING) AS TIMESTAMP), REDUCE(MAP('b' := 1, 'a' := 2), s, (r, name, v) => r + name) FROM a;`,
-  'CREATE STREAM o WITH (VALUE_FORMAT = \'JSON\') AS SELECT k, b IS NULL FROM p;',
+  "CREATE STREAM o WITH (VALUE_FORMAT = 'JSON') AS SELECT k, b IS NULL FROM p;",
   "CREATE TABLE o AS SELECT k, WINDOWEND AS e, COUNT(*) FROM slow WINDOW TUMBLING (SIZE 1 MONTH, TIME ZONE 'America/New_York') GROUP BY k EMIT FINAL;",
   "CREATE TABLE o AS SELECT WINDOWEND AS e, COUNT(*) FROM slow WINDOW HOPPING (SIZE 3 WEEKS, ADVANCE BY 1 WEEK, TIME ZONE '+05:30');",
   `${POSTGRESQL} CREATE STREAM o AS SELECT k, d / 3, s || n, n NOT IN (1, NULL), TO_JSONB(ARRAY[s])->>0, n * INTERVAL '1 day', x::INT
@@ -77,7 +83,9 @@ function inputsFrom(first: number): Input[] {
   // The other topics get a record for each one of `a`. Those of `slow` lie 16 days apart, and those of `p` are empty messages.
   return inputs.flatMap((input): Input[] => {
     const [topic, key, value, time] = input;
-    return topic === 'a' ? [input, ['raw', key, value, time], ['slow', key, value, (time / 20) * 16 * DAY_MS], ['p', key, '', time]] : [input];
+    return topic === 'a'
+      ? [input, ['raw', key, value, time], ['slow', key, value, (time / 20) * 16 * DAY_MS], ['p', key, '', time]]
+      : [input];
   });
 }
 

@@ -5,22 +5,26 @@ import { type Input, json, outcome, results, SHOP } from './run.ts';
 const [START, END] = [Date.parse('2021-03-27T23:00Z'), Date.parse('2021-03-28T22:00Z')];
 const OSLO = "TUMBLING (SIZE 1 DAY, TIME ZONE 'Europe/Oslo')";
 const counts = (window: string, source = 'orders') => `SELECT id, COUNT(*) AS n FROM ${source} WINDOW ${window} GROUP BY id`;
-const joined = (right: string) =>
-  `SELECT a.id, b.n FROM (${counts(OSLO)}) a JOIN (${counts(right, 'payments')}) b ON a.id = b.id`;
+const joined = (right: string) => `SELECT a.id, b.n FROM (${counts(OSLO)}) a JOIN (${counts(right, 'payments')}) b ON a.id = b.id`;
 const declared = (properties: string) =>
   `CREATE STREAM days (id INT KEY, n BIGINT) ${json('days', `, WINDOW_TYPE = 'TUMBLING', ${properties}`)};`;
 
 test('a join of windows keeps the end of a short day', async () => {
-  const inputs: Input[] = [['orders', 1, {}, START], ['payments', 1, {}, END - 1], ['payments', 1, {}, END]];
+  const inputs: Input[] = [
+    ['orders', 1, {}, START],
+    ['payments', 1, {}, END - 1],
+    ['payments', 1, {}, END],
+  ];
   const { outputs } = await outcome(`${SHOP} CREATE TABLE out AS ${joined(OSLO)};`, inputs);
   expect(outputs).toMatchObject([{ key: 1, value: { B_N: 1 }, window: { start: START, end: END } }]);
 });
 
 test('a declaration with another zone reads no row', async () => {
   const read = (zone: string) =>
-    results(`${declared(`WINDOW_SIZE = '1 DAY', WINDOW_TIME_ZONE = '${zone}'`)} CREATE STREAM out AS SELECT id, WINDOWEND AS e FROM days;`, [
-      ['days', 1, { n: 1 }, START, { window: { start: START, end: END, type: 'time' } }],
-    ]);
+    results(
+      `${declared(`WINDOW_SIZE = '1 DAY', WINDOW_TIME_ZONE = '${zone}'`)} CREATE STREAM out AS SELECT id, WINDOWEND AS e FROM days;`,
+      [['days', 1, { n: 1 }, START, { window: { start: START, end: END, type: 'time' } }]],
+    );
   expect(await read('Europe/Oslo')).toEqual([[1, { E: END }]]);
   expect(await read('Europe/London')).toEqual([]);
 });

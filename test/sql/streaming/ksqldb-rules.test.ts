@@ -24,12 +24,26 @@ test("INSERT ignores a struct's fields that the column lacks", async () => {
 
 test('a stream with only a key has rows', async () => {
   const script = `CREATE STREAM s (k INT KEY) ${json('s')}; CREATE STREAM out AS SELECT k, -k AS n FROM s; INSERT INTO s VALUES (1);`;
-  expect(await results(script, [['s', 2, {}], ['s', 3, null]])).toEqual([[1, { N: -1 }], [2, { N: -2 }], [3, null]]);
+  expect(
+    await results(script, [
+      ['s', 2, {}],
+      ['s', 3, null],
+    ]),
+  ).toEqual([
+    [1, { N: -1 }],
+    [2, { N: -2 }],
+    [3, null],
+  ]);
 });
 
 test('ROWTIME keeps its name in a key, also for the next query', async () => {
   const script = `${SHOP} CREATE STREAM timed AS SELECT * FROM payments PARTITION BY amount, ROWTIME; CREATE STREAM out AS SELECT * FROM timed;`;
-  expect(await results(script, [['payments', 1, { amount: 5 }, 70]])).toEqual([[{ AMOUNT: 5, ROWTIME: 70 }, { CUSTOMER: null, ID: 1 }]]);
+  expect(await results(script, [['payments', 1, { amount: 5 }, 70]])).toEqual([
+    [
+      { AMOUNT: 5, ROWTIME: 70 },
+      { CUSTOMER: null, ID: 1 },
+    ],
+  ]);
 });
 
 test('PARTITION BY NULL refuses a key format', async () => {
