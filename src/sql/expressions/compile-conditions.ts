@@ -1,10 +1,12 @@
 /** Compiles the operations that give a BOOLEAN. A filter runs them for every row, so the common shapes get closures of their own. */
+
 import { RowError } from '../errors.ts';
 import type { SqlType, Value } from '../types.ts';
 import type { Checked, Comparison, Evaluate } from './checked.ts';
 import { comparatorOf, equalityOf, identityOf, isPrimitive } from './compare.ts';
 import { likeOf, type OnRetries } from './like.ts';
 import { constantOf, stringOf } from './literals.ts';
+import { estimateOf } from './standard/estimates.ts';
 
 export type Build = (checked: Checked) => Evaluate;
 type Test = (a: Value, b: Value) => boolean;
@@ -59,10 +61,17 @@ export function compileComparison(operator: Comparison, args: readonly Checked[]
     const [{ index }, onDouble] = [one, COLUMN_TESTS[operator](one.index, constant)];
     return (row) => (typeof row[index] === 'number' ? onDouble(row) : row[index] !== null && test(row[index] as Value, constant));
   }
-  return (row) => {
+  const exact: Evaluate = (row) => {
     const a = left(row);
     const b = right(row);
     return a !== null && b !== null && test(a, b);
+  };
+  const estimate = typeof constant === 'number' ? estimateOf(one, constant) : undefined;
+  if (estimate === undefined) return exact;
+  const [ifBelow, ifAbove] = [test(0, 1), test(1, 0)];
+  return (row) => {
+    const order = estimate(row);
+    return order === 0 ? exact(row) : order < 0 ? ifBelow : ifAbove;
   };
 }
 

@@ -1,11 +1,10 @@
 /** Turns checked expressions into closures. A closure keeps state between rows, so it must not be called from within itself. */
-import { hasFirstRules } from '../functions/declare.ts';
-import { compileStandard } from './standard/compile.ts';
-import { cannotFail } from './standard/nodes.ts';
+
 import { InvariantError, must } from '../../base/assert.ts';
 import { messageOf } from '../../base/errors.ts';
 import { RowError, SqlError } from '../errors.ts';
 import { ownCount, withClauses } from '../functions/aggregates/clauses.ts';
+import { hasFirstRules } from '../functions/declare.ts';
 import type { AggregateBody, Overload, ScalarBody, ScalarOverload, TableBody } from '../functions/definition.ts';
 import type { Row, Value } from '../types.ts';
 import { arithmeticOf, joined, negationOf } from './arithmetic.ts';
@@ -25,6 +24,8 @@ import {
 import { compileConstructor, compileField, compileSubscript, pairsOf } from './compile-containers.ts';
 import { valueOfLiteral } from './literals.ts';
 import { functionNamed, siteOf } from './overloads.ts';
+import { compileStandard } from './standard/compile.ts';
+import { cannotFail } from './standard/nodes.ts';
 import { counted, metered, spend, type Work } from './work.ts';
 
 export { literalOf, valueOfLiteral } from './literals.ts';
@@ -207,7 +208,8 @@ function conversion(node: CheckedOperation, context: Context): Evaluate {
   const cast = must(castOf((args[0] as Checked).type, type), 'a plan has a cast that does not exist', type);
   if (cast === UNCHANGED) return operand;
   const read = metered(operand, args[0] as Checked, node, context);
-  if (type.kind === 'TIMESTAMP' && args[0]?.type.kind === 'STRING' && hasFirstRules(context.runtime)) return counted((row) => cast(withoutHour24(read(row))), context.work);
+  if (type.kind === 'TIMESTAMP' && args[0]?.type.kind === 'STRING' && hasFirstRules(context.runtime))
+    return counted((row) => cast(withoutHour24(read(row))), context.work);
   return counted((row) => cast(read(row)), context.work);
 }
 

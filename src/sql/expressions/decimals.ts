@@ -10,7 +10,7 @@ const POWERS = Array.from({ length: 80 }, (_, exponent) => 10n ** BigInt(exponen
 /** The powers of ten that a double holds exactly. */
 const EXACT_POWERS = POWERS.slice(0, 23).map(Number);
 
-function tenTo(exponent: number): bigint {
+export function tenTo(exponent: number): bigint {
   return POWERS[exponent] ?? 10n ** BigInt(exponent);
 }
 

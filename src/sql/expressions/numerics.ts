@@ -4,11 +4,13 @@ import { Decimal, MAX_DIGITS } from '../../values/decimal.ts';
 import { int64Of } from '../../values/types.ts';
 import { RowError } from '../errors.ts';
 import type { Numeric, SqlType } from '../types.ts';
-import { add, divisionByZero, fromDouble, fromInteger, multiply, negated, remainder, rounded, toDouble } from './decimals.ts';
+import { add, divisionByZero, fromDouble, fromInteger, multiply, negated, remainder, rounded, tenTo, toDouble } from './decimals.ts';
 
 /** A number with this many digits is the shortest text of its nearest double. */
 const SURE_DIGITS = 15;
 const SURE_LIMIT = 10 ** SURE_DIGITS;
+/** No shortest text of a double has more than 17 digits. */
+const DOUBLE_LIMIT = 1e18;
 const UNITS = [1, 10, 100, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8];
 const PLAIN = /^-?\d+(?:\.\d+)?$/;
 const QUOTIENT_DIGITS = 16;
@@ -20,8 +22,10 @@ export function numericOf(value: number | bigint | Decimal): Numeric {
     return value + 0;
   }
   const decimal = withoutTrailingZeros(typeof value === 'bigint' ? fromInteger(value) : value);
+  const size = Math.abs(Number(decimal.unscaled));
+  if (size >= DOUBLE_LIMIT && Number.isFinite(size) && decimal.scale > 0 && decimal.scale <= MAX_DIGITS) return decimal;
   const double = toDouble(decimal);
-  if (decimal.scale <= SURE_DIGITS && Math.abs(Number(decimal.unscaled)) < SURE_LIMIT) return double;
+  if (decimal.scale <= SURE_DIGITS && size < SURE_LIMIT) return double;
   if (Math.max(decimal.precision, decimal.scale) > MAX_DIGITS) throw new RowError(`A NUMERIC has at most ${MAX_DIGITS} digits.`);
   return Number.isFinite(double) && fromDouble(double).compare(decimal) === 0 ? double : decimal;
 }
@@ -47,7 +51,9 @@ export function numericText(value: Numeric): string {
 
 export function decimalOfNumeric(value: Numeric): Decimal {
   if (typeof value !== 'number') return value;
-  return Number.isSafeInteger(value) ? fromInteger(value) : fromDouble(value);
+  const unit = unitOf(value);
+  const unscaled = Math.round(value * unit);
+  return Math.abs(unscaled) < SURE_LIMIT ? new Decimal(BigInt(unscaled), UNITS.indexOf(unit)) : fromDouble(value);
 }
 
 /** The nearest double, which may be infinite. */
@@ -105,10 +111,14 @@ export function multiplyNumerics(a: Numeric, b: Numeric): Numeric {
 
 /** Rounds where PostgreSQL does: after at least 16 digits, and no earlier than a side ends. @throws RowError if the divisor is zero. */
 export function divideNumerics(a: Numeric, b: Numeric): Numeric {
+  if (typeof a === 'number' && typeof b === 'number') {
+    const quotient = a / b + 0;
+    if (Math.abs(quotient) * unitOf(quotient) < SURE_LIMIT && multiplyNumerics(quotient, b) === a) return quotient;
+  }
   const [dividend, divisor] = [decimalOfNumeric(a), decimalOfNumeric(b)];
   if (divisor.unscaled === 0n) throw divisionByZero();
   const scale = quotientScale(dividend, divisor);
-  const longer = (dividend.unscaled * 10n ** BigInt(scale + 1 + divisor.scale - dividend.scale)) / divisor.unscaled;
+  const longer = (dividend.unscaled * tenTo(scale + 1 + divisor.scale - dividend.scale)) / divisor.unscaled;
   return numericOf(rounded(new Decimal(longer, scale + 1), scale, 'half-up'));
 }
 

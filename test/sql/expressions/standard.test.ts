@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from 'vitest';
-import { textOf, World } from '../finite/world.ts';
+import { collected, textOf, World } from '../finite/world.ts';
 import { table } from './run.ts';
 
 // These four tables have the answers of PostgreSQL 18, without trailing zeros. `!` is a counted failure, where PostgreSQL has an error.
@@ -10,6 +10,7 @@ const CONDITIONS = table(String.raw`
   nb AND NOT paid → false
   NOT nb → null
   NOT (nn > 1) → null
+  NOT qty > 7 → true
   NULL = NULL → null
   nb IS NOT TRUE → true
   qty < 1 IS FALSE → true
@@ -259,6 +260,23 @@ test('what a query reads chooses its dialect, unless the setting does', async ()
     expect(await dialectOf(sql), sql).toBe(expected);
   await own.run("SET 'flotilla.sql.dialect' = 'PostgreSQL';");
   expect(await dialectOf('SELECT n FROM declared')).toBe('postgresql');
+});
+
+test('a filter that estimates a quotient or a time finds the rows that the exact value does', async () => {
+  const own = await World.of("CREATE STREAM declared (n INT) WITH (KAFKA_TOPIC='t', VALUE_FORMAT='JSON');");
+  own.put('t', { value: { a: 0.3, b: 0.1, at: '2024-03-01T10:00:00.5Z' } });
+  const sides = table(`a / b → 3\n at → '2024-03-01 10:00:00.5'`);
+  const conditions = ['<', '=', '>='].flatMap((operator) => sides.map((each) => each.join(operator)));
+  // The plans come first, so that the sample has no wrong time.
+  const plans = await Promise.all(
+    conditions.flatMap((each) => [each, `(${each}) IS TRUE`]).map((each) => own.plan(`SELECT a FROM t WHERE ${each}`)),
+  );
+  const times = ['03-01 11:00:00', '03-01T10:00:00Z', '03-01T11:00:00+02:00', '02-29T10:00:00Z', '02-30T10:00:00Z', '01-31T23:59:59Z'];
+  own.put('t', ...times.map((time, a) => ({ value: { a, b: [1, 0.3333333333333333, 0, null, -1, 1][a], at: `2024-${time}` } })));
+  const runs = plans.map((plan) => plan.run(own, own.memory(), own.context.signal));
+  const answers = await Promise.all(runs.map(async (run) => [textOf((await collected(run)).flat()), run.failedRows]));
+  for (const [at, condition] of conditions.entries()) expect(answers[2 * at], condition).toEqual(answers[2 * at + 1]);
+  expect(answers.at(-1)).toEqual(['0.3, 0', 1]);
 });
 
 test('a bound on ROWTIME that is a time limits the scan', async () => {

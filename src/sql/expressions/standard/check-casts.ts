@@ -1,7 +1,9 @@
 /** Checks PostgreSQL's casts, and gives a literal string the type that its place asks for. */
+
 import { type Place, RowError, SqlError } from '../../errors.ts';
 import { arrayOf, heldTime, type SqlType, STRING, typeText } from '../../types.ts';
 import type { Checked } from '../checked.ts';
+import { isNull } from '../coercion.ts';
 import { parseIsoTime } from '../iso-times.ts';
 import { literalOf, stringOf, valueOfLiteral } from '../literals.ts';
 import { quoted } from '../text.ts';
@@ -16,7 +18,9 @@ const MAX_ARRAY_CHARS = 1_000_000;
 export function checkStandardCast(operand: Checked, type: SqlType, place: Place, isLenient = false): Checked {
   const text = stringOf(operand);
   if (text !== undefined && type.kind === 'ARRAY') {
-    const args = itemsIn(text, place).map((item) => checkStandardCast(item, type.element, place));
+    const args = itemsIn(text, place).map((item) =>
+      isNull(item) ? literalOf(null, type.element) : checkStandardCast(item, type.element, place),
+    );
     return { kind: 'array', type, args };
   }
   const cast = standardCastOf(operand.type, type);
@@ -61,7 +65,7 @@ export function isTimeLiteral(checked: Checked): boolean {
 
 /** A choice among guessed times and literal times, as by CASE or COALESCE, is a guessed time too. */
 export function withHeldTime(choice: Checked, among: readonly Checked[]): Checked {
-  const [first, ...others] = among.filter((each) => !isTimeLiteral(each) && !(each.kind === 'literal' && each.value === null));
+  const [first, ...others] = among.filter((each) => !isTimeLiteral(each) && !isNull(each));
   if (choice.type.kind !== 'STRING' || heldTime(choice.type) || !first || ![first, ...others].every(({ type }) => heldTime(type)))
     return choice;
   return retyped(choice, (others.find(({ type }) => heldTime(type)?.kind === 'TIMESTAMP') ?? first).type);

@@ -41,7 +41,7 @@ export function checkStandardBetween(kind: 'between' | 'symmetric', parts: reado
   const args = compared(parts, '<=', place);
   const [operand, low, high] = args as [Checked, Checked, Checked];
   // Planners look for comparisons of columns. Anything else must be computed only once.
-  if (kind === 'symmetric' || operand.kind !== 'column') return predicate(kind, args);
+  if (kind === 'symmetric' || parts[0]?.kind !== 'column') return predicate(kind, args);
   return predicate('and', [predicate('>=', [operand, low]), predicate('<=', [operand, high])]);
 }
 

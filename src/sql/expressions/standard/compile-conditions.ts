@@ -21,7 +21,7 @@ export function standardTestOf(operator: Comparison, type: SqlType): Test {
 /** An empty escape character means none. */
 export function likeTestOf(operator: 'like' | 'ilike', escapeChar: string, onRetries: OnRetries | undefined): Test {
   // JavaScript gives a sigma at the end of a word another letter, and a pattern's words end elsewhere.
-  const fold = operator === 'like' ? String : (text: Value) => (text as string).toLowerCase().replaceAll('ς', 'σ');
+  const fold = operator === 'like' ? (text: Value) => text as string : (text: Value) => (text as string).toLowerCase().replaceAll('ς', 'σ');
   let known: Value = '';
   let matches = likeOf('', undefined);
   return (text, pattern) => {

@@ -5,6 +5,8 @@ import { MIRRORED } from '../compile-conditions.ts';
 import { constantOf } from '../literals.ts';
 import { guarded, predicate } from './nodes.ts';
 
+const OPPOSITES: Readonly<Record<string, Comparison>> = { '=': '<>', '<>': '=', '<': '>=', '<=': '>', '>': '<=', '>=': '<' };
+
 /**
  * Returns a condition that is true for the same rows. It uses plain nodes, in which planners find keys, ranges and joins.
  * `mayFail` says that the caller takes a failure for false.
@@ -16,6 +18,9 @@ export function filterOf(checked: Checked, mayFail = true): Checked {
     const parts = args.map((arg) => filterOf(arg, mayFail && operator === 'and'));
     return { kind: operator, type: BOOLEAN, args: parts.map((part) => (isTwoValued(part) ? part : predicate('isTrue', [part]))) };
   }
+  const negated = operator === 'not' && args[0]?.kind === 'standard' ? args[0] : undefined;
+  const opposite = negated && OPPOSITES[negated.operator];
+  if (negated && opposite) return filterOf(predicate(opposite, negated.args), mayFail);
   if (operator !== 'in' && !Object.hasOwn(MIRRORED, operator)) return checked;
   // The plain comparisons do not put NaN above all numbers.
   if (args[0]?.type.kind === 'DOUBLE' && (operator !== '=' || args.some((arg) => Number.isNaN(constantOf(arg))))) return checked;

@@ -1,0 +1,61 @@
+/** An exact quotient and a parsed time are slow to compute. A filter mostly sees without them on which side of a constant they lie. */
+import { heldTime, type Row, type Value } from '../../types.ts';
+import type { Checked } from '../checked.ts';
+import { constantOf } from '../literals.ts';
+import { operatorOf } from './nodes.ts';
+
+/** Negative if the value is below the constant, positive if it is above, and 0 if only the value itself can tell. */
+export type Estimate = (row: Row) => number;
+
+/** Far more than the error of a double, and than the rounding of a quotient. */
+const MARGIN = 1e-9;
+const SMALLEST_SURE = 1e-300;
+/** Valid times in UTC. It leaves out February 29. */
+const UTC_TIME =
+  /^\d{4}-(?:(?:0[1-9]|1[0-2])-(?:0[1-9]|1\d|2[0-8])|(?:0[13-9]|1[0-2])-(?:29|30)|(?:0[13578]|1[02])-31)[T ](?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.\d{1,9})?(?:Z|\+00:00)?$/;
+const SEPARATOR_AT = 10;
+const SECONDS_END = 19;
+const YEAR_10000_MS = 253_402_300_800_000;
+
+/** Returns undefined for an expression that has no estimate. */
+export function estimateOf(checked: Checked, constant: number): Estimate | undefined {
+  if (checked.kind !== 'standard' && checked.kind !== 'coerce') return undefined;
+  const [first, second] = checked.args as [Checked, Checked];
+  const operator = operatorOf(checked);
+  if (operator === '/' && checked.type.kind === 'NUMERIC') return ofQuotient(first, second, constant);
+  const isParsed = (operator === 'cast' || operator === 'coerce') && checked.type.kind === 'TIMESTAMP' && heldTime(first.type);
+  return isParsed && first.kind === 'column' && constant >= 0 && constant < YEAR_10000_MS ? ofTime(first.index, constant) : undefined;
+}
+
+function ofQuotient(left: Checked, right: Checked, constant: number): Estimate | undefined {
+  const [dividend, divisor] = [readerOf(left), readerOf(right)];
+  if (dividend === undefined || divisor === undefined) return undefined;
+  const isSure = (value: Value): value is number => typeof value === 'number' && Math.abs(value) > SMALLEST_SURE;
+  const margin = MARGIN * (1 + Math.abs(constant));
+  return (row) => {
+    const a = dividend(row);
+    const b = divisor(row);
+    const distance = isSure(a) && isSure(b) ? a / b - constant : 0;
+    return distance > margin ? 1 : distance < -margin ? -1 : 0;
+  };
+}
+
+/** Only columns and literals can be read twice at no cost. */
+function readerOf(checked: Checked): ((row: Row) => Value) | undefined {
+  if (checked.kind === 'column') return (row) => row[checked.index] as Value;
+  const constant = constantOf(checked);
+  return constant === undefined ? undefined : () => constant;
+}
+
+function ofTime(index: number, ms: number): Estimate {
+  const bound = new Date(ms).toISOString();
+  return (row) => {
+    const text = row[index];
+    if (typeof text !== 'string' || !UTC_TIME.test(text)) return 0;
+    for (let at = 0; at < SECONDS_END; at++) {
+      const order = text.charCodeAt(at) - bound.charCodeAt(at);
+      if (order !== 0 && at !== SEPARATOR_AT) return order;
+    }
+    return 0;
+  };
+}
