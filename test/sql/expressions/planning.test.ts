@@ -93,8 +93,8 @@ test.each([
   ['mp', 'MAP<STRING, BOOLEAN>', undefined, undefined],
   ["MAP('a' := ARRAY['2026', NULL])", 'MAP<STRING, ARRAY<DATE>>', undefined, '{a=[2026-01-01, null]}'],
   ['STRUCT(b := NULL, a := 1)', 'STRUCT<a DOUBLE, b DATE, c INT>', 'Struct{A=1.0}', 'Struct{A=1.0}'],
-  ['st', 'STRUCT<x DOUBLE>', 'Struct{X=1.0}', undefined],
-  ['STRUCT(x := 1, typo := 2)', 'STRUCT<x INT>', 'Struct{X=1}', undefined],
+  ['st', 'STRUCT<x DOUBLE>', 'Struct{X=1.0}', 'Struct{X=1.0}'],
+  ['STRUCT(x := 1, typo := 2)', 'STRUCT<x INT>', 'Struct{X=1}', 'Struct{X=1}'],
 ])('%s as %s widens to %s and is assigned as %s', (text, typeName, ...expected) => {
   const type = typeOf(typeName);
   const results = [coerced, assigned].map((convert) => convert(checked(text), type, PLACE));

@@ -78,7 +78,7 @@ test.each(
     echo(1, l) → does not take (INTEGER, BIGINT)
     shift(weeks, dt) → weeks: WEEKS is not a unit
     shift(1, dt) → does not take (INTEGER, DATE)
-    shift(days, 'soon') → 'soon' is not a valid TIMESTAMP
+    shift(days, 'soon') → 'soon' is not a valid DATE
     same(i, s) → does not take
     same(st, STRUCT(x := 1)) → does not take
     either(NULL, NULL) → EITHER cannot tell its type from NULL
