@@ -7,7 +7,7 @@ import { readExpression } from './expressions.ts';
 import { readFrom } from './from.ts';
 import { readOrderBy, readWindowDefinition } from './over.ts';
 import { selectAllFrom } from './subqueries.ts';
-import { readCount, readDurationMs } from './terms.ts';
+import { readCount } from './terms.ts';
 import { readTimeWindow } from './time-windows.ts';
 import type { Expression, Query, SelectItem, SetOperator, WindowClause } from './tree.ts';
 

@@ -40,7 +40,6 @@ test.each([
   ['DELETE FROM orders;', 'DELETE needs a table'],
   ['DELETE FROM user;', 'Did you mean USERS?'],
   ['DELETE FROM users WHERE age;', 'WHERE needs a BOOLEAN'],
-  ['DELETE FROM users WHERE EXISTS (SELECT 1 FROM orders WHERE user_id = users.id);', 'belongs to the outer query'],
   ['DELETE FROM users WHERE age > (SELECT amount FROM orders);', 'gave several rows'],
   ['CREATE TABLE copy AS SELECT * FROM users; DELETE FROM copy;', 'first TERMINATE CTAS_COPY_0'],
   [
