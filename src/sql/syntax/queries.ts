@@ -66,6 +66,8 @@ function readTuple(cursor: Cursor): Expression[] {
 function readSelect(cursor: Cursor): Query {
   const first = cursor.peek();
   cursor.expect('SELECT');
+  if (cursor.sees('FROM') && cursor.isName(1))
+    throw new SqlError('SELECT needs at least one item. Write SELECT * or SELECT 1.', cursor.peek());
   const isDistinct = (cursor.sees('DISTINCT') || cursor.sees('ALL')) && cursor.advance().value === 'DISTINCT';
   return {
     with: [],

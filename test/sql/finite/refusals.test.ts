@@ -98,6 +98,8 @@ const doubled = (last: string) => `SELECT a.x AS x FROM ${last} a JOIN ${last} b
 test.each([
   [`at most ${MAX_SELECTS} SELECTs`, chain('SELECT 1 AS x', doubled, 60)],
   ['at most 100 sources', chain('SELECT id AS x FROM users', doubled, 7)],
+  ['at most 100 sources', chain('SELECT 1 AS x', (last) => `SELECT x FROM ${last}, UNNEST(ARRAY[x]) a, UNNEST(ARRAY[x]) b`, 51)],
+  [`at most ${MAX_SELECTS} SELECTs`, chain('SELECT 1 AS x', (last) => `SELECT x FROM (SELECT 1) s, LATERAL (${doubled(last)}) t`, 20)],
   ['stand for more than', chain(`SELECT '${'x'.repeat(200_000)}' AS x`, doubled, 5)],
   ['stand for more than', `SELECT '${'x'.repeat(200_000)}' AS x FROM users ORDER BY CONCAT(${upTo(30).map(() => 'x')})`],
 ])('a name does not expand without bound: %s', async (message, sql) => {

@@ -7,6 +7,7 @@ import { further, variants } from '../../variants.ts';
 import { sectionsOf } from './cases.ts';
 import { Oracle, type Topic, worldOf } from './oracle.ts';
 import { runPersistent } from './persistent.ts';
+import { Correlations, tinyTopicsOf } from './random-correlations.ts';
 import { Expressions } from './random-expressions.ts';
 import { Selects, termsOf } from './random-selects.ts';
 import { shopOf, withTheirNames } from './shop.ts';
@@ -88,7 +89,17 @@ describe.each(SEEDS)('random SQL gives what PostgreSQL gives, seed %i', (seed) =
     await expectRight(upTo(40), (at) => {
       const key = forms.term(at % 2).sql;
       // A table has no row with a null key.
-      return checkPersistent('TABLE', `SELECT ${key} AS a, ${forms.aggregate().sql} AS b FROM orders WHERE ${key} IS NOT NULL GROUP BY ${key}`);
+      return checkPersistent(
+        'TABLE',
+        `SELECT ${key} AS a, ${forms.aggregate().sql} AS b FROM orders WHERE ${key} IS NOT NULL GROUP BY ${key}`,
+      );
     });
   });
+});
+
+describe.each(SEEDS)('random joins and correlated subqueries give what PostgreSQL gives, seed %i', (seed) => {
+  const random = new SeededRandom(seed);
+  useTopics(tinyTopicsOf(random));
+  test('pull queries', () =>
+    expectRight(upTo(100), () => oracle.checkQuery({ text: new Correlations(random).statement(), isOptional: false })));
 });

@@ -1,6 +1,7 @@
 /** Plans FROM: each of its sources, and then its join with those before it. */
 import { SqlError } from '../../errors.ts';
 import type { CheckedCall } from '../../expressions/checked.ts';
+import { columnsOf } from '../../expressions/walk.ts';
 import type { Field } from '../../plan/fields.ts';
 import type { View } from '../../plan/views.ts';
 import { nameText } from '../../syntax/names.ts';
@@ -63,6 +64,8 @@ function planView(name: string, { query, views }: View, around: Surroundings): S
   // It must not see the columns around the place where it is used.
   const own = { ...around, views, outer: site?.outer === around.outer ? around.outer : undefined };
   if (site === undefined || !hasRandom(query, views) || useCount(name, site.owner) < 2) return around.select(query, own, 'source');
+  // It is planned only once, and each use still adds steps.
+  planner.count(query);
   return fromCall(planNested(query, [], own, 'source'), rowsCallOf(query, new InnerScope(own, []), planner));
 }
 
@@ -86,10 +89,13 @@ function useCount(name: string, owner: Query): number {
 }
 
 function lateralRelation(query: Query, alias: string, before: readonly Field[], around: Surroundings): Partner {
+  // Its steps may become part of this plan, so each use must count.
+  if (around.planner.selections.get(query)?.outer.uses.length === 0) return subqueryRelation(around.select(query, around, 'source'), alias);
+  if (around.planner.selections.has(query)) around.planner.count(query);
   const nested = planNested(query, before, around, 'source');
   if (nested.outer.uses.length === 0) return subqueryRelation(nested, alias);
   const call = rowsCallOf(query, new InnerScope(around, before), around.planner);
-  return { ...subqueryRelation(fromCall(nested, call), alias), isLateral: true };
+  return { ...subqueryRelation(fromCall(nested, call), alias), isLateral: columnsOf(call).size > 0 };
 }
 
 function fromCall(selection: Selection, call: CheckedCall): Selection {

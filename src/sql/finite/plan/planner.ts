@@ -60,9 +60,13 @@ export class Planner {
   }
 
   readonly resolve: Resolve = (item) => {
-    if (++this.#sources > MAX_SOURCES) throw new SqlError(`A query can read at most ${MAX_SOURCES} sources.`, item);
+    this.countSource(item);
     return this.#resolve(item);
   };
+
+  countSource(item: Place): void {
+    if (++this.#sources > MAX_SOURCES) throw new SqlError(`A query can read at most ${MAX_SOURCES} sources.`, item);
+  }
 
   get selectCount(): number {
     return this.#selects;

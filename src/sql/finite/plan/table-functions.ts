@@ -23,6 +23,7 @@ interface Made {
 /** `before` has the fields that its arguments may use. */
 export function functionRelation(item: FromItemOf<'function'>, alias: string, before: readonly Field[], around: Surroundings): Partner {
   const { call: node } = item;
+  around.planner.countSource(item);
   const fn = tableFunctionOf(functionNamed(around.planner.dialect.functions, node.name, node));
   if (fn === undefined) throw new SqlError(`${node.name} is no table function. Call it in SELECT, or put UNNEST around an array.`, node);
   const scope = scopeFor([node], before, around);
