@@ -133,8 +133,8 @@ export const QUERIES: readonly (readonly [string, object])[] = [
     {
       from: from('S'),
       orderBy: [
-        { isDescending: false, areNullsFirst: false },
-        { isDescending: true, areNullsFirst: false },
+        { isDescending: false, areNullsFirst: undefined },
+        { isDescending: true, areNullsFirst: undefined },
         { isDescending: false, areNullsFirst: true },
         { isDescending: true, areNullsFirst: false },
       ],
