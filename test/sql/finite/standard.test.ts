@@ -146,3 +146,10 @@ test.each([
 ])('%s fails', async (sql, message) => {
   await expect(world.query(sql)).rejects.toMatchObject({ code: 'QUERY_FAILED', message: expect.stringContaining(message) });
 });
+
+test('guessed times still sort as times beside a literal of UNION', async () => {
+  world.logs.set('visits', [[]]);
+  world.put('visits', { value: { at: '2024-03-01T08:00:00+05:00' } });
+  const sql = "SELECT n FROM (SELECT 1 AS n, at FROM visits UNION ALL SELECT 2, '2024-03-01 06:00Z') t ORDER BY at";
+  expect(textOf(await world.rows(sql))).toBe('1, 2');
+});

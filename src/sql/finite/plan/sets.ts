@@ -4,10 +4,11 @@ import { check } from '../../expressions/check.ts';
 import type { Checked } from '../../expressions/checked.ts';
 import { isNull, unifiedList } from '../../expressions/coercion.ts';
 import { literalOf, stringOf } from '../../expressions/literals.ts';
+import { isTimeLiteral } from '../../expressions/standard/check-casts.ts';
 import { commonType } from '../../expressions/widening.ts';
 import { columnAt, type Field } from '../../plan/fields.ts';
 import type { FromItemOf } from '../../syntax/tree.ts';
-import { type SqlType, STRING } from '../../types.ts';
+import { ISO_TIMESTAMP, type SqlType, STRING } from '../../types.ts';
 import type { SelectedColumn, Selection, Surroundings } from './planner.ts';
 import type { Relation } from './relations.ts';
 import { concatenated, projected, SINGLE, type Step } from './steps.ts';
@@ -69,9 +70,7 @@ function unifiedRows(rows: readonly Checked[][], places: readonly Place[], what:
 function unifiedColumn(values: readonly Checked[], places: readonly Place[]): { type: SqlType; items: Checked[] } {
   const leader = values.find((value) => value.type.kind !== 'NULL' && stringOf(value) === undefined) ?? literalOf('', STRING);
   const { type, items } = unifiedList([leader, ...values], [places[0] as Place, ...places]);
-  // A text stays a guessed time only if all are.
-  return {
-    type: items.reduce((common, item) => (isNull(item) ? common : (commonType(common, item.type) ?? common)), type),
-    items: items.slice(1),
-  };
+  // A text stays a guessed time only if all are times.
+  const typeOf = (item: Checked) => (isNull(item) ? type : isTimeLiteral(item) ? ISO_TIMESTAMP : item.type);
+  return { type: items.map(typeOf).reduce((common, own) => commonType(common, own) ?? common, type), items: items.slice(1) };
 }
