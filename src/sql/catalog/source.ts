@@ -30,6 +30,8 @@ export interface KeyWindow {
 export interface TimestampColumn {
   readonly column: string;
   readonly format?: string | undefined;
+  /** Set if the column is JSON, which holds a text or a number. */
+  readonly isJson?: true;
 }
 
 export interface Source {

@@ -2,7 +2,7 @@
 
 import { caseClash, type Place, SqlError, suggestion, UnknownName } from '../errors.ts';
 import type { Name } from '../syntax/tree.ts';
-import { arrayOf, BIGINT, type Column, containsKind, GUESSED_JSON, mapOf, type SqlType, STRING, structOf, typeText } from '../types.ts';
+import { arrayOf, BIGINT, type Column, containsKind, GUESSED_JSON, mapOf, type SqlType, STRING, structOf, typeText, isGuessedJson } from '../types.ts';
 import type { Checked } from './checked.ts';
 import { converted, forced, unifiedList } from './coercion.ts';
 import { literalOf } from './literals.ts';
@@ -18,7 +18,9 @@ export function checkArray(parts: readonly Checked[], places: readonly Place[], 
 export function checkMap(parts: readonly Checked[], places: readonly Place[], place: Place): Checked {
   const isKey = (_: unknown, at: number) => at % 2 === 0;
   const isValue = (_: unknown, at: number) => at % 2 === 1;
-  const keys = typedList(parts.filter(isKey), places.filter(isKey), 'A MAP needs a key', place);
+  // Formats hold only maps whose keys are strings.
+  const asKey = (key: Checked) => (isGuessedJson(key.type) ? forced(key, STRING, place) : key);
+  const keys = typedList(parts.filter(isKey).map(asKey), places.filter(isKey), 'A MAP needs a key', place);
   const values = typedList(parts.filter(isValue), places.filter(isValue), 'A MAP needs a value', place);
   const args = keys.items.flatMap((key, at) => [key, values.items[at] as Checked]);
   return { kind: 'map', type: bounded(mapOf(keys.type, values.type), place), args };

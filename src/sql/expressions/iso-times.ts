@@ -64,12 +64,13 @@ function daysOf(year: number, month: number, day: number): number | undefined {
   return years * 365 + leaps + before + day - 1 - DAYS_BEFORE_1970;
 }
 
-/** Texts that are no times come last. */
+/** Texts that are no times sort as texts: before or after all that begin with a digit. */
 export function compareIsoTimes(a: string, b: string): number {
   const one = parseIsoTime(a);
   const other = parseIsoTime(b);
-  if (one !== undefined) return other === undefined ? -1 : Math.sign(one - other);
-  return other !== undefined || a > b ? 1 : a < b ? -1 : 0;
+  if (one !== undefined) return other === undefined ? (b < '0' ? 1 : -1) : Math.sign(one - other);
+  if (other !== undefined) return a < '0' ? -1 : 1;
+  return a > b ? 1 : a < b ? -1 : 0;
 }
 
 /** Such as `2026-03-01 03:04:05.5`. */

@@ -1,12 +1,8 @@
 /** Brings keys to one type where a guess has left the type open. */
 import type { Checked } from '../expressions/checked.ts';
-import { isSameType, type SqlType } from '../types.ts';
+import { isSameType, type SqlType, isGuessedJson } from '../types.ts';
 
 const NUMBERS: readonly SqlType['kind'][] = ['INTEGER', 'BIGINT', 'DOUBLE', 'DECIMAL', 'NUMERIC'];
-
-function isGuessedJson(type: SqlType): boolean {
-  return type.kind === 'JSON' && type.isGuessed === true;
-}
 
 /** Whether a key of a guessed type can stand for one of the other type. A value that would change fails. */
 export function adaptsTo(guessed: SqlType, other: SqlType): boolean {

@@ -89,15 +89,16 @@ export function timestampOf(properties: Properties, columns: readonly Column[]):
     );
   if (type.kind === 'STRING' && type.holds === undefined && format === undefined)
     throw refuse(`${name} is a STRING, so TIMESTAMP_FORMAT must give its pattern.`);
-  if (type.kind !== 'STRING' && format !== undefined) throw refuse(`TIMESTAMP_FORMAT is for a STRING, and ${name} is ${typeText(type)}.`);
-  if (!['STRING', 'BIGINT', 'NUMERIC', 'TIMESTAMP'].includes(type.kind))
+  const isJson = type.kind === 'JSON';
+  if (type.kind !== 'STRING' && !isJson && format !== undefined) throw refuse(`TIMESTAMP_FORMAT is for a STRING, and ${name} is ${typeText(type)}.`);
+  if (!['STRING', 'BIGINT', 'NUMERIC', 'JSON', 'TIMESTAMP'].includes(type.kind))
     throw refuse(`The time must be a BIGINT, a TIMESTAMP or a STRING, and ${name} is ${typeText(type)}.`);
   try {
     timeReaderOf({ column: name, format });
   } catch (error) {
     throw properties.refusal('TIMESTAMP_FORMAT', `This is no pattern for a time. ${(error as Error).message}`);
   }
-  return { column: name, format };
+  return { column: name, format, ...(isJson && { isJson }) };
 }
 
 /** @throws SqlError if its formats cannot hold its columns */

@@ -33,12 +33,12 @@ interface Misfits {
 export class TimestampError extends RowError {}
 
 /** Returns a function that reads a time from a column's value. @throws SyntaxError */
-export function timeReaderOf({ column, format }: TimestampColumn): (value: Value) => number {
+export function timeReaderOf({ column, format, isJson }: TimestampColumn): (value: Value) => number {
   const parse = format === undefined ? isoTimeOf : timestampParser(format);
   return (value) => {
-    let time = value;
+    let time = isJson && value !== null ? (JSON.parse(value as string) as Value) : value;
     try {
-      if (typeof value === 'string') time = parse(value);
+      if (typeof time === 'string') time = parse(time);
     } catch (error) {
       throw new TimestampError(`The time in ${column} cannot be read. ${(error as Error).message}`);
     }
@@ -52,6 +52,8 @@ function isoTimeOf(text: string): number {
   if (time === undefined) throw new RowError('It is no ISO time.');
   return time;
 }
+
+const NO_KEY: Reader = { load: undefined, read: () => false };
 
 export class RowDecoder {
   readonly source: Source;
@@ -91,7 +93,7 @@ export class RowDecoder {
         : openGuessedReader(layout, registry, signal, used, { guess, listener, misfit });
     };
     const isKeyUnused = guess !== undefined && needed?.includes(firstColumnOf(source)) === false;
-    const key = await readerOf('key', isKeyUnused ? new Set() : undefined);
+    const key = isKeyUnused ? NO_KEY : await readerOf('key', undefined);
     const value = await readerOf('value', columns);
     return new RowDecoder(source, key, hasFirstRules ? value : withNullBytes(value, layoutOf(source, 'value')), needed, misfits);
   }

@@ -67,10 +67,10 @@ function textDigits(text: string): string {
   return Array.from({ length: text.length }, (_, at) => text.charCodeAt(at).toString(16).padStart(4, '0')).join('');
 }
 
-/** Texts that are no times come last. */
+/** In the order of `compareIsoTimes`. */
 function timeDigits(text: string): string {
   const time = parseIsoTime(text);
-  return time === undefined ? `1${textDigits(text)}` : `0${wholeDigits(time)}`;
+  return time === undefined ? `${text < '0' ? 0 : 2}${textDigits(text)}` : `1${wholeDigits(time)}`;
 }
 
 /** The sign, the exponent, each significant digit plus one, and a 0. */

@@ -1,4 +1,5 @@
 /** Pull queries on topics whose older records differ from the sample. */
+import { timeReaderOf } from '../../../src/sql/topology/records.ts';
 import { expect, test, vi } from 'vitest';
 import { frame } from '../../../src/schema/framing.ts';
 import { HTTP_STYLE, jsonWriterOf } from '../../../src/sql/formats/json-text.ts';
@@ -76,6 +77,12 @@ test('columns are named as they are typed, and a misfit by its place', async () 
   expect(firstFailure).toBe(
     'The record at offset 0 of partition 0 of t gives a null. The field customer.age has a string that is no NUMERIC.',
   );
+});
+
+test('a field of no fixed type can be the key of a map, and the time of a result', async () => {
+  const world = await worldOf(TOPICS);
+  await world.run("CREATE STREAM r WITH (TIMESTAMP='due', TIMESTAMP_FORMAT='yyyy-MM-dd') AS SELECT due, MAP(mixed := 1) FROM t;");
+  expect(timeReaderOf(world.context.catalog.sources.get('R')!.timestamp!)('"1970-01-02"')).toBe(86_400_000);
 });
 
 test('a query whose fields the sample has searches nothing', async () => {

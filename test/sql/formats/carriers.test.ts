@@ -61,7 +61,7 @@ test('declared times read ISO text', async () => {
 
 test.each<[SqlType, Value[]]>([
   [NUMERIC, NUMBERS],
-  [ISO_TIMESTAMP, ['2026-03-01T12:00:00+05:00', '2026-03-01T08:00:00Z', '', 'never']],
+  [ISO_TIMESTAMP, ['', '2026-03-01T12:00:00+05:00', '2026-03-01T08:00:00Z', 'never']],
   [JSON_TYPE, ['[]', 'null', '"a"', '"ab"', '9', '10', 'true', '["a","z"]', '["ab","a"]', '{"a":1}', '{"a":2}']],
 ])('a ranking sorts %j as a pull query does', (type, values) => {
   const textOf = sortTextOf([{ expression: columnAt(0, type), isDescending: false, areNullsFirst: false }]);
