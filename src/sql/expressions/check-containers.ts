@@ -2,7 +2,19 @@
 
 import { caseClash, type Place, SqlError, suggestion, UnknownName } from '../errors.ts';
 import type { Name } from '../syntax/tree.ts';
-import { arrayOf, BIGINT, type Column, containsKind, GUESSED_JSON, mapOf, type SqlType, STRING, structOf, typeText, isGuessedJson } from '../types.ts';
+import {
+  arrayOf,
+  BIGINT,
+  type Column,
+  containsKind,
+  GUESSED_JSON,
+  isGuessedJson,
+  mapOf,
+  type SqlType,
+  STRING,
+  structOf,
+  typeText,
+} from '../types.ts';
 import type { Checked } from './checked.ts';
 import { converted, forced, unifiedList } from './coercion.ts';
 import { literalOf } from './literals.ts';

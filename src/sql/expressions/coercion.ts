@@ -23,6 +23,7 @@ import { isOrderable } from './compare.ts';
 import { fromInteger } from './decimals.ts';
 import { literalOf, numberLiteral, stringOf, valueOfLiteral } from './literals.ts';
 import { quoted } from './text.ts';
+import { withWholeQuotients } from './whole-quotients.ts';
 import { asDecimal, commonType, isNumeric, isTemporal, scalarWidens } from './widening.ts';
 
 /**
@@ -42,7 +43,7 @@ export function converted(checked: Checked, type: SqlType, rules: Rules, place: 
   if (checked.kind === 'literal') return convertedLiteral(checked, type, rules, place);
   const isConstructor = checked.kind === 'array' || checked.kind === 'map' || checked.kind === 'struct';
   if (isConstructor) return convertedConstructor(checked, type, rules, place);
-  return converts(checked.type, type, rules) ? forced(checked, type, place) : undefined;
+  return converts(checked.type, type, rules) ? forced(withWholeQuotients(checked, type), type, place) : undefined;
 }
 
 /** A NULL that got its type from its neighbours may get another. CAST(NULL AS type) is no literal, and keeps its type. */

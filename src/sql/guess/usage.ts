@@ -1,7 +1,7 @@
 /** Finds how a query uses names. It goes by the text alone, so namesakes in different sources count as one. */
 import type { Usage } from '../formats/json-columns.ts';
 import type { Expression, Query } from '../syntax/tree.ts';
-import { childrenOf, fromItemsOf, partsOf } from '../syntax/walk.ts';
+import { childrenOf, fromItemsOf, partsOf, queriesIn } from '../syntax/walk.ts';
 
 const JSON_OPERATORS: readonly string[] = ['->', '->>', '#>', '#>>', '?', '?|', '?&', '@>', '<@'];
 /** PostgreSQL's functions that take JSON apart. */
@@ -33,12 +33,17 @@ export function usageOf(root: Query): QueryUsage {
     note(usage.names, node);
     if (isWhole) note(usage.whole, node);
     if (node.kind === 'field') note(usage.parents, node.operand);
-    if (takesJson(node)) for (const child of childrenOf(node)) note(usage.json, child);
+    if (takesJson(node)) for (const child of childrenOf(node).flatMap(originsOf)) note(usage.json, child);
     usage.hasSubquery ||= 'query' in node;
     for (const part of partsOf(node))
       visit(part, node.kind === 'subscript' && part === node.operand ? isWhole : node.kind !== 'field' && node.kind !== 'exists');
   };
   visit(root, true);
+  const items = usage.json.size === 0 ? [] : queriesIn(root).flatMap((query) => query.items.filter((item) => item.kind === 'expression'));
+  const byAlias = Map.groupBy(items, ({ alias }) => alias?.name.toUpperCase());
+  // A set's iterator also visits what is added meanwhile.
+  for (const name of usage.json)
+    for (const node of byAlias.get(name)?.flatMap(({ expression }) => originsOf(expression)) ?? []) note(usage.json, node);
   return { ...usage, hasCaseVariants: spellings.size > usage.names.size };
 }
 
@@ -51,8 +56,16 @@ function usesAllColumns(query: Query, areItemsRead: boolean): boolean {
   return areItemsRead && readsSource && query.items.some(({ kind }) => kind === 'columns');
 }
 
+/** Returns the expressions whose value this one may pass on. */
+function originsOf(node: Expression): Expression[] {
+  if (node.kind === 'case')
+    return [...node.branches.map(({ result }) => result), ...(node.otherwise ? [node.otherwise] : [])].flatMap(originsOf);
+  return node.kind === 'call' && node.name === 'COALESCE' ? childrenOf(node).flatMap(originsOf) : [node];
+}
+
 function takesJson(node: Expression): boolean {
   if (node.kind === 'operator') return JSON_OPERATORS.includes(node.operator);
-  if (node.kind === 'cast') return node.type.kind === 'named' && /^JSONB?$/.test(node.type.name);
+  if (node.kind === 'cast')
+    return node.type.kind === 'named' && (/^JSONB?$/.test(node.type.name) || (node.isStandard === true && node.type.name === 'TEXT'));
   return node.kind === 'call' && JSON_FUNCTIONS.test(node.name);
 }

@@ -1,6 +1,6 @@
 /** Brings keys to one type where a guess has left the type open. */
 import type { Checked } from '../expressions/checked.ts';
-import { isSameType, type SqlType, isGuessedJson } from '../types.ts';
+import { isGuessedJson, isSameType, type SqlType } from '../types.ts';
 
 const NUMBERS: readonly SqlType['kind'][] = ['INTEGER', 'BIGINT', 'DOUBLE', 'DECIMAL', 'NUMERIC'];
 

@@ -5,6 +5,7 @@ import { columnsIn, type Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import { assigned, coerced } from '../expressions/check.ts';
 import type { Checked } from '../expressions/checked.ts';
+import { withWholeQuotients } from '../expressions/whole-quotients.ts';
 import { FieldNotes } from '../guess/notes.ts';
 import { columnAt } from '../plan/fields.ts';
 import { adapted, adaptsTo } from '../plan/key-types.ts';
@@ -169,7 +170,7 @@ function fitted({ root, columns, window }: Stored, sink: Source, query: Query): 
     const [column, item] = [columns[at], root.items[at] as Checked];
     if (column?.name !== name || column.role !== role) return undefined;
     if (role === 'key') return isSameType(column.type, type) || adaptsTo(column.type, type) ? item : undefined;
-    if (adaptsTo(item.type, type)) return adapted(item, type);
+    if (adaptsTo(item.type, type)) return adapted(withWholeQuotients(item, type), type);
     return (
       coerced(item, type, query) ?? (item.kind === 'literal' && item.type.kind === 'DECIMAL' ? assigned(item, type, query) : undefined)
     );

@@ -90,7 +90,8 @@ export function timestampOf(properties: Properties, columns: readonly Column[]):
   if (type.kind === 'STRING' && type.holds === undefined && format === undefined)
     throw refuse(`${name} is a STRING, so TIMESTAMP_FORMAT must give its pattern.`);
   const isJson = type.kind === 'JSON';
-  if (type.kind !== 'STRING' && !isJson && format !== undefined) throw refuse(`TIMESTAMP_FORMAT is for a STRING, and ${name} is ${typeText(type)}.`);
+  if (type.kind !== 'STRING' && !isJson && format !== undefined)
+    throw refuse(`TIMESTAMP_FORMAT is for a STRING, and ${name} is ${typeText(type)}.`);
   if (!['STRING', 'BIGINT', 'NUMERIC', 'JSON', 'TIMESTAMP'].includes(type.kind))
     throw refuse(`The time must be a BIGINT, a TIMESTAMP or a STRING, and ${name} is ${typeText(type)}.`);
   try {

@@ -1,8 +1,9 @@
 /** Pull queries on topics whose older records differ from the sample. */
-import { timeReaderOf } from '../../../src/sql/topology/records.ts';
+
 import { expect, test, vi } from 'vitest';
 import { frame } from '../../../src/schema/framing.ts';
 import { HTTP_STYLE, jsonWriterOf } from '../../../src/sql/formats/json-text.ts';
+import { timeReaderOf } from '../../../src/sql/topology/records.ts';
 import { caseOptions } from '../host.ts';
 import { collected, World } from './world.ts';
 
@@ -42,6 +43,9 @@ test.each<[string, string, number?]>([
   ['SELECT e, E FROM t ORDER BY e LIMIT 2', '1 2, 2 1'],
   ['SELECT e FROM t ORDER BY E LIMIT 2', '2, 1'],
   ['SELECT E FROM t ORDER BY e LIMIT 2', '2, 1'],
+  ["SELECT s->'to', s->>'TO' FROM (SELECT ship AS s FROM t WHERE orderId = 2)", '{"City":"Oslo"} null'],
+  ["SELECT COALESCE(customer, '{}')->>'city', customer::text LIKE '{%' FROM t LIMIT 2", '"Rome" true, null null'],
+  ['SELECT FROM_UNIXTIME(orderId / 2 * 1000) FROM t WHERE orderId = 3', '"1970-01-01T00:00:01.000"'],
   ['SELECT SUM(v), SUM(V) FROM u', '1 7'],
   ['SELECT mixed, SUM(mixed) FROM t WHERE mixed > 4 GROUP BY mixed', '"5" 10'],
   ["SELECT orderid FROM t WHERE at < '2026-03-01 09:00' ORDER BY at", '2, 3'],
