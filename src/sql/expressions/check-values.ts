@@ -11,12 +11,12 @@ import { checkLiteral, literalOf, numberLiteral } from './literals.ts';
 import { parseNumeric } from './numerics.ts';
 import { standardCall } from './overloads.ts';
 import { checkStandardArithmetic, checkStandardSign } from './standard/check-arithmetic.ts';
-import { checkStandardCast, isTimeLiteral, withHeldTime } from './standard/check-casts.ts';
+import { checkStandardCast, isTimeLiteral } from './standard/check-casts.ts';
 import { compared } from './standard/check-conditions.ts';
 import { checkConcatenation } from './standard/check-operators.ts';
 import { filterOf } from './standard/filters.ts';
 import { guarded, retyped } from './standard/nodes.ts';
-import { withTypedLiterals } from './standard/untyped.ts';
+import { withHeldLiterals, withTypedLiterals } from './standard/untyped.ts';
 import { isStandardTypeName, resolveType } from './type-names.ts';
 import { asDecimal, isNumeric, sharedType } from './widening.ts';
 
@@ -51,6 +51,12 @@ export function checkWrittenCast(node: Expression & { kind: 'cast' }, operandFor
     const length = literalOf(Math.min(parameters[0] as number, 2 ** 31 - 1), INTEGER);
     return standardCall('LEFT', [checkStandardCast(operandFor(STRING), STRING, node), length], dialect, node);
   }
+  const [digits] = parameters;
+  if (/^TIMESTAMP(?:TZ)?$/.test(name) && digits !== undefined) {
+    const time = checkWrittenCast({ ...node, type: { ...node.type, kind: 'named', name, parameters: [] } }, operandFor, parts);
+    const rounded = standardCall('ROUND', [retyped(time, NUMERIC), literalOf(Math.min(digits - 3, 0), INTEGER)], dialect, node);
+    return retyped(forced(rounded, NUMERIC, node), time.type);
+  }
   const isNumericName = name === 'DECIMAL' && parameters.length < 2;
   const type = isNumericName
     ? resolveType({ ...node.type, kind: 'named', name: 'NUMERIC', parameters }, new Map())
@@ -73,14 +79,14 @@ export function checkCase(node: Expression & { kind: 'case' }, parts: Parts): Ch
   const given = [...node.branches.map(({ result }) => result), node.otherwise].map((each) =>
     each ? parts.check(each) : literalOf(null, NULL),
   );
-  const typed = withTypedLiterals(given, node);
+  const typed = withHeldLiterals(withTypedLiterals(given, node));
   const shared = resultType(typed, node);
   // PostgreSQL gives no result the scale of another.
   const scales = new Set(typed.flatMap((result) => asDecimal(result.type)?.scale ?? []));
   const type = parts.isStandard && shared.kind === 'DECIMAL' && scales.size > 1 ? NUMERIC : shared;
   const results = typed.map((result) => forced(result, type, node));
   const pairs = tests.flatMap((test, at) => [test, results[at] as Checked]);
-  return withHeldTime({ kind: operand.length === 0 ? 'case' : 'match', type, args: [...operand, ...pairs, ...results.slice(-1)] }, results);
+  return { kind: operand.length === 0 ? 'case' : 'match', type, args: [...operand, ...pairs, ...results.slice(-1)] };
 }
 
 /** With an operand, it comes first. */

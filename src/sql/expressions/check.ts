@@ -14,15 +14,16 @@ import { checkPredicate, type Parts } from './check-predicates.ts';
 import { checkCalculation, checkCase, checkConstant, checkSign, checkWrittenCast } from './check-values.ts';
 import type { Checked, CheckedCall, Dialect, Scope } from './checked.ts';
 import { converted, forced } from './coercion.ts';
+import { parseIsoTime } from './iso-times.ts';
 import { usersOfParameters } from './lambdas.ts';
 import { MAX_ARGUMENTS } from './limits.ts';
 import { literalOf, stringOf } from './literals.ts';
 import { type Argument, functionNamed, positionsOf, resolveCall, standardCall } from './overloads.ts';
-import { withHeldTime } from './standard/check-casts.ts';
 import { required } from './standard/check-conditions.ts';
 import { checkOperator, checkSlice, checkStandardSubscript } from './standard/check-operators.ts';
 import { filterOf } from './standard/filters.ts';
 import { retyped } from './standard/nodes.ts';
+import { withHeldLiterals } from './standard/untyped.ts';
 import { refuseRepeats } from './type-names.ts';
 import { isTemporal } from './widening.ts';
 
@@ -108,7 +109,8 @@ class Checker implements Parts {
     return checkClauses(node, fn, args, {
       check: (part) => this.check(part),
       condition: (part) => filterOf(this.typed(part, BOOLEAN, 'FILTER')),
-      resolve: (all) => resolveCall(fn, all, this.dialect, node),
+      resolve: (all) =>
+        resolveCall(fn, CHOICES.has(fn.name) && all.every((arg) => 'type' in arg) ? withHeldLiterals(all) : all, this.dialect, node),
     });
   }
 
@@ -117,7 +119,7 @@ class Checker implements Parts {
       case 'column':
         return this.#column(node);
       case 'call':
-        return withMarks(this.call(node, this.#scalar(node)));
+        return this.call(node, this.#scalar(node));
       case 'special': {
         const args = this.#parts(node).map((arg) => this.#asTime(arg));
         return standardCall(node.name, args, this.dialect, node);
@@ -210,7 +212,8 @@ class Checker implements Parts {
 
   compared(nodes: readonly Expression[]): Checked[] {
     const parts = nodes.map((node) => this.check(node));
-    if (!parts.some((part) => this.#times.has(part))) return parts;
+    if (!parts.some((part) => this.#times.has(part)))
+      return parts.some(({ type }) => heldTime(type)?.kind === 'TIMESTAMP') ? parts.map((part, at) => asWritten(part, nodes[at])) : parts;
     // The column stays as it is, so that planners see its bounds.
     const isTime = (part: Checked) =>
       stringOf(part) !== undefined || ['DATE', 'TIMESTAMP'].includes((heldTime(part.type) ?? part.type).kind);
@@ -218,9 +221,11 @@ class Checker implements Parts {
   }
 }
 
-/** Carries the marks of the arguments' types over to the result. */
-function withMarks(call: CheckedCall): Checked {
-  return CHOICES.has(call.name) ? withHeldTime(call, call.args) : call;
+/** Beside a guessed time, `TIMESTAMPTZ '…'` counts as its text, which may have microseconds. */
+function asWritten(checked: Checked, node: Expression | undefined): Checked {
+  if (checked.type.kind !== 'TIMESTAMP' || node?.kind !== 'cast' || node.operand.kind !== 'string') return checked;
+  const text = node.operand.value;
+  return checked.kind === 'literal' && checked.value === parseIsoTime(text) ? literalOf(text, { kind: 'STRING' }) : checked;
 }
 
 function unitOf(node: ColumnReference): Argument {

@@ -88,12 +88,14 @@ export interface CheckedOperation {
  *   between, symmetric  a value and the two ends, as the `and` of two comparisons
  *   in                  a value and the items, as the `or` of comparisons
  *   any, all            a value, an array, and a literal with a comparison, `like` or `ilike`
- *   rows                literals with a comparison and the width, and then the rows column by column; the `or` of the first against each other
+ *   rows                literals with a comparison and the width, and then the rows column by column;
+ *                       true if the comparison holds between the first row and any other
  *   like, ilike         a text, a pattern, and a literal with the escape character, which may be empty
  *   + - * / %, minus    numbers of one kind, or times and intervals
  *   & | # << >>         two of the node's type
  *   ||                  two strings
  *   cast, json          to the node's type, and as `to_jsonb`
+ *   instant             the text of a time, as a NUMERIC of milliseconds with their fraction
  *   -> ->> #> #>>       JSON and the steps into it
  *   without             JSON and a key or a position
  *   position            a position in an array; fails if it is negative
@@ -103,7 +105,7 @@ export interface CheckedStandard {
   readonly kind: 'standard';
   readonly operator:
     | ('value' | 'and' | 'or' | 'not' | 'isTrue' | 'isFalse' | Comparison | 'between' | 'symmetric' | 'in' | 'any' | 'all' | 'rows')
-    | ('like' | 'ilike' | Arithmetic | 'minus' | '&' | '|' | '#' | '<<' | '>>' | '||' | 'cast' | 'json')
+    | ('like' | 'ilike' | Arithmetic | 'minus' | '&' | '|' | '#' | '<<' | '>>' | '||' | 'cast' | 'json' | 'instant')
     | ('->' | '->>' | '#>' | '#>>' | 'without' | 'position' | 'item' | 'slice');
   readonly type: SqlType;
   readonly args: readonly Checked[];

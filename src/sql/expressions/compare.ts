@@ -5,7 +5,7 @@ import type { Decimal } from '../../values/decimal.ts';
 import { toLatin1 } from '../../values/scalars.ts';
 import { heldTime, type Interval, type MapType, type Numeric, type SqlType, type Struct, type Value } from '../types.ts';
 import { intervalLength } from './intervals.ts';
-import { compareIsoTimes, parseIsoTime } from './iso-times.ts';
+import { compareIsoTimes, exactIsoTime } from './iso-times.ts';
 import { compareJson, jsonIdentity } from './json-values.ts';
 import { compareNumerics } from './numerics.ts';
 
@@ -113,7 +113,9 @@ export function identityOf(type: SqlType): (value: Value) => Identity {
 }
 
 function timeIdentity(text: Value): Identity {
-  return text === null ? null : (parseIsoTime(text as string) ?? `'${text}`);
+  if (text === null) return null;
+  const time = exactIsoTime(text as string) ?? `'${text}`;
+  return typeof time === 'number' ? time : String(time);
 }
 
 function objectIdentity(type: SqlType): (value: never) => Identity {

@@ -1,16 +1,22 @@
-/** Times as producers and PostgreSQL write them. A time without a zone is in UTC, and parts of a millisecond are dropped. */
+/** Times as producers and PostgreSQL write them. A time without a zone is in UTC. */
+
 import { DAY_MS, modulo } from '../../java/calendar.ts';
+import { Decimal } from '../../values/decimal.ts';
+import type { Numeric } from '../types.ts';
 import { hoursText } from './intervals.ts';
+import { numericOf } from './numerics.ts';
 import { dateText } from './times.ts';
 
 const ISO =
   /^\d{4}-\d\d?-\d\d?(?:[T ]\d\d?:[0-5]\d(?::(?:[0-5]\d|60)(?:\.\d{1,9})?)? ?(?:Z|UTC|GMT|[+-](?:0\d|1[0-8])(?::?[0-5]\d)?|[+-]\d)?)?$/i;
 const DAYS_BEFORE_MONTH = [0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365];
+/** Below it, doubles lie closer together than microseconds. */
+const MAX_FINE_MS = 2 ** 42;
 const DAYS_BEFORE_1970 = 719_162;
 
 /**
- * Reads `2026-03-01`, `2026-03-01 10:00` or `2026-03-01T10:00:00.123456+02:00` as milliseconds since 1970. A filter may call it for every
- * record, so it makes no strings.
+ * Reads `2026-03-01`, `2026-03-01 10:00` or `2026-03-01T10:00:00.123456+02:00` as whole milliseconds since 1970. A filter may call
+ * it for every record, so it makes no strings.
  */
 export function parseIsoTime(text: string, ignoresZone = false): number | undefined {
   if (!ISO.test(text)) return undefined;
@@ -32,6 +38,22 @@ export function parseIsoTime(text: string, ignoresZone = false): number | undefi
   }
   if (clock > DAY_MS) return undefined;
   return days * DAY_MS + clock - (ignoresZone || at + 1 >= text.length ? 0 : offsetAt(text, text[at] === ' ' ? at + 1 : at));
+}
+
+/** Like {@link parseIsoTime}, but with the fraction of a millisecond. */
+export function exactIsoTime(text: string): Numeric | undefined {
+  const ms = parseIsoTime(text);
+  const nanoseconds = ms === undefined ? 0 : nanosecondsIn(text);
+  if (ms === undefined || nanoseconds === 0) return ms;
+  if (nanoseconds % 1000 === 0 && Math.abs(ms) < MAX_FINE_MS) return (ms * 1000 + nanoseconds / 1000) / 1000;
+  return numericOf(new Decimal(BigInt(ms) * 1_000_000n + BigInt(nanoseconds), 6));
+}
+
+/** What a valid time has beyond its whole milliseconds. */
+export function nanosecondsIn(text: string): number {
+  const start = text.indexOf('.') + 1;
+  const count = start === 0 ? 0 : endOfDigits(text, start) - start;
+  return count <= 3 ? 0 : numberIn(text, start + 3, start + count) * 10 ** (9 - count);
 }
 
 function offsetAt(text: string, at: number): number {
@@ -68,7 +90,7 @@ function daysOf(year: number, month: number, day: number): number | undefined {
 export function compareIsoTimes(a: string, b: string): number {
   const one = parseIsoTime(a);
   const other = parseIsoTime(b);
-  if (one !== undefined) return other === undefined ? (b < '0' ? 1 : -1) : Math.sign(one - other);
+  if (one !== undefined) return other === undefined ? (b < '0' ? 1 : -1) : Math.sign(one - other || nanosecondsIn(a) - nanosecondsIn(b));
   if (other !== undefined) return a < '0' ? -1 : 1;
   return a > b ? 1 : a < b ? -1 : 0;
 }

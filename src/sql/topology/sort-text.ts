@@ -9,7 +9,7 @@ import { hex } from '../../base/bytes.ts';
 import { type JsonNode, JsonNumber } from '../../base/json/tree.ts';
 import type { Decimal } from '../../values/decimal.ts';
 import { intervalLength } from '../expressions/intervals.ts';
-import { parseIsoTime } from '../expressions/iso-times.ts';
+import { nanosecondsIn, parseIsoTime } from '../expressions/iso-times.ts';
 import { numberIn, sortedMembers, treeOf } from '../expressions/json-values.ts';
 import { decimalOfNumeric } from '../expressions/numerics.ts';
 import type { PlannedOrdering } from '../plan/steps.ts';
@@ -70,7 +70,8 @@ function textDigits(text: string): string {
 /** In the order of `compareIsoTimes`. */
 function timeDigits(text: string): string {
   const time = parseIsoTime(text);
-  return time === undefined ? `${text < '0' ? 0 : 2}${textDigits(text)}` : `1${wholeDigits(time)}`;
+  if (time === undefined) return `${text < '0' ? 0 : 2}${textDigits(text)}`;
+  return `1${wholeDigits(time)}${nanosecondsIn(text).toString(16).padStart(5, '0')}`;
 }
 
 /** The sign, the exponent, each significant digit plus one, and a 0. */

@@ -131,6 +131,11 @@ const TIMES = table(`
   at + INTERVAL '1 month' → 2026-02-28 21:30:00+00
   at + '1 hour' → 2026-01-31 22:30:00+00
   at - due → 30 days 21:30:00
+  TIMESTAMP 'epoch' + INTERVAL '1 day' → 1970-01-02 00:00:00
+  '2026-01-01 10:00:00.6'::timestamp(0) → 2026-01-01 10:00:01
+  NULLIF(at, '2026-01-31 21:30') → null
+  GREATEST(at, '2026-01-31 22:00')::time → 22:00:00
+  at = ANY (COALESCE(ARRAY[at])) → true
   due + 31 → 2026-02-01
   due - DATE '2025-01-01' → 365
   due - INTERVAL '1' DAY → 2025-12-31 00:00:00
@@ -181,6 +186,8 @@ test.each(
     qty / 0 > 1 OR paid → true!
     CASE WHEN SUBSTRING(name, price) = 'A' OR paid THEN 1 END → 1!
     size * minutes → 6
+    mixed + mixed → 55
+    mixed > '10' → true
     mixed + 1 → 6
     mixed = '5' AND mixed < 10 → true
     ROWTIME = DATE '1970-01-02' AND ROWTIME < at - INTERVAL 1 DAY → true
@@ -221,6 +228,8 @@ test.each(
     DATE '2023-02-29' → is not a valid DATE
     INTERVAL '1 day 2 days' → is not a valid INTERVAL
     INTERVAL '1.5' DAY → into one string
+    at > 'today' → use NOW() or CURRENT_DATE
+    at = '2026/01/31' → is not a valid TIMESTAMP
     at + 1 → There is no TIMESTAMP + INTEGER
     qty::timestamp → TO_TIMESTAMP takes seconds
     qty::real → Use FLOAT8
@@ -277,6 +286,23 @@ test('a filter that estimates a quotient or a time finds the rows that the exact
   const answers = await Promise.all(runs.map(async (run) => [textOf((await collected(run)).flat()), run.failedRows]));
   for (const [at, condition] of conditions.entries()) expect(answers[2 * at], condition).toEqual(answers[2 * at + 1]);
   expect(answers.at(-1)).toEqual(['0.3, 0', 1]);
+});
+
+test('guessed times of one millisecond stay apart', async () => {
+  const own = await World.of("CREATE STREAM declared (n INT) WITH (KAFKA_TOPIC='t', VALUE_FORMAT='JSON');");
+  const times = ['10:00:00.123457Z', '11:00:00.123456+01:00', '10:00:00.123456001Z', '10:00:00.123Z', '10:00:00.123456000Z'];
+  own.put('t', ...times.map((time, n) => ({ value: { n, at: `2026-01-01T${time}` } })));
+  for (const [sql, expected] of table(`
+    SELECT n FROM t ORDER BY at, n → 3, 1, 4, 2, 0
+    SELECT COUNT(DISTINCT at), MIN(at) AS end FROM t → 4 2026-01-01T10:00:00.123Z
+    SELECT n FROM t WHERE at > '2026-01-01 10:00:00.123456' → 0, 2
+    SELECT n FROM t WHERE at = TIMESTAMPTZ '2026-01-01 10:00:00.123456Z' → 1, 4
+    SELECT n FROM t WHERE at = (SELECT MAX(at) FROM t) → 0
+    SELECT n FROM t WHERE at IN (SELECT at FROM t WHERE n = 1) → 1, 4
+    SELECT n FROM t WHERE at >= ALL (SELECT at FROM t) → 0
+    SELECT COUNT(*), MIN(at) FROM t a FULL JOIN t b USING (at) → 7 2026-01-01T10:00:00.123Z
+    SELECT MAX(at) FROM (SELECT at FROM t UNION ALL SELECT '2026-01-01 10:30') → 2026-01-01 10:30`))
+    expect.soft(textOf(await own.rows(sql)), sql).toBe(expected);
 });
 
 test('a bound on ROWTIME that is a time limits the scan', async () => {

@@ -51,7 +51,7 @@ function halfToEven(value: number): Numeric {
 function parsing(from: SqlType, to: SqlType): Cast | undefined {
   const plain = castOf(from, to);
   const by = (parse: (text: string) => Value | undefined) => chained(parserOf(to, parse));
-  const timeIn = (text: string, ignoresZone: boolean) => parseIsoTime(text, ignoresZone) ?? parseTimestamp(text);
+  const timeIn = (text: string, ignoresZone: boolean) => (text === 'epoch' ? 0 : (parseIsoTime(text, ignoresZone) ?? parseTimestamp(text)));
   switch (to.kind) {
     case 'BOOLEAN':
       return by(parseStandardBoolean);

@@ -24,7 +24,7 @@ import { asDecimal, commonType, isNumeric, isTemporal, isWhole } from '../wideni
 import { type BitOperator, ON_TIMES, standardArithmeticOf } from './arithmetic.ts';
 import { isTimeLiteral } from './check-casts.ts';
 import { standard } from './nodes.ts';
-import { typedAs, withTypedLiterals } from './untyped.ts';
+import { isMixed, typedAs, withTypedLiterals } from './untyped.ts';
 
 type Pair = readonly [Checked, Checked];
 
@@ -46,7 +46,8 @@ function onTexts(operator: Arithmetic, sides: Pair, place: Place): Checked | und
     if (isKey || (!left.type.isGuessed && right.type.kind === 'INTEGER')) return standard('without', left.type, sides);
   }
   const kinds = sides.map(({ type }) => type.kind);
-  if (operator !== '+' || !kinds.includes('STRING') || !kinds.every((kind) => kind === 'STRING' || kind === 'JSON')) return undefined;
+  const hasText = kinds.includes('STRING') || sides.every(({ type }) => isMixed(type));
+  if (operator !== '+' || !hasText || !kinds.every((kind) => kind === 'STRING' || kind === 'JSON')) return undefined;
   const text = stringOf(right) ?? '';
   if (heldTime(left.type) && /[a-z]/i.test(text) && parseInterval(text)) return undefined;
   return standard('||', STRING, [forced(left, STRING, place), forced(right, STRING, place)]);

@@ -1,7 +1,7 @@
 /** Checks PostgreSQL's casts, and gives a literal string the type that its place asks for. */
 
 import { type Place, RowError, SqlError } from '../../errors.ts';
-import { arrayOf, heldTime, type SqlType, STRING, typeText } from '../../types.ts';
+import { arrayOf, type SqlType, STRING, typeText } from '../../types.ts';
 import type { Checked } from '../checked.ts';
 import { isNull } from '../coercion.ts';
 import { parseIsoTime } from '../iso-times.ts';
@@ -9,7 +9,7 @@ import { literalOf, stringOf, valueOfLiteral } from '../literals.ts';
 import { quoted } from '../text.ts';
 import { parseTimestamp } from '../times.ts';
 import { standardCastOf } from './casts.ts';
-import { retyped, standard } from './nodes.ts';
+import { standard } from './nodes.ts';
 
 const ITEM = /(?:\s*"((?:[^"\\]|\\.)*)"\s*|([^,{}"\\]+)),/gsy;
 const MAX_ARRAY_CHARS = 1_000_000;
@@ -61,12 +61,4 @@ export function arrayIn(checked: Checked, place: Place): Checked {
 export function isTimeLiteral(checked: Checked): boolean {
   const text = stringOf(checked);
   return text !== undefined && (parseIsoTime(text) ?? parseTimestamp(text)) !== undefined;
-}
-
-/** A choice among guessed times and literal times, as by CASE or COALESCE, is a guessed time too. */
-export function withHeldTime(choice: Checked, among: readonly Checked[]): Checked {
-  const [first, ...others] = among.filter((each) => !isTimeLiteral(each) && !isNull(each));
-  if (choice.type.kind !== 'STRING' || heldTime(choice.type) || !first || ![first, ...others].every(({ type }) => heldTime(type)))
-    return choice;
-  return retyped(choice, (others.find(({ type }) => heldTime(type)?.kind === 'TIMESTAMP') ?? first).type);
 }

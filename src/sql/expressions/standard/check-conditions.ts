@@ -1,7 +1,7 @@
 /** The type rules of PostgreSQL's conditions, which are true, false or null. The operands are checked already. */
 import { type Place, SqlError } from '../../errors.ts';
 import type { ComparisonOperator, Quantified } from '../../syntax/tree.ts';
-import { arrayOf, BOOLEAN, INTEGER, type SqlType, STRING, typeText } from '../../types.ts';
+import { arrayOf, BOOLEAN, INTEGER, type SqlType, STRING, TIMESTAMP, typeText } from '../../types.ts';
 import { comparable, condition } from '../check-operators.ts';
 import type { Checked, Comparison } from '../checked.ts';
 import { forced, isNull, unifiedList } from '../coercion.ts';
@@ -9,15 +9,16 @@ import { isOrderable } from '../compare.ts';
 import { literalOf } from '../literals.ts';
 import { isTemporal } from '../widening.ts';
 import { arrayIn, checkStandardCast } from './check-casts.ts';
-import { guarded, predicate } from './nodes.ts';
-import { areDateTexts, typedAs, withOrderedNumbers } from './untyped.ts';
+import { guarded, operatorOf, predicate } from './nodes.ts';
+import { areDateTexts, typedAs, withAllDigits, withOrderedNumbers } from './untyped.ts';
 
 /** Gives values the one type in which they are compared. It takes NULL too. */
 export function compared(parts: readonly Checked[], operator: string, place: Place): Checked[] {
   const isOrdered = /^[<>]=?$/.test(operator);
   if (!isOrdered && areDateTexts(parts)) return [...parts];
   const known = parts.filter((part) => !isNull(part));
-  const args = comparable(isOrdered ? withOrderedNumbers(known, place) : known, place).map((arg) => withStandardTime(arg, place));
+  const alike = comparable(isOrdered ? withOrderedNumbers(known, place) : known, place).map((arg) => withStandardTime(arg, place));
+  const args = withAllDigits(known, alike, place);
   const type = args[0]?.type ?? BOOLEAN;
   if (isOrdered && !isOrderable(type)) throw new SqlError(`${typeText(type)} has no order. Compare it with = or <>.`, place);
   let next = 0;
@@ -73,6 +74,9 @@ export function checkQuantified(node: Quantified, value: Checked, given: Checked
   const args = isLike ? parts.map((part) => required(part, STRING, 'LIKE', node)) : compared(parts, operator, node);
   const [operand, ...items] = args as [Checked, ...Checked[]];
   if (array.kind === 'array' && operator === '=' && !isAll && items.length > 0) return predicate('in', args);
+  // An array's items convert as a whole, and only to TIMESTAMP.
+  if (array.kind !== 'array' && items.some((item) => operatorOf(item) === 'instant'))
+    return checkQuantified(node, value, forced(array, arrayOf(TIMESTAMP), node));
   const type = arrayOf(operand.type);
   const list: Checked = array.kind === 'array' ? { kind: 'array', type, args: items } : forced(array, type, node);
   return predicate(isAll ? 'all' : 'any', [operand, list, literalOf(operator, STRING)]);

@@ -1,10 +1,13 @@
 /** Compiles the nodes of PostgreSQL's operators. */
+
 import { must } from '../../../base/assert.ts';
 import { type JsonNode, printJson } from '../../../base/json/tree.ts';
 import { RowError, SqlError } from '../../errors.ts';
 import type { SqlType, Value } from '../../types.ts';
 import { joined } from '../arithmetic.ts';
+import { parserOf } from '../casts.ts';
 import type { Checked, CheckedStandard, Evaluate } from '../checked.ts';
+import { exactIsoTime } from '../iso-times.ts';
 import { jsonWriterFor } from '../json-casts.ts';
 import { jsonbText, treeOf } from '../json-values.ts';
 import type { OnRetries } from '../like.ts';
@@ -105,6 +108,8 @@ function bodyOf({ operator, type, args }: CheckedStandard): (...values: never[])
       return joined;
     case 'cast':
       return must(standardCastOf(left, type), 'a plan has a cast that does not exist', type);
+    case 'instant':
+      return parserOf({ kind: 'TIMESTAMP' }, exactIsoTime);
     case 'json':
       return jsonWriterFor(left);
     case '->':

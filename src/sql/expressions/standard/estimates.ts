@@ -1,8 +1,7 @@
 /** An exact quotient and a parsed time are slow to compute. A filter mostly sees without them on which side of a constant they lie. */
-import { heldTime, type Row, type Value } from '../../types.ts';
+import type { Row, Value } from '../../types.ts';
 import type { Checked } from '../checked.ts';
 import { constantOf } from '../literals.ts';
-import { operatorOf } from './nodes.ts';
 
 /** Negative if the value is below the constant, positive if it is above, and 0 if only the value itself can tell. */
 export type Estimate = (row: Row) => number;
@@ -19,12 +18,13 @@ const YEAR_10000_MS = 253_402_300_800_000;
 
 /** Returns undefined for an expression that has no estimate. */
 export function estimateOf(checked: Checked, constant: number): Estimate | undefined {
-  if (checked.kind !== 'standard' && checked.kind !== 'coerce') return undefined;
+  if (checked.kind !== 'standard') return undefined;
   const [first, second] = checked.args as [Checked, Checked];
-  const operator = operatorOf(checked);
+  const { operator } = checked;
   if (operator === '/' && checked.type.kind === 'NUMERIC') return ofQuotient(first, second, constant);
-  const isParsed = (operator === 'cast' || operator === 'coerce') && checked.type.kind === 'TIMESTAMP' && heldTime(first.type);
-  return isParsed && first.kind === 'column' && constant >= 0 && constant < YEAR_10000_MS ? ofTime(first.index, constant) : undefined;
+  return operator === 'instant' && first.kind === 'column' && constant >= 0 && constant < YEAR_10000_MS
+    ? ofTime(first.index, constant)
+    : undefined;
 }
 
 function ofQuotient(left: Checked, right: Checked, constant: number): Estimate | undefined {

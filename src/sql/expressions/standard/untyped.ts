@@ -1,12 +1,18 @@
 /** Literal strings, guessed times and guessed JSON take their type from what they go with. */
-import type { Place } from '../../errors.ts';
-import { DATE, heldTime, isGuessedJson, NUMERIC, type SqlType, TIMESTAMP } from '../../types.ts';
+
+import { type Place, SqlError } from '../../errors.ts';
+import { DATE, heldTime, ISO_DATE, ISO_TIMESTAMP, isGuessedJson, NUMERIC, type SqlType, STRING, TIMESTAMP } from '../../types.ts';
 import type { Checked } from '../checked.ts';
 import { forced, isNull } from '../coercion.ts';
-import { parseIsoTime } from '../iso-times.ts';
-import { numberLiteral, stringOf } from '../literals.ts';
+import { exactIsoTime, parseIsoTime } from '../iso-times.ts';
+import { literalOf, numberLiteral, stringOf } from '../literals.ts';
+import { quoted } from '../text.ts';
 import { isNumeric, isTemporal } from '../widening.ts';
 import { checkStandardCast, isTimeLiteral } from './check-casts.ts';
+import { retyped, standard } from './nodes.ts';
+
+/** What PostgreSQL may take for a time. The beginning of an ISO time is not among it, because that compares well as text. */
+const OTHER_TIME = /^(?:now|today|tomorrow|yesterday|epoch|-?infinity)$|^(?!\d{4}-[\dT:.-]*$).*\d{4}|\d\/\d/i;
 
 /** Gives the literal strings among some values the type of the others. @throws SqlError if one does not convert. */
 export function withTypedLiterals(parts: readonly Checked[], place: Place): readonly Checked[] {
@@ -29,13 +35,46 @@ function isText(part: Checked): boolean {
 
 /** Turns guessed times into times, unless they are compared with some other text. */
 export function withTimes(parts: readonly Checked[], place: Place): readonly Checked[] {
-  const mayBeTime = (part: Checked) => heldTime(part.type) || isTemporal(part.type) || isGuessedJson(part.type) || isNull(part);
+  const mayBeTime = (part: Checked) => heldTime(part.type) || isTemporal(part.type) || isUnknown(part.type) || isNull(part);
   if (!parts.some(({ type }) => heldTime(type) || isGuessedJson(type))) return parts;
+  const unread = parts.find((part) => !isTimeLiteral(part) && OTHER_TIME.test(stringOf(part) ?? ''));
+  if (unread !== undefined && parts.some(({ type }) => heldTime(type))) {
+    const advice = "Write it like '2026-03-01 13:45', or use NOW() or CURRENT_DATE. To compare texts, cast the field with ::text.";
+    throw new SqlError(`${quoted(stringOf(unread) ?? '')} is not a valid TIMESTAMP. ${advice}`, place);
+  }
   if (!parts.every((part) => mayBeTime(part) || isTimeLiteral(part))) return parts;
   const isSure = (part: Checked) => heldTime(part.type) || part.type.kind === 'DATE' || parseIsoTime(stringOf(part) ?? '') !== undefined;
   const typeOf = ({ type }: Checked) => heldTime(type) ?? (isGuessedJson(type) ? TIMESTAMP : type);
   return parts.some(isSure) ? parts.map((part) => forced(part, typeOf(part), place)) : parts;
 }
+
+/** Among each other and literals, guessed times keep the digits that a TIMESTAMP drops. `times` are the converted `parts`. */
+export function withAllDigits(parts: readonly Checked[], times: Checked[], place: Place): Checked[] {
+  const isField = ({ type }: Checked) => heldTime(type) !== undefined || isGuessedJson(type);
+  if (times[0]?.type.kind !== 'TIMESTAMP' || !parts.some(isField) || !parts.every((part) => isField(part) || part.kind === 'literal'))
+    return times;
+  return parts.map((part, at) => {
+    if (isField(part)) return standard('instant', NUMERIC, [forced(part, STRING, place)]);
+    const exact = exactIsoTime(stringOf(part) ?? '');
+    return exact === undefined ? retyped(times[at] as Checked, NUMERIC) : literalOf(exact, NUMERIC);
+  });
+}
+
+/** Beside a guessed time, as in CASE or GREATEST, a literal time is one too. */
+export function withHeldLiterals(parts: readonly Checked[]): readonly Checked[] {
+  if (!parts.some(({ type }) => heldTime(type))) return parts;
+  return parts.map((part) => {
+    const text = stringOf(part) ?? '';
+    return parseIsoTime(text) === undefined ? part : literalOf(text, text.includes(':') ? ISO_TIMESTAMP : ISO_DATE);
+  });
+}
+
+/** Whether the sample had several types in the field. Beside a text, it is a text. */
+export function isMixed(type: SqlType): boolean {
+  return type.kind === 'JSON' && type.isMixed === true;
+}
+
+const isUnknown = (type: SqlType) => isGuessedJson(type) && !isMixed(type);
 
 /** Dates have one spelling, so their texts are equal when they are. A table with such a key can then be looked up. */
 export function areDateTexts(parts: readonly Checked[]): boolean {
@@ -44,7 +83,7 @@ export function areDateTexts(parts: readonly Checked[]): boolean {
 
 /** In `price > '5'`, a field of unknown type is a number. */
 export function withOrderedNumbers(parts: readonly Checked[], place: Place): readonly Checked[] {
-  const others = parts.filter(({ type }) => !isGuessedJson(type));
+  const others = parts.filter(({ type }) => !isUnknown(type));
   if (others.length === 0 || !others.every((part) => numberLiteral(stringOf(part) ?? ''))) return parts;
   return parts.map((part) => (isGuessedJson(part.type) ? forced(part, NUMERIC, place) : part));
 }
