@@ -101,8 +101,8 @@ const JOINS: Cases = [
   ['SELECT b.id FROM orders a JOIN (SELECT id FROM orders) b WITHIN (2 SECONDS, 0 SECONDS) ON true WHERE a.id = 5', '2, 3, 5'],
   ["SELECT o.id, v.id FROM orders o JOIN users u ON o.user_id = u.id JOIN users v ON v.city = u.city WHERE u.id = 'bob'", '2 bob, 2 cat'],
   ['SELECT ROWKEY FROM orders o FULL JOIN users u ON o.user_id = u.id WHERE o.id IS NULL OR u.id IS NULL', 'null, eve, cat'],
-  ['SELECT COUNT(*) FROM (SELECT 0e0 AS x) a JOIN (SELECT -0e0 AS x) b ON a.x = b.x', '1'],
-  ['SELECT COUNT(*) FROM (SELECT SQRT(-1) AS x) a JOIN (SELECT SQRT(-1) AS x) b ON a.x = b.x', '0'],
+  ['SELECT COUNT(*) FROM (SELECT 0e0 AS x FROM users LIMIT 1) a JOIN (SELECT -0e0 AS x FROM users LIMIT 1) b ON a.x = b.x', '1'],
+  ['SELECT COUNT(*) FROM (SELECT SQRT(-1) AS x FROM users) a JOIN (SELECT SQRT(-1) AS x FROM users) b ON a.x = b.x', '0'],
 ];
 
 const SUBQUERIES: Cases = [

@@ -1,13 +1,15 @@
 /** Plans one join of two relations. */
+
 import { SqlError } from '../../errors.ts';
 import { checkCondition } from '../../expressions/check.ts';
 import { comparable } from '../../expressions/check-operators.ts';
 import type { Checked, CheckedCall, Dialect } from '../../expressions/checked.ts';
+import { compared } from '../../expressions/standard/check-conditions.ts';
 import { refuseRepeats } from '../../expressions/type-names.ts';
 import { columnOf, type Field, FieldScope, moved, shifted } from '../../plan/fields.ts';
 import { Aliases } from '../../plan/selection.ts';
 import type { ColumnReference, Join } from '../../syntax/tree.ts';
-import { BOOLEAN } from '../../types.ts';
+import { BOOLEAN, heldTime } from '../../types.ts';
 import { hasCorrelatedCall, hasParameter } from './correlation.ts';
 import { allOf, conjunctsIn, filtered, intoSides, sideOf, split, withKeys } from './filters.ts';
 import { InnerScope } from './names.ts';
@@ -36,7 +38,7 @@ export function joinRelation(left: Relation, right: Partner, join: Join, around:
   const fields = [...left.fields, ...rightFields];
   const common = commonOf(left.fields, rightFields, join, around);
   const conditions = join.form
-    ? common.map(({ values }): Checked => ({ kind: '=', type: BOOLEAN, args: values }))
+    ? common.map(({ values }): Checked => ({ kind: '=', type: BOOLEAN, args: compared(values, '=', join) }))
     : conjunctsIn(checkCondition(join.on, scopeFor([join.on], fields, around), 'ON'));
   const step = right.isLateral
     ? lateralJoin(left.step, right.step as LateralStep, join, conditions)
@@ -93,7 +95,10 @@ function commonOf(left: readonly Field[], right: readonly Field[], join: Join, {
   const scopes = [left, right].map((fields) => new InnerScope({ planner, outer: undefined }, fields));
   return references.map((reference) => {
     const fields = scopes.map((scope) => scope.field(reference));
-    return { name: (fields[0] as Field).name, fields, values: comparable(fields.map(columnOf), reference) as [Checked, Checked] };
+    const columns = fields.map(columnOf);
+    // A TIMESTAMP would drop the microseconds of guessed times.
+    const values = columns.every(({ type }) => heldTime(type)?.kind === 'TIMESTAMP') ? columns : comparable(columns, reference);
+    return { name: (fields[0] as Field).name, fields, values: values as [Checked, Checked] };
   });
 }
 
