@@ -41,7 +41,7 @@ export class Shape {
   /** Returns the member that has this name in any letter case. */
   member(name: string): Shape | undefined {
     const folded = name.toUpperCase();
-    return this.members.entries().find(([own]) => own.toUpperCase() === folded)?.[1];
+    return [...this.members].find(([own]) => own.toUpperCase() === folded)?.[1];
   }
 
   settle(): void {
