@@ -47,7 +47,7 @@ function callText({ name, clauses }: CheckedCall, texts: readonly string[]): str
 
 function isInfix(checked: Checked): boolean {
   const kind = operatorOf(checked);
-  return kind === 'coerce' || kind === 'value' ? isInfix(checked.args[0] as Checked) : INFIX.test(kind);
+  return 'args' in checked && (kind === 'coerce' || kind === 'value') ? isInfix(checked.args[0] as Checked) : INFIX.test(kind);
 }
 
 function operationText(node: CheckedOperation | CheckedStandard, texts: readonly string[]): string {
