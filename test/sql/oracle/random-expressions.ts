@@ -133,7 +133,9 @@ export class Expressions {
   /** Its result does not depend on the order of the rows. */
   aggregate(over = ''): Term {
     const random = this.#random;
-    const ending = this.fill('{¦¦ FILTER (WHERE $bool)}', 1) + over;
+    // FILTER cannot hold an aggregate, and only those terms have parentheses.
+    const isGrouped = this.#terms.some((term) => term.sql.includes('('));
+    const ending = (isGrouped ? '' : this.fill('{¦¦ FILTER (WHERE $bool)}', 1)) + over;
     const { sql, kind } = this.term(random.below(2));
     if (random.chance(0.45)) return { sql: `ROUND(${this.fill(random.pick(AGGREGATES), random.below(2))}${ending}, 3)`, kind: 'number' };
     if (over !== '' || random.chance(0.4))

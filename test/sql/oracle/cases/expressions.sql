@@ -128,3 +128,38 @@ discount; discount > 5; discount + 1; discount / 2; amount - COALESCE(discount, 
 discount IN (5, 10); discount BETWEEN 1 AND 9; discount > '5'; GREATEST(discount, 3); NULLIF(discount, 5); CASE WHEN gift THEN discount ELSE 0 END; NOT gift; gift IS TRUE;
 cancelled > created; cancelled::date; DATE_TRUNC('day', cancelled); cancelled + INTERVAL '1 day'; cancelled - created; cancelled >= '2024-03-31 02:00'; address.floor + 1;
 code::text; code = '7'; code::numeric; code || ''; LENGTH(code); code IS NULL; code LIKE '7%';
+
+-- # guessed times among other values
+NULLIF(created, '2024-03-31 01:00'); GREATEST(created, '2024-03-01 06:00'); LEAST(due, created); COALESCE(due, created); COALESCE(due, '2024-01-01') + 1;
+CASE WHEN paid THEN due ELSE created END; CASE created WHEN '2024-03-31 01:00' THEN 1 END; CASE WHEN paid THEN '2024-03-01' ELSE created END < '2024-03-01 06:00';
+created = ANY (ARRAY[shipped, cancelled]); ARRAY_POSITION(ARRAY[shipped], created); ARRAY[created] = ARRAY[shipped]; ARRAY[created] && ARRAY[shipped];
+(created, id) > ('2024-03-31 01:00', 20); created IS DISTINCT FROM '2024-01-01'; created - '2024-01-01'; due - '2024-01-01'; created - due; due IN (created, shipped);
+created > '2024-3-1'; created > '20240301'; created > '2024/03/01'; created > 'March 1, 2024'; created < 'now'; due < 'today'; created < 'infinity'; created > 'epoch';
+created >= '2024-03-31 01:00:00 UTC'; created > '2024-03-31 1:00'; created <= '2023-12-31 23:59:59.999999'; due = '2024-02-29 10:00'; due > '2024-2-1';
+created::timestamptz(0); created::timestamp(3) without time zone; created::time(0); created::time - TIME '01:00'; (created::time)::text; TO_JSONB(created::timestamptz);
+COALESCE(created::timestamp, shipped) AT TIME ZONE 'Asia/Tokyo'; DATE_TRUNC('day', due) AT TIME ZONE 'Asia/Tokyo'; CAST(created AS TIMESTAMP) AT TIME ZONE 'Asia/Tokyo';
+(CASE WHEN paid THEN created::timestamp END + INTERVAL '1 day') AT TIME ZONE 'Asia/Tokyo'; MAKE_TIMESTAMP(2024, 1, 1, 0, 0, 0) AT TIME ZONE 'Asia/Tokyo';
+created AT TIME ZONE INTERVAL '-08:00'; created AT TIME ZONE ('Europe/' || NULLIF(address.city, 'Lima')); created AT TIME ZONE 'IST'; created AT TIME ZONE 'BST';
+TO_TIMESTAMP("E" / 1000)::date; TIMESTAMP 'epoch' + "E" * INTERVAL '1 millisecond'; TO_TIMESTAMP(FLOOR(EXTRACT(EPOCH FROM created) / 300) * 300);
+GREATEST(shipped - created, INTERVAL '0'); COALESCE(shipped - created, '1 day'); shipped - created BETWEEN '1 hour' AND '60 days'; minutes * INTERVAL '1 min' / 2;
+TO_CHAR(created AT TIME ZONE 'Asia/Tokyo', 'YYYY-MM-DD"T"HH24:MI'); TO_CHAR(created, 'HH:MI:SS TZ OF'); created::date - EXTRACT(DOW FROM created)::int;
+
+-- # numbers of several types
+ROUND(amount, 2)::text; '$' || ROUND(amount / 3, 2); CONCAT(ROUND(100.0 * qty / 8, 1), '%'); TRUNC(amount, 1) || ''; 1.50::text; "unit price"::text;
+"unit price" + 1; "unit price" * "unit price"; "unit price" % 7; serial - 0.5; serial::float8; ROUND(serial, -1); FLOOR(serial / 2); serial IN (9007199254740993, 1);
+amount = 0.1::float8; amount IN (0.1, 12.50); qty::int IN (1.5, 2); qty::int = 1.0; qty::int BETWEEN 0.5 AND 2.5; COALESCE(qty::int, 0.5) / 2; NULLIF(qty::int, 0.0) / 2;
+CASE WHEN paid THEN 1 ELSE 2.5 END / 2; GREATEST(qty::int, 1) / 2; POWER(qty::int, 2) / 2; 2 ^ -1; 10 ^ 20; MOD(qty::int, 3) / 2; DIV(7, 2) / 2; TRUNC(7) / 2;
+qty::int * 2147483647; qty::int + 2147483648; ABS((-2147483648)::int); 1e308::float8 * qty; 0 ^ qty; 1 / 3 * 3.0; 5 % 2.5; 1 - -qty; qty*-1; qty<-1; qty>=-1;
+(amount * 100)::int; (amount::float8 * 100)::numeric(10, 0); amount::float8::numeric(10, 2); ROUND((amount::float8 / 3)::numeric, 2); amount::numeric(6, 2) * 1.19;
+CEIL(amount::numeric(6, 2)); (amount::numeric(6, 2) * 2)::text; CAST(amount AS DECIMAL) / 2; CAST(qty AS FLOAT) / 2; CAST(status AS CHAR(2)); CAST(status AS VARCHAR(3));
+
+-- # texts, arrays and JSON together
+status || 1 + 2 = 'new3'; NOT status LIKE 'p%' AND paid; status || note IS NULL; qty BETWEEN 1 AND 2 = paid; note LIKE '%\\%'; note ~ '\.com$'; note ~ '(?i)ÉT'; note ~ '(.)\1';
+status NOT LIKE ALL (ARRAY['p%', NULL]); UPPER('straße'); TRIM(E' \t' FROM note); FORMAT('%5s|%-5s|%L', qty, status, note); $$it's$$; status COLLATE "C" < 'a';
+SUBSTRING(note, STRPOS(note, '@') + 1); NULLIF(REGEXP_REPLACE(note, '\D', '', 'g'), '')::int; CASE WHEN note ~ '^\d+$' THEN note::int END; CONCAT(tags, due); size = '42';
+tags[ARRAY_LENGTH(tags, 1)]; tags[2:]; tags[:1]; scores @> ARRAY[1]::numeric[]; scores || 4.5; tags @> '{a}'; tags || '{z}'; tags <> '{}'; tags @> ARRAY[NULL]::text[];
+1 = ANY (scores); NOT ('z' = ANY (tags)); ARRAY_REMOVE(scores, 1); ARRAY_REMOVE(scores, 0.5); ARRAY[ARRAY[1, 2], ARRAY[3, 4]]::text; STRING_TO_ARRAY('1,2', ',')::int[];
+address->'city' IS NULL; address->'city' = '"Oslo"'; (address->'city')::text; address->'geo'->'lat' > '50'; address['city']; address::jsonb - 'geo'; JSONB_TYPEOF(address->'city');
+address = '{}'; address::text; TO_JSONB(address); JSONB_BUILD_OBJECT('to', address, 'items', items); COALESCE(address, '{}')->>'city'; items @> '[{"sku": "a"}]';
+(CASE WHEN paid THEN address END)->>'zipCode'; address->>LOWER('CITY'); address->>'city' IN ('Oslo', 'Rome'); items #> '{0}'; extra ? 'a'; extra #>> '{}'; TO_JSONB(extra);
+code IN ('7', 'A7'); code > '2'; code <> size; COALESCE(code, 'none'); UPPER(code); NULLIF(code, '7'); CONCAT(code, '!'); GREATEST(code, '2'); code = ANY (ARRAY['7']);

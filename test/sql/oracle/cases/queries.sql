@@ -199,3 +199,65 @@ SELECT id, COUNT(*) FILTER (WHERE paid) OVER (ORDER BY id), STRING_AGG(status, '
 SELECT status, ROUND(100.0 * COUNT(*) / SUM(COUNT(*)) OVER (), 2), COUNT(*) / SUM(COUNT(*)) OVER (), RANK() OVER (ORDER BY SUM(amount)) FROM orders GROUP BY status;
 SELECT id FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY customerId ORDER BY amount DESC, id) AS rn FROM orders) t WHERE rn = 1 AND paid;
 SELECT id FROM orders ORDER BY SUM(qty) OVER (PARTITION BY status), id;
+
+-- # reports that combine these
+WITH firsts AS (SELECT customerId, DATE_TRUNC('month', MIN(created)) AS cohort FROM orders GROUP BY 1)
+  SELECT cohort, EXTRACT(MONTH FROM AGE(created, cohort)) AS months, COUNT(DISTINCT customerId) users FROM orders JOIN firsts USING (customerId) GROUP BY 1, 2;
+WITH gaps AS (SELECT *, created - LAG(created) OVER (PARTITION BY customerId ORDER BY created, id) > INTERVAL '30 minutes' AS starts FROM orders),
+  visits AS (SELECT *, SUM(starts::int) OVER (PARTITION BY customerId ORDER BY created, id) AS session FROM gaps)
+  SELECT customerId, session, MIN(created) AS start, MAX(created) AS end, COUNT(*) AS rows FROM visits GROUP BY customerId, session;
+SELECT MIN(due), COUNT(*) FROM (SELECT due, due - (DENSE_RANK() OVER (ORDER BY due))::int AS streak FROM orders) t GROUP BY streak;
+SELECT TO_CHAR(created, 'YYYY-MM') AS month, SUM(amount) / NULLIF(LAG(SUM(amount)) OVER (ORDER BY TO_CHAR(created, 'YYYY-MM')), 0) - 1 FROM orders GROUP BY 1;
+SELECT status, pct || '%' FROM (SELECT status, ROUND(AVG(paid::int) * 100, 1) AS pct FROM orders GROUP BY 1) t;
+SELECT status, SUM(amount) AS amount FROM orders GROUP BY status HAVING SUM(amount) > 0 ORDER BY SUM(amount), amount, status;
+SELECT DATE(created) date, COUNT(*) count, MAX(qty) max, MIN(note) text, MIN(id) first, MAX(id) last FROM orders GROUP BY date ORDER BY date;
+SELECT status AS coupon, COUNT(*) FROM orders GROUP BY coupon, status;
+SELECT COALESCE(coupon, 'none') AS coupon, SUM(discount) AS discount FROM orders WHERE discount > 0 GROUP BY 1;
+SELECT c.id FROM (SELECT id, 5 AS discount FROM customers) c WHERE EXISTS (SELECT 1 FROM orders WHERE discount = c.id * 10);
+SELECT a.id, b.id FROM orders a JOIN orders b USING (coupon);
+SELECT a.id, b.id FROM orders a JOIN orders b USING (created);
+SELECT a.id, b.id FROM orders a JOIN orders b ON a.code = b.code AND a.tags = b.tags;
+SELECT code, COUNT(*), MAX(code), STRING_AGG(code, '') FROM orders GROUP BY code ORDER BY code;
+SELECT COUNT(DISTINCT address), COUNT(DISTINCT items), COUNT(address) FROM orders;
+SELECT a->>'zipCode', a->>'floor', a->'geo' FROM (SELECT address AS a FROM orders) t;
+WITH t (n, a) AS (SELECT id, address FROM orders) SELECT n, a->>'floor', a->>'ZIPCODE' FROM t;
+SELECT JSONB_AGG(address ORDER BY id) FROM orders;
+SELECT key, COUNT(value) FROM orders, JSONB_EACH_TEXT(address) GROUP BY key;
+SELECT o.id, i.value->>'sku' FROM orders o CROSS JOIN LATERAL JSONB_ARRAY_ELEMENTS(o.items) i;
+SELECT id, LAG(address) OVER (ORDER BY id)->>'floor' FROM orders;
+SELECT id FROM orders WHERE created IN (SELECT shipped FROM orders WHERE id < 9) OR created IN (SELECT due FROM orders);
+SELECT at FROM (SELECT created AS at FROM orders UNION ALL SELECT joined FROM customers UNION ALL SELECT '2024-03-01 06:00Z') t ORDER BY at;
+SELECT id, LAG(created, 1, '2024-01-01') OVER (ORDER BY id) < '2024-03-01 06:00', MAX(created) OVER (PARTITION BY shipped) = created FROM orders;
+SELECT MAX(created::timestamp) AT TIME ZONE 'Asia/Tokyo', (SELECT MIN(joined::timestamp) FROM customers) AT TIME ZONE 'Asia/Tokyo' FROM orders;
+SELECT d::date FROM GENERATE_SERIES((SELECT MIN(due) FROM orders), (SELECT MAX(due) FROM orders), '5 years') d;
+SELECT n / 2, n * 1.5 FROM GENERATE_SERIES(5, 1, -2) n, regions;
+SELECT GENERATE_SERIES(1, 3) * 2, UPPER(UNNEST(tags)) FROM orders;
+SELECT UNNEST(tags) AS tag, COUNT(*) FROM orders GROUP BY 1 ORDER BY 2 DESC, 1;
+SELECT id, UNNEST(tags), COUNT(*) OVER () FROM orders;
+SELECT COUNT(o.*), COUNT(*) FROM customers c LEFT JOIN orders o ON o.customerId = c.id;
+SELECT ROW_TO_JSON(r) FROM regions r;
+SELECT id FROM (SELECT * FROM orders WHERE paid) t WHERE gift;
+SELECT o.id FROM orders o JOIN customers c ON o.paid WHERE o.status LIKE 'p%' AND c.vip;
+SELECT id FROM (SELECT id, code::numeric AS n FROM orders WHERE code ~ '^[0-9.]+$') t WHERE n IS NOT NULL AND id > 3 AND n > 1;
+SELECT id, CASE WHEN id < 0 THEN (SELECT id FROM customers) END FROM orders;
+SELECT c.id, t.one, t.label FROM customers c LEFT JOIN (SELECT customerId, 1 AS one, COALESCE(status, '?') AS label FROM orders) t ON t.customerId = c.id;
+SELECT c.id, o.id FROM customers c FULL JOIN orders o ON o.customerId = c.id AND c.vip WHERE COALESCE(o.qty, 0) = 0;
+SELECT id, EXISTS (SELECT MAX(qty) FROM orders WHERE customerId = c.id), (SELECT SUM(qty * c.credit) FROM orders WHERE customerId = c.id) FROM customers c;
+SELECT id, (SELECT STRING_AGG(status, ',' ORDER BY id) FROM (SELECT * FROM orders WHERE customerId = c.id ORDER BY id LIMIT 2) t) FROM customers c;
+SELECT id, (qty, status) NOT IN (SELECT credit, name FROM customers) FROM orders;
+SELECT id FROM orders WHERE (qty, paid) = (SELECT 2, true);
+SELECT id FROM orders WHERE qty = ANY (ARRAY(SELECT id FROM customers));
+SELECT ARRAY_AGG(id), STRING_AGG(status, '') FROM (SELECT * FROM orders ORDER BY id DESC) t;
+SELECT DISTINCT ON (status) status, size, COUNT(*) FROM orders GROUP BY status, size ORDER BY status, COUNT(*) DESC, size;
+SELECT DISTINCT status, COUNT(*) OVER (PARTITION BY status) FROM orders ORDER BY 2, 1;
+SELECT id, ROW_NUMBER() OVER (PARTITION BY 1 ORDER BY 1, id DESC) / 2, STDDEV(amount) OVER (ORDER BY id ROWS 2 PRECEDING) FROM orders;
+SELECT -id AS id, RANK() OVER (ORDER BY id) FROM orders;
+SELECT CASE WHEN GROUPING(LOWER(status)) = 1 THEN 'all' ELSE LOWER(status) END, COUNT(*) FROM orders GROUP BY ROLLUP (LOWER(status)) ORDER BY GROUPING(LOWER(status)), 1;
+SELECT 'all' AS scope, NULL AS nothing, COUNT(*), COUNT(NULL), MAX('x') FROM orders GROUP BY 1;
+SELECT VARIANCE(1000000000000 + amount), AVG("E" + qty), STDDEV(serial) FROM orders;
+SELECT CAST(qty AS INT) + 1, COUNT(*) FROM orders GROUP BY qty::int;
+SELECT qty > 1 AND paid, COUNT(*) FROM orders GROUP BY 1 HAVING NOT (qty > 1 AND paid);
+SELECT CASE WHEN qty > 1 THEN 'many' END, COUNT(*) FROM orders GROUP BY qty > 1 HAVING qty > 1;
+SELECT qty + id + 1 FROM orders GROUP BY qty + id;
+SELECT o.id FROM orders o JOIN customers c ON c.id = o.customerId UNION SELECT id FROM customers ORDER BY id;
+SELECT "T"."Total" FROM (SELECT SUM(amount) "Total" FROM orders) "T" ORDER BY "Total";
