@@ -21,7 +21,7 @@ import { literalOf, stringOf } from './literals.ts';
 import { type Argument, functionNamed, positionsOf, resolveCall, standardCall } from './overloads.ts';
 import { required } from './standard/check-conditions.ts';
 import { checkOperator, checkSlice, checkStandardSubscript } from './standard/check-operators.ts';
-import { filterOf } from './standard/filters.ts';
+import { filterOf, twoValued } from './standard/filters.ts';
 import { retyped } from './standard/nodes.ts';
 import { withHeldLiterals } from './standard/untyped.ts';
 import { refuseRepeats } from './type-names.ts';
@@ -41,7 +41,9 @@ export function check(expression: Expression, scope: Scope): Checked {
 
 /** `clause` is for the message, such as `WHERE`. The result may be false where the condition is null, so never negate it. */
 export function checkCondition(expression: Expression, scope: Scope, clause: string): Checked {
-  return filterOf(new Checker(scope).typed(expression, BOOLEAN, clause));
+  const filter = filterOf(new Checker(scope).typed(expression, BOOLEAN, clause));
+  // A planner may join it with others by ksqlDB's AND, which fails on a null.
+  return scope.dialect.name === 'postgresql' || filter.kind === 'standard' ? twoValued(filter) : filter;
 }
 
 /** For a function of any kind. It leaves DISTINCT and OVER to the caller. */

@@ -16,7 +16,7 @@ export function filterOf(checked: Checked, mayFail = true): Checked {
   const { operator, args } = checked;
   if (operator === 'and' || operator === 'or') {
     const parts = args.map((arg) => filterOf(arg, mayFail && operator === 'and'));
-    return { kind: operator, type: BOOLEAN, args: parts.map((part) => (isTwoValued(part) ? part : predicate('isTrue', [part]))) };
+    return { kind: operator, type: BOOLEAN, args: parts.map(twoValued) };
   }
   const negated = operator === 'not' && args[0]?.kind === 'standard' ? args[0] : undefined;
   const opposite = negated && OPPOSITES[negated.operator];
@@ -25,6 +25,11 @@ export function filterOf(checked: Checked, mayFail = true): Checked {
   // The plain comparisons do not put NaN above all numbers.
   if (args[0]?.type.kind === 'DOUBLE' && (operator !== '=' || args.some((arg) => Number.isNaN(constantOf(arg))))) return checked;
   return { kind: operator as Comparison | 'in', type: BOOLEAN, args: mayFail ? args : args.map(guarded) };
+}
+
+/** Returns a condition that is false where this one is null. */
+export function twoValued(checked: Checked): Checked {
+  return isTwoValued(checked) ? checked : predicate('isTrue', [checked]);
 }
 
 function isTwoValued(checked: Checked): boolean {
