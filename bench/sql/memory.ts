@@ -24,14 +24,15 @@ export const STEPS = {
   rollup: 'SELECT user, id, SUM(amount) FROM held GROUP BY ROLLUP (user, id, product)',
   windows: 'SELECT id, COUNT(*) FROM held WINDOW HOPPING (SIZE 9 SECONDS, ADVANCE BY 1 SECOND) GROUP BY id',
   'count-distinct': `SELECT COUNT(DISTINCT n) FROM ${NUMBERS}`,
-  'array-agg': `SELECT ARRAY_AGG(n ORDER BY n DESC) FROM ${NUMBERS}`,
-  'string-agg': `SELECT STRING_AGG(n::text, ',') FROM ${NUMBERS}`,
-  percentile: `SELECT PERCENTILE_CONT(0.5) WITHIN GROUP (ORDER BY n) FROM ${NUMBERS}`,
+  'array-agg': `SELECT ARRAY_AGG(n ORDER BY n DESC) FROM ${NUMBERS} GROUP BY n % 32`,
+  'string-agg': `SELECT STRING_AGG(n::text, ',') FROM ${NUMBERS} GROUP BY n % 32`,
+  percentile: `SELECT PERCENTILE_CONT(0.5) WITHIN GROUP (ORDER BY n) FROM ${NUMBERS} GROUP BY n % 32`,
   join: `SELECT COUNT(*) FROM ${NUMBERS} a JOIN ${NUMBERS} b ON a.n = b.n / 2`,
   in: `SELECT COUNT(*) FROM held WHERE id IN ${NUMBERS}`,
   correlated: `SELECT COUNT(*) FROM held h WHERE EXISTS (SELECT 1 FROM ${NUMBERS} WHERE n = h.id AND n > h.amount)`,
   except: `SELECT id FROM held EXCEPT SELECT n FROM ${NUMBERS}`,
   over: 'SELECT note, MAX(amount) OVER (PARTITION BY user ORDER BY id ROWS 9 PRECEDING) FROM held',
+  'small-lists': `SELECT ARRAY_AGG(n), COLLECT_SET(n) FROM ${NUMBERS} GROUP BY n`,
   table: 'SELECT * FROM latest',
 };
 

@@ -28,8 +28,8 @@ const MANY_REPLICAS = 1_000;
  * large limit, and a factor of 1 holds it there.
  */
 const RESIZABLE_YOUNG_GENERATION = ['--min-semi-space-size=8', LARGE_YOUNG_GENERATION];
-const NO_GROWTH = '--semi-space-growth-factor=1';
-const DEFAULT_GROWTH = '--semi-space-growth-factor=2';
+export const NO_GROWTH = '--semi-space-growth-factor=1';
+export const DEFAULT_GROWTH = '--semi-space-growth-factor=2';
 /** In Node 20, each new thread resets the factor. */
 const RESIZABLE_SINCE_NODE = 24;
 

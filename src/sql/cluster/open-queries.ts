@@ -52,6 +52,7 @@ export class OpenQueries {
     throwIfAborted(signal);
     const id = this.#admit(kind);
     const ending = new AbortController();
+    const heap = kind === 'finite' ? this.#site.heap : undefined;
     let [held, own] = [0, 0];
     const buffer = (bytes: number) => {
       if (ending.signal.aborted) return;
@@ -64,11 +65,13 @@ export class OpenQueries {
       if (own + bytes > limits.queryMemoryBytes) throw tooLarge(kind, limits.queryMemoryBytes);
       buffer(bytes);
       own += bytes;
+      if (!ending.signal.aborted) heap?.take(bytes);
     };
     const close = (reason: unknown = DONE) => {
       if (!this.slots.delete(id)) return;
       release();
       this.bytes -= held;
+      heap?.release(own);
       this.totals.rowsFailed += slot.prepared?.failures().count ?? 0;
       ending.abort(reason);
     };

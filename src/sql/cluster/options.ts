@@ -57,6 +57,8 @@ export interface EngineOptions extends Access {
   readonly functions: Functions;
   /** Default: {@link DEFAULT_LIMITS}. */
   readonly limits?: { readonly [Name in keyof Limits]?: number | undefined } | undefined;
+  /** It is told the bytes that pull queries take, and that they have held when they end. On Node, a `QueryHeap`. */
+  readonly heap?: { take(bytes: number): void; release(bytes: number): void } | undefined;
   /** The replicas of SQL's own topics, if this worker creates them. Default: the cluster's. */
   readonly replicas?: number | undefined;
   /** Milliseconds of silence after which this worker's tasks go to others. Default: 6,000. */

@@ -157,6 +157,8 @@ export interface Runtime {
   readonly host: Host;
   /** Gets each failure that becomes a null. */
   report(error: unknown): void;
+  /** If set, it gets each computed item that may have texts, and returns an equal value that is cheaper to hold. */
+  readonly compact?: (value: Value) => Value;
 }
 
 /** @throws RowError */

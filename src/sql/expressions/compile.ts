@@ -6,7 +6,7 @@ import { RowError, SqlError } from '../errors.ts';
 import { ownCount, withClauses } from '../functions/aggregates/clauses.ts';
 import { hasFirstRules } from '../functions/declare.ts';
 import type { AggregateBody, Overload, ScalarBody, ScalarOverload, TableBody } from '../functions/definition.ts';
-import type { Row, Value } from '../types.ts';
+import { containsKind, type Row, type Value } from '../types.ts';
 import { arithmeticOf, joined, negationOf } from './arithmetic.ts';
 import { castOf, UNCHANGED } from './casts.ts';
 import type { Checked, CheckedCall, CheckedLambda, CheckedOperation, Evaluate, Runtime } from './checked.ts';
@@ -57,7 +57,10 @@ export function compile(checked: Checked, runtime: Runtime): Evaluate {
 
 /** A failure is reported, and gives null. */
 export function compileItem(checked: Checked, runtime: Runtime): Evaluate {
-  return item(checked, { runtime, parameters: [], work: undefined });
+  const evaluate = item(checked, { runtime, parameters: [], work: undefined });
+  const { compact } = runtime;
+  if (compact === undefined || checked.kind === 'column' || checked.kind === 'literal') return evaluate;
+  return containsKind(checked.type, 'STRING') || containsKind(checked.type, 'JSON') ? (row) => compact(evaluate(row)) : evaluate;
 }
 
 /** Null is false. A failure is reported, and is false too. */

@@ -37,9 +37,10 @@ export function compileExplosion(calls: readonly CheckedCall[], runtime: Runtime
       }
     };
   });
+  const { compact = (value) => value } = runtime;
   function* zipped(row: Row, results: readonly (readonly Value[])[]): Generator<Row> {
     const count = Math.max(...results.map(({ length }) => length));
-    for (let at = 0; at < count; at++) yield [...row, ...results.map((items) => items[at] ?? null)];
+    for (let at = 0; at < count; at++) yield row.concat(results.map((items) => compact(items[at] ?? null)));
   }
   return (row) =>
     zipped(

@@ -17,6 +17,8 @@ import { type EngineOptions, SqlEngine } from '../../sql/cluster/engine.ts';
 import type { Functions } from '../../sql/functions/definition.ts';
 import { BUILT_IN } from '../../sql/functions/index.ts';
 import { answer, type RestParts } from '../../sql/rest/api.ts';
+import { QueryHeap } from '../../platform/process/query-heap.ts';
+import { DEFAULT_LIMITS } from '../../sql/cluster/options.ts';
 import { nodeStreamsPlatform } from '../../streams/application.ts';
 import { Peers } from './peers.ts';
 import { claimFolder } from './state-directory.ts';
@@ -64,6 +66,7 @@ export class RunningSql {
         ...access,
         url,
         limits,
+        heap: new QueryHeap(limits?.queryMemoryBytes ?? DEFAULT_LIMITS.queryMemoryBytes),
         processingLog,
         replicas,
         sessionTimeoutMs,

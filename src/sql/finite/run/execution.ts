@@ -10,6 +10,7 @@ import type { Context } from '../../statements/context.ts';
 import type { Row } from '../../types.ts';
 import type { Data, Memory } from '../data.ts';
 import { allOf } from '../plan/filters.ts';
+import { withOwnTexts } from './texts.ts';
 
 /** No batch is empty. */
 export type Batches = AsyncIterable<Row[]>;
@@ -65,7 +66,7 @@ export class Execution {
     this.registry = context.topics.registry;
     this.signal = signal;
     this.quietRuntime = quietRuntimeOf(context);
-    this.runtime = { ...this.quietRuntime, report: (error) => this.#report(error) };
+    this.runtime = { ...this.quietRuntime, report: (error) => this.#report(error), compact: withOwnTexts };
     this.#memory = memory;
     this.#turnEndMs = data.nowMs() + TURN_MS;
   }

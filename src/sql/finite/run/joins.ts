@@ -6,7 +6,7 @@ import type { Row, Value } from '../../types.ts';
 import { matchIdentityOf } from '../identities.ts';
 import type { JoinSide, JoinStep } from '../plan/steps.ts';
 import { type Batches, costOf, drive, type Execution, type Operator, type Work } from './execution.ts';
-import { ENTRY_BYTES, OBJECT_BYTES, sizeOf } from './sizes.ts';
+import { ENTRY_BYTES, FIRST_PUSH_BYTES, OBJECT_BYTES, sizeOf } from './sizes.ts';
 import { SORT_BYTES, sorted } from './sort.ts';
 
 interface Held {
@@ -80,6 +80,7 @@ export class Join {
       if ((identity !== null || this.#keepsRight) && (list?.length ?? 0) < rowsPerKey) {
         const held = { row, time: Number(time), isMatched: false };
         this.#run.hold(OBJECT_BYTES + SORT_BYTES + sizeOf(row) + (list ? 0 : ENTRY_BYTES + OBJECT_BYTES + sizeOf(identity)), advice);
+        if (list?.length === 1) this.#run.hold(FIRST_PUSH_BYTES, advice);
         if (list === undefined) this.#table.set(identity, [held]);
         else list.push(held);
       }

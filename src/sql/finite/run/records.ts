@@ -7,6 +7,10 @@ import { type Decoded, RowDecoder, TimestampError } from '../../topology/records
 import type { Batch, Extent } from '../data.ts';
 import type { ScanStep } from '../plan/steps.ts';
 import { BYTES_PER_COST, type Execution } from './execution.ts';
+import { withOwnTexts } from './texts.ts';
+
+/** A format may cut its fields from the record's text. Up to this size, the estimate of a row about pays for that text. */
+const SHORT_RECORD_BYTES = 256;
 
 export class Records {
   readonly #decoder: RowDecoder;
@@ -35,6 +39,7 @@ export class Records {
     this.#run.spend(((record.key?.length ?? 0) + (record.value?.length ?? 0)) / BYTES_PER_COST);
     try {
       const decoded = this.#decoder.decode(record, partition);
+      if ((record.value?.length ?? 0) > SHORT_RECORD_BYTES) withOwnTexts(decoded.row);
       if (decoded.misfit === undefined) return decoded;
       this.#run.data.unreadable?.(this.#decoder.source.topic, partition, record, decoded.misfit);
       this.#run.runtime.report(decoded.misfit);

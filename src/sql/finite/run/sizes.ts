@@ -6,6 +6,8 @@ export const ENTRY_BYTES = 48;
 /** A small object or an empty array. */
 export const OBJECT_BYTES = 48;
 const SLOT_BYTES = 8;
+/** The first push to an array of one item makes room for 18 more. */
+export const FIRST_PUSH_BYTES = 18 * SLOT_BYTES;
 /** An empty Map, and the objects around the bytes of a Uint8Array. */
 export const MAP_BYTES = 200;
 /** Arrays that share their items can stand for more values than any memory or answer holds. */

@@ -9,7 +9,7 @@ import type { Row } from '../../types.ts';
 import { tupleIdentityOf } from '../identities.ts';
 import type { AggregateCall } from '../plan/steps.ts';
 import { costOf, type Execution, type Work } from './execution.ts';
-import { ENTRY_BYTES, MAP_BYTES, OBJECT_BYTES, sizeOf } from './sizes.ts';
+import { ENTRY_BYTES, FIRST_PUSH_BYTES, MAP_BYTES, OBJECT_BYTES, sizeOf } from './sizes.ts';
 
 /** The aggregates of one group. */
 export interface Total {
@@ -43,6 +43,8 @@ export class Totals {
   readonly #run: Execution;
   readonly #advice: string;
   readonly #mayMerge: boolean;
+  /** A state that starts as an empty list gets spare room with its first item, and perhaps an index. */
+  readonly #listBytes: number;
   #sequence = 0;
 
   constructor(aggregates: readonly AggregateCall[], run: Execution, advice: string, mayMerge = false) {
@@ -56,13 +58,14 @@ export class Totals {
     this.#run = run;
     this.#advice = advice;
     this.#mayMerge = mayMerge;
+    this.#listBytes = this.#calls.filter(({ body }) => startsWithList(body.initial())).length * (FIRST_PUSH_BYTES + MAP_BYTES);
   }
 
   start(): Total {
     const calls = this.#calls;
     const seen = calls.some(({ identity }) => identity) ? calls.map(({ identity }) => identity && new Map()) : undefined;
     const total = { states: calls.map(({ body }) => body.initial()), seen, seenBytes: 0, stateBytes: 0, addedBytes: 0 };
-    this.#holdSeen(total, OBJECT_BYTES + (seen?.length ?? 0) * MAP_BYTES);
+    this.#holdSeen(total, OBJECT_BYTES + (seen?.length ?? 0) * MAP_BYTES + this.#listBytes);
     this.#measure(total);
     return total;
   }
@@ -146,6 +149,10 @@ export class Totals {
     total.stateBytes = bytes;
     total.addedBytes = 0;
   }
+}
+
+function startsWithList(state: unknown): boolean {
+  return Array.isArray(state) && (state.length === 0 || startsWithList(state[0]));
 }
 
 function guarded<Result>(compute: () => Result): Result {
