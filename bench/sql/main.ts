@@ -48,7 +48,19 @@ interface Rates {
 const text = { type: 'string' } as const;
 const flag = { type: 'boolean', default: false } as const;
 const { values } = parseArgs({
-  options: { only: text, loads: text, steps: text, limit: text, beside: text, records: text, rounds: text, connections: text, profile: text, smoke: flag, json: flag },
+  options: {
+    only: text,
+    loads: text,
+    steps: text,
+    limit: text,
+    beside: text,
+    records: text,
+    rounds: text,
+    connections: text,
+    profile: text,
+    smoke: flag,
+    json: flag,
+  },
 });
 const records = numberFlag('records', values.records ?? (values.smoke ? '20000' : '2000000'), 2);
 const rounds = numberFlag('rounds', values.rounds ?? (values.smoke ? '1' : '3'), 1);
@@ -67,10 +79,19 @@ let applications = 0;
 
 await runBenchmark(async () => {
   if (scenarios.has('rates')) await noteRates();
-  if (scenarios.has('scan')) await noteScans({ client, figures, records, rounds, beside: values.beside, startWorker: (checkout) => startWorker('scan', { checkout }) });
+  if (scenarios.has('scan'))
+    await noteScans({
+      client,
+      figures,
+      records,
+      rounds,
+      beside: values.beside,
+      startWorker: (checkout) => startWorker('scan', { checkout }),
+    });
   if (scenarios.has('pull')) await notePull();
   if (scenarios.has('start')) await noteStart();
-  if (scenarios.has('memory')) await noteGrowth({ client, figures, limitMib, steps, startWorker: (settings) => startWorker('memory', { settings }) });
+  if (scenarios.has('memory'))
+    await noteGrowth({ client, figures, limitMib, steps, startWorker: (settings) => startWorker('memory', { settings }) });
   figures.end();
 });
 

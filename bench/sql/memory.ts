@@ -16,7 +16,7 @@ const NUMBERS = '(SELECT EXPLODE(GENERATE_SERIES(id::int * 100, id::int * 100 + 
 export const STEPS = {
   sort: 'SELECT * FROM held ORDER BY user',
   'sort-decimals': `SELECT n / 7.0 FROM ${NUMBERS} ORDER BY 1`,
-  'sort-large-rows': 'SELECT id, GENERATE_SERIES(1, 50000) FROM held ORDER BY id',
+  'sort-large-rows': 'SELECT id, SLICE(GENERATE_SERIES(1, 50000), 2, 50000) FROM held ORDER BY id',
   'sort-substrings': 'SELECT SUBSTRING(REPEAT(note, 20), 2, 20) FROM held, GENERATE_SERIES(1, 9) ORDER BY 1',
   distinct: `SELECT COUNT(*) FROM (SELECT DISTINCT n FROM ${NUMBERS})`,
   'distinct-on': `SELECT COUNT(*) FROM (SELECT DISTINCT ON (n) n FROM ${NUMBERS} ORDER BY n)`,

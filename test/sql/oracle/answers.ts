@@ -116,7 +116,8 @@ export function ourCell(value: Value, type: SqlType, oid: number): Cell {
 const isNumber = (cell: Cell | undefined): cell is NumberCell => typeof cell === 'object' && cell !== null && 'digits' in cell;
 
 function isSame(ours: Cell | undefined, theirs: Cell | undefined): boolean {
-  if (Array.isArray(ours) && Array.isArray(theirs)) return ours.length === theirs.length && ours.every((cell, at) => isSame(cell, theirs[at]));
+  if (Array.isArray(ours) && Array.isArray(theirs))
+    return ours.length === theirs.length && ours.every((cell, at) => isSame(cell, theirs[at]));
   if (!isNumber(ours) || !isNumber(theirs)) return ours === theirs || isDeepStrictEqual(ours, theirs);
   if (ours.digits === theirs.digits) return true;
   const [one, other] = [Number(ours.digits), Number(theirs.digits)];

@@ -52,6 +52,13 @@ describe.each([1, ...variants(2)])('everyday SQL gives what PostgreSQL gives, sh
   test.each(sectionsOf('queries.sql'))('%s', (_, cases) => expectRight(cases, (each) => oracle.checkQuery(each)));
 });
 
+describe('the differences that the manual lists are found', () => {
+  useTopics(shopOf(new SeededRandom(1)));
+  test.each(sectionsOf('differences.sql'))('%s', async (_, cases) => {
+    for (const each of cases) expect(await oracle.checkQuery(each)).toEqual([expect.stringMatching(/ GIVES | FAILS: /)]);
+  });
+});
+
 describe('TPC-H gives what PostgreSQL gives', () => {
   useTopics(tpchOf(new SeededRandom(1)));
   test.each(sectionsOf('tpch.sql'))('question %s', (_, cases) => expectRight(cases, (each) => oracle.checkQuery(each)));

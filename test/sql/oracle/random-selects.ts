@@ -16,7 +16,14 @@ const COLUMNS: Record<'orders' | 'customers', Partial<Record<Kind, string[]>>> =
     time: ['created', 'shipped'],
     date: ['due'],
   },
-  customers: { number: ['id', 'credit'], int: ['id::int'], text: ['name', 'city'], bool: ['vip'], time: ['joined'], date: ['joined::date'] },
+  customers: {
+    number: ['id', 'credit'],
+    int: ['id::int'],
+    text: ['name', 'city'],
+    bool: ['vip'],
+    time: ['joined'],
+    date: ['joined::date'],
+  },
 };
 
 const FRAME = `BETWEEN {${[

@@ -1,11 +1,12 @@
 /** What the steps of one run share: its turns, its memory and its count of failures. */
-import { FieldNotes } from '../../guess/notes.ts';
+
 import { throwIfAborted } from '../../../base/abort.ts';
 import { FlotillaError, messageOf } from '../../../base/errors.ts';
 import type { Checked, Runtime } from '../../expressions/checked.ts';
 import { compileCondition } from '../../expressions/compile.ts';
 import type { Registry } from '../../formats/layout.ts';
 import type { Functions, Host } from '../../functions/definition.ts';
+import { FieldNotes } from '../../guess/notes.ts';
 import type { Context } from '../../statements/context.ts';
 import type { Row } from '../../types.ts';
 import type { Data, Memory } from '../data.ts';
@@ -178,5 +179,9 @@ function* mapped(rows: readonly Row[], change: (row: Row) => Row | undefined): W
 
 /** Hands each row to `take`, and gives other work its turns. */
 export async function consume(input: Batches, cost: number, take: (row: Row) => void, run: Execution): Promise<void> {
-  for await (const _ of drive(input, forEachRow(cost, (row) => void take(row)), run));
+  for await (const _ of drive(
+    input,
+    forEachRow(cost, (row) => void take(row)),
+    run,
+  ));
 }

@@ -1,8 +1,8 @@
 /** Estimates the bytes that values take in memory. It counts a shared value each time. */
 import { FlotillaError } from '../../../base/errors.ts';
 
-/** An entry of a Map or a Set, without its key and its value. */
-export const ENTRY_BYTES = 48;
+/** An entry of a Map or a Set, without its key and its value. It takes this much when the table has just doubled. */
+export const ENTRY_BYTES = 56;
 /** A small object or an empty array. */
 export const OBJECT_BYTES = 48;
 const SLOT_BYTES = 8;
