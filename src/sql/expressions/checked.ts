@@ -97,6 +97,7 @@ export interface CheckedOperation {
  *   cast, json          to the node's type, and as `to_jsonb`
  *   instant             the text of a time, as a NUMERIC of milliseconds with their fraction
  *   -> ->> #> #>>       JSON and the steps into it
+ *   canonical           an equal value, spelled as `canonical.ts` says
  *   without             JSON and a key or a position
  *   position            a position in an array; fails if it is negative
  *   item, slice         an array and a position from 0, or two positions from 1
@@ -105,7 +106,7 @@ export interface CheckedStandard {
   readonly kind: 'standard';
   readonly operator:
     | ('value' | 'and' | 'or' | 'not' | 'isTrue' | 'isFalse' | Comparison | 'between' | 'symmetric' | 'in' | 'any' | 'all' | 'rows')
-    | ('like' | 'ilike' | Arithmetic | 'minus' | '&' | '|' | '#' | '<<' | '>>' | '||' | 'cast' | 'json' | 'instant')
+    | ('like' | 'ilike' | Arithmetic | 'minus' | '&' | '|' | '#' | '<<' | '>>' | '||' | 'cast' | 'json' | 'instant' | 'canonical')
     | ('->' | '->>' | '#>' | '#>>' | 'without' | 'position' | 'item' | 'slice');
   readonly type: SqlType;
   readonly args: readonly Checked[];

@@ -1,17 +1,16 @@
 /** Plans GROUP BY, WINDOW and HAVING. */
 
-import { objectsIn } from '../catalog/first-format.ts';
 import { WINDOW_BOUNDS } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import { checkCondition } from '../expressions/check.ts';
 import { withClause } from '../expressions/check-aggregates.ts';
 import type { Checked, Dialect } from '../expressions/checked.ts';
-import { readsClock } from '../functions/standard/times/index.ts';
 import type { ColumnReference, Expression, Query } from '../syntax/tree.ts';
 import { INTEGER } from '../types.ts';
 import { itemsOf } from './explosion.ts';
 import { columnAt, type FieldScope } from './fields.ts';
 import { findIn, functionOf, GroupScope } from './grouping.ts';
+import { canonicalKey } from './key-types.ts';
 import { labelOf, starOf } from './partitioning.ts';
 import { hasKey, type KeyColumn, OWN_PLACEMENT, type Planner, type Relation, type Stage } from './relation.ts';
 import { type AggregateStep, kindOf, type Step } from './steps.ts';
@@ -37,14 +36,13 @@ export function planGroups(query: Query, input: Relation, source: FieldScope, pl
     groups.allowsBounds = false;
     const condition = query.having && checkCondition(query.having, groups, 'HAVING');
     checkAggregates(query, groups, isTable);
-    const { keys } = groups;
+    const keys = groups.keys.map((key, at) => canonicalKey(key, groupBy[at] as Expression));
     const keepsNullKeys = (planner.dialect.name === 'postgresql' && keys.length > 0) || undefined;
     const hasRows = isTable && keepsNullKeys ? checkCondition(hasRowsAt(query), groups, 'HAVING') : undefined;
     // Records without a key lie in all partitions.
     const stays = !isTable && !keepsNullKeys && keys.length > 0 && input.window === undefined && hasKey(input, keys);
     const kept = stays ? input.placement : undefined;
     const calls = groups.aggregates.map(({ call, node }) => (node.isDistinct ? withClause(call, { isDistinct: true }) : call));
-    if (isTable) refuseClock([keys, calls], input.step, query);
     const name = planner.nameOf('aggregate');
     const aggregate: AggregateStep = {
       kind: 'aggregate',
@@ -107,12 +105,4 @@ function checkAggregates(query: Query, { aggregates }: GroupScope, isTable: bool
     if (isTable && called.kind === 'aggregate' && !called.worksOnTables)
       throw new SqlError(`${node.name} needs a stream, because it cannot take back a row of a table that has changed.`, node);
   }
-}
-
-/** To take a table's old row back, the query computes it again, also through the steps before. That must give what it gave at first. */
-function refuseClock(expressions: object, input: Step, query: Query): void {
-  if (objectsIn(expressions).some(readsClock))
-    throw new SqlError('A streaming aggregate of a table cannot depend on the present time. Ask for it in a pull query.', query);
-  if (input.kind === 'filter') refuseClock(input.condition, input.input, query);
-  else if ('items' in input) refuseClock(input.items, input.input, query);
 }

@@ -1,20 +1,16 @@
 /** A step computes a table's old row again to take it back. If that read the clock, it would take back what it never added. */
+
 import { objectsIn } from '../catalog/first-format.ts';
 import { type Place, SqlError } from '../errors.ts';
-import type { Checked, CheckedCall } from '../expressions/checked.ts';
+import type { Checked } from '../expressions/checked.ts';
+import { readsClock } from '../functions/standard/times/index.ts';
 import { kindOf, type Step, stepsOf } from './steps.ts';
 
 /** `step` is what the query's last SELECT reads. ksqlDB's own functions of the clock stay allowed. @throws SqlError */
 export function refuseClockOnTables(step: Step, place: Place): void {
-  const call: Partial<CheckedCall> | undefined = objectsIn(stepsOf(step).map(onTablesIn)).find(readsClock);
-  if (call === undefined) return;
+  if (!objectsIn(stepsOf(step).map(onTablesIn)).some(readsClock)) return;
   const advice = 'Use it in the last SELECT, on a stream, or in a pull query.';
-  throw new SqlError(`A table's rows are computed only when they change, so they cannot depend on ${call.name} here. ${advice}`, place);
-}
-
-function readsClock({ kind, isStandard, name, args, type }: Partial<CheckedCall>): boolean {
-  if (kind !== 'call' || !isStandard) return false;
-  return name === 'AGE' ? args?.length === 1 : args?.length === 0 && ['DATE', 'TIME', 'TIMESTAMP'].includes(type?.kind ?? '');
+  throw new SqlError(`A table's rows are computed only when they change, so they cannot depend on the present time here. ${advice}`, place);
 }
 
 function onTablesIn(step: Step): readonly Checked[] {

@@ -6,11 +6,11 @@ import { check } from '../expressions/check.ts';
 import type { Checked } from '../expressions/checked.ts';
 import { columnsOf } from '../expressions/walk.ts';
 import type { Expression, Join } from '../syntax/tree.ts';
-import { containsKind, type SqlType, typeText } from '../types.ts';
+import { containsKind, heldTime, isGuessedJson, type SqlType, typeText } from '../types.ts';
 import { conjunctsOf } from './conditions.ts';
 import { keepMsOf } from './expiry.ts';
 import { columnAt, type Field, FieldScope, moved, shifted } from './fields.ts';
-import { adapted, meetingType } from './key-types.ts';
+import { adapted, canonicalKey, meetingType } from './key-types.ts';
 import { hasKey, isEqualTo, type KeyColumn, OWN_PLACEMENT, type Placement, type Planner, type Relation } from './relation.ts';
 import { Aliases } from './selection.ts';
 import { hasNullGroups, type JoinSide, type JoinStep, kindOf } from './steps.ts';
@@ -21,6 +21,9 @@ interface Pair {
   readonly right: Checked;
 }
 
+/** Brings a side's key of that position to the form in which the sides meet. */
+type Conversion = (key: Checked, at: number) => Checked;
+
 export function planJoin(left: Relation, right: Relation, join: Join, planner: Planner): Relation {
   const fields = [...left.fields, ...shifted(right.fields, left.width)];
   const pairs = ordered(pairsOf(join.on, new FieldScope(planner.dialect, fields), left.width), left, right);
@@ -30,18 +33,26 @@ export function planJoin(left: Relation, right: Relation, join: Join, planner: P
   checkKinds(left, right, join, isForeign, isOnKeys);
   const isLookup = isForeign || kindOf(left.step) !== kindOf(right.step);
   const types = pairs.map((pair) => meetingType(pair.left.type, pair.right.type, isLookup) as SqlType);
-  const [leftKeys, rightKeys] = [leftGiven, rightGiven].map((keys) => keys.map((key, at) => adapted(key, types[at] as SqlType))) as [
-    Checked[],
-    Checked[],
-  ];
+  const convert: Conversion = (key, at) => {
+    const typed = adapted(key, types[at] as SqlType);
+    const leftType = (leftGiven[at] as Checked).type;
+    // A guessed time meets a plain string as text.
+    const isText = leftType.kind === 'STRING' && leftType.holds === undefined;
+    const { type } = adapted(rightGiven[at] as Checked, types[at] as SqlType);
+    return isText ? typed : canonicalKey(typed, join.on, type);
+  };
+  // A table with a key of a guessed type is a query's result, so its keys are canonical.
+  const convertRight: Conversion = (key, at) =>
+    isForeign && (heldTime(key.type) || isGuessedJson(key.type)) ? adapted(key, types[at] as SqlType) : convert(key, at);
+  const [leftKeys, rightKeys] = [leftGiven.map(convert), rightGiven.map(convertRight)];
   if (isForeign && !hasKey(right, rightKeys))
     throw new SqlError("The right table's key has no fixed type. CAST it in the query that makes the table.", join.on);
   const [movesLeft, movesRight, placement] = isForeign ? [false, false, left.placement] : movesOf(left, right, leftKeys, rightKeys);
   const spans = [left, right].flatMap((side) => (side.window && keepMsOf(side.step)) ?? []);
   const step: JoinStep = {
     ...{ kind: 'join', name: planner.nameOf('join'), type: join.type, isForeign, window: left.window, within: withinOf(join) },
-    left: joinSideOf(left, leftKeys, isOnKeys[0], movesLeft),
-    right: joinSideOf(right, rightKeys, isOnKeys[1], movesRight),
+    left: joinSideOf(left, leftKeys, isOnKeys[0], movesLeft, convert),
+    right: joinSideOf(right, rightKeys, isOnKeys[1], movesRight, convert),
     keepMs: spans.length === 0 ? undefined : Math.max(...spans),
   };
   const width = left.width + right.width;
@@ -57,9 +68,8 @@ export function planJoin(left: Relation, right: Relation, join: Join, planner: P
   return { step, width: width + pairs.length, fields, key, window: left.window, placement };
 }
 
-function joinSideOf(side: Relation, keys: readonly Checked[], isOnKey: boolean, moves: boolean): JoinSide {
-  const converted =
-    isOnKey && !hasKey(side, keys) ? side.key.map(({ type }, at) => adapted(columnAt(at, type), (keys[at] as Checked).type)) : undefined;
+function joinSideOf(side: Relation, keys: readonly Checked[], isOnKey: boolean, moves: boolean, convert: Conversion): JoinSide {
+  const converted = isOnKey && !hasKey(side, keys) ? side.key.map(({ type }, at) => convert(columnAt(at, type), at)) : undefined;
   return { input: side.step, width: side.width, keys, isOnKey, moves, converted };
 }
 

@@ -1,6 +1,8 @@
-/** Brings keys to one type where a guess has left the type open. */
+/** Brings keys to one type where a guess has left the type open, and to one spelling. */
+import { type Place, SqlError } from '../errors.ts';
+import { canonicalOf } from '../expressions/canonical.ts';
 import type { Checked } from '../expressions/checked.ts';
-import { isGuessedJson, isSameType, type SqlType } from '../types.ts';
+import { containsKind, isGuessedJson, isSameType, type SqlType } from '../types.ts';
 
 const NUMBERS: readonly SqlType['kind'][] = ['INTEGER', 'BIGINT', 'DOUBLE', 'DECIMAL', 'NUMERIC'];
 
@@ -28,4 +30,14 @@ export function meetingType(left: SqlType, right: SqlType, keepsRight: boolean):
 
 export function adapted(key: Checked, type: SqlType): Checked {
   return isSameType(key.type, type) ? key : { kind: 'coerce', type, args: [key] };
+}
+
+/** Returns the key with one spelling for equal values, as `type` has it. @throws SqlError */
+export function canonicalKey(key: Checked, place: Place, type = key.type): Checked {
+  if (containsKind(type, 'INTERVAL'))
+    throw new SqlError(
+      "A streaming query cannot have an INTERVAL as a key, because '1 month' equals '30 days'. Use EXTRACT(EPOCH FROM …).",
+      place,
+    );
+  return canonicalOf(type) === undefined ? key : { kind: 'standard', operator: 'canonical', type, args: [key] };
 }

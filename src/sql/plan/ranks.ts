@@ -1,4 +1,5 @@
 /** Plans the first N rows of each group: `ROW_NUMBER() OVER (PARTITION BY … ORDER BY …)` with `QUALIFY … <= N`. */
+
 import { SqlError } from '../errors.ts';
 import { check } from '../expressions/check.ts';
 import type { Scope } from '../expressions/checked.ts';
@@ -8,6 +9,7 @@ import { BIGINT, typeText } from '../types.ts';
 import { fixesEnd, keepMsOf } from './expiry.ts';
 import { columnAt } from './fields.ts';
 import { checkKeys } from './grouping.ts';
+import { canonicalKey } from './key-types.ts';
 import type { KeyColumn, Planner, Relation } from './relation.ts';
 import type { PlannedOrdering, RankStep } from './steps.ts';
 
@@ -52,11 +54,12 @@ export function checkOrdering({ expression, ...order }: Query['orderBy'][number]
 export function planRank({ call, limit }: Ranking, scope: Scope, planner: Planner): (input: Relation) => Relation {
   const { partitionBy = [], orderBy: orderings = [] } = call.over ?? {};
   const keys = checkKeys(partitionBy, scope, 'PARTITION BY');
+  const groups = keys.map((key) => canonicalKey(key, call));
   const orderBy = orderings.map((ordering) => checkOrdering(ordering, scope));
   return (input) => {
     const keepMs = input.window && keepMsOf(input.step);
     const expiry = keepMs === undefined ? undefined : { keepMs, isPerWindow: keys.some((key) => fixesEnd(input.step, key)) };
-    const step: RankStep = { kind: 'rank', input: input.step, name: planner.nameOf('rank'), keys, orderBy, limit, expiry };
+    const step: RankStep = { kind: 'rank', input: input.step, name: planner.nameOf('rank'), keys: groups, orderBy, limit, expiry };
     const key: KeyColumn[] = [
       ...keys.map((each, at) => ({ type: each.type, equals: [each], label: `expression ${at + 1} of PARTITION BY` })),
       { type: BIGINT, equals: [columnAt(input.width, BIGINT)], label: 'ROW_NUMBER()' },

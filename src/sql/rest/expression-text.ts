@@ -72,6 +72,7 @@ function operationText(node: CheckedOperation | CheckedStandard, texts: readonly
     value: () => `${texts[0]}`,
     position: () => `${texts[0]}`,
     instant: () => `${texts[0]}`,
+    canonical: () => `${texts[0]}`,
     isTrue: () => `${first} IS TRUE`,
     isFalse: () => `${first} IS FALSE`,
     symmetric: () => `${first} BETWEEN SYMMETRIC ${second} AND ${third}`,

@@ -83,7 +83,7 @@ describe('JSON', () => {
     [`JSON_ITEMS('["a", 1.0, {"b": null}]')`, '["a", 1.0, {"b":null}]'],
     [`JSON_KEYS('{"b": 1, "2": 1, "__proto__": 1}')`, '[b, 2, __proto__]'],
     ["JSON_KEYS('[]')", null],
-    [`JSON_RECORDS('{"a": "x", "b": [1, 2]}')`, '{a="x", b=[1,2]}'],
+    [`JSON_RECORDS('{"a": "x", "b": [1, 2]}')`, '{a=x, b=[1,2]}'],
     [`ARRAY[JSON_ARRAY_CONTAINS('[1]', 1), JSON_ARRAY_CONTAINS('[1.0]', 1), JSON_ARRAY_CONTAINS('["1", [1]]', 1)]`, '[true, false, false]'],
     [
       "ARRAY[JSON_ARRAY_CONTAINS('[1.0]', 1e0), JSON_ARRAY_CONTAINS('[1]', 1e0), JSON_ARRAY_CONTAINS('[1.50]', 1.5)]",

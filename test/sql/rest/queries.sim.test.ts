@@ -39,7 +39,7 @@ it('sends rows in each form, with all their digits', () =>
       { header: { protoSchema: expect.stringContaining('string S = 1;') } },
       { row: { protobufBytes: Buffer.from([0x0a, 1, 0x61, 0x10, 3]).toString('base64') } },
     ]);
-    const times = "SELECT CAST('2026-03-01T03:04:05' AS TIMESTAMP), TO_BYTES('a', 'utf8'), STRUCT(a := ARRAY[1e0]);";
+    const times = "SELECT CAST('2026-03-01T03:04:05' AS TIMESTAMP), TO_BYTES('a', 'utf8'), STRUCT(a := ARRAY[CAST(1 AS DOUBLE)]);";
     expect(linesIn((await site.call('POST /query-stream', { sql: times })).text)[1]).toBe('["2026-03-01T03:04:05.000","YQ==",{"A":[1.0]}]');
   }));
 

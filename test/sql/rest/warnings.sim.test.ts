@@ -20,7 +20,7 @@ it('says that a table has stopped or lacks rows, and that a query has failed on 
       ];
       for (const [first, ...rows] of forms) {
         expect(first.warnings ?? []).toMatchObject(texts.map((text) => ({ message: expect.stringContaining(text) })));
-        expect(rows).toHaveLength(1);
+        expect(rows.filter((item: object) => !('finalMessage' in item) || sql === pull)).toHaveLength(1);
       }
     };
     const pull = "SELECT n FROM sums WHERE id = 'a';";

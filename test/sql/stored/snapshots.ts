@@ -61,7 +61,7 @@ const STATEMENTS = [
     CAST('1970-01-01T2' + CAST(n + 2 AS STRING) AS TIMESTAMP), REDUCE(MAP('b' := 1, 'a' := 2), s, (r, name, v) => r + name) FROM a;`,
   "CREATE STREAM o WITH (VALUE_FORMAT = 'JSON') AS SELECT k, b IS NULL FROM p;",
   "CREATE TABLE o AS SELECT k, WINDOWEND AS e, COUNT(*) FROM slow WINDOW TUMBLING (SIZE 1 MONTH, TIME ZONE 'America/New_York') GROUP BY k EMIT FINAL;",
-  "CREATE TABLE o AS SELECT WINDOWEND AS e, COUNT(*) FROM slow WINDOW HOPPING (SIZE 3 WEEKS, ADVANCE BY 1 WEEK, TIME ZONE '+05:30');",
+  "CREATE TABLE o AS SELECT WINDOWEND AS e, COUNT(*) FROM slow WINDOW HOPPING (SIZE 6 WEEKS, ADVANCE BY 2 WEEKS, TIME ZONE '+05:30');",
   `${POSTGRESQL} CREATE STREAM o AS SELECT k, d / 3, s || n, n NOT IN (1, NULL), TO_JSONB(ARRAY[s])->>0, n * INTERVAL '1 day', x::INT
     FROM a WHERE s ILIKE 'S%';`,
   `${POSTGRESQL} CREATE TABLE o AS SELECT c, COUNT(*), SUM(total), AVG(total) FROM
@@ -70,6 +70,7 @@ const STATEMENTS = [
     PERCENTILE_CONT(0.5) WITHIN GROUP (ORDER BY x), MODE() WITHIN GROUP (ORDER BY n), STDDEV_SAMP(d), CORR(x, n), BOOL_OR(n = 2), MAX(d) FROM a GROUP BY k;`,
   'CREATE TABLE o AS SELECT n, SUM(d), MAX(x), COUNT(unseen) FROM raw GROUP BY n;',
   "CREATE TABLE o WITH (KEY_FORMAT = 'JSON') AS SELECT ROW_NUMBER() OVER (ORDER BY d DESC) AS place, d, s FROM raw QUALIFY place <= 5;",
+  "CREATE TABLE o WITH (KEY_FORMAT = 'JSON') AS SELECT created, TO_JSONB(ARRAY[n / 10]) AS j, COUNT(*) FROM raw GROUP BY 1, 2;",
   'CREATE STREAM o AS SELECT raw.n, raw.x, t.s FROM raw JOIN t ON raw.n = t.k;',
 ];
 const DAY_MS = 86_400_000;
@@ -77,7 +78,8 @@ const DAY_MS = 86_400_000;
 function inputsFrom(first: number): Input[] {
   const inputs = Array.from({ length: 24 }, (_, at): Input => {
     const number = first + at;
-    const value = { n: (number % 7) % 3, d: ((number * 37) % 100) / 4, x: number / 8, s: `s${number % 5}` };
+    const created = `2026-01-01T0${number % 3}:00:00.00001+0${number % 3}:00`;
+    const value = { created, n: (number % 7) % 3, d: ((number * 37) % 100) / 4, x: number / 8, s: `s${number % 5}` };
     return ['abtu'[number % 4] as string, String((number * 7) % 3), number % 11 === 10 ? null : JSON.stringify(value), number * 5];
   });
   // The other topics get a record for each one of `a`. Those of `slow` lie 16 days apart, and those of `p` are empty messages.
@@ -91,7 +93,9 @@ function inputsFrom(first: number): Input[] {
 
 /** Returns the catalog's entries after the script, as they are stored. The topic `raw` has no declaration. */
 export async function entriesAfter(script: string, before: Iterable<[string, Entry]> = []): Promise<Map<string, Entry>> {
-  const sample = async () => [{ key: null, value: new TextEncoder().encode('{"n": 1, "d": 2, "x": 0.5, "s": "s"}') }];
+  const sample = async () => [
+    { key: null, value: new TextEncoder().encode('{"n": 1, "d": 2, "x": 0.5, "s": "s", "created": "2026-01-01T00:00:00Z"}') },
+  ];
   const topics = Object.assign(new MemoryTopics(false), { names: async () => ['raw'], sample });
   for (const name of ['raw', 'a']) await topics.create({ name, partitions: 1, replicas: 1, configs: {} });
   const [entries, session, owner] = [new Map(before), new Session(), { principal: 'User:ANONYMOUS', host: '' }];

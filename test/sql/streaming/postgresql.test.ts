@@ -36,5 +36,12 @@ test("GROUP BY 1 stays ksqlDB's constant if the first item is an aggregate", asy
 test("the clock may filter a stream's rows, but not a table's", async () => {
   const recent = (source: string) => `SELECT COUNT(*) AS n, NOW() AS seen FROM ${source} WHERE FROM_UNIXTIME(ROWTIME) <= NOW()`;
   expect(await table(recent('orders'), order('a', 1))).toMatchObject({ 1: { N: 1 } });
-  expect((await outcome(`${TABLE} ${recent('customers')};`)).error).toContain('cannot depend on NOW');
+  expect((await outcome(`${TABLE} ${recent('customers')};`)).error).toContain('cannot depend on the present time');
+});
+
+test('equal JSON is one key, and an interval is none', async () => {
+  const select = (key: string) => `SELECT ${key} AS k, COUNT(*) AS n FROM orders GROUP BY k`;
+  const rows = await table(select('customer::JSONB'), order('{"b": 1.0, "a": 2}', 1), order('{"a": 2, "b": 1}', 1));
+  expect(Object.values(rows)).toEqual([{ N: 2 }]);
+  expect((await outcome(`${TABLE} ${select("amount * INTERVAL '1 day'")};`)).error).toContain('EXTRACT(EPOCH');
 });

@@ -5,6 +5,7 @@ import { type JsonNode, printJson } from '../../../base/json/tree.ts';
 import { RowError, SqlError } from '../../errors.ts';
 import type { SqlType, Value } from '../../types.ts';
 import { joined } from '../arithmetic.ts';
+import { canonicalOf } from '../canonical.ts';
 import { parserOf } from '../casts.ts';
 import type { Checked, CheckedStandard, Evaluate } from '../checked.ts';
 import { exactIsoTime } from '../iso-times.ts';
@@ -31,6 +32,8 @@ export function compileStandard(node: CheckedStandard, parts: readonly Evaluate[
   switch (operator) {
     case 'value':
       return first;
+    case 'canonical':
+      return strict(canonicalOf(node.type) as (value: Value) => Value, parts);
     case 'isTrue':
       return (row) => first(row) === true;
     case 'isFalse':

@@ -1,6 +1,8 @@
 /** Works out from a scan's conditions which records or keys it needs. Each answer may take in too much, and never too little. */
+
 import { isInteger } from '../../../values/scalars.ts';
 import { columnsIn, firstColumnOf } from '../../catalog/source.ts';
+import { canonicalOf } from '../../expressions/canonical.ts';
 import type { Checked, Comparison, Runtime } from '../../expressions/checked.ts';
 import { compileItem } from '../../expressions/compile.ts';
 import { MIRRORED } from '../../expressions/compile-conditions.ts';
@@ -48,6 +50,8 @@ export class Reach {
 
   /** The keys of a table that can match, each once and without a window. Undefined if the conditions name none. */
   keys(): Value[] | undefined {
+    // The store may spell an equal key in another way.
+    if (columnsIn(this.#scan.source, 'key').some(({ type }) => canonicalOf(type))) return undefined;
     const tuples = this.#tuplesOf(this.#scan.conditions);
     if (tuples === undefined || tuples.length < 2) return tuples?.map(keyOf);
     const identity = tupleIdentityOf(columnsIn(this.#scan.source, 'key').map(({ type }) => type));

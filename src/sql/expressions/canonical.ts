@@ -1,0 +1,41 @@
+/** Gives equal values one spelling, because streaming queries compare keys by their bytes. Stores hold these, so they must never change. */
+import { printJson } from '../../base/json/tree.ts';
+import type { SqlType, Struct, Value } from '../types.ts';
+import { nanosecondsIn, parseIsoTime } from './iso-times.ts';
+import { jsonIdentity, treeOf } from './json-values.ts';
+import { timestampText } from './times.ts';
+
+type Canonical = (value: Value) => Value;
+
+/** Returns undefined unless the type is, or holds, a guessed time or JSON. */
+export function canonicalOf(type: SqlType): Canonical | undefined {
+  const convert = ofPresent(type);
+  return convert && ((value) => (value === null ? null : convert(value as never)));
+}
+
+function ofPresent(type: SqlType): ((value: never) => Value) | undefined {
+  if (type.kind === 'STRING') return type.holds && ((text: string) => canonicalTime(text, type.holds === 'DATE'));
+  if (type.kind === 'JSON') return (json: string) => printJson(treeOf(jsonIdentity(json)));
+  if (type.kind === 'ARRAY') {
+    const convert = canonicalOf(type.element);
+    return convert && ((items: Value[]) => items.map(convert));
+  }
+  const fields = (type.kind === 'STRUCT' ? type.fields : []).flatMap(({ name, type: inner }) => {
+    const convert = canonicalOf(inner);
+    return convert === undefined ? [] : { name, convert };
+  });
+  if (fields.length === 0) return undefined;
+  return (struct: Struct) => ({
+    ...struct,
+    ...Object.fromEntries(fields.map(({ name, convert }) => [name, convert(struct[name] ?? null)])),
+  });
+}
+
+/** Such as `2026-03-01T10:00:00Z`, with 3, 6 or 9 more digits if the time needs them. A text that is no time stays. */
+function canonicalTime(text: string, isDate: boolean): string {
+  const ms = parseIsoTime(text);
+  if (ms === undefined) return text;
+  const exact = timestampText(ms) + String(nanosecondsIn(text)).padStart(6, '0');
+  const time = `${exact.replace(/\.?(?:000)+$/, '')}Z`;
+  return isDate ? time.replace('T00:00:00Z', '') : time;
+}

@@ -1,0 +1,44 @@
+/** Keys that a topic's bytes cannot tell: null, and one time in two spellings. */
+import { expect, it } from 'vitest';
+import { EARLIEST, rowsOf, sleep, withWorkers } from './workers.ts';
+
+it('every kind of query on a topic has the group of null, and a table says that its topic lacks it', () =>
+  withWorkers(1, async (workers, cluster) => {
+    const client = await cluster.client();
+    await client.admin.createTopic({ name: 'orders', partitions: 3 });
+    const producer = client.producer();
+    await Promise.all(['ada', null, null].map((key, partition) => producer.send('orders', { key, value: '{"amount":1.5}', partition })));
+    const select = 'SELECT ROWKEY, SUM(amount) AS total FROM orders GROUP BY ROWKEY';
+    const totals = async (query: string) => Object.fromEntries(await workers.rows(query, { settings: EARLIEST }));
+    await workers.run(`CREATE TABLE totals AS ${select};`);
+    await sleep(15_000);
+    for (const query of [`${select};`, `${select} EMIT CHANGES LIMIT 3;`, 'SELECT * FROM totals;'])
+      expect(await totals(query), query).toEqual({ ada: 1.5, null: 3 });
+    expect(await cluster.records('TOTALS')).toHaveLength(1);
+    expect((await workers.open('SELECT * FROM totals;')).warnings?.()).toMatchObject([{ kind: 'incomplete' }]);
+    const [logged] = await workers.rows('SELECT message->serializationError FROM ksql_processing_log;');
+    expect(logged).toMatchObject([{ TARGET: 'key', TOPIC: 'TOTALS', ERRORMESSAGE: expect.stringContaining('COALESCE') }]);
+  }));
+
+it('two spellings of a time are one key in groups, lookups and joins', () =>
+  withWorkers(1, async (workers, cluster) => {
+    const client = await cluster.client();
+    await client.admin.createTopic({ name: 'events', partitions: 1 });
+    const times = ['2026-03-01T01:00:00Z', '2026-03-01T03:00:00.000+02:00', '2026-03-01T01:00:00.000010Z'];
+    await client.producer().sendBatch(
+      'events',
+      times.map((created, id) => ({ value: JSON.stringify({ id, created }) })),
+    );
+    await workers.run('CREATE TABLE counts AS SELECT created, COUNT(*) AS n FROM events GROUP BY created;');
+    await sleep(8_000);
+    expect(await workers.rows('SELECT * FROM counts WHERE ROWOFFSET >= 0 ORDER BY created;')).toEqual([
+      [times[0], 2],
+      [times[2], 1],
+    ]);
+    expect(await workers.rows(`SELECT n FROM counts WHERE created = '${times[1]}';`)).toEqual([[2]]);
+    for (const left of ['events', '(SELECT id, MAX(created) AS created FROM events GROUP BY id)']) {
+      const push = await workers.open(`SELECT n FROM ${left} e LEFT JOIN counts c ON e.created = c.created EMIT CHANGES LIMIT 1;`);
+      await client.producer().send('events', { value: JSON.stringify({ id: 9, created: times[1] }) });
+      expect(await rowsOf(push), left).toEqual([[expect.any(Number)]]);
+    }
+  }));
