@@ -52,8 +52,10 @@ export async function planGuessed<Plan>(planning: Planning<Plan>): Promise<Plan>
 }
 
 /** Returns how many records to search for what the planner would not miss. */
-function firstSearchOf({ json }: GuessedTopic, { query, usage, isPull, topics }: Planning<unknown>): number {
-  if (json?.usesUntyped || usage.hasCaseVariants || (usage.hasSubquery && topics.length > 1)) return SEARCH_RECORDS;
+function firstSearchOf({ json }: GuessedTopic, { query, usage, isPull }: Planning<unknown>): number {
+  const known = new Set(json?.columns.map(({ name }) => name.toUpperCase()));
+  const mayHideField = usage.hasCaseVariants || usage.hasSubquery || usage.groupedAliases.some((name) => !known.has(name));
+  if (json?.usesUntyped || mayHideField) return SEARCH_RECORDS;
   if (!usage.hasStar && !json?.usesWholeStruct) return 0;
   const isPreview = query.limit !== undefined && query.where === undefined && query.orderBy.length === 0;
   return isPreview || (!isPull && query.emit !== undefined) ? PREVIEW_RECORDS : SEARCH_RECORDS;

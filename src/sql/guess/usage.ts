@@ -12,6 +12,8 @@ export interface QueryUsage extends Usage {
   readonly hasSubquery: boolean;
   /** Whether it spells a name in two ways, which may be two fields. */
   readonly hasCaseVariants: boolean;
+  /** The aliases that GROUP BY names. A field of the same name would come first. */
+  readonly groupedAliases: readonly string[];
 }
 
 export function usageOf(root: Query): QueryUsage {
@@ -44,7 +46,18 @@ export function usageOf(root: Query): QueryUsage {
   // A set's iterator also visits what is added meanwhile.
   for (const name of usage.json)
     for (const node of byAlias.get(name)?.flatMap(({ expression }) => originsOf(expression)) ?? []) note(usage.json, node);
-  return { ...usage, hasCaseVariants: spellings.size > usage.names.size };
+  return {
+    ...usage,
+    groupedAliases: [root, ...queriesIn(root)].flatMap(groupedAliasesOf),
+    hasCaseVariants: spellings.size > usage.names.size,
+  };
+}
+
+function groupedAliasesOf({ items, groupBy }: Query): string[] {
+  const aliases = new Set(items.map((item) => item.kind === 'expression' && item.alias?.name));
+  return groupBy.flatMap((key) =>
+    key.kind === 'column' && key.source === undefined && aliases.has(key.name) ? key.name.toUpperCase() : [],
+  );
 }
 
 /** `areItemsRead` is false in EXISTS. */

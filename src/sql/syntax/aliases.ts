@@ -24,7 +24,11 @@ const AFTER_ALIAS = new Set(['', ';', ',', ')', 'FROM', 'JOIN', 'WITHIN', 'ON', 
 
 /** `clauses` are the keywords that a word here may be a misspelling of. */
 export function readAlias(cursor: Cursor, clauses: readonly string[]): Name | undefined {
-  if (cursor.take('AS')) return cursor.sees('END') ? cursor.label('an alias') : cursor.name('an alias');
+  // A reserved word that begins a clause shows that the alias was forgotten.
+  if (cursor.take('AS'))
+    return cursor.sees('END') || (canFollowAlias(cursor) && cursor.keyword(1) !== 'JOIN')
+      ? cursor.label('an alias')
+      : cursor.name('an alias');
   if (cursor.isName() && (!CLAUSE_WORDS.has(cursor.keyword() ?? '') || canFollowAlias(cursor))) return cursor.bareAlias(clauses);
   cursor.note('an alias');
   return undefined;

@@ -46,6 +46,8 @@ test.each<[string, string, number?]>([
   ["SELECT s->'to', s->>'TO' FROM (SELECT ship AS s FROM t WHERE orderId = 2)", '{"City":"Oslo"} null'],
   ["SELECT COALESCE(customer, '{}')->>'city', customer::text LIKE '{%' FROM t LIMIT 2", '"Rome" true, null null'],
   ['SELECT FROM_UNIXTIME(orderId / 2 * 1000) FROM t WHERE orderId = 3', '"1970-01-01T00:00:01.000"'],
+  ['SELECT size AS coupon, COUNT(*) AS all FROM t GROUP BY coupon, size ORDER BY 1, 2', '9 1, null 1, null 2'],
+  ["SELECT (SELECT COUNT(*) FROM t WHERE coupon = 'a') FROM (SELECT 'a' AS coupon)", '1'],
   ['SELECT SUM(v), SUM(V) FROM u', '1 7'],
   ['SELECT mixed, SUM(mixed) FROM t WHERE mixed > 4 GROUP BY mixed', '"5" 10'],
   ["SELECT orderid FROM t WHERE at < '2026-03-01 09:00' ORDER BY at", '2, 3'],

@@ -29,7 +29,7 @@ describe('a refusal marks its place and says what to do', () => {
     ['SELECT * FROM', '', 'Expected a name, but found the end of the statement.'],
     ['SELECT f(a FROM s', 'FROM', 'Expected "," or ")", but found FROM.'],
     ['SELECT table FROM s', 'table', 'in backticks: `TABLE`'],
-    ['SELECT a AS end FROM s', 'end', 'in backticks: `END`'],
+    ['SELECT a AS from s', 'from', 'in backticks: `FROM`'],
     ["SELECT a AS 'b'", "'b'", 'A name goes in backticks.'],
     ['SELECT 1; SELECT 2', 'SELECT', 'Only one statement'],
     ['SELECT * FROM s EMIT CHANGES WHERE a', 'WHERE', 'WHERE cannot stand here. The order'],
