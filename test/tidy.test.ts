@@ -354,6 +354,7 @@ describe('the house is in order', () => {
       'sql/finite/query.ts',
       'sql/finite/run/execution.ts',
       'sql/functions/definition.ts',
+      'sql/functions/standard/times/index.ts',
       'sql/functions/times/index.ts',
       'sql/rest/server.ts',
       'sql/statements/insert.ts',
