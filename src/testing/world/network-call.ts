@@ -198,7 +198,6 @@ class ServerSide {
   ) {
     this.#network = network;
     this.#pipe = pipe;
-    this.#method = method;
     this.#client = client;
     this.#context = {
       listener: pipe.served.listener,
@@ -209,9 +208,12 @@ class ServerSide {
       },
     };
     const stream = pipe.served.service.streams.get(methodKey(method));
+    const handler = stream ?? pipe.served.service.unary.get(methodKey(method));
+    // A client of another release has other fields in its messages.
+    this.#method = handler?.method ?? method;
     // The handler starts when the call's headers arrive.
     if (stream !== undefined) pipe.push('up', 0, () => this.#open(stream.open));
-    else if (!pipe.served.service.unary.has(methodKey(method))) {
+    else if (handler === undefined) {
       pipe.push('up', 0, () => this.#finish(new FlotillaError('UNSUPPORTED_VERSION', `${methodKey(method)} is not served here.`)));
     }
   }
