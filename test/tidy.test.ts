@@ -94,7 +94,7 @@ const allowed: Record<string, readonly string[]> = {
     'connect',
     'worker',
   ],
-  server: ['base', 'security', 'record', 'platform', 'port', 'rpc', 'http', 'kafka', 'broker', 'admin'],
+  server: ['base', 'security', 'record', 'platform', 'port', 'rpc', 'http', 'kafka', 'broker', 'admin', 'client'],
   cli: [
     'base',
     'security',

@@ -1,6 +1,7 @@
 /** Describes many queues, for the lists of the command line and the console. */
 import { concurrently } from '../base/concurrently.ts';
-import { type Admin, type CallOptions, FlotillaError, type QueueDescription, type QueueName } from '../client/index.ts';
+import { FlotillaError } from '../base/errors.ts';
+import type { Admin, CallOptions, QueueDescription, QueueName } from '../client/index.ts';
 
 const AT_ONCE = 8;
 /** The queue was deleted after it was listed, or the caller may only list it. */

@@ -99,7 +99,10 @@ export async function composeBroker(
     compute: new WorkerCompute(),
     schemaWorker: new SchemaThread(),
     cryptography: threadedCryptography(),
-    openFlows: async (...given) => (await import('../admin/flows/open.ts')).openFlows(...given),
+    openFlows: async (...given) => {
+      const [{ openFlows }, { Client }] = await Promise.all([import('../admin/flows/open.ts'), import('../client/index.ts')]);
+      return openFlows(Client, ...given);
+    },
     openTokenVerifier: async (rules) => new (await import('../platform/tokens/verifier.ts')).JwtVerifier(rules, log),
   });
   probes.watch(broker);

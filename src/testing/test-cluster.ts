@@ -106,7 +106,7 @@ export class TestCluster implements AsyncDisposable {
       seed: isVirtual ? seed : nodeEnvironment.uint32(),
       brokers,
       controllers,
-      openFlows,
+      openFlows: (...given) => openFlows(Client, ...given),
       settings: { ...SMALL, 'default.replication.factor': controllers, ...settings },
       ...(log && { log }),
     });

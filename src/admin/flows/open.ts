@@ -1,7 +1,7 @@
 /** The survey of a broker, with all its collectors. */
 import { type Logger, silentLogger } from '../../base/environment.ts';
 import type { ComponentType } from '../../base/flows.ts';
-import { Client } from '../../client/index.ts';
+import type { Client } from '../../client/index.ts';
 import type { Collector } from './collector.ts';
 import { ConnectorCollector } from './connectors.ts';
 import { QueryCollector } from './queries.ts';
@@ -9,8 +9,14 @@ import { QueueCollector } from './queues.ts';
 import { StreamsCollector } from './streams.ts';
 import { FlowSurvey } from './survey.ts';
 
-export async function openFlows(platform: Parameters<typeof Client.open>[0], bootstrap: string, log: Logger): Promise<FlowSurvey> {
-  const client = await Client.open(platform, { bootstrap, clientId: 'flotilla-health', logger: silentLogger });
+/** The client's class is passed in, because the SDK's entry point loads gRPC, which a test cluster does without. */
+export async function openFlows(
+  sdk: typeof Client,
+  platform: Parameters<typeof Client.open>[0],
+  bootstrap: string,
+  log: Logger,
+): Promise<FlowSurvey> {
+  const client = await sdk.open(platform, { bootstrap, clientId: 'flotilla-health', logger: silentLogger });
   const access = { client, environment: platform.environment, log };
   const collectors = new Map<ComponentType, Collector>([
     ['connector', new ConnectorCollector(access)],
