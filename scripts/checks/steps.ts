@@ -79,8 +79,8 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     // The brokers of concurrent tests would slow each other down, and these tests tell slow disks from healthy ones.
     { name: 'faults', tests: { ...e2e('test/faults/'), isSerial: true }, needs: [cc, mount] },
     // Together, these inject each fault once. long-jepsen has the workloads at their full pace.
-    jepsen('log', '1/2', '--burst 9 --rest 20'),
-    jepsen('txn', '2/2', '--rest 250'),
+    jepsen('log', '1/2', '--burst 12 --rest 60'),
+    jepsen('txn', '2/2', '--rest 600'),
     { name: 'kill-all', commands: [`node test/jepsen-lite/kill-all.ts --kills 3 --seed ${SEED}`] },
     { name: 'upgrade', commands: ['node test/upgrade/main.ts'] },
     // The longest come first, so that none runs alone at the end.

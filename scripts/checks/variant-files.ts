@@ -3,6 +3,7 @@
  * simulation checks.
  */
 export const VARIANT_FILES: Readonly<Record<string, string>> = {
+  'test/interop/go/go.e2e.test.ts': 'test/interop/java/clients.e2e.test.ts',
   'test/interop/java/connect.e2e.test.ts': 'test/interop/java/clients.e2e.test.ts',
   'test/operations/closing.e2e.test.ts': 'test/broker/access/brokers.sim.test.ts',
   'test/operations/config.e2e.test.ts': 'test/broker/live-config.sim.test.ts',

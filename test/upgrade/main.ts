@@ -16,6 +16,7 @@ import { Gaps } from '../jepsen-lite/gaps.ts';
 import { report } from '../jepsen-lite/report.ts';
 import { LogWorkload } from '../jepsen-lite/workloads/log.ts';
 import { flotillaLog } from '../jepsen-lite/workloads/log-client.ts';
+import { RUNS_VARIANTS } from '../variants.ts';
 import { BASES, PREVIOUS_LEVEL } from './base.ts';
 import { IDS, MixedCluster } from './cluster.ts';
 import { checkFeatures, checkNewerBrokers, leaveBehind } from './features.ts';
@@ -53,6 +54,8 @@ const OLDER_RECORDS: readonly string[] = [
   'laggingReplicas',
   'groupConfigs',
 ];
+/** CI's load is lighter, because the requests take more CPU than the upgrade. */
+const REST_MS = RUNS_VARIANTS ? 16 : 80;
 const PASS_MS = 30_000;
 /** Each group has an offset in every topic that was created since the group was. */
 const groups = new Set<string>();
@@ -78,7 +81,7 @@ const loads = await Promise.all(
     return {
       topic,
       gaps,
-      workload: await LogWorkload.start({ bootstrap: cluster.bootstrap, gaps }, { topic, burst: 4, restMs: 16, ...load }),
+      workload: await LogWorkload.start({ bootstrap: cluster.bootstrap, gaps }, { topic, burst: 4, restMs: REST_MS, ...load }),
     };
   }),
 );

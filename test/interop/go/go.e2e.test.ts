@@ -2,7 +2,6 @@
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TemporaryDirectory } from '../../processes.ts';
-import { RUNS_VARIANTS, variants } from '../../variants.ts';
 import { endCluster, startCluster } from '../cluster.ts';
 import { tour } from '../tour.ts';
 import { buildGo } from './build.ts';
@@ -10,7 +9,7 @@ import { buildGo } from './build.ts';
 const programs = new TemporaryDirectory();
 
 beforeAll(async () => {
-  await buildGo(programs.path, ['./franz', ...variants('./sarama')]);
+  await buildGo(programs.path, ['./franz', './sarama']);
   await startCluster();
 });
 afterAll(async () => {
@@ -23,10 +22,6 @@ async function tourWith(program: string, ...more: string[]): Promise<void> {
 }
 
 test('franz-go, cooperative rebalances', () => tourWith('franz'));
-
-// CI has a tour for each language, and each protocol with Java's client.
-if (RUNS_VARIANTS) {
-  test('sarama, classic group', () => tourWith('sarama'));
-  test('franz-go, classic group', () => tourWith('franz', 'range'));
-  test('franz-go, consumer group', () => tourWith('franz', 'consumer'));
-}
+test('sarama, classic group', () => tourWith('sarama'));
+test('franz-go, classic group', () => tourWith('franz', 'range'));
+test('franz-go, consumer group', () => tourWith('franz', 'consumer'));

@@ -23,9 +23,9 @@ if (RUNS_VARIANTS) {
   test(`Java ${KAFKA_VERSION}, from cooperative rebalances to consumer and back`, () => restart(COOPERATIVE));
 }
 
-test(`Java ${KAFKA_VERSION}, classic group`, () => tourOf(KAFKA_VERSION));
 test(`Java ${KAFKA_VERSION}, consumer group`, () => tourOf(KAFKA_VERSION, 'group.protocol=consumer'));
-// CI has cooperative rebalances with franz-go.
+test(`Java ${KAFKA_VERSION}, cooperative rebalances`, () => tourOf(KAFKA_VERSION, COOPERATIVE));
+// CI has eager rebalances with KafkaJS, and in the migration above.
 if (RUNS_VARIANTS) {
-  test(`Java ${KAFKA_VERSION}, cooperative rebalances`, () => tourOf(KAFKA_VERSION, COOPERATIVE));
+  test(`Java ${KAFKA_VERSION}, classic group`, () => tourOf(KAFKA_VERSION));
 }

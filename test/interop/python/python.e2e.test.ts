@@ -22,7 +22,7 @@ async function tourWith(program: string, ...more: string[]): Promise<void> {
 
 test('confluent-kafka, consumer group', () => tourWith('with_confluent_kafka.py', 'group.protocol=consumer'));
 
-// CI has a tour for each language, and each protocol with Java's client.
+// CI has the other protocols with Java's client and KafkaJS.
 if (RUNS_VARIANTS) {
   test('kafka-python, classic group', () => tourWith('with_kafka_python.py'));
   test('confluent-kafka, classic group', () => tourWith('with_confluent_kafka.py'));

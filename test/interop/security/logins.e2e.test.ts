@@ -4,17 +4,20 @@
  */
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { variants } from '../../variants.ts';
+import { RUNS_VARIANTS, variants } from '../../variants.ts';
 import type { Given } from './applications/contract.ts';
-import { type ClientName, clients } from './clients.ts';
+import { clients as allClients, type ClientName } from './clients.ts';
 import type { TokenDefect } from './issuer.ts';
 import { errorOf, expectAllRead } from './outcomes.ts';
 import { SecureCluster } from './secure-cluster.ts';
 
+/** All of Kafka's clients log in with the same requests. CI keeps Java's, librdkafka, one for Node, and the SDK. */
+const clients: readonly ClientName[] = RUNS_VARIANTS ? allClients : ['java', 'confluent-kafka', 'kafkajs', 'sdk'];
+
 let cluster: SecureCluster;
 
 beforeAll(async () => {
-  cluster = await SecureCluster.start(3600);
+  cluster = await SecureCluster.start(3600, clients);
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
