@@ -31,9 +31,10 @@ export function withoutPending(pending: Group['pending'], partitions: { keys(): 
 }
 
 function withPendingOffsets(
-  { groups, transactions, markers }: GroupsImage,
+  image: GroupsImage,
   { transaction, groupId, committedAtMs, offsets }: Extract<TransactionRecord, { type: 'pendingOffsets' }>,
 ): GroupsImage {
+  const { groups, transactions } = image;
   const { producerId, epoch, serial } = transaction;
   const group = must(groups.get(groupId), "the record's group exists", groupId);
   let { pending } = group;
@@ -43,9 +44,9 @@ function withPendingOffsets(
   }
   const groupIds = new Set(transactions.get(`${producerId}`)?.groupIds).add(groupId);
   return {
+    ...image,
     groups: groups.with(groupId, { ...group, pending }),
     transactions: transactions.with(`${producerId}`, { producerId, epoch, serial, groupIds }),
-    markers,
   };
 }
 
@@ -58,6 +59,7 @@ function withMarker(image: GroupsImage, { marker, writtenAtMs }: Extract<Transac
     if (group !== undefined) groups = groups.with(groupId, ended(group, producerId, outcome === 'commit'));
   }
   return {
+    ...image,
     groups,
     transactions: image.transactions.without(producer),
     markers: image.markers.with(producer, { producerId, epoch, serial, writtenAtMs }),

@@ -101,9 +101,10 @@ export class ShareCoordinator {
     await this.#options.run((image) => {
       const { epoch, topics, members } = findShareGroup(image, groupId);
       if (!members.has(memberId)) throw unknownMember(groupId, memberId);
+      // The group comes first, because a replica may lack it: releases of level 12 forget their share groups at each transaction.
       const records: ShareRecord[] = [
-        { type: 'shareMemberRemoved', groupId, memberId },
         { type: 'shareGroup', groupId, epoch: epoch + 1, topics },
+        { type: 'shareMemberRemoved', groupId, memberId },
       ];
       return { records, response: undefined };
     });
@@ -225,9 +226,9 @@ export function findShareGroup({ shareGroups, groups }: GroupsImage, groupId: st
   throw new FlotillaError('GROUP_ID_NOT_FOUND', message);
 }
 
-/** Refuses a consumer or a commit for the id of a share group. */
-export function checkNoShareGroup({ shareGroups }: GroupsImage, groupId: string, code: ErrorCode = 'GROUP_ID_NOT_FOUND'): void {
-  if (shareGroups?.has(groupId))
+/** Refuses a consumer or a commit for the id of a share group. A release of level 12 may have given one id to both kinds. */
+export function checkNoShareGroup({ shareGroups, groups }: GroupsImage, groupId: string, code: ErrorCode = 'GROUP_ID_NOT_FOUND'): void {
+  if (shareGroups?.has(groupId) && !groups.has(groupId))
     throw new FlotillaError(code, `Group ${groupId} is not a consumer group. It belongs to a queue, so use another name.`);
 }
 
