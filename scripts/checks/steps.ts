@@ -60,6 +60,11 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'test', commands: ['node scripts/test.ts'] },
   ],
   ci: [
+    // Tests have time limits, so they come before the machine is full.
+    { name: 'checks', tests: e2e('test/checks/'), isCpuBound: true, reads: TEST_FILES },
+    { name: 'mutations', tests: e2e('test/mutants/'), isCpuBound: true },
+    { name: 'package', commands: ['node scripts/package-test.ts'], isCpuBound: true },
+    { name: 'proto', commands: ['node scripts/proto-breaking.ts'], isCpuBound: true, reads: ['proto/', 'buf.yaml'] },
     {
       name: 'seeds-raft',
       commands: [`${SIM} --core --seeds 300 --from 1000`, `${SIM} --core --list ${CORE_SEEDS}`],
@@ -75,7 +80,6 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       isCpuBound: true,
       reads: ['src/', 'typedoc.json', 'tsconfig.json', 'tsconfig.package.json'],
     },
-    { name: 'checks', tests: e2e('test/checks/'), isCpuBound: true, reads: TEST_FILES },
     // The brokers of concurrent tests would slow each other down, and these tests tell slow disks from healthy ones.
     { name: 'faults', tests: { ...e2e('test/faults/'), isSerial: true }, needs: [cc, mount] },
     // Together, these inject each fault once. long-jepsen has the workloads at their full pace.
@@ -83,25 +87,23 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     jepsen('txn', '2/2', '--rest 600'),
     { name: 'kill-all', commands: [`node test/jepsen-lite/kill-all.ts --kills 3 --seed ${SEED}`] },
     { name: 'upgrade', commands: ['node test/upgrade/main.ts'] },
-    // The longest come first, so that none runs alone at the end.
+    // Those that download and wait run beside the simulations. The shortest come last, so that none runs alone at the end.
     ...sharing([
       { name: 'sim', tests: { tier: 'sim', prefix: '' } },
       { name: 'docker', tests: { ...e2e('test/docker/'), isSerial: true }, needs: [docker] },
       { name: 'interop', tests: e2e('test/interop/'), needs: CLIENTS },
-      { name: 'operations', tests: e2e('test/operations/'), reads: ['src/console/'] },
-      { name: 'e2e', tests: e2e(''), reads: PLUGINS },
       {
         name: 'connectors',
         tests: e2e('test/connectors/'),
         needs: [postgresql, redis, mosquitto, rabbitmq, mongodb, seaweedfs, moto, mysql, java, opensearch],
       },
-      { name: 'console', tests: e2e('test/console/'), needs: [chromium], reads: PLUGINS },
-      { name: 'package', commands: ['node scripts/package-test.ts'] },
-      { name: 'worker', tests: e2e('test/worker/'), reads: PLUGINS },
       { name: 'languages', tests: e2e('test/languages/'), needs: [python], reads: BUF },
+      { name: 'operations', tests: e2e('test/operations/'), reads: ['src/console/'] },
+      { name: 'e2e', tests: e2e(''), reads: PLUGINS },
+      { name: 'console', tests: e2e('test/console/'), needs: [chromium], reads: PLUGINS },
+      { name: 'worker', tests: e2e('test/worker/'), reads: PLUGINS },
       { name: 'sql', tests: e2e('test/sql/'), needs: [postgresql], reads: PLUGINS },
       { name: 'proxies', tests: e2e('test/proxies/'), needs: [nginx, haproxy, caddy, chromium] },
-      { name: 'mutations', tests: e2e('test/mutants/') },
       {
         name: 'deploy',
         tests: e2e('test/deploy/'),
@@ -109,7 +111,6 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         needs: [systemd, helm],
         reads: WORKER,
       },
-      { name: 'proto', commands: ['node scripts/proto-breaking.ts'], reads: ['proto/', 'buf.yaml'] },
     ]),
   ],
   long: [

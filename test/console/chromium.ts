@@ -41,6 +41,7 @@ export async function visit(browser: Browser, url: string, options: BrowserConte
   context.setDefaultTimeout(20_000);
   const page = await context.newPage();
   const problems: string[] = [];
+  let checks = 0;
   const checkHost = (to: string) => {
     if (!to.startsWith('blob:') && new URL(to).host !== new URL(url).host) problems.push(`request to another host: ${to}`);
   };
@@ -65,7 +66,8 @@ export async function visit(browser: Browser, url: string, options: BrowserConte
       // The pictures are for people, and CI keeps none.
       if (RUNS_VARIANTS) await page.screenshot({ path: join(SCREENSHOTS, `${name}.png`) });
       if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(AXE);
-      const findings = await page.evaluate(findingsOfPage);
+      // Contrast is axe's slowest rule, and all pages share their colours. CI checks it on the first page of a visit.
+      const findings = await page.evaluate(findingsOfPage, RUNS_VARIANTS || checks++ === 0);
       if (findings.length > 0) throw new Error(`${name}:\n${findings.join('\n')}`);
     },
     async [Symbol.asyncDispose]() {
@@ -78,8 +80,9 @@ export async function visit(browser: Browser, url: string, options: BrowserConte
 export type Visit = Awaited<ReturnType<typeof visit>>;
 
 /** Runs in the page. */
-async function findingsOfPage(): Promise<string[]> {
-  const { violations } = await (window as unknown as { axe: typeof axe }).axe.run({ resultTypes: ['violations'], preload: false });
+async function findingsOfPage(checksContrast: boolean): Promise<string[]> {
+  const rules = { 'color-contrast': { enabled: checksContrast } };
+  const { violations } = await (window as unknown as { axe: typeof axe }).axe.run({ resultTypes: ['violations'], preload: false, rules });
   const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
   const findings = serious.flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => `${id}: ${html}\n${failureSummary}`));
   return document.documentElement.scrollWidth > innerWidth ? [...findings, 'The page is wider than the window.'] : findings;

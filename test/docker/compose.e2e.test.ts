@@ -120,21 +120,21 @@ test('a killed container loses no records, and rejoins after a restart', async (
   await parcels.expectAll();
 });
 
-test('a broker that lost its volume rejoins and gets its replicas back', async () => {
-  const letters = await Numbers.create('letters');
-  await letters.send(1_000);
-  await cluster.lose(2);
-  await letters.sendDuring(cluster.up(['flotilla-2']).then(() => cluster.healthy()));
-  expect(await inSyncOf('letters')).toEqual([
-    [1, 2, 3],
-    [1, 2, 3],
-    [1, 2, 3],
-  ]);
-  await letters.expectAll();
-});
-
-// CI upgrades brokers as processes, and replaces brokers and controllers in simulations.
+// CI wipes and upgrades brokers as processes, and replaces brokers and controllers in simulations.
 if (RUNS_VARIANTS) {
+  test('a broker that lost its volume rejoins and gets its replicas back', async () => {
+    const letters = await Numbers.create('letters');
+    await letters.send(1_000);
+    await cluster.lose(2);
+    await letters.sendDuring(cluster.up(['flotilla-2']).then(() => cluster.healthy()));
+    expect(await inSyncOf('letters')).toEqual([
+      [1, 2, 3],
+      [1, 2, 3],
+      [1, 2, 3],
+    ]);
+    await letters.expectAll();
+  });
+
   test('the image is upgraded one broker at a time while records are produced', async () => {
     const orders = await Numbers.create('orders');
     const upgrade = async () => {

@@ -18,6 +18,7 @@ import { startInProcess } from '../broker/access/secured-broker.ts';
 import { launchChromium } from '../console/chromium.ts';
 import { freePorts, TemporaryDirectory } from '../processes.ts';
 import { testCertificates } from '../security/certificates.ts';
+import { RUNS_VARIANTS } from '../variants.ts';
 import { type Program, startProxy } from './proxy.ts';
 
 const FOLDER = join(root, 'deploy/proxies');
@@ -77,7 +78,8 @@ test('every file in deploy/proxies is run', () => {
   expect(readdirSync(FOLDER).sort()).toEqual(FILES.map(({ file }) => file).sort());
 });
 
-describe.each(FILES)('$file', ({ file, program, isTcp }) => {
+// To a broker, the proxies differ only in whether they pass TCP or HTTP.
+describe.each(FILES.filter(({ program }) => RUNS_VARIANTS || program === 'nginx'))('$file', ({ file, program, isTcp }) => {
   let front: Awaited<ReturnType<typeof behind>>;
   beforeAll(async () => {
     front = await behind(program, readFileSync(join(FOLDER, file), 'utf8'));
