@@ -27,16 +27,16 @@ export interface MessageCodec {
   deserialize(bytes: Uint8Array): Message;
 }
 
-const codecs = new Map<string, MessageCodec>();
+const codecs = new Map<DescMessage, MessageCodec>();
 
 const PAYLOAD_TAG = (1 << 3) | 2;
 
 /** Returns the cached codec of a message type. */
 export function codecFor(schema: DescMessage): MessageCodec {
-  const known = codecs.get(schema.typeName);
+  const known = codecs.get(schema);
   if (known !== undefined) return known;
   const codec = byHand.get(schema.typeName) ?? protobufCodec(schema);
-  codecs.set(schema.typeName, codec);
+  codecs.set(schema, codec);
   return codec;
 }
 
