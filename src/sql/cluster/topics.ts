@@ -179,6 +179,15 @@ export class CallerTopics implements Topics, Authorizer {
     return this.#cluster.rightsOf(user).allows(operation, 'topic', topic, this.#signal);
   }
 
+  async isBeyondWorker(topic: string): Promise<boolean> {
+    const signal = this.#signal;
+    if (!(await this.rights.allows('describe', 'topic', topic, signal))) return false;
+    return this.#cluster.site.client.admin.describeTopic(topic, { signal }).then(
+      () => false,
+      (error: unknown) => error instanceof FlotillaError && error.code === 'TOPIC_AUTHORIZATION_FAILED',
+    );
+  }
+
   requireAdministrator(): Promise<void> {
     return this.rights.require('alter', 'cluster', undefined, this.#signal);
   }

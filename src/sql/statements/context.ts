@@ -46,6 +46,8 @@ export interface Authorizer {
   /** All topics that have this name in some letter case. */
   topicsNamed(name: string): Promise<readonly string[]>;
   allows(user: Owner, operation: 'describe' | 'read' | 'write', topic: string): Promise<boolean>;
+  /** Whether the caller may describe a topic of this name, while the worker's own login may not. */
+  isBeyondWorker(topic: string): Promise<boolean>;
   /** Rejects unless the caller may alter the cluster. */
   requireAdministrator(): Promise<void>;
 }

@@ -38,8 +38,15 @@ async function resolve(item: Named, context: Context): Promise<Resolved> {
   const source = (await declared(item, context)) ?? (await undeclared(item, context));
   await context.topics.require('read', source.topic);
   const facts = await context.topics.describe(source.topic);
-  if (facts === undefined) throw new SqlError(`The topic ${source.topic} of ${source.name} was deleted. Create it again.`, item);
-  return { source, partitions: facts.partitions };
+  if (facts !== undefined) return { source, partitions: facts.partitions };
+  const grant = await workersGrant(source.topic, context);
+  throw new SqlError(`The topic ${source.topic} of ${source.name} was deleted. Create it again.${grant}`, item);
+}
+
+/** A topic that the worker's login may not describe looks as if it did not exist. */
+async function workersGrant(topic: string, { authorizer }: Context): Promise<string> {
+  if (!isTopicName(topic) || !(await authorizer?.isBeyondWorker(topic))) return '';
+  return ` If the topic exists, the worker's login needs a right on it: \`flotilla acl add WORKER read topic:${topic}\`.`;
 }
 
 /** Returns undefined if the name stands for a topic. */
@@ -53,16 +60,16 @@ async function declared({ name, spelling }: Named, context: Context): Promise<So
 }
 
 /** Returns the stream that a topic without a declaration stands for. */
-export async function undeclared(item: Name & Pick<Named, 'spelling'>, { catalog, topics, signal }: Context): Promise<Source> {
+export async function undeclared(item: Name & Pick<Named, 'spelling'>, context: Context): Promise<Source> {
+  const { catalog, topics, signal } = context;
   const names = isTopicName(item.spelling) ? await topics.names() : [];
   const [topic, other] = names.includes(item.spelling)
     ? [item.spelling]
     : names.filter((name) => name.toUpperCase() === item.name.toUpperCase());
-  if (topic === undefined)
-    throw new SqlError(
-      `There is no stream, table or topic ${item.spelling}.${suggestion(item.name, [...names, ...catalog.sources.keys()])}`,
-      item,
-    );
+  if (topic === undefined) {
+    const advice = suggestion(item.name, [...names, ...catalog.sources.keys()]) + (await workersGrant(item.spelling, context));
+    throw new SqlError(`There is no stream, table or topic ${item.spelling}.${advice}`, item);
+  }
   if (other !== undefined) throw new SqlError(`The topics ${topic} and ${other} differ only in case. Write one of them exactly.`, item);
   const records = await topics.sample(topic);
   const samples = { topic, keys: records.map(({ key }) => key), values: records.map(({ value }) => value) };
