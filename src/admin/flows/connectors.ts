@@ -15,6 +15,7 @@ import type { Collector } from './collector.ts';
 import { type Counted, type Job, jobFindings, lossFindings, NO_WORKER } from './connector-findings.ts';
 import { type OwnerState, ownerFindings, ownerStates } from './owners.ts';
 import { sum } from './readers.ts';
+import { UnassignedWaits } from './unassigned.ts';
 
 /** What is kept of a definition. The rest has secrets. */
 interface Connector extends Target {
@@ -38,6 +39,7 @@ export class ConnectorCollector implements Collector {
   readonly #access: Access;
   readonly #connectors: LatestValues<Connector>;
   readonly #entries: LatestValues<Entry>;
+  readonly #unassigned = new UnassignedWaits();
 
   constructor(access: Access) {
     this.#access = access;
@@ -48,7 +50,7 @@ export class ConnectorCollector implements Collector {
   }
 
   async collect(signal: AbortSignal): Promise<Component[]> {
-    const { client } = this.#access;
+    const { client, environment } = this.#access;
     const topics = await client.admin.listTopics({ names: [CONFIGS_TOPIC, STATUS_TOPIC], internal: true, signal });
     const topicOf = (wanted: string) => topics.find(({ name }) => name === wanted);
     const connectors = await this.#connectors.read(topicOf(CONFIGS_TOPIC), signal);
@@ -59,9 +61,12 @@ export class ConnectorCollector implements Collector {
       ownerStates(this.#access, [...connectors.values()], signal),
     ]);
     const byName = Map.groupBy(entries.values(), ({ name }) => name);
-    return [...connectors]
-      .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([name, each]) => componentOf(name, each, byName.get(name) ?? [], isServed, owners.get(callerKey(each.owner))));
+    const components = new Map<string, Component>();
+    for (const [name, each] of [...connectors].sort(([a], [b]) => (a < b ? -1 : 1))) {
+      const key = JSON.stringify([name, each.created, each.revision, each.restarts]);
+      components.set(key, componentOf(name, each, byName.get(name) ?? [], isServed, owners.get(callerKey(each.owner))));
+    }
+    return this.#unassigned.judge(components, environment.monotonicMs());
   }
 }
 

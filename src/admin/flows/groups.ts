@@ -6,7 +6,7 @@ import { many, shellArgument } from '../../base/format-value.ts';
 import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
 import type { Access } from '../compacted-log.ts';
 import { type Measured, measure } from './progress.ts';
-import { ABANDONED_MS, type GroupProgress, placeOf, stalledIn, sum } from './readers.ts';
+import { ABANDONED_MS, type GroupProgress, MANY_REBALANCES, placeOf, stalledIn, sum } from './readers.ts';
 
 /** The SDK commits every second. */
 const STALLED_MS = 15_000;
@@ -14,7 +14,6 @@ const STALLED_MS = 15_000;
 const KAFKA_STALLED_MS = 90_000;
 /** Longer than the session of a member that has died. */
 const REBALANCE_MS = 60_000;
-const MANY_REBALANCES = 4;
 
 export interface MeasuredGroups extends Omit<Measured, 'progress'> {
   readonly groups: ReadonlyMap<string, GroupProgress>;

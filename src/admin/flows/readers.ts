@@ -7,6 +7,8 @@ import type { Progress } from './progress.ts';
 
 /** A group without a member or a commit for this long makes no cluster degraded. */
 export const ABANDONED_MS = 86_400_000;
+/** A group with this many rebalances in a minute does not settle. */
+export const MANY_REBALANCES = 4;
 /** The share of a retention limit from which a reader is in danger. */
 const NEAR_SHARE = 0.8;
 /** A reader gets this long for a new record, whatever its timestamp. */
@@ -67,7 +69,8 @@ export function withReading({ positions, stalledAfterMs, ...component }: Compone
 /** The partitions in which a record has waited for `afterMs`, while the offset stood still. */
 export function stalledIn(groups: readonly GroupProgress[], afterMs: number): Progress[] {
   // An application's instances are members of another group than the one with its offsets.
-  const runningMs = Math.min(...groups.filter(({ members }) => members > 0).map(({ activity }) => activity?.sinceRebalanceMs ?? 0));
+  const settling = groups.filter(({ members, activity }) => members > 0 && (activity?.rebalances ?? 0) < MANY_REBALANCES);
+  const runningMs = Math.min(...settling.map(({ activity }) => activity?.sinceRebalanceMs ?? 0));
   return groups.flatMap(({ members, activity, partitions }) =>
     partitions.filter(({ next, stillMs = 0, offset, log }) => {
       // An open transaction holds the reader, and health reports that itself. The last one may have left its marker.

@@ -1,0 +1,35 @@
+/** Tells a connector that is only moving from one that no worker keeps. No status says since when a task has waited, so it takes two looks. */
+import type { Component, ComponentFinding } from '../../base/flows.ts';
+
+const PATIENCE_MS = 60_000;
+/** A worker that keeps losing its session runs a task for a moment now and then. */
+const SETTLED_MS = 30_000;
+
+const UNKEPT = {
+  severity: 'degraded',
+  cause: 'No worker has kept it for over a minute.',
+  remedy: "Read the workers' logs. One that keeps losing its tasks needs more CPU, or a higher session.timeout.ms.",
+} as const;
+
+const isUnassigned = ({ kind }: ComponentFinding) => kind === 'connector-unassigned';
+
+export class UnassignedWaits {
+  #waits = new Map<string, { readonly firstMs: number; readonly lastMs: number }>();
+
+  /** Takes all connectors, by a key that changes with their definition. Returns them with their long waits as `degraded`. */
+  judge(connectors: ReadonlyMap<string, Component>, nowMs: number): Component[] {
+    const before = this.#waits;
+    this.#waits = new Map();
+    return Array.from(connectors, ([key, connector]) => {
+      const wait = before.get(key);
+      if (!connector.findings.some(isUnassigned)) {
+        if (wait !== undefined && nowMs - wait.lastMs < SETTLED_MS) this.#waits.set(key, wait);
+        return connector;
+      }
+      const firstMs = wait?.firstMs ?? nowMs;
+      this.#waits.set(key, { firstMs, lastMs: nowMs });
+      if (nowMs - firstMs < PATIENCE_MS) return connector;
+      return { ...connector, findings: connector.findings.map((each) => (isUnassigned(each) ? { ...each, ...UNKEPT } : each)) };
+    });
+  }
+}
