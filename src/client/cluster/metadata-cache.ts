@@ -199,10 +199,14 @@ export class MetadataCache {
     }
   }
 
-  /** Like {@link topic}, but first refreshes a cache that is older than {@link FRESH_MS}. An idle client refreshes nothing by itself. */
+  /**
+   * Like {@link topic}, but first refreshes a cache that is older than {@link FRESH_MS}, or than this client's last change. An idle client
+   * refreshes nothing by itself.
+   */
   async freshTopic(name: string, signal?: AbortSignal): Promise<TopicState> {
     const isOld = this.#environment.monotonicMs() - this.#lastResponseMs > FRESH_MS * this.#size;
-    if (isOld && this.#topics.has(name)) await abortable(this.refresh().catch(throwIfOtherCluster), signal);
+    const precedesChange = this.changedAt > 0n && this.#change.atMs >= this.#lastResponseMs;
+    if ((isOld || precedesChange) && this.#topics.has(name)) await abortable(this.refresh().catch(throwIfOtherCluster), signal);
     return this.topic(name, signal);
   }
 
