@@ -37,6 +37,7 @@ export class QueueReader {
 
   async start(): Promise<void> {
     this.#warn();
+    await this.#reportIfEmpty(0);
     await this.#consumers.add(this.#queue, 1, (run) => this.#single(run));
   }
 
@@ -55,7 +56,10 @@ export class QueueReader {
       yield* this.#store({ records: [record], partition, offset: this.#unstored ?? null });
     }
     const acknowledge = this.#consumers.acknowledgementOf(run);
-    if (returns > 0) return acknowledge();
+    if (returns > 0) {
+      await this.#reportIfEmpty(1);
+      return acknowledge();
+    }
     this.#reportUnstored();
     await this.#consumers.connection.ask((channel) => channel.cancel(message.fields.consumerTag));
     acknowledge();
@@ -74,7 +78,14 @@ export class QueueReader {
     await this.#context.abortable(promise);
   }
 
-  /** Call it when a new message has come, because those that were returned come first. */
+  /** Call it while no message is on its way to this task. Another consumer could hold the missing one. */
+  async #reportIfEmpty(ownConsumers: number): Promise<void> {
+    if (this.#unstored === undefined) return;
+    const { messageCount, consumerCount } = await this.#consumers.connection.ask((channel) => channel.checkQueue(this.#queue));
+    if (messageCount === 0 && consumerCount === ownConsumers) this.#reportUnstored();
+  }
+
+  /** Call it when the queue is empty or a new message has come, because those that were returned come first. */
   #reportUnstored(): void {
     if (this.#unstored === undefined) return;
     this.#context.reportLoss({
