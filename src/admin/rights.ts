@@ -81,12 +81,12 @@ export class Rights {
   /** Every secret, path and cloud identity is allowed unless the cluster {@link hasGrants}. */
   async allows(operation: AclOperation, resourceType: Resource, name: string | undefined, signal: AbortSignal): Promise<boolean> {
     if (belongsToWorkers(resourceType, name)) return false;
-    const { client, environment } = this.#access;
+    const { environment } = this.#access;
     if (this.isConfirmed(operation, resourceType, name)) return true;
     if (LENT.includes(resourceType) && !(await this.hasGrants(signal))) return true;
     const key = keyOf(operation, resourceType, name);
     const nowMs = environment.monotonicMs();
-    const { allowed, reason } = await client.admin.acls.check({ ...this.#caller, operation, resourceType, resourceName: name }, { signal });
+    const { allowed, reason } = await this.#check(operation, resourceType, name, signal);
     if (this.#confirmedMs.size >= MAX_REMEMBERED) this.#confirmedMs.clear();
     if (allowed) this.#confirmedMs.set(reason === 'no-authorizer' || reason === 'super-user' ? ALL : key, nowMs);
     return allowed;
@@ -100,11 +100,18 @@ export class Rights {
     if (belongsToWorkers(resourceType, name))
       throw new FlotillaError(CODES[resourceType], `The ${what} belongs to the workers. No connector or query may use it.`);
     const resource = shellArgument(name === undefined ? resourceType : `${resourceType}:${name}`);
-    const grant = `flotilla acl add ${shellArgument(principal)} ${operation} ${resource}`;
-    throw new FlotillaError(
-      CODES[resourceType],
-      `${principal} needs the right ${operation} on the ${what}. To grant it, run \`${grant}\`.`,
-    );
+    const rule = `${shellArgument(principal)} ${operation} ${resource}`;
+    const { acl } = await this.#check(operation, resourceType, name, signal);
+    // No grant overrides a denial.
+    const advice =
+      acl?.permission === 'deny'
+        ? `A rule denies it. Remove the rule that \`flotilla acl check ${rule}\` shows.`
+        : `To grant it, run \`flotilla acl add ${rule}\`.`;
+    throw new FlotillaError(CODES[resourceType], `${principal} needs the right ${operation} on the ${what}. ${advice}`);
+  }
+
+  #check(operation: AclOperation, resourceType: Resource, resourceName: string | undefined, signal: AbortSignal) {
+    return this.#access.client.admin.acls.check({ ...this.#caller, operation, resourceType, resourceName }, { signal });
   }
 
   /** Whether ACLs on secrets, paths and cloud identities apply. That takes an authorizer and feature level 13. */

@@ -49,9 +49,8 @@ export async function removeUser(session: Session, user: string): Promise<void> 
   const name = nameOf(user);
   await using client = await session.connect();
   await client.admin.users.remove(name, session.call);
-  await (session.json
-    ? session.out.json({ removed: name })
-    : session.out.line(`Removed the user ${printable(name)}. Its ACLs and quotas stay.`));
+  const effect = 'Its ACLs and quotas stay. With an authorizer, what it owns stops, and `flotilla finding list` shows that.';
+  await (session.json ? session.out.json({ removed: name }) : session.out.line(`Removed the user ${printable(name)}. ${effect}`));
 }
 
 export async function revokeUser(session: Session, user: string): Promise<void> {

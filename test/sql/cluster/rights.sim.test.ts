@@ -104,13 +104,17 @@ it('lets each owner see and use only what is theirs', () =>
     expect(workers.log.filter(({ event }) => event === 'sql.upkeep-failed')).toEqual([]);
   }));
 
-it("says that it is the worker's login that cannot see a topic", () =>
+it("says when the cause of a refusal is the worker's login, or a denial", () =>
   withOwners(async (workers, root) => {
     await root.admin.createTopic({ name: 'a-closed', partitions: 1 });
     await root.admin.acls.create(rulesOf('worker all topic:a-closed').map((rule) => ({ ...rule, permission: 'deny' })));
     await expect(workers.rows('SELECT * FROM `a-closed`;', alice)).rejects.toThrow('acl add WORKER read topic:a-closed');
     await expect(workers.rows('SELECT * FROM `a-closed`;', bob)).rejects.toThrow(/no stream, table or topic a-closed\.$/);
     await expect(workers.rows('SELECT * FROM `a-missing`;', alice)).rejects.toThrow(/no stream, table or topic a-missing\.$/);
+    await root.admin.acls.create(rulesOf('bob read topic:a-in').map((rule) => ({ ...rule, permission: 'deny' })));
+    await expect(workers.rows('SELECT * FROM a;', bob)).rejects.toThrow(
+      'Remove the rule that `flotilla acl check User:bob read topic:a-in`',
+    );
   }));
 
 it('stops the queries of an owner who has lost a right, and no others', () =>
