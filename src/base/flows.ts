@@ -110,6 +110,8 @@ export interface GroupLoss {
   readonly partition: number;
   readonly from: number;
   readonly to: number;
+  /** The whole topic was deleted. That is a finding only while the group reads a topic of the same name. */
+  readonly isTopicDeleted?: boolean | undefined;
 }
 
 /** The worst come first. */

@@ -42,7 +42,7 @@ export function withReading({ positions, stalledAfterMs, ...component }: Compone
   const isAbandoned = state === 'stopped' && groups.length > 0 && groups.every(({ activity }) => (activity?.idleMs ?? 0) > ABANDONED_MS);
   const isExplained = findings.some(({ kind }) => /-(?:failed|waiting|rebalancing|unassigned)$/.test(kind));
   const stalled = state === 'running' && stalledAfterMs !== undefined && !isExplained ? stalledIn(groups, stalledAfterMs) : [];
-  const ownLosses = losses.filter(({ topic }) => type === 'group' || reads.has(topic));
+  const ownLosses = losses.filter(({ topic, isTopicDeleted }) => (type === 'group' && !isTopicDeleted) || reads.has(topic));
   const added = [
     ...stall(
       type,
@@ -147,7 +147,10 @@ function nearRetention(type: ComponentType, partitions: readonly Progress[], sta
 function overtaken(type: ComponentType, losses: readonly StoredLoss[]): ComponentFinding[] {
   const [last] = losses.toSorted((a, b) => b.atMs - a.atMs);
   if (last === undefined) return [];
-  const { topic, partition, from, to, atMs } = last;
+  const { topic, partition, from, to, atMs, isTopicDeleted } = last;
+  const [event, remedy] = isTopicDeleted
+    ? [`The topic ${topic} was deleted`, 'Send the records again']
+    : [`The records of ${topic}/${partition} before offset ${to} were deleted`, "Raise the topic's retention, and send the records again"];
   const count = sum(losses, (loss) => loss.count);
   return [
     {
@@ -155,10 +158,10 @@ function overtaken(type: ComponentType, losses: readonly StoredLoss[]): Componen
       severity: 'degraded',
       count,
       summary: `lost up to ${many(count, 'record')}`,
-      cause: `The records of ${topic}/${partition} before offset ${to} were deleted, while it still needed offset ${from}.`,
+      cause: `${event}, while it still needed offset ${from}.`,
       place: { topic, partition, offset: to - 1 },
       atMs,
-      remedy: "Raise the topic's retention, and send the records again if their source has them.",
+      remedy: `${remedy} if their source has them.`,
       // The count falls if a topic is no longer read, and an earlier mark must then not hide a new loss.
       series: `${losses.reduce((first, { firstMs }) => Math.min(first, firstMs), atMs)}/${losses.length}`,
     },

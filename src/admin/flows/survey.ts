@@ -84,6 +84,16 @@ export class FlowSurvey {
       await this.#ledger.forget((entry) => 'type' in entry && entry.type === mark.type && !byId.has(idOf(entry)), signal);
   }
 
+  async unreadOf(topic: string, signal: AbortSignal): Promise<Omit<GroupLoss, 'topicId'>[]> {
+    const { groups } = await measureGroups(this.#access, signal);
+    return [...groups.values()].flatMap(({ group, partitions }) =>
+      partitions
+        // One offset that nobody has looked at is most likely a marker.
+        .filter((each) => each.topic === topic && (each.next !== undefined || each.lag > 1))
+        .map(({ partition, offset, log }) => ({ group, topic, partition, from: Math.max(offset, log.start), to: log.end })),
+    );
+  }
+
   async recordLosses(losses: readonly GroupLoss[], signal: AbortSignal): Promise<void> {
     await this.#ledger.addLosses(losses, signal);
     const groups = new Set((await this.#access.client.admin.groups.list({ signal })).map(({ group }) => group));

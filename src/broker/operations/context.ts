@@ -33,7 +33,7 @@ export interface BrokerContext {
   schemaIds?: Pick<SchemaIds, 'keepAll' | 'ambiguous'>;
   /** Both are set before the broker serves clients, if it has a survey. */
   findings?: { scrape(): readonly FindingItem[] | undefined };
-  overtaken?: { beforeDeletion: BeforeDeletion };
+  overtaken?: { beforeDeletion: BeforeDeletion; beforeTopicDeletion(topic: string): Promise<(topicId: string) => Promise<void>> };
   readonly metadata: MetadataView;
   /** Every operation checks these before it changes or returns anything. */
   readonly authorizer: BrokerAuthorizer;

@@ -214,6 +214,7 @@ export class GroupMember implements MemberConnection {
     const coordinator = coordinators.of(groupId);
     this.#sessionTimeoutMs = member.sessionTimeoutMs;
     await coordinator.join({ groupId, member, epoch, held: new Set(held) }, this);
+    coordinator.activities.noteProtocol(groupId, true);
     this.#joined = { coordinator, groupId, memberId: member.memberId };
     const early = this.#early;
     // A member that disconnected during the join is only marked as disconnected. But if it also left, handle that below, so that it holds

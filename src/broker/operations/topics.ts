@@ -55,11 +55,15 @@ export async function deleteTopic(
   context.broker.authorizer.require(call.caller, 'delete-topic', targetOf(topic));
   if (topic.name !== '') context.broker.authorizer.check(call.caller, 'name-topic-to-delete', topic.name);
   await guardDeletion(context.broker, call, nameOf(context.broker, topic), 'topic');
-  return decide(context, call, {
+  const { overtaken } = context.broker;
+  const recordLosses = call.forwarded ? undefined : overtaken && (await overtaken.beforeTopicDeletion(nameOf(context.broker, topic)));
+  const deleted = await decide(context, call, {
     what: `deleting topic ${nameOf(context.broker, topic)}`,
     partitions: partitionCount(context.broker, topic),
     send: (controller, signal) => controller.deleteTopic(topic, signal),
   });
+  if (recordLosses !== undefined) await recordLosses(deleted.topicId);
+  return deleted;
 }
 
 /**

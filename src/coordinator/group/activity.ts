@@ -72,8 +72,8 @@ export class GroupActivities {
     this.#historyOf(groupId).preparedMs = this.#clock.monotonicMs();
   }
 
-  /** Notes the protocol of a commit. */
-  committing(groupId: string, usesSdk: boolean): void {
+  /** Notes the protocol of a commit or of a member. */
+  noteProtocol(groupId: string, usesSdk: boolean): void {
     const history = this.#histories.get(groupId);
     if (history !== undefined) history.usesSdk = usesSdk;
   }

@@ -296,7 +296,7 @@ export class GroupCoordinator implements Participant {
 
   /** For errors, see {@link CommitQueue}. */
   commit(commit: Commit): Promise<Committing['response']> {
-    this.activities.committing(commit.groupId, commit.kafkaInstanceId === undefined);
+    this.activities.noteProtocol(commit.groupId, commit.kafkaInstanceId === undefined);
     return this.#commits.commit(commit);
   }
 

@@ -59,6 +59,35 @@ it('finds a consumer that hangs, clears it when it goes on, and notes when it ha
   expect(await kinds()).toEqual([]);
 });
 
+it('knows the protocol of a member that has committed nothing yet', async () => {
+  const { send, commit, consumer, pass, kinds } = await start();
+  await send(3);
+  await commit('billing', 1);
+  await consumer().next();
+  await pass(20);
+  expect(await kinds()).toEqual(['billing group-stalled degraded']);
+});
+
+it('reports the unread records of a deleted topic, once the group reads a new one of that name', async () => {
+  const { send, commit, admin, findings } = await start({}, 3);
+  await send(9);
+  await Promise.all([commit('billing', 2), commit('done', 9), commit('retired', 2)]);
+  await admin.deleteTopic('orders');
+  await admin.createTopic({ name: 'orders', partitions: 1 });
+  expect(await findings()).toEqual([]);
+  await Promise.all([commit('billing', 0), commit('done', 0)]);
+  const cause = 'The topic orders was deleted, while it still needed offset 2.';
+  expect(await findings()).toMatchObject([{ component: { name: 'billing' }, kind: 'group-overtaken', count: 7, cause }]);
+});
+
+it('tells two deletions in a row as one gap', async () => {
+  const { send, commit, admin, findings } = await start();
+  await send(9);
+  await commit('billing', 1);
+  for (const before of [4, 6]) await admin.deleteRecords([{ ...PLACE, before }]);
+  expect(await findings()).toMatchObject([{ count: 5, cause: expect.stringMatching(/before offset 6 .* needed offset 1\./) }]);
+});
+
 it('counts from the arrival of a record, whatever its timestamp', async () => {
   const { send, consumer, pass, kinds } = await start({ 'retention.ms': '-1' });
   consumer();

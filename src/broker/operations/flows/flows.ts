@@ -22,6 +22,8 @@ export interface FlowSource {
   describe(): Promise<Flows>;
   /** @throws FlotillaError INVALID_REQUEST if the component has no such past event */
   markSeen(mark: SeenMark, signal: AbortSignal): Promise<void>;
+  /** What the groups would lose if the topic were deleted now. */
+  unreadOf(topic: string, signal: AbortSignal): Promise<Omit<GroupLoss, 'topicId'>[]>;
   /** A loss that is recorded twice counts once. */
   recordLosses(losses: readonly GroupLoss[], signal: AbortSignal): Promise<void>;
   close(): Promise<void>;
@@ -60,6 +62,10 @@ export class FlowOperations {
       rights.requireMark(component);
       await (await this.#opened()).markSeen(mark, signal);
     });
+  }
+
+  async unreadOf(topic: string, signal: AbortSignal): Promise<Omit<GroupLoss, 'topicId'>[]> {
+    return (await this.#opened()).unreadOf(topic, signal);
   }
 
   async recordLosses(losses: readonly GroupLoss[], signal: AbortSignal): Promise<void> {

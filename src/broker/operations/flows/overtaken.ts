@@ -33,13 +33,13 @@ interface Parts extends ClusterContext {
 
 export class OvertakenGroups {
   readonly #parts: Parts;
-  readonly #flows: Pick<FlowOperations, 'recordLosses'>;
+  readonly #flows: Pick<FlowOperations, 'unreadOf' | 'recordLosses'>;
   readonly #unrecorded: GroupLoss[] = [];
   #recording: Promise<void> | undefined;
   #asking: Promise<Readers> | undefined;
   #known: { readonly readers: Readers; readonly atMs: number } | undefined;
 
-  constructor(parts: Parts, flows: Pick<FlowOperations, 'recordLosses'>) {
+  constructor(parts: Parts, flows: Pick<FlowOperations, 'unreadOf' | 'recordLosses'>) {
     this.#parts = parts;
     this.#flows = flows;
   }
@@ -57,6 +57,19 @@ export class OvertakenGroups {
       if (next !== 'none') for (const { group } of groups) behind.push({ group, from: next?.offset ?? offset });
     }
     return (to) => this.#record(behind.filter(({ from }) => from < to).map((each) => ({ ...each, topic, topicId, partition, to })));
+  }
+
+  /** Call it before a topic is deleted, which removes the groups' offsets too. Call its result with the deleted topic's id. */
+  async beforeTopicDeletion(topic: string): Promise<(topicId: string) => Promise<void>> {
+    const { broker, stopping } = this.#parts;
+    // Nobody reads an application's or a query's own topics after it has deleted them.
+    const isRead =
+      !/^__|-(?:repartition|changelog)$/.test(topic) && [...(await this.#readers(0)).keys()].some((key) => key.startsWith(`${topic}/`));
+    const look = (signal: AbortSignal) => this.#flows.unreadOf(topic, signal);
+    const unread = isRead
+      ? await within(broker.environment, WAIT_MS, stopping, 'looking for unread records', look).catch(ignoreRefusal)
+      : [];
+    return (topicId) => this.#record((unread ?? []).map((each) => ({ ...each, topicId, isTopicDeleted: true })));
   }
 
   async #readers(maxAgeMs: number): Promise<Readers> {
