@@ -7,6 +7,8 @@ import type { Progress } from './progress.ts';
 
 /** A group without a member or a commit for this long makes no cluster degraded. */
 export const ABANDONED_MS = 86_400_000;
+/** A group with this many rebalances in a minute does not settle. */
+export const MANY_REBALANCES = 4;
 /** The share of a retention limit from which a reader is in danger. */
 const NEAR_SHARE = 0.8;
 /** A reader gets this long for a new record, whatever its timestamp. */
@@ -40,7 +42,7 @@ export function withReading({ positions, stalledAfterMs, ...component }: Compone
   const isAbandoned = state === 'stopped' && groups.length > 0 && groups.every(({ activity }) => (activity?.idleMs ?? 0) > ABANDONED_MS);
   const isExplained = findings.some(({ kind }) => /-(?:failed|waiting|rebalancing|unassigned)$/.test(kind));
   const stalled = state === 'running' && stalledAfterMs !== undefined && !isExplained ? stalledIn(groups, stalledAfterMs) : [];
-  const ownLosses = losses.filter(({ topic }) => type === 'group' || reads.has(topic));
+  const ownLosses = losses.filter(({ topic, isTopicDeleted }) => (type === 'group' && !isTopicDeleted) || reads.has(topic));
   const added = [
     ...stall(
       type,
@@ -67,7 +69,8 @@ export function withReading({ positions, stalledAfterMs, ...component }: Compone
 /** The partitions in which a record has waited for `afterMs`, while the offset stood still. */
 export function stalledIn(groups: readonly GroupProgress[], afterMs: number): Progress[] {
   // An application's instances are members of another group than the one with its offsets.
-  const runningMs = Math.min(...groups.filter(({ members }) => members > 0).map(({ activity }) => activity?.sinceRebalanceMs ?? 0));
+  const settling = groups.filter(({ members, activity }) => members > 0 && (activity?.rebalances ?? 0) < MANY_REBALANCES);
+  const runningMs = Math.min(...settling.map(({ activity }) => activity?.sinceRebalanceMs ?? 0));
   return groups.flatMap(({ members, activity, partitions }) =>
     partitions.filter(({ next, stillMs = 0, offset, log }) => {
       // An open transaction holds the reader, and health reports that itself. The last one may have left its marker.
@@ -144,7 +147,10 @@ function nearRetention(type: ComponentType, partitions: readonly Progress[], sta
 function overtaken(type: ComponentType, losses: readonly StoredLoss[]): ComponentFinding[] {
   const [last] = losses.toSorted((a, b) => b.atMs - a.atMs);
   if (last === undefined) return [];
-  const { topic, partition, from, to, atMs } = last;
+  const { topic, partition, from, to, atMs, isTopicDeleted } = last;
+  const [event, remedy] = isTopicDeleted
+    ? [`The topic ${topic} was deleted`, 'Send the records again']
+    : [`The records of ${topic}/${partition} before offset ${to} were deleted`, "Raise the topic's retention, and send the records again"];
   const count = sum(losses, (loss) => loss.count);
   return [
     {
@@ -152,10 +158,10 @@ function overtaken(type: ComponentType, losses: readonly StoredLoss[]): Componen
       severity: 'degraded',
       count,
       summary: `lost up to ${many(count, 'record')}`,
-      cause: `The records of ${topic}/${partition} before offset ${to} were deleted, while it still needed offset ${from}.`,
+      cause: `${event}, while it still needed offset ${from}.`,
       place: { topic, partition, offset: to - 1 },
       atMs,
-      remedy: "Raise the topic's retention, and send the records again if their source has them.",
+      remedy: `${remedy} if their source has them.`,
       // The count falls if a topic is no longer read, and an earlier mark must then not hide a new loss.
       series: `${losses.reduce((first, { firstMs }) => Math.min(first, firstMs), atMs)}/${losses.length}`,
     },

@@ -82,11 +82,17 @@ async function resolve(item: Named, context: Context, guessOf: GuessOf): Promise
   const topic = typeof found === 'string' ? found : found.topic;
   await context.topics.require('read', topic);
   const facts = await context.topics.describe(topic);
-  if (facts === undefined) throw new SqlError(`The topic ${topic} of ${item.name} was deleted. Create it again.`, item);
+  if (facts === undefined) throw new SqlError(`The topic ${topic} of ${item.name} was deleted. Create it again.${await workersGrant(topic, context)}`, item);
   const { partitions } = facts;
   if (typeof found !== 'string') return () => ({ source: found, partitions });
   const guess = await guessOf(topic);
   return () => ({ source: guess.source(item.name), partitions });
+}
+
+/** A topic that the worker's login may not describe looks as if it did not exist. */
+async function workersGrant(topic: string, { authorizer }: Context): Promise<string> {
+  if (!isTopicName(topic) || !(await authorizer?.isBeyondWorker(topic))) return '';
+  return ` If the topic exists, the worker's login needs a right on it: \`flotilla acl add WORKER read topic:${topic}\`.`;
 }
 
 /** Returns undefined if the name stands for a topic. */
@@ -105,18 +111,18 @@ export async function undeclared(item: Name & Pick<Named, 'spelling'>, context: 
   return typeof found === 'string' ? (await GuessedTopic.open(found, NO_USAGE, context)).source(item.name) : found;
 }
 
-async function topicOrBuiltIn(item: Name & Pick<Named, 'spelling'>, { catalog, topics, builtInStream }: Context): Promise<string | Source> {
+async function topicOrBuiltIn(item: Name & Pick<Named, 'spelling'>, context: Context): Promise<string | Source> {
+  const { catalog, topics, builtInStream } = context;
   const names = isTopicName(item.spelling) ? await topics.names() : [];
   const [topic, other] = names.includes(item.spelling)
     ? [item.spelling]
     : names.filter((name) => name.toUpperCase() === item.name.toUpperCase());
   const builtIn = await builtInStream?.(item.name);
   if (builtIn !== undefined && (topic ?? builtIn.topic) === builtIn.topic) return builtIn;
-  if (topic === undefined)
-    throw new SqlError(
-      `There is no stream, table or topic ${item.spelling}.${suggestion(item.name, [...names, ...catalog.sources.keys()])}`,
-      item,
-    );
+  if (topic === undefined) {
+    const advice = suggestion(item.name, [...names, ...catalog.sources.keys()]) + (await workersGrant(item.spelling, context));
+    throw new SqlError(`There is no stream, table or topic ${item.spelling}.${advice}`, item);
+  }
   if (other !== undefined) throw new SqlError(`The topics ${topic} and ${other} differ only in case. Write one of them exactly.`, item);
   return topic;
 }
