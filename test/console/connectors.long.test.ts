@@ -252,8 +252,13 @@ test("with logins, the pages have the user's rights and keep secrets hidden, als
   expect([await preview('alice'), await preview('bob'), await preview('alice', { origin: 'https://other.example' })]).toEqual([
     200, 403, 403,
   ]);
-  const kinds = async (at: string, headers = {}) =>
-    (await (await fetch(`${at}/api/health`, { headers })).json()).findings.map(({ kind }: { kind: string }) => kind);
-  expect(await kinds(cluster.url)).toContain('connector-waiting');
-  expect(await kinds(url, basic('bob', password))).not.toContain('connector-waiting');
+  const waiting = async (at: string, headers = {}) =>
+    (await (await fetch(`${at}/api/health`, { headers })).json()).findings.find(
+      ({ kind }: { kind: string }) => kind === 'connector-waiting',
+    );
+  const { detail } = (await waiting(cluster.url)).items[0];
+  expect(detail).toMatch(/\w/);
+  const seenByBob = await waiting(url, basic('bob', password));
+  expect(seenByBob.items).toMatchObject([{ component: { name: 'in' } }]);
+  expect(JSON.stringify(seenByBob)).not.toContain(detail);
 });
