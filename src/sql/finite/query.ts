@@ -106,9 +106,9 @@ async function withSurroundings<Result>(
   context: Context,
   plan: (query: Query, around: Outermost) => Result,
 ): Promise<Result> {
-  const { query, dialect, resolve, planned } = await resolveQuery(given, context, { isPull: true });
+  const { query, resolve, planned } = await resolveQuery(given, context, { isPull: true });
   const sizes = await sizesOf(query, resolve, context);
-  return planned(() => {
+  return planned((_, dialect) => {
     const sources: Source[] = [];
     const use: Resolve = (item) => {
       const resolved = resolve(item);

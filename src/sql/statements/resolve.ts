@@ -8,6 +8,7 @@ import { NO_USAGE } from '../formats/json-columns.ts';
 import { planGuessed } from '../guess/planning.ts';
 import { GuessedTopic } from '../guess/topic.ts';
 import { usageOf } from '../guess/usage.ts';
+import { itemsOf } from '../plan/explosion.ts';
 import type { Resolve } from '../plan/query.ts';
 import type { Resolved } from '../plan/relation.ts';
 import { type Plan, sourcesOf } from '../plan/steps.ts';
@@ -50,12 +51,23 @@ export async function resolveQuery(given: Query, context: Context, { isPull, rep
   });
   const dialect = queryDialectOf(query, resolve, context, replaced);
   const topics = [...guesses.values()];
-  return {
-    query,
-    dialect,
-    resolve,
-    planned: (plan) => planGuessed({ query, usage, isPull, topics, plan: () => plan(query, dialect, resolve) }),
+  const planned: Resolution['planned'] = (plan) => {
+    const planIn = (chosen: Dialect) => planGuessed({ query, usage, isPull, topics, plan: () => plan(query, chosen, resolve) });
+    return planIn(dialect).catch((error: unknown) => {
+      const other = error instanceof SqlError ? withArraySeries(query, dialect) : undefined;
+      return other === undefined ? Promise.reject(error) : planIn(other).catch(() => Promise.reject(error));
+    });
   };
+  return { query, dialect, resolve, planned };
+}
+
+/** A query that makes no sense with the rows of PostgreSQL's GENERATE_SERIES may mean ksqlDB's array. */
+function withArraySeries(query: Query, dialect: Dialect): Dialect | undefined {
+  const series = dialect.functions.get('GENERATE_SERIES');
+  if (series === undefined || dialect.name !== 'postgresql') return undefined;
+  const selects = (each: Query) => itemsOf(each).some((node) => node.kind === 'call' && node.name === series.name);
+  if (![query, ...queriesIn(query)].some(selects)) return undefined;
+  return { ...dialect, functions: new Map(dialect.functions).set(series.name, { ...series, namesake: undefined }) };
 }
 
 type GuessOf = (topic: string) => Promise<GuessedTopic>;
@@ -82,7 +94,8 @@ async function resolve(item: Named, context: Context, guessOf: GuessOf): Promise
   const topic = typeof found === 'string' ? found : found.topic;
   await context.topics.require('read', topic);
   const facts = await context.topics.describe(topic);
-  if (facts === undefined) throw new SqlError(`The topic ${topic} of ${item.name} was deleted. Create it again.${await workersGrant(topic, context)}`, item);
+  if (facts === undefined)
+    throw new SqlError(`The topic ${topic} of ${item.name} was deleted. Create it again.${await workersGrant(topic, context)}`, item);
   const { partitions } = facts;
   if (typeof found !== 'string') return () => ({ source: found, partitions });
   const guess = await guessOf(topic);
