@@ -1,4 +1,4 @@
-/** Tells a connector that is only moving from one that no worker keeps. No status says since when a task has waited, so it takes two looks. */
+/** Tells a connector that is moving from one that no worker keeps. No status says how long a task has waited, so it takes two looks. */
 import type { Component, ComponentFinding } from '../../base/flows.ts';
 
 const PATIENCE_MS = 60_000;
