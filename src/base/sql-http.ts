@@ -104,7 +104,10 @@ export interface QueryHeader {
   /** `/close-query` takes it. */
   readonly queryId: string;
   readonly columnNames: readonly string[];
-  /** Such as `DECIMAL(4, 2)` and ``STRUCT<`A` INTEGER>``. Only ksqlDB's types occur: NUMERIC is a DECIMAL, and INTERVAL and JSON are STRING. */
+  /**
+   * Such as `DECIMAL(4, 2)` and ``STRUCT<`A` INTEGER>``. Only ksqlDB's types occur: NUMERIC is a DECIMAL, and INTERVAL and JSON are
+   * STRING.
+   */
   readonly columnTypes: readonly string[];
   /**
    * Flotilla's, with details: the names of the columns that identify a table's row, with a window's bounds. Absent if the query does not

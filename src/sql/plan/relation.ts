@@ -8,7 +8,10 @@ import type { Step } from './steps.ts';
 
 export interface KeyColumn {
   readonly type: SqlType;
-  /** The expressions over the row that are known to equal it, perhaps in another type. A stored result takes the first that it selects as its key. */
+  /**
+   * The expressions over the row that are known to equal it, perhaps in another type. A stored result takes the first that it selects as
+   * its key.
+   */
   readonly equals: readonly Checked[];
   /** What a message calls it. */
   readonly label: string;

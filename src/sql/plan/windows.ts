@@ -30,7 +30,9 @@ export function planWindow(clause: WindowClause, isFinal: boolean, isKept: boole
   return { kind, sizeMs, advanceMs, graceMs, isFinal, keepMs: isKept ? retentionMs - sizeMs - graceMs : 0, calendar };
 }
 
-/** A result has the time of its last row, so a topic's usual retention would delete a month's while it is open. Undefined if it is enough. */
+/**
+ * A result has the time of its last row, so a topic's usual retention would delete a month's while it is open. Undefined if it is enough.
+ */
 export function topicRetentionOf(root: Step): number | undefined {
   const windows = stepsOf(root).flatMap((step) => (step.kind === 'aggregate' && step.window?.calendar ? step.window : []));
   const retentionMs = Math.max(...windows.map(({ sizeMs, graceMs, keepMs }) => sizeMs + graceMs + keepMs));

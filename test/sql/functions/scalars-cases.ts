@@ -13,7 +13,7 @@ import { STRING, typeText, type Value } from '../../../src/sql/types.ts';
 
 const host: Host = { wallMs: () => 0, uint32: () => 0xffff_ffff, md5: (bytes) => createHash('md5').update(bytes).digest() };
 const scope: Scope = {
-  dialect: { functions: BUILT_IN, types: new Map(), settings: {} },
+  dialect: { name: 'ksqldb', functions: BUILT_IN, types: new Map(), settings: {} },
   column: ({ name }) => ({ kind: 'column', type: STRING, index: 'ABC'.indexOf(name) }),
 };
 
