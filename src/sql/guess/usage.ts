@@ -41,7 +41,10 @@ export function usageOf(root: Query): QueryUsage {
       visit(part, node.kind === 'subscript' && part === node.operand ? isWhole : node.kind !== 'field' && node.kind !== 'exists');
   };
   visit(root, true);
-  const items = usage.json.size === 0 ? [] : queriesIn(root).flatMap((query) => query.items.filter((item) => item.kind === 'expression'));
+  const items =
+    usage.json.size === 0
+      ? []
+      : [root, ...queriesIn(root)].flatMap((query) => [...(query === root ? [] : itemsOf(query)), ...renamedItemsOf(query)]);
   const byAlias = Map.groupBy(items, ({ alias }) => alias?.name.toUpperCase());
   // A set's iterator also visits what is added meanwhile.
   for (const name of usage.json)
@@ -58,6 +61,16 @@ function groupedAliasesOf({ items, groupBy }: Query): string[] {
   return groupBy.flatMap((key) =>
     key.kind === 'column' && key.source === undefined && aliases.has(key.name) ? key.name.toUpperCase() : [],
   );
+}
+
+function itemsOf({ items }: Query) {
+  return items.filter((item) => item.kind === 'expression');
+}
+
+/** Returns the items of its subqueries, with the aliases that a list such as `t (a, b)` gives them. */
+function renamedItemsOf(outer: Query) {
+  const inFrom = fromItemsOf(outer).flatMap((item) => ('query' in item ? { columns: item.alias?.columns, query: item.query } : []));
+  return [...outer.with, ...inFrom].flatMap(({ columns, query }) => itemsOf(query).map((item, at) => ({ ...item, alias: columns?.[at] })));
 }
 
 /** `areItemsRead` is false in EXISTS. */

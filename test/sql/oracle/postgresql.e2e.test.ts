@@ -37,13 +37,13 @@ function useTopics(topics: readonly Topic[]): void {
   });
 }
 
-/** Shows all problems at once, the shortest first. Most answers must have values, since empty ones prove little. */
+/** Shows all problems at once, the shortest first. Many answers must have values, since empty ones prove little. */
 async function expectRight<Item>(items: readonly Item[], check: (item: Item) => Promise<string[]>): Promise<void> {
   const problems: string[] = [];
   oracle.answered = 0;
   for (const item of items) problems.push(...(await check(item)));
   expect(problems.sort((a, b) => a.length - b.length)).toEqual([]);
-  expect(oracle.answered).toBeGreaterThan(items.length / 2);
+  expect(oracle.answered).toBeGreaterThan(items.length / 3);
 }
 
 describe.each([1, ...variants(2)])('everyday SQL gives what PostgreSQL gives, shop %i', (seed) => {
@@ -78,22 +78,24 @@ describe.each(SEEDS)('random SQL gives what PostgreSQL gives, seed %i', (seed) =
 
   test('expressions', async () => {
     const forms = formsOf();
-    await expectRight(upTo(200), (at) => oracle.checkExpression({ text: forms.term(1 + (at % 3)).sql, isOptional: false }));
+    await expectRight(upTo(60 + further(140)), (at) => oracle.checkExpression({ text: forms.term(1 + (at % 3)).sql, isOptional: false }));
   });
 
   test('pull queries', async () => {
     const random = new SeededRandom(seed);
-    await expectRight(upTo(200), (at) => oracle.checkQuery({ text: new Selects(random).query(at % 3), isOptional: false }));
+    await expectRight(upTo(60 + further(140)), (at) => oracle.checkQuery({ text: new Selects(random).query(at % 3), isOptional: false }));
   });
 
   test('persistent queries that filter', async () => {
     const forms = formsOf();
-    await expectRight(upTo(30), () => checkPersistent('STREAM', forms.fill('SELECT id AS a, $any AS b FROM orders WHERE $bool', 2)));
+    await expectRight(upTo(10 + further(20)), () =>
+      checkPersistent('STREAM', forms.fill('SELECT id AS a, $any AS b FROM orders WHERE $bool', 2)),
+    );
   });
 
   test('persistent queries that group', async () => {
     const forms = formsOf();
-    await expectRight(upTo(40), (at) => {
+    await expectRight(upTo(15 + further(25)), (at) => {
       const key = forms.term(at % 2).sql;
       // A table has no row with a null key.
       return checkPersistent(

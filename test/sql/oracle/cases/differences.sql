@@ -9,6 +9,10 @@ SELECT tags[-1] FROM orders;
 -- # a NUMERIC has no trailing zeros
 SELECT (qty * 1.50)::text FROM orders;
 
+-- # a guessed time or object keeps its record's text
+SELECT created::text FROM orders;
+SELECT address::text FROM orders;
+
 -- # a field of several types is shown as text
 SELECT extra FROM orders;
 

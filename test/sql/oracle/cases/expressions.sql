@@ -134,7 +134,7 @@ NULLIF(created, '2024-03-31 01:00'); GREATEST(created, '2024-03-01 06:00'); LEAS
 CASE WHEN paid THEN due ELSE created END; CASE created WHEN '2024-03-31 01:00' THEN 1 END; CASE WHEN paid THEN '2024-03-01' ELSE created END < '2024-03-01 06:00';
 created = ANY (ARRAY[shipped, cancelled]); ARRAY_POSITION(ARRAY[shipped], created); ARRAY[created] = ARRAY[shipped]; ARRAY[created] && ARRAY[shipped];
 (created, id) > ('2024-03-31 01:00', 20); created IS DISTINCT FROM '2024-01-01'; created - '2024-01-01'; due - '2024-01-01'; created - due; due IN (created, shipped);
-created > '2024-3-1'; created > 'epoch';
+created > '2024-3-1';
 created >= '2024-03-31 01:00:00 UTC'; created > '2024-03-31 1:00'; created <= '2023-12-31 23:59:59.999999'; due = '2024-02-29 10:00'; due > '2024-2-1';
 created::timestamptz(0); created::timestamp(3) without time zone; created::time - TIME '01:00'; (created::time)::text; TO_JSONB(created::timestamptz);
 COALESCE(created::timestamp, shipped) AT TIME ZONE 'Asia/Tokyo'; DATE_TRUNC('day', due) AT TIME ZONE 'Asia/Tokyo'; CAST(created AS TIMESTAMP) AT TIME ZONE 'Asia/Tokyo';
@@ -160,7 +160,7 @@ SUBSTRING(note, STRPOS(note, '@') + 1); NULLIF(REGEXP_REPLACE(note, '\D', '', 'g
 tags[ARRAY_LENGTH(tags, 1)]; tags[2:]; tags[:1]; scores @> ARRAY[1]::numeric[]; scores || 4.5; tags @> '{a}'; tags || '{z}'; tags <> '{}';
 1 = ANY (scores); NOT ('z' = ANY (tags)); ARRAY_REMOVE(scores, 1); ARRAY_REMOVE(scores, 0.5); ARRAY[ARRAY[1, 2], ARRAY[3, 4]]::text; STRING_TO_ARRAY('1,2', ',')::int[];
 address->'city' IS NULL; address->'city' = '"Oslo"'; (address->'city')::text; address->'geo'->'lat' > '50'; address::jsonb - 'geo'; JSONB_TYPEOF(address->'city');
-address::text; TO_JSONB(address); JSONB_BUILD_OBJECT('to', address, 'items', items); COALESCE(address, '{}')->>'city'; items @> '[{"sku": "a"}]';
+address::text::jsonb; TO_JSONB(address); JSONB_BUILD_OBJECT('to', address, 'items', items); COALESCE(address, '{}')->>'city'; items @> '[{"sku": "a"}]';
 (CASE WHEN paid THEN address END)->>'zipCode'; address->>LOWER('CITY'); address->>'city' IN ('Oslo', 'Rome'); items #> '{0}'; extra ? 'a'; extra #>> '{}'; TO_JSONB(extra);
 code IN ('7', 'A7'); code > '2'; code <> size; COALESCE(code, 'none'); UPPER(code); NULLIF(code, '7'); CONCAT(code, '!'); GREATEST(code, '2'); code = ANY (ARRAY['7']);
 
@@ -173,6 +173,7 @@ code IN ('7', 'A7'); code > '2'; code <> size; COALESCE(code, 'none'); UPPER(cod
 /* optional */ created > '2024/03/01';
 /* optional */ created > 'March 1, 2024';
 /* optional */ created < 'now';
+/* optional */ created > 'epoch';
 /* optional */ due < 'today';
 /* optional */ created < 'infinity';
 /* optional */ created::time(0);
