@@ -18,6 +18,3 @@ SELECT extra FROM orders;
 
 -- # a struct does not tell a missing field from a null
 SELECT COUNT(DISTINCT address) FROM orders;
-
--- # an alias wins over a field that the sample lacks
-SELECT status AS coupon, COUNT(*) FROM orders GROUP BY coupon, status;

@@ -217,7 +217,7 @@ SELECT a.id, b.id FROM orders a JOIN orders b USING (coupon);
 SELECT a.id, b.id FROM orders a JOIN orders b USING (created);
 SELECT a.id, b.id FROM orders a JOIN orders b ON a.code = b.code AND a.tags = b.tags;
 SELECT code, COUNT(*), MAX(code), STRING_AGG(code, '') FROM orders GROUP BY code ORDER BY code;
-SELECT status AS coupon, COUNT(*) FROM orders GROUP BY orders.coupon, status;
+SELECT status AS coupon, COUNT(*) FROM orders GROUP BY coupon, status;
 SELECT COUNT(DISTINCT address::jsonb), COUNT(DISTINCT items), COUNT(address) FROM orders;
 SELECT a->>'zipCode', a->>'floor', a->'geo' FROM (SELECT address AS a FROM orders) t;
 WITH t (n, a) AS (SELECT id, address FROM orders) SELECT n, a->>'floor', a->>'ZIPCODE' FROM t;
