@@ -6,7 +6,7 @@ import { STEPS } from '../../../bench/sql/memory.ts';
 import { longOrderOf } from '../../../bench/sql/queries.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { upTo } from '../../seeds.ts';
-import { World } from './world.ts';
+import { collected, World } from './world.ts';
 
 const LIMIT = 4 << 20;
 const PADDING = 'x'.repeat(2_000);
@@ -22,7 +22,9 @@ function liveBytes(): number {
 const world = await World.of(`
   CREATE TABLE latest (k STRING PRIMARY KEY, note STRING) WITH (KAFKA_TOPIC='held', VALUE_FORMAT='JSON');
   CREATE STREAM lines (name STRING, padding STRING) WITH (KAFKA_TOPIC='lines', VALUE_FORMAT='DELIMITED');`);
-Object.assign(world, { batchSize: 100, sampleSize: 10 }).logs.set('wide', [[]]);
+// Rows are charged when their batch ends, which is at the end of a turn at the latest. So the clock must move.
+let now = 0;
+Object.assign(world, { batchSize: 100, sampleSize: 10, nowMs: () => (now += 5) }).logs.set('wide', [[]]);
 const line = Buffer.from(`a name of some length,${PADDING}`);
 const wide = Buffer.from(JSON.stringify({ body: { name: 'a name of some length', padding: PADDING } }));
 for (const at of upTo(40_000)) {
@@ -46,7 +48,7 @@ test.each([
     peak = liveBytes();
     throw new FlotillaError('QUERY_FAILED', 'The memory is full.');
   };
-  await expect(Array.fromAsync(plan.run(world, { take }, world.context.signal))).rejects.toThrow('The memory is full.');
+  await expect(collected(plan.run(world, { take }, world.context.signal))).rejects.toThrow('The memory is full.');
   // The compiler may keep the rows of the last query alive for a while.
   const held = peak - Math.min(before, liveBytes());
   expect(held / LIMIT).toBeLessThan(1.35);
