@@ -3,8 +3,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { SeededRandom } from '../../../src/testing/world/random.ts';
 import { PostgresqlServer } from '../../connectors/postgresql-server.ts';
 import { seeds, upTo } from '../../seeds.ts';
-import { further, variants } from '../../variants.ts';
-import { sectionsOf } from './cases.ts';
+import { further, RUNS_VARIANTS, variants } from '../../variants.ts';
+import { type Case, sectionsOf } from './cases.ts';
 import { Oracle, type Topic, worldOf } from './oracle.ts';
 import { runPersistent } from './persistent.ts';
 import { Correlations, tinyTopicsOf } from './random-correlations.ts';
@@ -31,6 +31,9 @@ afterAll(async () => {
   await server?.close();
 });
 
+/** CI takes every fourth, and the others are variants. */
+const sampled = (cases: readonly Case[]) => cases.filter((_, at) => RUNS_VARIANTS || at % 4 === 0);
+
 function useTopics(topics: readonly Topic[]): void {
   beforeAll(async () => {
     oracle = await Oracle.of(client, topics, withTheirNames);
@@ -48,7 +51,7 @@ async function expectRight<Item>(items: readonly Item[], check: (item: Item) => 
 
 describe.each([1, ...variants(2)])('everyday SQL gives what PostgreSQL gives, shop %i', (seed) => {
   useTopics(shopOf(new SeededRandom(seed)));
-  test.each(sectionsOf('expressions.sql'))('%s', (_, cases) => expectRight(cases, (each) => oracle.checkExpression(each)));
+  test.each(sectionsOf('expressions.sql'))('%s', (_, cases) => expectRight(sampled(cases), (each) => oracle.checkExpression(each)));
   test.each(sectionsOf('queries.sql'))('%s', (_, cases) => expectRight(cases, (each) => oracle.checkQuery(each)));
 });
 
