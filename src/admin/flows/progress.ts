@@ -6,6 +6,8 @@ import type { Survey, SurveyedLog, SurveyedPosition, WaitingRecord } from '../..
 
 const LOOKUPS_PER_CALL = 2_000;
 const MAX_CALLS = 5;
+/** A busy broker may look up only one offset in a call's time. So this few offsets may each get a call. */
+const FEW_LOOKUPS = 100;
 /** An offset that moved this lately, with this little of its log ahead, is in no danger. That spares a read for each busy partition. */
 const MOVING_MS = 5_000;
 const NEAR_END_SHARE = 0.1;
@@ -43,7 +45,8 @@ export async function measure(survey: Survey, positions: readonly ReaderPosition
     return offset < end && (stillMs > MOVING_MS || end - offset > NEAR_END_SHARE * (end - start));
   });
   const waiting = new Map<object, WaitingRecord>();
-  for (let calls = 0; calls < MAX_CALLS && open.length > 0 && survey.unreachable.size === 0; calls++) {
+  const maxCalls = MAX_CALLS + (open.length <= FEW_LOOKUPS ? open.length : 0);
+  for (let calls = 0; calls < maxCalls && open.length > 0 && survey.unreachable.size === 0; calls++) {
     for (const [query, record] of await survey.waiting(open.slice(0, LOOKUPS_PER_CALL))) waiting.set(query, record);
     open = open.filter((query) => !waiting.has(query));
   }
