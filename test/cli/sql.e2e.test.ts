@@ -42,7 +42,7 @@ DROP TABLE stock;`;
     'CUSTOMER,TOTAL\nada,9007199254740993\nbob,2\nCOLUMN,TYPE,ROLE\nITEM,STRING,PRIMARY KEY\nN,INTEGER,""\n',
   ]);
   expect(err).toContain(
-    'flotilla: standard input, line 5:3: There is no column TOTL. Did you mean TOTAL?\n    totl FROM orders;\n    ^^^^\n',
+    'flotilla: standard input, line 5:3: There is no column TOTL. Did you mean TOTAL? No record of orders has the field totl.\n    totl FROM orders;\n    ^^^^\n',
   );
 });
 

@@ -35,6 +35,7 @@ beforeEach(() => {
   heard = 0;
   config = { sessionTimeoutMs: 45_000, heartbeatIntervalMs: 2_000 };
   const coordinator = {
+    activities: { noteProtocol() {} },
     join: () => joined.promise,
     recordHeartbeat: () => void heard++,
     disconnected: () => void asked.push('disconnected'),
