@@ -94,9 +94,10 @@ export interface QueryWarning {
    * - incomplete: a persistent query that feeds a table has skipped or lost records.
    * - skipped-rows: this query has failed on rows. With details, {@link QuerySummary} says that instead.
    * - unknown-field: the query names a field that no record has had so far.
+   * - mixed-field: the query names a field whose values have several types, and so sort as text.
    * - omitted-field: the query selects all fields, and a record has one that was not known when the query started.
    */
-  readonly kind: 'stopped' | 'incomplete' | 'skipped-rows' | 'unknown-field' | 'omitted-field';
+  readonly kind: 'stopped' | 'incomplete' | 'skipped-rows' | 'unknown-field' | 'omitted-field' | 'mixed-field';
   readonly message: string;
 }
 

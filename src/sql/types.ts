@@ -19,7 +19,10 @@ export interface ScalarType {
   readonly members?: readonly Column[];
   /** On a NUMERIC whose sample had fractions, or whole numbers beyond 53 or 64 bits. Binary formats choose its encoding by this. */
   readonly sampled?: 'fractions' | 'long' | 'huge';
-  /** On a TIMESTAMP that is the reading of a clock in some zone, as PostgreSQL's `timestamp` is. Any other is its `timestamptz`. */
+  /**
+   * On a TIMESTAMP that is the reading of a clock in some zone, as PostgreSQL's `timestamp` is. Any other is its `timestamptz`. Also on a
+   * STRING whose sample had only times without a zone.
+   */
   readonly isLocal?: true;
 }
 
@@ -133,7 +136,7 @@ export function containsKind(type: SqlType, kind: SqlType['kind']): boolean {
 
 /** Returns the type of time that a guessed text holds, and undefined for all other types. */
 export function heldTime(type: SqlType): SqlType | undefined {
-  return type.kind === 'STRING' && type.holds !== undefined ? { kind: type.holds } : undefined;
+  return type.kind === 'STRING' && type.holds !== undefined ? { kind: type.holds, ...(type.isLocal && { isLocal: true }) } : undefined;
 }
 
 export function isGuessedJson(type: SqlType): boolean {

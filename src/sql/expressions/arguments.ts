@@ -1,7 +1,7 @@
 /** How an argument converts to the type that an overload asks for, and how much that risks. */
 import { type Place, SqlError } from '../errors.ts';
 import type { Call, Expression } from '../syntax/tree.ts';
-import { containsKind, NUMERIC, type SqlType } from '../types.ts';
+import { containsKind, heldTime, NUMERIC, type SqlType } from '../types.ts';
 import type { Checked } from './checked.ts';
 import { converted, forced } from './coercion.ts';
 import { stringOf } from './literals.ts';
@@ -33,7 +33,8 @@ export function standardArgument(arg: Checked, type: SqlType, place: Place): Che
   const { kind } = arg.type;
   const isUntyped = stringOf(arg) !== undefined && type.kind !== 'STRING' && !containsKind(type, 'NULL');
   if (isUntyped) return converted(typedAs(arg, type, place), type, 'argument', place);
-  if (kind === 'STRING' && isTemporal(type)) return checkStandardCast(arg, type, place);
+  const held = heldTime(arg.type);
+  if (kind === 'STRING' && isTemporal(type)) return checkStandardCast(arg, held?.kind === type.kind ? held : type, place);
   // In this dialect, arithmetic on integers gives a BIGINT. By way of NUMERIC, one that is too large fails and does not wrap.
   if ((kind === 'BIGINT' && type.kind === 'INTEGER') || (kind === 'DOUBLE' && type.kind === 'NUMERIC'))
     return forced(forced(arg, NUMERIC, place), type, place);

@@ -104,7 +104,7 @@ function checkType(format: FormatChoice, column: Column, type: SqlType): void {
 function refusalOf(name: FormatName, type: SqlType): string | undefined {
   const isContainer = type.kind === 'ARRAY' || type.kind === 'MAP' || type.kind === 'STRUCT';
   if (name === 'KAFKA' && !KAFKA_KINDS.includes(type.kind))
-    return `It has only ${KAFKA_KINDS.join(', ')}. Use another format, such as JSON.`;
+    return `It has only ${KAFKA_KINDS.join(', ')}. Use another format, such as JSON. For a key, write WITH (KEY_FORMAT='JSON').`;
   if (name === 'DELIMITED' && isContainer) return 'It has no arrays, maps or structs. Use another format, such as JSON.';
   if (type.kind === 'MAP' && type.key.kind !== 'STRING') return "A map's keys must be strings.";
   const isNested = type.kind === 'ARRAY' && (type.element.kind === 'ARRAY' || type.element.kind === 'MAP');

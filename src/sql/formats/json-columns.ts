@@ -97,7 +97,8 @@ function numberType({ counts }: Shape): SqlType {
 }
 
 /** One empty string must not make all times compare as text. */
-function stringType({ counts: { strings, dates, timestamps } }: Shape): SqlType {
+function stringType({ counts: { strings, dates, timestamps, zoned } }: Shape): SqlType {
   if (2 * (dates + timestamps) <= strings) return STRING;
-  return timestamps > 0 ? ISO_TIMESTAMP : ISO_DATE;
+  if (timestamps === 0) return ISO_DATE;
+  return zoned > 0 ? ISO_TIMESTAMP : { kind: 'STRING', holds: 'TIMESTAMP', isLocal: true };
 }

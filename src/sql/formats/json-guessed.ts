@@ -5,8 +5,9 @@ import { RowError } from '../errors.ts';
 import { type Column, type SqlType, STRING, type Value } from '../types.ts';
 import { CLOSE_OBJECT, COLON, GIVE_UP, JsonInput, LETTER_N, NO_BYTES, OPEN_OBJECT } from './json-input.ts';
 import { arrayScanner, mapScanner, ObjectScanner, type Scan, scannerOf, structScanner } from './json-scanner.ts';
-import { exactStyle, MAX_JSON_DEPTH } from './json-text.ts';
+import { exactStyle, type JsonReader, MAX_JSON_DEPTH } from './json-text.ts';
 import type { Guessing, Layout, Reader } from './layout.ts';
+import { unfit } from './row-errors.ts';
 
 /** The layout is wrapped. The function throws a RowError for a record that is no JSON object, unless no column is needed. */
 export function guessedJsonReader(
@@ -107,7 +108,13 @@ class Scanners {
 /** By a value's first character. */
 const KINDS: Readonly<Record<string, string>> = { '"': 'a string', '{': 'an object', '[': 'an array', t: 'a boolean', f: 'a boolean' };
 
+/** A string such as a postal code or a telephone number would lose its first character as a number. */
+function withoutCodes(type: SqlType, usual: JsonReader): JsonReader {
+  return (json) => (typeof json === 'string' && /^(?:\+|0\d)/.test(json) ? unfit(type, json) : usual(json));
+}
+
 function scalarScanner(type: SqlType): Scan {
+  if (type.kind === 'NUMERIC') return scannerOf(type, true, withoutCodes);
   if (type.kind !== 'JSON' || !type.isMixed) return scannerOf(type, true, exactStyle);
   const scanText = scannerOf(STRING, true);
   return (input, first) => {

@@ -19,11 +19,12 @@ const MAX_MEMBERS = 20_000;
 const MAX_NAME_CHARS = 1 << 20;
 const DAY = /^\d{4}-\d\d-\d\d/;
 const DAY_CHARS = 10;
+const ZONE = /[a-z+-]/i;
 
 export class Shape {
   /** Null is no kind. */
   readonly kinds = new Set<JsonKind>();
-  readonly counts = { strings: 0, dates: 0, timestamps: 0, fractions: 0, long: 0, huge: 0 };
+  readonly counts = { strings: 0, dates: 0, timestamps: 0, zoned: 0, fractions: 0, long: 0, huge: 0 };
   /** In the order in which they first appeared. */
   readonly members = new Map<string, Shape>();
   /** The members for which there was no room. */
@@ -153,7 +154,9 @@ function kindOf(first: number): JsonKind | undefined {
 
 function countString({ counts }: Shape, text: string): void {
   counts.strings++;
-  if (DAY.test(text) && parseIsoTime(text) !== undefined) counts[text.length === DAY_CHARS ? 'dates' : 'timestamps']++;
+  if (!DAY.test(text) || parseIsoTime(text) === undefined) return;
+  counts[text.length === DAY_CHARS ? 'dates' : 'timestamps']++;
+  if (ZONE.test(text.slice(DAY_CHARS + 1))) counts.zoned++;
 }
 
 function countNumber({ counts }: Shape, input: JsonInput): void {

@@ -3,6 +3,7 @@ import { type FieldNote, fieldListText } from '../../base/incidents.ts';
 import type { QueryWarning } from '../../base/sql-http.ts';
 import type { Source } from '../catalog/source.ts';
 import type { FieldListener } from '../formats/layout.ts';
+import type { Column } from '../types.ts';
 
 const MAX_OMITTED = 10;
 const MAX_PATH_CHARS = 200;
@@ -27,7 +28,7 @@ export class FieldNotes {
   warningsOf(sources: readonly Source[]): QueryWarning[] {
     const named = sources.flatMap(({ topic, guess }) => guess?.unseen.map((path) => ({ topic, path })) ?? []);
     const unseen = named.filter((note) => !has(this.seen, note));
-    const warnings: QueryWarning[] = [];
+    const warnings = mixedFieldWarnings(sources);
     if (unseen.length > 0)
       warnings.push({
         kind: 'unknown-field',
@@ -40,6 +41,24 @@ export class FieldNotes {
       });
     return warnings;
   }
+}
+
+/** Such a field has no one order: as text, 10 comes before 9. */
+export function mixedFieldWarnings(sources: readonly Source[]): QueryWarning[] {
+  const mixed = sources.flatMap(({ topic, columns, guess }) =>
+    (guess ? mixedPaths(columns, guess.names) : []).map((path) => ({ topic, path })),
+  );
+  if (mixed.length === 0) return [];
+  const effect = 'Without a cast such as ::numeric, they sort and group as text, also in MIN and MAX.';
+  return [{ kind: 'mixed-field', message: `There are values of several types in ${fieldListText(mixed)}. ${effect}` }];
+}
+
+function mixedPaths(fields: readonly Column[], used: readonly string[]): string[] {
+  return fields.flatMap(({ name, spelling = name, type }) => {
+    if (!used.includes(name.toUpperCase())) return [];
+    if (type.kind === 'STRUCT') return mixedPaths(type.fields, used).map((path) => `${spelling}.${path}`);
+    return type.kind === 'JSON' && type.isMixed ? [spelling] : [];
+  });
 }
 
 function has(notes: readonly FieldNote[], { topic, path }: FieldNote): boolean {

@@ -111,7 +111,8 @@ export async function startQuery(statement: Lasting, context: Context): Promise<
   const started = newQuery({ ...draft, prefix, id: statement.kind === 'insertSelect' ? queryIdOf(statement) : undefined }, context);
   // A table is always read whole. So is a topic without a declaration, and what is derived from one, unless the setting says otherwise.
   const isWhole = (source: Source) =>
-    source.kind === 'TABLE' || (settings[OFFSET_RESET] ?? (source.statement && source.dialect !== 'postgresql' ? 'latest' : '')) !== 'latest';
+    source.kind === 'TABLE' ||
+    (settings[OFFSET_RESET] ?? (source.statement && source.dialect !== 'postgresql' ? 'latest' : '')) !== 'latest';
   const skippedTopics = read.map(({ topic }) => topic).filter((topic) => !read.some((each) => each.topic === topic && isWhole(each)));
   return {
     edits: [...declared, ...started.edits],

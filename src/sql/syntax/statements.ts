@@ -25,7 +25,7 @@ const READERS = new Map<string, (cursor: Cursor, textOf: TextOf) => StatementBod
   ['TERMINATE', (cursor) => readControl(cursor, 'TERMINATE')],
   ['PAUSE', (cursor) => readControl(cursor, 'PAUSE')],
   ['RESUME', (cursor) => readControl(cursor, 'RESUME')],
-  ['SET', (cursor) => ({ kind: 'set', name: readString(cursor), value: readAssignedString(cursor) })],
+  ['SET', readSet],
   ['UNSET', (cursor) => ({ kind: 'unset', name: readString(cursor) })],
   ['DEFINE', (cursor) => ({ kind: 'define', name: readVariableName(cursor), value: readAssignedString(cursor) })],
   ['UNDEFINE', (cursor) => ({ kind: 'undefine', name: readVariableName(cursor) })],
@@ -39,6 +39,12 @@ export function readStatement(cursor: Cursor, textOf: TextOf): Statement {
   const hasSemicolon = cursor.sees(';');
   const place = hasSemicolon ? { start: first.start, end: cursor.peek().end } : cursor.since(first);
   return { ...body, ...place, text: textOf(place) + (hasSemicolon ? '' : ';') };
+}
+
+function readSet(cursor: Cursor): StatementBody {
+  if (cursor.sees('TIME', 'ZONE') || cursor.sees('TIMEZONE'))
+    throw new SqlError("The session's zone is always UTC. Write x AT TIME ZONE 'Europe/Oslo' in the query.", cursor.peek());
+  return { kind: 'set', name: readString(cursor), value: readAssignedString(cursor) };
 }
 
 function readBody(cursor: Cursor, textOf: TextOf): StatementBody {

@@ -67,3 +67,27 @@ it('lets guessed numbers meet declared keys', () =>
     await gives('SELECT * FROM everybody ORDER BY 1', '1 ann 2, 1.5 null 2, 3 cat null, 9007199254740993 bob 2');
     await gives('SELECT * FROM typed ORDER BY 1', '1 2, 9007199254740993 2, null 2');
   }));
+
+it("gives a pipeline's later steps the history, reads a time without a zone as local, and tells of mixed types and of codes", () =>
+  withWorkers(1, async (workers, cluster) => {
+    const { findings, send, gives } = await ordersIn(workers, cluster);
+    await send('{"made": "2026-02-11 23:30:00", "paid": "2026-02-11T23:30:00Z", "score": 5, "zip": 1234}');
+    await send('{"score": "10"}');
+    await workers.run('CREATE STREAM copy AS SELECT * FROM orders;');
+    await gives('SELECT COUNT(*) FROM copy', '2');
+    await workers.run('CREATE TABLE total AS SELECT COUNT(*) AS n FROM copy;');
+    await gives('SELECT n FROM total', '2');
+
+    const inOslo = (time: string) => `TO_CHAR(${time} AT TIME ZONE 'Europe/Oslo', 'HH24:MI')`;
+    const times = ["made AT TIME ZONE 'UTC'", "(made + INTERVAL '1 hour') AT TIME ZONE 'UTC'", 'paid'].map(inOslo);
+    await gives(`SELECT ${times.join(', ')} FROM orders WHERE zip = 1234`, '00:30 01:30 00:30');
+    await expect(workers.run("SET TIME ZONE 'Europe/Oslo';")).rejects.toThrow('always UTC');
+
+    const mixed = await workers.open('SELECT MAX(score) FROM orders;');
+    await rowsOf(mixed);
+    expect(mixed.warnings?.()).toMatchObject([{ kind: 'mixed-field', message: expect.stringContaining('the field score of orders') }]);
+
+    for (const zip of ['01234', '1234']) await send(`{"zip": "${zip}"}`);
+    await gives('SELECT COUNT(*), COUNT(zip) FROM copy', '4 2');
+    await cluster.until(async () => expect(await findings()).toMatchObject([{ kind: 'query-skipped', count: 1, place: { offset: 2 } }]));
+  }));
