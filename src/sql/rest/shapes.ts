@@ -1,9 +1,10 @@
 /** Types, sources and queries, as ksqlDB's answers show them. */
-import { clientTypeOf } from '../formats/carriers.ts';
+
 import type { Field, QueryInfo, QueryState, SourceInfo, TypeSchema } from '../../base/sql-http.ts';
 import type { Catalog, LastingQuery } from '../catalog/catalog.ts';
 import type { Source, SourceColumn } from '../catalog/source.ts';
 import type { Call, QueryStatus, SqlEngine } from '../cluster/engine.ts';
+import { clientTypeOf } from '../formats/carriers.ts';
 import { type Column, type SqlType, typeText } from '../types.ts';
 
 export function schemaOf(own: SqlType): TypeSchema {
