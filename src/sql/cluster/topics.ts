@@ -1,5 +1,5 @@
 /** The cluster's topics, as each caller may use them. The worker calls with its own login, so every method checks the caller first. */
-import { nextTurn } from '../../streams/runtime/wakeup.ts';
+
 import { callerKey, RIGHTS_MS, Rights } from '../../admin/rights.ts';
 import { unless } from '../../admin/streams.ts';
 import { abortable } from '../../base/abort.ts';
@@ -8,13 +8,14 @@ import { concurrently } from '../../base/concurrently.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { Producer } from '../../client/index.ts';
 import { subjectOf } from '../../schema/framing.ts';
+import { nextTurn } from '../../streams/runtime/wakeup.ts';
 import type { Owner } from '../catalog/catalog.ts';
 import type { Registry } from '../formats/layout.ts';
 import type { Authorizer, NewRecord, NewTopic, TopicFacts, Topics } from '../statements/context.ts';
 import type { TopicListing } from './calls.ts';
 import type { Site } from './options.ts';
 import { isHidden, refuseHidden } from './rights.ts';
-import { sampleOf, batchesOf, rangesOf } from './scans.ts';
+import { batchesOf, rangesOf, sampleOf } from './scans.ts';
 
 type Listing = ReadonlyMap<string, TopicListing>;
 

@@ -2,7 +2,7 @@
 import { columnsIn, firstColumnOf, type KeyWindow, type Source } from '../catalog/source.ts';
 import type { Checked, Dialect, Scope } from '../expressions/checked.ts';
 import type { FromItem } from '../syntax/tree.ts';
-import { type SqlType, isSameType } from '../types.ts';
+import { isSameType, type SqlType } from '../types.ts';
 import { columnAt, type Field, type FieldScope, fieldsOf, idOf } from './fields.ts';
 import type { Step } from './steps.ts';
 
