@@ -63,7 +63,6 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     // Tests have time limits, so they come before the machine is full.
     { name: 'checks', tests: e2e('test/checks/'), isCpuBound: true, reads: TEST_FILES },
     { name: 'mutations', tests: e2e('test/mutants/'), isCpuBound: true },
-    { name: 'package', commands: ['node scripts/package-test.ts'], isCpuBound: true },
     { name: 'proto', commands: ['node scripts/proto-breaking.ts'], isCpuBound: true, reads: ['proto/', 'buf.yaml'] },
     {
       name: 'seeds-raft',
@@ -101,6 +100,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       { name: 'operations', tests: e2e('test/operations/'), reads: ['src/console/'] },
       { name: 'e2e', tests: e2e(''), reads: PLUGINS },
       { name: 'console', tests: e2e('test/console/'), needs: [chromium], reads: PLUGINS },
+      { name: 'package', commands: ['node scripts/package-test.ts'] },
       { name: 'worker', tests: e2e('test/worker/'), reads: PLUGINS },
       { name: 'sql', tests: e2e('test/sql/'), needs: [postgresql], reads: PLUGINS },
       { name: 'proxies', tests: e2e('test/proxies/'), needs: [nginx, haproxy, caddy, chromium] },
