@@ -41,9 +41,11 @@ it('answers pull queries on any worker without a broker, and from the topic whil
     };
     await cluster.until(check);
     const { admin } = workers.processes.get(1)!.client;
-    const calls = [vi.spyOn(admin, 'listOffsets'), vi.spyOn(admin, 'listTopics')];
+    const [listOffsets, listTopics] = [vi.spyOn(admin, 'listOffsets'), vi.spyOn(admin, 'listTopics')];
     await check();
-    for (const call of calls) expect(call).not.toHaveBeenCalled();
+    // Meanwhile, the join asks on its own timer how far the query behind COPY has come. No pull query here reads that table.
+    expect(listOffsets.mock.calls.flatMap(([places]) => places).filter(({ topic }) => !/^COPY$|-topology$/.test(topic))).toEqual([]);
+    expect(listTopics).not.toHaveBeenCalled();
 
     const opened = await workers.open("SELECT total FROM sums WHERE k = 'a';");
     await workers.run('PAUSE ALL;', { on: 2 });
