@@ -144,10 +144,11 @@ Event streaming in TypeScript: every partition is a Raft group, and its replicat
 - \`flotilla/testing\` runs a cluster of real brokers inside a unit test.
 `;
 
-function compile(directory: string, project: string): void {
+function compile(directory: string, project: string, ...options: string[]): void {
   rmSync(directory, { recursive: true, force: true });
   const [node = '', ...tsc] = tool('typescript', 'tsc');
-  if (spawnSync(node, [...tsc, '-p', project], { cwd: root, stdio: 'inherit' }).status !== 0) process.exit(1);
+  if (spawnSync(node, [...tsc, '-p', project, '--singleThreaded', ...options], { cwd: root, stdio: 'inherit' }).status !== 0)
+    process.exit(1);
   rewriteDeclarations(directory);
   cpSync(join(root, 'LICENSE'), join(directory, 'LICENSE'));
 }
@@ -188,7 +189,8 @@ async function shipBundles(): Promise<void> {
 
 /** Builds the package `flotilla` without packing it. Resolves with its folder. */
 export async function buildFullPackage(): Promise<string> {
-  compile(whole, 'tsconfig.package.json');
+  // The step `types` checks these files with the same libraries.
+  compile(whole, 'tsconfig.package.json', '--noCheck');
   cpSync(join(root, 'bin'), join(whole, 'bin'), { recursive: true });
   copyWithoutTypes(join(root, 'src/console'), 'console');
   copyWithoutTypes(join(root, 'connectors'), 'connectors');

@@ -54,7 +54,8 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'lint', commands: ['biome check .', 'buf lint'], isCpuBound: true },
     {
       name: 'types',
-      commands: ['tsc -p tsconfig.json', 'tsc -p tsconfig.pure.json', 'tsc -p tsconfig.console.json'],
+      // Each further thread checks the shared types again, and other steps use the other cores.
+      commands: ['tsconfig', 'tsconfig.pure', 'tsconfig.console'].map((project) => `tsc -p ${project}.json --singleThreaded`),
       isCpuBound: true,
     },
     { name: 'test', commands: ['node scripts/test.ts'] },

@@ -36,7 +36,9 @@ export const TOOLS = {
   java: debian('default-jdk-headless maven', hasJava),
   python: debian('python3-pip python3-venv', () => works('python3', '-c', 'import ensurepip, pip, venv')),
   kcat: debian('kcat', () => works('kcat', '-V')),
-  chromium: debian('chromium', () => works(process.env['CHROMIUM'] ?? 'chromium', '--version')),
+  chromium: debian('chromium-headless-shell', () =>
+    [process.env['CHROMIUM'] ?? 'chromium-headless-shell', 'chromium'].some((name) => works(name, '--version')),
+  ),
   nginx: debian('nginx libnginx-mod-stream', () => serverWorks('nginx') && existsSync('/usr/lib/nginx/modules/ngx_stream_module.so')),
   haproxy: debian('haproxy', () => serverWorks('haproxy')),
   caddy: debian('caddy', () => works('caddy', 'version')),

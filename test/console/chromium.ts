@@ -25,7 +25,8 @@ const SCREENSHOTS = join(import.meta.dirname, 'screenshots');
 const AXE = readFileSync(fileURLToPath(import.meta.resolve('axe-core/axe.min.js')), 'utf8');
 
 export function launchChromium(): Promise<Browser> {
-  const names = ['chromium', 'chromium-browser', 'google-chrome'];
+  // The headless shell is the same engine without the browser's own windows, and takes a third less CPU.
+  const names = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
   const onPath = (process.env['PATH'] ?? '').split(delimiter).flatMap((directory) => names.map((name) => join(directory, name)));
   const given = process.env['CHROMIUM'];
   const places = given === undefined ? [...onPath, '/Applications/Google Chrome.app/Contents/MacOS/Google Chrome'] : [given];

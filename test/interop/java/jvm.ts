@@ -12,16 +12,21 @@ export const KAFKA_VERSION = '4.3.1';
 type Kind = 'client' | 'tools';
 
 /** Most of these processes run for a second, next to brokers, so a quick start matters more than speed. */
-export const JAVA = [
-  'java',
-  '-Xmx512m',
-  '-XX:+UseSerialGC',
-  '-XX:TieredStopAtLevel=1',
-  '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn',
-] as const;
+const QUICK_START = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'] as const;
+export const JAVA = ['java', '-Xmx512m', ...QUICK_START, '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn'] as const;
 
 function fetchJars(name: string, pom: string, options: readonly string[]): Promise<string> {
-  const maven = ['mvn', '-q', '-B', '-ntp', '-f', pom, ...options];
+  const maven = [
+    'env',
+    `MAVEN_OPTS=${QUICK_START.join(' ')} ${process.env['MAVEN_OPTS'] ?? ''}`,
+    'mvn',
+    '-q',
+    '-B',
+    '-ntp',
+    '-f',
+    pom,
+    ...options,
+  ];
   return cached(name, (directory) => [
     ...maven,
     'dependency:copy-dependencies',

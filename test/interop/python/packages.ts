@@ -6,7 +6,7 @@ import { cached } from '../cache.ts';
 /** Returns the environment variables with which Python finds the clients. Installs the clients first if needed. */
 export async function pythonEnvironment(requirements = join(import.meta.dirname, 'requirements.txt')): Promise<Record<string, string>> {
   const version = createHash('sha256').update(readFileSync(requirements)).digest('hex').slice(0, 12);
-  const pip = ['python3', '-m', 'pip', 'install', '--quiet', '--disable-pip-version-check', '-r', requirements];
+  const pip = ['python3', '-m', 'pip', 'install', '--quiet', '--no-compile', '--disable-pip-version-check', '-r', requirements];
   const packages = await cached(`python-${version}`, (directory) => [...pip, '--target', directory]);
   return { PYTHONPATH: packages, PYTHONDONTWRITEBYTECODE: '1' };
 }
