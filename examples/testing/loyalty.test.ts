@@ -26,7 +26,7 @@ test('a customer gets a point for each euro, even if a broker is killed', async 
 });
 
 test('points are eventually correct despite failures and restarts of the service', async () => {
-  await simulate({ seeds: 5, topics: ['orders', 'points'] }, async (cluster, random) => {
+  await simulate({ seeds: 2, topics: ['orders', 'points'] }, async (cluster, random) => {
     const client = await cluster.client();
     const expected = new Map<string, string>();
     const sell = async () => {

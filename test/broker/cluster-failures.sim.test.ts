@@ -4,6 +4,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { METADATA_GROUP } from '../../src/base/ids.ts';
 import { crc32 } from '../../src/platform/crc32.ts';
 import { readWal } from '../../src/storage/wal/recovery.ts';
+import { further } from '../variants.ts';
 import { MembersWorld } from './members-world.ts';
 
 let world: MembersWorld;
@@ -105,7 +106,7 @@ test('broker clocks that are an hour fast or slow cause no record to be refused,
   await world.nothingLost('t');
 });
 
-test('creating and deleting topics a thousand times leaves no replica, file or record behind', async () => {
+test.each([200 + further(800)])('creating and deleting topics %i times leaves no replica, file or record behind', async (count) => {
   world = await MembersWorld.start(24, undefined, { 'log.segment.delete.delay.ms': 1_000 });
   const { admin } = world.client;
   const producer = world.client.producer();
@@ -124,8 +125,8 @@ test('creating and deleting topics a thousand times leaves no replica, file or r
     return Promise.all(world.cluster.machines.map(leftOn));
   };
   const few = await come(1);
-  expect(await come(39)).toEqual(few);
-  expect(ids.size).toBe(1_000);
+  expect(await come(count / names.length - 1)).toEqual(few);
+  expect(ids.size).toBe(count);
   await world.settle(producer.close());
 });
 

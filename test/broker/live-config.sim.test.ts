@@ -211,17 +211,17 @@ describe('changes to broker settings at run time', () => {
   });
 
   it('log.segment.delete.delay.ms is read again when deleted data is due for removal', async () => {
-    await using world = await SimWorld.start({ settings: { 'log.segment.delete.delay.ms': '1m' } });
+    await using world = await SimWorld.start({ settings: { 'log.segment.delete.delay.ms': '10s' } });
     await world.createTopic('orders');
     await produce(world, 3);
     const kept = async () => Promise.all(world.cluster.machines.map(async ({ disk }) => (await disk.list('/data/quarantine')).length));
     await world.settle(world.client.admin.deleteTopic('orders'));
     await world.cluster.time.run(5_000);
-    await set(world, undefined, { 'log.segment.delete.delay.ms': '10m' });
-    await world.cluster.time.run(120_000);
+    await set(world, undefined, { 'log.segment.delete.delay.ms': '1m' });
+    await world.cluster.time.run(20_000);
     expect(await world.settle(kept())).toEqual([1, 1, 1]);
     await set(world, undefined, { 'log.segment.delete.delay.ms': '1s' });
-    await world.cluster.time.run(500_000);
+    await world.cluster.time.run(45_000);
     expect(await world.settle(kept())).toEqual([0, 0, 0]);
   });
 });

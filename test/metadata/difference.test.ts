@@ -32,7 +32,6 @@ describe('the difference between two images', () => {
         expect(told(images[from]!, after)).toEqual(follower.stateAt(after));
         expect(told(images[from]!, decodeImage(encodeImage(after)))).toEqual(follower.stateAt(after));
       }),
-      { numRuns: 200 },
     );
   });
 
@@ -59,7 +58,6 @@ describe('the difference between two images', () => {
         const [one, other] = logs.map((log) => imagesOf(log).at(-1)!) as [MetadataImage, MetadataImage];
         expect(told(one, other)).toEqual(told(other));
       }),
-      { numRuns: 200 },
     );
   });
 

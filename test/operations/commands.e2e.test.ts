@@ -10,6 +10,7 @@ import { DevCluster } from '../../src/cli/dev/cluster.ts';
 import type { RaftGroupDescription } from '../../src/client/index.ts';
 import { isAlive } from '../../src/platform/process/alive.ts';
 import { freePorts, run, start, until } from '../processes.ts';
+import { RUNS_VARIANTS } from '../variants.ts';
 
 describe('a cluster of three broker processes', () => {
   let cluster: DevCluster;
@@ -85,30 +86,33 @@ describe('a cluster of three broker processes', () => {
     expect((await read('b')).lines).toHaveLength(5);
   });
 
-  it('loses no record when a leader is killed under load and restarted', async () => {
-    await using client = await connectCluster(cluster.bootstrap, new AbortController().signal);
-    const demo = await DemoRun.start(cluster, client, 1_000, new AbortController().signal);
-    try {
-      await until(() => demo.ledger.acknowledgedCount > 500 && demo.partitions.length > 0);
-      const leader = cluster.broker(demo.partitions[0]!.leader!)!;
-      await leader.kill();
-      expect(leader.state).toBe('dead');
-      const before = demo.ledger.acknowledgedCount;
-      await until(() => demo.ledger.acknowledgedCount > before + 1_000);
-      await leader.start();
-      await until(() => demo.ledger.acknowledgedCount > before + 2_000);
-      expect(await demo.finish()).toMatchObject({ lost: 0, doubled: 0, outOfOrder: 0, misplaced: 0, holds: true });
-      expect(await demo.readBack()).toMatchObject({ lost: 0, doubled: 0, outOfOrder: 0, misplaced: 0, holds: true });
-    } finally {
-      await demo.close();
-    }
-  });
+  // `npm test` runs the demo and kills a leader under load, and so does jepsen-lite.
+  if (RUNS_VARIANTS) {
+    it('loses no record when a leader is killed under load and restarted', async () => {
+      await using client = await connectCluster(cluster.bootstrap, new AbortController().signal);
+      const demo = await DemoRun.start(cluster, client, 1_000, new AbortController().signal);
+      try {
+        await until(() => demo.ledger.acknowledgedCount > 500 && demo.partitions.length > 0);
+        const leader = cluster.broker(demo.partitions[0]!.leader!)!;
+        await leader.kill();
+        expect(leader.state).toBe('dead');
+        const before = demo.ledger.acknowledgedCount;
+        await until(() => demo.ledger.acknowledgedCount > before + 1_000);
+        await leader.start();
+        await until(() => demo.ledger.acknowledgedCount > before + 2_000);
+        expect(await demo.finish()).toMatchObject({ lost: 0, doubled: 0, outOfOrder: 0, misplaced: 0, holds: true });
+        expect(await demo.readBack()).toMatchObject({ lost: 0, doubled: 0, outOfOrder: 0, misplaced: 0, holds: true });
+      } finally {
+        await demo.close();
+      }
+    });
 
-  it('runs `flotilla demo` against the running cluster, and verifies the records', async () => {
-    const { code, out } = await flotilla(['demo', '--rate', '200', '--seconds', '1', '--json']);
-    expect(code).toBe(0);
-    expect(JSON.parse(out.trim().split('\n').at(-1) ?? '')).toMatchObject({ lost: 0, doubled: 0, outOfOrder: 0, holds: true });
-  });
+    it('runs `flotilla demo` against the running cluster, and verifies the records', async () => {
+      const { code, out } = await flotilla(['demo', '--rate', '200', '--seconds', '1', '--json']);
+      expect(code).toBe(0);
+      expect(JSON.parse(out.trim().split('\n').at(-1) ?? '')).toMatchObject({ lost: 0, doubled: 0, outOfOrder: 0, holds: true });
+    });
+  }
 
   it("describes a Raft group from each replica's view, also while a broker is down", async () => {
     await flotilla(['topic', 'create', 'looked-into', '--partitions', '1', '--replicas', '3']);

@@ -34,7 +34,7 @@ test('a small message is sent before the call returns, without the stream', asyn
 
 test.each([1, 3, 5_000])('what does not fit of %i parts waits in the stream, and later messages stay behind it', async (count) => {
   const { sender, receiver } = await connected();
-  const large = Buffer.from(Uint32Array.from({ length: TOO_MANY_BYTES / 4 }, (_, at) => at).buffer);
+  const large = Buffer.from(new Uint32Array(TOO_MANY_BYTES / 4).map((_, at) => at).buffer);
   const size = Math.ceil(large.length / count);
   const parts = Array.from({ length: count }, (_, at) => large.subarray(at * size, (at + 1) * size));
   const sent: string[] = [];

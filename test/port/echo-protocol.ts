@@ -53,25 +53,30 @@ export class Caller {
   readonly socket: Socket;
   readonly closed: Promise<string>;
   text = '';
-  #waiting: (() => void) | undefined;
+  #waiting: ((arrived: string) => void) | undefined;
 
   constructor(port: number, ...said: readonly string[]) {
     this.socket = connect(port, '127.0.0.1').setNoDelay();
     this.socket.on('error', () => {});
     this.socket.on('data', (bytes) => {
-      this.text += bytes.toString('latin1');
-      this.#waiting?.();
+      const arrived = bytes.toString('latin1');
+      this.text += arrived;
+      this.#waiting?.(arrived);
     });
     this.closed = new Promise((resolve) => this.socket.once('close', () => resolve(this.text)));
     for (const words of said) this.socket.write(words, 'latin1');
   }
 
   /** Resolves when this text has been received. */
-  async hears(text: string): Promise<void> {
-    while (!this.text.includes(text)) {
-      await new Promise<void>((resolve) => {
-        this.#waiting = resolve;
-      });
-    }
+  hears(text: string): Promise<void> {
+    // Searching all of the text after each read would take quadratic time.
+    let tail = '';
+    return new Promise((resolve) => {
+      this.#waiting = (arrived) => {
+        tail = tail.slice(-text.length) + arrived;
+        if (tail.includes(text)) resolve();
+      };
+      this.#waiting(this.text);
+    });
   }
 }

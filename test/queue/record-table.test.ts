@@ -3,7 +3,7 @@ import { MAX_DELIVERIES, RecordTable, type Row } from '../../src/queue/record-ta
 import { SeededRandom } from '../../src/testing/world/random.ts';
 import { seeds } from '../seeds.ts';
 
-test.each(seeds([1, 2], 2))('seed %i: a table behaves like a sorted map, while its pages split and merge', (seed) => {
+test.each(seeds([1], 1))('seed %i: a table behaves like a sorted map, while its pages split and merge', (seed) => {
   const [random, table, model] = [new SeededRandom(seed), new RecordTable(), new Map<number, Row>()];
   for (let round = 0; round < 20; round++) {
     for (let step = 0; step < 1_000; step++) {

@@ -185,7 +185,7 @@ describe('streams', () => {
     await collector.until(({ closes }) => closes.length > 0);
     expect(collector.messages).toHaveLength(20);
     for (const { results } of collector.messages) {
-      expect(results[0]?.recordBatches.every((byte) => byte === results[0]?.partitionHandle)).toBe(true);
+      expect(Buffer.alloc(payload.length, results[0]!.partitionHandle).equals(results[0]!.recordBatches)).toBe(true);
     }
   });
 
@@ -451,6 +451,6 @@ test('fetch responses carry batches as plain views', async () => {
   await collector.until(({ closes }) => closes.length > 0);
   const got = collector.messages[0]?.results[0]?.recordBatches as Uint8Array;
   expect(got.constructor).toBe(Uint8Array);
-  expect(got).toEqual(batches);
+  expect(Buffer.compare(got, batches)).toBe(0);
   expect(create(ProduceResponseSchema).results).toEqual([]);
 });

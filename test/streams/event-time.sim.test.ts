@@ -10,6 +10,7 @@ import {
 } from '../../src/streams/index.ts';
 import { TestCluster } from '../../src/testing/index.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';
+import { further } from '../variants.ts';
 import { topicOf } from './batch/steps.ts';
 import { Instances } from './instances.ts';
 
@@ -193,7 +194,7 @@ test('a replay gives the live results of steps that depend on the order, also wi
   const { instances, producer, send } = await begin(define('live'));
   const random = new SeededRandom(1);
   await instances.start(1);
-  for (let now = 1_000; now < 3_000; now += 31) {
+  for (let now = 1_000; now < 1_700 + further(1_300); now += 31) {
     await producer.send(rows, { key: `k${random.below(3)}`, value: now });
     for (const partition of [0, 1, 2]) await send(partition, now + random.below(30), now - random.below(100));
     await cluster.clock.advance(random.below(100));

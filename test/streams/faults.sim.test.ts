@@ -19,7 +19,7 @@ const PARTITIONS: Record<string, number> = { events: 3, orders: 3, users: 2, vie
 const KEYS = Array.from({ length: 12 }, (_, at) => `k${at}`);
 const IDS = [1, 2, 3];
 const SESSION_MS = 2_000;
-const FAULTS = 8;
+const REPEATED_FAULTS = further(2);
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Each output key begins with the name of its result, and has its records in an order that no timing changes. */
@@ -109,7 +109,7 @@ async function scenario(cluster: TestCluster, random: SeededRandom): Promise<voi
   const seen = new Map<string, number>();
   const faults = faultsOf(cluster, instances);
   const untried = [...faults];
-  for (let round = 0; round < FAULTS; round++) {
+  for (let round = 0; round < faults.length + REPEATED_FAULTS; round++) {
     // Each fault runs once before any repeats.
     const fault = untried.splice(random.below(untried.length), 1)[0] ?? random.pick(faults);
     await fault(random.pick(IDS), random.below(2 * SESSION_MS));

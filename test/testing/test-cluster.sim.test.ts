@@ -8,6 +8,7 @@ import type { Client } from 'flotilla/client';
 import { TestCluster } from 'flotilla/testing';
 import { describe, expect, test } from 'vitest';
 import { leftOver } from '../sim/resource-leaks.ts';
+import { RUNS_VARIANTS } from '../variants.ts';
 
 test('a closed cluster leaves no timer or handle', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, [join(import.meta.dirname, 'leaves-nothing.ts')]);
@@ -158,9 +159,12 @@ describe('virtual time with real work', () => {
   });
 });
 
-test("runs under Node's own test runner, as the example does", async () => {
-  const example = join(import.meta.dirname, '../../examples/testing/loyalty.node-test.ts');
-  const { NODE_TEST_CONTEXT: _, ...env } = process.env;
-  const { stdout } = await promisify(execFile)(process.execPath, ['--test', '--test-reporter=tap', example], { env });
-  expect(stdout).toContain('# pass 2');
-});
+// CI runs the same example under vitest.
+if (RUNS_VARIANTS) {
+  test("runs under Node's own test runner, as the example does", async () => {
+    const example = join(import.meta.dirname, '../../examples/testing/loyalty.node-test.ts');
+    const { NODE_TEST_CONTEXT: _, ...env } = process.env;
+    const { stdout } = await promisify(execFile)(process.execPath, ['--test', '--test-reporter=tap', example], { env });
+    expect(stdout).toContain('# pass 2');
+  });
+}

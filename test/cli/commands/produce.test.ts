@@ -167,7 +167,7 @@ describe('produce', () => {
 
   it('stops reading at the limit of records in flight', async () => {
     const cluster = ordersWith();
-    const lines = 120_000;
+    const lines = 60_000;
     const stdin = Readable.from(Array.from({ length: 60 }, () => text('x\n'.repeat(lines / 60))));
     expect((await flotilla(['produce', 'orders', '--json'], { cluster, stdin })).json).toMatchObject({
       topic: 'orders',

@@ -146,7 +146,7 @@ describe.each([
     keepActive();
     cluster.network.raftMessagesPerSecond = 500;
     const peak = Math.max(await load(20, 2_000), await load(100, 3_000));
-    expect(await load(1_000, 8_000)).toBeGreaterThan(0.8 * peak);
+    expect(await load(1_000, 4_000 + further(4_000))).toBeGreaterThan(0.8 * peak);
     expect(terms()).toBe(before);
   });
 });

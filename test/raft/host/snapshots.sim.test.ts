@@ -3,6 +3,7 @@ import { randomBelow } from '../../../src/base/environment.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
 import { decodeSnapshotMessage } from '../../../src/raft/snapshot-codec.ts';
 import { seeds, upTo } from '../../seeds.ts';
+import { further } from '../../variants.ts';
 import { brokers } from './cluster.ts';
 import { StoredCluster } from './stored-cluster.ts';
 
@@ -140,8 +141,8 @@ describe('a follower below the log’s start', () => {
 
   test('catches up despite power cuts, lost frames, partitions and leader changes', async () => {
     let installs = 0;
-    for (const seed of seeds(upTo(4), 4)) installs += await disturbed(seed);
-    expect(installs).toBeGreaterThan(5);
+    for (const seed of seeds(upTo(4), further(4))) installs += await disturbed(seed);
+    expect(installs).toBeGreaterThan(2 + further(3));
   });
 });
 

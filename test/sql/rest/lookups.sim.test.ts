@@ -3,6 +3,7 @@ import { expect, it, vi } from 'vitest';
 import { RIGHTS_MS } from '../../../src/admin/rights.ts';
 import { KSQL_TYPE } from '../../../src/base/sql-http.ts';
 import type { TestCluster } from '../../../src/testing/index.ts';
+import { variants } from '../../variants.ts';
 import { type Site, sleep, withSite } from './site.ts';
 
 const TABLES = `
@@ -64,7 +65,11 @@ it('answers as the general path does, and plans only what is no plain lookup', (
       ["SELECT * FROM names WHERE name = '${who}';"],
     ];
     for (const statements of [...lookups, ...others]) {
-      for (const [line, accept] of [['POST /query-stream'], ['POST /query-stream', 'application/json'], ['POST /query', KSQL_TYPE]])
+      for (const [line, accept] of [
+        ['POST /query-stream'],
+        ...variants(['POST /query-stream', 'application/json']),
+        ['POST /query', KSQL_TYPE],
+      ])
         for (const sql of statements)
           expect(await ask(site, sql, line, accept), sql).toBe(await ask(site, `DEFINE v = '';${sql}`, line, accept));
       await ask(site, statements[0]!);

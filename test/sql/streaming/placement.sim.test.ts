@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SEED } from '../../seeds.ts';
+import { further } from '../../variants.ts';
 import { folded, type Input, outcome } from './run.ts';
 
 const NAMES = ['s', 'r', 't', 'u', 'v'] as const;
@@ -60,6 +61,6 @@ test('a query gives the same table with one partition and with several, or a ref
       if (Object.keys(tableOf(one)).length > 0) compared++;
     },
   );
-  await fc.assert(property, { seed: SEED, numRuns: 100 });
-  expect(compared).toBeGreaterThan(10);
+  await fc.assert(property, { seed: SEED, numRuns: 40 + further(60) });
+  expect(compared).toBeGreaterThan(4 + further(6));
 });

@@ -4,7 +4,7 @@ import { further } from '../../variants.ts';
 import { openStates } from './run.ts';
 
 it('every directory that a power cut can leave opens with all acknowledged entries (B22, B26, B36)', async () => {
-  const states = 75 + further(75);
+  const states = 40 + further(110);
   for (const seed of seeds([1], further(1))) expect(await openStates({ states, seed })).toBeGreaterThanOrEqual(states);
 });
 

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { type Random, randomBelow } from '../../../src/base/environment.ts';
 import type { Entry } from '../../../src/raft/core/entry.ts';
+import { further } from '../../variants.ts';
 import { A, bytesOf, chainOf, entriesFrom, Fixture, REPLICA, seeded, write } from '../fixture.ts';
 
 /** Appends without waiting, a few entries per frame, until the power is cut. Commits and flushes the acknowledged entries. */
@@ -26,7 +27,7 @@ async function work(fixture: Fixture, acknowledged: Entry[], random: Random): Pr
 }
 
 it('a log that recycles files with more than a frame of pending writes keeps all acknowledged entries (B08)', async () => {
-  for (let seed = 1; seed <= 40; seed++) {
+  for (let seed = 1; seed <= 12 + further(28); seed++) {
     const random = seeded(seed);
     const fixture = new Fixture(seed, { walFileBytes: 32 * 1024, walFiles: 2, walMaxFrameBytes: 8 * 1024 });
     const acknowledged: Entry[] = [];
