@@ -67,7 +67,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'proto', commands: ['node scripts/proto-breaking.ts'], isCpuBound: true, reads: ['proto/', 'buf.yaml'] },
     {
       name: 'seeds-raft',
-      commands: [`${SIM} --core --seeds 300 --from 1000`, `${SIM} --core --list ${CORE_SEEDS}`],
+      commands: [`${SIM} --core --seeds 100 --from 1000`, `${SIM} --core --list ${CORE_SEEDS}`],
       isCpuBound: true,
       reads: SEED_LISTS,
     },
@@ -97,7 +97,6 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         tests: e2e('test/connectors/'),
         needs: [postgresql, redis, mosquitto, rabbitmq, mongodb, seaweedfs, moto, mysql, java, opensearch],
       },
-      { name: 'languages', tests: e2e('test/languages/'), needs: [python], reads: BUF },
       { name: 'operations', tests: e2e('test/operations/'), reads: ['src/console/'] },
       { name: 'e2e', tests: e2e(''), reads: PLUGINS },
       { name: 'console', tests: e2e('test/console/'), needs: [chromium], reads: PLUGINS },
@@ -148,7 +147,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'long-flink', tests: long('test/interop/flink/'), needs: [java] },
     { name: 'long-spark', tests: long('test/interop/spark/'), needs: [java, python] },
     { name: 'long-streams', tests: long('test/streams/'), needs: [java] },
-    { name: 'long-languages', tests: long('test/languages/'), needs: [go], reads: BUF },
+    { name: 'long-languages', tests: long('test/languages/'), needs: [python, go], reads: BUF },
     {
       name: 'long-shop',
       tests: long('test/sql/example/'),

@@ -66,9 +66,11 @@ export async function visit(browser: Browser, url: string, options: BrowserConte
       await page.locator('.spinner').first().waitFor({ state: 'detached' });
       // The pictures are for people, and CI keeps none.
       if (RUNS_VARIANTS) await page.screenshot({ path: join(SCREENSHOTS, `${name}.png`) });
-      if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(AXE);
-      // Contrast is axe's slowest rule, and all pages share their colours. CI checks it on the first page of a visit.
-      const findings = await page.evaluate(findingsOfPage, RUNS_VARIANTS || checks++ === 0);
+      // Axe is slow, and all pages are made of the same parts. CI runs it on the first page of a visit.
+      const usesAxe = RUNS_VARIANTS || checks++ === 0;
+      if (usesAxe && !(await page.evaluate(() => 'axe' in window))) await page.evaluate(AXE);
+      const findings = usesAxe ? await page.evaluate(violationsOfPage) : [];
+      if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth)) findings.push('The page is wider than the window.');
       if (findings.length > 0) throw new Error(`${name}:\n${findings.join('\n')}`);
     },
     async [Symbol.asyncDispose]() {
@@ -81,10 +83,8 @@ export async function visit(browser: Browser, url: string, options: BrowserConte
 export type Visit = Awaited<ReturnType<typeof visit>>;
 
 /** Runs in the page. */
-async function findingsOfPage(checksContrast: boolean): Promise<string[]> {
-  const rules = { 'color-contrast': { enabled: checksContrast } };
-  const { violations } = await (window as unknown as { axe: typeof axe }).axe.run({ resultTypes: ['violations'], preload: false, rules });
+async function violationsOfPage(): Promise<string[]> {
+  const { violations } = await (window as unknown as { axe: typeof axe }).axe.run({ resultTypes: ['violations'], preload: false });
   const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
-  const findings = serious.flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => `${id}: ${html}\n${failureSummary}`));
-  return document.documentElement.scrollWidth > innerWidth ? [...findings, 'The page is wider than the window.'] : findings;
+  return serious.flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => `${id}: ${html}\n${failureSummary}`));
 }

@@ -1,6 +1,9 @@
 /** Broker profiles over real sockets. They are in DevTools formats, run one at a time, and by default are served only to this machine. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { request } from 'node:http';
-import { afterEach, expect, it } from 'vitest';
+import { join } from 'node:path';
+import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { type BrokerConfig, loadConfig } from '../../src/broker/config/config.ts';
 import { HttpGuard } from '../../src/http/guard.ts';
 import { Probes } from '../../src/http/probes.ts';
@@ -27,13 +30,17 @@ it('serves CPU and allocation profiles, and refuses an invalid duration', async 
 });
 
 it('serves a heap snapshot, and refuses other profiles while it is in progress', async () => {
-  const ask = await open('flotilla.http.listener=127.0.0.1:0');
+  const child = spawn(process.execPath, [join(import.meta.dirname, 'profiled-process.ts')], { stdio: ['pipe', 'pipe', 'inherit'] });
+  onTestFinished(() => void child.kill());
+  const [port] = await once(child.stdout, 'data');
+  const ask = (path: string) => fetch(`http://127.0.0.1:${port}${path}`);
   const heap = await ask('/debug/heap');
   expect(heap.headers.get('content-disposition')).toContain('.heapsnapshot');
   const { value } = await heap.body!.getReader().read();
   expect(new TextDecoder().decode(value)).toMatch(/^\{"snapshot":\{"meta"/);
   expect((await ask('/debug/cpu?seconds=0.01')).status).toBe(429);
-  await probes?.close();
+  child.stdin.end();
+  expect(await once(child, 'exit')).toEqual([0, null]);
 });
 
 it('serves profiles on a non-loopback listener only if that is enabled', async () => {

@@ -6,6 +6,7 @@ import { connectCluster } from '../../src/cli/connect.ts';
 import { execute } from '../../src/cli/main.ts';
 import { connect } from '../../src/client/connect.ts';
 import { BrokerUnderTest, freePorts, TemporaryDirectory } from '../processes.ts';
+import { RUNS_VARIANTS } from '../variants.ts';
 
 const IDS = [1, 2, 3];
 
@@ -152,53 +153,56 @@ it('all brokers move to other addresses at once, and back', async () => {
   expect(await former.values()).toEqual(numbers(0, 200));
 });
 
-it('a cloned machine is refused while the original runs, and may take its place afterwards', async () => {
-  const original = await new Site('original', port).start(...IDS);
-  await original.createTopic(3);
-  await original.produce(0, 100);
-  await original.stop(3);
-  const clone = new Site('clone', port);
-  copy(original, clone, 3);
-  await original.start(3);
+// CI has both faults in the broker's seeds, and in outdated-copy.sim.test.ts.
+if (RUNS_VARIANTS) {
+  it('a cloned machine is refused while the original runs, and may take its place afterwards', async () => {
+    const original = await new Site('original', port).start(...IDS);
+    await original.createTopic(3);
+    await original.produce(0, 100);
+    await original.stop(3);
+    const clone = new Site('clone', port);
+    copy(original, clone, 3);
+    await original.start(3);
 
-  const elsewhere = [`listeners=PLAINTEXT://127.0.0.1:${port + 6}`];
-  const refused = await clone.launch(3, elsewhere).ended;
-  expect(refused.code).not.toBe(0);
-  expect(refused.err).toContain('DUPLICATE_BROKER_REGISTRATION');
-  expect(refused.err).toContain(`Broker 3 is already running at ${original.address(3)}`);
-  // This clone advertises the original's address, as it would with a copied configuration.
-  const sameName = await clone.launch(3, [...elsewhere, `advertised.listeners=PLAINTEXT://${original.address(3)}`]).ended;
-  expect(sameName.err).toContain('DUPLICATE_BROKER_REGISTRATION');
-  expect(original.brokers.get(3)?.isRunning).toBe(true);
-  await original.healthy();
+    const elsewhere = [`listeners=PLAINTEXT://127.0.0.1:${port + 6}`];
+    const refused = await clone.launch(3, elsewhere).ended;
+    expect(refused.code).not.toBe(0);
+    expect(refused.err).toContain('DUPLICATE_BROKER_REGISTRATION');
+    expect(refused.err).toContain(`Broker 3 is already running at ${original.address(3)}`);
+    // This clone advertises the original's address, as it would with a copied configuration.
+    const sameName = await clone.launch(3, [...elsewhere, `advertised.listeners=PLAINTEXT://${original.address(3)}`]).ended;
+    expect(sameName.err).toContain('DUPLICATE_BROKER_REGISTRATION');
+    expect(original.brokers.get(3)?.isRunning).toBe(true);
+    await original.healthy();
 
-  await original.brokers.get(3)?.end('SIGKILL');
-  await original.produce(100, 150);
-  await clone.launch(3, elsewhere).ready();
-  await original.healthy();
-  expect(await original.values()).toEqual(numbers(0, 150));
-});
+    await original.brokers.get(3)?.end('SIGKILL');
+    await original.produce(100, 150);
+    await clone.launch(3, elsewhere).ready();
+    await original.healthy();
+    expect(await original.values()).toEqual(numbers(0, 150));
+  });
 
-it('a broker that restarts from an older disk snapshot recovers automatically', async () => {
-  const site = await new Site('data', port).start(...IDS);
-  await site.stop(3);
-  const snapshot = directory.join('snapshot');
-  cpSync(site.data(3), snapshot, { recursive: true });
-  await site.start(3);
-  await site.createTopic(3);
-  await site.produce(0, 100);
-  await site.stop(3);
-  rmSync(site.data(3), { recursive: true });
-  renameSync(snapshot, site.data(3));
-  await site.start(3);
-  await site.healthy();
-  expect(site.brokers.get(3)?.log).toContain('directory.outdated');
-  // The two remaining brokers form a majority only if broker 3 has recovered its data.
-  await site.brokers.get(1)?.end('SIGKILL');
-  expect(await site.values()).toEqual(numbers(0, 100));
-  await site.start(1);
-  await site.stop(3);
-  await site.start(3);
-  expect(site.brokers.get(3)?.log).not.toContain('directory.outdated');
-  await site.healthy();
-});
+  it('a broker that restarts from an older disk snapshot recovers automatically', async () => {
+    const site = await new Site('data', port).start(...IDS);
+    await site.stop(3);
+    const snapshot = directory.join('snapshot');
+    cpSync(site.data(3), snapshot, { recursive: true });
+    await site.start(3);
+    await site.createTopic(3);
+    await site.produce(0, 100);
+    await site.stop(3);
+    rmSync(site.data(3), { recursive: true });
+    renameSync(snapshot, site.data(3));
+    await site.start(3);
+    await site.healthy();
+    expect(site.brokers.get(3)?.log).toContain('directory.outdated');
+    // The two remaining brokers form a majority only if broker 3 has recovered its data.
+    await site.brokers.get(1)?.end('SIGKILL');
+    expect(await site.values()).toEqual(numbers(0, 100));
+    await site.start(1);
+    await site.stop(3);
+    await site.start(3);
+    expect(site.brokers.get(3)?.log).not.toContain('directory.outdated');
+    await site.healthy();
+  });
+}

@@ -31,7 +31,10 @@ async function allSendAndRead(mechanism: Given['mechanism']): Promise<void> {
 }
 
 test('each client sends and reads with SCRAM-SHA-256', () => allSendAndRead('SCRAM-SHA-256'));
-test('each client sends and reads with PLAIN', () => allSendAndRead('PLAIN'));
+// PLAIN takes the same requests as SCRAM, and test/kafka/sasl.test.ts has its message.
+if (RUNS_VARIANTS) {
+  test('each client sends and reads with PLAIN', () => allSendAndRead('PLAIN'));
+}
 test('each client sends and reads with a certificate that a rule maps to its user', () => allSendAndRead('certificate'));
 
 type Errors = Readonly<Record<ClientName, RegExp>>;

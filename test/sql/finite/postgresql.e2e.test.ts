@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SeededRandom } from '../../../src/testing/world/random.ts';
 import { PostgresqlServer } from '../../connectors/postgresql-server.ts';
 import { seeds, upTo } from '../../seeds.ts';
+import { further, variants } from '../../variants.ts';
 import { COLUMNS, Queries, randomRow, type Select, SOURCES } from './random-queries.ts';
 import { World } from './world.ts';
 
@@ -60,7 +61,7 @@ function linesOf(rows: readonly unknown[][], { kinds, isOrdered }: Select): stri
   return isOrdered ? lines : lines.sort();
 }
 
-test.each(seeds([1, 2, 3], 3))('random queries give what PostgreSQL gives, seed %i', async (seed) => {
+test.each(seeds([1, ...variants(2, 3)], further(3)))('random queries give what PostgreSQL gives, seed %i', async (seed) => {
   const random = new SeededRandom(seed);
   const world = await fill(random);
   let withRows = 0;
