@@ -1,7 +1,7 @@
 /** A worker calls the cluster with its own login, so it first asks the brokers whether the caller or the owner may do the same. */
 import { FlotillaError } from '../base/errors.ts';
 import { quoted } from '../base/format-value.ts';
-import { grantAdvice } from '../base/grant-advice.ts';
+import { adviceToGrant, grantAdvice } from '../base/grant-advice.ts';
 import { isWorkersOwn } from '../base/internal-topics.ts';
 import { principalOf } from '../base/principal-text.ts';
 import type { Acl, AclOperation, OwnerCheck, SchemaAdmin } from '../client/index.ts';
@@ -63,6 +63,17 @@ const CODES = {
 export type Resource = keyof typeof CODES;
 type Decision = 'allowed' | 'not-granted' | 'denied' | 'reserved';
 
+export interface Right {
+  readonly operation: AclOperation;
+  readonly resourceType: Resource;
+  readonly name: string | undefined;
+}
+
+type Refused = Right & { readonly decision: Decision };
+
+/** Without a host, the brokers take this client's address. */
+type Subject = Pick<Caller, 'principal'> & Partial<Caller>;
+
 const LENT: readonly Resource[] = ['secret', 'path', 'cloud-identity'];
 const belongsToWorkers = (type: Resource, name = '') => (type === 'topic' || type === 'group') && isWorkersOwn(name);
 
@@ -75,14 +86,20 @@ const keyOf = (operation: AclOperation, resourceType: Resource, name: string | u
 
 export class Rights {
   readonly #access: Access;
-  readonly #caller: Caller;
+  readonly #caller: Subject;
   /** When each right was last confirmed. */
   readonly #confirmedMs = new Map<string, number>();
   #owner: { readonly check: OwnerCheck; readonly atMs: number } | undefined;
 
-  constructor(access: Access, caller: Caller) {
+  constructor(access: Access, caller: Subject) {
     this.#access = access;
     this.#caller = caller;
+  }
+
+  /** The rights of the client's own login. */
+  static async ofLogin(access: Access, signal: AbortSignal): Promise<Rights> {
+    const { principal } = await access.client.admin.whoAmI({ signal });
+    return new Rights(access, { principal });
   }
 
   /** Whether the brokers have confirmed the right lately. False means only that they must be asked. */
@@ -99,24 +116,23 @@ export class Rights {
 
   /** @throws FlotillaError TOPIC_, GROUP_, CLUSTER_ or CONNECTOR_AUTHORIZATION_FAILED, with the command that grants the right */
   async require(operation: AclOperation, resourceType: Resource, name: string | undefined, signal: AbortSignal): Promise<void> {
-    const refusal = await this.refusal(operation, resourceType, name, signal);
-    if (refusal !== undefined) throw new FlotillaError(CODES[resourceType], refusal);
+    await this.requireAll([{ operation, resourceType, name }], signal);
   }
 
-  /** Returns the message that {@link require} would throw. */
-  async refusal(
-    operation: AclOperation,
-    resourceType: Resource,
-    name: string | undefined,
-    signal: AbortSignal,
-  ): Promise<string | undefined> {
-    const decision = await this.#decide(operation, resourceType, name, signal);
-    if (decision === 'allowed') return undefined;
-    const { principal } = this.#caller;
-    const what = name === undefined ? resourceType : `${resourceType} ${quoted(name)}`;
-    if (decision === 'reserved') return `The ${what} belongs to the workers. No connector or query may use it.`;
-    const advice = grantAdvice({ principal, operation, resourceType, name }, decision === 'denied');
-    return `${principal} needs the right ${operation} on the ${what}. ${advice}`;
+  /** @throws FlotillaError as {@link require}, with all the rights that are missing */
+  async requireAll(rights: readonly Right[], signal: AbortSignal): Promise<void> {
+    const { missing, message } = await this.examine(rights, signal);
+    if (missing[0] !== undefined) throw new FlotillaError(CODES[missing[0].resourceType], message);
+  }
+
+  /** Returns the rights that are missing, and one refusal for them all. Both are empty if none is. */
+  async examine(rights: readonly Right[], signal: AbortSignal): Promise<{ readonly missing: Right[]; readonly message: string }> {
+    const missing: Refused[] = [];
+    for (const right of rights) {
+      const decision = await this.#decide(right.operation, right.resourceType, right.name, signal);
+      if (decision !== 'allowed') missing.push({ ...right, decision });
+    }
+    return { missing, message: missing.length === 0 ? '' : refusalOf(this.#caller.principal, missing) };
   }
 
   async #decide(operation: AclOperation, resourceType: Resource, name: string | undefined, signal: AbortSignal): Promise<Decision> {
@@ -187,4 +203,17 @@ export class Rights {
       },
     };
   }
+}
+
+function refusalOf(principal: string, missing: readonly Refused[]): string {
+  const what = ({ resourceType, name }: Right) => (name === undefined ? resourceType : `${resourceType} ${quoted(name)}`);
+  const needs = (right: Right) => `${principal} needs the right ${right.operation} on the ${what(right)}`;
+  const { reserved = [], denied = [], 'not-granted': grantable = [] } = Object.groupBy(missing, ({ decision }) => decision);
+  // Only the commands list them all, because a warning must fit into a header.
+  const more = grantable.length > 1 ? `, and ${grantable.length - 1} more` : '';
+  return [
+    ...new Set(reserved.map((right) => `The ${what(right)} belongs to the workers. No connector or query may use it.`)),
+    ...denied.map((right) => `${needs(right)}. ${grantAdvice({ ...right, principal }, true)}`),
+    ...grantable.slice(0, 1).map((first) => `${needs(first)}${more}. ${adviceToGrant(principal, grantable)}`),
+  ].join(' ');
 }

@@ -10,10 +10,28 @@ export interface MissingRight {
 }
 
 /** No grant overrides a denial, so the advice then leads to the rule that denies. */
-export function grantAdvice({ principal, operation, resourceType, name }: MissingRight, isDenied: boolean): string {
-  const words = [principal, operation, name === undefined ? resourceType : `${resourceType}:${name}`];
-  const rule = words.map((word) => shellArgument(word.toWellFormed())).join(' ');
+export function grantAdvice(right: MissingRight, isDenied: boolean): string {
+  const rule = ruleOf(right.principal, right.operation, [resourceOf(right)]);
   return isDenied
     ? `A rule denies it. Remove the rule that \`flotilla acl check ${rule}\` shows.`
-    : `To grant it, run \`flotilla acl add ${rule}\`.`;
+    : adviceToGrant(right.principal, [right]);
+}
+
+/** A command grants each of its operations on each of its resources, so only resources that lack the same operations share one. */
+export function adviceToGrant(principal: string, rights: readonly Omit<MissingRight, 'principal'>[]): string {
+  const byResource = Map.groupBy(rights, resourceOf);
+  const operationsOn = (resource: string) => (byResource.get(resource) ?? []).map(({ operation }) => operation).join(',');
+  const commands = Array.from(
+    Map.groupBy(byResource.keys(), operationsOn),
+    ([operations, resources]) => `\`flotilla acl add ${ruleOf(principal, operations, resources)}\``,
+  );
+  return `To grant ${rights.length === 1 ? 'it' : 'them'}, run ${commands.join(' and ')}.`;
+}
+
+function resourceOf({ resourceType, name }: Pick<MissingRight, 'resourceType' | 'name'>): string {
+  return name === undefined ? resourceType : `${resourceType}:${name}`;
+}
+
+function ruleOf(principal: string, operations: string, resources: readonly string[]): string {
+  return [principal, operations, ...resources].map((word) => shellArgument(word.toWellFormed())).join(' ');
 }

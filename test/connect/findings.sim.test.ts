@@ -140,10 +140,10 @@ it('a sink has stalled while a call hangs or an outage lasts, but not while it i
 
 it.each([
   [{ topics: 'rows, rwos' }, 'degraded', 'The topic rwos does not exist, so the sink waits for it. Did you mean rows?'],
-  [{ 'topics.regex': 'rw.*' }, 'notice', 'No topic that the owner may read matches topics.regex. The sink waits for one.'],
+  [{ 'topics.regex': 'rw.*' }, 'notice', 'No topic that the owner and the worker may read matches topics.regex. The sink waits for one.'],
 ])('a sink with %o says that it waits, until the topic exists', async (keys, severity, message) => {
   const { connect, client, task, finds } = await watch();
-  const warnings = () => connect.ask((all, call) => all.topicWarnings(keys, call));
+  const warnings = () => connect.ask((all, call) => all.topicWarnings({ type: 'sink', config: keys }, call));
   expect(await warnings()).toEqual([{ key: Object.keys(keys)[0], message }]);
   await connect.create('out', { 'connector.class': 'mock-sink', ...keys });
   await finds({ kind: 'connector-missing-topic', severity, detail: message });

@@ -94,7 +94,7 @@ it("a router stays within its owner's topics, and a deleted source's offsets sta
   mock.insert('t', 1);
   const router = { 'transforms.r.type': 'RegexRouter', 'transforms.r.regex': 'rows', 'transforms.r.replacement': 'rows-secret' };
   await create('a-routed', { ...SOURCE, transforms: 'r', ...router });
-  await fails('a-routed', 'write topic:rows-secret');
+  await fails('a-routed', 'write,create topic:rows-secret');
   await create('a-in', SOURCE);
   await run('a-in');
   await as('alice', (all, call) => all.delete('a-in', call));

@@ -4,6 +4,8 @@ import { RIGHTS_MS } from '../../src/admin/rights.ts';
 import type { Call, Connectors } from '../../src/connect/cluster/connectors.ts';
 import { DENIED, SINK, SOURCE, start } from './secured.ts';
 
+const rulesIn = (text: string) => Array.from(text.matchAll(/`flotilla acl add User:(.*?)`/g), ([, rule = '']) => rule);
+
 describe('a caller', () => {
   it('without rights is refused, and learns no name', async () => {
     const { as, create } = await start();
@@ -56,7 +58,7 @@ describe('an owner', () => {
     await create('a-write', { ...SOURCE, topic: 'rows-secret' });
     await create('a-create', { ...SOURCE, topic: 'missing' });
     await create('a-schema', { ...SOURCE, 'key.converter': 'registering', 'key.converter.subject': 'rows-secret-key' });
-    await fails('a-write', 'flotilla acl add User:alice write topic:rows-secret');
+    await fails('a-write', 'flotilla acl add User:alice write,create topic:rows-secret');
     await fails('a-create', 'flotilla acl add User:alice create topic:missing');
     await fails('a-schema', 'flotilla acl add User:alice write topic:rows-secret');
     expect(await endOf('rows-secret')).toBe(0);
@@ -103,7 +105,7 @@ describe('an owner', () => {
     await admin.schemas.register('rows-secret-key', { schema: '"string"' });
     await send('rows', 'poison');
     await create('a-dead', { ...SINK, 'errors.tolerance': 'all', 'errors.deadletterqueue.topic.name': 'rows-secret' });
-    await fails('a-dead', 'flotilla acl add User:alice write topic:rows-secret');
+    await fails('a-dead', 'flotilla acl add User:alice write,create topic:rows-secret');
     expect(await endOf('rows-secret')).toBe(0);
     mock.insert('t', 1);
     for (const call of ['get', 'lookUp']) {
@@ -157,25 +159,51 @@ describe('an owner', () => {
 
 it('the warning about a missing topic tells nothing of topics that the caller may not describe', async () => {
   const { as } = await start('alice read topic:rows-secrte');
-  const warning = async (user: string, topics: string) => (await as(user, (all, call) => all.topicWarnings({ topics }, call)))[0]?.message;
+  const warning = async (user: string, topics: string) =>
+    (await as(user, (all, call) => all.topicWarnings({ type: 'sink', config: { topics } }, call)))[0]?.message;
   expect(await warning('admin', 'rows-secrte')).toContain('Did you mean rows-secret?');
   expect(await warning('alice', 'rows-secrte')).toBe('The topic rows-secrte does not exist, so the sink waits for it.');
   expect(await warning('alice', 'missing')).toBe((await warning('alice', 'rows-secret'))?.replaceAll('rows-secret', 'missing'));
 });
 
-it('a sink is created with a warning for each right that its owner lacks, and a denial gets no advice to grant', async () => {
+it('a sink is created with a warning of all rights that its owner lacks, and a denial gets no advice to grant', async () => {
   const { admin, as, create, grant } = await start();
   const { view } = await create('a-out', { ...SINK, 'errors.tolerance': 'all', 'errors.deadletterqueue.topic.name': 'dead' });
   const advised = async (user = 'alice') => {
     const { warnings } = await as(user, (all, call) => all.withTopicWarnings(view, call));
-    return warnings.map(({ message }) => /`flotilla acl add User:(.*)`/.exec(message)?.[1] ?? message);
+    return warnings.flatMap(({ message }) => rulesIn(message));
   };
-  const rules = ['alice read topic:rows', 'alice read group:connect-a-out', 'alice write topic:dead'];
+  const rules = ['alice read topic:rows group:connect-a-out', 'alice write,create topic:dead'];
   expect([await advised(), await advised('bob')]).toEqual([rules, []]);
-  await grant(...rules);
+  await grant('alice read topic:rows group:connect-a-out', 'alice write topic:dead');
   expect(await advised()).toEqual(['alice create topic:dead']);
   await grant('alice create topic:dead');
   expect(await advised()).toEqual([]);
   await admin.acls.create([{ principal: 'alice', operation: 'read', resourceType: 'secret', resourceName: 'env:A', permission: 'deny' }]);
   await expect(create('a-out', { ...SINK, login: `\${env:A}` })).rejects.toThrow(/^(?!.*acl add).*A rule denies it/s);
+});
+
+it("one warning, and one failure, name all that a narrow worker's login lacks", async () => {
+  const { cluster, admin, mock, as, create, get, fails, grant } = await start(
+    'alice read,write,create topic:new',
+    'alice read topic:rows group:connect-*',
+  );
+  await admin.acls.delete({ principal: 'worker', resourceName: '*' });
+  mock.insert('t', 1);
+  for (const [name, config, rule] of [
+    ['a-in', { ...SOURCE, topic: 'new' }, 'worker write,describe-configs,create topic:new'],
+    ['a-out', { ...SINK, topics: 'rows,new' }, 'worker read topic:rows topic:new group:connect-a-out'],
+  ] as const) {
+    const { view } = await create(name, config);
+    const advised = async () =>
+      (await as('alice', (all, call) => all.withTopicWarnings(view, call))).warnings.map(({ message }) => rulesIn(message));
+    expect(await advised()).toEqual([[rule]]);
+    await fails(name, "The worker's login");
+    expect(rulesIn((await get(name)).tasks[0]?.trace ?? '')).toEqual([rule]);
+    await grant(rule);
+    expect(await advised()).toEqual([]);
+    await as('alice', (all, call) => all.restartTask(name, 0, call));
+    await cluster.clock.advance('2s');
+  }
+  await cluster.until(() => expect(mock.values).toHaveLength(1));
 });

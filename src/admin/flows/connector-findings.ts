@@ -105,7 +105,8 @@ function missingTopics(jobs: readonly Job[]): ComponentFinding[] {
     severity: first === undefined ? 'notice' : 'degraded',
     count: Math.max(1, topics.length),
     summary: first === undefined ? 'has no topic to read' : `waits for ${many(topics.length, 'missing topic')}`,
-    cause: first === undefined ? 'No topic that its owner may read matches topics.regex.' : `The topic ${first} does not exist.`,
+    cause:
+      first === undefined ? 'No topic that its owner and the worker may read matches topics.regex.' : `The topic ${first} does not exist.`,
     detail: missingWarning,
     remedy: `Correct the key ${first === undefined ? 'topics.regex' : 'topics'}, or create the topic.`,
   };

@@ -1,7 +1,7 @@
 /** Everything that a caller can ask about connectors, independent of the protocol. Any worker answers, after it has read to the end. */
 
 import type { Access } from '../../admin/compacted-log.ts';
-import { ownerNamed, Rights, refuseHandover } from '../../admin/rights.ts';
+import { ownerNamed, type Right, Rights, refuseHandover } from '../../admin/rights.ts';
 import type { GrantList } from '../../base/connect-grants.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
@@ -23,7 +23,7 @@ import { noteLeftOffsets, requireLeftOffsets } from './left-offsets.ts';
 import { alterOffsets, type OffsetChange, offsetsOf } from './offset-changes.ts';
 import { plainKeysOf, seesSettings, shownTo, type Viewer, withoutValues } from './sight.ts';
 import type { StatusLog } from './status-log.ts';
-import { topicWarnings } from './topic-warnings.ts';
+import { type Configured, topicWarnings } from './topic-warnings.ts';
 import { type ConnectorView, viewOf } from './view.ts';
 
 export interface Call {
@@ -78,15 +78,14 @@ export class Connectors {
   }
 
   async withTopicWarnings(view: ConnectorView, call: Call): Promise<ConnectorView> {
-    if (view.type !== 'sink') return view;
     // After a handover the caller's rights do not matter, and the new owner's were checked.
-    const warnings = await this.topicWarnings(view.config, call, view.owner === call.caller.principal);
+    const warnings = await this.topicWarnings(view, call, view.owner === call.caller.principal);
     return { ...view, warnings: [...warnings, ...view.warnings] };
   }
 
-  /** For a sink's configuration: the rights that the caller lacks as its owner, and the topics that she may know to be missing. */
-  topicWarnings(config: RawConfig, { caller, signal }: Call, isOwner = true): Promise<Problem[]> {
-    return topicWarnings(this.#parts, config, caller, isOwner, signal);
+  /** The rights that the worker's login lacks, or the caller as the owner, and the topics that she may know to be missing. */
+  topicWarnings(connector: Configured, { caller, signal }: Call, isOwner = true): Promise<Problem[]> {
+    return topicWarnings(this.#parts, connector, caller, isOwner, signal);
   }
 
   /** It needs the rights of {@link validate}, and the right to read the record's topic. @throws INVALID_CONFIG, INVALID_REQUEST */
@@ -282,9 +281,12 @@ export class Connectors {
     const rights = new Rights(this.#parts, caller);
     // A sink that names no topics has a pattern, which would silently leave out those that the new owner may not read.
     const topics = reads.length > 0 ? reads : this.#parts.statuses.topicsOf(name);
-    for (const topic of topics) await rights.require(group === undefined ? 'write' : 'read', 'topic', topic, signal);
-    for (const topic of writes) await rights.require('write', 'topic', topic, signal);
-    if (group !== undefined) await rights.require('read', 'group', group, signal);
+    const needed = [
+      ...topics.map((topic): Right => ({ operation: group === undefined ? 'write' : 'read', resourceType: 'topic', name: topic })),
+      ...writes.map((topic): Right => ({ operation: 'write', resourceType: 'topic', name: topic })),
+    ];
+    if (group !== undefined) needed.push({ operation: 'read', resourceType: 'group', name: group });
+    await rights.requireAll(needed, signal);
   }
 
   async #change(name: string, call: Call, change: (current: Definition, stamp: number) => Definition): Promise<Definition> {

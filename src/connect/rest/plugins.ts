@@ -45,7 +45,7 @@ async function validate(asked: Asked): Promise<Reply> {
   if (type !== 'source' && type !== 'sink') throw new RestError(400, `${asked.name} is a ${type}. Validate a connector that uses it.`);
   const validation = await asked.connectors.validate(config, asked.call, flagOf(asked.query, 'connect', true));
   const { problems, guarantee } = validation;
-  const warnings = [...(type === 'sink' ? await asked.connectors.topicWarnings(config, asked.call) : []), ...validation.warnings];
+  const warnings = [...(await asked.connectors.topicWarnings({ type, config }, asked.call)), ...validation.warnings];
   const keys = keysOf(validation);
   const errors = Map.groupBy(problems, ({ key }) => key);
   const invisible = new Set(keys.filter((info) => !isVisible(info)).map(({ key }) => key));

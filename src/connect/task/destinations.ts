@@ -6,6 +6,7 @@ import type { TopicSpec } from '../../client/index.ts';
 import { compilePattern } from '../api/pattern.ts';
 import type { TopicRule } from '../config/resolve.ts';
 import type { Attempt } from './attempt.ts';
+import { refuseWhole } from './flow-rights.ts';
 
 /** A task that routes by time meets new topics for ever. */
 const MAX_REMEMBERED = 10_000;
@@ -24,7 +25,11 @@ export class Destinations {
    * Call it before each write. Returns the topic's `max.message.bytes`. `wish` applies if the topic is new.
    * @throws FlotillaError TOPIC_AUTHORIZATION_FAILED
    */
-  async prepare(topic: string, wish: Partial<TopicSpec> = {}): Promise<number> {
+  prepare(topic: string, wish: Partial<TopicSpec> = {}): Promise<number> {
+    return this.#prepare(topic, wish).catch((error: unknown) => refuseWhole(this.#attempt, error, () => ({ writes: [topic] })));
+  }
+
+  async #prepare(topic: string, wish: Partial<TopicSpec>): Promise<number> {
     const { rights, signal } = this.#attempt;
     await rights.require('write', 'topic', topic, signal);
     const maxBytes = this.#maxBytes.get(topic) ?? (await this.#describe(topic).catch((error: unknown) => this.#create(topic, wish, error)));

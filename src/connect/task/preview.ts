@@ -22,6 +22,7 @@ import { Guard } from '../grants/guard.ts';
 import type { Permit } from '../grants/use.ts';
 import { type Attempt, cleanUp, contextOf } from './attempt.ts';
 import { isFaultOfRecord } from './blame.ts';
+import { refuseWhole } from './flow-rights.ts';
 import { complete, Pipeline } from './pipeline.ts';
 import { Progress } from './progress.ts';
 import { topicsOf } from './sink-topics.ts';
@@ -162,10 +163,12 @@ async function inputOf(attempt: Attempt, { record, from }: PreviewRequest): Prom
   return `No record was found in the sink's topics. ${ELSE}`;
 }
 
-async function fromTopic({ client, rights, signal }: Attempt, { topic, partition: wanted, offset }: Place): Promise<Input | undefined> {
+async function fromTopic(attempt: Attempt, { topic, partition: wanted, offset }: Place): Promise<Input | undefined> {
+  const { client, rights, signal } = attempt;
   await rights.require('read', 'topic', topic, signal);
   const described = await client.admin.describeTopic(topic, { signal }).catch((error: unknown) => {
-    if (!(error instanceof FlotillaError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION')) throw error;
+    const isMissing = error instanceof FlotillaError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION';
+    return isMissing ? undefined : refuseWhole(attempt, error, () => ({ reads: [topic] }));
   });
   const partitions = [...(described?.partitions.keys() ?? [])].filter((each) => each === (wanted ?? each));
   if (partitions.length === 0) return undefined;

@@ -18,6 +18,7 @@ import { Guard } from '../grants/guard.ts';
 import { CONFIRM_MS } from '../grants/use.ts';
 import { isOutdated, type JobParts, showWaiting, waitOut } from './attempt.ts';
 import { isRefusedLogin } from './blame.ts';
+import { flowOfTask, refuseWhole } from './flow-rights.ts';
 import type { Job, Supervisor } from './job.ts';
 import { type JobConfig, readJobConfig } from './job-config.ts';
 import { planTasks } from './planner.ts';
@@ -142,8 +143,9 @@ async function attempt(parts: JobParts, killed: AbortSignal | undefined): Promis
   const recover = () => progress.failures === failures && progress.waiting === waiting && progress.succeeded(0);
   if (waiting !== undefined) timers.push(environment.after(RECOVERED_MS, recover));
   const run = job.task === undefined ? planTasks : resolved.plugin.kind === 'source' ? runSource : runSink;
+  const current = { ...parts, signal: over.signal, end };
   try {
-    await run({ ...parts, signal: over.signal, end });
+    await run(current).catch((error: unknown) => refuseWhole(current, error, () => flowOfTask(current)));
   } finally {
     for (const timer of timers) timer.cancel();
     release();

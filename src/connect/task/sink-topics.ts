@@ -1,14 +1,15 @@
 /** The topics that a sink reads, and those that it waits for. */
 
+import { Rights } from '../../admin/rights.ts';
 import { isTopicName } from '../../base/group-name.ts';
 import { nearest } from '../../base/nearest.ts';
 import { compilePattern } from '../api/pattern.ts';
 import type { SinkConfig } from '../config/common.ts';
 import type { Attempt } from './attempt.ts';
 
-export type Asker = Pick<Attempt, 'client' | 'rights' | 'stopping'>;
+export type Asker = Pick<Attempt, 'client' | 'environment' | 'log' | 'rights' | 'stopping'>;
 
-export const NO_MATCH = 'No topic that the owner may read matches topics.regex. The sink waits for one.';
+export const NO_MATCH = 'No topic that the owner and the worker may read matches topics.regex. The sink waits for one.';
 const MAX_NAMED = 5;
 const MAX_DISTANCE = 2;
 const MAX_CANDIDATES = 20;
@@ -26,12 +27,17 @@ export async function topicsOf(
 }
 
 /** Returns those that do not exist. It leaves out those that the asker may not describe, or she would learn which of them do. */
-export async function missingOf({ client, rights, stopping: signal }: Asker, topics: readonly string[]): Promise<string[]> {
+export async function missingOf(asker: Asker, topics: readonly string[]): Promise<string[]> {
+  const { client, rights, stopping: signal } = asker;
   const names = [...new Set(topics)].filter(isTopicName);
   const found = new Set((await client.admin.listTopics({ names, internal: true, signal })).map(({ name }) => name));
   const missing: string[] = [];
   for (const name of names) if (!found.has(name) && (await rights.allows('describe', 'topic', name, signal))) missing.push(name);
-  return missing;
+  if (missing.length === 0) return [];
+  // The list also lacks the topics that the worker's login may not describe.
+  const login = await Rights.ofLogin(asker, signal);
+  const isSure = await Promise.all(missing.map((name) => login.allows('describe', 'topic', name, signal)));
+  return missing.filter((_, at) => isSure[at]);
 }
 
 export async function missingWarning(asker: Asker, missing: readonly string[]): Promise<string> {

@@ -1,0 +1,76 @@
+/** The rights on a connector's topics and group. Its owner needs them, and so does the worker's login, which makes the calls. */
+import { type Right, Rights } from '../../admin/rights.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { quoted } from '../../base/format-value.ts';
+import { isTopicName } from '../../base/group-name.ts';
+import { isWorkersOwn } from '../../base/internal-topics.ts';
+import type { AclOperation } from '../../client/index.ts';
+import type { RawConfig } from '../api/settings.ts';
+import { groupOf } from '../config/common.ts';
+import type { Attempt } from './attempt.ts';
+import { type Asker, missingOf, topicsOf } from './sink-topics.ts';
+
+export interface Flow {
+  readonly reads?: readonly string[];
+  readonly writes?: readonly string[];
+  readonly group?: string | undefined;
+}
+
+type Refusal = Awaited<ReturnType<Rights['examine']>>;
+
+/** Returns the topic that a source's configuration spells out, with its key. A transform may choose another topic. */
+export function sourceTopicOf(config: RawConfig): { readonly key: string; readonly writes: readonly string[] } {
+  const key = config['kafka.topic'] === undefined ? 'topic' : 'kafka.topic';
+  return { key, writes: config['transforms']?.trim() ? [] : [config[key]?.trim() ?? ''].filter(isTopicName) };
+}
+
+export async function flowOfTask(attempt: Attempt): Promise<Flow> {
+  const { job, resolved } = attempt;
+  const { sink } = resolved;
+  if (sink === undefined) return sourceTopicOf(job.config);
+  return {
+    reads: await topicsOf(attempt, sink),
+    writes: [sink['errors.deadletterqueue.topic.name'] || []].flat(),
+    group: groupOf(job.connector, sink['consumer.override.group.id']),
+  };
+}
+
+/** Returns at most one refusal for the asker, if that is the owner, and one for the worker's login. */
+export async function refusalsOf(asker: Asker, flow: Flow, isOwner = true): Promise<Refusal[]> {
+  const { rights, stopping: signal } = asker;
+  const login = await Rights.ofLogin(asker, signal);
+  const owners = await rights.examine(isOwner ? await neededBy(rights, ['write'], flow, asker) : [], signal);
+  const needed = (await neededBy(login, ['write', 'describe-configs'], flow, asker)).filter(({ name = '' }) => !isWorkersOwn(name));
+  const workers = await login.examine(needed, signal);
+  return [owners, { ...workers, message: `The worker's login ${workers.message}` }].filter(({ missing }) => missing.length > 0);
+}
+
+/** Throws the error. A refusal names the right of just one call, so it first gets all that the flow lacks. */
+export async function refuseWhole(asker: Asker, error: unknown, flowOf: () => Flow | Promise<Flow>): Promise<never> {
+  if (!(error instanceof FlotillaError && /^(?:TOPIC|GROUP)_AUTHORIZATION_FAILED$/.test(error.code))) throw error;
+  let refusals: Refusal[];
+  try {
+    refusals = await refusalsOf(asker, await flowOf());
+  } catch (failure) {
+    throw failure instanceof FlotillaError ? error : failure;
+  }
+  if (refusals.length === 0) throw error;
+  // It may be about something else, such as a schema's subject.
+  const isCovered = refusals.some(({ missing }) => missing.some(({ name = '' }) => error.message.includes(quoted(name))));
+  throw new FlotillaError(error.code, [...(isCovered ? [] : [error]), ...refusals].map(({ message }) => message).join(' '));
+}
+
+async function neededBy(rights: Rights, toWrite: readonly AclOperation[], { reads = [], writes = [], group }: Flow, asker: Asker) {
+  const { stopping: signal } = asker;
+  const onTopic = (operation: AclOperation, name: string): Right => ({ operation, resourceType: 'topic', name });
+  const needed = [...new Set(reads)].map((topic) => onTopic('read', topic));
+  if (group !== undefined) needed.push({ operation: 'read', resourceType: 'group', name: group });
+  for (const topic of writes) {
+    needed.push(...toWrite.map((operation) => onTopic(operation, topic)));
+    if (await rights.allows('create', 'cluster', undefined, signal)) continue;
+    // Without `describe`, the owner must not learn whether the topic exists, and the worker cannot.
+    const mayBeNew = !(await rights.allows('describe', 'topic', topic, signal)) || (await missingOf(asker, [topic])).length > 0;
+    if (mayBeNew) needed.push(onTopic('create', topic));
+  }
+  return needed;
+}
