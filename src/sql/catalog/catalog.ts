@@ -110,9 +110,13 @@ export class Catalog {
 
   /** @throws SqlError */
   query(id: Name): LastingQuery {
-    const query = this.queries.get(id.name) ?? [...this.queries.values()].find((each) => each.id.toUpperCase() === id.name);
+    const query = this.findQuery(id.name);
     if (query !== undefined) return query;
     throw new SqlError(`There is no query ${id.name}.${suggestion(id.name, this.queries.keys()) || ' SHOW QUERIES lists them.'}`, id);
+  }
+
+  findQuery(id: string): LastingQuery | undefined {
+    return this.queries.get(id) ?? [...this.queries.values()].find((each) => each.id.toUpperCase() === id);
   }
 
   /** The query that CREATE has started for a source, unless it was terminated. */

@@ -2,6 +2,7 @@
 import { ownerNamed, refuseHandover } from '../../admin/rights.ts';
 import { edits } from '../catalog/catalog.ts';
 import type { Change, Context } from '../statements/context.ts';
+import { isRefusal, queryNamed, seenCatalog, unnamedRefusal } from '../statements/refusals.ts';
 import { reachOf, requireReach } from './rights.ts';
 import type { ClusterTopics } from './topics.ts';
 
@@ -9,11 +10,13 @@ import type { ClusterTopics } from './topics.ts';
 export async function ownerChange(id: string, user: string, context: Context, topics: ClusterTopics): Promise<Change> {
   const { catalog, owner: caller, signal } = context;
   await topics.rightsOf(caller).require('alter', 'cluster', undefined, signal);
-  const query = catalog.queries.get(id) ?? catalog.query({ name: id.toUpperCase(), start: 0, end: 0 });
+  const query = catalog.queries.get(id) ?? (await queryNamed({ name: id.toUpperCase(), start: 0, end: 0 }, context));
   const owner = await ownerNamed(topics.site, user, caller.host, signal);
-  await requireReach(topics.site, owner, reachOf(query.plan), signal).catch((error: unknown) =>
-    refuseHandover(topics.site, owner, error, signal),
-  );
+  await requireReach(topics.site, owner, reachOf(query.plan), signal).catch(async (error: unknown) => {
+    const isUnseen = isRefusal(error) && !(await seenCatalog(context)).queries.has(query.id);
+    const right = `read on each topic that ${id} reads, and write on each that it writes`;
+    return refuseHandover(topics.site, owner, isUnseen ? unnamedRefusal(owner.principal, right, 'EXPLAIN') : error, signal);
+  });
   const result = query.isInsert ? undefined : catalog.sources.get(query.target);
   const source = result && edits.source(result.name, { ...result, declarer: owner, owner: result.owner && owner.principal });
   return {

@@ -32,6 +32,7 @@ export async function preparePrint(
   const { topics, signal } = context;
   const { topic: name, isFromBeginning, interval = 1, limit = Number.POSITIVE_INFINITY } = statement;
   const topic = name.name;
+  if (isTopicName(topic)) await topics.require('read', topic);
   if (!isTopicName(topic) || (await topics.describe(topic)) === undefined) {
     const meant = suggestion(topic, await topics.names()) || ' SHOW TOPICS lists them.';
     throw new SqlError(`There is no topic ${topic}.${meant}`, name);

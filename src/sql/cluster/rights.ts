@@ -31,8 +31,8 @@ export function refuseHidden(topic: string): void {
 export async function requireReach(site: Site, owner: Owner, reach: Reach, signal: AbortSignal): Promise<void> {
   const rights = new Rights(site, owner);
   await rights.requireOwner(signal);
-  for (const operation of ['read', 'write'] as const)
-    for (const topic of reach[operation]) await rights.require(operation, 'topic', topic, signal);
+  const needed = (operation: keyof Reach) => reach[operation].map((name) => ({ operation, resourceType: 'topic', name }) as const);
+  await rights.requireAll([...needed('read'), ...needed('write')], signal);
 }
 
 /** Resolves when the signal fires. Rejects soon after the owner has lost a right, or was removed. */

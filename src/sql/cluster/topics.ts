@@ -9,13 +9,14 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { Producer } from '../../client/index.ts';
 import { subjectOf } from '../../schema/framing.ts';
 import { nextTurn } from '../../streams/runtime/wakeup.ts';
-import type { Owner } from '../catalog/catalog.ts';
+import type { Catalog, Owner } from '../catalog/catalog.ts';
 import type { Registry } from '../formats/layout.ts';
 import type { Authorizer, NewRecord, NewTopic, TopicFacts, Topics } from '../statements/context.ts';
 import type { TopicListing } from './calls.ts';
 import type { Site } from './options.ts';
 import { isHidden, refuseHidden } from './rights.ts';
 import { batchesOf, rangesOf, sampleOf } from './scans.ts';
+import { visibleCatalog } from './visible.ts';
 
 type Listing = ReadonlyMap<string, TopicListing>;
 
@@ -180,6 +181,10 @@ export class CallerTopics implements Topics, Authorizer {
 
   allows(user: Owner, operation: 'describe' | 'read' | 'write', topic: string): Promise<boolean> {
     return this.#cluster.rightsOf(user).allows(operation, 'topic', topic, this.#signal);
+  }
+
+  visibleTo(caller: Owner, catalog: Catalog): Promise<Catalog> {
+    return visibleCatalog(catalog, caller, this);
   }
 
   async isBeyondWorker(topic: string): Promise<boolean> {

@@ -6,10 +6,13 @@ import { declarerOf } from '../statements/namesakes.ts';
 import { scan } from '../syntax/lexer.ts';
 import type { QueryStatus } from './calls.ts';
 import { reachOf } from './rights.ts';
-import type { CallerTopics } from './topics.ts';
+
+interface CallerRights {
+  allowed(operation: 'describe' | 'read' | 'write', topics: Iterable<string>): Promise<Set<string>>;
+}
 
 /** The caller sees what it owns, and what has only topics that it may describe. */
-export async function visibleCatalog(catalog: Catalog, caller: Owner, topics: CallerTopics): Promise<Catalog> {
+export async function visibleCatalog(catalog: Catalog, caller: Owner, topics: CallerRights): Promise<Catalog> {
   const [sources, queries] = [[...catalog.sources.values()], [...catalog.queries.values()]];
   const topicsOf = ({ plan }: LastingQuery) => Object.values(reachOf(plan)).flat();
   const visible = await topics.allowed('describe', [...sources.map(({ topic }) => topic), ...queries.flatMap(topicsOf)]);
@@ -38,7 +41,7 @@ export async function visibleCatalog(catalog: Catalog, caller: Owner, topics: Ca
 }
 
 /** Even an owner sees only the causes of errors once it may not read the query's topics any more. */
-export async function visibleStatus(status: QueryStatus, { plan }: LastingQuery, topics: CallerTopics): Promise<QueryStatus> {
+export async function visibleStatus(status: QueryStatus, { plan }: LastingQuery, topics: CallerRights): Promise<QueryStatus> {
   const { read } = reachOf(plan);
   if (status.errors.length === 0 || (await topics.allowed('read', read)).size === read.length) return status;
   return { ...status, errors: status.errors.map((error) => ({ ...error, message: safeCauseOf(error) })) };

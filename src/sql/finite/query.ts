@@ -4,6 +4,7 @@ import { SqlError } from '../errors.ts';
 import type { Resolve } from '../plan/query.ts';
 import type { Context, NewRecord } from '../statements/context.ts';
 import { writableSource } from '../statements/lasting.ts';
+import { adviceToEnd, requireOn } from '../statements/refusals.ts';
 import { resolveQuery } from '../statements/resolve.ts';
 import type { Shape } from '../syntax/shape.ts';
 import { selectAllFrom } from '../syntax/subqueries.ts';
@@ -154,8 +155,7 @@ async function sizesOf(root: Query, resolve: Resolve, { topics }: Context): Prom
  */
 export async function deleteRows(statement: StatementOf<'delete'>, context: Context, data: Data, memory: Memory): Promise<number> {
   const { topics, signal, host } = context;
-  const { topic } = deletableSource(statement.target, context);
-  await topics.require('write', topic);
+  const { topic } = await deletableSource(statement.target, context);
   let count = 0;
   for await (const rows of runPlan(await planDelete(statement, context), new Execution(context, data, memory, signal))) {
     const timestamp = Math.floor(host.wallMs());
@@ -167,13 +167,14 @@ export async function deleteRows(statement: StatementOf<'delete'>, context: Cont
   return count;
 }
 
-function deletableSource(target: Name, { catalog }: Context): Source {
-  const source = writableSource(target, { catalog });
+async function deletableSource(target: Name, context: Context): Promise<Source> {
+  const source = await writableSource(target, context);
+  await requireOn(source, ['write'], context);
   if (source.kind === 'STREAM')
     throw new SqlError(`DELETE needs a table. ${source.name} is a stream, whose rows stay until they expire.`, target);
-  const writer = [...catalog.queries.values()].find(({ plan }) => plan.sink?.topic === source.topic);
+  const writer = [...context.catalog.queries.values()].find(({ plan }) => plan.sink?.topic === source.topic);
   if (writer === undefined) return source;
-  const advice = `Delete from what it reads, or first TERMINATE ${writer.id}.`;
+  const advice = `Delete from what it reads, or first ${await adviceToEnd([writer], 'TERMINATE', context)}.`;
   throw new SqlError(`A query writes ${source.name}. It would keep the rows in its state, and write them again. ${advice}`, target);
 }
 

@@ -1,4 +1,5 @@
 /** The statements that change the catalog. Each creates the topics and schemas that it needs, and returns its edits. */
+import { FlotillaError } from '../../base/errors.ts';
 import { edits, type LastingQuery } from '../catalog/catalog.ts';
 import { SqlError, suggestion } from '../errors.ts';
 import { resolveType } from '../expressions/type-names.ts';
@@ -9,6 +10,7 @@ import type { Change, Context } from './context.ts';
 import { alter, create } from './create.ts';
 import { startQuery } from './lasting.ts';
 import { commandIdOf, requireControl, sourceOfKind } from './lifecycle.ts';
+import { adviceToEnd, isRefusal, mayDescribe, queryNamed, unnamedRefusal } from './refusals.ts';
 import { placed } from './storage.ts';
 
 const CHANGES = { create, alter, createAs: startQuery, insertSelect: startQuery, drop, createType, dropType, control };
@@ -39,17 +41,17 @@ async function drop({ target, sourceKind, ifExists, deletesTopic }: StatementOf<
   const commandId = commandIdOf(sourceKind, name, 'drop');
   if (ifExists && !catalog.sources.has(name))
     return { edits: [], commandId, message: `Source \`${name}\` does not exist.`, isSkipped: true };
-  const source = sourceOfKind(target, sourceKind, context);
+  const source = await sourceOfKind(target, sourceKind, context);
   const { topic, isReadOnly } = source;
   await requireControl(source, context);
   const users = [...catalog.readersOf(name), ...catalog.writersOf(name).filter(({ isInsert }) => isInsert)];
-  if (users.length > 0) throw new SqlError(`Queries use ${name}. First terminate ${users.map(({ id }) => id).join(', ')}.`);
+  if (users.length > 0) throw new SqlError(`Queries use ${name}. First ${await adviceToEnd(users, 'terminate', context)}.`);
   if (deletesTopic && isReadOnly) throw new SqlError(`${name} is a SOURCE, so its topic cannot be deleted. Leave DELETE TOPIC out.`);
   const sharer = [...catalog.sources.values()].find((other) => other.topic === topic && other.name !== name);
   if (deletesTopic && sharer !== undefined) throw new SqlError(`${sharer.name} also uses the topic ${topic}. Drop it first.`);
   const creator = catalog.creatorOf(name);
   const others = deletesTopic ? [...catalog.queries.values()].filter((query) => query.id !== creator?.id && usesTopic(query, topic)) : [];
-  if (others.length > 0) throw new SqlError(`Queries use the topic ${topic}. First terminate ${others.map(({ id }) => id).join(', ')}.`);
+  if (others.length > 0) throw new SqlError(`Queries use the topic ${topic}. First ${await adviceToEnd(others, 'terminate', context)}.`);
   if (deletesTopic) await topics.require('delete', topic);
   return {
     edits: [edits.source(name, null), ...(creator === undefined ? [] : [edits.query(creator.id, null)])],
@@ -87,12 +89,21 @@ async function dropType({ target: { name }, ifExists }: StatementOf<'dropType'>,
 const DONE = { TERMINATE: 'terminated', PAUSE: 'paused', RESUME: 'resumed' };
 
 /** Besides its owner, whoever may write a query's result may control the query. */
-async function control({ action, queryId }: StatementOf<'control'>, { catalog, topics, owner }: Context): Promise<Change> {
+async function control({ action, queryId }: StatementOf<'control'>, context: Context): Promise<Change> {
+  const { catalog, topics, owner } = context;
   const keepsSource = ({ plan }: LastingQuery) => plan.sink === undefined;
-  const queries = queryId === undefined ? [...catalog.queries.values()].filter((query) => !keepsSource(query)) : [catalog.query(queryId)];
+  const queries =
+    queryId === undefined ? [...catalog.queries.values()].filter((query) => !keepsSource(query)) : [await queryNamed(queryId, context)];
   for (const query of queries) {
     if (keepsSource(query)) throw new SqlError(`${query.id} keeps a SOURCE TABLE. It ends with DROP TABLE ${query.target}.`);
-    if (query.owner.principal !== owner.principal) await topics.require('write', query.plan.sink?.topic as string);
+    if (query.owner.principal === owner.principal) continue;
+    const topic = query.plan.sink?.topic as string;
+    await topics.require('write', topic).catch(async (error: unknown) => {
+      if (!isRefusal(error) || (await mayDescribe(topic, context))) throw error;
+      if (queryId !== undefined) throw unnamedRefusal(owner.principal, `write on the topic that ${queryId.name} writes`, 'EXPLAIN');
+      const advice = 'Name each query instead. SHOW QUERIES lists them.';
+      throw new FlotillaError('TOPIC_AUTHORIZATION_FAILED', `ALL includes a query that ${owner.principal} may not control. ${advice}`);
+    });
   }
   return {
     edits: queries.map((query) => edits.query(query.id, action === 'TERMINATE' ? null : { ...query, isPaused: action === 'PAUSE' })),

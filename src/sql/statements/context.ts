@@ -52,6 +52,8 @@ export interface Authorizer {
   /** All topics that have this name in some letter case. */
   topicsNamed(name: string): Promise<readonly string[]>;
   allows(user: Owner, operation: 'describe' | 'read' | 'write', topic: string): Promise<boolean>;
+  /** The part of the catalog that the caller may see. */
+  visibleTo(caller: Owner, catalog: Catalog): Promise<Catalog>;
   /** Whether the caller may describe a topic of this name, while the worker's own login may not. */
   isBeyondWorker(topic: string): Promise<boolean>;
   /** Rejects unless the caller may alter the cluster. */

@@ -47,8 +47,8 @@ export async function create(statement: StatementOf<'create'>, context: Context)
   if (source.window !== undefined && key.columns.length === 0) throw properties.refusal('WINDOW_TYPE', 'A window needs a key column.');
   checkFormats(source);
   if (existing !== undefined) checkReplacement(existing, source, context);
-  const missing = await missingTopic(source, properties, context);
   await topics.require('read', topic);
+  const missing = await missingTopic(source, properties, context);
   if (existing === undefined) await checkNewName(source, context);
   const provision = async () => {
     if (missing !== undefined) await topics.create(missing);
@@ -64,7 +64,7 @@ export async function create(statement: StatementOf<'create'>, context: Context)
 
 export async function alter(statement: StatementOf<'alter'>, context: Context): Promise<Change> {
   const { target, sourceKind: kind } = statement;
-  const old = sourceOfKind(target, kind, context);
+  const old = await sourceOfKind(target, kind, context);
   await requireControl(old, context);
   if (old.isReadOnly) throw new SqlError(`${old.name} is a SOURCE, so it cannot be altered.`, target);
   if (context.catalog.creatorOf(old.name) !== undefined)

@@ -13,15 +13,16 @@ import { type Column, type Row, typeText, type Value } from '../types.ts';
 import { type Context, dialectOf, type NewRecord } from './context.ts';
 import { writableSource } from './lasting.ts';
 import { checkInsertTarget } from './namesakes.ts';
+import { requireOn } from './refusals.ts';
 
 /** `row` has all columns of the source. The default time is now. @throws RowError */
 export type RecordMaker = (row: Row, timestamp?: number) => NewRecord;
 
 /** Checks that the caller may insert into a source, and returns what makes its records. @throws SqlError */
 export async function openInsert(target: Name, context: Context): Promise<{ readonly source: Source; readonly recordOf: RecordMaker }> {
-  const source = writableSource(target, context);
+  const source = await writableSource(target, context);
   if (source.window !== undefined) throw new SqlError(`${source.name} has windowed keys, so only a query can write to it.`, target);
-  await context.topics.require('write', source.topic);
+  await requireOn(source, ['write'], context);
   await checkInsertTarget(source, context);
   const encode = await openEncoder(source, context.topics.registry, context.signal);
   const keyColumns = columnsIn(source, 'key');

@@ -23,6 +23,7 @@ import type { Change, Context, NewTopic } from './context.ts';
 import { checkReplacement, commandIdOf, existingOf, newQuery, requireControl, skipped } from './lifecycle.ts';
 import { checkInsertTarget, checkNewName } from './namesakes.ts';
 import { PROPERTIES, Properties } from './properties.ts';
+import { requireOn, sourceNamed } from './refusals.ts';
 import { type Resolution, resolveQuery } from './resolve.ts';
 import { OFFSET_RESET, TOPIC_PREFIX } from './settings.ts';
 import { checkFormats, encodingOf, formatOf, missingTopic, timestampOf } from './storage.ts';
@@ -36,8 +37,8 @@ export interface Prepared {
   readonly warnings: readonly QueryWarning[];
 }
 
-/** Plans the statement, and changes nothing. EXPLAIN stops here. */
-export async function prepare(statement: Lasting, context: Context): Promise<Prepared> {
+/** Plans the statement, and changes nothing. EXPLAIN stops here. The caller needs `right` on the result's topic. */
+export async function prepare(statement: Lasting, context: Context, right: 'describe' | 'write' = 'describe'): Promise<Prepared> {
   const properties = new Properties(statement.properties, PROPERTIES[statement.kind]);
   const replaced = statement.kind === 'createAs' ? context.catalog.creatorOf(statement.target.name)?.plan : undefined;
   const resolution = await resolveQuery(statement.query, context, { isPull: false, replaced });
@@ -47,9 +48,9 @@ export async function prepare(statement: Lasting, context: Context): Promise<Pre
   const mark = dialect.name === 'postgresql' && { dialect: dialect.name };
   const shared = { ...mark, settings: context.settings, deadLetterTopic: properties.topic('DEAD_LETTER_TOPIC') };
   if (statement.kind === 'insertSelect') {
-    const sink = writableSource(statement.target, context);
+    const sink = await writableSource(statement.target, context);
     // A refusal lists the target's columns.
-    await context.topics.require('describe', sink.topic);
+    await requireOn(sink, [right], context);
     await checkInsertTarget(sink, context);
     return { plan: withVersion({ ...shared, sink, root: fitted(stored, sink, statement.query) }), missing: undefined, warnings };
   }
@@ -63,6 +64,7 @@ export async function prepare(statement: Lasting, context: Context): Promise<Pre
   const sink = withNullKey({ ...sinkOf(statement, stored, properties, context), ...mark }, stored, existing);
   const { partitions = 1 } = (await context.topics.describe((sourcesOf(root)[0] as Source).topic)) ?? {};
   const retentionMs = statement.query.window?.retentionMs ?? (stored.window && topicRetentionOf(root));
+  await context.topics.require(right, sink.topic);
   const missing = await missingTopic(sink, properties, context, { partitions, retentionMs });
   return { plan: withVersion({ ...shared, root, sink, timestamp: sink.timestamp, ttlMs }, replaced), missing, warnings };
 }
@@ -88,7 +90,7 @@ export async function startQuery(statement: Lasting, context: Context): Promise<
   const existing = statement.kind === 'createAs' ? existingOf(statement, context) : undefined;
   if (existing !== undefined && statement.kind === 'createAs' && statement.ifNotExists) return skipped(statement, existing, context);
   if (existing !== undefined) await requireControl(existing, context);
-  const { plan, missing, warnings } = await prepare(statement, context);
+  const { plan, missing, warnings } = await prepare(statement, context, 'write');
   const { sink, deadLetterTopic } = plan;
   const replaced = existing && catalog.creatorOf(name);
   if (existing !== undefined) checkReplacement(existing, sink, context, true);
@@ -98,8 +100,7 @@ export async function startQuery(statement: Lasting, context: Context): Promise<
       `OR REPLACE cannot keep the state of ${name}, because the new query changes ${lost}. Drop it, or choose a new name.`,
     );
   checkNoCycle(plan, context);
-  const written = deadLetterTopic === undefined ? [sink.topic] : [sink.topic, deadLetterTopic];
-  for (const topic of written) await topics.require('write', topic);
+  if (deadLetterTopic !== undefined) await topics.require('write', deadLetterTopic);
   if (statement.kind === 'createAs' && existing === undefined) await checkNewName(sink, context);
   const provision = async () => {
     await openEncoder(sink, topics.registry, signal);
@@ -175,8 +176,8 @@ function sinkOf(
 }
 
 /** Returns a source that INSERT and DELETE may write. */
-export function writableSource(target: Lasting['target'], { catalog }: Pick<Context, 'catalog'>): Source {
-  const source = catalog.source(target);
+export async function writableSource(target: Lasting['target'], context: Context): Promise<Source> {
+  const source = await sourceNamed(target, context);
   if (source.isReadOnly) throw new SqlError(`${source.name} is a SOURCE, so it can only be read.`, target);
   if (columnsIn(source, 'header').length > 0) throw new SqlError(`${source.name} has header columns, so it can only be read.`, target);
   return source;

@@ -9,6 +9,7 @@ import { columnText } from '../types.ts';
 import type { Change, Context } from './context.ts';
 import { checkExisting, declarerOf } from './namesakes.ts';
 import { PROPERTIES, Properties } from './properties.ts';
+import { requireOn, sourceNamed } from './refusals.ts';
 import { TOPIC_PREFIX } from './settings.ts';
 
 /** Each has tasks, topics and a memory budget on every worker. */
@@ -20,17 +21,17 @@ export function commandIdOf(kind: string, name: string, action: string): string 
   return `${kind.toLowerCase()}/\`${name}\`/${action}`;
 }
 
-export function sourceOfKind(name: Name, kind: SourceKind, { catalog }: Context): Source {
-  const source = catalog.source(name);
+export async function sourceOfKind(name: Name, kind: SourceKind, context: Context): Promise<Source> {
+  const source = await sourceNamed(name, context);
   if (source.kind === kind) return source;
   throw new SqlError(`${source.name} is a ${source.kind.toLowerCase()}. Write ${source.kind} instead of ${kind}.`, name);
 }
 
 /** Whoever drops a name can declare it on another topic. So unless it is theirs, they must be able to both read and write its topic. */
-export async function requireControl(source: Source, { catalog, topics, owner }: Context): Promise<void> {
-  if (source.owner === owner.principal) return topics.require('read', source.topic);
-  await topics.require('write', source.topic);
-  if (declarerOf(source, catalog, owner).principal !== owner.principal) await topics.require('read', source.topic);
+export function requireControl(source: Source, context: Context): Promise<void> {
+  const { catalog, owner } = context;
+  if (source.owner === owner.principal) return requireOn(source, ['read'], context);
+  return requireOn(source, declarerOf(source, catalog, owner).principal === owner.principal ? ['write'] : ['read', 'write'], context);
 }
 
 /** Returns the source that has the name already. @throws SqlError unless the statement allows that */

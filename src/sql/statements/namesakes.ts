@@ -6,6 +6,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { Catalog, Owner } from '../catalog/catalog.ts';
 import type { Source } from '../catalog/source.ts';
 import type { Context } from './context.ts';
+import { requireOn } from './refusals.ts';
 
 /** Earlier releases stored only the principal, and for a query's result not even that. */
 export function declarerOf(source: Source, catalog: Catalog, { host }: Owner): Owner {
@@ -52,7 +53,8 @@ export async function checkExisting(existing: Source, wanted: string | undefined
   const { catalog, owner, authorizer, topics } = context;
   const declarer = declarerOf(existing, catalog, owner);
   if (authorizer === undefined || wanted === undefined || wanted === existing.topic || declarer.principal === owner.principal) return;
-  for (const topic of [wanted, existing.topic]) await topics.require('describe', topic);
+  await topics.require('describe', wanted);
+  await requireOn(existing, ['describe'], context);
   for (const right of ['read', 'write'] as const)
     if (!(await authorizer.allows(declarer, right, wanted))) throw standInError(existing, wanted, right, context);
 }

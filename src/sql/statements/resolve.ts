@@ -21,6 +21,7 @@ import { fromItemsOf, queriesIn } from '../syntax/walk.ts';
 import type { Context } from './context.ts';
 import { queryDialectOf, sourcesReadBy } from './dialect.ts';
 import { standInError, topicHiddenBy } from './namesakes.ts';
+import { requireOn, seenCatalog } from './refusals.ts';
 
 type Named = FromItem & { readonly kind: 'source' };
 
@@ -107,7 +108,7 @@ async function resolverOf(root: Query, context: Context, guessOf: GuessOf): Prom
 async function resolve(item: Named, context: Context, guessOf: GuessOf): Promise<() => Resolved> {
   const found = (await declared(item, context)) ?? (await topicOrBuiltIn(item, context));
   const topic = typeof found === 'string' ? found : found.topic;
-  await context.topics.require('read', topic);
+  await (typeof found === 'string' ? context.topics.require('read', topic) : requireOn(found, ['read'], context));
   const facts = await context.topics.describe(topic);
   if (facts === undefined)
     throw new SqlError(`The topic ${topic} of ${item.name} was deleted. Create it again.${await workersGrant(topic, context)}`, item);
@@ -148,7 +149,9 @@ async function topicOrBuiltIn(item: Name & Pick<Named, 'spelling'>, context: Con
   const builtIn = await builtInStream?.(item.name);
   if (builtIn !== undefined && (topic ?? builtIn.topic) === builtIn.topic) return builtIn;
   if (topic === undefined) {
-    const advice = suggestion(item.name, [...names, ...catalog.sources.keys()]) + (await workersGrant(item.spelling, context));
+    // Each name that WITH defines comes here too, and mostly resembles none.
+    const sources = suggestion(item.name, catalog.sources.keys()) === '' ? [] : (await seenCatalog(context)).sources.keys();
+    const advice = suggestion(item.name, [...names, ...sources]) + (await workersGrant(item.spelling, context));
     throw new SqlError(`There is no stream, table or topic ${item.spelling}.${advice}`, item);
   }
   if (other !== undefined) throw new SqlError(`The topics ${topic} and ${other} differ only in case. Write one of them exactly.`, item);

@@ -104,6 +104,48 @@ it('lets each owner see and use only what is theirs', () =>
     expect(workers.log.filter(({ event }) => event === 'sql.upkeep-failed')).toEqual([]);
   }));
 
+it('names in a refusal only what the caller has typed or may describe, and the right that the statement needs', () =>
+  withOwners(async (workers, root) => {
+    const table = (name: string, topic: string) =>
+      `CREATE TABLE ${name} (k STRING PRIMARY KEY, v INT) WITH (KAFKA_TOPIC='${topic}', VALUE_FORMAT='AVRO', PARTITIONS=1);`;
+    await root.admin.acls.create(rulesOf('alice read,write topic:b-*', 'bob alter cluster'));
+    await workers.run(`${table('fed', 'b-fed')} ${stream('raw', 'b-raw')}`, bob);
+    await workers.run(
+      `CREATE STREAM secret WITH (KAFKA_TOPIC='a-secret', DEAD_LETTER_TOPIC='b-raw') AS SELECT * FROM b;
+      CREATE TABLE feeder WITH (KAFKA_TOPIC='b-fed') AS SELECT * FROM names;`,
+      alice,
+    );
+    const refusals = {
+      'SELECT * FROM a;': /read on the topic of A\. .*DESCRIBE/,
+      "INSERT INTO a VALUES ('k', 1);": /write on the topic of A\./,
+      'INSERT INTO a SELECT * FROM b;': /write on the topic of A\./,
+      'DELETE FROM names;': /write on the topic of NAMES\./,
+      'DROP STREAM a;': /read and write on the topic of A\./,
+      [stream('IF NOT EXISTS a', 'b-in')]: /describe on the topic of A\./,
+      'PAUSE CTAS_SUMS_0;': /write on the topic that CTAS_SUMS_0 writes\. .*EXPLAIN/,
+      'TERMINATE ALL;': /SHOW QUERIES/,
+      'DROP STREAM b;': /terminate CSAS_COPY_1, .*administrator/,
+      'DROP STREAM raw DELETE TOPIC;': /administrator/,
+      'DELETE FROM fed;': /administrator/,
+      'SELECT * FROM secre;': /secre\.$/,
+      'DROP STREAM secre;': /SECRE\.$/,
+      "INSERT INTO secre VALUES ('k', 1);": /SECRE\.$/,
+      'PAUSE CTAS_SUMS_9;': /SHOW QUERIES/,
+      'DROP STREAM cop;': /Did you mean COPY/,
+      "PRINT 'a-in';": /acl add User:bob read topic:a-in/,
+      [stream('x', 'a-in')]: /acl add User:bob read topic:a-in/,
+      "CREATE STREAM x WITH (KAFKA_TOPIC='a-in') AS SELECT * FROM b;": /acl add User:bob write topic:a-in/,
+    };
+    const check = async (typed: string, advice: RegExp, work: Promise<unknown>) => {
+      const message = await work.then(String, (error: Error) => error.message);
+      const told = (message.match(/\ba-\w+|\w*(?:SUMS|SECRET|FEEDER)\w*/g) ?? []).filter((name) => !typed.includes(name));
+      expect.soft([message, told], typed).toEqual([expect.stringMatching(advice), []]);
+    };
+    for (const [text, advice] of Object.entries(refusals))
+      await check(text, advice, /^(?:SELECT|PRINT)/.test(text) ? workers.open(text, bob) : workers.run(text, bob));
+    await check('CTAS_SUMS_0', /EXPLAIN/, workers.get().setOwner('CTAS_SUMS_0', 'bob', callOf(bob)));
+  }));
+
 it("says when the cause of a refusal is the worker's login, or a denial", () =>
   withOwners(async (workers, root) => {
     await root.admin.createTopic({ name: 'a-closed', partitions: 1 });
@@ -112,6 +154,7 @@ it("says when the cause of a refusal is the worker's login, or a denial", () =>
     await expect(workers.rows('SELECT * FROM `a-closed`;', bob)).rejects.toThrow(/no stream, table or topic a-closed\.$/);
     await expect(workers.rows('SELECT * FROM `a-missing`;', alice)).rejects.toThrow(/no stream, table or topic a-missing\.$/);
     await root.admin.acls.create(rulesOf('bob read topic:a-in').map((rule) => ({ ...rule, permission: 'deny' })));
+    await root.admin.acls.create(rulesOf('bob describe topic:a-in'));
     await expect(workers.rows('SELECT * FROM a;', bob)).rejects.toThrow(
       'Remove the rule that `flotilla acl check User:bob read topic:a-in`',
     );

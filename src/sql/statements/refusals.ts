@@ -1,0 +1,57 @@
+/** Statements run against the whole catalog. Their refusals name only what the caller has typed or may describe. */
+import { FlotillaError } from '../../base/errors.ts';
+import type { Catalog, LastingQuery } from '../catalog/catalog.ts';
+import type { Source } from '../catalog/source.ts';
+import type { Name } from '../syntax/tree.ts';
+import type { Context } from './context.ts';
+
+/** It may ask the brokers about every topic, so call it only for a refusal. */
+export async function seenCatalog({ catalog, owner, authorizer }: Context): Promise<Catalog> {
+  return authorizer?.visibleTo(owner, catalog) ?? catalog;
+}
+
+/** @throws SqlError */
+export async function sourceNamed(name: Name, context: Context): Promise<Source> {
+  return context.catalog.sources.get(name.name) ?? (await seenCatalog(context)).source(name);
+}
+
+/** @throws SqlError */
+export async function queryNamed(id: Name, context: Context): Promise<LastingQuery> {
+  return context.catalog.findQuery(id.name) ?? (await seenCatalog(context)).query(id);
+}
+
+export async function mayDescribe(topic: string, { owner, authorizer }: Context): Promise<boolean> {
+  return authorizer?.allows(owner, 'describe', topic) ?? true;
+}
+
+/** Requires rights on the topic behind a name that the caller has typed. */
+export async function requireOn(
+  { name, topic }: Source,
+  rights: readonly ('describe' | 'read' | 'write')[],
+  context: Context,
+): Promise<void> {
+  try {
+    for (const right of rights) await context.topics.require(right, topic);
+  } catch (error) {
+    if (!isRefusal(error) || (await mayDescribe(topic, context))) throw error;
+    throw unnamedRefusal(context.owner.principal, `${rights.join(' and ')} on the topic of ${name}`, 'DESCRIBE');
+  }
+}
+
+export function isRefusal(error: unknown): boolean {
+  return error instanceof FlotillaError && error.code === 'TOPIC_AUTHORIZATION_FAILED';
+}
+
+export function unnamedRefusal(principal: string, right: string, statement: 'DESCRIBE' | 'EXPLAIN'): FlotillaError {
+  const advice = `Ask an administrator, who can find the topic with ${statement}, and grant that with flotilla acl add.`;
+  return new FlotillaError('TOPIC_AUTHORIZATION_FAILED', `${principal} needs the right ${right}. ${advice}`);
+}
+
+/** Returns what follows "first" in a sentence, for queries that stand in a statement's way. */
+export async function adviceToEnd(queries: readonly LastingQuery[], verb: string, context: Context): Promise<string> {
+  const seen = (await seenCatalog(context)).queries;
+  const ids = queries.map(({ id }) => id).filter((id) => seen.has(id));
+  const own = ids.length === 0 ? [] : [`${verb} ${ids.join(', ')}`];
+  const others = ids.length === queries.length ? [] : [`ask an administrator to ${verb} the queries on it that you may not see`];
+  return [...own, ...others].join(', and ');
+}
