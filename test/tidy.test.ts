@@ -367,6 +367,7 @@ describe('the house is in order', () => {
       'admin/flows/groups.ts',
       'admin/flows/ledger.ts',
       'admin/flows/survey.ts',
+      'admin/flows/unread.ts',
       'broker/operations/group-positions.ts',
       'streams/task/time-bound.ts',
       'streams/task/topic-limits.ts',

@@ -121,3 +121,6 @@ export function findingsIn({ components, unknown = [], advice = [] }: Pick<Flows
   const items = components.flatMap(({ type, name, findings }) => findings.map((finding) => ({ component: { type, name }, ...finding })));
   return [...unknown, ...advice, ...items].sort((a, b) => Number(a.severity === 'notice') - Number(b.severity === 'notice'));
 }
+
+/** The readers of a topic that one look covers: these consumer groups, the queues, or the stored sinks and queries. */
+export type TopicReaders = { readonly groups: readonly string[] } | 'queues' | 'stored';

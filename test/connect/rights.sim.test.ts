@@ -207,3 +207,20 @@ it("one warning, and one failure, name all that a narrow worker's login lacks", 
   }
   await cluster.until(() => expect(mock.values).toHaveLength(1));
 });
+
+it('a sink without offsets loses the records of a deleted topic, if it starts at the beginning and its owner may read them', async () => {
+  const { admin, as, send } = await start('alice read topic:rows group:connect-*');
+  const sinks = {
+    'a-all': SINK,
+    'a-end': { ...SINK, 'consumer.override.auto.offset.reset': 'latest' },
+    'a-closed': { ...SINK, topics: 'rows-secret' },
+    'a-foreign': { ...SINK, 'consumer.override.group.id': 'billing' },
+  };
+  for (const [name, config] of Object.entries(sinks)) await as('alice', (all, call) => all.create(name, config, 'STOPPED', call));
+  for (const topic of ['rows', 'rows-secret']) {
+    for (const value of [1, 2]) await send(topic, value);
+    await admin.deleteTopic(topic);
+  }
+  const losses = (await admin.flows.findings()).filter(({ kind }) => kind === 'connector-overtaken');
+  expect(losses).toMatchObject([{ component: { name: 'a-all' }, count: 2 }]);
+});

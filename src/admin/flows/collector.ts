@@ -4,4 +4,6 @@ import type { Component } from '../../base/flows.ts';
 export interface Collector {
   /** Returns none if the cluster has no such component. @throws FlotillaError if it cannot tell */
   collect(signal: AbortSignal): Promise<Component[]>;
+  /** The groups of the stored components that read the topic, and start at the beginning where they have no offset. */
+  groupsFromBeginning?(topic: string, signal: AbortSignal): Promise<string[]>;
 }

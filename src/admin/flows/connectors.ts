@@ -10,7 +10,7 @@ import { ownerIn } from '../../base/stored-owner.ts';
 import type { Client } from '../../client/index.ts';
 import type { Access } from '../compacted-log.ts';
 import { LatestValues } from '../latest-values.ts';
-import { type Caller, callerKey } from '../rights.ts';
+import { type Caller, callerKey, Rights } from '../rights.ts';
 import type { Collector } from './collector.ts';
 import { type Counted, type Job, jobFindings, lossFindings, NO_WORKER } from './connector-findings.ts';
 import { type OwnerState, ownerFindings, ownerStates } from './owners.ts';
@@ -25,6 +25,8 @@ interface Connector extends Target {
   readonly group?: string | undefined;
   /** Empty unless the configuration spells out a sink's topics. */
   readonly topics: readonly string[];
+  /** False also if a placeholder decides it. */
+  readonly startsAtBeginning: boolean;
   readonly deadLetterTopics: readonly string[];
 }
 
@@ -68,6 +70,19 @@ export class ConnectorCollector implements Collector {
     }
     return this.#unassigned.judge(components, environment.monotonicMs());
   }
+
+  async groupsFromBeginning(topic: string, signal: AbortSignal): Promise<string[]> {
+    const [configs] = await this.#access.client.admin.listTopics({ names: [CONFIGS_TOPIC], signal });
+    const groups: string[] = [];
+    for (const { group, topics, startsAtBeginning, owner } of (await this.#connectors.read(configs, signal)).values()) {
+      if (group === undefined || !startsAtBeginning || !topics.includes(topic)) continue;
+      // A configuration can name another team's topic or group.
+      const rights = new Rights(this.#access, owner);
+      if ((await rights.allows('read', 'topic', topic, signal)) && (await rights.allows('read', 'group', group, signal)))
+        groups.push(group);
+    }
+    return groups;
+  }
 }
 
 function isKnown(json: unknown): boolean {
@@ -83,7 +98,8 @@ function connectorOf(definition: Connector & { readonly config: Readonly<Record<
   };
   const [topics, deadLetterTopics] = [named('topics'), named('errors.deadletterqueue.topic.name')];
   const tasks = definition.tasks?.map(() => true) ?? null;
-  return { type, state, revision, generation, restarts, tasks, created, owner, group, topics, deadLetterTopics };
+  const startsAtBeginning = /^\s*(?:earliest\s*)?$/i.test(config['consumer.override.auto.offset.reset'] ?? '');
+  return { type, state, revision, generation, restarts, tasks, created, owner, group, topics, startsAtBeginning, deadLetterTopics };
 }
 
 function entryOf(value: unknown, key: string): Entry {

@@ -105,6 +105,13 @@ export class QueryCollector implements Collector {
       });
     });
   }
+
+  /** A query that starts at the end gets those offsets before it is stored. */
+  async groupsFromBeginning(topic: string, signal: AbortSignal): Promise<string[]> {
+    const [catalog] = await this.#access.client.admin.listTopics({ names: [CATALOG_TOPIC], signal });
+    const queries = [...(await this.#queries.read(catalog, signal)).values()];
+    return queries.filter(({ reads }) => reads.includes(topic)).map(({ application }) => application);
+  }
 }
 
 function parseQuery(json: unknown): Query | undefined {

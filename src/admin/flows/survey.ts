@@ -10,6 +10,7 @@ import {
   type FlowTopic,
   type GroupLoss,
   type SeenMark,
+  type TopicReaders,
 } from '../../base/flows.ts';
 import { quoted } from '../../base/format-value.ts';
 import { isWorkersOwn } from '../../base/internal-topics.ts';
@@ -23,7 +24,7 @@ import { type Measured, measure } from './progress.ts';
 import { sum, withReading } from './readers.ts';
 import { unknownItem } from './report.ts';
 import { SharedLook } from './shared-look.ts';
-import { type Unread, unreadOfGroups, unreadOfQueues } from './unread.ts';
+import { type Unread, unreadOfGroups, unreadOfQueues, unreadOfStored } from './unread.ts';
 
 /** Of one type. Those with findings are kept first. */
 export const MAX_COMPONENTS = 5_000;
@@ -38,7 +39,8 @@ interface Collected extends Partial<Measured> {
 export class FlowSurvey {
   readonly #access: Access;
   readonly #ledger: Ledger;
-  readonly #collectors: ReadonlyMap<ComponentType, SharedLook<Collected>>;
+  readonly #collectors: readonly Collector[];
+  readonly #collected: ReadonlyMap<ComponentType, SharedLook<Collected>>;
   readonly #groups: SharedLook<MeasuredGroups>;
   readonly #stored: SharedLook<unknown>;
   readonly #advice: SharedLook<FindingItem[]>;
@@ -48,7 +50,8 @@ export class FlowSurvey {
     const shared = <Value>(look: (signal: AbortSignal) => Promise<Value>) => new SharedLook(access.environment, look);
     this.#access = access;
     this.#ledger = new Ledger(access);
-    this.#collectors = new Map([...collectors].map(([type, collector]) => [type, shared((signal) => this.#collect(collector, signal))]));
+    this.#collectors = [...collectors.values()];
+    this.#collected = new Map([...collectors].map(([type, collector]) => [type, shared((signal) => this.#collect(collector, signal))]));
     this.#groups = shared((signal) => measureGroups(access, signal));
     this.#stored = shared((signal) => this.#ledger.sync(signal));
     this.#advice = shared(placeholderAdvice(access));
@@ -72,7 +75,7 @@ export class FlowSurvey {
 
   async markSeen(mark: SeenMark, signal: AbortSignal): Promise<void> {
     // The caller may have its count from a broker with a newer result.
-    for (const look of [this.#collectors.get(mark.type), this.#groups, this.#stored]) look?.expire();
+    for (const look of [this.#collected.get(mark.type), this.#groups, this.#stored]) look?.expire();
     const { components, problems } = await this.#look();
     const byId = new Map(components.map((component) => [idOf(component), component]));
     const finding = byId.get(idOf(mark))?.findings.find(({ kind }) => kind === mark.kind);
@@ -87,8 +90,10 @@ export class FlowSurvey {
       await this.#ledger.forget((entry) => 'type' in entry && entry.type === mark.type && !byId.has(idOf(entry)), signal);
   }
 
-  unreadOf(topic: string, readers: 'groups' | 'queues', signal: AbortSignal): Promise<Unread[]> {
-    return (readers === 'groups' ? unreadOfGroups : unreadOfQueues)(this.#access, topic, signal);
+  unreadOf(topic: string, readers: TopicReaders, signal: AbortSignal): Promise<Unread[]> {
+    if (readers === 'queues') return unreadOfQueues(this.#access, topic, signal);
+    if (readers === 'stored') return unreadOfStored(this.#access, topic, this.#collectors, signal);
+    return unreadOfGroups(this.#access, topic, readers.groups, signal);
   }
 
   async recordLosses(losses: readonly GroupLoss[], signal: AbortSignal): Promise<void> {
@@ -117,7 +122,7 @@ export class FlowSurvey {
     const [measured, stored, collected] = await Promise.all([
       this.#groups.get(),
       this.#stored.get(),
-      Promise.all([...this.#collectors].map(async ([type, look]) => ({ type, ...(await look.get()) }))),
+      Promise.all([...this.#collected].map(async ([type, look]) => ({ type, ...(await look.get()) }))),
     ]);
     const problems = new Map(collected.map(({ type, value, problem }) => [type, problem ?? value?.problem]));
     problems.set('group', measured.problem ?? measured.value?.problem ?? stored.problem);

@@ -1,26 +1,50 @@
 /** What a topic's readers would lose if it were deleted now. */
-import type { GroupLoss } from '../../base/flows.ts';
+import type { GroupLoss, Position } from '../../base/flows.ts';
+import { formatGroupName } from '../../base/group-name.ts';
 import { streamsNames } from '../../base/streams-state.ts';
+import type { SurveyedLog } from '../../client/index.ts';
 import type { Access } from '../compacted-log.ts';
+import { offsetsAt } from '../offsets-at.ts';
 import { describeQueues } from '../queues.ts';
+import { unless } from '../streams.ts';
+import type { Collector } from './collector.ts';
 import { measureGroups } from './groups.ts';
+import { measure, type Progress } from './progress.ts';
+import type { GroupProgress } from './readers.ts';
 
 export type Unread = Omit<GroupLoss, 'topicId'>;
+type Start = Position & { readonly group: string };
 
-export async function unreadOfGroups(access: Access, topic: string, signal: AbortSignal): Promise<Unread[]> {
+export async function unreadOfGroups(access: Access, topic: string, names: readonly string[], signal: AbortSignal): Promise<Unread[]> {
   const { groups, logs } = await measureGroups(access, signal);
-  const filled = logs.filter((log) => log.topic === topic && log.end > log.start);
-  return [...groups.values()].flatMap(({ group, partitions }) => {
-    const committed = new Map(partitions.filter((each) => each.topic === topic).map((each) => [each.partition, each]));
-    // An application or a query reads all partitions, but may have no offset in one before its first record.
-    const readsAll = committed.size > 0 && groups.has(streamsNames.instances(group));
-    return filled.flatMap(({ partition, start, end }) => {
-      const progress = committed.get(partition);
-      // One offset that nobody has looked at is most likely a marker.
-      const hasUnread = progress === undefined ? readsAll : progress.next !== undefined || progress.lag > 1;
-      return hasUnread ? { group, topic, partition, from: Math.max(progress?.offset ?? 0, start), to: end } : [];
-    });
+  const readers = names.flatMap((name) => groups.get(name) ?? []);
+  const starts = readers.map((reader) => {
+    const beginnings = uncommittedOf(reader.group, reader.partitions, topic, logs);
+    // An application reads all partitions, but may have no offset in one before its first record.
+    return groups.has(streamsNames.instances(reader.group)) ? beginnings : startsOfMembers(access, reader, beginnings, signal);
   });
+  const committed = readers.flatMap(({ group, partitions }) =>
+    partitions.flatMap((each) => (each.topic === topic ? unreadAt(group, each) : [])),
+  );
+  return [...committed, ...(await unreadFrom(access, (await Promise.all(starts)).flat(), signal))];
+}
+
+/** Covers the partitions in which a sink or a query has no offset. It need never have run. */
+export async function unreadOfStored(
+  access: Access,
+  topic: string,
+  collectors: readonly Collector[],
+  signal: AbortSignal,
+): Promise<Unread[]> {
+  const names = (await Promise.all(collectors.map((each) => each.groupsFromBeginning?.(topic, signal) ?? []))).flat();
+  if (names.length === 0) return [];
+  const survey = await access.client.admin.survey({ signal });
+  const logs = await survey.logs();
+  const starts = names.map(async (group) => {
+    const found = await access.client.admin.groups.describe(group, { signal }).catch(unless('GROUP_ID_NOT_FOUND', undefined));
+    return uncommittedOf(group, found?.offsets ?? [], topic, logs);
+  });
+  return unreadFrom(access, (await Promise.all(starts)).flat(), signal);
 }
 
 export async function unreadOfQueues({ client: { admin } }: Access, topic: string, signal: AbortSignal): Promise<Unread[]> {
@@ -31,4 +55,43 @@ export async function unreadOfQueues({ client: { admin } }: Access, topic: strin
       return jobs > 0 ? { group, topic, partition, from, to, jobs } : [];
     }),
   );
+}
+
+/** The beginning of each partition that is not empty, and in which the group has no offset. */
+function uncommittedOf(group: string, offsets: readonly Position[], topic: string, logs: readonly SurveyedLog[]): Start[] {
+  const committed = new Set(offsets.filter((each) => each.topic === topic).map(({ partition }) => partition));
+  return logs
+    .filter((log) => log.topic === topic && log.end > log.start && !committed.has(log.partition))
+    .map(({ partition, start }) => ({ group, topic, partition, offset: start }));
+}
+
+/** No broker knows a member's auto.offset.reset. With either value, it needs the records that have come since it got the partition. */
+async function startsOfMembers(
+  access: Access,
+  reader: GroupProgress,
+  uncommitted: readonly Start[],
+  signal: AbortSignal,
+): Promise<Start[]> {
+  if (reader.members === 0 || reader.activity === undefined || uncommitted.length === 0) return [];
+  const { admin } = access.client;
+  const time = Math.ceil(access.environment.wallMs() - reader.activity.sinceRebalanceMs);
+  const found = await admin.groups.describe(reader.group, { signal }).catch(unless('GROUP_ID_NOT_FOUND', undefined));
+  const assigned = new Set(found?.members.flatMap((member) => member.assigned.map(formatGroupName)));
+  const held = uncommitted.filter((start) => assigned.has(formatGroupName(start)));
+  const offsets = await offsetsAt(admin, held, { time }, { signal });
+  return held.map((start, at) => ({ ...start, offset: offsets[at] ?? Infinity })).filter(({ offset }) => offset < Infinity);
+}
+
+async function unreadFrom({ client, environment }: Access, starts: readonly Start[], signal: AbortSignal): Promise<Unread[]> {
+  if (starts.length === 0) return [];
+  const { progress } = await measure(await client.admin.survey({ signal }), starts, environment.wallMs());
+  return starts.flatMap((start) => {
+    const found = progress.get(start);
+    return found === undefined ? [] : unreadAt(start.group, found);
+  });
+}
+
+function unreadAt(group: string, { topic, partition, offset, log, next, lag }: Progress): Unread[] {
+  // One offset that nobody has looked at is most likely a marker.
+  return next !== undefined || lag > 1 ? [{ group, topic, partition, from: Math.max(offset, log.start), to: log.end }] : [];
 }

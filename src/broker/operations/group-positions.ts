@@ -1,8 +1,9 @@
 /** The committed offsets of many groups at once, for a list that shows their lag. */
 import type { TopicId } from '../../base/ids.ts';
 import type { Activity } from '../../coordinator/group/activity.ts';
+import { assignedPartitions } from '../../coordinator/group/classic/consumer-protocol.ts';
 import { consumption } from '../../coordinator/group/offsets/offsets.ts';
-import { type CommittedOffset, sizeOf } from '../../coordinator/group/state/image.ts';
+import { type CommittedOffset, type Group, sizeOf } from '../../coordinator/group/state/image.ts';
 import { numberOf, topicOf } from '../../coordinator/group/state/partition-key.ts';
 import type { Caller } from '../access/caller.ts';
 import type { BrokerContext } from './context.ts';
@@ -22,6 +23,7 @@ export interface TopicPositions {
 
 /** See `GroupPositions` in group.proto. */
 export interface GroupPositions {
+  /** A topic that is assigned to a member, but has no offset yet, has empty columns. */
   readonly topics: TopicPositions[];
   readonly activity: Omit<Activity, 'stillMs'> & { readonly idleMs: number; readonly membersLeft: boolean };
 }
@@ -49,6 +51,8 @@ export function positionsOf(context: BrokerContext, caller: Caller, groups: read
       positions.stillMs.push(stillMs(key));
       activeMs = Math.max(activeMs, committed.committedAtMs);
     }
+    for (const topic of assignedTopics(group, nameOf))
+      if (!topics.has(topic) && metadata.image.topicIds.has(topic)) topics.set(topic, noPositions(topic, false));
     const idleMs = size > 0 ? 0 : Math.max(0, environment.wallMs() - activeMs);
     return {
       topics: [...topics.values()].filter(({ topic }) => authorizer.allows(caller, 'see-topic-offsets', topic)),
@@ -65,6 +69,12 @@ export function consumedBy(
   if (sizeOf(group) === 0 || state === 'assigning') return () => true;
   const isConsumed = consumption(group, (topicId) => metadata.image.topics.get(topicId)?.name);
   return (topicId) => isConsumed(topicId) !== false;
+}
+
+function assignedTopics({ members, classic }: Group, nameOf: (topicId: TopicId) => string | undefined): Set<string> {
+  const held = [...members.values()].flatMap((member) => [...member.held.keys()]);
+  const assignments = [...(classic?.members.values() ?? [])].flatMap(({ assignment }) => assignedPartitions(assignment) ?? []);
+  return new Set([...held.flatMap((key) => nameOf(topicOf(key)) ?? []), ...assignments.map(({ topic }) => topic)]);
 }
 
 function noPositions(topic: string, unsubscribed: boolean): TopicPositions {

@@ -2,9 +2,13 @@
 import { TestCluster } from 'flotilla/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import type { FindingItem } from '../../../src/client/index.ts';
+import { writeAssignment } from '../../../src/coordinator/group/classic/consumer-protocol.ts';
+import { joinGroup } from '../../../src/kafka/api/join-group.ts';
 import { offsetCommit } from '../../../src/kafka/api/offset-commit.ts';
+import { syncGroup } from '../../../src/kafka/api/sync-group.ts';
 import { flotilla } from '../../cli/command-line.ts';
 import { ClassicMember } from '../../kafka/classic-member.ts';
+import { GroupLink } from '../../kafka/group-link.ts';
 import { Ledger } from '../../sim/group-member.ts';
 
 const PLACE = { topic: 'orders', partition: 0 };
@@ -79,6 +83,31 @@ it('reports the unread records of a deleted topic, once the group reads a new on
   await Promise.all([commit('billing', 0), commit('done', 0)]);
   const cause = 'The topic orders was deleted, while it still needed offset 2.';
   expect(await findings()).toMatchObject([{ component: { name: 'billing' }, kind: 'group-overtaken', count: 7, cause }]);
+});
+
+it('reports the records of a deleted topic that came while a member without an offset had their partition', async () => {
+  const { cluster, client, send, pass, admin, findings } = await start({}, 3);
+  const joinAsKafka = async (groupId: string) => {
+    const link = new GroupLink(cluster.world, { groupId, memberId: groupId });
+    const protocols = [{ name: 'range', metadata: new Uint8Array() }];
+    const terms = { groupId, memberId: '', sessionTimeoutMs: 60_000, rebalanceTimeoutMs: 60_000, protocolType: 'consumer', protocols };
+    const { memberId, generationId } = (await link.ask(joinGroup, 3, terms, 10_000))!;
+    const assignment = writeAssignment(0, [{ topic: 'orders', partitions: [0] }]);
+    await link.ask(syncGroup, 2, { groupId, generationId, memberId, assignments: [{ memberId, assignment }] });
+  };
+  await send(4);
+  await pass(1);
+  client.subscribe('orders', { group: 'sdk', from: 'end', commitIntervalMs: 60_000 });
+  await pass(5);
+  await cluster.clock.waitedFor(joinAsKafka('java'));
+  await pass(1);
+  await send(3);
+  await pass(1);
+  await cluster.clock.waitedFor(joinAsKafka('later'));
+  await admin.deleteTopic('orders');
+  await admin.createTopic({ name: 'orders', partitions: 1 });
+  for (const group of ['java', 'later', 'sdk']) await admin.groups.resetOffsets(group, [{ ...PLACE, offset: 0 }], { evictMembers: true });
+  expect(await findings()).toMatchObject(['java', 'sdk'].map((name) => ({ component: { name }, kind: 'group-overtaken', count: 3 })));
 });
 
 it('tells two deletions in a row as one gap', async () => {

@@ -84,3 +84,13 @@ it("names the topic of dead letters, and keeps the loss of a deleted topic's rec
     await sleep(2_000);
     expect(await admin.flows.findings()).toMatchObject([...all, { kind: 'group-overtaken' }]);
   }));
+
+it('reports the records of a deleted topic that a query has not begun to read, unless it starts at the end', () =>
+  withWorkers(1, async (workers, cluster) => {
+    const client = await cluster.client();
+    await workers.run(`${EVENTS} CREATE STREAM whole AS SELECT * FROM events; PAUSE ALL;`, { settings: EARLIEST });
+    for (const partition of [0, 0, 1]) await client.producer().send('events', { value: '{"t": 1}', partition });
+    await workers.run('CREATE STREAM rest AS SELECT * FROM events; PAUSE ALL;');
+    await client.admin.deleteTopic('events');
+    expect(await client.admin.flows.findings()).toMatchObject([{ component: { name: 'CSAS_WHOLE_0' }, kind: 'query-overtaken', count: 3 }]);
+  }));

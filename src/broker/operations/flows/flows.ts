@@ -5,7 +5,7 @@
 import { abortable } from '../../../base/abort.ts';
 import type { Timer } from '../../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../../base/errors.ts';
-import { type FindingItem, type Flows, findingsIn, type GroupLoss, type SeenMark } from '../../../base/flows.ts';
+import { type FindingItem, type Flows, findingsIn, type GroupLoss, type SeenMark, type TopicReaders } from '../../../base/flows.ts';
 import { quoted } from '../../../base/format-value.ts';
 import { OFFSETS_TOPIC } from '../../../base/internal-topics.ts';
 import { type Call, withCallTimeout } from '../call.ts';
@@ -23,7 +23,7 @@ export interface FlowSource {
   /** @throws FlotillaError INVALID_REQUEST if the component has no such past event */
   markSeen(mark: SeenMark, signal: AbortSignal): Promise<void>;
   /** What these readers would lose if the topic were deleted now. */
-  unreadOf(topic: string, readers: 'groups' | 'queues', signal: AbortSignal): Promise<Omit<GroupLoss, 'topicId'>[]>;
+  unreadOf(topic: string, readers: TopicReaders, signal: AbortSignal): Promise<Omit<GroupLoss, 'topicId'>[]>;
   /** A loss that is recorded twice counts once. */
   recordLosses(losses: readonly GroupLoss[], signal: AbortSignal): Promise<void>;
   close(): Promise<void>;
@@ -64,7 +64,7 @@ export class FlowOperations {
     });
   }
 
-  async unreadOf(topic: string, readers: 'groups' | 'queues', signal: AbortSignal): Promise<Omit<GroupLoss, 'topicId'>[]> {
+  async unreadOf(topic: string, readers: TopicReaders, signal: AbortSignal): Promise<Omit<GroupLoss, 'topicId'>[]> {
     return (await this.#opened()).unreadOf(topic, readers, signal);
   }
 

@@ -2,12 +2,16 @@
  * Notices when a deletion takes records that a group has not committed. It looks before the deletion: afterwards nobody can tell records
  * from markers, and the consumer soon resets its offset.
  */
+
+import { byIdentity } from '../../../base/cache.ts';
+import { CONFIGS_TOPIC } from '../../../base/connect-state.ts';
 import { FlotillaError, messageOf } from '../../../base/errors.ts';
-import type { GroupLoss } from '../../../base/flows.ts';
+import type { GroupLoss, TopicReaders } from '../../../base/flows.ts';
 import { formatGroupName } from '../../../base/group-name.ts';
 import type { BrokerId } from '../../../base/ids.ts';
 import { OFFSETS_TOPIC } from '../../../base/internal-topics.ts';
 import { pause } from '../../../base/pause.ts';
+import { CATALOG_TOPIC } from '../../../base/sql-state.ts';
 import { BROKER } from '../../../security/principal.ts';
 import type { Partition } from '../../partition/partition.ts';
 import { within } from '../../time/deadline.ts';
@@ -29,6 +33,15 @@ const CALLER = { principal: BROKER, host: '', clientId: '', listener: '' };
 /** By `TOPIC/PARTITION`. */
 type Readers = ReadonlyMap<string, readonly { readonly group: string; readonly offset: number }[]>;
 
+const readersIn = byIdentity((groups: readonly GroupOffsets[]): Readers => {
+  const positions = groups.flatMap(({ group, topics }) =>
+    topics.flatMap(({ topic, partitions, offsets, unsubscribed }) =>
+      unsubscribed ? [] : partitions.map((partition, at) => ({ group, topic, partition, offset: offsets[at] ?? 0 })),
+    ),
+  );
+  return Map.groupBy(positions, ({ topic, partition }) => formatGroupName({ topic, partition }));
+});
+
 interface Parts extends ClusterContext {
   readonly groups: Pick<GroupOperations, 'listGroups'>;
   readonly shareGroups: Pick<ShareGroupOperations, 'list'>;
@@ -40,7 +53,7 @@ export class OvertakenGroups {
   readonly #flows: Pick<FlowOperations, 'unreadOf' | 'recordLosses'>;
   readonly #unrecorded: GroupLoss[] = [];
   #recording: Promise<void> | undefined;
-  #asking: Promise<Readers> | undefined;
+  #asking: Promise<GroupOffsets[]> | undefined;
   #known: { readonly readers: Readers; readonly atMs: number } | undefined;
 
   constructor(parts: Parts, flows: Pick<FlowOperations, 'unreadOf' | 'recordLosses'>) {
@@ -68,17 +81,34 @@ export class OvertakenGroups {
     const { broker, stopping } = this.#parts;
     // Nobody reads an application's or a query's own topics after it has deleted them.
     if (/^__|-(?:repartition|changelog)$/.test(topic)) return async () => {};
-    const unreadOf = async (readers: 'groups' | 'queues') => {
+    const unreadOf = async (readers: TopicReaders) => {
       const look = (signal: AbortSignal) => this.#flows.unreadOf(topic, readers, signal);
       return (await within(broker.environment, WAIT_MS, stopping, 'looking for unread records', look).catch(ignoreRefusal)) ?? [];
     };
-    // A topic without readers must not load the survey.
-    const [ofGroups, ofQueues] = await Promise.all([this.#readers(0), this.#queueTopics()]);
-    const unread = await Promise.all([
-      [...ofGroups.keys()].some((key) => key.startsWith(`${topic}/`)) ? unreadOf('groups') : [],
+    // A topic that can have no reader must not load the survey.
+    const [offsets, ofQueues] = await Promise.all([this.#groupOffsets(), this.#queueTopics()]);
+    const groups = offsets.flatMap(({ group, topics }) => (topics.some((each) => each.topic === topic && !each.unsubscribed) ? group : []));
+    const hasStored = [CONFIGS_TOPIC, CATALOG_TOPIC].some((name) => broker.metadata.image.topicIds.has(name));
+    const [consumed, stored, queued] = await Promise.all([
+      groups.length > 0 ? unreadOf({ groups }) : [],
+      hasStored ? unreadOf('stored') : [],
       ofQueues.includes(topic) ? unreadOf('queues') : [],
     ]);
-    return (topicId) => this.#record(unread.flat().map((each) => ({ ...each, topicId, isTopicDeleted: true })));
+    // A running sink is in both lists, and its definition knows better where it starts.
+    const unread = new Map([...consumed, ...stored].map((each) => [`${each.partition} ${each.group}`, each]));
+    return (topicId) => this.#record([...unread.values(), ...queued].map((each) => ({ ...each, topicId, isTopicDeleted: true })));
+  }
+
+  async #groupOffsets(): Promise<GroupOffsets[]> {
+    const { broker, others } = this.#parts;
+    const ask = (brokerId: BrokerId, limits: CallLimits) =>
+      brokerId === broker.config.nodeId ? this.#ownGroups(limits) : others.groupOffsets(brokerId, limits);
+    // A question that is under way may miss a commit that came before this call. All who wait for it share the next one.
+    await this.#asking;
+    this.#asking ??= this.#askCoordinators<GroupOffsets>("asking for the groups' offsets", ask).finally(() => {
+      this.#asking = undefined;
+    });
+    return this.#asking;
   }
 
   #queueTopics(): Promise<string[]> {
@@ -103,28 +133,10 @@ export class OvertakenGroups {
   }
 
   async #readers(maxAgeMs: number): Promise<Readers> {
-    if (this.#known !== undefined && this.#parts.broker.environment.monotonicMs() - this.#known.atMs < maxAgeMs) return this.#known.readers;
-    // A question that is under way may miss a commit that came before this call. All who wait for it share the next one.
-    await this.#asking;
-    this.#asking ??= this.#ask().finally(() => {
-      this.#asking = undefined;
-    });
-    return this.#asking;
-  }
-
-  async #ask(): Promise<Readers> {
-    const { broker, others } = this.#parts;
-    const { environment, metadata, config } = broker;
+    const { environment, metadata } = this.#parts.broker;
     if (!metadata.image.topicIds.has(OFFSETS_TOPIC)) return new Map();
-    const groups = await this.#askCoordinators<GroupOffsets>("asking for the groups' offsets", (brokerId, limits) =>
-      brokerId === config.nodeId ? this.#ownGroups(limits) : others.groupOffsets(brokerId, limits),
-    );
-    const positions = groups.flatMap(({ group, topics }) =>
-      topics.flatMap(({ topic, partitions, offsets, unsubscribed }) =>
-        unsubscribed ? [] : partitions.map((partition, at) => ({ group, topic, partition, offset: offsets[at] ?? 0 })),
-      ),
-    );
-    const readers = Map.groupBy(positions, ({ topic, partition }) => formatGroupName({ topic, partition }));
+    if (this.#known !== undefined && environment.monotonicMs() - this.#known.atMs < maxAgeMs) return this.#known.readers;
+    const readers = readersIn(await this.#groupOffsets());
     this.#known = { readers, atMs: environment.monotonicMs() };
     return readers;
   }

@@ -980,7 +980,7 @@ export const GroupActivitySchema: GenMessage<GroupActivity> = /*@__PURE__*/
   messageDesc(file_flotilla_v1_group, 25);
 
 /**
- * Columns of the same length, as in survey.proto.
+ * Columns of the same length, as in survey.proto. They are empty for an assigned topic without offsets.
  *
  * @generated from message flotilla.v1.TopicPositions
  */
