@@ -23,7 +23,8 @@ export interface Case {
   readonly topics: readonly JsonObject[];
   readonly properties: ReadonlyMap<string, string>;
   readonly inputs: readonly CaseRecord[];
-  readonly outputs: readonly CaseRecord[];
+  /** Undefined if the case compares no records. */
+  readonly outputs: readonly CaseRecord[] | undefined;
   readonly expectsError: boolean;
 }
 
@@ -105,7 +106,7 @@ function caseOf(test: Node): Case {
     topics: test.field('topics').list().map(topicOf),
     properties: new Map(properties.isAbsent ? [] : Array.from(properties.object(), ([name, value]) => [name, textOf(value)])),
     inputs: test.field('inputs').list().map(recordOf),
-    outputs: test.field('outputs').list().map(recordOf),
+    outputs: test.field('outputs').isAbsent ? undefined : test.field('outputs').list().map(recordOf),
     expectsError: !test.field('expectedException').isAbsent,
   };
 }

@@ -65,7 +65,7 @@ export async function runCase(test: Case, options: CaseOptions): Promise<CaseRes
     error = thrown.message;
     isMistake = thrown instanceof WrongInput;
   }
-  const differences = test.expectsError ? [] : differencesOf(test.outputs, run.outputs);
+  const differences = test.expectsError || test.outputs === undefined ? [] : differencesOf(test.outputs, run.outputs);
   return {
     passed: test.expectsError ? error !== undefined && !isMistake : error === undefined && differences.length === 0,
     error,

@@ -6,10 +6,12 @@ import type { CaseRecord } from './case-file.ts';
 
 const DOUBLE_TOLERANCE = 1e-6;
 
-/** Returns the first difference in each topic that the case names. */
+/** Returns the first difference in each topic that the case names. If it expects no record at all, every topic counts. */
 export function differencesOf(expected: readonly CaseRecord[], written: readonly CaseRecord[]): string[] {
   const byTopic = Map.groupBy(written, ({ topic }) => topic);
-  return [...Map.groupBy(expected, ({ topic }) => topic)].flatMap(([topic, wanted]) => {
+  const wantedByTopic = Map.groupBy(expected, ({ topic }) => topic);
+  return [...(expected.length === 0 ? byTopic : wantedByTopic).keys()].flatMap((topic) => {
+    const wanted = wantedByTopic.get(topic) ?? [];
     const got = byTopic.get(topic) ?? [];
     let at = 0;
     while (at < wanted.length && at < got.length && isSameRecord(wanted[at] as CaseRecord, got[at] as CaseRecord)) at++;

@@ -296,6 +296,15 @@ describe('statements', () => {
     expect(await runCase(given as Case, caseOptions)).toMatchObject({ passed: true });
   });
 
+  test('an empty list of outputs demands that nothing is written', async () => {
+    const statements = [SHOP, 'CREATE STREAM out AS SELECT * FROM orders WHERE amount > 1;'];
+    const passes = async (amount: number, outputs?: []) => {
+      const tests = [{ name: '', statements, inputs: [{ topic: 'orders', value: { amount } }], outputs }];
+      return (await runCase(readCases(JSON.stringify({ tests }))[0] as Case, caseOptions)).passed;
+    };
+    expect([await passes(2, []), await passes(1, []), await passes(2)]).toEqual([false, true, true]);
+  });
+
   test('an input for a misspelled topic is not the error that a case expects', async () => {
     const tests = [{ name: '', statements: [SHOP], inputs: [{ topic: 'ordres', value: {} }], expectedException: {} }];
     const [given] = readCases(JSON.stringify({ tests }));
