@@ -25,9 +25,13 @@ export interface Incident {
   readonly place?: Position | undefined;
 }
 
+/** `null-group`: a table's topic has no key for the group of null. An error gives it in its member `lossReason`. */
+export type LossReason = 'null-group';
+
 /** A count, with the last incident that it counts. */
 export interface Loss extends Incident {
   readonly count: number;
+  readonly reason?: LossReason | undefined;
 }
 
 export type Losses = { readonly [Kind in LossKind]?: Loss | undefined };
@@ -125,10 +129,14 @@ function parseFieldNote(json: unknown): FieldNote | undefined {
   return isText(topic) && isText(path) ? { topic, path } : undefined;
 }
 
+export function parseLossReason(value: unknown): LossReason | undefined {
+  return value === 'null-group' ? value : undefined;
+}
+
 function parseLoss(json: unknown): Loss | undefined {
   const incident = parseIncident(json);
-  const { count } = Object(json);
-  return incident !== undefined && isCount(count) ? { ...incident, count } : undefined;
+  const { count, reason } = Object(json);
+  return incident !== undefined && isCount(count) ? { ...incident, count, reason: parseLossReason(reason) } : undefined;
 }
 
 function parseIncident(json: unknown): Incident | undefined {

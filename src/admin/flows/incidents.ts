@@ -27,8 +27,9 @@ export function withDeadLetterTopics(advice: Advice, topics: readonly string[]):
 export function lossFindings(entries: readonly IncidentEntry[], advice: Advice, series: string): ComponentFinding[] {
   const sums = sumOfLosses(entries.map(({ losses }) => losses));
   return LOSS_KINDS.flatMap((kind): ComponentFinding[] => {
-    const loss = sums[kind];
-    return loss === undefined ? [] : [{ ...advice[kind], ...loss, severity: 'degraded', summary: SUMMARIES[kind](loss.count), series }];
+    if (sums[kind] === undefined) return [];
+    const { reason: _, ...loss } = sums[kind];
+    return [{ ...advice[kind], ...loss, severity: 'degraded', summary: SUMMARIES[kind](loss.count), series }];
   });
 }
 

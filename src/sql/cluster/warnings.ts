@@ -74,7 +74,7 @@ export class SourceWarnings {
       const losses = sumOfLosses(entries.get(query.application)?.map((entry) => entry.losses) ?? []);
       const count = Object.values(losses).reduce((sum, loss) => sum + (loss?.count ?? 0), 0);
       if (count === 0) continue;
-      if (losses.skipped?.count === count && losses.skipped.detail?.includes(NULL_GROUP_ADVICE)) {
+      if (losses.skipped?.count === count && losses.skipped.reason === 'null-group') {
         const lack = `${isOwn(query) ? 'The topic' : 'A topic upstream'} of ${name} lacks the group whose key is null.`;
         const message = `${lack} Its changes count among the query's failed rows, which the processing log lists. ${NULL_GROUP_ADVICE}`;
         return [...warnings, { kind: 'incomplete', message }];

@@ -9,12 +9,13 @@ export function rankOfUnit(unit: number): number {
   return unit < 0xe000 ? unit + 0x2000 : unit - 0x800;
 }
 
-export function compareCodeUnits(a: string, b: string): number {
+/** JavaScript's own order, in which texts go by their code units. */
+export function comparePrimitives<T extends number | bigint | string>(a: T, b: T): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
 export function compareCodePoints(a: string, b: string): number {
-  if (!SORTED_APART.test(a) || !SORTED_APART.test(b)) return compareCodeUnits(a, b);
+  if (!SORTED_APART.test(a) || !SORTED_APART.test(b)) return comparePrimitives(a, b);
   const shared = Math.min(a.length, b.length);
   let at = 0;
   while (at < shared && a.charCodeAt(at) === b.charCodeAt(at)) at++;

@@ -4,7 +4,7 @@ import { isSameBytes } from '../../base/bytes.ts';
 import type { Decimal } from '../../values/decimal.ts';
 import { toLatin1 } from '../../values/scalars.ts';
 import { heldTime, type Interval, isCollated, type MapType, type Numeric, type SqlType, type Struct, type Value } from '../types.ts';
-import { compareCodePoints } from './code-points.ts';
+import { compareCodePoints, comparePrimitives } from './code-points.ts';
 import { intervalLength } from './intervals.ts';
 import { compareIsoTimes, exactIsoTime } from './iso-times.ts';
 import { compareJson, jsonIdentity } from './json-values.ts';
@@ -48,10 +48,6 @@ export function comparatorOf(type: SqlType): Comparator {
   if (heldTime(type) !== undefined) return compareIsoTimes as Comparator;
   if (isCollated(type)) return COLLATED[type.kind] as Comparator;
   return (COMPARATORS[type.kind] ?? comparePrimitives) as Comparator;
-}
-
-function comparePrimitives<T extends number | bigint | string>(a: T, b: T): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }
 
 function compareDoubles(a: number, b: number): number {

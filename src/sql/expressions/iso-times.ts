@@ -3,6 +3,7 @@
 import { DAY_MS, modulo } from '../../java/calendar.ts';
 import { Decimal } from '../../values/decimal.ts';
 import type { Numeric } from '../types.ts';
+import { comparePrimitives } from './code-points.ts';
 import { hoursText } from './intervals.ts';
 import { numericOf } from './numerics.ts';
 import { dateText } from './times.ts';
@@ -92,7 +93,7 @@ export function compareIsoTimes(a: string, b: string): number {
   const other = parseIsoTime(b);
   if (one !== undefined) return other === undefined ? (b < '0' ? 1 : -1) : Math.sign(one - other || nanosecondsIn(a) - nanosecondsIn(b));
   if (other !== undefined) return a < '0' ? -1 : 1;
-  return a > b ? 1 : a < b ? -1 : 0;
+  return comparePrimitives(a, b);
 }
 
 /** Such as `2026-03-01 03:04:05.5`. */

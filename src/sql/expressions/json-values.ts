@@ -4,7 +4,7 @@ import { type JsonNode, JsonNumber, type JsonObject, parseTree, printJson, TooDe
 import { Decimal } from '../../values/decimal.ts';
 import { RowError } from '../errors.ts';
 import type { Numeric } from '../types.ts';
-import { compareCodeUnits } from './code-points.ts';
+import { comparePrimitives } from './code-points.ts';
 import { compareNumerics, numericText, parseNumeric } from './numerics.ts';
 
 const MAX_DEPTH = 500;
@@ -53,12 +53,12 @@ export function jsonIdentity(json: string): string {
 }
 
 /** From the lowest: null, strings, numbers, booleans, arrays and objects. In jsonb an empty array is below them all. */
-export function compareJson(a: string, b: string, compareTexts = compareCodeUnits): number {
+export function compareJson(a: string, b: string, compareTexts = comparePrimitives<string>): number {
   if (a === '[]' || b === '[]') return Number(b === '[]') - Number(a === '[]');
   return compareTrees(treeOf(a), treeOf(b), compareTexts);
 }
 
-export function compareTrees(a: JsonNode, b: JsonNode, compareTexts = compareCodeUnits): number {
+export function compareTrees(a: JsonNode, b: JsonNode, compareTexts = comparePrimitives<string>): number {
   if (rankOf(a) !== rankOf(b)) return rankOf(a) - rankOf(b);
   if (a instanceof JsonNumber) return compareNumerics(numberIn(a), numberIn(b as JsonNumber));
   if (a instanceof Map) return compareTrees(sortedMembers(a), sortedMembers(b as JsonObject), compareTexts);

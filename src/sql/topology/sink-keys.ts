@@ -1,4 +1,5 @@
 /** What a plan says about the keys of its results. */
+import type { LossReason } from '../../base/incidents.ts';
 import type { Windowed } from '../../streams/state/keys.ts';
 import type { OrderedSink } from '../../streams/topology/node.ts';
 import { columnsIn, type Source } from '../catalog/source.ts';
@@ -56,6 +57,6 @@ export function nullGroupCheckOf(root: Step, sink: Source): ((key: Key) => void)
     const error = new RowError(
       `The topic ${sink.topic} lacks the group whose ${column.name} is null, because no key stands for it. ${NULL_GROUP_ADVICE}`,
     );
-    throw Object.assign(error, { isOfKey: true });
+    throw Object.assign(error, { isOfKey: true, lossReason: 'null-group' satisfies LossReason });
   };
 }
