@@ -28,6 +28,8 @@ export interface ScalarType {
   readonly hasMicroseconds?: true;
   /** On a STRING, BYTES or JSON that is being put in order: texts go by their code points, and bytes have no sign. No column has it. */
   readonly collation?: 'C';
+  /** On the JSON of a running plan without `jsonKeyOrder`: keys of one size go by their UTF-16 code units. It is never stored. */
+  readonly hasJavaKeyOrder?: true;
 }
 
 export interface DecimalType {

@@ -9,7 +9,7 @@ import { loaderOf } from '../../streams/topology/plan.ts';
 import type { Host } from '../functions/definition.ts';
 import { FieldNotes } from '../guess/notes.ts';
 import { type Pushed, planPushed } from '../plan/query.ts';
-import { kindOf, PLAN_VERSION, sourcesOf, stepsOf } from '../plan/steps.ts';
+import { kindOf, PLAN_VERSION, type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
 import type { Context } from '../statements/context.ts';
 import { resolveQuery } from '../statements/resolve.ts';
 import { OFFSET_RESET } from '../statements/settings.ts';
@@ -56,7 +56,8 @@ export async function preparePush(query: Query, context: Context, parts: Parts, 
   const onFailure = (failure: Failure) => processingLog.rowFailed({ id: slot.id, owner: slot.owner, read }, failure);
   const notes = new FieldNotes();
   const building = { application: 'push', functions, host, registry: context.topics.registry, signal, notes, emit: results.add, onFailure };
-  const { definition } = await buildTopology({ version: PLAN_VERSION, rules: 2, root, settings }, building);
+  const plan: Plan = { version: PLAN_VERSION, rules: 2, jsonKeyOrder: 'C', dialect: resolution.dialect.name, root, settings };
+  const { definition } = await buildTopology(plan, building);
   const isEarliest = settings[OFFSET_RESET] === 'earliest';
   const isMerged = read.some((topic) => topics.partitionsOf(topic) > 1);
   const running = { partitionsOf: () => 1, nowMs: host.wallMs(), hasClock: true, isMerged, cacheBytes: CACHE_BYTES, written() {} };

@@ -7,7 +7,7 @@ import { heldTime, type Interval, isCollated, type MapType, type Numeric, type S
 import { compareCodePoints, comparePrimitives } from './code-points.ts';
 import { intervalLength } from './intervals.ts';
 import { compareIsoTimes, exactIsoTime } from './iso-times.ts';
-import { compareJson, jsonIdentity } from './json-values.ts';
+import { compareJson, jsonIdentity, keyOrderOf } from './json-values.ts';
 import { compareNumerics } from './numerics.ts';
 
 export type Comparator = (a: Value, b: Value) => number;
@@ -20,13 +20,11 @@ const COMPARATORS: Readonly<Partial<Record<SqlType['kind'], (a: never, b: never)
   BYTES: compareBytes,
   NUMERIC: compareNumerics,
   INTERVAL: (a: Interval, b: Interval) => Math.sign(intervalLength(a) - intervalLength(b)),
-  JSON: compareJson,
 };
 
 const COLLATED: typeof COMPARATORS = {
   STRING: compareCodePoints,
   BYTES: (a: Uint8Array, b: Uint8Array) => comparePrimitives(toLatin1(a), toLatin1(b)),
-  JSON: (a: string, b: string) => compareJson(a, b, compareCodePoints),
 };
 
 export function isOrderable({ kind }: SqlType): boolean {
@@ -35,7 +33,7 @@ export function isOrderable({ kind }: SqlType): boolean {
 
 /** Whether the values of a type are JavaScript's primitives, and its operators compare them. */
 export function isPrimitive(type: SqlType): boolean {
-  return isOrderable(type) && !(type.kind in COMPARATORS);
+  return isOrderable(type) && type.kind !== 'JSON' && !(type.kind in COMPARATORS);
 }
 
 /**
@@ -46,8 +44,15 @@ export function comparatorOf(type: SqlType): Comparator {
   assert(isOrderable(type), 'the type has no order', type);
   if (type.kind === 'DOUBLE') return compareDoubles as Comparator;
   if (heldTime(type) !== undefined) return compareIsoTimes as Comparator;
+  if (type.kind === 'JSON') return jsonComparatorOf(type);
   if (isCollated(type)) return COLLATED[type.kind] as Comparator;
   return (COMPARATORS[type.kind] ?? comparePrimitives) as Comparator;
+}
+
+function jsonComparatorOf(type: SqlType): Comparator {
+  const keyOrder = keyOrderOf(type);
+  const compareTexts = isCollated(type) ? compareCodePoints : comparePrimitives;
+  return (a, b) => compareJson(a as string, b as string, keyOrder, compareTexts);
 }
 
 function compareDoubles(a: number, b: number): number {

@@ -3,8 +3,8 @@ import { isJson } from '../../base/json/text.ts';
 import { type JsonNode, JsonNumber, type JsonObject, parseTree, printJson, TooDeep } from '../../base/json/tree.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { RowError } from '../errors.ts';
-import type { Numeric } from '../types.ts';
-import { comparePrimitives } from './code-points.ts';
+import type { Numeric, SqlType } from '../types.ts';
+import { compareCodePoints, comparePrimitives } from './code-points.ts';
 import { compareNumerics, numericText, parseNumeric } from './numerics.ts';
 
 const MAX_DEPTH = 500;
@@ -29,43 +29,51 @@ export function unquotedJson(json: string): string | null {
   return json.startsWith('"') ? JSON.parse(json) : json === 'null' ? null : json;
 }
 
+export type TextOrder = (a: string, b: string) => number;
+
+/** Returns the order of an object's keys that have the same size. */
+export function keyOrderOf(type: SqlType): TextOrder {
+  return 'hasJavaKeyOrder' in type ? comparePrimitives : compareCodePoints;
+}
+
 /** Writes as jsonb does: with spaces, and short keys first. */
-export function jsonbText(node: JsonNode, number = (text: string) => String(Decimal.parse(text) ?? text)): string {
+export function jsonbText(node: JsonNode, keyOrder: TextOrder, number = (text: string) => String(Decimal.parse(text) ?? text)): string {
   if (node instanceof JsonNumber) return number(node.text);
-  if (Array.isArray(node)) return `[${node.map((item) => jsonbText(item, number)).join(', ')}]`;
+  if (Array.isArray(node)) return `[${node.map((item) => jsonbText(item, keyOrder, number)).join(', ')}]`;
   if (!(node instanceof Map)) return JSON.stringify(node);
-  const members = sortedMembers(node).map(([key, value]) => `${JSON.stringify(key)}: ${jsonbText(value, number)}`);
+  const members = sortedMembers(node, keyOrder).map(([key, value]) => `${JSON.stringify(key)}: ${jsonbText(value, keyOrder, number)}`);
   return `{${members.join(', ')}}`;
 }
 
 /** In the order of jsonb. */
-export function sortedMembers(object: JsonObject): [string, JsonNode][] {
+export function sortedMembers(object: JsonObject, keyOrder: TextOrder): [string, JsonNode][] {
   const sized = Array.from(object, (member) => ({ member, size: encoder.encode(member[0]).length }));
-  return sized.sort((a, b) => a.size - b.size || (a.member[0] < b.member[0] ? -1 : 1)).map(({ member }) => member);
+  return sized.sort((a, b) => a.size - b.size || keyOrder(a.member[0], b.member[0])).map(({ member }) => member);
 }
 
-/** Equal values have the same identity, which is JSON too. */
+/** Equal values have the same identity, which is JSON too. Stores and topics hold it, so its order of keys must never change. */
 export function jsonIdentity(json: string): string {
-  return jsonbText(treeOf(json), (text) => {
+  return jsonbText(treeOf(json), comparePrimitives, (text) => {
     const value = parseNumeric(text);
     return value === undefined ? text : numericText(value);
   });
 }
 
 /** From the lowest: null, strings, numbers, booleans, arrays and objects. In jsonb an empty array is below them all. */
-export function compareJson(a: string, b: string, compareTexts = comparePrimitives<string>): number {
+export function compareJson(a: string, b: string, keyOrder: TextOrder, compareTexts: TextOrder): number {
   if (a === '[]' || b === '[]') return Number(b === '[]') - Number(a === '[]');
-  return compareTrees(treeOf(a), treeOf(b), compareTexts);
+  return compareTrees(treeOf(a), treeOf(b), keyOrder, compareTexts);
 }
 
-export function compareTrees(a: JsonNode, b: JsonNode, compareTexts = comparePrimitives<string>): number {
+export function compareTrees(a: JsonNode, b: JsonNode, keyOrder = compareCodePoints, compareTexts = compareCodePoints): number {
   if (rankOf(a) !== rankOf(b)) return rankOf(a) - rankOf(b);
   if (a instanceof JsonNumber) return compareNumerics(numberIn(a), numberIn(b as JsonNumber));
-  if (a instanceof Map) return compareTrees(sortedMembers(a), sortedMembers(b as JsonObject), compareTexts);
+  if (a instanceof Map) return compareTrees(sortedMembers(a, keyOrder), sortedMembers(b as JsonObject, keyOrder), keyOrder, compareTexts);
   if (!Array.isArray(a)) return compareTexts(String(a), String(b));
   const others = b as JsonNode[];
   let order = a.length - others.length;
-  for (let at = 0; order === 0 && at < a.length; at++) order = compareTrees(a[at] as JsonNode, others[at] as JsonNode, compareTexts);
+  for (let at = 0; order === 0 && at < a.length; at++)
+    order = compareTrees(a[at] as JsonNode, others[at] as JsonNode, keyOrder, compareTexts);
   return order;
 }
 

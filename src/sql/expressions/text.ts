@@ -6,7 +6,7 @@ import type { SqlType, Struct, Value } from '../types.ts';
 import type { ValueMap } from './compare.ts';
 import { hoursText, intervalText } from './intervals.ts';
 import { spacedTimestampText } from './iso-times.ts';
-import { jsonbText, treeOf, unquotedJson } from './json-values.ts';
+import { jsonbText, keyOrderOf, treeOf, unquotedJson } from './json-values.ts';
 import { checkLength } from './limits.ts';
 import { numericText } from './numerics.ts';
 import { dateText, timestampText, timeText } from './times.ts';
@@ -73,7 +73,7 @@ function standardWriterOf(type: SqlType): (value: never) => string {
     case 'TIMESTAMP':
       return (ms: number) => spacedTimestampText(ms) + (type.isLocal ? '' : '+00');
     case 'JSON':
-      return (json: string) => (type.isGuessed ? (unquotedJson(json) ?? json) : jsonbText(treeOf(json)));
+      return (json: string) => (type.isGuessed ? (unquotedJson(json) ?? json) : jsonbText(treeOf(json), keyOrderOf(type)));
     case 'ARRAY': {
       const { kind } = type.element;
       const text = kind === 'BOOLEAN' ? (truth: Value) => (truth ? 't' : 'f') : standardTextOf(type.element);

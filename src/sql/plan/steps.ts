@@ -131,7 +131,9 @@ export interface Plan {
   readonly version: number;
   /** Without it, a few functions and Protobuf's absent bytes follow the rules of the first release. */
   readonly rules?: 2 | undefined;
-  /** Only for EXPLAIN and OR REPLACE, since the steps hold what follows from it. Default: `ksqldb`. */
+  /** Without it, the keys of a JSON object that have the same size go by their UTF-16 code units, and not by their code points. */
+  readonly jsonKeyOrder?: 'C' | undefined;
+  /** Only for EXPLAIN, OR REPLACE and warnings, since the steps hold what follows from it. Default: `ksqldb`. */
   readonly dialect?: DialectName | undefined;
   /** With a sink, its row has the sink's columns. */
   readonly root: Step;

@@ -12,8 +12,25 @@ const REVISED_CALL = /^(?:(?:EXTRACTJSONFIELD|JSON_RECORDS|PARSE_DATE)\(|REDUCE\
 export function withVersion<Draft extends Omit<Plan, 'version'>>(draft: Draft, replaced?: Plan): Draft & Plan {
   const keepsFirstRules = replaced !== undefined && replaced.rules === undefined && dependsOnRules(replaced.root);
   const version = objectsIn([draft.root, draft.sink]).some(isOfThirdVersion) ? 3 : 2;
-  if (!keepsFirstRules && dependsOnRules(draft.root)) return { version, ...draft, rules: 2 };
-  return { version: isOfFirstFormat([draft.root, draft.sink]) ? 1 : version, ...draft };
+  const keepsKeyOrder = replaced !== undefined && hasJavaKeyOrder(replaced);
+  const keyOrder = !keepsKeyOrder && hasJson(draft.root) && { jsonKeyOrder: 'C' as const };
+  if (!keepsFirstRules && dependsOnRules(draft.root)) return { version, ...draft, ...keyOrder, rules: 2 };
+  return { version: isOfFirstFormat([draft.root, draft.sink]) ? 1 : version, ...draft, ...keyOrder };
+}
+
+/** Returns the plan to run. Its types tell the expressions which order of keys it was stored with. */
+export function withStoredKeyOrder(plan: Plan): Plan {
+  if (!hasJavaKeyOrder(plan)) return plan;
+  const root = JSON.parse(JSON.stringify(plan.root), (_, part) => (part?.kind === 'JSON' ? { ...part, hasJavaKeyOrder: true } : part));
+  return { ...plan, root };
+}
+
+function hasJavaKeyOrder({ jsonKeyOrder, root }: Plan): boolean {
+  return jsonKeyOrder === undefined && hasJson(root);
+}
+
+function hasJson(root: Step): boolean {
+  return objectsIn(root).some((part) => 'kind' in part && part.kind === 'JSON');
 }
 
 function isOfThirdVersion(part: object): boolean {

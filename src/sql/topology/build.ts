@@ -19,6 +19,7 @@ import { FIRST_RULES } from '../functions/declare.ts';
 import type { Functions, Host } from '../functions/definition.ts';
 import type { FieldNotes } from '../guess/notes.ts';
 import { PLAN_VERSION, type Plan, type SourceStep, type Step, stepsOf } from '../plan/steps.ts';
+import { withStoredKeyOrder } from '../plan/versions.ts';
 import { limitIn, MAX_TIME_AHEAD, QUIET_AFTER, THROW_ON_BAD_TIME } from '../statements/settings.ts';
 import type { Row, Value } from '../types.ts';
 import { buildAggregate } from './aggregates.ts';
@@ -57,9 +58,10 @@ export const RESULT = 'result';
 const EXPIRY_IDLE_MS = 1_000;
 
 /** @throws FlotillaError QUERY_FAILED (the plan is of a newer release), INVALID_SQL (a function or a schema is gone), and the registry's */
-export async function buildTopology(plan: Plan, options: BuildOptions): Promise<QueryTopology> {
-  if (plan.version > PLAN_VERSION)
+export async function buildTopology(stored: Plan, options: BuildOptions): Promise<QueryTopology> {
+  if (stored.version > PLAN_VERSION)
     throw new FlotillaError('QUERY_FAILED', 'A newer release of Flotilla has planned this query. Upgrade this worker.');
+  const plan = withStoredKeyOrder(stored);
   const failures = new Failures();
   const settings = plan.rules === undefined ? { ...plan.settings, [FIRST_RULES]: 'true' } : plan.settings;
   const runtime = { functions: options.functions, host: options.host, settings, report: failures.report };

@@ -11,7 +11,7 @@ import type { Decimal } from '../../values/decimal.ts';
 import { rankOfUnit } from '../expressions/code-points.ts';
 import { intervalLength } from '../expressions/intervals.ts';
 import { nanosecondsIn, parseIsoTime } from '../expressions/iso-times.ts';
-import { numberIn, sortedMembers, treeOf } from '../expressions/json-values.ts';
+import { keyOrderOf, numberIn, sortedMembers, type TextOrder, treeOf } from '../expressions/json-values.ts';
 import { decimalOfNumeric } from '../expressions/numerics.ts';
 import type { PlannedOrdering } from '../plan/steps.ts';
 import { type Interval, isCollated, type Numeric, type Row, type SqlType, type Value } from '../types.ts';
@@ -41,7 +41,7 @@ function digitWriterOf(type: SqlType): (value: never) => string {
     case 'INTERVAL':
       return (interval: Interval) => numericDigits(intervalLength(interval));
     case 'JSON':
-      return (json: string) => (json === '[]' ? '' : jsonDigits(treeOf(json), ofText));
+      return (json: string) => (json === '[]' ? '' : jsonDigits(treeOf(json), keyOrderOf(type), ofText));
     case 'BYTES':
       return hex;
     case 'DECIMAL':
@@ -87,11 +87,11 @@ function numericDigits(value: Numeric): string {
 }
 
 /** The kind, and then the content. No result begins another, so items can follow each other. */
-function jsonDigits(node: JsonNode, ofText: (text: string) => string): string {
+function jsonDigits(node: JsonNode, keyOrder: TextOrder, ofText: (text: string) => string): string {
   if (node === null) return '0';
   if (typeof node === 'string') return `1${ofText(node).replace(/.{4}/g, '1$&')}0`;
   if (node instanceof JsonNumber) return `2${numericDigits(numberIn(node))}`;
   if (typeof node === 'boolean') return `3${Number(node)}`;
-  if (!Array.isArray(node)) return `5${jsonDigits(sortedMembers(node), ofText)}`;
-  return `4${wholeDigits(node.length)}${node.map((item) => jsonDigits(item, ofText)).join('')}`;
+  if (!Array.isArray(node)) return `5${jsonDigits(sortedMembers(node, keyOrder), keyOrder, ofText)}`;
+  return `4${wholeDigits(node.length)}${node.map((item) => jsonDigits(item, keyOrder, ofText)).join('')}`;
 }

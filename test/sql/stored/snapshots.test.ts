@@ -1,9 +1,11 @@
 /** An upgrade never changes what a lasting query computes. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Catalog } from '../../../src/sql/catalog/catalog.ts';
 import { isHidden } from '../../../src/sql/cluster/rights.ts';
+import { worldOf } from '../oracle/oracle.ts';
 import { entriesAfter, planIn, resume, type Snapshot } from './snapshots.ts';
 
 const snapshots = readdirSync(import.meta.dirname)
@@ -63,4 +65,31 @@ test("a query of version 2 that is replaced keeps its order of texts and its top
     return value?.type?.collation === undefined ? value : value.args[0];
   });
   expect(planIn(await entriesAfter(ordered.replace('CREATE', 'CREATE OR REPLACE'), JSON.parse(older))).version).toBe(plan.version);
+});
+
+test("jsonb's keys go by code points, except in a group's key and in a plan that was stored without that order", async () => {
+  const statement = `CREATE OR REPLACE TABLE o WITH (KEY_FORMAT = 'JSON') AS SELECT s::jsonb AS j, MAX(s::jsonb::text), MAX(s::jsonb->>0),
+    MAX(JSONB_PRETTY(s::jsonb)), MAX(JSONB_EXTRACT_PATH_TEXT(s::jsonb, '0')), BOOL_OR(s::jsonb < '[{"😀":2,"Ａa":1}]') FROM raw GROUP BY 1;`;
+  const written = async (entries: Parameters<typeof planIn>[0]) => {
+    const value = JSON.stringify({ s: '[{"Ａa":2,"😀":1}]' });
+    const [output = ''] = (await resume({ plan: planIn(entries), stores: {}, inputs: [['raw', '', value, 0]] })).outputs;
+    const key = Buffer.from(output.slice(0, output.indexOf(' ')), 'base64');
+    return `${key}${output}`.match(/😀|Ａ|true|false/gu)?.join('');
+  };
+  const entries = await entriesAfter(statement);
+  expect(await written(entries)).toBe(`😀Ａ${'Ａ😀'.repeat(4)}false`);
+  const older = JSON.parse(JSON.stringify([...entries], (name, value) => (name === 'jsonKeyOrder' ? undefined : value)));
+  for (const each of [older, await entriesAfter(statement, older)]) expect(await written(each)).toBe(`${'😀Ａ'.repeat(5)}true`);
+});
+
+test('a query that is replaced keeps the conversions that its state or its columns have', async () => {
+  const counting = (time: string) =>
+    `CREATE OR REPLACE TABLE o AS SELECT n, COUNT(*) FILTER (WHERE ${time} > DATE_TRUNC('day', created)) FROM raw GROUP BY n;`;
+  const stored = await entriesAfter(counting('created::timestamptz'));
+  expect(planIn(await entriesAfter(counting('created'), stored)).root).toEqual(planIn(stored).root);
+
+  const world = worldOf([{ name: 'raw', columns: '', documents: ['{"buyer": {"home": {"city": "Oslo"}}}'] }]);
+  await world.run(`CREATE STREAM copy AS SELECT * FROM raw; CREATE STREAM o AS SELECT buyer.home FROM copy;
+    CREATE OR REPLACE STREAM o AS SELECT buyer->'home' AS home FROM copy;`);
+  expect(world.context.catalog.sources.get('O')?.columns).toMatchObject([{ type: { kind: 'STRUCT' } }]);
 });

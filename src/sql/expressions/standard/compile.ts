@@ -10,7 +10,7 @@ import { parserOf } from '../casts.ts';
 import type { Checked, CheckedStandard, Evaluate } from '../checked.ts';
 import { exactIsoTime } from '../iso-times.ts';
 import { jsonWriterFor } from '../json-casts.ts';
-import { jsonbText, treeOf } from '../json-values.ts';
+import { jsonbText, keyOrderOf, type TextOrder, treeOf } from '../json-values.ts';
 import type { OnRetries } from '../like.ts';
 import { stringOf } from '../literals.ts';
 import { bitOperationOf, standardArithmeticOf, standardNegationOf } from './arithmetic.ts';
@@ -122,7 +122,7 @@ function bodyOf({ operator, type, args }: CheckedStandard): (...values: never[])
     case '->>':
     case '#>':
     case '#>>':
-      return pathReaderOf(operator.startsWith('#'), operator.endsWith('>>'));
+      return pathReaderOf(operator.startsWith('#'), operator.endsWith('>>'), keyOrderOf(left));
     case 'without':
       return without;
     case 'position':
@@ -137,7 +137,7 @@ function bodyOf({ operator, type, args }: CheckedStandard): (...values: never[])
 }
 
 /** Only in a path may a text be a position. */
-function pathReaderOf(isPath: boolean, givesText: boolean): (json: string, ...steps: (string | number)[]) => Value {
+function pathReaderOf(isPath: boolean, givesText: boolean, keyOrder: TextOrder): (json: string, ...steps: (string | number)[]) => Value {
   const follow = (node: JsonNode | undefined, step: string | number) => {
     if (node === undefined || node instanceof Map) return typeof step === 'string' ? node?.get(step) : undefined;
     if (isPath) return Array.isArray(node) && /^[+-]?\d+$/.test(String(step)) ? node.at(Number(step)) : undefined;
@@ -148,7 +148,7 @@ function pathReaderOf(isPath: boolean, givesText: boolean): (json: string, ...st
     const node = steps.reduce<JsonNode | undefined>(follow, treeOf(json));
     if (node === undefined) return null;
     if (!givesText) return printJson(node);
-    return node === null || typeof node === 'string' ? node : jsonbText(node);
+    return node === null || typeof node === 'string' ? node : jsonbText(node, keyOrder);
   };
 }
 

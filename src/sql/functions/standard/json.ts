@@ -1,10 +1,10 @@
 /** PostgreSQL's functions that read JSON. Those named JSON_ keep the order of an object's members, and those named JSONB_ sort them. */
-import { type JsonNode, JsonNumber, type JsonObject, printJson } from '../../../base/json/tree.ts';
+import { type JsonNode, JsonNumber, printJson } from '../../../base/json/tree.ts';
 import { RowError } from '../../errors.ts';
-import { compareTrees, jsonbText, sortedMembers, treeOf } from '../../expressions/json-values.ts';
+import { compareTrees, jsonbText, keyOrderOf, sortedMembers, type TextOrder, treeOf } from '../../expressions/json-values.ts';
 import { checkItems, checkLength } from '../../expressions/limits.ts';
 import type { Value } from '../../types.ts';
-import { overload, rowsOf, scalarsOf } from '../declare.ts';
+import { firstType, overload, perCall, rowsOf, scalarsOf } from '../declare.ts';
 import type { ScalarOverload, SqlFunction } from '../definition.ts';
 
 /** Two arrays are compared item by item. */
@@ -13,7 +13,11 @@ const MAX_COMPARISONS = 10_000_000;
 const scalar = scalarsOf('JSON');
 
 export const JSON_READERS: readonly SqlFunction[] = [
-  ...readers('JSON', (object) => [...object], printJson),
+  ...readers(
+    'JSON',
+    (object) => [...object],
+    (node) => printJson(node),
+  ),
   ...readers('JSONB', sortedMembers, jsonbText),
   scalar(
     'JSONB_CONTAINS',
@@ -27,23 +31,23 @@ export const JSON_READERS: readonly SqlFunction[] = [
   ),
   scalar('JSONB_EXISTS_ANY', 'Like JSONB_EXISTS, for any of the names.', having('some')),
   scalar('JSONB_EXISTS_ALL', 'Like JSONB_EXISTS, for all of the names.', having('every')),
-  scalar('JSONB_PRETTY', 'Writes JSON on indented lines.', ofTree('(JSON) => STRING', indented)),
+  scalar('JSONB_PRETTY', 'Writes JSON on indented lines.', ofOrderedTree('(JSON) => STRING', indented)),
 ];
 
-function readers(prefix: string, order: (object: JsonObject) => [string, JsonNode][], write: (node: JsonNode) => string): SqlFunction[] {
-  const membersOf = (node: JsonNode) => {
+function readers(prefix: string, order: typeof sortedMembers, write: typeof jsonbText): SqlFunction[] {
+  const membersOf = (node: JsonNode, keyOrder: TextOrder) => {
     if (!(node instanceof Map)) throw new RowError(`This function needs a JSON object, and got the type ${typeOf(node)}.`);
     checkItems(node.size);
-    return order(node);
+    return order(node, keyOrder);
   };
-  const forms = (suffix: string, type: string, convert: (node: JsonNode) => Value): SqlFunction[] => {
-    const elements = ofTree(`(JSON) => ${type}`, (node) => itemsOf(node).map(convert));
-    const members = ofTree(`(JSON) => STRUCT<KEY STRING, VALUE ${type}>`, (node) =>
-      membersOf(node).map(([name, value]) => ({ KEY: name, VALUE: convert(value) })),
+  const forms = (suffix: string, type: string, convert: (node: JsonNode, keyOrder: TextOrder) => Value): SqlFunction[] => {
+    const elements = ofOrderedTree(`(JSON) => ${type}`, (node, keyOrder) => itemsOf(node).map((item) => convert(item, keyOrder)));
+    const members = ofOrderedTree(`(JSON) => STRUCT<KEY STRING, VALUE ${type}>`, (node, keyOrder) =>
+      membersOf(node, keyOrder).map(([name, value]) => ({ KEY: name, VALUE: convert(value, keyOrder) })),
     );
-    const atPath = ofTree(`(JSON, STRING, STRING...) => ${type}`, (node, ...path: string[]) => {
+    const atPath = ofOrderedTree(`(JSON, STRING, STRING...) => ${type}`, (node, keyOrder, ...path: string[]) => {
       const found = path.reduce(childOf, node);
-      return found === undefined ? null : convert(found);
+      return found === undefined ? null : convert(found, keyOrder);
     });
     return [
       { ...rowsOf(`${prefix}_ARRAY_ELEMENTS${suffix}`, 'Makes one row for each item of a JSON array.', elements), columns: ['VALUE'] },
@@ -56,8 +60,8 @@ function readers(prefix: string, order: (object: JsonObject) => [string, JsonNod
     ];
   };
   return [
-    ...forms('', 'JSON', printJson),
-    ...forms('_TEXT', 'STRING', (node) => (node === null || typeof node === 'string' ? node : write(node))),
+    ...forms('', 'JSON', (node) => printJson(node)),
+    ...forms('_TEXT', 'STRING', (node, keyOrder) => (node === null || typeof node === 'string' ? node : write(node, keyOrder))),
     scalar(`${prefix}_TYPEOF`, 'One of `object`, `array`, `string`, `number`, `boolean` and `null`.', ofTree('(JSON) => STRING', typeOf)),
     scalar(
       `${prefix}_ARRAY_LENGTH`,
@@ -67,7 +71,7 @@ function readers(prefix: string, order: (object: JsonObject) => [string, JsonNod
     rowsOf(
       `${prefix}_OBJECT_KEYS`,
       'Makes one row for each name in a JSON object.',
-      ofTree('(JSON) => STRING', (node) => membersOf(node).map(([name]) => name)),
+      ofOrderedTree('(JSON) => STRING', (node, keyOrder) => membersOf(node, keyOrder).map(([name]) => name)),
     ),
   ];
 }
@@ -75,6 +79,14 @@ function readers(prefix: string, order: (object: JsonObject) => [string, JsonNod
 /** The body gets the first argument parsed. */
 export function ofTree(signature: string, body: (node: JsonNode, ...rest: never[]) => Value): ScalarOverload {
   return overload(signature, (json: string, ...rest: never[]) => body(treeOf(json), ...rest));
+}
+
+/** The body also gets the order of that argument's keys. */
+function ofOrderedTree(signature: string, body: (node: JsonNode, keyOrder: TextOrder, ...rest: never[]) => Value): ScalarOverload {
+  return perCall(signature, (site) => {
+    const keyOrder = keyOrderOf(firstType(site));
+    return (json: string, ...rest: never[]) => body(treeOf(json), keyOrder, ...rest);
+  });
 }
 
 /** A negative position counts from the end. */
@@ -122,13 +134,14 @@ function contains(whole: JsonNode, json: string): boolean {
   return holds(whole, Array.isArray(whole) && !(part instanceof Map) ? [part].flat() : part);
 }
 
-function indented(node: JsonNode, margin = '\n'): string {
-  if (!(node instanceof Map || Array.isArray(node))) return jsonbText(node);
+function indented(node: JsonNode, keyOrder: TextOrder, margin = '\n'): string {
+  if (!(node instanceof Map || Array.isArray(node))) return jsonbText(node, keyOrder);
   const inner = `${margin}    `;
-  const parts: [string | undefined, JsonNode][] = node instanceof Map ? sortedMembers(node) : node.map((item) => [undefined, item]);
+  const parts: [string | undefined, JsonNode][] =
+    node instanceof Map ? sortedMembers(node, keyOrder) : node.map((item) => [undefined, item]);
   let text = '';
   for (const [name, value] of parts) {
-    text += `${text && ','}${inner}${name === undefined ? '' : `${JSON.stringify(name)}: `}${indented(value, inner)}`;
+    text += `${text && ','}${inner}${name === undefined ? '' : `${JSON.stringify(name)}: `}${indented(value, keyOrder, inner)}`;
     checkLength(text.length);
   }
   return node instanceof Map ? `{${text}${margin}}` : `[${text}${margin}]`;
