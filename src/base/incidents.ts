@@ -7,6 +7,7 @@
  *   APPLICATION/failure            why an instance stopped, until one runs well again
  *   APPLICATION/seenField/FIELD    SQL: a record has had a field that none had when the query was planned
  *   APPLICATION/omittedField/N     SQL: a record has had a field that the query's `*` lacks
+ *   APPLICATION/hasTruncatedTime   SQL: the query has dropped a time's digits beyond milliseconds
  *   APPLICATION/commitIntervalMs   only if it is so long that the application would look stalled
  */
 import type { Position } from './flows.ts';
@@ -63,7 +64,8 @@ export interface IncidentEntry {
   readonly commitIntervalMs?: number | undefined;
   readonly seenField?: FieldNote | undefined;
   readonly omittedField?: FieldNote | undefined;
-  /** Beside `omittedField`: the query's revision. */
+  readonly hasTruncatedTime?: true | undefined;
+  /** Beside `omittedField` and `hasTruncatedTime`: the query's revision. */
   readonly revision?: number | undefined;
 }
 
@@ -104,7 +106,8 @@ export function sumOfLosses(all: readonly (Losses | undefined)[]): Losses {
 
 /** Keeps only what has the right shape, because an application can write anything. */
 export function parseIncidentEntry(json: unknown): IncidentEntry | undefined {
-  const { version, losses, deadLetterTopics, wait, failure, commitIntervalMs, seenField, omittedField, revision } = Object(json);
+  const { version, losses, deadLetterTopics, wait, failure, commitIntervalMs, seenField, omittedField, hasTruncatedTime, revision } =
+    Object(json);
   if (version !== 1) return undefined;
   const waiting = parseIncident(wait);
   return {
@@ -115,6 +118,7 @@ export function parseIncidentEntry(json: unknown): IncidentEntry | undefined {
     commitIntervalMs: isCount(commitIntervalMs) ? commitIntervalMs : undefined,
     seenField: parseFieldNote(seenField),
     omittedField: parseFieldNote(omittedField),
+    hasTruncatedTime: hasTruncatedTime === true || undefined,
     revision: isCount(revision) ? revision : undefined,
   };
 }

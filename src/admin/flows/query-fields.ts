@@ -38,6 +38,15 @@ export function fieldFindings({ application, revision, unseen }: Query, entries:
       remedy: 'If you need them, use CREATE OR REPLACE, or create the query again.',
       series,
     },
+    {
+      kind: 'query-truncated-time',
+      severity: 'notice',
+      count: Number(entries.some((entry) => entry.hasTruncatedTime && entry.revision === revision)),
+      summary: 'drops the microseconds of times',
+      cause: 'A time has had digits beyond milliseconds, and the query computes with it as a TIMESTAMP, which ends there.',
+      remedy: "If you mean that, write DATE_TRUNC('milliseconds', x). A field that is only selected or compared keeps all its digits.",
+      series,
+    },
   ];
   return findings.filter(({ count }) => count > 0);
 }

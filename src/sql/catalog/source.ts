@@ -12,6 +12,8 @@ export interface SourceColumn extends Column {
   readonly role: 'key' | 'value' | 'header';
   /** The one header that the column holds. Without it, a header column holds them all. */
   readonly header?: string | undefined;
+  /** On a NUMERIC of a query's result that would be no integer in PostgreSQL. It only decides warnings. */
+  readonly isFractional?: true;
 }
 
 export interface Encoding {

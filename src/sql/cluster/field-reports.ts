@@ -18,13 +18,14 @@ export class FieldReports {
   /** Writes the notes if they have grown. It never rejects, because the next call tries again. */
   async flush(): Promise<void> {
     const { application, revision } = this.#query;
-    const { seen, omitted } = this.notes;
-    const count = seen.length + omitted.length;
+    const { seen, omitted, hasTruncatedTime } = this.notes;
+    const count = seen.length + omitted.length + Number(hasTruncatedTime);
     if (count === this.#written) return;
     const edits = new Map<string, IncidentEntry>();
     for (const seenField of seen) edits.set(incidentKey(application, 'seenField', `${seenField.topic}/${seenField.path}`), { seenField });
     for (const [at, omittedField] of omitted.entries())
       edits.set(incidentKey(application, 'omittedField', String(at)), { omittedField, revision });
+    if (hasTruncatedTime) edits.set(incidentKey(application, 'hasTruncatedTime'), { hasTruncatedTime, revision });
     if (await this.#site.incidents.write(edits)) this.#written = count;
   }
 }

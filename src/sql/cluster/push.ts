@@ -94,7 +94,7 @@ export async function preparePush(query: Query, context: Context, parts: Parts, 
     topics: read,
     batches: batches(),
     failures,
-    warnings: () => [...warnings.ofAll(sourcesOf(root)), ...ofPlan, ...notes.warningsOf(sourcesOf(root))],
+    warnings: () => [...warnings.ofAll(sourcesOf(root)), ...ofPlan, ...notes.warningsOf(sourcesOf(root), ofPlan)],
   };
 }
 

@@ -69,6 +69,13 @@ export class SourceWarnings {
     const warnings: QueryWarning[] = [];
     if (stopped !== undefined) warnings.push({ kind: 'stopped', message: `${name} may be out of date, because ${stopped}.` });
     const entries = byApplication(incidents.entries);
+    const truncating = feeding.find(({ application, revision }) =>
+      entries.get(application)?.some((entry) => entry.hasTruncatedTime && entry.revision === revision),
+    );
+    if (truncating !== undefined) {
+      const message = `${name} may be inexact, because ${subjectOf(truncating)} has dropped a time's digits beyond milliseconds.`;
+      warnings.push({ kind: 'ambiguous', message });
+    }
     // The query of a SOURCE TABLE has no sink.
     for (const query of [...(writers.get(undefined)?.filter(isOwn) ?? []), ...feeding]) {
       const losses = sumOfLosses(entries.get(query.application)?.map((entry) => entry.losses) ?? []);

@@ -10,6 +10,7 @@ import { BIGINT, BOOLEAN, type Column, heldTime, type SqlType, TIMESTAMP, typeTe
 import { inPositions } from './arguments.ts';
 import { checkClauses } from './check-aggregates.ts';
 import { checkArray, checkField, checkMap, checkStruct, checkSubscript } from './check-containers.ts';
+import { comparable } from './check-operators.ts';
 import { checkPredicate, type Parts } from './check-predicates.ts';
 import { checkCalculation, checkCase, checkConstant, checkSign, checkWrittenCast } from './check-values.ts';
 import type { Checked, CheckedCall, Dialect, Scope } from './checked.ts';
@@ -21,16 +22,15 @@ import { literalOf, stringOf } from './literals.ts';
 import { type Argument, functionNamed, positionsOf, resolveCall, standardCall } from './overloads.ts';
 import { required } from './standard/check-conditions.ts';
 import { checkOperator, checkSlice, checkStandardSubscript } from './standard/check-operators.ts';
+import { collated, collatedCall } from './standard/collation.ts';
+import { asDocument, isPath, JSON_FUNCTIONS } from './standard/documents.ts';
 import { filterOf, twoValued } from './standard/filters.ts';
 import { retyped } from './standard/nodes.ts';
-import { withHeldLiterals } from './standard/untyped.ts';
+import { instantsOf, meetExactTimes, withHeldLiterals } from './standard/untyped.ts';
 import { refuseRepeats } from './type-names.ts';
 import { isTemporal } from './widening.ts';
 
 export { commonType } from './widening.ts';
-
-import { collated, collatedCall } from './standard/collation.ts';
-import { asDocument, JSON_FUNCTIONS } from './standard/documents.ts';
 
 /** These give one of their arguments. */
 const CHOICES = new Set(['COALESCE', 'IFNULL', 'NULLIF', 'GREATEST', 'LEAST']);
@@ -70,6 +70,8 @@ class Checker implements Parts {
   readonly #scope: Scope;
   /** ROWTIME and the window bounds. */
   readonly #times = new Set<Checked>();
+  /** The expressions from which a path goes on. Only its end turns a guessed struct into JSON. */
+  readonly #innerSteps = new Set<Expression>();
   /** Those of the innermost lambda come first. */
   #parameters: readonly Column[] = [];
   #usersOfParameters: ReadonlySet<Expression | Lambda> = new Set();
@@ -147,10 +149,8 @@ class Checker implements Parts {
         const [left, right] = hasTime && /[+-]/.test(node.operator) ? sides.map((side) => this.#asTime(side)) : sides;
         return checkCalculation(node.operator, left as Checked, right as Checked, this, node);
       }
-      case 'operator': {
-        const [left, right] = this.#parts(node) as [Checked, Checked];
-        return checkOperator(node.operator, node.operator === 'AT TIME ZONE' ? this.#asTime(left) : left, right, this.dialect, node);
-      }
+      case 'operator':
+        return this.#operator(node);
       case 'minus':
       case 'plus':
         return checkSign(node.kind, this.check(node.operand), this, node);
@@ -167,6 +167,7 @@ class Checker implements Parts {
       case 'row':
         throw new SqlError('A row can only be compared with another. For one value with several fields, write STRUCT(a := 1).', node);
       case 'field':
+        this.#innerSteps.add(node.operand);
         return checkField(this.check(node.operand), node.field);
       case 'case':
         return checkCase(node, this);
@@ -183,6 +184,13 @@ class Checker implements Parts {
       default:
         return checkPredicate(node, this) ?? checkConstant(node as Literal, this);
     }
+  }
+
+  #operator(node: Expression & { kind: 'operator' }): Checked {
+    if (isPath(node)) this.#innerSteps.add(node.left);
+    const [left, right] = this.#parts(node) as [Checked, Checked];
+    const result = checkOperator(node.operator, node.operator === 'AT TIME ZONE' ? this.#asTime(left) : left, right, this.dialect, node);
+    return isPath(node) && !this.#innerSteps.has(node) && !this.dialect.keepsFirstConversions ? asDocument(result) : result;
   }
 
   #parts(node: Expression): Checked[] {
@@ -231,12 +239,20 @@ class Checker implements Parts {
 
   compared(nodes: readonly Expression[]): Checked[] {
     const parts = nodes.map((node) => this.check(node));
-    if (!parts.some((part) => this.#times.has(part)))
-      return parts.some(({ type }) => heldTime(type)?.kind === 'TIMESTAMP') ? parts.map((part, at) => asWritten(part, nodes[at])) : parts;
+    if (!parts.some((part) => this.#times.has(part))) return this.#withMicroseconds(parts, nodes);
     // The column stays as it is, so that planners see its bounds.
     const isTime = (part: Checked) =>
       stringOf(part) !== undefined || ['DATE', 'TIMESTAMP'].includes((heldTime(part.type) ?? part.type).kind);
     return parts.map((part, at) => (isTime(part) ? retyped(forced(part, TIMESTAMP, nodes[at] as Place), BIGINT) : part));
+  }
+
+  #withMicroseconds(given: Checked[], nodes: readonly Expression[]): Checked[] {
+    const hasGuessedTime = given.some(({ type }) => heldTime(type)?.kind === 'TIMESTAMP');
+    const parts = hasGuessedTime ? given.map((part, at) => asWritten(part, nodes[at])) : given;
+    if (!this.isStandard || this.dialect.keepsFirstConversions || !meetExactTimes(parts)) return parts;
+    const place = nodes[0] as Place;
+    const times = comparable(parts, place);
+    return times[0]?.type.kind === 'TIMESTAMP' ? instantsOf(parts, times, place) : parts;
   }
 }
 

@@ -141,6 +141,8 @@ export interface Dialect {
   readonly settings: Readonly<Record<string, string>>;
   /** Set for a query that goes on from state in which texts are ordered by their UTF-16 code units. */
   readonly keepsJavaOrder?: boolean;
+  /** Set for a query that goes on from a plan in which `->` may give a struct, and a guessed time meets a computed one in milliseconds. */
+  readonly keepsFirstConversions?: boolean;
   /** If it is set, the checker notes here what each expression has become. */
   readonly checked?: Map<Expression, Checked>;
 }
@@ -163,6 +165,8 @@ export interface Runtime {
   readonly host: Host;
   /** Gets each failure that becomes a null. */
   report(error: unknown): void;
+  /** If set, it is called when a time loses microseconds on which a result may depend. */
+  readonly onTruncatedTime?: (() => void) | undefined;
   /** If set, it gets each computed item that may have texts, and returns an equal value that is cheaper to hold. */
   readonly compact?: (value: Value) => Value;
 }

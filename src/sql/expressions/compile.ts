@@ -23,6 +23,7 @@ import {
 } from './compile-conditions.ts';
 import { compileConstructor, compileField, compileSubscript, pairsOf } from './compile-containers.ts';
 import { valueOfLiteral } from './literals.ts';
+import { hasMicroseconds, truncatedPartsOf } from './microseconds.ts';
 import { functionNamed, siteOf } from './overloads.ts';
 import { compileStandard } from './standard/compile.ts';
 import { cannotFail } from './standard/nodes.ts';
@@ -40,11 +41,17 @@ interface Context {
   readonly work: Work | undefined;
   /** Whether the innermost lambda is that of a REDUCE. */
   readonly isReducing?: boolean;
+  /** The parts of whose microseconds the runtime wants to hear. */
+  readonly truncated: ReadonlySet<Checked> | undefined;
+}
+
+function contextOf(root: Checked, runtime: Runtime): Context {
+  return { runtime, parameters: [], work: undefined, truncated: runtime.onTruncatedTime && truncatedPartsOf(root) };
 }
 
 /** Whatever a function throws becomes a RowError, except an InvariantError. */
 export function compile(checked: Checked, runtime: Runtime): Evaluate {
-  const evaluate = built(checked, { runtime, parameters: [], work: undefined });
+  const evaluate = built(checked, contextOf(checked, runtime));
   if (cannotFail(checked)) return evaluate;
   return (row) => {
     try {
@@ -57,7 +64,7 @@ export function compile(checked: Checked, runtime: Runtime): Evaluate {
 
 /** A failure is reported, and gives null. */
 export function compileItem(checked: Checked, runtime: Runtime): Evaluate {
-  const evaluate = item(checked, { runtime, parameters: [], work: undefined });
+  const evaluate = item(checked, contextOf(checked, runtime));
   const { compact } = runtime;
   if (compact === undefined || checked.kind === 'column' || checked.kind === 'literal') return evaluate;
   return containsKind(checked.type, 'STRING') || containsKind(checked.type, 'JSON') ? (row) => compact(evaluate(row)) : evaluate;
@@ -109,6 +116,16 @@ function reporting(evaluate: Evaluate, runtime: Runtime): Evaluate {
 }
 
 function built(checked: Checked, context: Context): Evaluate {
+  const evaluate = evaluatorOf(checked, context);
+  if (!context.truncated?.has(checked)) return evaluate;
+  return (row) => {
+    const value = evaluate(row);
+    if (hasMicroseconds(value)) context.runtime.onTruncatedTime?.();
+    return value;
+  };
+}
+
+function evaluatorOf(checked: Checked, context: Context): Evaluate {
   switch (checked.kind) {
     case 'column': {
       const { index } = checked;
@@ -278,7 +295,7 @@ function isCall(arg: Checked): boolean {
 function lambda({ parameterCount, args }: CheckedLambda, context: Context, isReducing = false): Evaluate {
   const own = Array.from({ length: parameterCount }, (): { value: Value } => ({ value: null }));
   const work = context.work ?? { steps: 0, reads: 0 };
-  const body = built(args[0] as Checked, { runtime: context.runtime, parameters: [...own, ...context.parameters], work, isReducing });
+  const body = built(args[0] as Checked, { ...context, parameters: [...own, ...context.parameters], work, isReducing });
   let current: Row = [];
   const run = (...values: Value[]): Value => {
     spend(work, 1);

@@ -1,6 +1,7 @@
 import type { QueryWarning } from '../../base/sql-http.ts';
 import type { Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
+import { TRUNCATED_TIME } from '../guess/ambiguities.ts';
 import type { Resolve } from '../plan/query.ts';
 import type { Context, NewRecord } from '../statements/context.ts';
 import { writableSource } from '../statements/lasting.ts';
@@ -37,7 +38,7 @@ export interface FiniteRun extends AsyncIterable<Row[]> {
   readonly failedRows: number;
   /** The message of the first of them. */
   readonly firstFailure: string | undefined;
-  /** So far: the fields of guessed topics that its result leaves out. */
+  /** So far: the fields of guessed topics that its result leaves out, and microseconds that it has dropped. */
   readonly warnings: readonly QueryWarning[];
 }
 
@@ -64,13 +65,14 @@ function finitePlanOf(query: Query, around: Outermost, context: Context): Finite
   const { step, columns } = planSelect(query, around);
   const plan = decorrelatedPlan(prunedPlan(step, [...columns.keys()], around.planner.subqueries.values()));
   const warnings = around.warnings();
+  const dialect = around.planner.dialect.name;
   return {
     columns,
     sources: around.sources,
-    dialect: around.planner.dialect.name,
+    dialect,
     warnings,
     explain: () => explainPlan(plan, quietRuntimeOf(context)),
-    run: (data, memory, signal) => new Run(plan, new Execution(context, data, memory, signal)),
+    run: (data, memory, signal) => new Run(plan, warnings, new Execution(context, dialect, data, memory, signal)),
     lookupOf: (shape) => (warnings.length === 0 ? lookupOf(query, plan, shape) : undefined),
   };
 }
@@ -78,8 +80,10 @@ function finitePlanOf(query: Query, around: Outermost, context: Context): Finite
 class Run implements FiniteRun {
   readonly #execution: Execution;
   readonly #batches: AsyncIterable<Row[]>;
+  readonly #ofPlan: readonly QueryWarning[];
 
-  constructor(plan: Plan, execution: Execution) {
+  constructor(plan: Plan, ofPlan: readonly QueryWarning[], execution: Execution) {
+    this.#ofPlan = ofPlan;
     this.#execution = execution;
     this.#batches = runPlan(plan, execution);
   }
@@ -93,7 +97,7 @@ class Run implements FiniteRun {
   }
 
   get warnings(): readonly QueryWarning[] {
-    return this.#execution.notes.warningsOf([]);
+    return this.#execution.notes.warningsOf([], this.#ofPlan);
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Row[]> {
@@ -156,13 +160,19 @@ async function sizesOf(root: Query, resolve: Resolve, { topics }: Context): Prom
 export async function deleteRows(statement: StatementOf<'delete'>, context: Context, data: Data, memory: Memory): Promise<number> {
   const { topics, signal, host } = context;
   const { topic } = await deletableSource(statement.target, context);
+  const { plan, dialect } = await planDelete(statement, context);
+  const execution = new Execution(context, dialect, data, memory, signal);
+  const batches: Location[][] = [];
   let count = 0;
-  for await (const rows of runPlan(await planDelete(statement, context), new Execution(context, data, memory, signal))) {
+  for await (const rows of runPlan(plan, execution)) {
+    batches.push(rows.flatMap((row) => row.at(-1) as Location[]));
+    count += rows.length;
+  }
+  if (execution.notes.hasTruncatedTime) throw new SqlError(TRUNCATED_TIME.message, statement.where);
+  for (const locations of batches) {
     const timestamp = Math.floor(host.wallMs());
-    const locations = rows.flatMap((row) => row.at(-1) as Location[]);
     const tombstones = locations.map(([partition, key]): NewRecord => ({ key, value: null, partition, timestamp }));
     await topics.send(topic, tombstones);
-    count += rows.length;
   }
   return count;
 }
@@ -178,7 +188,7 @@ async function deletableSource(target: Name, context: Context): Promise<Source> 
   throw new SqlError(`A query writes ${source.name}. It would keep the rows in its state, and write them again. ${advice}`, target);
 }
 
-function planDelete({ target, where, start, end }: StatementOf<'delete'>, context: Context): Promise<Plan> {
+function planDelete({ target, where, start, end }: StatementOf<'delete'>, context: Context): Promise<{ plan: Plan; dialect: DialectName }> {
   const from: FromItem = { ...target, kind: 'source', spelling: target.name, alias: undefined };
   const given: Query = { ...selectAllFrom(from), items: [], where, start, end };
   return withSurroundings(given, context, (query, around) => {
@@ -189,6 +199,6 @@ function planDelete({ target, where, start, end }: StatementOf<'delete'>, contex
     // A warning would come after the rows are gone.
     const unclear = around.warnings().find(({ kind }) => kind === 'ambiguous');
     if (unclear !== undefined) throw new SqlError(unclear.message, query.where);
-    return decorrelatedPlan(prunedPlan(root, [], planner.subqueries.values()));
+    return { plan: decorrelatedPlan(prunedPlan(root, [], planner.subqueries.values())), dialect: planner.dialect.name };
   });
 }

@@ -1,9 +1,11 @@
 /** What a running query has learned about the fields of its guessed topics. */
+
 import { type FieldNote, fieldListText } from '../../base/incidents.ts';
 import type { QueryWarning } from '../../base/sql-http.ts';
 import type { Source } from '../catalog/source.ts';
 import type { FieldListener } from '../formats/layout.ts';
-import type { Column } from '../types.ts';
+import type { Column, DialectName } from '../types.ts';
+import { TRUNCATED_TIME } from './ambiguities.ts';
 
 const MAX_OMITTED = 10;
 const MAX_PATH_CHARS = 200;
@@ -14,6 +16,15 @@ export class FieldNotes {
   readonly omitted: FieldNote[] = [];
   /** Those of them whose names GROUP BY has taken for aliases. */
   readonly #hidden: FieldNote[] = [];
+  hasTruncatedTime = false;
+
+  /** Returns a runtime's `onTruncatedTime`. ksqlDB's own times end at milliseconds, so its dialect needs none. */
+  truncationListenerIn(dialect: DialectName | undefined): (() => void) | undefined {
+    if (dialect !== 'postgresql') return undefined;
+    return () => {
+      this.hasTruncatedTime = true;
+    };
+  }
 
   listenerOf({ topic, guess }: Source): FieldListener {
     const add = (notes: FieldNote[], path: string) => {
@@ -28,11 +39,13 @@ export class FieldNotes {
     };
   }
 
-  warningsOf(sources: readonly Source[]): QueryWarning[] {
+  /** It does not repeat the warnings `ofPlan`. */
+  warningsOf(sources: readonly Source[], ofPlan: readonly QueryWarning[] = []): QueryWarning[] {
     const named = sources.flatMap(({ topic, guess }) => guess?.unseen.map((path) => ({ topic, path })) ?? []);
     const unseen = named.filter((note) => !has(this.seen, note));
     const omitted = this.omitted.filter((note) => !has(this.#hidden, note));
     const warnings: QueryWarning[] = [];
+    if (this.hasTruncatedTime && !ofPlan.some(({ message }) => message === TRUNCATED_TIME.message)) warnings.push(TRUNCATED_TIME);
     if (this.#hidden.length > 0) {
       const advice = "Write the source before the name to group by the field, or the item's position to group by the alias.";
       warnings.push({

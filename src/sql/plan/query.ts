@@ -3,7 +3,7 @@
 import { firstColumnOf, isReserved, type KeyWindow, type Source, type SourceColumn } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import type { Checked, Dialect } from '../expressions/checked.ts';
-import type { Query } from '../syntax/tree.ts';
+import type { Expression, Query } from '../syntax/tree.ts';
 import type { Column } from '../types.ts';
 import { ONLY_KEY } from './aggregates.ts';
 import { refuseClockOnTables } from './clock.ts';
@@ -42,6 +42,8 @@ export interface Stored {
   /** Its row has `columns`. */
   readonly root: ProjectStep;
   readonly columns: readonly SourceColumn[];
+  /** What SELECT has for each column. An implicit key has nothing. */
+  readonly expressions: readonly (Expression | undefined)[];
   readonly window: KeyWindow | undefined;
 }
 
@@ -68,6 +70,7 @@ export function planStored(query: Query, dialect: Dialect, resolve: Resolve): St
   return {
     root: { kind: 'project', input: input.step, items: [...keys, ...values].map(({ checked }) => checked) },
     columns: [...keys.map(columnOf('key')), ...values.map(columnOf('value'))],
+    expressions: [...keyItems, ...values].map(({ expression }) => expression),
     window: input.window,
   };
 }
@@ -77,7 +80,7 @@ function itemsEqualTo({ equals }: KeyColumn, items: readonly Item[]): Item[][] {
   return equals.flatMap((each: Checked) => (byId.has(idOf(each)) ? [byId.get(idOf(each)) as Item[]] : []));
 }
 
-function keyItemOf(column: KeyColumn, items: readonly Item[], query: Query): Pick<Item, 'name' | 'checked'> {
+function keyItemOf(column: KeyColumn, items: readonly Item[], query: Query): Pick<Item, 'name' | 'checked'> & Partial<Item> {
   if (column.isImplicit && !items.some(({ name }) => name === column.label)) return { name: column.label, checked: ONLY_KEY };
   const [[item, again] = []] = itemsEqualTo(column, items);
   if (item === undefined) throw new SqlError(`A stored result must select its key. Add ${column.label} to SELECT.`, query.items[0]);

@@ -2,10 +2,10 @@
 
 import type { QueryWarning } from '../../base/sql-http.ts';
 import { edits } from '../catalog/catalog.ts';
-import { columnsIn, layoutOf, type Source } from '../catalog/source.ts';
+import { columnsIn, layoutOf, type Source, type SourceColumn } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import { assigned, coerced } from '../expressions/check.ts';
-import type { Checked } from '../expressions/checked.ts';
+import type { Checked, Dialect } from '../expressions/checked.ts';
 import { withWholeQuotients } from '../expressions/whole-quotients.ts';
 import { nullKeyOf } from '../formats/null-keys.ts';
 import { FieldNotes } from '../guess/notes.ts';
@@ -43,7 +43,7 @@ export async function prepare(statement: Lasting, context: Context, right: 'desc
   const replaced = statement.kind === 'createAs' ? context.catalog.creatorOf(statement.target.name)?.plan : undefined;
   const resolution = await resolveQuery(statement.query, context, { isPull: false, replaced });
   const { dialect } = resolution;
-  const stored = await planAfter(replaced, resolution);
+  const stored = withFractionMarks(await planAfter(replaced, resolution), resolution);
   const warnings = [...resolution.warnings(), ...new FieldNotes().warningsOf(sourcesOf(stored.root))];
   const mark = dialect.name === 'postgresql' && { dialect: dialect.name };
   const shared = { ...mark, settings: context.settings, deadLetterTopic: properties.topic('DEAD_LETTER_TOPIC') };
@@ -69,13 +69,40 @@ export async function prepare(statement: Lasting, context: Context, right: 'desc
   return { plan: withVersion({ ...shared, root, sink, timestamp: sink.timestamp, ttlMs }, replaced), missing, warnings };
 }
 
-/** The state of a plan before version 3 has its texts in Java's order, so a query that replaces it goes on in that order. */
+/** The rules by which earlier releases planned. */
+const EARLIER_RULES: readonly Partial<Dialect>[] = [
+  { keepsJavaOrder: true },
+  { keepsFirstConversions: true },
+  { keepsJavaOrder: true, keepsFirstConversions: true },
+];
+
+/** A query that replaces another goes on by earlier rules if its state or its columns need them. */
 async function planAfter(replaced: Plan | undefined, { planned }: Resolution): Promise<Stored> {
-  const keepsState = ({ root }: Stored) => replaced === undefined || stateLostBy(replaced, { ...replaced, root }) === undefined;
-  const stored = await planned(planStored);
-  if (keepsState(stored)) return stored;
-  const older = await planned((query, dialect, resolve) => planStored(query, { ...dialect, keepsJavaOrder: true }, resolve));
-  return keepsState(older) ? older : stored;
+  if (replaced === undefined) return planned(planStored);
+  const fits = ({ root, columns }: Stored) =>
+    stateLostBy(replaced, { ...replaced, root }) === undefined &&
+    columns.every(({ type }, at) => isSameType(type, replaced.sink?.columns[at]?.type ?? type));
+  for (const rules of [{}, ...EARLIER_RULES]) {
+    try {
+      const stored = await planned((query, dialect, resolve) => planStored(query, { ...dialect, ...rules }, resolve));
+      if (fits(stored)) return stored;
+    } catch (error) {
+      if (!(error instanceof SqlError)) throw error;
+    }
+  }
+  // Today's rules explain the refusal.
+  return planned(planStored);
+}
+
+/** Marks the columns that would be no integers in PostgreSQL, so that their quotients need no warning. */
+function withFractionMarks(stored: Stored, resolution: Resolution): Stored {
+  const integers = resolution.integers();
+  const columns = stored.columns.map((column, at): SourceColumn => {
+    const expression = stored.expressions[at];
+    const isFractional = column.type.kind === 'NUMERIC' && expression !== undefined && !integers.mayBeInteger(expression);
+    return isFractional ? { ...column, isFractional } : column;
+  });
+  return { ...stored, columns };
 }
 
 /** A table that is replaced keeps its keys, because the queries that read it do. */

@@ -7,6 +7,7 @@ import { SqlError, suggestion } from '../errors.ts';
 import type { Checked, Dialect } from '../expressions/checked.ts';
 import { NO_USAGE } from '../formats/json-columns.ts';
 import { ambiguityWarnings } from '../guess/ambiguities.ts';
+import { Integers } from '../guess/integers.ts';
 import { mixedFieldWarnings } from '../guess/notes.ts';
 import { planGuessed } from '../guess/planning.ts';
 import { GuessedTopic } from '../guess/topic.ts';
@@ -42,6 +43,8 @@ export interface Resolution {
   planned<Result>(plan: (query: Query, dialect: Dialect, resolve: Resolve) => Result): Promise<Result>;
   /** Says where the last plan may not be what the query means. */
   warnings(): QueryWarning[];
+  /** Knows the expressions of the last plan. */
+  integers(): Integers;
 }
 
 /** It also checks that the caller may read each topic. */
@@ -69,12 +72,13 @@ export async function resolveQuery(given: Query, context: Context, { isPull, rep
       return other === undefined ? Promise.reject(error) : planIn(other).catch(() => Promise.reject(error));
     });
   };
+  const integers = () => new Integers(query, checked, [...sourcesReadBy(query, resolve)]);
   const warnings = () => {
     const mixed = mixedFieldWarnings([...sourcesReadBy(query, resolve)], usage.names);
     const isSearchCut = topics.some((topic) => topic.isSearchCut);
-    return dialect.name === 'ksqldb' ? mixed : [...mixed, ...ambiguityWarnings(query, checked, isSearchCut)];
+    return dialect.name === 'ksqldb' ? mixed : [...mixed, ...ambiguityWarnings(query, checked, integers(), isSearchCut)];
   };
-  return { query, dialect, resolve, planned, warnings };
+  return { query, dialect, resolve, planned, warnings, integers };
 }
 
 /** A query that makes no sense with the rows of PostgreSQL's GENERATE_SERIES may mean ksqlDB's array. */

@@ -64,7 +64,8 @@ export async function buildTopology(stored: Plan, options: BuildOptions): Promis
   const plan = withStoredKeyOrder(stored);
   const failures = new Failures();
   const settings = plan.rules === undefined ? { ...plan.settings, [FIRST_RULES]: 'true' } : plan.settings;
-  const runtime = { functions: options.functions, host: options.host, settings, report: failures.report };
+  const onTruncatedTime = options.notes?.truncationListenerIn(plan.dialect);
+  const runtime = { functions: options.functions, host: options.host, settings, report: failures.report, onTruncatedTime };
   const building: Building = { graph: new Graph(options.application), plan, runtime, failures };
   const built = new Map<Step, Built>();
   const steps = stepsOf(plan.root);

@@ -96,4 +96,13 @@ it("gives a pipeline's later steps the history, reads a time without a zone as l
     for (const zip of ['01234', '1234']) await send(`{"zip": "${zip}"}`);
     await gives('SELECT COUNT(*), COUNT(zip) FROM copy', '4 2');
     await cluster.until(async () => expect(await findings()).toMatchObject([{ kind: 'query-skipped', count: 1, place: { offset: 2 } }]));
+
+    const cast = 'SELECT paid::timestamptz AS paid FROM orders';
+    expect(await workers.run(`CREATE STREAM times AS ${cast};`)).not.toMatchObject({ warnings: [{}] });
+    const cutting = await workers.open(`${cast} EMIT CHANGES LIMIT 1;`);
+    await send('{"paid": "2026-02-11T23:30:00.000123Z"}');
+    await rowsOf(cutting);
+    await cluster.until(async () => expect((await findings()).map(({ kind }) => kind)).toContain('query-truncated-time'));
+    for (const query of [cutting, await workers.open('SELECT * FROM times;')])
+      expect(query.warnings?.()).toMatchObject([{ kind: 'ambiguous', message: expect.stringContaining('beyond milliseconds') }]);
   }));

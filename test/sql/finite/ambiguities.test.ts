@@ -37,9 +37,80 @@ test.for([
   ['buyer::json', '::jsonb', "buyer::json->>'vipLevel'"],
   ['COUNT(DISTINCT buyer)', 'x::jsonb', 'COUNT(DISTINCT buyer::jsonb)'],
   ['DISTINCT buyer', 'x::jsonb', 'buyer'],
+  ['DISTINCT COALESCE(buyer, buyer)', 'x::jsonb', 'DISTINCT buyer.vipLevel'],
+  ['DISTINCT ON (2) id, buyer', 'x::jsonb', 'DISTINCT ON (1) id, buyer'],
+  ['DISTINCT buyer->*', 'x::jsonb', 'DISTINCT buyer->home->*'],
+  ['COUNT(DISTINCT (id, buyer))', 'x::jsonb', 'COUNT(DISTINCT (id, buyer.vipLevel))'],
+  ["NOW() > '2026-03-01 01:00:00.000123'", 'beyond milliseconds', "made > '2026-03-01 01:00:00.000123', fine > NOW()"],
 ] as const)('%s has a warning that says "%s"', async ([unclear, advice, clear]) => {
   expect(await warningsOf(shop(), `SELECT ${unclear} FROM orders`)).toEqual([expect.stringContaining(advice)]);
   expect(await warningsOf(shop(), `SELECT ${clear} FROM orders`)).toEqual([]);
+});
+
+test.for([
+  'SELECT DISTINCT * FROM a',
+  'SELECT DISTINCT a.* FROM a, b',
+  'SELECT * FROM a EXCEPT SELECT * FROM b',
+  'SELECT DISTINCT * FROM (SELECT * FROM a UNION ALL SELECT * FROM b) u',
+  'SELECT COUNT(*) FROM a JOIN b USING (x)',
+  'SELECT COUNT(*) FROM a NATURAL JOIN b',
+])('%s has a warning only if it compares objects or values of several types', async (sql) => {
+  const warningsFor = (...values: unknown[]) => {
+    const records = values.map((x) => ({ x }));
+    return warningsOf(worldOf([topicOf('a', records), topicOf('b', records)]), sql);
+  };
+  expect(await warningsFor({ n: 1 }, { n: null }, {})).toEqual([expect.stringContaining('compared as structs')]);
+  expect(await warningsFor(5, '5')).toContainEqual(expect.stringContaining('several types'));
+  expect(await warningsFor(5)).toEqual([]);
+});
+
+/** Only a record before the sample has these digits. */
+function timesWith(digits: string): World {
+  const recordOf = (at: string, seconds: number) => ({ at, list: [at], doc: { at }, seconds });
+  const sampled = new Array(3).fill(recordOf('2026-03-01T01:00:00Z', 1));
+  const world = worldOf([topicOf('orders', [recordOf(`2026-03-01T01:00:00.${digits}Z`, Number(`1772326800.${digits}`)), ...sampled])]);
+  return Object.assign(world, { sampleSize: 1 });
+}
+
+test.for([
+  'at::timestamptz',
+  'at::time',
+  "at + INTERVAL '1 day'",
+  'EXTRACT(EPOCH FROM at)',
+  'COALESCE(at, NOW())',
+  "(doc->>'at')::timestamp",
+  'NOW() = ANY (list)',
+  'at > ROWTIME',
+  'TO_TIMESTAMP(seconds)',
+  "COUNT(*) OVER (ORDER BY at RANGE INTERVAL '1 second' PRECEDING)",
+])('%s tells of microseconds that the sample lacked', async (item) => {
+  const sql = `SELECT ${item} FROM orders`;
+  expect(await warningsOf(timesWith('123456'), sql)).toEqual([expect.stringContaining('beyond milliseconds')]);
+  expect(await warningsOf(timesWith('123000'), sql)).toEqual([]);
+});
+
+test('a guessed time keeps its microseconds beside a computed one, and coarser parts need no warning', async () => {
+  const world = timesWith('000123');
+  const sql = `SELECT at = DATE_TRUNC('second', at), at > TIMESTAMPTZ '2026-03-01' + INTERVAL '1 hour',
+    at BETWEEN '2026-03-01' AND DATE_TRUNC('hour', at), TO_CHAR(at AT TIME ZONE 'UTC' + INTERVAL '1 hour', 'HH24') FROM orders ORDER BY at DESC LIMIT 2`;
+  expect(textOf(await world.rows(sql))).toBe('false true false 02, true false true 02');
+  expect(await warningsOf(world, sql)).toEqual([]);
+});
+
+test('a DELETE that drops microseconds deletes nothing', async () => {
+  const world = timesWith('000123');
+  await runPersistent(world, 'TABLE', 'SELECT seconds, MAX(at) AS at FROM orders GROUP BY seconds');
+  await expect(world.run("TERMINATE ALL; DELETE FROM result WHERE at::time = '01:00';")).rejects.toThrow('beyond milliseconds');
+  expect(await world.rows('SELECT * FROM result')).toHaveLength(2);
+});
+
+test("a derived column's quotient has the warning only if the column may be an integer", async () => {
+  const world = shop();
+  await world.run(`CREATE STREAM first AS SELECT price * 2 AS gross, id::numeric AS exact, id + 1 AS next FROM orders;
+    CREATE STREAM copy AS SELECT * FROM first;`);
+  expect(await warningsOf(world, 'SELECT gross / 3, exact / 3 FROM copy')).toEqual([]);
+  expect(await warningsOf(world, 'SELECT gross / 3 FROM (SELECT SUM(gross) AS gross FROM copy)')).toEqual([]);
+  expect(await warningsOf(world, 'SELECT next / 3 FROM copy')).toEqual([expect.stringContaining('DIV(a, b)')]);
 });
 
 test('a quotient in GROUP BY has the warning, and one in DELETE is refused', async () => {
@@ -66,6 +137,8 @@ test('an alias or an outer column does not silently hide a field beyond the sear
 test.for([
   "SELECT buyer ? 'vipLevel', buyer @> '{\"vipLevel\":2}' FROM $",
   "SELECT buyer::jsonb, TO_JSONB(items), buyer->>'home', buyer->>'nothing', buyer->>note, buyer #>> '{home,city}' FROM $",
+  "SELECT buyer->'home', buyer #> '{home}', items->0, (buyer->'home')::text FROM $",
+  "SELECT buyer->'vipLevel' IS NULL FROM $",
   "SELECT item->>'sku', JSONB_ARRAY_LENGTH(items) FROM $, JSONB_ARRAY_ELEMENTS(items) AS item",
   "SELECT extra->>'a', items->>1, items->0->>'sku', buyer - 'home', JSONB_TYPEOF(buyer) FROM $",
 ])('a derived stream answers as its topic does: %s', async (sql) => {
@@ -74,6 +147,14 @@ test.for([
   const from = (source: string) => `${sql.replace('$', source)} ORDER BY id`;
   expect(await world.rows(from('result'))).toEqual(await world.rows(from('orders')));
   expect(await warningsOf(world, from('result'))).toContainEqual(expect.stringContaining('x::jsonb AS x'));
+});
+
+test("a path through a derived stream's objects to a text needs no warning", async () => {
+  const world = shop();
+  await runPersistent(world, 'STREAM', 'SELECT * FROM orders');
+  const sql = "SELECT buyer->'home'->>'city', (buyer->'home').city FROM result WHERE id = 27";
+  expect(await world.rows(sql)).toEqual([['Oslo', 'Oslo']]);
+  expect(await warningsOf(world, sql)).toEqual([]);
 });
 
 test('a derived stream keeps an object whole as jsonb, and tells of a field of several types', async () => {

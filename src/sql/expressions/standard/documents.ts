@@ -1,4 +1,5 @@
 /** A derived stream stores a guessed object as a struct, and a field of several types as text. JSON's operators get them back as JSON. */
+import type { Expression } from '../../syntax/tree.ts';
 import { JSON_TYPE, type SqlType, type Struct, type Value } from '../../types.ts';
 import type { Checked } from '../checked.ts';
 import { jsonWriterFor } from '../json-casts.ts';
@@ -8,6 +9,11 @@ import { standard } from './nodes.ts';
 
 /** PostgreSQL's functions that take JSON. */
 export const JSON_FUNCTIONS = /^(?:JSONB_|TO_JSONB?$|JSON_(?:TYPEOF|EXTRACT_PATH|OBJECT_|EACH|ARRAY_ELEMENTS|AGG|BUILD_|STRIP))/;
+
+/** Whether it is `->`, `->>`, `#>` or `#>>`. */
+export function isPath(node: Expression | undefined): boolean {
+  return node?.kind === 'operator' && /^[-#]>>?$/.test(node.operator);
+}
 
 export function wasDocument(type: SqlType): boolean {
   if (type.kind === 'ARRAY') return wasDocument(type.element);

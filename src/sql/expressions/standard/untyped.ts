@@ -6,6 +6,7 @@ import type { Checked } from '../checked.ts';
 import { forced, isNull } from '../coercion.ts';
 import { exactIsoTime, parseIsoTime } from '../iso-times.ts';
 import { literalOf, numberLiteral, stringOf } from '../literals.ts';
+import { isExactTime } from '../microseconds.ts';
 import { quoted } from '../text.ts';
 import { isNumeric, isTemporal } from '../widening.ts';
 import { checkStandardCast, isTimeLiteral } from './check-casts.ts';
@@ -48,11 +49,25 @@ export function withTimes(parts: readonly Checked[], place: Place): readonly Che
   return parts.some(isSure) ? parts.map((part) => forced(part, typeOf(part), place)) : parts;
 }
 
+const isField = ({ type }: Checked) => heldTime(type) !== undefined || isGuessedJson(type);
+
 /** Among each other and literals, guessed times keep the digits that a TIMESTAMP drops. `times` are the converted `parts`. */
 export function withAllDigits(parts: readonly Checked[], times: Checked[], place: Place): Checked[] {
-  const isField = ({ type }: Checked) => heldTime(type) !== undefined || isGuessedJson(type);
   if (times[0]?.type.kind !== 'TIMESTAMP' || !parts.some(isField) || !parts.every((part) => isField(part) || part.kind === 'literal'))
     return times;
+  return instantsOf(parts, times, place);
+}
+
+/** Whether guessed times meet computed ones that have lost no digits, such as NOW(). */
+export function meetExactTimes(parts: readonly Checked[]): boolean {
+  const computed = parts.filter((part) => !isField(part) && part.kind !== 'literal');
+  const hasTimestamp = parts.some(({ type }) => heldTime(type)?.kind === 'TIMESTAMP' || isUnknown(type));
+  const isExact = (part: Checked) => (part.type.kind === 'TIMESTAMP' || part.type.kind === 'DATE') && isExactTime(part);
+  return hasTimestamp && computed.length > 0 && computed.every(isExact) && !parts.some(isNull);
+}
+
+/** Returns milliseconds with their fractions. `times` are the `parts` as TIMESTAMPs. */
+export function instantsOf(parts: readonly Checked[], times: readonly Checked[], place: Place): Checked[] {
   return parts.map((part, at) => {
     if (isField(part)) return standard('instant', NUMERIC, [forced(part, STRING, place)]);
     const exact = exactIsoTime(stringOf(part) ?? '');

@@ -96,6 +96,7 @@ function commonOf(left: readonly Field[], right: readonly Field[], join: Join, {
   return references.map((reference) => {
     const fields = scopes.map((scope) => scope.field(reference));
     const columns = fields.map(columnOf);
+    planner.dialect.checked?.set(reference, columns[0] as Checked);
     // A TIMESTAMP would drop the microseconds of guessed times.
     const values = columns.every(({ type }) => heldTime(type)?.kind === 'TIMESTAMP') ? columns : comparable(columns, reference);
     return { name: (fields[0] as Field).name, fields, values: values as [Checked, Checked] };

@@ -8,7 +8,7 @@ import type { Registry } from '../../formats/layout.ts';
 import type { Functions, Host } from '../../functions/definition.ts';
 import { FieldNotes } from '../../guess/notes.ts';
 import type { Context } from '../../statements/context.ts';
-import type { Row } from '../../types.ts';
+import type { DialectName, Row } from '../../types.ts';
 import type { Data, Memory } from '../data.ts';
 import { allOf } from '../plan/filters.ts';
 import { withOwnTexts } from './texts.ts';
@@ -62,11 +62,11 @@ export class Execution {
   #budget = CLOCK_COST;
   #turnEndMs: number;
 
-  constructor(context: Context, data: Data, memory: Memory, signal: AbortSignal) {
+  constructor(context: Context, dialect: DialectName, data: Data, memory: Memory, signal: AbortSignal) {
     this.data = data;
     this.registry = context.topics.registry;
     this.signal = signal;
-    this.quietRuntime = quietRuntimeOf(context);
+    this.quietRuntime = { ...quietRuntimeOf(context), onTruncatedTime: this.notes.truncationListenerIn(dialect) };
     this.runtime = { ...this.quietRuntime, report: (error) => this.#report(error), compact: withOwnTexts };
     this.#memory = memory;
     this.#turnEndMs = data.nowMs() + TURN_MS;

@@ -1,0 +1,73 @@
+/** Every guessed number is a NUMERIC. This finds the expressions that PostgreSQL might have computed as integers. */
+import type { Source, SourceColumn } from '../catalog/source.ts';
+import type { Checked } from '../expressions/checked.ts';
+import { isWhole } from '../expressions/widening.ts';
+import type { ColumnReference, Expression, Query } from '../syntax/tree.ts';
+import { childrenOf, queriesIn } from '../syntax/walk.ts';
+import { isGuessedJson, NULL } from '../types.ts';
+
+/** In PostgreSQL these give an integer if their arguments are integers. */
+const KEEPS_INTEGERS = /^(?:SUM|MIN|MAX|ABS|MOD|GCD|LCM|COALESCE|IFNULL|NULLIF|GREATEST|LEAST|LAG|LEAD|(?:FIRST|LAST|NTH|ANY)_VALUE|MODE)$/;
+/** A chain of more aliases counts as unknown. */
+const MAX_DEPTH = 200;
+
+/** It goes by names alone, so namesakes in different subqueries or sources count as one. */
+export class Integers {
+  readonly #checked: ReadonlyMap<Expression, Checked>;
+  readonly #byAlias: ReadonlyMap<string | undefined, readonly { expression: Expression }[]>;
+  readonly #columns: ReadonlyMap<string, readonly SourceColumn[]>;
+  readonly #integers = new Map<Expression, boolean>();
+
+  constructor(root: Query, checked: ReadonlyMap<Expression, Checked>, sources: readonly Source[]) {
+    const items = queriesIn(root).flatMap((query) => query.items.filter((item) => item.kind === 'expression'));
+    const columns = sources.flatMap((source) => source.columns);
+    this.#checked = checked;
+    this.#byAlias = Map.groupBy(items, ({ alias }) => alias?.name);
+    this.#columns = Map.groupBy(columns, ({ name }) => name);
+  }
+
+  /** Whether it would be an integer in PostgreSQL, if each field whose sample had only whole numbers were one. */
+  mayBeInteger(node: Expression, depth = 0): boolean {
+    const type = this.#checked.get(node)?.type ?? NULL;
+    if (isWhole(type) || type.kind === 'NULL' || isGuessedJson(type) || depth > MAX_DEPTH) return true;
+    if (type.kind !== 'NUMERIC' || type.sampled === 'fractions') return false;
+    if (!this.#integers.has(node)) {
+      // This ends a loop of aliases.
+      this.#integers.set(node, true);
+      this.#integers.set(
+        node,
+        this.#followsIntegers(node, (part) => this.mayBeInteger(part, depth + 1)),
+      );
+    }
+    return this.#integers.get(node) === true;
+  }
+
+  #followsIntegers(node: Expression, test: (part: Expression) => boolean): boolean {
+    switch (node.kind) {
+      case 'column':
+        return this.#namesInteger(node, test);
+      case 'field':
+      case 'subscript':
+        return true;
+      case 'arithmetic':
+      case 'minus':
+      case 'plus':
+        return childrenOf(node).every(test);
+      case 'case':
+        return node.branches.every(({ result }) => test(result)) && (node.otherwise === undefined || test(node.otherwise));
+      case 'call':
+        return KEEPS_INTEGERS.test(node.name) && childrenOf(node).slice(0, node.args.length).every(test);
+      case 'subquery':
+        return node.query.items.every((item) => item.kind !== 'expression' || test(item.expression));
+      default:
+        return false;
+    }
+  }
+
+  #namesInteger({ name, start }: ColumnReference, test: (part: Expression) => boolean): boolean {
+    // In `qty + 1 AS qty`, the name does not mean the alias.
+    const aliased = this.#byAlias.get(name)?.filter(({ expression }) => start < expression.start || start >= expression.end) ?? [];
+    if (aliased.length > 0) return aliased.some(({ expression }) => test(expression));
+    return this.#columns.get(name)?.some(({ isFractional }) => !isFractional) ?? true;
+  }
+}
