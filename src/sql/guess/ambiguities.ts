@@ -40,6 +40,8 @@ export const TRUNCATED_TIME: QueryWarning = { kind: 'ambiguous', message: MESSAG
 
 const HAS_NO_ZEROS = /^(?:TRIM_SCALE|ROUND|TRUNC|FLOOR|CEIL|CEILING|DIV|SIGN|EXTRACT)$/;
 const CUTS_FRACTION = /^(?:FLOOR|TRUNC|FROM_UNIXTIME)$/;
+const FINE_CLOCK = /:\d\d\.\d{3}0*[1-9]/;
+const FINE_INTERVAL = /[1-9]0{0,2} *(?:us|micro)|\.0*[1-9]\d* *(?:ms|milli)|\.\d{3}0*[1-9]\d* *s/i;
 const WRITES_TEXT = /^(?:CONCAT|CONCAT_WS|FORMAT)$/;
 
 /** `checked` has what the checker made of the query's expressions. `isSearchCut` says that a topic may have more fields than are known. */
@@ -177,7 +179,7 @@ class Finder {
   }
 
   #hasMicroseconds(node: Expression): boolean {
-    if (node.kind === 'string') return /:\d\d\.\d{3}0*[1-9]/.test(node.value);
+    if (node.kind === 'string') return FINE_CLOCK.test(node.value) || FINE_INTERVAL.test(node.value);
     const type = this.#typeOf(node);
     return type.kind === 'STRING' && type.hasMicroseconds === true;
   }

@@ -41,6 +41,8 @@ test.for([
   ['DISTINCT ON (2) id, buyer', 'x::jsonb', 'DISTINCT ON (1) id, buyer'],
   ['DISTINCT buyer->*', 'x::jsonb', 'DISTINCT buyer->home->*'],
   ['COUNT(DISTINCT (id, buyer))', 'x::jsonb', 'COUNT(DISTINCT (id, buyer.vipLevel))'],
+  ["made - INTERVAL '1 microsecond'", 'beyond milliseconds', "made - INTERVAL '1000 microseconds'"],
+  ["INTERVAL '1.000123 seconds'", 'beyond milliseconds', "INTERVAL '1.123 seconds'"],
   ["NOW() > '2026-03-01 01:00:00.000123'", 'beyond milliseconds', "made > '2026-03-01 01:00:00.000123', fine > NOW()"],
 ] as const)('%s has a warning that says "%s"', async ([unclear, advice, clear]) => {
   expect(await warningsOf(shop(), `SELECT ${unclear} FROM orders`)).toEqual([expect.stringContaining(advice)]);
