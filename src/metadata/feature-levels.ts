@@ -34,7 +34,12 @@ export const QUEUES_LEVEL = 12;
  * Queues count their losses, with queue changes 14 and 15 and partition state 4.
  */
 export const TEAMS_LEVEL = 13;
+/**
+ * From this level on, queues have job ids, schedules and limits, and keep each record's last error. Adds the queue changes from 16 on and
+ * partition state 5.
+ */
+export const JOBS_LEVEL = 14;
 /** The feature level that a new cluster starts at, and the highest that this build supports. */
-export const FEATURE_LEVEL = TEAMS_LEVEL;
+export const FEATURE_LEVEL = JOBS_LEVEL;
 /** The lowest feature level that this build supports. */
 export const MIN_FEATURE_LEVEL = 1;

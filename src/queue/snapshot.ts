@@ -2,7 +2,7 @@
  * The queues of a partition in its log's snapshots, since feature level 12. A partition without queues and holds stores only its producer
  * state, which begins with the byte 1 or 2. The types are those of src/rsm/codec.ts:
  *
- *   u8 3, or 4 if a group counts its losses (since feature level 13)
+ *   u8 3, or 4 if a group counts its losses (since feature level 13), or 5 if it has a section (since level 14)
  *   varint holds, for each: varint offset, varint untilMs
  *   varint groups, for each by id:
  *     string groupId, varint nextOffset, varint partitionCount, varint lost
@@ -11,46 +11,68 @@
  *     varint locks, for each by offset: varint offset, string holder, varint lockMs
  *     varint uncopied records, for each by offset: varint offset, varint deliveries, u8 cause, string message
  *     varint lines, for each by key: varint key, varint records, for each: varint offset
- *     in version 4: u8 1 if it counts its losses, and then varint sinceMs, and for those that died, expired and were deleted:
+ *     from version 4 on: u8 1 if it counts its losses, and then varint sinceMs, and for those that died, expired and were deleted:
  *       varint count, varint cleared, varint offset, varint atMs, u8 cause, string message
+ *   in version 5: varint sections, for each by number: u8 number, its body
  *   the producer state
  */
-import { ByteReader, ByteWriter } from '../rsm/codec.ts';
+import { ByteReader, ByteWriter, UnknownRecordError } from '../rsm/codec.ts';
 import type { Cause } from './changes.ts';
 import type { Losses, Tally } from './losses.ts';
 import { PartitionQueues } from './partition-queues.ts';
 import { NEVER, QueueState } from './queue-state.ts';
 import type { RecordTable } from './record-table.ts';
+import { type SnapshotSection, sorted } from './snapshot-section.ts';
 
 const VERSION = 3;
 const WITH_LOSSES = 4;
+const WITH_SECTIONS = 5;
+
+/** In the order of their numbers. */
+const SECTIONS: readonly SnapshotSection[] = [];
 
 /** Puts the queues in front of the producer state. */
 export function withQueues(producers: Uint8Array, queues: PartitionQueues | undefined): Uint8Array {
-  if (queues === undefined || queues.isEmpty) return producers;
+  if (queues === undefined) return producers;
+  const sections = SECTIONS.filter((section) => !section.isEmpty(queues));
+  if (queues.isEmpty && sections.length === 0) return producers;
   const hasLosses = [...queues.groups.values()].some(({ losses }) => losses !== undefined);
-  const w = new ByteWriter().u8(hasLosses ? WITH_LOSSES : VERSION).varint(queues.holds.length);
+  const version = sections.length > 0 ? WITH_SECTIONS : hasLosses ? WITH_LOSSES : VERSION;
+  const w = new ByteWriter().u8(version).varint(queues.holds.length);
   for (const { offset, untilMs } of queues.holds) w.varint(offset).varint(untilMs);
   w.varint(queues.groups.size);
   for (const [groupId, state] of sorted(queues.groups)) {
     writeQueue(w.string(groupId), state);
-    if (hasLosses) writeLosses(w, state.losses);
+    if (version >= WITH_LOSSES) writeLosses(w, state.losses);
   }
+  if (version === WITH_SECTIONS) w.varint(sections.length);
+  for (const section of sections) section.write(w.u8(section.number), queues);
   return w.bytes(producers).finish();
 }
 
 /** Splits what {@link withQueues} has joined. */
 export function splitSnapshot(bytes: Uint8Array): { readonly producers: Uint8Array; readonly queues: PartitionQueues | undefined } {
-  if (bytes[0] !== VERSION && bytes[0] !== WITH_LOSSES) return { producers: bytes, queues: undefined };
+  const version = bytes[0] ?? 0;
+  if (version < VERSION || version > WITH_SECTIONS) return { producers: bytes, queues: undefined };
   const r = new ByteReader(bytes.subarray(1));
   const queues = new PartitionQueues();
   queues.holds = Array.from({ length: r.count(2) }, () => ({ offset: r.varint(), untilMs: r.varint() }));
   for (let left = r.count(8); left > 0; left--) {
     const [groupId, state] = [r.string(), readQueue(r)];
-    if (bytes[0] === WITH_LOSSES) state.losses = readLosses(r);
+    if (version >= WITH_LOSSES) state.losses = readLosses(r);
     queues.groups.set(groupId, state);
   }
+  if (version === WITH_SECTIONS) readSections(r, queues);
   return { producers: r.bytes(r.remaining), queues };
+}
+
+function readSections(r: ByteReader, queues: PartitionQueues): void {
+  for (let left = r.count(1); left > 0; left--) {
+    const number = r.u8();
+    const section = SECTIONS.find((each) => each.number === number);
+    if (section === undefined) throw new UnknownRecordError(number, WITH_SECTIONS);
+    section.read(r, queues);
+  }
 }
 
 function writeQueue(w: ByteWriter, { nextOffset, partitionCount, lost, open, dead, locks, uncopied, lines }: QueueState): void {
@@ -117,8 +139,4 @@ function readTable(r: ByteReader, table: RecordTable): void {
     const time = r.varint();
     table.set({ offset, timeMs: time === 0 ? NEVER : time - 1, deliveries: r.varint(), key: r.varint(), cause: r.u8() });
   }
-}
-
-function sorted<K, V>(entries: Iterable<readonly [K, V]>): (readonly [K, V])[] {
-  return [...entries].sort(([a], [b]) => (a < b ? -1 : 1));
 }

@@ -1,5 +1,5 @@
 /** Assembles the queues of the partitions that this broker leads. */
-import { TEAMS_LEVEL } from '../../metadata/feature-levels.ts';
+import { JOBS_LEVEL, TEAMS_LEVEL } from '../../metadata/feature-levels.ts';
 import type { QueueSettings } from '../config/queue-settings.ts';
 import { type DeadLetterContext, writeDeadLetters } from '../operations/queues/dead-letter-topic.ts';
 import { BatchCache } from '../queues/batch-cache.ts';
@@ -17,6 +17,7 @@ export function assembleQueues(
   const context: BrokerQueueContext = {
     ...{ environment, crc32c, log, settingsOf, clock: new SteadyClock(environment), counts: new QueueCounts() },
     countsLosses: () => cluster.broker.metadata.image.featureLevel >= TEAMS_LEVEL,
+    hasJobsLevel: () => cluster.broker.metadata.image.featureLevel >= JOBS_LEVEL,
     partitionCountOf: (topic) => {
       const { metadata, partitions } = cluster.broker;
       return metadata.image.topics.get(partitions.topicIdOf(topic))?.partitions.length ?? 0;

@@ -38,6 +38,8 @@ export interface BrokerQueueContext {
   readonly settingsOf: (groupId: string) => QueueSettings;
   /** Whether the feature level lets queues count their losses. */
   readonly countsLosses: () => boolean;
+  /** Whether the feature level allows the queue changes from 16 on. */
+  readonly hasJobsLevel: () => boolean;
   readonly partitionCountOf: (topic: string) => number;
   /** Appends a batch to a dead letter topic. Resolves once it is committed. */
   readonly appendDeadLetters: (route: DeadLetterRoute, batch: Uint8Array, signal: AbortSignal) => Promise<void>;

@@ -1,0 +1,39 @@
+/** An optional part of the queues' snapshot. snapshot.ts has the frame, and each section specifies its own body. */
+import { must } from '../base/assert.ts';
+import type { ByteReader, ByteWriter } from '../rsm/codec.ts';
+import type { PartitionQueues } from './partition-queues.ts';
+import type { QueueState } from './queue-state.ts';
+
+export interface SnapshotSection<State = PartitionQueues> {
+  readonly number: number;
+  /** An empty section is left out. Only a change of the section's feature level may fill it. */
+  isEmpty(state: State): boolean;
+  write(w: ByteWriter, state: State): void;
+  /** The state already has its holds and groups, and the sections with lower numbers. */
+  read(r: ByteReader, state: State): void;
+}
+
+/** A section with a part for each group that needs one: varint groups, and for each by id: string groupId, its part. */
+export function groupSection(part: SnapshotSection<QueueState>): SnapshotSection {
+  const filled = ({ groups }: PartitionQueues) => [...groups].filter(([, state]) => !part.isEmpty(state));
+  return {
+    number: part.number,
+    isEmpty: (queues) => filled(queues).length === 0,
+    write(w, queues) {
+      const groups = sorted(filled(queues));
+      w.varint(groups.length);
+      for (const [groupId, state] of groups) part.write(w.string(groupId), state);
+    },
+    read(r, { groups }) {
+      for (let left = r.count(1); left > 0; left--) {
+        const groupId = r.string();
+        part.read(r, must(groups.get(groupId), "a section's group is in the snapshot", groupId));
+      }
+    },
+  };
+}
+
+/** Sorts by key, so that equal states have equal bytes. */
+export function sorted<K, V>(entries: Iterable<readonly [K, V]>): (readonly [K, V])[] {
+  return [...entries].sort(([a], [b]) => (a < b ? -1 : 1));
+}
