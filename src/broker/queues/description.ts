@@ -42,6 +42,7 @@ export interface QueueDescription {
 /** proto/flotilla/v1/queue.proto describes the fields. */
 export interface QueueHealth extends Losses {
   readonly idleMs: number;
+  readonly outcomes?: Queue['outcomes'];
   readonly blocked: number;
   readonly isHeld: boolean;
   readonly deadLetterTopic: string;
@@ -89,11 +90,12 @@ export async function describeQueue(queue: Queue): Promise<QueueDescription> {
   };
 }
 
-function healthOf({ state, context, copier, groupId, activeMs }: Queue, nowMs: number): QueueHealth {
+function healthOf({ state, context, copier, groupId, activeMs, outcomes }: Queue, nowMs: number): QueueHealth {
   const { environment, partition, settingsOf } = context;
   return {
     ...(state.losses ?? knownLosses(state, 0)),
     idleMs: Math.floor(environment.monotonicMs() - activeMs),
+    outcomes: { ...outcomes },
     blocked: state.lines.blocked,
     isHeld: (partition.state.queues?.heldFrom(nowMs) ?? NEVER) <= state.startOffset,
     deadLetterTopic: settingsOf(groupId).deadLetterTopic,

@@ -36,6 +36,8 @@ export class Queue implements PassedQueue {
   readonly copier: DeadLetterCopier;
   /** When a record was last handed out or ended, or else when this leader opened the queue. Monotonic milliseconds. */
   activeMs: number;
+  /** The deliveries that have ended since this leader opened the queue. */
+  readonly outcomes = { accepted: 0, failed: 0 };
   readonly #watchers: Watchers;
   #closed: FlotillaError | undefined;
 
@@ -101,6 +103,8 @@ export class Queue implements PassedQueue {
       for (const lock of held) lock.deadlineMs = environment.monotonicMs() + lock.lockMs;
       return;
     }
+    if (outcome.type === 'accept') this.outcomes.accepted += held.length;
+    if (outcome.type === 'release' || outcome.type === 'reject') this.outcomes.failed += held.length;
     if (held.length > 0) this.activeMs = environment.monotonicMs();
     for (const { offset } of held) this.locks.delete(offset);
     if (outcome.type === 'release') this.#release(held, outcome);

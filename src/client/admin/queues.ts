@@ -68,6 +68,8 @@ export interface QueuePartition extends QueueCounts {
   readonly error: FlotillaError | undefined;
   /** Milliseconds since its leader last handed out or ended a record. Brokers of earlier releases give neither this nor what follows. */
   readonly idleMs?: number | undefined;
+  /** The deliveries that have ended, for rates. A new leader counts from 0. `failed`: released, rejected, or with an expired lock. */
+  readonly outcomes?: { readonly accepted: number; readonly failed: number } | undefined;
   /** The waiting records that are behind another with their key. */
   readonly blocked?: number | undefined;
   /** Whether a delayed record keeps retention from `startOffset`. */
@@ -337,10 +339,12 @@ function partitionOf({ partition, description, error }: QueuePartitionResult): Q
     nextDueMs,
     problem,
   } = description ?? {};
+  const outcomes = description?.health?.outcomes;
   return {
     ...{ partition, waiting, delayed, inWork, dead, lost, waitingSince: waitingSinceMs, nextDueAt: nextDueMs },
     ...{ startOffset, endOffset, problem: problem || undefined, error: error && fromWire(error) },
     ...(description?.health && healthOf(description.health)),
+    outcomes: outcomes && { accepted: outcomes.accepted, failed: outcomes.failed },
   };
 }
 

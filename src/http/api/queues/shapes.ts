@@ -78,6 +78,10 @@ const partition = v.object({
   endOffset: s.maybeNumber,
   problem: s.noted(s.maybeString, 'Why records are held up.'),
   idleMs: s.noted(s.maybeNumber, 'Milliseconds since its leader last handed out or ended a record.'),
+  outcomes: s.noted(
+    v.optional(v.object({ accepted: v.number(), failed: v.number() })),
+    'The deliveries that have ended, for rates. A new leader counts from 0.',
+  ),
   blocked: s.noted(s.maybeNumber, 'The waiting records that are behind another with their key.'),
   isHeld: s.noted(v.optional(v.boolean()), 'Whether a delayed record keeps retention from startOffset.'),
   deadLetterTopic: s.maybeString,
