@@ -63,6 +63,9 @@ export type {
   QueueSummary,
   RecordPlace,
 } from './admin/queues.ts';
+export { type MissedTicks, SCHEDULE_HEADER, TICK_HEADER } from '../base/schedules.ts';
+export type { ScheduledTopic } from './admin/scheduled-topics.ts';
+export type { ListSchedulesOptions, ScheduleAdmin, ScheduleDescription, ScheduleInfo, ScheduleOwnerOptions, ScheduleSpec, ScheduleTiming, TypedScheduleSpec } from './admin/schedules.ts';
 export type { QuotaAdmin, QuotaChange } from './admin/quotas.ts';
 export { normalizeQuotaEntity } from './admin/quotas.ts';
 export type { OngoingReassignment, PartitionReassignment } from './admin/reassignments.ts';

@@ -89,6 +89,7 @@ import {
   type PartitionReassignment,
   reassignPartitions,
 } from './reassignments.ts';
+import { ScheduleAdmin } from './schedules.ts';
 import { SchemaAdmin } from './schemas.ts';
 import { type BrokerScrub, scrub } from './scrub.ts';
 import { Survey } from './survey.ts';
@@ -106,6 +107,8 @@ export class Admin {
   readonly groups: GroupAdmin;
   /** Queues, their settings and their dead letters. */
   readonly queues: QueueAdmin;
+  /** Schedules, which send a record to a topic at set times. */
+  readonly schedules: ScheduleAdmin;
   /** What moves records through the cluster, and what is wrong with it. */
   readonly flows: FlowAdmin;
   /** Users with passwords. */
@@ -125,6 +128,7 @@ export class Admin {
     this.#changes = new ChangeQueue(cluster);
     this.groups = new GroupAdmin(cluster);
     this.queues = new QueueAdmin(cluster);
+    this.schedules = new ScheduleAdmin(cluster);
     this.flows = new FlowAdmin(cluster);
     this.users = new UserAdmin(cluster);
     this.acls = new AclAdmin(cluster);

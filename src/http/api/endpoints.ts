@@ -7,6 +7,7 @@ import type { Endpoint } from './endpoint.ts';
 import { liveEndpoints } from './live/endpoints.ts';
 import { openApiEndpoint } from './openapi.ts';
 import { queueEndpoints } from './queues/endpoints.ts';
+import { scheduleEndpoints } from './queues/schedules.ts';
 import { recordEndpoints } from './records/endpoints.ts';
 import { sessionEndpoints } from './session.ts';
 
@@ -16,6 +17,7 @@ export const endpoints: readonly Endpoint[] = [
   ...recordEndpoints,
   ...consumeEndpoints,
   ...queueEndpoints,
+  ...scheduleEndpoints,
   openApiEndpoint(() => endpoints),
   ...liveEndpoints,
   ...confluentEndpoints,

@@ -1,0 +1,290 @@
+/** Administers schedules. */
+import { create, type DescMethod, type MessageInitShape, type MessageShape } from '@bufbuild/protobuf';
+import { concurrently } from '../../base/concurrently.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { principalOf } from '../../base/principal-text.ts';
+import { MISSED_TICKS, type MissedTicks } from '../../base/schedules.ts';
+import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
+import { type DescribedSchedule, Schedules } from '../../gen/flotilla/v1/schedule_pb.ts';
+import type { RecordHeader } from '../../record/types.ts';
+import { METADATA_INDEX_HEADER } from '../../rpc/types.ts';
+import { type CallOptions, callReads, clock, fromWire, withRetries } from '../cluster/calls.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { integer, nonEmptyText, type OptionReaders, oneOf, topicName } from '../options/values.ts';
+import { type Data, encoded, type HeadersToSend, type RecordToSend } from '../topics/records.ts';
+import { SchemaIds } from '../topics/schema-ids.ts';
+import { encodeRecord, type SendableTopic, type TypedRecord } from '../topics/topic.ts';
+import { abortable, withDeadline } from '../wait.ts';
+import { readCall, readStrictly } from './input.ts';
+import { checkComplete, findScheduledTopics, type ScheduledTopic } from './scheduled-topics.ts';
+
+/** When a schedule ticks. Give either `cron` or `everyMs`. */
+export interface ScheduleTiming {
+  /** Five fields, such as `30 2 * * MON-FRI`, six with the seconds first, or a name such as `@daily`. */
+  readonly cron?: string | undefined;
+  /** From 1,000 ms to 366 days. The ticks are its multiples on the zone's clock, counted from 1970, so an hour ticks at each full hour. */
+  readonly everyMs?: number | undefined;
+  /** An IANA name, such as `Europe/Berlin`. Default: `UTC`. */
+  readonly timeZone?: string | undefined;
+  /** Default: `latest`. */
+  readonly missed?: MissedTicks | undefined;
+}
+
+/** A schedule with its record, which may have 64 KiB. */
+export interface ScheduleSpec extends ScheduleTiming {
+  /** It chooses the partition, as with a producer. Without a key, the schedule's name does. */
+  readonly key?: Data | undefined;
+  readonly value: Data;
+  /** No name may begin with `flotilla-`. */
+  readonly headers?: HeadersToSend | null | undefined;
+}
+
+/** A schedule of a typed topic. */
+export type TypedScheduleSpec<Key, Value> = ScheduleTiming & Pick<TypedRecord<Key, Value>, 'key' | 'value' | 'headers'>;
+
+/** Times are in milliseconds since the epoch. */
+export interface ScheduleInfo extends ScheduleTiming {
+  readonly topic: string;
+  readonly name: string;
+  readonly timeZone: string;
+  readonly missed: MissedTicks;
+  /** The principal with whose rights it sends. */
+  readonly owner: string;
+  readonly isPaused: boolean;
+  /** The first tick that is neither sent nor skipped. Undefined while it is paused. */
+  readonly nextTickAt: number | undefined;
+  /** The last tick that was sent. */
+  readonly lastTickAt: number | undefined;
+  readonly sent: number;
+  /** The missed ticks that were not sent. Beyond 10,000 in one outage, the count of a cron expression is an estimate. */
+  readonly skipped: number;
+  /** Why it sends nothing, and what to do. */
+  readonly problem: string | undefined;
+}
+
+export interface ScheduleDescription extends ScheduleInfo {
+  /** Undefined if the caller may not read the topic. */
+  readonly record:
+    | { readonly key: Uint8Array | null; readonly value: Uint8Array | null; readonly headers: readonly RecordHeader[] }
+    | undefined;
+}
+
+export interface ListSchedulesOptions extends CallOptions {
+  /** Default: all topics. */
+  readonly topic?: string | { readonly name: string } | undefined;
+}
+
+export interface ScheduleOwnerOptions extends CallOptions {
+  /** A user's name or principal. Default: the caller. */
+  readonly owner?: string | undefined;
+}
+
+const LISTED_AT_ONCE = 16;
+
+const specReads: OptionReaders<ScheduleTiming & { key?: unknown; value?: unknown; headers?: unknown }> = {
+  cron: nonEmptyText,
+  everyMs: integer(1, Number.MAX_SAFE_INTEGER),
+  timeZone: nonEmptyText,
+  missed: oneOf(...MISSED_TICKS),
+  key: (given) => given,
+  value: (given) => given,
+  headers: (given) => given,
+};
+
+/**
+ * A schedule belongs to its topic, and is deleted with it. The calls can throw FlotillaError UNKNOWN_TOPIC_OR_PARTITION,
+ * TOPIC_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION, or RESOURCE_NOT_FOUND if there is no such schedule.
+ */
+export class ScheduleAdmin {
+  readonly #cluster: Cluster;
+
+  /** @internal use `client.admin.schedules` */
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  /**
+   * Creates or replaces a schedule, and makes the caller its owner. The brokers then append its record once for each tick. An application
+   * can call this at each start: with the same timing, no tick moves, and a paused schedule stays paused.
+   *
+   * ```ts
+   * await client.admin.schedules.set('jobs', 'nightly-report', { cron: '30 2 * * *', timeZone: 'Europe/Berlin', value: 'report' });
+   * ```
+   * @throws FlotillaError INVALID_REQUEST, INVALID_RECORD, MESSAGE_TOO_LARGE, INVALID_TOPIC_EXCEPTION, POLICY_VIOLATION (the topic has too
+   *   many schedules)
+   */
+  set(topic: string, name: string, spec: ScheduleSpec, options?: CallOptions): Promise<ScheduleInfo>;
+  set<Key, Value>(
+    topic: SendableTopic<Key, Value>,
+    name: string,
+    spec: NoInfer<TypedScheduleSpec<Key, Value>>,
+    options?: CallOptions,
+  ): Promise<ScheduleInfo>;
+  async set(topic: string | SendableTopic, name: string, spec: ScheduleTiming, options?: CallOptions): Promise<ScheduleInfo> {
+    const named = namesOf(topic, name);
+    const { cron = '', everyMs = 0, timeZone = '', missed = '' } = readStrictly('schedule', spec, specReads);
+    const left = clock(this.#cluster, this.#read('set', options));
+    const given = Object(spec) as RecordToSend;
+    const fields = { key: given.key, value: given.value, headers: given.headers };
+    const plain = typeof topic === 'string' ? fields : await this.#encodeTyped(topic, fields, left());
+    const { key, value, headers } = encoded(plain, this.#cluster.environment);
+    const record = {
+      key: key ?? undefined,
+      value: value ?? undefined,
+      headers: headers.map((header) => ({ key: header.key, value: header.value ?? undefined })),
+    };
+    const { schedule } = await this.#call(Schedules.method.setSchedule, { ...named, cron, everyMs, timeZone, missed, record }, left());
+    return infoOf(named.topic, schedule);
+  }
+
+  async describe(topic: string | { readonly name: string }, name: string, options?: CallOptions): Promise<ScheduleDescription> {
+    const named = namesOf(topic, name);
+    const { schedules } = await this.#call(Schedules.method.listSchedules, named, this.#read('describe', options));
+    const { record } = schedules[0] ?? {};
+    const headers = record?.headers.map(({ key, value = null }) => ({ key, value })) ?? [];
+    return { ...infoOf(named.topic, schedules[0]), record: record && { key: record.key ?? null, value: record.value ?? null, headers } };
+  }
+
+  /**
+   * Lists the caller's own schedules and those of the topics that it may read or alter, by topic and name.
+   * @throws FlotillaError BROKER_NOT_AVAILABLE or REQUEST_TIMED_OUT if the list would be incomplete
+   */
+  async list(options?: ListSchedulesOptions): Promise<ScheduleInfo[]> {
+    const reads = { ...callReads, topic: topicOf };
+    const { topic, ...call } = readCall<CallOptions & { topic?: string }>(this.#cluster.observer, 'schedules.list', options, reads);
+    const left = clock(this.#cluster, call);
+    if (topic !== undefined) return this.#listOf(topic, left);
+    const { topics, silent } = await findScheduledTopics(this.#cluster, left());
+    await checkComplete(this.#cluster, silent, left());
+    const lists = new Map<string, ScheduleInfo[]>(topics.map((each) => [each.topic, []]));
+    await concurrently([...lists.keys()], LISTED_AT_ONCE, async (each) => {
+      lists.set(each, await this.#listOf(each, left).catch(noneIfDeleted));
+    });
+    return [...lists.values()].flat();
+  }
+
+  /** Counts the schedules of each topic that has some, as far as the brokers that answer know them. */
+  async topics(options?: CallOptions): Promise<ScheduledTopic[]> {
+    return (await findScheduledTopics(this.#cluster, this.#read('topics', options))).topics;
+  }
+
+  /** A paused schedule has no ticks, so it misses none. */
+  async pause(topic: string | { readonly name: string }, name: string, options?: CallOptions): Promise<ScheduleInfo> {
+    return this.#change({ ...namesOf(topic, name), change: 'pause' }, this.#read('pause', options));
+  }
+
+  /** Goes on with the first tick after now. */
+  async resume(topic: string | { readonly name: string }, name: string, options?: CallOptions): Promise<ScheduleInfo> {
+    return this.#change({ ...namesOf(topic, name), change: 'resume' }, this.#read('resume', options));
+  }
+
+  /** Gives the schedule a new owner. That needs the right to alter the topic, and to alter the cluster if the owner is somebody else. */
+  async setOwner(topic: string | { readonly name: string }, name: string, options?: ScheduleOwnerOptions): Promise<ScheduleInfo> {
+    const reads = { ...callReads, owner: nonEmptyText };
+    const { owner, ...call } = readCall<ScheduleOwnerOptions>(this.#cluster.observer, 'schedules.setOwner', options, reads);
+    return this.#change({ ...namesOf(topic, name), change: 'owner', owner: owner === undefined ? '' : principalOf(owner) }, call);
+  }
+
+  /** The records that it has sent stay. */
+  async delete(topic: string | { readonly name: string }, name: string, options?: CallOptions): Promise<void> {
+    await this.#call(Schedules.method.changeSchedule, { ...namesOf(topic, name), change: 'delete' }, this.#read('delete', options), true);
+  }
+
+  #read(method: string, options: unknown): CallOptions {
+    return readCall(this.#cluster.observer, `schedules.${method}`, options, callReads);
+  }
+
+  async #change(fields: { topic: string; name: string; change: string; owner?: string }, call: CallOptions): Promise<ScheduleInfo> {
+    return infoOf(fields.topic, (await this.#call(Schedules.method.changeSchedule, fields, call)).schedule);
+  }
+
+  async #listOf(topic: string, left: () => CallOptions): Promise<ScheduleInfo[]> {
+    const all: ScheduleInfo[] = [];
+    for (;;) {
+      const { schedules, hasMore } = await this.#call(Schedules.method.listSchedules, { topic, after: all.at(-1)?.name ?? '' }, left());
+      all.push(...schedules.map((schedule) => infoOf(topic, schedule)));
+      if (!hasMore) return all;
+    }
+  }
+
+  async #encodeTyped(topic: SendableTopic, fields: TypedRecord, { signal, timeoutMs = 0 }: CallOptions): Promise<RecordToSend> {
+    const record = encodeRecord(topic, fields);
+    const ids = SchemaIds.of(this.#cluster);
+    if (ids.stamp(topic, record)) return record;
+    // A misspelled name must not create a subject.
+    await this.#cluster.metadata.topic(topic.name, signal);
+    const late = () => new FlotillaError('REQUEST_TIMED_OUT', `The registry has not returned the schema id for ${topic.name}. Try again.`);
+    await withDeadline(this.#cluster.environment, timeoutMs, abortable(ids.fetch(topic, record), signal), late);
+    ids.stamp(topic, record);
+    return record;
+  }
+
+  /** Calls the leader of the topic's partition 0. With `deletes`, a repeated call may find its work done. */
+  async #call<M extends DescMethod>(
+    method: M,
+    fields: MessageInitShape<M['input']> & { readonly topic: string },
+    call: CallOptions,
+    deletes = false,
+  ): Promise<MessageShape<M['output']>> {
+    const { metadata, channels } = this.#cluster;
+    const { topic } = fields;
+    const request = create<M['input']>(method.input, fields);
+    let attempts = 0;
+    let mayBeDone = false;
+    const outcome = await withRetries(this.#cluster, call, async (anyAddress, timeoutMs, signal, isInDoubt) => {
+      if (attempts++ > 0) await abortable(metadata.refresh(), signal);
+      const known = await metadata.topic(topic, signal).catch(unknownTopic);
+      if (known instanceof FlotillaError) return known;
+      const address = metadata.leader(topic, 0)?.address ?? anyAddress;
+      const headers = { [METADATA_INDEX_HEADER]: String(metadata.changedAt) };
+      const response = await channels.get(address).unary(method, request, { timeoutMs, signal, headers });
+      const { error } = response as { readonly error?: WireError };
+      if (error === undefined) return response;
+      const failure = fromWire(error);
+      if (deletes && failure.code === 'RESOURCE_NOT_FOUND' && (mayBeDone || isInDoubt)) return response;
+      mayBeDone ||= failure.code === 'NOT_LEADER_OR_FOLLOWER';
+      throw failure;
+    });
+    if (outcome instanceof FlotillaError) throw outcome;
+    return outcome;
+  }
+}
+
+/** The error is returned, because a thrown one would be retried until the timeout. */
+function unknownTopic(error: unknown): FlotillaError {
+  if (error instanceof FlotillaError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION') return error;
+  throw error;
+}
+
+function noneIfDeleted(error: unknown): never[] {
+  unknownTopic(error);
+  return [];
+}
+
+function topicOf(topic: unknown): string {
+  return topicName((topic as { readonly name?: unknown } | undefined)?.name ?? topic, 'topic');
+}
+
+function namesOf(topic: unknown, name: unknown): { topic: string; name: string } {
+  return { topic: topicOf(topic), name: nonEmptyText(name, 'name') };
+}
+
+function infoOf(topic: string, schedule: DescribedSchedule | undefined): ScheduleInfo {
+  if (schedule === undefined) throw new FlotillaError('UNKNOWN_SERVER_ERROR', 'The broker answered with neither a schedule nor an error.');
+  const { name, cron, everyMs, timeZone, missed, owner, isPaused, nextTickMs, lastTickMs, sent, skipped, problem } = schedule;
+  return {
+    topic,
+    name,
+    cron: cron || undefined,
+    everyMs: everyMs || undefined,
+    timeZone,
+    missed: missed as MissedTicks,
+    owner,
+    isPaused,
+    nextTickAt: nextTickMs,
+    lastTickAt: lastTickMs,
+    sent,
+    skipped,
+    problem,
+  };
+}
