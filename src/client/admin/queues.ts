@@ -29,6 +29,17 @@ import type { TopicConfigChange } from './configs.ts';
 import { queryAllCoordinators } from './every-coordinator.ts';
 import { throwIfFinal } from './final-error.ts';
 import { readCall, readChange, readEach, readStrictly } from './input.ts';
+import {
+  cancelJob,
+  type DelayedJob,
+  type DelayedJobsOptions,
+  delayedJobs,
+  describeJob,
+  type JobDescription,
+  type JobOptions,
+  type JobTime,
+  rescheduleJob,
+} from './jobs.ts';
 
 /** A queue is what one group does with one topic. */
 export interface QueueName {
@@ -201,6 +212,37 @@ export class QueueAdmin {
       ...{ waitingSince: first('waitingSince'), nextDueAt: first('nextDueAt'), partitions },
       workers: response.workers.map(({ memberId, clientId, host }) => ({ memberId, clientId, host })),
     };
+  }
+
+  /**
+   * Looks up the newest job that was sent with this `jobId`. A topic knows a job for its `flotilla.job.id.window.ms`, and beyond that
+   * until all groups have done it. Otherwise the call resolves with undefined.
+   */
+  job(topic: string, jobId: string, options?: JobOptions): Promise<JobDescription | undefined> {
+    return describeJob(this.#cluster, topic, jobId, options);
+  }
+
+  /**
+   * Cancels a job that is waiting, delayed, retrying or dead. No group gets it any more, and its id is free for a new job. Resolves with
+   * true if the job is cancelled now or was before, and with false if it is running, done or unknown.
+   */
+  cancel(topic: string, jobId: string, options?: JobOptions): Promise<boolean> {
+    return cancelJob(this.#cluster, topic, jobId, options);
+  }
+
+  /**
+   * Gives a job another due time in all groups. `{ delay: 0 }` lets it run now. Resolves with false unless the job is waiting, delayed or
+   * retrying.
+   * @throws FlotillaError INVALID_RECORD if `send` would refuse that time: it is beyond `retention.ms`, or after the job's `expiresAt`
+   */
+  reschedule(topic: string, jobId: string, to: JobTime, options?: JobOptions): Promise<boolean> {
+    return rescheduleJob(this.#cluster, topic, jobId, to, options);
+  }
+
+  /** Lists the jobs that are not due yet, including retries, by partition and offset. It looks at up to 20,000 unread records of each. */
+  async delayed(queue: QueueName, options?: DelayedJobsOptions): Promise<DelayedJob[]> {
+    const { topic, group } = nameOf(queue);
+    return delayedJobs(this.#cluster, topic, group, options);
   }
 
   /** Lists dead letters by partition and offset. */

@@ -36,7 +36,7 @@ export function clock({ environment }: Pick<Cluster, 'environment'>, options: Ca
 }
 
 /** The timeout for one attempt, so that a hung broker leaves time to try the others. */
-const ATTEMPT_TIMEOUT_MS = 10_000;
+export const ATTEMPT_TIMEOUT_MS = 10_000;
 
 /** Converts the error in a response to a FlotillaError. */
 export function fromWire(error: WireError): FlotillaError {

@@ -1,5 +1,8 @@
 import type { Clock } from '../../base/environment.ts';
+import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
+import { formatValue } from '../../base/format-value.ts';
 import { otherTimeUnit } from '../../base/time-units.ts';
+import { headersOfCopy, isValidJobId, JOB_ID_HEADER, MAX_JOB_ID_BYTES } from '../../record/job-id.ts';
 import type { RecordHeader } from '../../record/types.ts';
 import { writeUtf8 } from '../../record/utf8.ts';
 import { checkNames, noRecord, noValue, wrongData, wrongHeaders, wrongPartition, wrongTimestamp } from './record-mistakes.ts';
@@ -67,7 +70,7 @@ export function encoded(given: RecordToSend, clock: Pick<Clock, 'wallMs'>): Enco
   if (timestamp !== undefined && isStoredOddly(fields)) {
     return { ...encoded({ ...fields, timestamp: undefined }, clock), timestamp: fields.timestamp, offset: fields.offset };
   }
-  const own = encodedHeaders(headers);
+  const own = withJobId(encodedHeaders(headers), fields.jobId);
   const isScheduled = fields.deliverAt !== undefined || fields.delay !== undefined || fields.expiresAt !== undefined;
   return {
     key: key === undefined ? null : bytesOf(key, 'key'),
@@ -81,6 +84,21 @@ export function encoded(given: RecordToSend, clock: Pick<Clock, 'wallMs'>): Enco
 /** @throws FlotillaError INVALID_RECORD */
 export function encodedHeaders(headers: RecordToSend['headers']): readonly RecordHeader[] {
   return headers === undefined || headers === null ? noHeaders : headerList(headers).map(encodedHeader);
+}
+
+function withJobId(headers: readonly RecordHeader[], jobId: unknown): readonly RecordHeader[] {
+  if (jobId === undefined || jobId === null) return headers;
+  return [...headersOfCopy(headers), { key: JOB_ID_HEADER, value: jobIdBytes(jobId, 'INVALID_RECORD') }];
+}
+
+/** UTF-8 has one replacement for all halves of characters, so different ids would become the same. */
+const LONE_SURROGATE = /\p{Surrogate}/u;
+
+/** @throws FlotillaError with the code */
+export function jobIdBytes(jobId: unknown, code: ErrorCode): Uint8Array {
+  const bytes = typeof jobId === 'string' && !LONE_SURROGATE.test(jobId) ? bytesOf(jobId, 'header') : null;
+  if (bytes !== null && isValidJobId(bytes)) return bytes;
+  throw new FlotillaError(code, `jobId must be text of 1 to ${MAX_JOB_ID_BYTES} bytes, not ${formatValue(jobId)}.`);
 }
 
 const NO_TIMESTAMP = -1;
@@ -102,8 +120,10 @@ function completed(given: RecordToSend, read: RecordToSend): RecordToSend {
   const field = <Name extends keyof RecordToSend>(name: Name) => (Object.hasOwn(given, name) ? given : read)[name];
   // `partition` is not a getter, so a copy has it unless the caller removed it.
   const { partition, deliverAt, delay, expiresAt } = given;
-  const record = { key: field('key'), value: field('value'), headers: field('headers'), timestamp: field('timestamp'), partition };
+  const headers = Object.hasOwn(given, 'headers') ? given.headers : headersOfCopy(read.headers as readonly RecordHeader[]);
+  const record = { key: field('key'), value: field('value'), headers, timestamp: field('timestamp'), partition };
   if ((deliverAt ?? delay ?? expiresAt) !== undefined) Object.assign(record, { deliverAt, delay, expiresAt });
+  if (Object.hasOwn(given, 'jobId')) Object.assign(record, { jobId: given.jobId });
   return record.timestamp === read.timestamp && isStoredOddly(read) ? Object.assign(record, { offset: read.offset }) : record;
 }
 

@@ -17,6 +17,12 @@ export interface RecordSchedule {
   readonly delay?: number | undefined;
   /** No queue delivers the record after this time. It becomes a dead letter instead. Default: never. */
   readonly expiresAt?: number | Date | undefined;
+  /**
+   * Names the job, in 1 to 1,024 bytes. Queues skip a later record with this id for the topic's `flotilla.job.id.window.ms` (10 minutes by
+   * default), or until this job is due if that is later. `admin.queues` looks a job up, cancels or reschedules it by its id. The id picks
+   * the partition unless the record has a key or a partition, which must then be the same in each send. It needs feature level 14.
+   */
+  readonly jobId?: string | undefined;
 }
 
 const encoder = new TextEncoder();
@@ -27,17 +33,22 @@ export function withSchedule(
   schedule: RecordSchedule,
   clock: Pick<Clock, 'wallMs'>,
 ): readonly RecordHeader[] {
-  const [deliverAt, delay, expiresAt] = [schedule.deliverAt ?? undefined, schedule.delay ?? undefined, schedule.expiresAt ?? undefined];
-  if (deliverAt !== undefined && delay !== undefined) throw invalid('A record cannot have both deliverAt and delay. Remove one of them.');
-  if (delay !== undefined && !(typeof delay === 'number' && delay >= 0 && clock.wallMs() + delay <= MAX_SCHEDULED_MS))
-    throw invalid(`delay must be 0 or more milliseconds, and end before the year 2286. It is ${formatValue(delay)}.`);
-  const dueMs = delay === undefined ? timeOf(deliverAt, 'deliverAt') : clock.wallMs() + delay;
-  const expiryMs = timeOf(expiresAt, 'expiresAt');
+  const dueMs = dueTimeOf(schedule, clock);
+  const expiryMs = timeOf(schedule.expiresAt ?? undefined, 'expiresAt');
   if (dueMs !== undefined && expiryMs !== undefined && expiryMs <= dueMs)
     throw invalid('The record would expire before it is due. Correct expiresAt.');
   const times = [[DELIVER_AT_HEADER, dueMs] as const, [EXPIRES_AT_HEADER, expiryMs] as const];
   const added = times.flatMap(([key, timeMs]) => (timeMs === undefined ? [] : { key, value: encoder.encode(scheduleValue(timeMs)) }));
   return [...headers.filter(({ key }) => !added.some((header) => header.key === key)), ...added];
+}
+
+/** In milliseconds since the epoch. @throws FlotillaError INVALID_RECORD */
+export function dueTimeOf(schedule: RecordSchedule, clock: Pick<Clock, 'wallMs'>): number | undefined {
+  const [deliverAt, delay] = [schedule.deliverAt ?? undefined, schedule.delay ?? undefined];
+  if (deliverAt !== undefined && delay !== undefined) throw invalid('A record cannot have both deliverAt and delay. Remove one of them.');
+  if (delay !== undefined && !(typeof delay === 'number' && delay >= 0 && clock.wallMs() + delay <= MAX_SCHEDULED_MS))
+    throw invalid(`delay must be 0 or more milliseconds, and end before the year 2286. It is ${formatValue(delay)}.`);
+  return delay === undefined ? timeOf(deliverAt, 'deliverAt') : clock.wallMs() + delay;
 }
 
 function timeOf(time: number | Date | undefined, name: string): number | undefined {

@@ -4,6 +4,7 @@ import { describeQueues } from '../../../admin/queues.ts';
 import * as s from '../admin/shapes.ts';
 import { type Endpoint, endpoint } from '../endpoint.ts';
 import { Decoder } from '../records/decoding.ts';
+import { jobEndpoints } from './jobs.ts';
 import { chosenDead, deadInput, deadList, queueDescription, queueInput, queueList, settingList } from './shapes.ts';
 import { workerEndpoints } from './workers.ts';
 
@@ -24,6 +25,7 @@ const clearing = (action: 'retry' | 'discard', summary: string) =>
 
 export const queueEndpoints: readonly Endpoint[] = [
   ...workerEndpoints,
+  ...jobEndpoints,
   endpoint({
     id: 'listQueues',
     method: 'GET',

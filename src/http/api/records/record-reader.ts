@@ -191,10 +191,15 @@ function formOf({ form }: Fields): Form | undefined {
 }
 
 /** The producer checks the rest. */
-function scheduleOf({ deliverAt, delay, expiresAt }: Fields): RecordSchedule | undefined {
-  if ((deliverAt ?? delay ?? expiresAt ?? null) === null) return undefined;
+function scheduleOf({ deliverAt, delay, expiresAt, jobId }: Fields): RecordSchedule | undefined {
+  if ((deliverAt ?? delay ?? expiresAt ?? jobId ?? null) === null) return undefined;
   const read = (time: unknown, name: string) => ((time ?? null) === null ? undefined : readTime(time, `Its ${name}`));
-  return { deliverAt: read(deliverAt, 'deliverAt'), delay: delay as number | undefined, expiresAt: read(expiresAt, 'expiresAt') };
+  return {
+    deliverAt: read(deliverAt, 'deliverAt'),
+    delay: delay as number | undefined,
+    expiresAt: read(expiresAt, 'expiresAt'),
+    jobId: jobId as string | undefined,
+  };
 }
 
 function timeOf({ timestamp, offset }: Fields): Pick<Outgoing, 'timestamp' | 'offset'> {

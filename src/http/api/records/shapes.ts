@@ -85,6 +85,7 @@ export const recordToSend = v.object({
   deliverAt: optional(time, `No queue delivers the record before this time, in ${TIME}.`),
   delay: optional(integer(0), 'Like `deliverAt`, as milliseconds from now.'),
   expiresAt: optional(time, 'No queue delivers the record after this time. It becomes a dead letter instead.'),
+  jobId: optional(v.string(), "Queues skip a later record with this id, for the topic's `flotilla.job.id.window.ms`."),
   keyFormat: optional(recordFormat, "Default: the request's."),
   valueFormat: optional(recordFormat, "Default: the request's."),
   keySchemaId: optional(v.number(), 'Encode the key with this schema of the registry.'),

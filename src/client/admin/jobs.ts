@@ -1,0 +1,170 @@
+/** The calls of `admin.queues` on single jobs. They ask every partition, because a key or an earlier size of the topic may have placed a job. */
+import { create } from '@bufbuild/protobuf';
+import { concurrently } from '../../base/concurrently.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { JobRequestSchema, Jobs, ListDelayedJobsRequestSchema } from '../../gen/flotilla/v1/jobs_pb.ts';
+import { readBatchHeader, splitBatches } from '../../record/batch.ts';
+import { jobIdText } from '../../record/job-id.ts';
+import type { Record } from '../../record/types.ts';
+import { type CallOptions, callReads, clock } from '../cluster/calls.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { callLeader } from '../cluster/leader-call.ts';
+import { BatchDecoder } from '../consumer/batch-decoder.ts';
+import { integer, invalidOption, type OptionReaders, partitionNumber, topicName } from '../options/values.ts';
+import { jobIdBytes } from '../topics/records.ts';
+import { dueTimeOf } from '../topics/schedule.ts';
+import { readCall } from './input.ts';
+
+/** `retrying`: not due yet, after a delivery. A job is also `done` for a group that began after it, or has discarded it. */
+export type JobState = 'running' | 'waiting' | 'retrying' | 'delayed' | 'dead' | 'done' | 'cancelled';
+
+/** What one group has done with a job. */
+export interface JobProgress {
+  readonly group: string;
+  readonly state: JobState;
+  /** The deliveries so far. 0 once the job is done or cancelled. */
+  readonly deliveries: number;
+  /** Milliseconds since the epoch, if it is delayed or retrying. */
+  readonly dueAt: number | undefined;
+}
+
+/** A job that was sent with an id. */
+export interface JobDescription {
+  readonly jobId: string;
+  readonly partition: number;
+  readonly offset: number;
+  /** With several groups, the first state in {@link JobState} that one of them has. */
+  readonly state: JobState;
+  /** Milliseconds since the epoch, if it is delayed or retrying. */
+  readonly dueAt: number | undefined;
+  /** The groups that have begun to read the partition, and that the caller may describe. */
+  readonly groups: readonly JobProgress[];
+  /** Undefined if it is over 2 MiB. */
+  readonly record: Record | undefined;
+}
+
+/** A job that is not due yet. */
+export interface DelayedJob {
+  readonly partition: number;
+  readonly offset: number;
+  /** Undefined if it has none, or if `record` is undefined. */
+  readonly jobId: string | undefined;
+  /** Milliseconds since the epoch. */
+  readonly dueAt: number;
+  /** Above 0 for a job that waits for its retry. */
+  readonly deliveries: number;
+  /** Undefined if compaction has removed it, or if it is over 2 MiB. */
+  readonly record: Record | undefined;
+}
+
+/** The options of a call on one job. */
+export interface JobOptions extends CallOptions {
+  /** Asks only this partition, such as the one that `send` has returned. Default: all partitions. */
+  readonly partition?: number | undefined;
+}
+
+/** Which delayed jobs to list. */
+export interface DelayedJobsOptions extends JobOptions {
+  /** The offset at which the list of each partition begins. Default: 0. */
+  readonly fromOffset?: number | undefined;
+  /** For each partition. Default: 100. At most 1,000. Fewer are listed if the records are large. */
+  readonly limit?: number | undefined;
+}
+
+/** A due time: `delay` in milliseconds from now, or `deliverAt` as a Date or in milliseconds since the epoch. */
+export type JobTime = { readonly delay: number } | { readonly deliverAt: number | Date };
+
+const AT_ONCE = 16;
+/** In the order of their numbers in the protocol. */
+const STATES: readonly JobState[] = ['running', 'waiting', 'retrying', 'delayed', 'dead', 'done', 'cancelled'];
+const jobReads: OptionReaders<JobOptions> = { ...callReads, partition: partitionNumber };
+const delayedReads: OptionReaders<DelayedJobsOptions> = {
+  ...jobReads,
+  fromOffset: integer(0, Number.MAX_SAFE_INTEGER),
+  limit: integer(1, 1_000),
+};
+
+export async function describeJob(cluster: Cluster, topic: string, jobId: string, options: unknown): Promise<JobDescription | undefined> {
+  const id = jobIdBytes(jobId, 'INVALID_REQUEST');
+  const read = readCall(cluster.observer, 'queues.job', options, jobReads);
+  const found = await inPartitions(cluster, topic, read, async (partition, call) => {
+    const { job } = await callLeader(cluster, Jobs.method.describeJob, create(JobRequestSchema, { topic, partition, jobId: id }), call);
+    return job === undefined ? [] : [{ ...job, partition }];
+  });
+  const job = newestOf(found);
+  if (job === undefined) return undefined;
+  const { partition, offset, chunks } = job;
+  const groups = job.groups.map((each) => ({ group: each.groupId, ...stateOf(each), deliveries: each.deliveries }));
+  return { jobId, partition, offset, ...stateOf(job), groups, record: recordsOf(cluster, topic, partition, chunks).get(offset) };
+}
+
+export async function cancelJob(cluster: Cluster, topic: string, jobId: string, options: unknown): Promise<boolean> {
+  return changeJob(cluster, 'cancel', { topic, jobId, dueMs: 0 }, options);
+}
+
+export async function rescheduleJob(cluster: Cluster, topic: string, jobId: string, to: JobTime, options: unknown): Promise<boolean> {
+  const dueMs = dueTimeOf(Object(to), cluster.environment);
+  if (dueMs === undefined) throw invalidOption('to', '{ delay } or { deliverAt }', to);
+  return changeJob(cluster, 'reschedule', { topic, jobId, dueMs: Math.ceil(dueMs) }, options);
+}
+
+export async function delayedJobs(cluster: Cluster, topic: string, groupId: string, options: unknown): Promise<DelayedJob[]> {
+  const { fromOffset = 0, limit = 100, ...read } = readCall(cluster.observer, 'queues.delayed', options, delayedReads);
+  return inPartitions(cluster, topic, read, async (partition, call) => {
+    const request = create(ListDelayedJobsRequestSchema, { topic, partition, groupId, fromOffset, limit });
+    const { jobs, chunks } = await callLeader(cluster, Jobs.method.listDelayedJobs, request, call);
+    const records = recordsOf(cluster, topic, partition, chunks);
+    return jobs.map(({ offset, dueMs, deliveries }) => {
+      const record = records.get(offset);
+      return { partition, offset, jobId: record && jobIdText(record.headers), dueAt: dueMs, deliveries, record };
+    });
+  });
+}
+
+async function changeJob(
+  cluster: Cluster,
+  verb: 'cancel' | 'reschedule',
+  { topic, jobId, dueMs }: { readonly topic: string; readonly jobId: string; readonly dueMs: number },
+  options: unknown,
+): Promise<boolean> {
+  const id = jobIdBytes(jobId, 'INVALID_REQUEST');
+  const read = readCall(cluster.observer, `queues.${verb}`, options, jobReads);
+  const found = await inPartitions(cluster, topic, read, async (partition, call) => {
+    const request = create(JobRequestSchema, { topic, partition, jobId: id, dueMs });
+    const { timestamp, isChanged } = await callLeader(cluster, Jobs.method[`${verb}Job`], request, call);
+    return timestamp === undefined ? [] : [{ timestamp, isChanged }];
+  });
+  return newestOf(found)?.isChanged ?? false;
+}
+
+async function inPartitions<T>(
+  cluster: Cluster,
+  topic: string,
+  options: JobOptions,
+  ask: (partition: number, call: CallOptions) => Promise<T[]>,
+): Promise<T[]> {
+  const left = clock(cluster, options);
+  const { partitions } = await cluster.metadata.freshTopic(topicName(topic, 'topic'), options.signal);
+  const numbers = options.partition === undefined ? [...partitions.keys()] : [options.partition];
+  const answers = new Map<number, T[]>();
+  await concurrently(numbers, AT_ONCE, async (partition) => {
+    answers.set(partition, await ask(partition, left()));
+  });
+  return numbers.flatMap((partition) => answers.get(partition) ?? []);
+}
+
+function newestOf<T extends { readonly timestamp: number }>(found: T[]): T | undefined {
+  return found.sort((a, b) => b.timestamp - a.timestamp)[0];
+}
+
+function stateOf({ state: number, dueMs }: { readonly state: number; readonly dueMs: number }): Pick<JobProgress, 'state' | 'dueAt'> {
+  const state = STATES[number - 1];
+  if (state === undefined) throw new FlotillaError('UNSUPPORTED_VERSION', `This SDK does not know the job state ${number}. Upgrade it.`);
+  return { state, dueAt: dueMs || undefined };
+}
+
+function recordsOf({ codecs, observer }: Cluster, topic: string, partition: number, chunks: readonly Uint8Array[]): Map<number, Record> {
+  const decoder = new BatchDecoder(codecs, {}, observer);
+  const records = chunks.flatMap(splitBatches).flatMap((batch) => decoder.recordsFrom(0, { topic, partition }, batch, readBatchHeader(batch)));
+  return new Map(records.map((record) => [record.offset, record]));
+}

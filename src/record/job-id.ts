@@ -1,0 +1,28 @@
+/** The header that gives a queue's job an id. The last header of this name counts. */
+import type { RecordHeader } from './types.ts';
+
+export const JOB_ID_HEADER = 'flotilla-job-id';
+/** What a copy of a job has instead. It has no effect. */
+export const ORIGINAL_JOB_ID_HEADER = 'flotilla-original-job-id';
+export const MAX_JOB_ID_BYTES = 1_024;
+
+const isJobId = ({ key }: { readonly key: string }) => key === JOB_ID_HEADER;
+
+export function isValidJobId(id: Uint8Array): boolean {
+  return id.length > 0 && id.length <= MAX_JOB_ID_BYTES;
+}
+
+export function jobIdOf(headers: readonly RecordHeader[]): Uint8Array | undefined {
+  return headers.length === 0 ? undefined : (headers.findLast(isJobId)?.value ?? undefined);
+}
+
+export function jobIdText(headers: readonly RecordHeader[]): string | undefined {
+  const id = jobIdOf(headers);
+  return id && new TextDecoder('utf-8', { ignoreBOM: true }).decode(id);
+}
+
+/** The headers for a record that is made from a job. With the job's id, a queue would take several such records for duplicates. */
+export function headersOfCopy(headers: readonly RecordHeader[]): readonly RecordHeader[] {
+  if (headers.length === 0 || !headers.some(isJobId)) return headers;
+  return headers.map((header) => (isJobId(header) ? { key: ORIGINAL_JOB_ID_HEADER, value: header.value } : header));
+}
