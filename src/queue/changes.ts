@@ -18,6 +18,8 @@
  *   13 held      varint offset, varint untilMs, varint nowMs
  *   14 counted   string groupId, varint sinceMs (since feature level 13)
  *   15 trimmedAt varint offset, varint atMs (since feature level 13)
+ *   16 explained string groupId, offsets, string message (since feature level 14)
+ *   17 refunded  string groupId, offsets (since feature level 14)
  *
  * Offsets are ascending: varint runs, and for each: varint offsets skipped since the previous run (or since 0), varint length.
  * Times are milliseconds since the epoch.
@@ -59,6 +61,10 @@ export type RecordsChange =
       readonly message: string;
     })
   | (OfRecords & { readonly type: 'copied' })
+  /** Open or dead records get the reason of their last failure. */
+  | (OfRecords & { readonly type: 'explained'; readonly message: string })
+  /** One delivery of each open record is taken back. */
+  | (OfRecords & { readonly type: 'refunded' })
   /** Dead records get new deliveries. */
   | (OfRecords & { readonly type: 'revived' })
   /** Dead records are forgotten. */
@@ -139,6 +145,12 @@ const bodies: BodyCodecs<QueueChange> = {
     write: (w, c) => w.varint(c.offset).varint(c.atMs),
     read: (r) => ({ type: 'trimmedAt', offset: r.varint(), atMs: r.varint() }),
   },
+  explained: {
+    number: 16,
+    write: (w, c) => writeRecords(w, c).string(c.message),
+    read: (r) => ({ type: 'explained', ...readRecords(r), message: r.string() }),
+  },
+  refunded: plain('refunded' as const, 17),
 };
 
 export const changeCodec = recordCodec(bodies, 0);

@@ -9,10 +9,13 @@ import { assert, must, unreachable } from '../base/assert.ts';
 import type { Cause, RecordsChange } from './changes.ts';
 import { KeyLines } from './key-lines.ts';
 import { knownLosses, type Losses, tallyOf } from './losses.ts';
+import { Reasons } from './reasons.ts';
 import { MAX_DELIVERIES, RecordTable, type Row } from './record-table.ts';
 
 /** Beyond this number, the dead records with the lowest offsets are forgotten. All replicas must use the same number. */
 export const MAX_DEAD = 100_000;
+/** An open record needs its reason only if it dies without a new one, so fewer are kept. */
+const MAX_OPEN_REASONS = 10_000;
 /** The time of a locked or blocked record. */
 export const NEVER = Number.POSITIVE_INFINITY;
 
@@ -45,6 +48,8 @@ export class QueueState {
   readonly locks = new Map<number, Lock>();
   readonly uncopied = new Map<number, UncopiedRecord>();
   readonly lines = new KeyLines();
+  readonly openReasons = new Reasons(MAX_OPEN_REASONS);
+  readonly deadReasons = new Reasons(MAX_DEAD);
 
   constructor(nextOffset: number, partitionCount: number) {
     this.nextOffset = nextOffset;
@@ -77,6 +82,12 @@ export class QueueState {
       case 'died':
         this.#bury(change);
         break;
+      case 'explained':
+        this.#explain(change);
+        break;
+      case 'refunded':
+        for (const row of this.#openRows(change)) this.#refund(row);
+        break;
       case 'copied':
         for (const offset of change.offsets) this.uncopied.delete(offset);
         break;
@@ -89,6 +100,7 @@ export class QueueState {
       default:
         unreachable(change);
     }
+    this.#checkCounts();
   }
 
   countLosses(sinceMs: number): void {
@@ -112,16 +124,27 @@ export class QueueState {
   /** Forgets the records that have left the log. A locked one stays, so that its worker can finish it. */
   trim(logStartOffset: number, atMs = 0): void {
     const gone = [...this.#unlockedBelow(logStartOffset)];
-    for (const offset of gone) this.open.delete(offset);
+    for (const offset of gone) {
+      this.open.delete(offset);
+      this.openReasons.delete(offset);
+    }
     const unread = Math.max(0, logStartOffset - this.nextOffset);
     const last = unread > 0 ? logStartOffset - 1 : gone.at(-1);
     const tally = this.losses?.deleted;
     this.lost += gone.length + unread;
     if (tally !== undefined && last !== undefined) Object.assign(tally, { count: tally.count + gone.length + unread, offset: last, atMs });
     this.nextOffset = Math.max(this.nextOffset, logStartOffset);
-    while ((this.dead.firstOffset ?? NEVER) < logStartOffset) this.dead.delete(this.dead.firstOffset as number);
+    while ((this.dead.firstOffset ?? NEVER) < logStartOffset) this.#forget(this.dead.firstOffset as number);
     if (gone.length > 0)
       for (const offset of this.lines.remove((each) => each < logStartOffset && !this.locks.has(each))) this.#unblock(offset);
+    this.#checkCounts();
+  }
+
+  #checkCounts(): void {
+    const { open, dead, locks, lines } = this;
+    assert(locks.size <= open.size && lines.blocked <= open.size, 'locked and blocked records are open', open.size);
+    assert(dead.size <= MAX_DEAD, 'the dead records are bounded', dead.size);
+    assert(this.openReasons.size <= open.size && this.deadReasons.size <= dead.size, 'a reason ends with its record');
   }
 
   *#unlockedBelow(end: number): Generator<number, undefined> {
@@ -137,6 +160,7 @@ export class QueueState {
 
   #update({ offset, key, cause, deliveries: before }: Row, timeMs: number, deliveries = before): void {
     assert(timeMs === NEVER || !this.locks.has(offset), 'a locked record is not due', offset);
+    assert(deliveries >= 0, 'only a counted delivery is taken back', offset);
     this.open.set({ offset, timeMs, deliveries, key, cause });
   }
 
@@ -168,18 +192,37 @@ export class QueueState {
 
   #bury({ offsets, atMs, cause, isCopied, message }: Change<'died'>): void {
     for (const offset of offsets) {
+      const reason = this.openReasons.get(offset);
       const row = this.#close(offset);
       if (row === undefined) continue;
       this.dead.set({ offset, timeMs: atMs, deliveries: row.deliveries, key: row.key, cause });
       const tally = this.losses && tallyOf(this.losses, cause);
       if (tally !== undefined) Object.assign(tally, { count: tally.count + 1, offset, atMs, cause, message });
       if (isCopied) this.uncopied.set(offset, { deliveries: row.deliveries, cause, message });
-      if (this.dead.size > MAX_DEAD) this.dead.delete(this.dead.firstOffset as number);
+      if (this.dead.size > MAX_DEAD) this.#forget(this.dead.firstOffset as number);
+      if (reason !== undefined && this.dead.get(offset) !== undefined) this.deadReasons.set(offset, reason);
     }
   }
 
+  #explain({ offsets, message }: Change<'explained'>): void {
+    for (const offset of offsets) {
+      if (this.open.get(offset) !== undefined) this.openReasons.set(offset, message);
+      else if (this.dead.get(offset) !== undefined) this.deadReasons.set(offset, message);
+    }
+  }
+
+  /** The delivery of a current lock stays counted. The count may have begun anew, because the record was revived. */
+  #refund(row: Row): void {
+    if (row.deliveries > Number(this.locks.has(row.offset))) this.#update(row, row.timeMs, row.deliveries - 1);
+  }
+
+  #forget(offset: number): Row | undefined {
+    this.deadReasons.delete(offset);
+    return this.dead.delete(offset);
+  }
+
   #clear(offset: number): Row | undefined {
-    const row = this.dead.delete(offset);
+    const row = this.#forget(offset);
     if (row !== undefined && this.losses !== undefined) tallyOf(this.losses, row.cause).cleared++;
     return row;
   }
@@ -187,6 +230,7 @@ export class QueueState {
   #close(offset: number): Row | undefined {
     const row = this.open.delete(offset);
     this.locks.delete(offset);
+    this.openReasons.delete(offset);
     const next = row === undefined || row.key === 0 ? undefined : this.lines.leave(row.key, offset);
     if (next !== undefined) this.#unblock(next);
     return row;

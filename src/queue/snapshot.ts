@@ -21,6 +21,7 @@ import type { Cause } from './changes.ts';
 import type { Losses, Tally } from './losses.ts';
 import { PartitionQueues } from './partition-queues.ts';
 import { NEVER, QueueState } from './queue-state.ts';
+import { reasonsSection } from './reasons.ts';
 import type { RecordTable } from './record-table.ts';
 import { type SnapshotSection, sorted } from './snapshot-section.ts';
 
@@ -29,7 +30,7 @@ const WITH_LOSSES = 4;
 const WITH_SECTIONS = 5;
 
 /** In the order of their numbers. */
-const SECTIONS: readonly SnapshotSection[] = [];
+const SECTIONS: readonly SnapshotSection[] = [reasonsSection, ];
 
 /** Puts the queues in front of the producer state. */
 export function withQueues(producers: Uint8Array, queues: PartitionQueues | undefined): Uint8Array {

@@ -106,7 +106,7 @@ export function serveClients(all: BrokerComponents, logins: Logins, stopping: Ab
     dynamic,
     logins,
     groups,
-    shareGroups: new ShareGroupOperations(queues, coordinators),
+    shareGroups: new ShareGroupOperations({ ...queues, controller }, coordinators),
     deliveries: new Deliveries(queues),
     classicGroups: new ClassicGroupOperations(groupOptions),
     heartbeatMembers: new HeartbeatMembers(groupOptions),

@@ -86,7 +86,7 @@ export const groupSettingKeys: readonly GroupSettingKey[] = [
   {
     key: 'share.isolation.level',
     ...choice('read_uncommitted', 'read_committed'),
-    doc: 'Whether a queue delivers the records of open and aborted transactions.',
+    doc: 'Whether a queue delivers the records of open and aborted transactions. A group that the SDK creates gets read_committed.',
   },
   {
     key: 'share.ordering',
@@ -100,7 +100,7 @@ export const groupSettingKeys: readonly GroupSettingKey[] = [
     key: 'share.retry.backoff.ms',
     ...time(0, 0),
     dynamic: true,
-    doc: 'How long a record waits for its second delivery, after a release or an expired lock.',
+    doc: "How long a record waits for its second delivery, after a release or an expired lock. If it is not set, the records of the SDK's `run` wait 5 s, with jitter.",
   },
   {
     key: 'share.retry.backoff.multiplier',

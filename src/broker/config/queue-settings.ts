@@ -1,10 +1,16 @@
 /** The settings that apply to one queue: those of its group, and else the broker's. */
 import { byIdentity } from '../../base/cache.ts';
+import type { Random } from '../../base/environment.ts';
 import { MAX_DELIVERIES } from '../../queue/record-table.ts';
 import { durationOfReset, groupValue } from './group-settings.ts';
 import type { BoundedName, QueueConfig } from './queues.ts';
 
 const MAX_LOCKS = 100_000;
+/** With the default multiplier and delivery limit, the waits add up to 75 s. Jitter only lengthens them. */
+const HANDLER_BACKOFF_MS = 5_000;
+const MAX_JITTER = 0.5;
+/** Records with the same wait share a change in the log. */
+const JITTER_STEPS = 32;
 
 /** Times are in milliseconds. */
 export interface QueueSettings {
@@ -20,6 +26,8 @@ export interface QueueSettings {
   readonly mayRenew: boolean;
   readonly isOrdered: boolean;
   readonly backoff: { readonly firstMs: number; readonly multiplier: number; readonly maxMs: number };
+  /** Whether the group has chosen its first wait, which may be 0. */
+  readonly hasBackoff: boolean;
   /** Empty if there is none. */
   readonly deadLetterTopic: string;
   /** Whether a dead letter has the record's key, value and headers. */
@@ -60,6 +68,7 @@ function combined(config: QueueConfig, settings: ReadonlyMap<string, string>): Q
       multiplier: value('share.retry.backoff.multiplier') as number,
       maxMs: value('share.retry.backoff.max.ms') as number,
     },
+    hasBackoff: settings.has('share.retry.backoff.ms'),
     deadLetterTopic: ((value('errors.deadletterqueue.topic.name') as string | undefined) ?? '').trim(),
     copiesRecords: value('errors.deadletterqueue.copy.record.enable') === 'true',
   };
@@ -68,4 +77,12 @@ function combined(config: QueueConfig, settings: ReadonlyMap<string, string>): Q
 /** How long a record waits after its delivery with this number has failed. The first wait is never cut. */
 export function backoffAfter({ backoff: { firstMs, multiplier, maxMs } }: Pick<QueueSettings, 'backoff'>, deliveries: number): number {
   return firstMs === 0 ? 0 : Math.ceil(Math.min(firstMs * multiplier ** (deliveries - 1), Math.max(firstMs, maxMs)));
+}
+
+/** The same for a handler of the SDK's `run`, which also waits if the group has not chosen a back-off. */
+export function handlerBackoffAfter(settings: Pick<QueueSettings, 'backoff' | 'hasBackoff'>, deliveries: number, random: Random): number {
+  if (settings.hasBackoff) return backoffAfter(settings, deliveries);
+  const { multiplier, maxMs } = settings.backoff;
+  const jitter = 1 + (MAX_JITTER * (random.uint32() % JITTER_STEPS)) / JITTER_STEPS;
+  return Math.ceil(Math.min(HANDLER_BACKOFF_MS * multiplier ** (deliveries - 1) * jitter, maxMs));
 }

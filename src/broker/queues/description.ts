@@ -4,6 +4,7 @@ import type { Cause } from '../../queue/changes.ts';
 import { knownLosses, type Losses } from '../../queue/losses.ts';
 import { NEVER } from '../../queue/queue-state.ts';
 import type { Row } from '../../queue/record-table.ts';
+import { utf8Length } from '../../record/utf8.ts';
 import type { Queue } from './queue.ts';
 import { type BatchRecord, slicesOf } from './selection.ts';
 import { freeLocks, MAX_BLOCKED } from './selection-pass.ts';
@@ -56,6 +57,8 @@ export interface DeadRecord {
   readonly cause: Cause;
   /** Milliseconds since the epoch. */
   readonly diedAtMs: number;
+  /** Empty if no worker gave one. */
+  readonly reason: string;
 }
 
 export interface DeadRecords {
@@ -147,7 +150,9 @@ export async function deadRecords({ context, state }: Queue, fromOffset: number,
   let bytes = 0;
   for (const { offset, deliveries, cause, timeMs } of state.dead.list(fromOffset, limit)) {
     if (bytes >= MAX_LISTED_BYTES) break;
-    dead.push({ offset, deliveries, cause: cause as Cause, diedAtMs: timeMs });
+    const reason = state.deadReasons.get(offset) ?? '';
+    dead.push({ offset, deliveries, cause: cause as Cause, diedAtMs: timeMs, reason });
+    bytes += utf8Length(reason);
     const stored = await storedRecord(context, offset);
     if (stored === undefined) continue;
     found.push(stored);

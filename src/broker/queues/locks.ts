@@ -9,11 +9,13 @@ export interface HeldLock {
   readonly holder: string;
   readonly lockMs: number;
   /** Includes this delivery. */
-  readonly deliveries: number;
+  deliveries: number;
   /** Monotonic milliseconds. */
   deadlineMs: number;
   /** True if an earlier leader granted it. */
   readonly isInherited: boolean;
+  /** See AcquireRequest.runsHandler. An inherited lock gets it with its holder's next request. */
+  runsHandler?: boolean | undefined;
 }
 
 export class Locks {

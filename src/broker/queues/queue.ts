@@ -6,9 +6,10 @@ import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { Cause } from '../../queue/changes.ts';
 import type { QueueState } from '../../queue/queue-state.ts';
-import { backoffAfter } from '../config/queue-settings.ts';
+import { backoffAfter, handlerBackoffAfter } from '../config/queue-settings.ts';
 import type { QueueContext } from './context.ts';
 import { DeadLetterCopier } from './dead-letter-copier.ts';
+import { ExpiredLocks } from './expired-locks.ts';
 import { type HeldLock, Locks } from './locks.ts';
 import { type AcquireRequest, type Delivery, Selection } from './selection.ts';
 import { freeLocks, isTaken, type PassedQueue, readsOn, SelectionPass } from './selection-pass.ts';
@@ -21,10 +22,11 @@ const SEARCH_MS = 1_000;
 /** Records whose locks expire together for a second time come back at up to this many different times. */
 const SPREAD_STEPS = 64;
 
-/** What a worker does with a record. `return` gives it back without counting the delivery. */
+/** What a worker does with a record. `return` and `postpone` give it back without counting the delivery. */
 export type Outcome =
   | { readonly type: 'accept' | 'renew' | 'return' }
-  /** `delayMs` replaces the group's back-off. `message` says what failed, for the dead letter topic. */
+  | { readonly type: 'postpone'; readonly delayMs: number }
+  /** `delayMs` replaces the group's back-off. `message` says what failed, for the dead letter. */
   | { readonly type: 'release' | 'reject'; readonly delayMs?: number | undefined; readonly message?: string | undefined };
 
 export class Queue implements PassedQueue {
@@ -32,6 +34,7 @@ export class Queue implements PassedQueue {
   readonly groupId: string;
   readonly state: QueueState;
   readonly locks: Locks;
+  readonly expired = new ExpiredLocks();
   readonly uncommitted: Uncommitted;
   readonly copier: DeadLetterCopier;
   /** When a record was last handed out or ended, or else when this leader opened the queue. Monotonic milliseconds. */
@@ -71,6 +74,7 @@ export class Queue implements PassedQueue {
       for (;;) {
         this.checkOpen();
         const stop = new SelectionPass(this, selection, settings).run();
+        selection.isComplete = stop === 'done';
         if (stop === 'done' || environment.monotonicMs() - sinceMs > (selection.count > 0 ? READ_MS : SEARCH_MS)) break;
         if (stop === 'commit') await writer.committed();
         else await this.#load(stop, stop < this.uncommitted.nextOffset ? 'read_uncommitted' : settings.isolation);
@@ -104,18 +108,42 @@ export class Queue implements PassedQueue {
       return;
     }
     if (outcome.type === 'accept') this.outcomes.accepted += held.length;
-    if (outcome.type === 'release' || outcome.type === 'reject') this.outcomes.failed += held.length;
-    if (held.length > 0) this.activeMs = environment.monotonicMs();
-    for (const { offset } of held) this.locks.delete(offset);
+    if (outcome.type === 'reject') this.outcomes.failed += held.length;
+    this.#unlock(held);
     if (outcome.type === 'release') this.#release(held, outcome);
     else if (outcome.type === 'reject') uncommitted.bury(offsetsOf(held), Cause.rejected, outcome.message);
-    else if (outcome.type === 'return')
-      uncommitted.write({ type: 'released', groupId, offsets: offsetsOf(held), dueMs: 0, isCounted: false });
+    else if (outcome.type === 'return') this.#requeue(held, 0, false);
+    else if (outcome.type === 'postpone') this.#requeue(held, outcome.delayMs, false);
     else {
       counts.accepted += held.length;
       uncommitted.write({ type: 'finished', groupId, offsets: offsetsOf(held) });
     }
-    this.#watchers.check();
+  }
+
+  /**
+   * Call it before {@link settle}. It gives the holder its expired locks back, if nothing else has happened to their records. A record that
+   * the holder returns gets its delivery back, even if another worker has it now.
+   */
+  reclaim(holder: string, offsets: readonly number[] | undefined, { type }: Outcome): void {
+    const { environment, writer, settingsOf, partition } = this.context;
+    const { groupId, uncommitted } = this;
+    for (const { lock, dueMs } of this.expired.take(holder, offsets)) {
+      const { offset, deliveries, lockMs } = lock;
+      const row = this.state.open.get(offset);
+      if (row === undefined || uncommitted.has(offset) || offset < partition.logStartOffset) continue;
+      const current = this.locks.get(offset);
+      const refund = { type: 'refunded', groupId, offsets: [offset] } as const;
+      if (current === undefined && row.deliveries === deliveries && row.timeMs === dueMs) {
+        if (type === 'renew' && freeLocks(this, settingsOf(groupId)) <= 0) continue;
+        void writer.write(refund);
+        void writer.write({ type: 'locked', groupId, offsets: [offset], holder, lockMs });
+        this.locks.add({ ...lock, deadlineMs: environment.monotonicMs() + lockMs });
+      } else if (type === 'return' && current === undefined) uncommitted.write(refund);
+      else if (type === 'return' && current !== undefined) {
+        current.deliveries = Math.max(1, current.deliveries - 1);
+        void writer.write(refund);
+      }
+    }
   }
 
   /**
@@ -174,32 +202,54 @@ export class Queue implements PassedQueue {
    * delivery limit. So retries are spread over the time of one lock.
    */
   #expire(expired: readonly HeldLock[]): void {
-    const { counts, settingsOf } = this.context;
-    counts.timed_out += expired.length;
-    const settings = settingsOf(this.groupId);
-    const retried = expired.filter(({ deliveries }) => deliveries > 1);
-    const steps = Math.min(retried.length, SPREAD_STEPS);
-    const delayOf = ({ deliveries, lockMs }: HeldLock, at: number) =>
-      backoffAfter(settings, deliveries) + Math.floor((lockMs * (at % steps)) / steps);
-    const outcome = { type: 'release', message: 'The lock expired.' } as const;
-    for (const [delayMs, locks] of Map.groupBy(retried, delayOf)) this.settle(locks, { ...outcome, delayMs });
-    this.settle(expired, outcome);
+    this.context.counts.timed_out += expired.length;
+    this.#unlock(expired);
+    const retried = this.#fail(expired, ({ offset }) => {
+      const before = this.state.openReasons.get(offset);
+      return before === undefined ? 'The lock expired.' : `The lock expired. An earlier error: ${before}`;
+    });
+    const steps = Math.min(retried.filter(({ deliveries }) => deliveries > 1).length, SPREAD_STEPS);
+    let step = 0;
+    const spreadOf = ({ deliveries, lockMs }: HeldLock) => (deliveries > 1 ? Math.floor((lockMs * (step++ % steps)) / steps) : 0);
+    for (const [waitMs, locks] of Map.groupBy(retried, (lock) => this.#backoffOf(lock) + spreadOf(lock))) {
+      const dueMs = this.#requeue(locks, waitMs, true);
+      for (const lock of locks) if (lock.runsHandler && this.context.hasJobsLevel()) this.expired.add({ lock, dueMs });
+    }
+  }
+
+  #unlock(held: readonly HeldLock[]): void {
+    if (held.length > 0) this.activeMs = this.context.environment.monotonicMs();
+    for (const { offset } of held) this.locks.delete(offset);
+    this.#watchers.check();
   }
 
   #release(held: readonly HeldLock[], { delayMs, message }: Extract<Outcome, { readonly type: 'release' | 'reject' }>): void {
-    const { settingsOf, clock, counts } = this.context;
-    const { groupId, uncommitted } = this;
-    const settings = settingsOf(groupId);
-    for (const [deliveries, locks] of Map.groupBy(held, (lock) => lock.deliveries)) {
-      if (deliveries >= settings.deliveryLimit) {
-        uncommitted.bury(offsetsOf(locks), Cause.exhausted, message);
-        continue;
-      }
-      const waitMs = delayMs ?? backoffAfter(settings, deliveries);
-      const dueMs = waitMs > 0 ? Math.max(0, clock.believedMs()) + waitMs : 0;
-      counts.released += locks.length;
-      uncommitted.write({ type: 'released', groupId, offsets: offsetsOf(locks), dueMs, isCounted: true });
-    }
+    const retried = this.#fail(held, () => message);
+    for (const [waitMs, locks] of Map.groupBy(retried, (lock) => delayMs ?? this.#backoffOf(lock))) this.#requeue(locks, waitMs, true);
+    this.uncommitted.explain(offsetsOf(retried), message);
+  }
+
+  /** Buries the records that have had their last delivery, and returns the others. */
+  #fail(held: readonly HeldLock[], messageOf: (lock: HeldLock) => string | undefined): HeldLock[] {
+    const { settingsOf, counts } = this.context;
+    const { deliveryLimit } = settingsOf(this.groupId);
+    const { dead = [], retried = [] } = Object.groupBy(held, ({ deliveries }) => (deliveries >= deliveryLimit ? 'dead' : 'retried'));
+    for (const [message, locks] of Map.groupBy(dead, messageOf)) this.uncommitted.bury(offsetsOf(locks), Cause.exhausted, message);
+    this.outcomes.failed += held.length;
+    counts.released += retried.length;
+    return retried;
+  }
+
+  #backoffOf({ deliveries, runsHandler }: HeldLock): number {
+    const settings = this.context.settingsOf(this.groupId);
+    return runsHandler ? handlerBackoffAfter(settings, deliveries, this.context.environment) : backoffAfter(settings, deliveries);
+  }
+
+  /** Returns the time at which the records are due. */
+  #requeue(held: readonly HeldLock[], waitMs: number, isCounted: boolean): number {
+    const dueMs = waitMs > 0 ? Math.max(0, this.context.clock.believedMs()) + waitMs : 0;
+    this.uncommitted.write({ type: 'released', groupId: this.groupId, offsets: offsetsOf(held), dueMs, isCounted });
+    return dueMs;
   }
 
   #available(limit: number): number {

@@ -169,7 +169,7 @@ export class SelectionPass {
       return true;
     }
     if (!this.#selection.admits(found, deliveries, isUnread)) return false;
-    const { holder } = this.#selection.request;
+    const { holder, runsHandler } = this.#selection.request;
     const lock = {
       offset,
       holder,
@@ -177,6 +177,7 @@ export class SelectionPass {
       deliveries: deliveries + 1,
       deadlineMs: this.#deadlineMs,
       isInherited: false,
+      runsHandler,
     };
     this.#queue.locks.add(lock);
     this.#selection.add(found, lock);

@@ -18,6 +18,8 @@ export interface AcquireRequest {
    * succeed with all records of a response.
    */
   readonly isolatesFailures: boolean;
+  /** True for the SDK's `run`. Its failures back off by default, and it may acknowledge late. */
+  readonly runsHandler?: boolean;
 }
 
 /** Consecutive offsets with the same number of deliveries, which includes this one. */
@@ -34,6 +36,8 @@ export interface Delivery {
   readonly locks: readonly HeldLock[];
   readonly bytes: number;
   readonly lockMs: number;
+  /** A limit of the request ended it, so more records may be available. */
+  readonly hasMore: boolean;
 }
 
 export interface BatchRecord {
@@ -43,6 +47,8 @@ export interface BatchRecord {
 
 export class Selection {
   readonly request: AcquireRequest;
+  /** False if the search for records ran out of time. */
+  isComplete = false;
   readonly #settings: Pick<QueueSettings, 'deliveryLimit' | 'lockMs'>;
   readonly #picks: (BatchRecord & { readonly lock: HeldLock })[] = [];
   #maxRecords: number;
@@ -96,7 +102,8 @@ export class Selection {
       else ranges.push({ firstOffset: offset, lastOffset: offset, deliveries });
     }
     const chunks = slicesOf(picks, crc32c);
-    return { chunks, ranges, locks: picks.map(({ lock }) => lock), bytes: lengthOf(chunks), lockMs: this.#settings.lockMs };
+    const hasMore = !this.isComplete || this.room === 0;
+    return { chunks, ranges, locks: picks.map(({ lock }) => lock), bytes: lengthOf(chunks), lockMs: this.#settings.lockMs, hasMore };
   }
 
   /** From half of the limit on, each further failure halves the number of records. */

@@ -85,6 +85,13 @@ export class Uncommitted {
       isCopied,
       message: isCopied || this.#isCounting ? message : '',
     });
+    this.explain(offsets, message);
+  }
+
+  /** Keeps why the records have failed. Without a message, they keep an earlier one. */
+  explain(offsets: readonly number[], message: string | undefined): void {
+    const { writer, hasJobsLevel } = this.#context;
+    if (message && offsets.length > 0 && hasJobsLevel()) void writer.write({ type: 'explained', groupId: this.#groupId, offsets, message });
   }
 
   /** Without a commit the leadership has ended, and this object with it. */

@@ -48,6 +48,6 @@ export function resultFromWire({ partition, error, description, count, dead, chu
       nextDueMs: description.nextDueMs,
       health: description.health as QueueHealth | undefined,
     },
-    dead: dead.map(({ offset, deliveries, cause, diedAtMs }) => ({ offset, deliveries, cause: cause as Cause, diedAtMs })),
+    dead: dead.map(({ offset, deliveries, cause, diedAtMs, reason }) => ({ offset, deliveries, cause: cause as Cause, diedAtMs, reason })),
   };
 }

@@ -30,10 +30,16 @@ const MAX_ITEMS = 100_000;
 export function workerHandlers(context: BrokerContext, deliveries: Deliveries, groups: ShareGroupOperations): [string, UnaryHandler][] {
   const { method } = Queues;
   return [
-    operationHandler(context, method.queueHeartbeat, async ({ groupId, memberId, topic, leave }, call) => {
+    operationHandler(context, method.queueHeartbeat, async ({ groupId, memberId, topic, leave, readCommitted }, call) => {
+      if (readCommitted && !leave) await groups.isolateIfNew(groupId, topic, call);
       if (memberId === '') await groups.register(groupId, topic, call);
       else await groups.heartbeat({ groupId, memberId, epoch: leave ? LEAVES : 0, rack: undefined, topics: [topic], takesAll: true }, call);
-      return { heartbeatIntervalMs: groups.heartbeatIntervalMs(groupId) };
+      const isIsolated = deliveries.readsCommitted(groupId);
+      return {
+        heartbeatIntervalMs: groups.heartbeatIntervalMs(groupId),
+        readCommitted: isIsolated,
+        isolationIndex: BigInt(isIsolated ? context.metadata.image.index : 0),
+      };
     }),
     operationHandler(context, method.receive, (request, call) =>
       withCallTimeout(context, call, 'receiving from a queue', ({ signal }) => receive(context, deliveries, request, { ...call, signal })),
@@ -66,8 +72,10 @@ async function receive(
   call: Call & { readonly signal: AbortSignal },
 ): Promise<MessageInitShape<typeof ReceiveResponseSchema>> {
   const { caller, signal } = call;
-  const { holder, acknowledgements } = request;
+  const { holder, acknowledgements, runsHandler, isolationIndex } = request;
   if (request.metadataIndex > context.metadata.image.index) await awaitMetadata(context, Number(request.metadataIndex), signal);
+  if (isolationIndex > context.metadata.image.index && !deliveries.readsCommitted(request.groupId))
+    await awaitMetadata(context, Number(isolationIndex), signal);
   const { worker, topicId, partitions } = admitted(deliveries, request, call);
   if (holder.length > MAX_HOLDER_LENGTH || (holder === '' && request.maxRecords > 0))
     throw invalid(`holder must have 1 to ${MAX_HOLDER_LENGTH} characters.`);
@@ -76,7 +84,8 @@ async function receive(
   const results = acknowledgements.map(async (given) => {
     const [outcome, queue] = [outcomeOf(given), deliveries.queueOf(worker, { topicId, partition: given.partition })];
     const offsets = outcome.type === 'return' && given.offsets.length === 0 ? undefined : given.offsets;
-    return { refused: queue === undefined ? given.offsets : await deliveries.acknowledge(queue, given.holder, offsets, outcome, signal) };
+    const from = { holder: given.holder, runsHandler };
+    return { refused: queue === undefined ? given.offsets : await deliveries.acknowledge(queue, from, offsets, outcome, signal) };
   });
   const acknowledged = Promise.all(results.map((result) => result.catch(failed)));
   const throttle = new Throttle(context);
@@ -85,20 +94,21 @@ async function receive(
   const maxRecords = throttleMs > 0 ? 0 : Math.min(request.maxRecords, MAX_RECORDS);
   const maxBytes = Math.max(1, readableBytes(context.quotas, caller, Math.min(request.maxBytes || MAX_BYTES, MAX_BYTES)));
   const queues = await deliveries.queuesOf(worker, partitions);
-  const acquired = await deliveries.acquire(queues, { holder, maxRecords, maxBytes, completesBatch: false, isolatesFailures: false });
+  const acquired = await deliveries.acquire(queues, { holder, maxRecords, maxBytes, completesBatch: false, isolatesFailures: false, runsHandler });
   const sent = partitions.flatMap(({ partition }, at) => {
     const delivery = acquired[at];
     if (delivery === undefined) return [];
     if (delivery instanceof FlotillaError) return { partition, ...failed(delivery) };
     throttle.take(caller, 'consumer_byte_rate', delivery.bytes);
-    return { partition, chunks: [...delivery.chunks], ranges: [...delivery.ranges], lockMs: delivery.lockMs };
+    return { partition, chunks: [...delivery.chunks], ranges: [...delivery.ranges], lockMs: delivery.lockMs, hasMore: delivery.hasMore };
   });
   return { results: await acknowledged, deliveries: sent, throttleMs };
 }
 
-function outcomeOf({ type, delayMs, message, offsets }: Acknowledgement): Outcome {
+function outcomeOf({ type, delayMs, message, offsets, isPostponed }: Acknowledgement): Outcome {
   if (!offsets.every((offset) => Number.isSafeInteger(offset) && offset >= 0)) throw invalid('An offset must be an integer from 0 on.');
   if (type === AcknowledgementType.ACCEPT) return { type: 'accept' };
+  if (type === AcknowledgementType.RELEASE && isPostponed) return { type: 'postpone', delayMs: delayMs ?? 0 };
   if (type === AcknowledgementType.RELEASE) return { type: 'release', delayMs, message };
   if (type === AcknowledgementType.REJECT) return { type: 'reject', message };
   if (type === AcknowledgementType.RENEW) return { type: 'renew' };

@@ -16,6 +16,7 @@ import type { Session } from '../session.ts';
 
 const COUNTS = ['WAITING', 'DELAYED', 'IN WORK', 'DEAD', 'OLDEST'];
 const SHOWN_BYTES = 60;
+const SHOWN_REASON = 200;
 
 const titleOf = ({ topic, group }: QueueName) => `${topic} for ${group}`;
 const since = (timeMs: number) => Math.max(0, Date.now() - timeMs);
@@ -83,11 +84,17 @@ export async function listDeadLetters(session: Session, name: QueueName, options
   if (letters.length === 0) return session.note(`${titleOf(name)} has no dead letters.`);
   const shown = (bytes: Uint8Array | null | undefined) =>
     bytes ? escapeKey(bytes.subarray(0, SHOWN_BYTES)) + (bytes.length > SHOWN_BYTES ? '…' : '') : '-';
-  const rows = letters.map(({ partition, offset, cause, deliveries, diedAt, record }) => [
+  const rows = letters.map(({ partition, offset, cause, deliveries, diedAt, record, reason }) => [
     ...[`${partition}:${offset}`, cause, deliveries, `${duration(since(diedAt))} ago`],
     ...[shown(record?.key), shown(record?.value)],
+    reason === undefined ? '-' : shownReason(reason),
   ]);
-  await session.out.line(table(['RECORD', 'CAUSE', 'DELIVERIES', 'DIED', 'KEY', 'VALUE'], rows, session.colour));
+  await session.out.line(table(['RECORD', 'CAUSE', 'DELIVERIES', 'DIED', 'KEY', 'VALUE', 'REASON'], rows, session.colour));
+}
+
+/** A worker wrote it, so it may have line breaks and a terminal's control characters. */
+function shownReason(reason: string): string {
+  return reason.slice(0, SHOWN_REASON).replace(/[\s\p{C}]+/gu, ' ') + (reason.length > SHOWN_REASON ? '…' : '');
 }
 
 export async function clearDeadLetters(

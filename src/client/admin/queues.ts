@@ -131,6 +131,11 @@ export type DeadLetterCause = 'rejected' | 'exhausted' | 'expired' | 'unreadable
 
 export interface DeadLetter extends RecordPlace {
   readonly cause: DeadLetterCause;
+  /**
+   * The last error of its handler, or the last reason that a worker gave. Undefined if there was none, if it died below feature level 14,
+   * or if the response had no room for it.
+   */
+  readonly reason?: string | undefined;
   readonly deliveries: number;
   /** Milliseconds since the epoch. */
   readonly diedAt: number;
@@ -257,9 +262,14 @@ export class QueueAdmin {
       const place = { topic: name.topic, partition: number };
       const decoded = chunks.flatMap(splitBatches).flatMap((batch) => decoder.recordsFrom(0, place, batch, readBatchHeader(batch)));
       const records = new Map(decoded.map((record) => [record.offset, record]));
-      return dead.map(({ offset: at, cause, deliveries, diedAtMs }) => ({
-        ...{ partition: number, offset: at, cause: causes[cause - 1] ?? 'rejected', deliveries },
-        ...{ diedAt: diedAtMs, record: records.get(at) },
+      return dead.map(({ offset: at, cause, deliveries, diedAtMs, reason }) => ({
+        partition: number,
+        offset: at,
+        cause: causes[cause - 1] ?? 'rejected',
+        reason: reason || undefined,
+        deliveries,
+        diedAt: diedAtMs,
+        record: records.get(at),
       }));
     });
   }

@@ -45,6 +45,10 @@ export class Deliveries {
     checkQueuesLevel(broker);
   }
 
+  readsCommitted(groupId: string): boolean {
+    return this.#context.host.context.settingsOf(groupId).isolation === 'read_committed';
+  }
+
   lockMs(groupId: string): number {
     return this.#context.host.context.settingsOf(groupId).lockMs;
   }
@@ -122,12 +126,18 @@ export class Deliveries {
    */
   async acknowledge(
     queue: Queue,
-    holder: string,
+    { holder, runsHandler }: Pick<AcquireRequest, 'holder' | 'runsHandler'>,
     offsets: readonly number[] | undefined,
     outcome: Outcome,
     signal: AbortSignal,
   ): Promise<number[]> {
     if (outcome.type === 'renew') this.checkRenewal(queue.groupId);
+    if (queue.expired.has(holder)) {
+      // The expiry itself may not have committed yet.
+      if (offsets?.some((offset) => queue.uncommitted.has(offset))) await queue.context.writer.committed();
+      queue.checkOpen();
+      queue.reclaim(holder, offsets, outcome);
+    }
     const held: HeldLock[] = offsets === undefined ? queue.locks.of(holder) : [];
     const others: number[] = [];
     for (const offset of new Set(offsets)) {
@@ -135,6 +145,7 @@ export class Deliveries {
       if (lock?.holder === holder) held.push(lock);
       else others.push(offset);
     }
+    for (const lock of held) lock.runsHandler = runsHandler;
     queue.settle(held, 'message' in outcome ? { ...outcome, message: outcome.message?.slice(0, MAX_MESSAGE_LENGTH) } : outcome);
     await queue.confirmed(held.length > 0 && outcome.type !== 'renew', signal);
     if (outcome.type === 'accept') return others.filter((offset) => !queue.isFinished(offset));

@@ -13,12 +13,16 @@ import type { Action } from '../../access/authorization/actions.ts';
 import type { Coverage } from '../../coordinators/host.ts';
 import type { GroupCoordinators } from '../../groups/coordinators.ts';
 import { type Call, withCallTimeout } from '../call.ts';
+import type { ControllerContext } from '../decisions.ts';
 import { checkedSubscription, checkNamedGroup, MAX_NAME_LENGTH } from '../group-input.ts';
 import { type CommandContext, type CommandResult, type QueueCommand, runAtLeaders } from './commands.ts';
 import { MAX_HOLDER_LENGTH } from './deliveries.ts';
+import { ISOLATION, storeReadCommitted } from './isolation.ts';
 import { checkQueuesLevel } from './level.ts';
 
 export type { AssignedTopic, ShareGroup, ShareMember };
+
+type Context = CommandContext & Pick<ControllerContext, 'controller'>;
 
 /** The epoch with which a member leaves. */
 export const LEAVES = -1;
@@ -43,10 +47,10 @@ const rights: Readonly<Record<QueueCommand['type'], readonly [Action, Action]>> 
  * NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, REQUEST_TIMED_OUT or ABORTED.
  */
 export class ShareGroupOperations {
-  readonly #context: CommandContext;
+  readonly #context: Context;
   readonly #coordinators: GroupCoordinators;
 
-  constructor(context: CommandContext, coordinators: GroupCoordinators) {
+  constructor(context: Context, coordinators: GroupCoordinators) {
     this.#context = context;
     this.#coordinators = coordinators;
   }
@@ -66,6 +70,15 @@ export class ShareGroupOperations {
     return this.#atCoordinator(groupId, call, async ({ share }) =>
       epoch === LEAVES ? void (await share.leave(groupId, memberId)) : share.heartbeat({ ...given, topics, clientId, host }),
     );
+  }
+
+  /**
+   * Lets a group that does not exist yet read only committed records. Call it before the group is created, so that a failure in between
+   * leaves no group without the setting. Errors: those of storeReadCommitted.
+   */
+  async isolateIfNew(groupId: string, topic: string, call: Call): Promise<void> {
+    this.#admit(groupId, [topic], call);
+    await this.#isolateIfNew(groupId, call);
   }
 
   heartbeatIntervalMs(groupId: string): number {
@@ -105,13 +118,14 @@ export class ShareGroupOperations {
   }
 
   /**
-   * Runs the command at the partitions' leaders. A reset creates the group if needed. With `removesGroup`, a delete also removes a group
-   * that has no other topic. Errors: GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP, those of runAtLeaders.
+   * Runs the command at the partitions' leaders. A reset creates the group if needed. With `isNative`, such a group reads only
+   * committed records, and a delete also removes a group that has no other topic.
+   * Errors: GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP, those of runAtLeaders.
    */
   async run(
     command: QueueCommand,
     call: Call,
-    removesGroup = false,
+    isNative = false,
   ): Promise<{ readonly group?: ShareGroup; readonly results: readonly CommandResult[] }> {
     const { type, groupId, topic } = command;
     const { broker } = this.#context;
@@ -123,12 +137,13 @@ export class ShareGroupOperations {
     const shown = (results: readonly CommandResult[]) => (mayRead ? results : results.map(withoutMessages));
     if (call.forwarded) return { results: shown(await runAtLeaders(this.#context, command, call)) };
     broker.partitions.topicIdOf(topic);
+    if (type === 'reset' && isNative) await this.#isolateIfNew(groupId, call);
     if (type === 'reset') await this.#atCoordinator(groupId, call, ({ share }) => share.register(groupId, [topic], true));
     const group = await this.#find(groupId, call);
     if (type === 'delete') checkEmpty(group);
     const results = await runAtLeaders(this.#context, command, call);
     if (type === 'delete' && command.partitions.length === 0 && results.every(({ error }) => error === undefined))
-      await this.#atCoordinator(groupId, call, ({ share }) => share.forget(groupId, [topic], removesGroup));
+      await this.#atCoordinator(groupId, call, ({ share }) => share.forget(groupId, [topic], isNative));
     return { group, results: shown(results) };
   }
 
@@ -148,6 +163,16 @@ export class ShareGroupOperations {
     }
     await this.#atCoordinator(groupId, call, ({ share }) => share.forget(groupId, group.topics, true));
     return true;
+  }
+
+  async #isolateIfNew(groupId: string, call: Call): Promise<void> {
+    const { broker } = this.#context;
+    if (broker.metadata.image.groupConfigs.get(groupId)?.has(ISOLATION)) return;
+    const exists = await this.#atCoordinator(groupId, call, (coordinator) =>
+      coordinator.read(({ shareGroups, groups }) => shareGroups?.has(groupId) || groups.has(groupId)),
+    );
+    if (exists) return;
+    await withCallTimeout(broker, call, `creating group ${groupId}`, ({ signal }) => storeReadCommitted(this.#context, groupId, signal));
   }
 
   /** Returns the topics, checked and sorted. */

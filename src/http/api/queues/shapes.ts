@@ -31,14 +31,14 @@ export const receiveResponse = v.object({
 const acknowledgement = v.object({
   receipt: v.string(),
   outcome: s.noted(
-    v.optional(v.picklist(['accept', 'release', 'reject', 'renew']), 'accept'),
-    '`release` retries the record, and `reject` makes it a dead letter.',
+    v.optional(v.picklist(['accept', 'release', 'reject', 'renew', 'postpone']), 'accept'),
+    '`release` retries the record, and `reject` makes it a dead letter. `postpone` puts it off without using up a delivery.',
   ),
   delay: s.noted(
     v.optional(s.integer(0, 2 ** 32 - 1)),
-    "For `release`: milliseconds until the next delivery. Default: the group's back-off.",
+    "Milliseconds until the next delivery. `postpone` needs it. The default of `release` is the group's back-off.",
   ),
-  reason: s.noted(v.optional(v.pipe(v.string(), v.maxLength(MAX_REASON_LENGTH))), 'What failed, for the dead letter topic.'),
+  reason: s.noted(v.optional(v.pipe(v.string(), v.maxLength(MAX_REASON_LENGTH))), 'What failed, for the dead letter.'),
 });
 export const ackBody = v.strictObject({ records: s.noted(s.listOf(acknowledgement), 'A received record matches this shape too.') });
 
@@ -109,6 +109,7 @@ const deadLetter = v.object({
   partition: v.number(),
   offset: v.number(),
   cause: v.picklist(['rejected', 'exhausted', 'expired', 'unreadable']),
+  reason: s.noted(s.maybeString, 'The last error or reason that a worker gave.'),
   deliveries: v.number(),
   diedAt: s.noted(v.number(), 'Milliseconds since the epoch.'),
   record: s.noted(v.optional(shownRecord), 'Not set if compaction has removed it, or if the response has no room for it.'),

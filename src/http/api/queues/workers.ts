@@ -51,12 +51,14 @@ export const workerEndpoints: readonly Endpoint[] = [
     method: 'POST',
     path: '/api/queues/{topic}/{group}/ack',
     tag,
-    summary: 'Accept, release or reject records of a queue, or renew their locks',
+    summary: 'Accept, release, postpone or reject records of a queue, or renew their locks',
     description: 'It returns once the outcomes are committed. It is safe to repeat.',
     input: queueInput,
     body: ackBody,
     response: ackResponse,
     handle: async ({ client, input: { topic, group }, body: { records }, signal }) => {
+      if (records.some(({ outcome, delay }) => outcome === 'postpone' && delay === undefined))
+        throw new FlotillaError('INVALID_REQUEST', 'The outcome postpone needs a delay in milliseconds.');
       const given = records.map(({ receipt, outcome, delay, reason }) => ({
         lock: lockOf(receipt),
         outcome: { type: outcome, delayMs: delay, reason },

@@ -1,0 +1,43 @@
+/**
+ * The locks that have expired lately. A worker whose event loop was blocked could neither renew nor end them, and does so late. Only the
+ * leader knows them, so after a failover such a worker is refused.
+ */
+import type { HeldLock } from './locks.ts';
+
+/** Beyond this number, the oldest are forgotten. */
+const MAX_REMEMBERED = 4_000;
+
+export interface ExpiredLock {
+  readonly lock: HeldLock;
+  /** The time that the record got for its next delivery. */
+  readonly dueMs: number;
+}
+
+export class ExpiredLocks {
+  /** By holder and offset. */
+  readonly #locks = new Map<string, Map<number, ExpiredLock>>();
+  #size = 0;
+
+  has(holder: string): boolean {
+    return this.#locks.has(holder);
+  }
+
+  add(expired: ExpiredLock): void {
+    const { holder, offset } = expired.lock;
+    const own = this.#locks.get(holder) ?? new Map<number, ExpiredLock>();
+    if (!own.has(offset)) this.#size++;
+    this.#locks.set(holder, own.set(offset, expired));
+    if (this.#size > MAX_REMEMBERED) this.take(this.#locks.keys().next().value as string, undefined);
+  }
+
+  /** Removes these locks of the holder, or all of them, and returns them. */
+  take(holder: string, offsets: readonly number[] | undefined): ExpiredLock[] {
+    const own = this.#locks.get(holder);
+    if (own === undefined) return [];
+    const taken = [...new Set(offsets ?? own.keys())].flatMap((offset) => own.get(offset) ?? []);
+    for (const { lock } of taken) own.delete(lock.offset);
+    if (own.size === 0) this.#locks.delete(holder);
+    this.#size -= taken.length;
+    return taken;
+  }
+}

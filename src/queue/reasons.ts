@@ -1,0 +1,114 @@
+/**
+ * What workers have said about failed records, since feature level 14. Records with the same text share it. All replicas must use the same
+ * bounds.
+ *
+ * Section 1 of the snapshot has for each group the reasons of its open records, and then those of its dead ones: varint records, and for
+ * each by offset: varint offset - previous offset, varint number of its text, and a string if that is the next new number, from 0 on.
+ */
+import { assert, must } from '../base/assert.ts';
+import type { ByteReader, ByteWriter } from '../rsm/codec.ts';
+import { groupSection, sorted } from './snapshot-section.ts';
+
+/** Once the different texts take this many bytes, new ones are cut to the short length. */
+export const FULL_TEXT_BYTES = 1 << 20;
+export const SHORT_TEXT_BYTES = 64;
+
+/** ASCII, because one wider character would double the memory of the text. */
+const ELLIPSIS = '...';
+const encoder = new TextEncoder();
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
+interface SharedText {
+  readonly text: string;
+  readonly bytes: number;
+  records: number;
+}
+
+export class Reasons {
+  readonly #maxRecords: number;
+  readonly #byOffset = new Map<number, SharedText>();
+  readonly #texts = new Map<string, SharedText>();
+  #bytes = 0;
+
+  /** Further records get no reason. */
+  constructor(maxRecords: number) {
+    this.#maxRecords = maxRecords;
+  }
+
+  get size(): number {
+    return this.#byOffset.size;
+  }
+
+  get(offset: number): string | undefined {
+    return this.#byOffset.get(offset)?.text;
+  }
+
+  set(offset: number, text: string): void {
+    this.delete(offset);
+    if (this.size < this.#maxRecords) this.#add(offset, this.#bytes < FULL_TEXT_BYTES || this.#texts.has(text) ? text : shortened(text));
+  }
+
+  delete(offset: number): void {
+    const shared = this.#byOffset.get(offset);
+    if (shared === undefined) return;
+    this.#byOffset.delete(offset);
+    if (--shared.records > 0) return;
+    this.#texts.delete(shared.text);
+    this.#bytes -= shared.bytes;
+    assert(this.size > 0 || this.#bytes === 0, 'a text ends with its last record', offset);
+  }
+
+  write(w: ByteWriter): void {
+    const numbers = new Map<SharedText, number>();
+    let previous = 0;
+    w.varint(this.size);
+    for (const [offset, shared] of sorted(this.#byOffset)) {
+      w.varint(offset - previous).varint(numbers.get(shared) ?? numbers.size);
+      previous = offset;
+      if (numbers.has(shared)) continue;
+      numbers.set(shared, numbers.size);
+      w.string(shared.text);
+    }
+  }
+
+  read(r: ByteReader): void {
+    const texts: string[] = [];
+    let offset = 0;
+    for (let left = r.count(2); left > 0; left--) {
+      offset += r.varint();
+      const number = r.varint();
+      if (number === texts.length) texts.push(r.string());
+      this.#add(offset, must(texts[number], 'a reason names a known text', number));
+    }
+  }
+
+  #add(offset: number, text: string): void {
+    const shared = this.#texts.get(text) ?? { text, bytes: encoder.encode(text).length, records: 0 };
+    if (shared.records++ === 0) {
+      this.#texts.set(text, shared);
+      this.#bytes += shared.bytes;
+    }
+    this.#byOffset.set(offset, shared);
+  }
+}
+
+const scratch = new Uint8Array(SHORT_TEXT_BYTES);
+
+/** Decodes a copy, because a slice would keep the whole text in memory. */
+function shortened(text: string): string {
+  const { read, written } = encoder.encodeInto(text, scratch);
+  return read === text.length ? text : decoder.decode(scratch.subarray(0, written)) + ELLIPSIS;
+}
+
+export const reasonsSection = groupSection({
+  number: 1,
+  isEmpty: ({ openReasons, deadReasons }) => openReasons.size + deadReasons.size === 0,
+  write(w, { openReasons, deadReasons }) {
+    openReasons.write(w);
+    deadReasons.write(w);
+  },
+  read(r, { openReasons, deadReasons }) {
+    openReasons.read(r);
+    deadReasons.read(r);
+  },
+});
