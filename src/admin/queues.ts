@@ -1,7 +1,8 @@
 /** Describes many queues, for the lists of the command line and the console. */
 import { concurrently } from '../base/concurrently.ts';
 import { FlotillaError } from '../base/errors.ts';
-import type { Admin, CallOptions, QueueDescription, QueueName } from '../client/index.ts';
+import type { Admin, CallOptions, QueueDescription, QueueLimits, QueueName } from '../client/index.ts';
+import { many } from '../base/format-value.ts';
 
 const AT_ONCE = 8;
 /** The queue was deleted after it was listed, or the caller may only list it. */
@@ -23,4 +24,13 @@ export async function describeQueues(
     }
   });
   return queues.flatMap((queue) => described.get(queue) ?? []);
+}
+
+/** Such as `paused, and limited to 1 job at a time`. */
+export function limitsText({ isPaused, concurrency, recordsPerSecond }: QueueLimits): string {
+  const limits = [
+    ...(concurrency === undefined ? [] : [`${many(concurrency, 'job')} at a time`]),
+    ...(recordsPerSecond === undefined ? [] : [`${recordsPerSecond} ${recordsPerSecond === 1 ? 'job' : 'jobs'} a second`]),
+  ];
+  return [...(isPaused ? ['paused'] : []), ...(limits.length === 0 ? [] : [`limited to ${limits.join(' and ')}`])].join(', and ');
 }

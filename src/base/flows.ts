@@ -23,7 +23,7 @@ export interface Component extends ComponentId {
   /** The groups that belong to it. They are no components of their own. */
   readonly groups?: readonly string[] | undefined;
   /** The oldest record that it still needs in each partition, if no group has that as its committed offset. */
-  readonly positions?: readonly Position[] | undefined;
+  readonly positions?: readonly NeededPosition[] | undefined;
   /** It counts as stalled if it runs, and one of its groups leaves a record waiting for this long. Not set: its collector judges that. */
   readonly stalledAfterMs?: number | undefined;
   readonly recordsPerSecond?: number | undefined;
@@ -37,6 +37,11 @@ export interface Position {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
+}
+
+export interface NeededPosition extends Position {
+  /** Retention by age keeps the record for its reader. */
+  readonly isKept?: boolean | undefined;
 }
 
 /** A record of a topic, or a place in a source's own system, such as a file and a line. */

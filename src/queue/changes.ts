@@ -20,6 +20,7 @@
  *   15 trimmedAt varint offset, varint atMs (since feature level 13)
  *   16 explained string groupId, offsets, string message (since feature level 14)
  *   17 refunded  string groupId, offsets (since feature level 14)
+ *   30 fenced    string groupId, varint metadataVersion (since feature level 14)
  *
  * Offsets are ascending: varint runs, and for each: varint offsets skipped since the previous run (or since 0), varint length.
  * Times are milliseconds since the epoch.
@@ -81,6 +82,8 @@ export type QueueChange =
   | { readonly type: 'trimmedAt'; readonly offset: number; readonly atMs: number }
   /** The group counts its losses from here on, unless it does already. So all replicas begin at one entry, whenever they were upgraded. */
   | { readonly type: 'counted'; readonly groupId: string; readonly sinceMs: number }
+  /** A leader hands out the group's records only if it has this version of the metadata. See fence.ts. */
+  | { readonly type: 'fenced'; readonly groupId: string; readonly metadataVersion: number }
   /** Retention keeps the records from the offset on until that time. */
   | { readonly type: 'held'; readonly offset: number; readonly untilMs: number; readonly nowMs: number };
 
@@ -151,6 +154,11 @@ const bodies: BodyCodecs<QueueChange> = {
     read: (r) => ({ type: 'explained', ...readRecords(r), message: r.string() }),
   },
   refunded: plain('refunded' as const, 17),
+  fenced: {
+    number: 30,
+    write: (w, c) => w.string(c.groupId).varint(c.metadataVersion),
+    read: (r) => ({ type: 'fenced', groupId: r.string(), metadataVersion: r.varint() }),
+  },
 };
 
 export const changeCodec = recordCodec(bodies, 0);

@@ -14,6 +14,8 @@ export class PartitionQueues {
   readonly groups = new Map<string, QueueState>();
   /** In the order of their offsets. */
   holds: readonly Hold[] = [];
+  /** The highest fence of any group, also of one without a position. A group begins with it. */
+  fence = 0;
 
   get isEmpty(): boolean {
     return this.groups.size === 0 && this.holds.length === 0;
@@ -33,12 +35,17 @@ export class PartitionQueues {
     if (change.type === 'started') {
       const state = new QueueState(change.offset, change.partitionCount);
       state.losses = this.groups.get(change.groupId)?.lossesAfterReset();
+      state.fence = this.fence;
       this.groups.set(change.groupId, state);
     } else if (change.type === 'removed') this.groups.delete(change.groupId);
     else if (change.type === 'trimmed') for (const state of this.groups.values()) state.trim(change.offset);
     else if (change.type === 'trimmedAt') for (const state of this.groups.values()) state.trim(change.offset, change.atMs);
     else if (change.type === 'counted') this.groups.get(change.groupId)?.countLosses(change.sinceMs);
-    else if (change.type === 'held') {
+    else if (change.type === 'fenced') {
+      const state = this.groups.get(change.groupId);
+      if (state !== undefined) state.fence = Math.max(state.fence, change.metadataVersion);
+      this.fence = Math.max(this.fence, change.metadataVersion);
+    } else if (change.type === 'held') {
       // A leader whose clock is far ahead would otherwise end the holds for good.
       const kept = this.holds.filter(({ untilMs }, at) => untilMs > change.nowMs || at >= this.holds.length - KEPT_HOLDS);
       this.holds = [...kept, { offset: change.offset, untilMs: change.untilMs }];

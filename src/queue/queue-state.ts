@@ -39,6 +39,8 @@ export class QueueState {
   readonly partitionCount: number;
   /** The number of records that left the log before the group had finished them. */
   lost = 0;
+  /** See fence.ts. 0 if there is none. */
+  fence = 0;
   /** Undefined until a `counted` change. */
   losses: Losses | undefined;
   /** A row's time is when it is due. Its cause is 0 unless it was dead before. */

@@ -24,13 +24,14 @@ import { NEVER, QueueState } from './queue-state.ts';
 import { reasonsSection } from './reasons.ts';
 import type { RecordTable } from './record-table.ts';
 import { type SnapshotSection, sorted } from './snapshot-section.ts';
+import { fenceSections } from './fence.ts';
 
 const VERSION = 3;
 const WITH_LOSSES = 4;
 const WITH_SECTIONS = 5;
 
 /** In the order of their numbers. */
-const SECTIONS: readonly SnapshotSection[] = [reasonsSection, ];
+const SECTIONS: readonly SnapshotSection[] = [reasonsSection, ...fenceSections];
 
 /** Puts the queues in front of the producer state. */
 export function withQueues(producers: Uint8Array, queues: PartitionQueues | undefined): Uint8Array {

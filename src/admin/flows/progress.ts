@@ -1,6 +1,6 @@
 /** Where readers stand in their logs, and what waits for them. It takes a few calls to each broker, however many readers there are. */
 import { FlotillaError } from '../../base/errors.ts';
-import type { Position } from '../../base/flows.ts';
+import type { NeededPosition } from '../../base/flows.ts';
 import { formatGroupName as keyOf } from '../../base/group-name.ts';
 import type { Survey, SurveyedLog, SurveyedPosition, WaitingRecord } from '../../client/index.ts';
 
@@ -12,7 +12,7 @@ const FEW_LOOKUPS = 100;
 const MOVING_MS = 5_000;
 const NEAR_END_SHARE = 0.1;
 
-export type ReaderPosition = Position & Partial<SurveyedPosition>;
+export type ReaderPosition = NeededPosition & Partial<SurveyedPosition>;
 
 export interface Progress extends ReaderPosition {
   readonly log: SurveyedLog;

@@ -1,12 +1,13 @@
 /** The groups of queues, and what is wrong with them. The partitions' leaders keep all counts and times, so one look is enough. */
 import { FlotillaError } from '../../base/errors.ts';
-import type { Component, ComponentFinding } from '../../base/flows.ts';
+import type { Component, ComponentFinding, NeededPosition } from '../../base/flows.ts';
 import { many, shellWord } from '../../base/format-value.ts';
 import type { DeadLetterCause, QueueDescription, QueuePartition } from '../../client/index.ts';
 import type { Access } from '../compacted-log.ts';
 import { describeQueues } from '../queues.ts';
 import type { Collector } from './collector.ts';
 import { sum } from './readers.ts';
+import { isHeldBack, limitFinding } from './queue-limits.ts';
 
 const AT_ONCE = 32;
 /** How long jobs may wait while no worker holds or takes one. */
@@ -70,6 +71,7 @@ function componentOf(group: string, queues: readonly QueueDescription[], nowMs: 
       queues.filter(({ workers }) => workers.length > 0),
       nowMs,
     ),
+    limitFinding(group, queues, nowMs),
     uncopied(parts),
     dead(group, parts, 'died'),
     dead(group, parts, 'expired'),
@@ -78,16 +80,20 @@ function componentOf(group: string, queues: readonly QueueDescription[], nowMs: 
   return {
     type: 'queue',
     name: group,
-    state: queues.some(({ workers, inWork }) => workers.length + inWork > 0) ? 'running' : 'stopped',
+    state: queues[0]?.limits?.isPaused ? 'paused' : queues.some(({ workers, inWork }) => workers.length + inWork > 0) ? 'running' : 'stopped',
     reads: queues.map(({ topic }) => topic),
     writes: [...new Set(parts.flatMap(({ deadLetterTopic }) => deadLetterTopic ?? []))],
-    // Retention waits for a job that was sent with a delay.
-    positions: parts.flatMap(({ topic, partition, startOffset: offset, isHeld }) =>
-      offset === undefined || isHeld ? [] : { topic, partition, offset },
-    ),
+    positions: parts.flatMap(positionsOf),
     lag: sum(parts, ({ waiting }) => waiting),
     findings: findings.filter((finding) => finding !== undefined),
   };
+}
+
+/** All retention waits for a job that was sent with a delay. Behind the jobs that are kept, the unread ones may still be in danger. */
+function positionsOf({ topic, partition, startOffset: offset, endOffset = 0, isHeld, keptTo = 0 }: Part): NeededPosition[] {
+  if (offset === undefined || isHeld) return [];
+  if (keptTo <= offset) return [{ topic, partition, offset }];
+  return [{ topic, partition, offset, isKept: true }, ...(keptTo < endOffset ? [{ topic, partition, offset: keptTo }] : [])];
 }
 
 function partsOf({ topic, partitions }: QueueDescription): Part[] {
@@ -97,7 +103,7 @@ function partsOf({ topic, partitions }: QueueDescription): Part[] {
 /** Returns the partitions whose jobs have waited for this long, if no worker has taken or ended a job of the queues in that time. */
 function standing(queues: readonly QueueDescription[], forMs: number, nowMs: number): Part[] {
   const parts = queues.flatMap(partsOf).filter(({ startOffset }) => startOffset !== undefined);
-  if (parts.some(({ idleMs = 0 }) => idleMs < forMs)) return [];
+  if (queues.some(isHeldBack) || parts.some(({ idleMs = 0 }) => idleMs < forMs)) return [];
   // A job behind a retry of its key is meant to wait.
   return parts.filter(({ waiting, blocked = 0, inWork, waitingSince = nowMs }) => {
     return waiting > (inWork > 0 ? 0 : blocked) && Math.abs(nowMs - waitingSince) >= forMs;
@@ -194,7 +200,7 @@ function lost(parts: readonly Part[]): ComponentFinding | undefined {
     cause: `Jobs were deleted from ${last.topic} before they were done, by retention or on request.`,
     place: placeIfKnown(last, last.offset),
     atMs: last.at,
-    remedy: "Send them again. Raise the topic's retention.ms and retention.bytes, or add workers.",
+    remedy: "Send them again. Raise the topic's retention.ms and retention.bytes, set its retention.keep.unfinished=true, or add workers.",
     series: series || 'uncounted',
   };
 }

@@ -11,6 +11,8 @@ export const ABANDONED_MS = 86_400_000;
 export const MANY_REBALANCES = 4;
 /** The share of a retention limit from which a reader is in danger. */
 const NEAR_SHARE = 0.8;
+/** A record that is kept for this long, and for twice its retention time, may never be finished. */
+const KEPT_LONG_MS = 3_600_000;
 /** A reader gets this long for a new record, whatever its timestamp. */
 const GRACE_MS = 10_000;
 /** Leaders know at least this far back when their records came. Beyond that, timestamps must tell. */
@@ -49,6 +51,7 @@ export function withReading({ positions, stalledAfterMs, ...component }: Compone
       stalled.filter(({ topic }) => reads.has(topic)),
     ),
     ...nearRetention(type, partitions, stalledAfterMs ?? GRACE_MS),
+    ...holdsRetention(type, partitions),
     ...overtaken(type, ownLosses),
     ...outOfRange(type, positions === undefined ? partitions : [], ownLosses),
   ]
@@ -110,12 +113,12 @@ function stall(type: ComponentType, stalled: readonly Progress[]): ComponentFind
 }
 
 /** How much of each limit the unread records take. Their size is an estimate, from their share of the log's offsets. */
-function usedLimits({ log, offset, topicBytes, next }: Progress) {
+function usedLimits({ log, offset, topicBytes, next, isKept }: Progress) {
   const { ms = -1, bytes = -1, topicBytes: topicLimit = -1 } = log.retention ?? {};
   const unread = (log.end - Math.max(offset, log.start)) / (log.end - log.start);
   const shareOf = (used: number, limit: number) => (limit < 0 ? 0 : used / Math.max(1, limit));
   return [
-    { setting: 'retention.ms', share: shareOf(next?.ageMs ?? 0, ms) },
+    { setting: 'retention.ms', share: isKept ? 0 : shareOf(next?.ageMs ?? 0, ms) },
     { setting: 'retention.bytes', share: shareOf(unread * log.sizeBytes, bytes) },
     { setting: 'retention.topic.bytes', share: shareOf(unread * topicBytes, topicLimit) },
   ];
@@ -129,7 +132,7 @@ function nearRetention(type: ComponentType, partitions: readonly Progress[], sta
     .sort((a, b) => b.share - a.share);
   if (near[0] === undefined) return [];
   const { progress, setting, share } = near[0];
-  const count = new Set(near.map((each) => each.progress)).size;
+  const count = new Set(near.map((each) => each.progress.log)).size;
   return [
     {
       kind: `${type}-near-retention`,
@@ -140,6 +143,31 @@ function nearRetention(type: ComponentType, partitions: readonly Progress[], sta
       cause: `Its unread records in ${progress.topic}/${progress.partition} have reached ${percent(Math.min(1, share))} of ${setting}.`,
       place: placeOf(progress),
       remedy: `Let it catch up, or keep the records for longer with \`flotilla config set topic/${progress.topic} ${setting}=VALUE\`.`,
+    },
+  ];
+}
+
+/** A log can only lose its beginning, so one kept record keeps all later ones. */
+function holdsRetention(type: ComponentType, partitions: readonly Progress[]): ComponentFinding[] {
+  const held = partitions.flatMap((progress) => {
+    const { isKept, next, log } = progress;
+    const { ms = -1, bytes = -1, topicBytes = -1 } = log.retention ?? {};
+    const ageMs = next?.ageMs ?? 0;
+    if (!isKept || ms < 0 || ageMs <= ms || (next?.waitedMs ?? 0) < GRACE_MS) return [];
+    return { progress, ageMs, fillsDisks: bytes < 0 && topicBytes < 0 && ageMs > Math.max(2 * ms, KEPT_LONG_MS) };
+  });
+  const [worst] = held.sort((a, b) => Number(b.fillsDisks) - Number(a.fillsDisks) || b.ageMs - a.ageMs);
+  if (worst === undefined) return [];
+  const { topic, partition } = worst.progress;
+  return [
+    {
+      kind: `${type}-holds-retention`,
+      severity: worst.fillsDisks ? 'degraded' : 'notice',
+      count: held.length,
+      summary: `keeps records past their retention in ${many(held.length, 'partition')}`,
+      cause: `An unfinished record in ${topic}/${partition} is older than retention.ms. It and all later records stay on the disks.`,
+      place: placeOf(worst.progress),
+      remedy: `Let a worker accept or reject it, or delete the queue if nobody needs it. \`flotilla config set topic/${topic} retention.bytes=VALUE\` bounds the size.`,
     },
   ];
 }

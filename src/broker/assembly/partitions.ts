@@ -21,6 +21,7 @@ import { DiskMonitor } from '../upkeep/disk-monitor.ts';
 import type { AssemblyContext } from './context.ts';
 import { assembleQueues } from './queues.ts';
 import { assembleTransactions, type TransactionComponents } from './transactions.ts';
+import { LimitOperations } from '../operations/queues/limits.ts';
 
 /** Producers pause before Raft refuses their batches. The rest is room for the batches that one turn starts. */
 const DISK_SHARE = 7 / 8;
@@ -31,6 +32,7 @@ export interface HostedPartitions extends ClusterContext, TransactionComponents 
   readonly coordinators: GroupCoordinators;
   readonly diskMonitor: DiskMonitor;
   readonly queues: QueueHost;
+  readonly queueLimits: LimitOperations;
 }
 
 export function assemblePartitions(assemblyContext: AssemblyContext): HostedPartitions {
@@ -84,8 +86,9 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
   const broker = Object.defineProperty(parts, 'config', { get: () => dynamic.now, enumerable: true }) as BrokerContext;
   audit.follow(() => dynamic.now);
   moduleListeners.quarantined = (group, replicaId) => assignedReplicas.quarantined(group, replicaId);
-  const queues = assembleQueues(assemblyContext, { broker, others }, settingsOf);
-  return { broker, others, clock, coordinators, diskMonitor, queues, ...transactions };
+  const queueLimits = new LimitOperations({ broker, coordinators, others, host: (): QueueHost => queues });
+  const queues = assembleQueues(assemblyContext, { broker, others }, settingsOf, queueLimits);
+  return { broker, others, clock, coordinators, diskMonitor, queues, queueLimits, ...transactions };
 }
 
 function admissionOf({ options, dynamic, host, raft, parts }: AssemblyContext): Admission {

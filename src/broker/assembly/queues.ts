@@ -7,15 +7,27 @@ import { type BrokerQueueContext, QueueCounts } from '../queues/context.ts';
 import { QueueHost } from '../queues/host.ts';
 import { SteadyClock } from '../time/steady-clock.ts';
 import type { AssemblyContext } from './context.ts';
+import { metadataVersionOf } from '../../queue/fence.ts';
+import { failureOf } from '../operations/failures.ts';
+import type { LimitOperations } from '../operations/queues/limits.ts';
+import { PermitClients } from '../queues/limits/permit-clients.ts';
 
 export function assembleQueues(
   { options }: AssemblyContext,
   cluster: DeadLetterContext,
   settingsOf: (groupId: string) => QueueSettings,
+  limits: LimitOperations,
 ): QueueHost {
   const { environment, crc32c, log, compute } = options;
   const context: BrokerQueueContext = {
     ...{ environment, crc32c, log, settingsOf, clock: new SteadyClock(environment), counts: new QueueCounts() },
+    permitClients: new PermitClients({
+      environment,
+      brokerId: options.config.nodeId,
+      metadataVersion: () => metadataVersionOf(cluster.broker.metadata.image),
+      coordinatorOf: (groupId) => limits.coordinatorOf(groupId),
+      failureOf: (error) => failureOf(cluster.broker, error),
+    }),
     countsLosses: () => cluster.broker.metadata.image.featureLevel >= TEAMS_LEVEL,
     hasJobsLevel: () => cluster.broker.metadata.image.featureLevel >= JOBS_LEVEL,
     partitionCountOf: (topic) => {

@@ -44,6 +44,7 @@ import type { Quorum } from './quorum.ts';
 import type { SchemaComponents } from './schemas.ts';
 import type { SecurityComponents } from './security.ts';
 import type { Upkeep } from './upkeep.ts';
+import { limitHandlers } from '../rpc/queue-limits.ts';
 
 export interface BrokerComponents {
   readonly assemblyContext: AssemblyContext;
@@ -164,6 +165,7 @@ function addHandlers(all: BrokerComponents, operations: BrokerOperations): void 
     ...ofGroups.unary,
     ...workerHandlers(context, deliveries, shareGroups),
     ...queueAdminHandlers(operations),
+    ...limitHandlers(context, hosted.queueLimits),
     ...transactionHandlers(context, transactions),
     ...schemaHandlers(context, schemas, all.schemas.leader),
   );

@@ -24,6 +24,7 @@ export function assembleUpkeep(assemblyContext: AssemblyContext, hosted: HostedP
   const { partitions } = broker;
   const retention = new Retention({
     partitions,
+    keptFrom: (partition) => hosted.queues.keptFrom(partition),
     segmentsOf: (topic, signal) => segmentsOfTopic(hosted, topic, signal),
     environment,
     clock,

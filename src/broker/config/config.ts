@@ -67,6 +67,8 @@ export interface TopicConfig {
   readonly schemaValidation: 'off' | 'id' | 'payload';
   /** Whether queues may write dead letters to the topic. */
   readonly takesDeadLetters: boolean;
+  /** Whether retention by age keeps all records that a queue has not finished. */
+  readonly keepsUnfinished: boolean;
 }
 
 /** How this broker cleans compacted logs. */
@@ -214,6 +216,7 @@ export function validateTopicConfig(configs: ReadonlyMap<string, string>, defaul
     timestampBeforeMaxMs: (value('message.timestamp.before.max.ms') as number | undefined) ?? defaults.timestampBeforeMaxMs,
     timestampAfterMaxMs: (value('message.timestamp.after.max.ms') as number | undefined) ?? defaults.timestampAfterMaxMs,
     schemaValidation: (value('flotilla.schema.validation') as TopicConfig['schemaValidation'] | undefined) ?? defaults.schemaValidation,
+    keepsUnfinished: (value('retention.keep.unfinished') ?? String(defaults.keepsUnfinished)) === 'true',
     takesDeadLetters: (value('errors.deadletterqueue.group.enable') ?? String(defaults.takesDeadLetters)) === 'true',
   });
 }
@@ -448,6 +451,7 @@ function topicDefaults(values: Values): TopicConfig {
     timestampBeforeMaxMs: number('log.message.timestamp.before.max.ms'),
     timestampAfterMaxMs: number('log.message.timestamp.after.max.ms'),
     schemaValidation: text('flotilla.log.schema.validation') as TopicConfig['schemaValidation'],
+    keepsUnfinished: text('flotilla.log.retention.keep.unfinished') === 'true',
     takesDeadLetters: text('flotilla.log.deadletterqueue.group.enable') === 'true',
   });
 }

@@ -7,6 +7,7 @@ import type { BrokerKey } from './keys.ts';
 import { probableName } from './names.ts';
 import { type BoundedName, boundedNames, type QueueConfig, queueKeys } from './queues.ts';
 import { type ConfigKey, type ConfigValue, parseConfigValue } from './value.ts';
+import { limitKeys } from './queue-limits.ts';
 
 const INT32_MAX = 2_147_483_647;
 /** Bounds the metadata. The longest value is the name of a topic. */
@@ -88,6 +89,7 @@ export const groupSettingKeys: readonly GroupSettingKey[] = [
     ...choice('read_uncommitted', 'read_committed'),
     doc: 'Whether a queue delivers the records of open and aborted transactions. A group that the SDK creates gets read_committed.',
   },
+  ...limitKeys,
   {
     key: 'share.ordering',
     ...choice('none', 'key'),

@@ -1,15 +1,15 @@
 /**
- * Values that wait for KAFKA_PARITY_LEVEL. An earlier release ignores a value that it cannot read, and uses the default instead. With
+ * Values that wait for a feature level. An earlier release ignores a value that it cannot read, and uses the default instead. With
  * `cleanup.policy=`, which keeps every record, it would delete records after a week.
  */
 import { FlotillaError } from '../../base/errors.ts';
-import { KAFKA_PARITY_LEVEL } from '../../metadata/feature-levels.ts';
+import { JOBS_LEVEL, KAFKA_PARITY_LEVEL } from '../../metadata/feature-levels.ts';
 import { topicRows } from './config.ts';
 import { noEffectTopicKey } from './no-effect-topic-keys.ts';
 import { rowOf } from './sources.ts';
 import { type ConfigKey, parseOwnValue } from './value.ts';
 
-/** The ranges of earlier releases, where they were narrower. */
+/** The ranges before KAFKA_PARITY_LEVEL, where they were narrower. */
 const formerRanges: Readonly<Record<string, Pick<ConfigKey, 'min' | 'max'>>> = {
   'cleanup.policy': { min: 1 },
   'log.cleanup.policy': { min: 1 },
@@ -20,17 +20,22 @@ const formerRanges: Readonly<Record<string, Pick<ConfigKey, 'min' | 'max'>>> = {
 
 /** `settings` are valid settings of a topic or of brokers. Throws INVALID_CONFIG if one of them needs a higher feature level. */
 export function checkValuesLevel(featureLevel: number, settings: Iterable<readonly [key: string, value: string]>): void {
-  if (featureLevel >= KAFKA_PARITY_LEVEL) return;
+  if (featureLevel >= JOBS_LEVEL) return;
   for (const [key, value] of settings) {
-    const row = topicRows.find((each) => each.key === key) ?? noEffectTopicKey(key) ?? rowOf(key);
-    try {
-      if (row !== undefined) parseOwnValue({ ...row, ...formerRanges[key] }, value);
-    } catch {
-      const advice = 'When all brokers are upgraded, raise it with flotilla feature upgrade.';
-      throw new FlotillaError(
-        'INVALID_CONFIG',
-        `${key}=${value} needs feature level ${KAFKA_PARITY_LEVEL}, but the cluster is at ${featureLevel}. ${advice}`,
-      );
-    }
+    const level = levelOf(key, value);
+    if (featureLevel >= level) continue;
+    const advice = 'When all brokers are upgraded, raise it with flotilla feature upgrade.';
+    throw new FlotillaError('INVALID_CONFIG', `${key}=${value} needs feature level ${level}, but the cluster is at ${featureLevel}. ${advice}`);
+  }
+}
+
+function levelOf(key: string, value: string): number {
+  if (key.endsWith('retention.keep.unfinished')) return value.trim().toLowerCase() === 'true' ? JOBS_LEVEL : 0;
+  const row = topicRows.find((each) => each.key === key) ?? noEffectTopicKey(key) ?? rowOf(key);
+  try {
+    if (row !== undefined) parseOwnValue({ ...row, ...formerRanges[key] }, value);
+    return 0;
+  } catch {
+    return KAFKA_PARITY_LEVEL;
   }
 }

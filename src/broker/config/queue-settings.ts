@@ -4,6 +4,7 @@ import type { Random } from '../../base/environment.ts';
 import { MAX_DELIVERIES } from '../../queue/record-table.ts';
 import { durationOfReset, groupValue } from './group-settings.ts';
 import type { BoundedName, QueueConfig } from './queues.ts';
+import { type QueueLimits, queueLimits } from './queue-limits.ts';
 
 const MAX_LOCKS = 100_000;
 /** With the default multiplier and delivery limit, the waits add up to 75 s. Jitter only lengthens them. */
@@ -25,6 +26,8 @@ export interface QueueSettings {
   readonly isolation: 'read_committed' | 'read_uncommitted';
   readonly mayRenew: boolean;
   readonly isOrdered: boolean;
+  /** Undefined if the group is not paused and has no limit. */
+  readonly limits: QueueLimits | undefined;
   readonly backoff: { readonly firstMs: number; readonly multiplier: number; readonly maxMs: number };
   /** Whether the group has chosen its first wait, which may be 0. */
   readonly hasBackoff: boolean;
@@ -63,6 +66,7 @@ function combined(config: QueueConfig, settings: ReadonlyMap<string, string>): Q
     isolation: value('share.isolation.level') as QueueSettings['isolation'],
     mayRenew: value('share.renew.acknowledge.enable') === 'true',
     isOrdered: value('share.ordering') === 'key',
+    limits: queueLimits(value),
     backoff: {
       firstMs: value('share.retry.backoff.ms') as number,
       multiplier: value('share.retry.backoff.multiplier') as number,

@@ -8,6 +8,8 @@ import type { BrokerContext } from './context.ts';
 import { checkGroupId } from './group-input.ts';
 import { DEAD_LETTER_TOPIC } from './queues/dead-letter-rights.ts';
 import { deadLetterTopic } from './queues/dead-letter-topic.ts';
+import { limitKeys } from '../config/queue-limits.ts';
+import { checkJobsLevel } from './queues/level.ts';
 
 /** The settings that apply to the group now. */
 export function configOfGroup({ config, metadata }: Pick<BrokerContext, 'config' | 'metadata'>, groupId: string): GroupConfig {
@@ -24,6 +26,7 @@ export function checkConfiguredGroup(groupId: string): void {
 export function checkGroupConfigs({ config, metadata }: BrokerContext, { groupId, configs, before }: SetGroupConfigs): void {
   checkConfiguredGroup(groupId);
   validateGroupSettings(new Map(Object.entries(configs)), new Map(Object.entries(before)), config.groups, config.queues);
+  if (limitKeys.some(({ key }) => configs[key] !== undefined)) checkJobsLevel({ metadata }, 'Limits of queues');
   const topic = configs[DEAD_LETTER_TOPIC]?.trim();
   if (topic && configs[DEAD_LETTER_TOPIC] !== before[DEAD_LETTER_TOPIC]) deadLetterTopic({ config, metadata }, topic);
 }

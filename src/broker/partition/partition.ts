@@ -164,6 +164,11 @@ export class Partition implements Participant {
     return this.#config.deletes ? this.#config : FOR_EVER;
   }
 
+  /** The topic's retention.keep.unfinished. */
+  get keepsUnfinished(): boolean {
+    return this.#config.keepsUnfinished;
+  }
+
   /** The compaction settings. */
   get compaction(): Pick<
     TopicConfig,

@@ -6,6 +6,7 @@ import type { Partition } from '../partition/partition.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import type { PartitionBatches } from './batch-cache.ts';
 import type { ChangeWriter } from './change-writer.ts';
+import type { PermitClients } from './limits/permit-clients.ts';
 
 /** Records, over all queues that this broker has led since it started. The names are those of the metric's label. */
 export class QueueCounts {
@@ -34,6 +35,7 @@ export interface BrokerQueueContext {
   readonly crc32c: Crc32c;
   readonly log: Logger;
   readonly counts: QueueCounts;
+  readonly permitClients: PermitClients;
   /** The settings that apply now. */
   readonly settingsOf: (groupId: string) => QueueSettings;
   /** Whether the feature level lets queues count their losses. */

@@ -9,6 +9,7 @@ import type { Queue } from './queue.ts';
 import { type BatchRecord, slicesOf } from './selection.ts';
 import { freeLocks, MAX_BLOCKED } from './selection-pass.ts';
 import { storedRecord } from './stored-record.ts';
+import { keptTo } from './kept-records.ts';
 
 /** Only this many of the unread records are looked at. The others count as waiting, even if they are delayed. */
 const MAX_INSPECTED = 20_000;
@@ -46,6 +47,9 @@ export interface QueueHealth extends Losses {
   readonly outcomes?: Queue['outcomes'];
   readonly blocked: number;
   readonly isHeld: boolean;
+  readonly keptTo: number;
+  readonly isLimited: boolean;
+  readonly limitProblem: string;
   readonly deadLetterTopic: string;
   readonly uncopied: number;
   readonly firstUncopied: number;
@@ -93,7 +97,8 @@ export async function describeQueue(queue: Queue): Promise<QueueDescription> {
   };
 }
 
-function healthOf({ state, context, copier, groupId, activeMs, outcomes }: Queue, nowMs: number): QueueHealth {
+function healthOf(queue: Queue, nowMs: number): QueueHealth {
+  const { state, context, copier, gate, groupId, activeMs, outcomes } = queue;
   const { environment, partition, settingsOf } = context;
   return {
     ...(state.losses ?? knownLosses(state, 0)),
@@ -101,6 +106,9 @@ function healthOf({ state, context, copier, groupId, activeMs, outcomes }: Queue
     outcomes: { ...outcomes },
     blocked: state.lines.blocked,
     isHeld: (partition.state.queues?.heldFrom(nowMs) ?? NEVER) <= state.startOffset,
+    keptTo: Math.min(keptTo(queue), partition.highWatermark),
+    isLimited: gate.isLimited,
+    limitProblem: gate.problem,
     deadLetterTopic: settingsOf(groupId).deadLetterTopic,
     uncopied: copier.problem === undefined ? 0 : state.uncopied.size,
     firstUncopied: state.uncopied.keys().next().value ?? 0,

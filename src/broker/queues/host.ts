@@ -7,6 +7,7 @@ import type { BatchCache } from './batch-cache.ts';
 import type { BrokerQueueContext } from './context.ts';
 import { LedQueues } from './led-queues.ts';
 import type { Queue } from './queue.ts';
+import { keptFrom } from './kept-records.ts';
 
 /** A request opens a new leader's queues at once. Without workers they are opened within this time, so that their locks expire. */
 const SWEEP_MS = 10_000;
@@ -42,6 +43,16 @@ export class QueueHost {
     const led = new LedQueues(this.context, partition, this.#cache, () => this.#led.delete(partition));
     this.#led.set(partition, led);
     return led;
+  }
+
+  /** See kept-records.ts. */
+  keptFrom(partition: Partition): number {
+    return keptFrom(partition, (groupId) => this.#led.get(partition)?.current(groupId));
+  }
+
+  /** Call it when the settings of a group have changed, so that its waiting workers notice at once. */
+  settingsChanged(): void {
+    for (const led of this.#led.values()) led.advanced();
   }
 
   start(): void {

@@ -7,6 +7,7 @@ import { type BatchCache, PartitionBatches } from './batch-cache.ts';
 import { ChangeWriter } from './change-writer.ts';
 import type { BrokerQueueContext, QueueContext } from './context.ts';
 import { Queue } from './queue.ts';
+import type { CountRequest, LockReport } from './limits/protocol.ts';
 
 export const MAX_GROUPS_PER_PARTITION = 1_000;
 const CHANGED_TOGETHER = 10_000;
@@ -101,6 +102,22 @@ export class LedQueues {
       uncommitted.write({ type, groupId, offsets: offsets.slice(at, at + CHANGED_TOGETHER) });
     await queue.confirmed(offsets.length > 0, signal);
     return offsets.length;
+  }
+
+  /**
+   * Reports the group's locks once a majority has confirmed this leader, and gives up its permits. This broker must have the request's
+   * version of the metadata. Errors: NOT_LEADER_OR_FOLLOWER, COORDINATOR_LOAD_IN_PROGRESS, ABORTED.
+   */
+  async countLocks({ groupId, metadataVersion, fences }: CountRequest, signal: AbortSignal): Promise<LockReport> {
+    const { partition, writer, permitClients } = this.#context;
+    const { queues } = partition.state;
+    const fence = (queues?.groups.get(groupId) ?? queues)?.fence ?? 0;
+    // An earlier coordinator may have known a lower limit, or more partitions.
+    if (fence > metadataVersion) throw new FlotillaError('COORDINATOR_LOAD_IN_PROGRESS', "The coordinator's metadata is behind.");
+    if (fences && fence < metadataVersion) void writer.write({ type: 'fenced', groupId, metadataVersion });
+    await Promise.all([writer.committed(), partition.replica.readIndex(signal)]);
+    const queue = await this.existing(groupId);
+    return queue?.gate.report(0) ?? permitClients.reportOf(partition, 0, 0);
   }
 
   /** Call it after each commit of the partition, and when settings have changed. */

@@ -15,6 +15,7 @@ import { type AcquireRequest, type Delivery, Selection } from './selection.ts';
 import { freeLocks, isTaken, type PassedQueue, readsOn, SelectionPass } from './selection-pass.ts';
 import { Uncommitted } from './uncommitted.ts';
 import { type Watcher, Watchers } from './watchers.ts';
+import { Gate } from './limits/gate.ts';
 
 /** A request that has records reads no more batches after this time. One that has none gives up after the longer time. */
 const READ_MS = 20;
@@ -37,6 +38,7 @@ export class Queue implements PassedQueue {
   readonly expired = new ExpiredLocks();
   readonly uncommitted: Uncommitted;
   readonly copier: DeadLetterCopier;
+  readonly gate: Gate = new Gate(this);
   /** When a record was last handed out or ended, or else when this leader opened the queue. Monotonic milliseconds. */
   activeMs: number;
   /** The deliveries that have ended since this leader opened the queue. */
@@ -53,7 +55,7 @@ export class Queue implements PassedQueue {
     this.uncommitted = new Uncommitted(context, groupId, state, () => this.advanced());
     this.copier = new DeadLetterCopier(context, groupId, state);
     this.#watchers = new Watchers(environment, {
-      available: (limit) => this.#available(limit),
+      available: (limit) => this.gate.offered(this.available(limit)),
       untilDueMs: () => state.open.earliestMs - clock.earliestMs(),
     });
     this.locks = new Locks(environment, (expired) => this.#expire(expired));
@@ -134,7 +136,7 @@ export class Queue implements PassedQueue {
       const current = this.locks.get(offset);
       const refund = { type: 'refunded', groupId, offsets: [offset] } as const;
       if (current === undefined && row.deliveries === deliveries && row.timeMs === dueMs) {
-        if (type === 'renew' && freeLocks(this, settingsOf(groupId)) <= 0) continue;
+        if (type === 'renew' && (this.gate.countsLocks || freeLocks(this, settingsOf(groupId)) <= 0)) continue;
         void writer.write(refund);
         void writer.write({ type: 'locked', groupId, offsets: [offset], holder, lockMs });
         this.locks.add({ ...lock, deadlineMs: environment.monotonicMs() + lockMs });
@@ -169,9 +171,15 @@ export class Queue implements PassedQueue {
     return remove;
   }
 
+  /** Looks anew which of the waiting workers can get records, whichever have been woken. */
+  wakeWorkers(): void {
+    this.#watchers.served(Number.POSITIVE_INFINITY);
+  }
+
   /** Call it after each commit of the partition, and when the settings have changed. */
   advanced(): void {
     if (this.#closed !== undefined) return;
+    this.gate.advanced();
     this.#watchers.check();
     this.copier.check();
   }
@@ -184,6 +192,7 @@ export class Queue implements PassedQueue {
   close(error: FlotillaError): void {
     this.#closed = error;
     this.locks.close();
+    this.gate.close();
     this.copier.close();
     this.#watchers.close();
   }
@@ -252,7 +261,8 @@ export class Queue implements PassedQueue {
     return dueMs;
   }
 
-  #available(limit: number): number {
+  /** About how many records could be taken now, if the group had no limits. It need not count beyond `limit`. */
+  available(limit: number): number {
     const { partition, clock, settingsOf } = this.context;
     const settings = settingsOf(this.groupId);
     const due = this.state.open.due(clock.earliestMs(), limit, (offset) => isTaken(this, offset)).length;

@@ -11,6 +11,7 @@ import type { QueueContext } from './context.ts';
 import type { Locks } from './locks.ts';
 import type { BatchRecord, Selection } from './selection.ts';
 import type { Uncommitted } from './uncommitted.ts';
+import type { Gate } from './limits/gate.ts';
 
 /** While this many records wait behind others with their key, the queue reads no further. */
 export const MAX_BLOCKED = 100_000;
@@ -23,6 +24,7 @@ export interface PassedQueue {
   readonly groupId: string;
   readonly state: QueueState;
   readonly locks: Locks;
+  readonly gate: Gate;
   readonly uncommitted: Uncommitted;
 }
 
@@ -46,6 +48,7 @@ export class SelectionPass {
   readonly #settings: QueueSettings;
   readonly #nowMs: number;
   readonly #deadlineMs: number;
+  readonly #allowance: number;
   readonly #read: ReadRecord[] = [];
   readonly #locked: number[] = [];
   readonly #blocked: number[] = [];
@@ -65,6 +68,7 @@ export class SelectionPass {
     this.#nowMs = clock.earliestMs();
     this.#deadlineMs = environment.monotonicMs() + settings.lockMs;
     this.#steps = writer.room;
+    this.#allowance = queue.gate.allowance;
   }
 
   /** Returns the offset that must be loaded before the next pass, `commit` if that pass must wait for one, or else `done`. */
@@ -72,11 +76,16 @@ export class SelectionPass {
     const from = this.#queue.uncommitted.nextOffset;
     const stop = this.#passDue() ?? this.#passUnread();
     this.#write(from);
+    if (this.#locked.length > 0 && Number.isFinite(this.#allowance)) this.#queue.gate.use(this.#locked.length);
     return stop;
   }
 
+  #isFull(): boolean {
+    return this.#locked.length >= this.#allowance || freeLocks(this.#queue, this.#settings) <= 0;
+  }
+
   #stop(): 'commit' | 'done' | undefined {
-    if (this.#selection.room === 0 || freeLocks(this.#queue, this.#settings) <= 0) return 'done';
+    if (this.#selection.room === 0 || this.#isFull()) return 'done';
     return this.#steps-- <= 0 ? 'commit' : undefined;
   }
 
@@ -140,7 +149,7 @@ export class SelectionPass {
     for (let at = batch.search(uncommitted.nextOffset); at < batch.records.length; at++) {
       const record = batch.records[at] as BatchRecord['record'];
       const { offset, schedule } = record;
-      if (this.#steps-- <= 0 || freeLocks(this.#queue, this.#settings) <= 0) return false;
+      if (this.#steps-- <= 0 || this.#isFull()) return false;
       const key = this.#settings.isOrdered ? batch.keyHash(record) : 0;
       const dueMs = schedule !== undefined && schedule.deliverAtMs > this.#nowMs ? schedule.deliverAtMs : 0;
       const row = { offset, key, deliveries: 0, cause: 0 };

@@ -37,6 +37,8 @@ import { commandMethods, commandToWire, resultFromWire } from './queue-wire.ts';
 import { remoteLeader } from './schemas.ts';
 import { TransactionLink } from './transaction-link.ts';
 import { fromWireError } from './wire.ts';
+import type { LimitPeer } from '../queues/limits/protocol.ts';
+import { remoteLimitPeer } from './queue-limits.ts';
 
 export interface BrokerChannelsOptions {
   /** This broker's id, which is sent with forwarded calls. */
@@ -63,6 +65,10 @@ export class BrokerChannels implements OtherBrokers {
 
   schemasLeader(broker: BrokerId): SchemasLeader {
     return remoteLeader(this.#channel(broker));
+  }
+
+  limitPeer(broker: BrokerId): LimitPeer {
+    return remoteLimitPeer(this.#channel(broker));
   }
 
   close(): void {

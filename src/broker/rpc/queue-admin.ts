@@ -14,9 +14,12 @@ import { settingToWire } from './describe-configs.ts';
 import { operationHandler } from './operation-handler.ts';
 import { commandMethods, resultToWire } from './queue-wire.ts';
 import { errorForClient } from './wire.ts';
+import { within } from '../time/deadline.ts';
 
 /** The settings of a group that concern queues. */
 const QUEUE_SETTING = /^(?:share|errors)\./;
+/** How long a description waits for the settings that its caller has changed. */
+const OWN_CHANGE_MS = 500;
 
 export function queueAdminHandlers(operations: BrokerOperations): [string, UnaryHandler][] {
   const { broker, shareGroups } = operations;
@@ -31,11 +34,17 @@ export function queueAdminHandlers(operations: BrokerOperations): [string, Unary
       };
     }),
     ...(Object.keys(commandMethods) as QueueCommand['type'][]).map((type) =>
-      operationHandler(broker, commandMethods[type], async ({ groupId, topic, partitions, limit }, call) => {
+      operationHandler(broker, commandMethods[type], async ({ groupId, topic, partitions, limit, metadataIndex }, call) => {
+        // A description matters most when something is wrong, so it does not depend on the metadata.
+        if (metadataIndex > broker.metadata.image.index) {
+          const reached = (signal: AbortSignal) => broker.metadata.reached(Number(metadataIndex), signal);
+          await within(broker.environment, OWN_CHANGE_MS, call.signal, 'waiting for metadata', reached).catch(() => undefined);
+        }
         const { group, results } = await shareGroups.run({ type, groupId, topic, partitions, limit }, call, true);
         return {
           partitions: results.map((result) => resultToWire(result, (error) => errorForClient(broker, call.caller.listener, error))),
           workers: group === undefined || type !== 'describe' ? [] : workersOf(group, topic),
+          limits: type === 'describe' ? operations.deliveries.limitsOf(groupId) : undefined,
         };
       }),
     ),

@@ -102,7 +102,8 @@ async function receive(
     throttle.take(caller, 'consumer_byte_rate', delivery.bytes);
     return { partition, chunks: [...delivery.chunks], ranges: [...delivery.ranges], lockMs: delivery.lockMs, hasMore: delivery.hasMore };
   });
-  return { results: await acknowledged, deliveries: sent, throttleMs };
+  const isLimited = queues.some((queue) => !(queue instanceof FlotillaError) && queue.gate.mode !== 'open' && queue.available(1) > 0);
+  return { results: await acknowledged, isLimited, deliveries: sent, throttleMs };
 }
 
 function outcomeOf({ type, delayMs, message, offsets, isPostponed }: Acknowledgement): Outcome {

@@ -60,6 +60,8 @@ export interface RetentionOptions {
   /** Read at each use. */
   readonly overtaken?: { beforeDeletion: BeforeDeletion } | undefined;
   readonly partitions: { all(): Iterable<Partition> };
+  /** The first offset that the partition's queues keep from retention by age, or Infinity. */
+  readonly keptFrom: (partition: Partition) => number;
   /** Returns a topic's segments by partition, from the leaders that can be reached. */
   readonly segmentsOf: (topic: string, signal: AbortSignal) => Promise<ReadonlyMap<number, readonly SegmentSize[]>>;
   readonly environment: Environment;
@@ -119,12 +121,18 @@ export class Retention {
       const { role, ready } = replica.leadership;
       if (role !== 'leader' || !ready) continue;
       if (retention.retentionTopicBytes >= 0) boundByTopic.push(partition);
-      await this.#tried({ topic, partition: number }, [partition], async () => {
-        await this.#delete(partition, await retainedFrom(replica.log, retention, nowMs), retention);
-      });
+      await this.#tried({ topic, partition: number }, [partition], () => this.#retain(partition, nowMs));
     }
     for (const [topic, led] of Map.groupBy(boundByTopic, ({ topic }) => topic))
       await this.#tried({ topic }, led, () => this.#retainTopic(topic, led));
+  }
+
+  async #retain(partition: Partition, nowMs: number | undefined): Promise<void> {
+    const { replica, retention } = partition;
+    const wanted = await retainedFrom(replica.log, retention, nowMs);
+    if (wanted <= partition.logStartOffset) return;
+    const bySize = retention.retentionBytes < 0 ? 0 : await retainedFrom(replica.log, retention, undefined);
+    await this.#delete(partition, () => Math.min(wanted, Math.max(bySize, this.#options.keptFrom(partition))), retention);
   }
 
   async #retainTopic(topic: string, led: readonly Partition[]): Promise<void> {
@@ -137,15 +145,17 @@ export class Retention {
     const starts = retainedOfTopic(segments, bytes);
     for (const [partition, retention] of led.map((each) => [each, each.retention] as const)) {
       const start = starts.get(partition.partition);
-      if (start !== undefined) await this.#delete(partition, start, retention);
+      if (start !== undefined) await this.#delete(partition, () => start, retention);
     }
   }
 
-  async #delete(partition: Partition, start: number, decidedBy: RetentionBounds): Promise<void> {
+  /** It asks for the start again after its wait, in which a worker may have taken a record. */
+  async #delete(partition: Partition, startOf: () => number, decidedBy: RetentionBounds): Promise<void> {
     const { overtaken } = this.#options;
+    const start = startOf();
     const deleted = overtaken && (await overtaken.beforeDeletion(partition, start, OFFSETS_AGE_MS));
     // The topic's settings may have changed meanwhile. The next check then decides.
-    if (partition.retention === decidedBy) this.#startAt(partition, start, deleted);
+    if (partition.retention === decidedBy) this.#startAt(partition, Math.min(start, startOf()), deleted);
   }
 
   #startAt(partition: Partition, wanted: number, deleted: AfterDeletion | undefined): void {

@@ -29,6 +29,7 @@ export function defineQueue(program: Command, choose: Choose): void {
       examples('flotilla queue config mailers', 'flotilla queue config mailers share.retry.backoff.ms=1s share.ordering=key'),
     )
     .action((group, set, options) => choose(async (session) => (await load()).configureQueue(session, group, set, options)));
+  definePause(queue, choose);
   defineDeadLetters(named, choose);
   named('reset')
     .description('Lets a group without workers begin anew. It forgets its acknowledgements, retries and dead letters')
@@ -43,6 +44,20 @@ export function defineQueue(program: Command, choose: Choose): void {
     .description('Deletes a queue without workers. The topic and its records stay')
     .addHelpText('after', examples('flotilla queue delete jobs mailers'))
     .action((topic, group) => choose(async (session) => (await load()).deleteQueue(session, { topic, group })));
+}
+
+function definePause(queue: Command, choose: Choose): void {
+  for (const [name, description] of [
+    ['pause', 'Stops handing out records to a group, on all its topics. Its workers finish those that they hold'],
+    ['resume', 'Lets a paused group go on'],
+  ] as const) {
+    queue
+      .command(name)
+      .argument('<group>', 'Name of the group of workers')
+      .description(description)
+      .addHelpText('after', examples(`flotilla queue ${name} mailers`))
+      .action((group) => choose(async (session) => (await load()).pauseOrResume(session, name, group)));
+  }
 }
 
 function defineDeadLetters(named: (name: string) => Command, choose: Choose): void {

@@ -1,5 +1,5 @@
-/** `flotilla queue list | describe | config | dead | retry | discard | reset | delete`. */
-import { describeQueues } from '../../admin/queues.ts';
+/** `flotilla queue list | describe | config | pause | resume | dead | retry | discard | reset | delete`. */
+import { describeQueues, limitsText } from '../../admin/queues.ts';
 import {
   type DeadLettersOptions,
   escapeKey,
@@ -33,8 +33,9 @@ export async function listQueues(session: Session): Promise<void> {
   if (queues.length === 0) return session.note('There are no queues.');
   const rows = queues.map((queue) => [queue.topic, queue.group, queue.workers.length, ...countsOf(queue)]);
   await session.out.line(table(['TOPIC', 'GROUP', 'WORKERS', ...COUNTS], rows, session.colour));
+  for (const queue of queues) if (queue.limits !== undefined) session.note(`${titleOf(queue)} is ${limitsText(queue.limits)}.`);
   for (const queue of queues)
-    if (queue.partitions.some(({ error, problem }) => error ?? problem))
+    if (queue.partitions.some(({ error, problem, limitProblem }) => error ?? problem ?? limitProblem))
       session.note(`${titleOf(queue)} has a problem. \`flotilla queue describe\` shows it.`);
 }
 
@@ -46,6 +47,7 @@ export async function describeQueue(session: Session, name: QueueName): Promise<
     return void (await session.out.json({ ...queue, partitions: partitions.map((each) => ({ ...each, error: each.error?.message })) }));
   const due = nextDueAt === undefined ? '' : `, the next delayed record is due in ${shortDuration(Math.max(0, nextDueAt - Date.now()))}`;
   await session.out.line(`${titleOf(name)}: ${count(workers.length, 'worker')}${due}`);
+  if (queue.limits !== undefined) await session.out.line(`The group is ${limitsText(queue.limits)}.`);
   const rows = partitions.map((each) => [each.partition, ...(each.startOffset === undefined ? COUNTS.map(() => '-') : countsOf(each))]);
   await session.out.line(
     `\n${table(['PARTITION', ...COUNTS], rows.length > 1 ? [...rows, ['all', ...countsOf(queue)]] : rows, session.colour)}`,
@@ -54,6 +56,7 @@ export async function describeQueue(session: Session, name: QueueName): Promise<
   if (members.length > 0) await session.out.line(`\n${table(['WORKER', 'CLIENT', 'HOST'], members, session.colour)}`);
   for (const { partition, problem, error } of partitions)
     if (error ?? problem) session.note(`${name.topic}/${partition}: ${error?.message ?? problem}`);
+  for (const problem of new Set(partitions.flatMap(({ limitProblem }) => limitProblem ?? []))) session.note(problem);
   if (lost > 0)
     session.note(
       `Retention has removed ${count(lost, 'record')} before the group was done with them. Raise the topic's retention, or add workers.`,
@@ -71,6 +74,17 @@ export async function configureQueue(
   if (session.json) return void (await session.out.json(settings.map(({ key, value, isSet }) => ({ key, value, isSet }))));
   const rows = settings.map(({ key, value, isSet }) => [key, value || '-', isSet ? 'group' : 'default']);
   await session.out.line(table(['KEY', 'VALUE', 'SOURCE'], rows, session.colour));
+}
+
+export async function pauseOrResume(session: Session, action: 'pause' | 'resume', group: string): Promise<void> {
+  await using client = await session.connect();
+  await client.admin.queues[action](group, session.call);
+  if (session.json) return void (await session.out.json({ group, isPaused: action === 'pause' }));
+  await session.out.line(`${action}d ${group}`);
+  // The change is made, so a list that fails costs only this hint.
+  const queues = await client.admin.queues.list(session.call).catch(() => undefined);
+  if (queues?.every((queue) => queue.group !== group))
+    session.note(`You can see no queue with the group ${group}. Check its name with \`flotilla queue list\`.`);
 }
 
 export async function listDeadLetters(session: Session, name: QueueName, options: Omit<DeadLettersOptions, 'signal'>): Promise<void> {

@@ -40,6 +40,7 @@ import {
   type JobTime,
   rescheduleJob,
 } from './jobs.ts';
+import { enforceLimits, LIMIT_KEYS, limitsOf, PAUSED, type QueueLimits } from './queue-limits.ts';
 
 /** A queue is what one group does with one topic. */
 export interface QueueName {
@@ -85,6 +86,12 @@ export interface QueuePartition extends QueueCounts {
   readonly blocked?: number | undefined;
   /** Whether a delayed record keeps retention from `startOffset`. */
   readonly isHeld?: boolean | undefined;
+  /** Retention by age keeps the unfinished records before this offset. */
+  readonly keptTo?: number | undefined;
+  /** Whether a pause or a limit has kept records from a worker in the last 15 s. */
+  readonly isLimited?: boolean | undefined;
+  /** Why the group gets less than its limits allow. */
+  readonly limitProblem?: string | undefined;
   /** The group's `errors.deadletterqueue.topic.name`. */
   readonly deadLetterTopic?: string | undefined;
   /** The dead letters that cannot be written to that topic, and the offset of the first. `problem` says why. */
@@ -119,6 +126,8 @@ export interface QueueLoss {
 export interface QueueDescription extends QueueName, QueueCounts {
   readonly workers: readonly { readonly memberId: string; readonly clientId: string; readonly host: string }[];
   readonly partitions: readonly QueuePartition[];
+  /** Undefined if the group is not paused and has no limit. */
+  readonly limits?: QueueLimits | undefined;
 }
 
 export interface RecordPlace {
@@ -208,13 +217,14 @@ export class QueueAdmin {
   async describe(queue: QueueName, options?: CallOptions): Promise<QueueDescription> {
     const name = nameOf(queue);
     const call = readCall(this.#cluster.observer, 'queues.describe', options, callReads);
-    const response = await this.#run(Queues.method.describeQueue, name, {}, call, true);
+    const response = await this.#run(Queues.method.describeQueue, name, { metadataIndex: this.#cluster.metadata.changedAt }, call, true);
     const partitions = response.partitions.map(partitionOf);
     const sum = (field: 'waiting' | 'delayed' | 'inWork' | 'dead' | 'lost') => partitions.reduce((total, each) => total + each[field], 0);
     const first = (field: 'waitingSince' | 'nextDueAt') => partitions.flatMap((each) => each[field] ?? []).sort((a, b) => a - b)[0];
     return {
       ...{ ...name, waiting: sum('waiting'), delayed: sum('delayed'), inWork: sum('inWork'), dead: sum('dead'), lost: sum('lost') },
       ...{ waitingSince: first('waitingSince'), nextDueAt: first('nextDueAt'), partitions },
+      limits: limitsOf(response),
       workers: response.workers.map(({ memberId, clientId, host }) => ({ memberId, clientId, host })),
     };
   }
@@ -316,11 +326,12 @@ export class QueueAdmin {
 
   /**
    * Changes the settings of a group's queues, and returns all of them. They apply to running workers too. The group need not exist.
+   * If it sets `share.max.concurrency` or `share.max.records.per.second`, it resolves once that holds on all the group's partitions.
    *
    * ```ts
    * await client.admin.queues.configure('mailers', { set: { 'share.retry.backoff.ms': '1s', 'share.delivery.count.limit': '10' } });
    * ```
-   * @throws FlotillaError INVALID_CONFIG
+   * @throws FlotillaError INVALID_CONFIG, or REQUEST_TIMED_OUT as {@link pause} does
    */
   async configure(group: string, change: Omit<TopicConfigChange, 'validateOnly'>, options?: CallOptions): Promise<QueueSetting[]> {
     const { observer } = this.#cluster;
@@ -333,14 +344,31 @@ export class QueueAdmin {
       remove: [...remove],
       metadataIndex: this.#cluster.metadata.changedAt,
     });
-    const { configs } = await callAny(
+    const left = clock(this.#cluster, call);
+    const { configs, metadataIndex } = await callAny(
       this.#cluster,
       Queues.method.configureQueue,
       () => request,
       ({ error }) => error,
       call,
     );
+    if (entries.some(({ key }) => LIMIT_KEYS.includes(key))) await enforceLimits(this.#cluster, request.groupId, metadataIndex, left());
     return configs.map(({ key, value, source, doc }) => ({ key, value, isSet: source === ConfigSource.GROUP, doc }));
+  }
+
+  /**
+   * Pauses the group on all its topics. Once this has resolved, no further record is locked for a worker, also after a failover. Records
+   * that were locked before may still be on their way, and workers finish them. Producers can go on sending. The group need not exist.
+   * @throws FlotillaError UNSUPPORTED_VERSION below feature level 14, or REQUEST_TIMED_OUT if a partition does not answer. The pause is
+   *   stored then, and holds on the others.
+   */
+  async pause(group: string, options?: CallOptions): Promise<void> {
+    await this.configure(group, { set: { [PAUSED]: 'true' } }, readCall(this.#cluster.observer, 'queues.pause', options, callReads));
+  }
+
+  /** Ends a {@link pause}. The group's other limits stay. */
+  async resume(group: string, options?: CallOptions): Promise<void> {
+    await this.configure(group, { remove: [PAUSED] }, readCall(this.#cluster.observer, 'queues.resume', options, callReads));
   }
 
   async #clear(method: 'retryDeadLetters' | 'discardDeadLetters', queue: QueueName, which: unknown, options: unknown): Promise<number> {
@@ -400,11 +428,15 @@ function partitionOf({ partition, description, error }: QueuePartitionResult): Q
   };
 }
 
-function healthOf({ idleMs, blocked, isHeld, deadLetterTopic, uncopied, firstUncopied, sinceMs, died, expired, deleted }: QueueHealth) {
+function healthOf(health: QueueHealth) {
+  const { idleMs, blocked, isHeld, deadLetterTopic, uncopied, firstUncopied, sinceMs, died, expired, deleted } = health;
   return {
     idleMs,
     blocked,
     isHeld,
+    keptTo: health.keptTo,
+    isLimited: health.isLimited,
+    limitProblem: health.limitProblem || undefined,
     deadLetterTopic: deadLetterTopic || undefined,
     uncopied: uncopied === 0 ? undefined : { count: uncopied, offset: firstUncopied },
     losses: { since: sinceMs || undefined, died: lossOf(died), expired: lossOf(expired), deleted: lossOf(deleted) },

@@ -54,6 +54,7 @@ export const queueCases: readonly AuthorizationCase[] = [
   grpc(method.retryDeadLetters, WORKS, named, queue),
   grpc(method.discardDeadLetters, WORKS, named, queue),
   grpc(method.deleteQueue, 'delete group, read topic', named, queue),
+  grpc(method.enforceQueueLimits, 'alter-configs group', ({ groupId }) => ({ groupId }), queue),
   grpc(method.configureQueue, 'describe-configs group', ({ groupId }) => ({ groupId }), queue),
   grpc(method.configureQueue, 'alter-configs group', ({ groupId }) => ({ groupId, set: [{ key: 'share.ordering', value: 'key' }] }), queue),
 ];

@@ -200,6 +200,7 @@ describe('a retention check', () => {
     const partitions = { all: () => [partition as unknown as Partition] };
     const clock = new TrustedClock(environment, logger);
     retention = new Retention({
+      keptFrom: () => Number.POSITIVE_INFINITY,
       partitions,
       segmentsOf: (topic, signal) => segmentsOf(topic, signal),
       environment,

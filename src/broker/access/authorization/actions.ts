@@ -140,7 +140,7 @@ const table = {
     ...group('alter-configs'),
     isChange,
     kafka: ['AlterConfigs', 'IncrementalAlterConfigs'],
-    grpc: ['SetGroupConfigs', 'ConfigureQueue', 'Operate'],
+    grpc: ['SetGroupConfigs', 'ConfigureQueue', 'EnforceQueueLimits', 'Operate'],
   },
   'delete-group': { ...group('delete'), isChange, kafka: ['DeleteGroups'], grpc: ['DeleteGroup'] },
 

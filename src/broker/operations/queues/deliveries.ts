@@ -11,6 +11,8 @@ import { failureOf } from '../failures.ts';
 import { checkNamedGroup } from '../group-input.ts';
 import { type CommandContext, runAtLeaders } from './commands.ts';
 import { checkQueuesLevel } from './level.ts';
+import { withPermits } from '../../queues/limits/permit-client.ts';
+import type { QueueLimits } from '../../config/queue-limits.ts';
 
 export type { AcquireRequest, Delivery, Outcome, Queue };
 
@@ -47,6 +49,10 @@ export class Deliveries {
 
   readsCommitted(groupId: string): boolean {
     return this.#context.host.context.settingsOf(groupId).isolation === 'read_committed';
+  }
+
+  limitsOf(groupId: string): QueueLimits | undefined {
+    return this.#context.host.context.settingsOf(groupId).limits;
   }
 
   lockMs(groupId: string): number {
@@ -86,6 +92,12 @@ export class Deliveries {
    * same time. A result is undefined if its queue had no records or was not needed.
    */
   async acquire(queues: readonly (Queue | FlotillaError)[], request: AcquireRequest): Promise<(Delivery | FlotillaError | undefined)[]> {
+    const gates = queues.flatMap((queue) => (queue instanceof FlotillaError ? [] : queue.gate));
+    return Promise.all(await withPermits(gates, request.maxRecords, () => this.#select(queues, request)));
+  }
+
+  /** It does not wait for the locks to commit. */
+  async #select(queues: readonly (Queue | FlotillaError)[], request: AcquireRequest) {
     let { maxRecords, maxBytes } = request;
     const results: (Promise<Delivery | FlotillaError> | FlotillaError | undefined)[] = [];
     for (const queue of queues) {
@@ -101,7 +113,7 @@ export class Deliveries {
         maxBytes -= selection.bytes;
       }
     }
-    return Promise.all(results);
+    return results;
   }
 
   /** Resolves with true once one of the queues may have records or has closed, and with false when the time is up or the signal aborts. */

@@ -5,7 +5,7 @@ import type { MetadataImage } from '../../../metadata/image.ts';
 import type { Operation } from '../../../rsm/types.ts';
 import type { GroupsImage } from '../state/image.ts';
 import { type AssignedTopic, assignmentOf } from './assignment.ts';
-import type { ShareGroup, ShareMember, ShareRecord } from './image.ts';
+import type { ShareGroup, ShareGroups, ShareMember, ShareRecord } from './image.ts';
 
 const RETRY_MS = 1_000;
 
@@ -42,6 +42,14 @@ export interface ShareHeartbeatResult {
   readonly assigned: readonly AssignedTopic[] | undefined;
 }
 
+/** One stretch in which this replica coordinates. */
+export interface ShareTerm {
+  /** Monotonic milliseconds. */
+  readonly sinceMs: number;
+  /** The groups that earlier coordinators have served. */
+  readonly inherited: ShareGroups | undefined;
+}
+
 interface Session {
   heardMs: number;
   timer: Timer | undefined;
@@ -50,6 +58,8 @@ interface Session {
 }
 
 export class ShareCoordinator {
+  /** Undefined while this replica is not the coordinator. */
+  term: ShareTerm | undefined;
   readonly #options: ShareCoordinatorOptions;
   /** By group id and member id. Undefined while this replica is not the coordinator. */
   #sessions: Map<string, Session> | undefined;
@@ -60,6 +70,7 @@ export class ShareCoordinator {
 
   /** Gives every member a whole session timeout. */
   begin(): void {
+    this.term = { sinceMs: this.#options.environment.monotonicMs(), inherited: this.#options.image().shareGroups };
     this.#sessions = new Map();
     for (const { groupId, members } of this.#options.image().shareGroups?.values() ?? [])
       for (const memberId of members.keys()) this.#heard(groupId, memberId);
@@ -68,6 +79,12 @@ export class ShareCoordinator {
   end(): void {
     for (const { timer } of this.#sessions?.values() ?? []) timer?.cancel();
     this.#sessions = undefined;
+    this.term = undefined;
+  }
+
+  /** By the committed image. */
+  topicsOf(groupId: string): readonly string[] {
+    return this.#options.image().shareGroups?.get(groupId)?.topics ?? [];
   }
 
   /** Errors: GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH, GROUP_MAX_SIZE_REACHED, those of GroupCoordinator.run. */

@@ -57,7 +57,12 @@ const counts = {
   nextDueAt: s.maybeNumber,
 };
 
-const queueSummary = v.object({ ...queueInput, workers: v.number(), ...counts });
+const limits = s.noted(
+  v.optional(v.object({ isPaused: v.boolean(), concurrency: s.maybeNumber, recordsPerSecond: s.maybeNumber })),
+  'Not set if the group is not paused and has no limit.',
+);
+
+const queueSummary = v.object({ ...queueInput, workers: v.number(), ...counts, limits });
 export const queueList = v.object({ queues: v.array(queueSummary), total: s.total });
 
 const loss = v.optional(
@@ -84,6 +89,9 @@ const partition = v.object({
   ),
   blocked: s.noted(s.maybeNumber, 'The waiting records that are behind another with their key.'),
   isHeld: s.noted(v.optional(v.boolean()), 'Whether a delayed record keeps retention from startOffset.'),
+  keptTo: s.noted(s.maybeNumber, 'Retention by age keeps the unfinished records before this offset.'),
+  isLimited: s.noted(v.optional(v.boolean()), 'Whether a pause or a limit has kept records from a worker in the last 15 s.'),
+  limitProblem: s.noted(s.maybeString, 'Why the group gets less than its limits allow.'),
   deadLetterTopic: s.maybeString,
   uncopied: s.noted(v.optional(v.object({ count: v.number(), offset: v.number() })), 'Dead letters that cannot be written to that topic.'),
   losses: v.optional(v.object({ since: s.maybeNumber, died: loss, expired: loss, deleted: loss })),
@@ -95,6 +103,7 @@ export const queueDescription = v.object({
   ...counts,
   workers: v.array(v.object({ memberId: v.string(), clientId: v.string(), host: v.string() })),
   partitions: v.array(partition),
+  limits,
 });
 
 export const deadInput = {

@@ -1,0 +1,51 @@
+/** The findings about the limits of a queue's group. */
+import type { ComponentFinding } from '../../base/flows.ts';
+import { many, shellWord } from '../../base/format-value.ts';
+import type { QueueDescription } from '../../client/index.ts';
+import { limitsText } from '../queues.ts';
+import { sum } from './readers.ts';
+
+/** A limit is worth a notice once a job has waited for this long. */
+const WAITED_MS = 12_000;
+
+/** Whether the queue's jobs are meant to wait. */
+export function isHeldBack({ limits, partitions }: QueueDescription): boolean {
+  return limits?.isPaused === true || partitions.some(({ isLimited }) => isLimited);
+}
+
+export function limitFinding(group: string, queues: readonly QueueDescription[], nowMs: number): ComponentFinding | undefined {
+  const limits = queues[0]?.limits;
+  const waiting = sum(queues, (queue) => queue.waiting);
+  const [name, jobs, count] = [shellWord(group), many(waiting, 'waiting job'), Math.max(1, waiting)];
+  if (limits?.isPaused) {
+    return {
+      kind: 'queue-paused',
+      severity: 'notice',
+      count,
+      summary: `is paused, with ${jobs}`,
+      cause: 'Its group has share.paused=true.',
+      remedy: `\`flotilla queue resume ${name}\` lets it go on.`,
+    };
+  }
+  const [problem] = queues.flatMap(({ partitions }) => partitions.flatMap(({ limitProblem }) => limitProblem ?? []));
+  if (problem !== undefined) {
+    return {
+      kind: 'queue-limit-blocked',
+      severity: 'degraded',
+      count,
+      summary: `gets less than its limits allow, with ${jobs}`,
+      cause: problem,
+      remedy: `Bring back the brokers that are down or cut off, or remove the limit with \`flotilla queue config ${name} --unset KEY\`.`,
+    };
+  }
+  if (limits === undefined || !queues.some((queue) => isHeldBack(queue) && nowMs - (queue.waitingSince ?? nowMs) >= WAITED_MS))
+    return undefined;
+  return {
+    kind: 'queue-limited',
+    severity: 'notice',
+    count,
+    summary: `is at its limit, with ${jobs}`,
+    cause: `Its group is ${limitsText(limits)}.`,
+    remedy: `If the jobs should not wait, raise the limit with \`flotilla queue config ${name}\`.`,
+  };
+}

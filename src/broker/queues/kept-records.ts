@@ -1,0 +1,33 @@
+/**
+ * The records that retention by age keeps for a partition's queues. The limits on bytes do not keep them. It follows from the committed
+ * state, but for a queue's idle time: that begins anew with each leader, which therefore never keeps less than the one before.
+ */
+import { NEVER } from '../../queue/queue-state.ts';
+import { HOLD_GRACE_MS } from '../partition/delayed-records.ts';
+import type { Partition } from '../partition/partition.ts';
+import type { Queue } from './queue.ts';
+
+/**
+ * The offset up to which the queue's unfinished records are kept. Those that it has read are in work, or wait for a retry or their time.
+ * They are kept until the group has left them due for a whole retention time, so that a forgotten group does not fill the disks.
+ */
+export function keptTo({ state, context, activeMs }: Queue): number {
+  const { partition, environment, clock } = context;
+  if (partition.keepsUnfinished) return NEVER;
+  const keptMs = Math.max(partition.retention.retentionMs, HOLD_GRACE_MS);
+  const isActive = state.locks.size > 0 || environment.monotonicMs() - activeMs < keptMs;
+  return isActive || state.open.after(clock.earliestMs() - keptMs).count > 0 ? state.nextOffset : state.startOffset;
+}
+
+/** The first offset that is kept for any group, or Infinity. `queueOf` returns undefined if the leader has not opened the queue yet. */
+export function keptFrom(partition: Partition, queueOf: (groupId: string) => Queue | undefined): number {
+  const { queues, isCurrent } = partition.state;
+  if (!isCurrent) return 0;
+  // Nobody has finished a record that waits for its first group.
+  if (!queues?.groups.size) return partition.keepsUnfinished ? 0 : NEVER;
+  const offsets = Array.from(queues.groups, ([groupId, { startOffset }]) => {
+    const queue = queueOf(groupId);
+    return queue === undefined || keptTo(queue) > startOffset ? startOffset : NEVER;
+  });
+  return Math.min(...offsets);
+}

@@ -1,0 +1,166 @@
+/** Applies a group's limits to its queue on one partition. Under a limit, each new lock needs a permit of the group's coordinator. */
+import { assert } from '../../../base/assert.ts';
+import type { QueueState } from '../../../queue/queue-state.ts';
+import type { QueueContext } from '../context.ts';
+import type { PermitClient } from './permit-client.ts';
+import { type LockReport, PERMIT_MS, type Turn } from './protocol.ts';
+
+/** A queue counts as limited for this long after a worker got no record because of a limit. */
+const LIMITED_MS = 15_000;
+
+export interface GatedQueue {
+  readonly context: QueueContext;
+  readonly groupId: string;
+  readonly state: QueueState;
+  /** About how many records could be taken without the limits. It need not count beyond `limit`. */
+  available(limit: number): number;
+  /** Looks anew which of the waiting workers can get records. */
+  wakeWorkers(): void;
+}
+
+export class Gate {
+  readonly queue: GatedQueue;
+  /** The locks that the coordinator takes this partition to have. Infinity if that is unknown. */
+  reportedLocks = 0;
+  #client: PermitClient | undefined;
+  /** Only the permits that answer this report are valid. */
+  #lastReport: LockReport | undefined;
+  #permits = 0;
+  #permitsEndMs = 0;
+  #usedPermits = 0;
+  #uncommittedLocks = 0;
+  #turn: { readonly permits: number; readonly endMs: number } | undefined;
+  #limitedMs = Number.NEGATIVE_INFINITY;
+  #isClosed = false;
+
+  constructor(queue: GatedQueue) {
+    this.queue = queue;
+  }
+
+  get mode(): 'open' | 'shut' | 'permits' {
+    const { limits } = this.queue.context.settingsOf(this.queue.groupId);
+    if (this.#isClosed || this.#isFenced || limits?.isPaused) return 'shut';
+    return limits === undefined ? 'open' : 'permits';
+  }
+
+  /** The number of records that may be locked now, or Infinity. */
+  get allowance(): number {
+    const { mode } = this;
+    if (mode === 'open') return Number.POSITIVE_INFINITY;
+    return mode === 'permits' && this.#nowMs < this.#permitsEndMs ? this.#permits : 0;
+  }
+
+  /** Whether a lock that has ended may not simply come back. A rate alone does not depend on the locks. */
+  get countsLocks(): boolean {
+    return this.mode === 'shut' || this.queue.context.settingsOf(this.queue.groupId).limits?.concurrency !== undefined;
+  }
+
+  /** Use it only in the mode `permits`. */
+  get client(): PermitClient {
+    this.#client ??= this.queue.context.permitClients.join(this);
+    return this.#client;
+  }
+
+  get owesReport(): boolean {
+    return this.#locks < this.reportedLocks && this.mode === 'permits';
+  }
+
+  /** Whether a limit has lately kept records from a worker. */
+  get isLimited(): boolean {
+    return this.#nowMs - this.#limitedMs < LIMITED_MS;
+  }
+
+  /** Why the group gets less than its limits allow, or empty. */
+  get problem(): string {
+    if (this.#isFenced) return "The partition's leader may not know the group's limits, because its metadata is behind the controller's.";
+    return this.mode === 'permits' ? (this.#client?.problem ?? '') : '';
+  }
+
+  /** Of the records that waiting workers could take, returns those that they should be woken for. */
+  offered(available: number): number {
+    const mode = available > 0 ? this.mode : 'open';
+    if (mode === 'open') return available;
+    if (mode === 'shut') this.heldBack();
+    else if (this.#turn !== undefined && this.#nowMs < this.#turn.endMs) return Math.min(available, this.#turn.permits);
+    else this.client.awaitTurn(this);
+    return 0;
+  }
+
+  beginTurn({ permits, durationMs }: Turn): void {
+    this.#turn = { permits, endMs: this.#nowMs + durationMs };
+    this.queue.wakeWorkers();
+  }
+
+  /** Notes that a worker got no record because of a limit. */
+  heldBack(): void {
+    this.#turn = undefined;
+    this.#limitedMs = this.#nowMs;
+  }
+
+  /** Gives up all permits, with those that are on their way. */
+  report(wanted: number): LockReport {
+    const { partition, permitClients } = this.queue.context;
+    if (wanted > 0) this.#turn = undefined;
+    this.#permits = 0;
+    this.#permitsEndMs = this.#nowMs + PERMIT_MS;
+    this.#lastReport = permitClients.reportOf(partition, this.#locks, wanted);
+    this.#reported(this.#locks);
+    return this.#lastReport;
+  }
+
+  /** Returns false if a newer report has given the permits up. */
+  granted(report: LockReport, permits: number): boolean {
+    if (report !== this.#lastReport) return false;
+    this.#permits = permits;
+    this.#reported(report.locks + permits);
+    return true;
+  }
+
+  /** Call it once the new locks are written, if the {@link allowance} was finite. */
+  use(permits: number): void {
+    assert(permits <= this.#permits, 'each lock of a limited group has a permit', permits);
+    this.#permits -= permits;
+    this.#usedPermits += permits;
+    this.#uncommittedLocks += permits;
+    const committed = () => {
+      this.#uncommittedLocks -= permits;
+      this.advanced();
+    };
+    this.queue.context.writer.committed().then(committed, () => undefined);
+  }
+
+  /** Gives up the permits that are left. Returns the number of those that were used since the last call. */
+  dropPermits(): number {
+    const used = this.#usedPermits;
+    [this.#permits, this.#usedPermits] = [0, 0];
+    return used;
+  }
+
+  /** Call it after each commit of the partition. */
+  advanced(): void {
+    if (this.owesReport) this.client.reportSoon();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    if (this.#client !== undefined) this.queue.context.permitClients.leave(this);
+  }
+
+  #reported(locks: number): void {
+    this.reportedLocks = this.countsLocks ? locks : 0;
+  }
+
+  /** No later leader can inherit more. A lock counts until its end has committed. */
+  get #locks(): number {
+    return this.queue.state.locks.size + this.#uncommittedLocks;
+  }
+
+  get #isFenced(): boolean {
+    const { state, context } = this.queue;
+    return state.fence > 0 && context.permitClients.options.metadataVersion() < state.fence;
+  }
+
+  get #nowMs(): number {
+    return this.queue.context.environment.monotonicMs();
+  }
+}

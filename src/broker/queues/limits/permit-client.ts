@@ -1,0 +1,204 @@
+/**
+ * Speaks to a group's coordinator for all its queues on this broker. It takes permits only while a worker's request is here, and gives the
+ * rest back at once. For waiting workers it awaits a turn, which takes nothing.
+ */
+import type { Environment } from '../../../base/environment.ts';
+import type { FlotillaError } from '../../../base/errors.ts';
+import type { BrokerId } from '../../../base/ids.ts';
+import { pause } from '../../../base/pause.ts';
+import { partitionKey } from '../../../coordinator/group/state/partition-key.ts';
+import type { Partition } from '../../partition/partition.ts';
+import { within } from '../../time/deadline.ts';
+import type { Gate } from './gate.ts';
+import { type LimitPeer, PERMIT_MS, PROBLEM_AFTER_MS, type Sender, TURN_WAIT_MS } from './protocol.ts';
+
+const RETRY_MS = 100;
+/** A request waits this long for a partition's earlier changes to commit. */
+const COMMIT_MS = 500;
+/** A problem that no call has met for this long may have ended. */
+const PROBLEM_MS = 15_000;
+/** No partition can have more locks. */
+const MAX_WANTED = 100_000;
+
+export interface PermitClientOptions {
+  readonly environment: Environment;
+  readonly brokerId: BrokerId;
+  readonly metadataVersion: () => number;
+  /** Errors: COORDINATOR_NOT_AVAILABLE. */
+  readonly coordinatorOf: (groupId: string) => LimitPeer;
+  readonly failureOf: (error: unknown) => FlotillaError;
+}
+
+/** A worker's request. */
+interface Demand {
+  readonly gates: readonly Gate[];
+  readonly maxRecords: number;
+  readonly select: () => Promise<void>;
+}
+
+export function keyOf({ topicId, partition }: Partition): string {
+  return partitionKey(topicId, partition);
+}
+
+export class PermitClient {
+  readonly gates = new Set<Gate>();
+  readonly #options: PermitClientOptions;
+  readonly #groupId: string;
+  readonly #closing = new AbortController();
+  readonly #demands: Demand[] = [];
+  /** The gates that await a turn, and the newest call that does so for them. */
+  readonly #waiting = new Set<Gate>();
+  #wait: { isSent: boolean } | undefined;
+  #isRunning = false;
+  #unused = 0;
+  #failingSinceMs: number | undefined;
+  #problem = { text: '', atMs: 0 };
+
+  constructor(options: PermitClientOptions, groupId: string) {
+    this.#options = options;
+    this.#groupId = groupId;
+  }
+
+  get problem(): string {
+    return this.#options.environment.monotonicMs() - this.#problem.atMs < PROBLEM_MS ? this.#problem.text : '';
+  }
+
+  /** Calls `select` while the gates have the permits that the coordinator grants now, which may be none. */
+  async withPermits<T>(all: readonly Gate[], maxRecords: number, select: () => Promise<T>): Promise<T> {
+    // The worker's acknowledgements share its request, and must not wait for a coordinator that does not answer.
+    if (this.#failingSinceMs !== undefined) {
+      for (const gate of all) unanswered(gate);
+      this.reportSoon();
+      return select();
+    }
+    const gates = await this.#committed(all);
+    return new Promise((resolve, reject) => {
+      this.#demands.push({ gates, maxRecords, select: () => select().then(resolve, reject) });
+      this.reportSoon();
+    });
+  }
+
+  reportSoon(): void {
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    this.#options.environment.nextTurn(() => void this.#run());
+  }
+
+  awaitTurn(gate: Gate): void {
+    if (this.#waiting.has(gate)) return;
+    this.#waiting.add(gate);
+    if (this.#wait?.isSent === false) return;
+    const wait = { isSent: false };
+    this.#wait = wait;
+    this.#options.environment.nextTurn(() => void this.#awaitTurns(wait));
+  }
+
+  close(): void {
+    this.#closing.abort();
+  }
+
+  /**
+   * The worker's own acknowledgements free their permits first. A partition that cannot commit gets none, because its records would all
+   * come at once when it can.
+   */
+  async #committed(gates: readonly Gate[]): Promise<Gate[]> {
+    const ready: Gate[] = [];
+    const commits = () => Promise.allSettled(gates.map((gate) => gate.queue.context.writer.committed().then(() => ready.push(gate))));
+    await within(this.#options.environment, COMMIT_MS, this.#closing.signal, 'a commit', commits).catch(this.#options.failureOf);
+    return [...ready];
+  }
+
+  /** One round at a time, because a report gives up the permits of the round before. */
+  async #run(): Promise<void> {
+    while (this.#demands.length > 0 || this.#unused > 0 || this.#owing().length > 0) {
+      const demands = this.#demands.splice(0);
+      let taken = await this.#take(demands);
+      // The coordinator has counted the locks meanwhile, as it does at a group's first request.
+      if (taken.isOvertaken && taken.permits === 0) taken = await this.#take(demands);
+      if (this.#failingSinceMs !== undefined) demands.push(...this.#demands.splice(0));
+      await Promise.all(demands.map(({ select }) => select()));
+      this.#unused = taken.gates.reduce((left, gate) => left - gate.dropPermits(), taken.permits);
+      for (const { queue } of taken.gates) queue.wakeWorkers();
+      if (this.#failingSinceMs !== undefined) await pause(this.#options.environment, RETRY_MS, this.#closing.signal);
+    }
+    this.#isRunning = false;
+  }
+
+  #owing(): Gate[] {
+    return [...this.gates].filter(({ owesReport }) => owesReport);
+  }
+
+  async #take(demands: readonly Demand[]): Promise<{ gates: Gate[]; permits: number; isOvertaken: boolean }> {
+    const asked = new Map(this.#owing().map((gate) => [gate, 0]));
+    for (const { gates, maxRecords } of demands)
+      for (const gate of gates) if (gate.mode === 'permits') asked.set(gate, Math.min(MAX_WANTED, (asked.get(gate) ?? 0) + maxRecords));
+    const sent = Array.from(asked, ([gate, most]) => {
+      return { gate, report: gate.report(most && Math.max(0, Math.min(most, gate.queue.available(most)))) };
+    });
+    const maxPermits = demands.reduce((sum, { maxRecords }) => sum + maxRecords, 0);
+    const request = { reports: sent.map(({ report }) => report), maxPermits, unused: this.#unused };
+    const response = await this.#call(PERMIT_MS, (peer, sender, signal) => peer.takePermits({ ...sender, ...request }, signal));
+    const permits = response?.permits.reduce((sum, each) => sum + each, 0) ?? 0;
+    let isOvertaken = false;
+    for (const [at, { gate, report }] of sent.entries()) {
+      const own = response?.permits[at];
+      if (own === undefined) unanswered(gate);
+      else if (!gate.granted(report, own)) isOvertaken = true;
+      else if (own < report.wanted && permits < maxPermits) gate.heldBack();
+    }
+    return { gates: [...asked.keys()], permits, isOvertaken };
+  }
+
+  async #awaitTurns(wait: { isSent: boolean }): Promise<void> {
+    wait.isSent = true;
+    const gates = new Map(Array.from(this.#waiting, (gate) => [keyOf(gate.queue.context.partition), gate]));
+    const partitions = [...gates.keys()];
+    const response = await this.#call(2 * TURN_WAIT_MS, (peer, sender, signal) => peer.awaitTurns({ ...sender, partitions }, signal));
+    if (response === undefined) await pause(this.#options.environment, RETRY_MS, this.#closing.signal);
+    for (const turn of response?.turns ?? []) gates.get(turn.partition)?.beginTurn(turn);
+    if (this.#wait !== wait) return;
+    this.#waiting.clear();
+    // Those that still have records and workers come back.
+    for (const gate of gates.values()) {
+      if (!response?.turns.length) gate.heldBack();
+      gate.queue.wakeWorkers();
+    }
+  }
+
+  /** Resolves with undefined if the call fails. */
+  async #call<Response extends { readonly problem: string }>(
+    timeoutMs: number,
+    send: (peer: LimitPeer, sender: Sender, signal: AbortSignal) => Promise<Response>,
+  ): Promise<Response | undefined> {
+    const { environment, brokerId, metadataVersion, coordinatorOf, failureOf } = this.#options;
+    if (this.#closing.signal.aborted) return undefined;
+    const sender = { groupId: this.#groupId, brokerId, metadataVersion: metadataVersion() };
+    try {
+      const response = await within(environment, timeoutMs, this.#closing.signal, 'asking for permits', (signal) =>
+        send(coordinatorOf(this.#groupId), sender, signal),
+      );
+      this.#failingSinceMs = undefined;
+      this.#problem = { text: response.problem, atMs: environment.monotonicMs() };
+      return response;
+    } catch (error) {
+      const text = `Broker ${brokerId} gets no permits from the group's coordinator, so it starts no job. ${failureOf(error).message}`;
+      const atMs = environment.monotonicMs();
+      this.#failingSinceMs ??= atMs;
+      if (atMs - this.#failingSinceMs >= PROBLEM_AFTER_MS) this.#problem = { text, atMs };
+      return undefined;
+    }
+  }
+}
+
+/** The gate reports again until the coordinator answers. */
+function unanswered(gate: Gate): void {
+  gate.reportedLocks = Number.POSITIVE_INFINITY;
+  gate.heldBack();
+}
+
+/** Calls `select` with the permits that these queues of one group can get now. */
+export function withPermits<T>(gates: readonly Gate[], maxRecords: number, select: () => Promise<T>): Promise<T> {
+  const limited = gates.filter((gate) => maxRecords > 0 && gate.mode === 'permits' && gate.queue.available(1) > 0);
+  const [client] = limited.map((gate) => gate.client);
+  return client === undefined ? select() : client.withPermits(limited, maxRecords, select);
+}

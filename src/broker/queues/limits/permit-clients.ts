@@ -1,0 +1,35 @@
+/** This broker's clients of the coordinators. A limited group has one for as long as it has an open queue here. */
+import type { Partition } from '../../partition/partition.ts';
+import type { Gate } from './gate.ts';
+import { keyOf, PermitClient, type PermitClientOptions } from './permit-client.ts';
+import type { LockReport } from './protocol.ts';
+
+export class PermitClients {
+  readonly options: PermitClientOptions;
+  readonly #clients = new Map<string, PermitClient>();
+  #serial = 0;
+
+  constructor(options: PermitClientOptions) {
+    this.options = options;
+  }
+
+  join(gate: Gate): PermitClient {
+    const { groupId } = gate.queue;
+    const client = this.#clients.get(groupId) ?? new PermitClient(this.options, groupId);
+    this.#clients.set(groupId, client);
+    client.gates.add(gate);
+    return client;
+  }
+
+  leave(gate: Gate): void {
+    const { client, queue } = gate;
+    if (!client.gates.delete(gate) || client.gates.size > 0) return;
+    this.#clients.delete(queue.groupId);
+    client.close();
+  }
+
+  /** Only one process leads in an epoch, so its counter orders that epoch's reports. */
+  reportOf(partition: Partition, locks: number, wanted: number): LockReport {
+    return { partition: keyOf(partition), leaderEpoch: partition.leaderEpoch, serial: ++this.#serial, locks, wanted };
+  }
+}

@@ -1,0 +1,39 @@
+/** The rate of a limited group. Times are monotonic milliseconds. */
+
+/** Beyond one token, it saves only those of this time. That makes up for the time that a worker needs to come for a token. */
+const SAVED_MS = 50;
+
+export class TokenBucket {
+  /** Undefined if there is no limit. */
+  perSecond: number | undefined;
+  #tokens = 0;
+  #atMs: number;
+
+  constructor(emptyAtMs: number) {
+    this.#atMs = emptyAtMs;
+  }
+
+  /** The number of whole tokens, or Infinity. */
+  available(nowMs: number): number {
+    if (this.perSecond === undefined) return Number.POSITIVE_INFINITY;
+    const perMs = this.perSecond / 1_000;
+    this.#tokens = Math.min(1 + perMs * SAVED_MS, this.#tokens + perMs * (nowMs - this.#atMs));
+    this.#atMs = nowMs;
+    return Math.floor(this.#tokens);
+  }
+
+  /** The time until there is one more whole token, or Infinity if there will be none. */
+  untilNextMs(nowMs: number): number {
+    const [whole, perMs] = [this.available(nowMs), (this.perSecond ?? 0) / 1_000];
+    return whole > perMs * SAVED_MS ? Number.POSITIVE_INFINITY : (whole + 1 - this.#tokens) / perMs;
+  }
+
+  /** Call {@link available} first. */
+  take(tokens: number): void {
+    if (this.perSecond !== undefined) this.#tokens -= tokens;
+  }
+
+  giveBack(tokens: number): void {
+    this.#tokens += tokens;
+  }
+}

@@ -1,0 +1,44 @@
+/** The calls that enforce the limits of queues, in both directions. */
+import { create } from '@bufbuild/protobuf';
+import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
+import { QueuePeers, Queues } from '../../gen/flotilla/v1/queue_pb.ts';
+import type { RpcChannel, UnaryHandler } from '../../rpc/types.ts';
+import { type Call, withCallTimeout } from '../operations/call.ts';
+import type { BrokerContext } from '../operations/context.ts';
+import type { LimitOperations } from '../operations/queues/limits.ts';
+import type { LimitPeer } from '../queues/limits/protocol.ts';
+import { operationHandler } from './operation-handler.ts';
+import { fromWireError } from './wire.ts';
+
+/** The callers' signals end these calls sooner. */
+const TIMEOUT_MS = 5_000;
+
+const { takePermits, awaitTurns, countLocks } = QueuePeers.method;
+
+export function limitHandlers(broker: BrokerContext, limits: LimitOperations): [string, UnaryHandler][] {
+  const timed = <T>({ signal }: Call, work: (signal: AbortSignal) => Promise<T>) =>
+    withCallTimeout(broker, { signal, timeoutMs: TIMEOUT_MS }, 'a call on the limits of a queue', (own) => work(own.signal));
+  return [
+    operationHandler(broker, Queues.method.enforceQueueLimits, async ({ groupId, metadataIndex }, call) => {
+      await limits.enforce(groupId, Number(metadataIndex), call);
+      return {};
+    }),
+    operationHandler(broker, takePermits, (request, call) => timed(call, (signal) => limits.takePermits(request, signal))),
+    operationHandler(broker, awaitTurns, (request, call) => timed(call, (signal) => limits.awaitTurns(request, signal))),
+    operationHandler(broker, countLocks, (request, call) => timed(call, (signal) => limits.countLocks(request, signal))),
+  ];
+}
+
+export function remoteLimitPeer(channel: RpcChannel): LimitPeer {
+  const call = (signal: AbortSignal) => ({ signal, timeoutMs: TIMEOUT_MS });
+  return {
+    takePermits: (request, signal) => channel.unary(takePermits, create(takePermits.input, request), call(signal)).then(checked),
+    awaitTurns: (request, signal) => channel.unary(awaitTurns, create(awaitTurns.input, request), call(signal)).then(checked),
+    countLocks: (request, signal) => channel.unary(countLocks, create(countLocks.input, request), call(signal)).then(checked),
+  };
+}
+
+function checked<Response extends { readonly error?: WireError | undefined }>(response: Response): Response {
+  if (response.error !== undefined) throw fromWireError(response.error);
+  return response;
+}
