@@ -14,7 +14,6 @@ import { type ClientOptions, checkConnect } from './connect-options.ts';
 import { Consumer } from './consumer/consumer.ts';
 import { type DecodedBatch, decodeKafkaFetch, type KafkaFetch } from './consumer/kafka-fetch.ts';
 import type { ConsumerOptions, ConsumerRecordOf, TopicToRead } from './consumer/options.ts';
-import { readTopic } from './consumer/options.ts';
 import type { RecordOf, SubscribedTopic } from './group/received.ts';
 import type { SubscribeOptions } from './group/subscribe-options.ts';
 import { Subscription } from './group/subscription.ts';
@@ -25,7 +24,7 @@ import { checkProcess, type ProcessHandler, type ProcessOptions } from './proces
 import { Processor, type UntypedHandler } from './processing/processor.ts';
 import type { ProducerOptions } from './producer/options.ts';
 import { DEFAULT_CLOSE_DEADLINE_MS, Producer } from './producer/producer.ts';
-import { type QueueOptions, queueReads } from './queue/options.ts';
+import { type QueueOptions, queueReads, readQueueTopics } from './queue/options.ts';
 import { Queue } from './queue/queue.ts';
 import type { QueueRecord, QueueRecordOf } from './queue/queue-record.ts';
 import { type ClientLogger, Observer, type OpenChannel } from './telemetry/observer.ts';
@@ -208,13 +207,15 @@ export class Client implements AsyncDisposable {
    * Makes a worker that shares the topic's records with the other workers of its group. Any number of workers can read one partition, and
    * a slow or failing record delays no other. Delays, retries and dead letters are kept by the brokers.
    *
+   * With a list of up to 100 topics, it takes from a topic only while those before it have no records, or else by `weights`.
+   *
    * ```ts
    * await using queue = client.queue('jobs', { group: 'mailers' });
    * await queue.run((job) => sendMail(job.value), { concurrency: 32 });
    * ```
    * @throws FlotillaError INVALID_REQUEST, INVALID_GROUP_ID, CLOSED
    */
-  queue<const Queued extends string | Topic>(topic: Queued, options: QueueOptions): Queue<QueueRecordOf<Queued>> {
+  queue<const Queued extends string | Topic>(topic: Queued | readonly Queued[], options: QueueOptions): Queue<QueueRecordOf<Queued>> {
     return this.#newQueue(topic, options, true);
   }
 
@@ -226,7 +227,7 @@ export class Client implements AsyncDisposable {
   #newQueue<Received extends QueueRecord<unknown, unknown>>(topic: unknown, options: unknown, isMember: boolean): Queue<Received> {
     this.#assertOpen();
     const settings = readOptions(this.#cluster.observer, 'queue', options, queueReads, { required: ['group'] });
-    const queued = readTopic(topic, 'topic');
+    const queued = readQueueTopics(topic, settings);
     const queue = new Queue<Received>(this.#cluster, queued, { ...settings, isMember }, () => this.#queues.delete(queue));
     this.#queues.add(queue);
     return queue;

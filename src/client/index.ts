@@ -137,7 +137,7 @@ export type { Partitioner } from './producer/partitioner.ts';
 export type { Producer } from './producer/producer.ts';
 export type { SendOptions } from './producer/send-options.ts';
 export type { Sender } from './producer/sender.ts';
-export type { QueueOptions, QueueRunOptions, ReceiveOptions, RejectOptions, ReleaseOptions } from './queue/options.ts';
+export type { PostponeOptions, QueueOptions, QueueRunOptions, ReceiveOptions, RejectOptions, ReleaseOptions } from './queue/options.ts';
 export type { Queue } from './queue/queue.ts';
 export type { QueueRecord, QueueRecordOf } from './queue/queue-record.ts';
 export type { RaftGroupFilter } from './raft/groups.ts';

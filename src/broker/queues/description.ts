@@ -4,7 +4,7 @@ import type { Cause } from '../../queue/changes.ts';
 import { knownLosses, type Losses } from '../../queue/losses.ts';
 import { NEVER } from '../../queue/queue-state.ts';
 import type { Row } from '../../queue/record-table.ts';
-import { utf8Length } from '../../record/utf8.ts';
+import { utf8Size } from '../../record/utf8.ts';
 import type { Queue } from './queue.ts';
 import { type BatchRecord, slicesOf } from './selection.ts';
 import { freeLocks, MAX_BLOCKED } from './selection-pass.ts';
@@ -160,7 +160,7 @@ export async function deadRecords({ context, state }: Queue, fromOffset: number,
     if (bytes >= MAX_LISTED_BYTES) break;
     const reason = state.deadReasons.get(offset) ?? '';
     dead.push({ offset, deliveries, cause: cause as Cause, diedAtMs: timeMs, reason });
-    bytes += utf8Length(reason);
+    bytes += utf8Size(reason);
     const stored = await storedRecord(context, offset);
     if (stored === undefined) continue;
     found.push(stored);

@@ -1,11 +1,12 @@
 /**
- * Handles unknown options: misspelled ones, and those of Kafka and NATS clients. They cause a warning, not an error, so that programs that
+ * Handles unknown options: misspelled ones, and those of Kafka, NATS and BullMQ. They cause a warning, not an error, so that programs that
  * pass them still run.
  */
 
 import { quoted } from '../../base/format-value.ts';
 import { nearest } from '../../base/nearest.ts';
 import type { Observer } from '../telemetry/observer.ts';
+import { jobAdvice } from './job-names.ts';
 
 /** Maps other clients' option names, reduced to lower-case letters, to the names in this SDK. */
 const otherNames: ReadonlyMap<string, string> = namesOf({
@@ -58,6 +59,9 @@ const otherCalls: ReadonlyMap<string, string> = namesOf({
   retry: 'run',
 });
 
+/** The calls that may be given the options of a job or of its worker. */
+const jobCalls: ReadonlySet<string> = new Set(['send', 'A record', 'queue', 'queue.run']);
+
 /** Uses a Map, because a plain object inherits keys such as `constructor`. */
 function namesOf(names: Readonly<{ [name: string]: string }>): ReadonlyMap<string, string> {
   return new Map(Object.entries(names));
@@ -70,6 +74,8 @@ export function warnOfUnknownOptions(observer: Pick<Observer, 'warnOnce'>, call:
   const named = unknown.map((name) => {
     const suggestion = suggestOption(name, known);
     if (suggestion !== undefined) return `${quoted(name)} (did you mean ${suggestion}?)`;
+    const advice = jobCalls.has(call) ? jobAdvice.get(lettersOf(name)) : undefined;
+    if (advice !== undefined) return `${quoted(name)} (${advice})`;
     const other = callWith(name);
     return other === undefined ? quoted(name) : `${quoted(name)} (it belongs to ${other})`;
   });

@@ -176,7 +176,7 @@ export abstract class Sender implements QueueOwner {
     const send = this.#mustWait(topic, plain) ? this.#afterSchema(topic) : this.#intercepted;
     // The headers may be a one-shot iterable, and interceptors need to read them too.
     if (send !== undefined) plain = plainRecord(plain);
-    const made = encoded(plain, this.environment);
+    const made = encoded(plain, this.environment, this.#cluster.observer);
     const size = recordSizeBound(made.key, made.value, made.headers);
     this.#buffer.assertFits(size);
     if (!this.#buffer.hasSpace(size)) return false;
@@ -297,7 +297,7 @@ export abstract class Sender implements QueueOwner {
       throwIfAborted(options?.signal);
       if (options?.takenMs === undefined) this.assertOpen();
       else throwIfAborted(this.#closing.signal);
-      const made = encoded(record, this.environment);
+      const made = encoded(record, this.environment, this.#cluster.observer);
       const size = recordSizeBound(made.key, made.value, made.headers);
       this.#buffer.assertFits(size);
       promise = new Promise<RecordMetadata>(keepEnds);
@@ -321,7 +321,7 @@ export abstract class Sender implements QueueOwner {
       const waiting = results.waitingAt(at);
       try {
         this.assertOpen();
-        const made = encoded(records[at] as RecordToSend, this.environment);
+        const made = encoded(records[at] as RecordToSend, this.environment, this.#cluster.observer);
         const size = recordSizeBound(made.key, made.value, made.headers);
         this.#buffer.assertFits(size);
         if (this.#buffer.hasSpace(size)) this.#accept(topic, made, size, waiting);

@@ -6,13 +6,15 @@ import { type AcknowledgementSchema, AcknowledgementType } from '../../gen/floti
 
 /** An acknowledgement that no leader has answered for this long is given up. */
 const GIVE_UP_MS = 60_000;
+/** A longer time between two attempts means that the event loop was blocked, and the rest of it does not count. */
+const MAX_GAP_MS = 10_000;
 /** For one request. */
 const MAX_TAKEN = 20_000;
 const MAX_REASON_LENGTH = 1_000;
 
-/** `return` gives a record back without counting its delivery. */
+/** `return` and `postpone` give a record back without counting its delivery. */
 export interface Outcome {
-  readonly type: 'accept' | 'release' | 'reject' | 'renew' | 'return';
+  readonly type: 'accept' | 'release' | 'reject' | 'renew' | 'return' | 'postpone';
   readonly delayMs?: number | undefined;
   readonly reason?: string | undefined;
 }
@@ -28,7 +30,7 @@ export interface PendingAcknowledgement {
   /** An offset of -1 stands for all records of the holder. */
   readonly lock: LockName;
   readonly outcome: Outcome;
-  /** Monotonic milliseconds. */
+  /** Monotonic milliseconds, without the time in which the event loop was blocked. */
   readonly sinceMs: number;
   /** `sentMs` is when the request that succeeded was sent. It is undefined if the lock was lost, or if no leader has answered. */
   readonly done: ((sentMs: number | undefined) => void) | undefined;
@@ -40,28 +42,33 @@ const wireTypes = {
   reject: AcknowledgementType.REJECT,
   renew: AcknowledgementType.RENEW,
   return: AcknowledgementType.RETURN,
+  postpone: AcknowledgementType.RELEASE,
 } as const;
 
 export class Acknowledgements {
   #waiting: PendingAcknowledgement[] = [];
   /** Includes those in flight. */
   #open = 0;
+  #lastMs = 0;
+  #awakeMs = 0;
 
   get isEmpty(): boolean {
     return this.#open === 0;
   }
 
-  add(pending: PendingAcknowledgement): void {
-    this.#open++;
-    this.#waiting.push(pending);
+  add({ lock, outcome, done }: Omit<PendingAcknowledgement, 'sinceMs'>, nowMs: number): void {
+    if (this.#open++ === 0) this.#lastMs = nowMs;
+    this.#waiting.push({ lock, outcome, done, sinceMs: this.#awakeMs });
   }
 
   /** Takes those whose partition has a route, by route. Those that are too old are given up. */
   take<Route>(routeOf: (partition: number) => Route | undefined, nowMs: number): Map<Route, PendingAcknowledgement[]> {
     const taken = new Map<Route, PendingAcknowledgement[]>();
+    this.#awakeMs += Math.min(nowMs - this.#lastMs, MAX_GAP_MS);
+    this.#lastMs = nowMs;
     for (const pending of this.#waiting.splice(0)) {
       const route = routeOf(pending.lock.partition);
-      if (nowMs - pending.sinceMs > GIVE_UP_MS) this.end(pending, undefined);
+      if (this.#awakeMs - pending.sinceMs > GIVE_UP_MS) this.end(pending, undefined);
       else if (route === undefined || (taken.get(route)?.length ?? 0) >= MAX_TAKEN) this.#waiting.push(pending);
       else if (taken.get(route)?.push(pending) === undefined) taken.set(route, [pending]);
     }
@@ -94,12 +101,11 @@ export function groupToWire(group: readonly PendingAcknowledgement[]): MessageIn
   const { lock, outcome } = group[0] as PendingAcknowledgement;
   const { type, delayMs, reason = '' } = outcome;
   return {
-    ...{
       partition: lock.partition,
       holder: lock.holder,
       type: wireTypes[type],
       message: reason.slice(0, MAX_REASON_LENGTH).toWellFormed(),
-    },
+    isPostponed: type === 'postpone',
     offsets: lock.offset < 0 ? [] : group.map((pending) => pending.lock.offset),
     ...(delayMs !== undefined && { delayMs }),
   };

@@ -6,11 +6,14 @@ import type { LockName, Outcome, PendingAcknowledgement } from './acknowledgemen
 /** A lock is looked at this many times in its duration, and renewed after a third of it. */
 const CHECKS_PER_LOCK = 10;
 const RENEW_AFTER = 1 / 3;
+/** After a blocked event loop, a late renewal has this many checks to succeed. */
+const GRACE_CHECKS = 2;
 const RENEW: Outcome = { type: 'renew' };
 
-export type Acknowledge = (lock: LockName, outcome: Outcome, done?: PendingAcknowledgement['done']) => void;
+export type Acknowledge = (lock: HeldRecord, outcome: Outcome, done?: PendingAcknowledgement['done']) => void;
 
 export class HeldRecord implements LockName {
+  readonly topic: string;
   readonly partition: number;
   readonly holder: string;
   readonly offset: number;
@@ -21,12 +24,15 @@ export class HeldRecord implements LockName {
   readonly takenMs: number;
   lockedMs: number;
   isRenewing = false;
+  /** The checks that are left for a late renewal. Undefined while none is needed. */
+  grace: number | undefined;
   /** Set by the first acknowledgement. It resolves with whether that was stored. */
   settled: Promise<boolean> | undefined;
   #lost: FlotillaError | undefined;
   #controller: AbortController | undefined;
 
-  constructor({ partition, holder, offset }: LockName, deliveries: number, lockMs: number, sentMs: number) {
+  constructor(topic: string, { partition, holder, offset }: LockName, deliveries: number, lockMs: number, sentMs: number) {
+    this.topic = topic;
     this.partition = partition;
     this.holder = holder;
     this.offset = offset;
@@ -58,7 +64,9 @@ export interface HeldRecordsOptions {
   readonly maxWorkMs: number;
   readonly acknowledge: Acknowledge;
   /** Called for a record that another worker may get, although this one has not given it up. */
-  readonly lost: (record: LockName, why: string) => void;
+  readonly lost: (record: HeldRecord, why: string) => void;
+  /** Called at each check of the locks, with the share of a lock's time by which it is late. */
+  readonly checked: (lateShare: number) => void;
 }
 
 export class HeldRecords {
@@ -66,6 +74,7 @@ export class HeldRecords {
   readonly #held = new Set<HeldRecord>();
   #timer: Timer | undefined;
   #checkMs = Number.POSITIVE_INFINITY;
+  #checkedMs = 0;
 
   constructor(options: HeldRecordsOptions) {
     this.#options = options;
@@ -99,6 +108,21 @@ export class HeldRecords {
     return record.settled;
   }
 
+  /** Ends a record whose work has taken `maxWorkMs`, and fires its signal. */
+  timeOut(record: HeldRecord): void {
+    const { maxWorkMs, lost } = this.#options;
+    const why = `it was not done within maxWorkMs, ${maxWorkMs} ms`;
+    if (this.#held.has(record)) {
+      lost(record, why);
+      this.#giveUp(record, { type: 'release', reason: `The work took more than ${maxWorkMs} ms.` }, lockLost(why));
+    } else record.lose(lockLost(why));
+  }
+
+  /** Does not wait for a timer that is overdue. */
+  checkIfDue(): void {
+    if (this.#options.environment.monotonicMs() > this.#checkedMs + this.#checkMs) this.#check();
+  }
+
   /** Gives all records back, or with `keepsLocks` only stops renewing them. */
   close(keepsLocks: boolean): void {
     this.#timer?.cancel();
@@ -111,6 +135,7 @@ export class HeldRecords {
   #checkIn(ms: number): void {
     this.#timer?.cancel();
     this.#checkMs = ms;
+    this.#checkedMs = this.#options.environment.monotonicMs();
     this.#timer = this.#options.environment.after(ms, () => this.#check());
   }
 
@@ -120,30 +145,41 @@ export class HeldRecords {
   }
 
   #check(): void {
-    const { environment, maxWorkMs, lost } = this.#options;
+    const { environment, maxWorkMs, checked } = this.#options;
     const nowMs = environment.monotonicMs();
+    const missedChecks = (nowMs - this.#checkedMs) / this.#checkMs - 1;
+    this.#timer?.cancel();
     this.#checkMs = Number.POSITIVE_INFINITY;
+    checked(missedChecks / CHECKS_PER_LOCK);
     let lockMs = Number.POSITIVE_INFINITY;
     for (const record of this.#held) {
-      if (this.#isExpiring(record)) this.#lose(record, 'its lock could not be renewed in time');
-      else if (nowMs - record.takenMs >= maxWorkMs) {
-        const why = `it was not done within maxWorkMs, ${maxWorkMs} ms`;
-        lost(record, why);
-        this.#giveUp(record, { type: 'release', reason: `The work took more than ${maxWorkMs} ms.` }, lockLost(why));
-      } else {
-        if (!record.isRenewing && nowMs - record.lockedMs >= record.lockMs * RENEW_AFTER) this.#renew(record);
-        lockMs = Math.min(lockMs, record.lockMs);
-      }
+      if (nowMs - record.takenMs >= maxWorkMs) this.timeOut(record);
+      else if (this.#isExpiring(record)) this.#rescue(record, missedChecks >= 1);
+      else if (!record.isRenewing && nowMs - record.lockedMs >= record.lockMs * RENEW_AFTER) this.#renew(record);
+      if (this.#held.has(record)) lockMs = Math.min(lockMs, record.lockMs);
     }
     if (lockMs < Number.POSITIVE_INFINITY) this.#checkIn(lockMs / CHECKS_PER_LOCK);
+  }
+
+  /** If the event loop was blocked, no renewal has failed. The broker may still grant one, so the work is not given up yet. */
+  #rescue(record: HeldRecord, wasBlocked: boolean): void {
+    record.grace ??= wasBlocked ? GRACE_CHECKS : 0;
+    if (record.grace-- > 0) this.#renew(record);
+    else this.#lose(record, 'its lock could not be renewed in time');
   }
 
   #renew(record: HeldRecord): void {
     record.isRenewing = true;
     this.#options.acknowledge(record, RENEW, (sentMs) => {
-      // After a refusal there is no other attempt. The lock still holds for its time, for example if the group allows no renewals.
-      if (sentMs === undefined) return;
-      [record.lockedMs, record.isRenewing] = [sentMs, false];
+      if (sentMs === undefined) {
+        // After a refusal there is no other attempt. The lock still holds for its time, for example if the group allows no renewals.
+        if (record.grace !== undefined && this.#held.has(record))
+          this.#lose(record, 'the event loop was blocked. Compute in a worker thread, or raise share.record.lock.duration.ms');
+        return;
+      }
+      record.lockedMs = Math.max(record.lockedMs, sentMs);
+      record.isRenewing = false;
+      if (record.grace !== undefined) record.grace = this.#isExpiring(record) ? GRACE_CHECKS : undefined;
     });
   }
 

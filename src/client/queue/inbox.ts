@@ -35,7 +35,7 @@ export class Inbox {
     for (const record of records) {
       while ((ranges[at]?.lastOffset ?? record.offset) < record.offset) at++;
       const { deliveries } = must(ranges[at], 'a delivered record has a range', record.offset);
-      const lock = new HeldRecord({ partition, holder, offset: record.offset }, deliveries, lockMs, sentMs);
+      const lock = new HeldRecord(typed.name, { partition, holder, offset: record.offset }, deliveries, lockMs, sentMs);
       if (held.add(lock)) this.#arrived.push({ lock, record });
     }
   }
@@ -43,6 +43,7 @@ export class Inbox {
   /** Returns nothing while schemas are being fetched. */
   take(count: number): QueueRecord<unknown, unknown>[] {
     if (this.#arrived.length === 0 || this.#schemas?.isWaiting) return [];
+    for (const { lock } of this.#arrived) if (lock.isLost) void this.#source.held.settle(lock, { type: 'return' });
     this.#arrived = this.#arrived.filter(({ lock }) => !lock.isLost);
     const records = this.#arrived.slice(0, count).map(({ record }) => record);
     const prepared = this.#schemas === undefined ? records : (this.#schemas.prepare(this.#source.typed.name, records) ?? []);

@@ -7,23 +7,28 @@ import type { CallOptions } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { GroupCoordinator } from '../cluster/coordinator.ts';
 import { LongWaits } from '../telemetry/long-waits.ts';
+import type { QueueOptions } from './options.ts';
 
 const HEARTBEAT_TIMEOUT_MS = 3_000;
 const RETRY_MS = 200;
 
 export class QueueMembership {
+  /** For ReceiveRequest. */
+  isolationIndex = 0n;
   readonly #cluster: Cluster;
   readonly #coordinator: GroupCoordinator;
   readonly #fields: { readonly groupId: string; readonly topic: string; readonly memberId: string };
+  readonly #isolation: QueueOptions['isolation'];
   readonly #closing = new AbortController();
   #hasJoined = false;
   #isStarted = false;
 
   /** With an empty `memberId`, it only registers the queue. */
-  constructor(cluster: Cluster, fields: { readonly groupId: string; readonly topic: string; readonly memberId: string }) {
+  constructor(cluster: Cluster, fields: { readonly groupId: string; readonly topic: string; readonly memberId: string }, isolation: QueueOptions['isolation']) {
     this.#cluster = cluster;
     this.#coordinator = new GroupCoordinator(cluster, fields.groupId);
     this.#fields = fields;
+    this.#isolation = isolation;
   }
 
   get hasJoined(): boolean {
@@ -40,8 +45,10 @@ export class QueueMembership {
         // A misspelled topic should leave no group behind.
         if (!this.#isStarted) await metadata.topic(this.#fields.topic, signal);
         this.#isStarted = true;
-        const { heartbeatIntervalMs } = await this.#send(false, { signal, timeoutMs: HEARTBEAT_TIMEOUT_MS });
+        const { heartbeatIntervalMs, readCommitted, isolationIndex } = await this.#send(false, { signal, timeoutMs: HEARTBEAT_TIMEOUT_MS });
         waits.over(this.#fields.groupId);
+        this.isolationIndex = isolationIndex;
+        this.#checkIsolation(readCommitted);
         this.#hasJoined = true;
         joined();
         if (this.#fields.memberId === '') return;
@@ -62,8 +69,24 @@ export class QueueMembership {
     await this.#send(true, { timeoutMs: Math.min(timeoutMs, HEARTBEAT_TIMEOUT_MS) }).catch(() => undefined);
   }
 
+  #checkIsolation(readCommitted: boolean | undefined): void {
+    const { observer } = this.#cluster;
+    const group = this.#fields.groupId;
+    const wanted = this.#isolation;
+    const command = `flotilla queue config ${group} share.isolation.level=${wanted ?? 'read_committed'}`;
+    if (readCommitted === undefined) {
+      const lacks = 'has no default back-off, counts postponed deliveries, and does not set the isolation of a new group';
+      const advice = `The broker of group ${group} is of an earlier release. It ${lacks}. Upgrade it, and run \`${command}\`.`;
+      observer.warnOnce('queue.broker-outdated', { group, advice });
+    } else if (wanted !== undefined && readCommitted !== (wanted === 'read_committed')) {
+      const advice = `isolation has no effect, because group ${group} already has another. To change that, run \`${command}\`.`;
+      observer.warnOnce('option.ignored', { options: ['isolation'], advice });
+    }
+  }
+
   #send(leave: boolean, call: CallOptions) {
-    const request = create(QueueHeartbeatRequestSchema, { ...this.#fields, leave });
+    const readCommitted = !this.#hasJoined && this.#isolation !== 'read_uncommitted';
+    const request = create(QueueHeartbeatRequestSchema, { ...this.#fields, leave, readCommitted });
     return this.#coordinator.call(Queues.method.queueHeartbeat, request, ({ error }) => error, call);
   }
 }

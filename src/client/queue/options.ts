@@ -1,7 +1,10 @@
 /** The options of a queue, and of its calls. */
+import { FlotillaError } from '../../base/errors.ts';
+import { readTopic } from '../consumer/options.ts';
 import { readGroup } from '../group/subscribe-options.ts';
 import { readEnd } from '../options/place.ts';
-import { abortSignal, duration, integer, type OptionReaders, text } from '../options/values.ts';
+import { abortSignal, duration, integer, invalidOption, type OptionReader, type OptionReaders, objectLike, oneOf, text } from '../options/values.ts';
+import { defineTopic, type Topic } from '../topics/topic.ts';
 
 export interface QueueOptions {
   /** The workers of a group share the topic's records. Each group gets all of them. A consumer group cannot have the same name. */
@@ -9,8 +12,18 @@ export interface QueueOptions {
   /** Where a new group starts. The group's setting `share.auto.offset.reset` overrides it. Default: 'beginning'. */
   readonly from?: 'beginning' | 'end' | undefined;
   /**
-   * How long the lock of a record is renewed, in milliseconds. The record's signal then fires, and the delivery counts as failed. Default:
-   * 3,600,000.
+   * Whether a new group gets the records of open and aborted transactions. 'read_committed' is stored as its `share.isolation.level`. A
+   * group that exists or has that setting stays as it is, and a worker that names another value logs a warning. Default: 'read_committed'.
+   */
+  readonly isolation?: 'read_committed' | 'read_uncommitted' | undefined;
+  /**
+   * For a list of topics: a whole number from 1 to 1,000,000 for each topic's name. The topics that have records are served in that ratio.
+   * Default: a topic is served only while those before it have no records.
+   */
+  readonly weights?: Readonly<{ [topic: string]: number }> | undefined;
+  /**
+   * How long the lock of a record is renewed, in milliseconds. The record's signal then fires, and the delivery counts as failed. A call
+   * of `run`'s handler then frees its place, even if it never ends. Default: 3,600,000.
    */
   readonly maxWorkMs?: number | undefined;
   /** Closes the queue, like `close()`. */
@@ -32,7 +45,7 @@ export interface ReceiveOptions {
 }
 
 export interface RejectOptions {
-  /** What failed. The dead letter topic gets up to 1,000 characters of it. */
+  /** What failed. A dead letter keeps up to 1,000 characters of it. */
   readonly reason?: string | undefined;
 }
 
@@ -41,14 +54,37 @@ export interface ReleaseOptions extends RejectOptions {
   readonly delay?: number | undefined;
 }
 
+export interface PostponeOptions {
+  /** Milliseconds until the next delivery, up to 49 days. */
+  readonly delay: number;
+}
+
 export const MAX_RECEIVED = 10_000;
 const MAX_DELAY_MS = 2 ** 32 - 1;
+const MAX_TOPICS = 100;
+const MAX_WEIGHT = 1_000_000;
 
-export const queueReads: OptionReaders<QueueOptions> = { group: readGroup, from: readEnd, maxWorkMs: duration, signal: abortSignal };
+const delay: OptionReader<number> = (value, name) => integer(0, MAX_DELAY_MS, ' of milliseconds')(Math.ceil(duration(value, name)), name);
+const weights: OptionReader<QueueOptions['weights']> = (value, name) => {
+  const given = Object.entries(objectLike(value, name, '{ urgent: 3, normal: 1 }'));
+  return Object.fromEntries(given.map(([topic, weight]) => [topic, integer(1, MAX_WEIGHT)(weight, `${name}.${topic}`)]));
+};
+
+export const queueReads: OptionReaders<QueueOptions> = { group: readGroup, from: readEnd, isolation: oneOf('read_committed', 'read_uncommitted'), weights, maxWorkMs: duration, signal: abortSignal };
 export const queueRunReads: OptionReaders<QueueRunOptions> = { concurrency: integer(1) };
 export const receiveReads: OptionReaders<ReceiveOptions> = { maxRecords: integer(1, MAX_RECEIVED), waitMs: duration, signal: abortSignal };
 export const rejectReads: OptionReaders<RejectOptions> = { reason: text };
-export const releaseReads: OptionReaders<ReleaseOptions> = {
-  ...rejectReads,
-  delay: (value, name) => integer(0, MAX_DELAY_MS, ' of milliseconds')(Math.ceil(duration(value, name)), name),
-};
+export const releaseReads: OptionReaders<ReleaseOptions> = { ...rejectReads, delay };
+export const postponeReads: OptionReaders<PostponeOptions> = { delay };
+
+/** Reads a topic or a list of them. @throws FlotillaError INVALID_REQUEST */
+export function readQueueTopics(given: unknown, options: Pick<QueueOptions, 'weights'>): Topic[] {
+  const read = Array.isArray(given) ? Array.from(given, (each, at) => readTopic(each, `topics[${at}]`)) : [readTopic(given, 'topic')];
+  const topics: Topic[] = read.map((topic) => (typeof topic === 'string' ? defineTopic(topic) : topic));
+  const names = topics.map(({ name }) => name);
+  if (names.length === 0 || names.length > MAX_TOPICS || new Set(names).size < names.length)
+    throw invalidOption('topics', `a list of 1 to ${MAX_TOPICS} different topics`, names);
+  const weighted = options.weights === undefined ? names : Object.keys(options.weights);
+  if (weighted.length === names.length && names.every((name) => weighted.includes(name))) return topics;
+  throw new FlotillaError('INVALID_REQUEST', `weights must name exactly the topics of the queue: ${names.join(', ')}.`);
+}

@@ -5,13 +5,16 @@ import type { Observer } from '../telemetry/observer.ts';
 import { DecodedRecord } from '../topics/decoded-record.ts';
 import type { Topic } from '../topics/topic.ts';
 import type { HeldRecord, HeldRecords } from './held-records.ts';
-import { type RejectOptions, type ReleaseOptions, rejectReads, releaseReads } from './options.ts';
+import { type PostponeOptions, postponeReads, type RejectOptions, type ReleaseOptions, rejectReads, releaseReads } from './options.ts';
 
 /** The record type for a queue on this topic. */
 export type QueueRecordOf<Queued extends string | Topic> =
   Queued extends Topic<infer Name, infer Key, infer Value, infer _KeyInput, infer _ValueInput>
     ? QueueRecord<Key, Value, Name>
     : QueueRecord<Uint8Array | null, Uint8Array | null, Queued & string>;
+
+/** @internal */
+export type AnyQueueRecord = QueueRecord<unknown, unknown>;
 
 /** @internal */
 export interface QueueRecordSource {
@@ -23,9 +26,10 @@ export interface QueueRecordSource {
 const ACCEPT = { type: 'accept' } as const;
 
 /**
- * A record that this worker holds, decoded with its topic's types. End the work with {@link ack}, {@link release} or {@link reject}. Only
- * the first of these calls counts. Each resolves with true once its outcome is stored on a majority of the replicas. It resolves with false
- * if the lock was lost or no leader answered for a minute, and the record may then be delivered again. None of them rejects.
+ * A record that this worker holds, decoded with its topic's types. End the work with {@link ack}, {@link release}, {@link postpone} or
+ * {@link reject}. Only the first of these calls counts. Each resolves with true once its outcome is stored on a majority of the replicas.
+ * It resolves with false if the lock was lost or no leader answered for a minute, and the record may then be delivered again. None of them
+ * rejects.
  */
 export class QueueRecord<Key = Uint8Array | null, Value = Uint8Array | null, Name extends string = string> extends DecodedRecord<
   Key,
@@ -47,7 +51,10 @@ export class QueueRecord<Key = Uint8Array | null, Value = Uint8Array | null, Nam
     return this.#lock.deliveries;
   }
 
-  /** Fires before another worker can get the record: when its lock cannot be renewed, after `maxWorkMs`, or when it is given back. */
+  /**
+   * Fires before another worker can get the record: when its lock cannot be renewed, after `maxWorkMs`, or when it is given back. After a
+   * blocked event loop it fires only once a late renewal has failed.
+   */
   get signal(): AbortSignal {
     return this.#lock.signal;
   }
@@ -70,6 +77,19 @@ export class QueueRecord<Key = Uint8Array | null, Value = Uint8Array | null, Nam
   release(options?: ReleaseOptions): Promise<boolean> {
     const { delay, reason } = readOptions(this.#source.observer, 'release', options, releaseReads);
     return this.#source.held.settle(this.#lock, { type: 'release', delayMs: delay, reason });
+  }
+
+  /**
+   * Puts the record off without using up a delivery, even on the last one. It comes again after `delay`, with the same {@link attempt}.
+   *
+   * ```ts
+   * if (response.status === 429) return job.postpone({ delay: 30_000 });
+   * ```
+   * @throws FlotillaError INVALID_REQUEST
+   */
+  postpone(options: PostponeOptions): Promise<boolean> {
+    const { delay } = readOptions(this.#source.observer, 'postpone', options, postponeReads, { required: ['delay'] });
+    return this.#source.held.settle(this.#lock, { type: 'postpone', delayMs: delay });
   }
 
   /**

@@ -1,18 +1,17 @@
 /** A worker of a queue. */
-import { FlotillaError, messageOf } from '../../base/errors.ts';
-import { randomUuid } from '../../base/ids.ts';
+import { must } from '../../base/assert.ts';
+import { FlotillaError } from '../../base/errors.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { callback, duration, readOptions } from '../options/values.ts';
 import type { HandlerContext } from '../processing/options.ts';
-import { defineTopic, RecordTypeError, type Topic } from '../topics/topic.ts';
+import type { Topic } from '../topics/topic.ts';
 import { onAbort } from '../wait.ts';
 import type { LockName, Outcome } from './acknowledgements.ts';
-import { HeldRecords } from './held-records.ts';
-import { Inbox } from './inbox.ts';
-import { QueueMembership } from './membership.ts';
-import { type QueueOptions, type QueueRunOptions, queueRunReads, type ReceiveOptions, receiveReads } from './options.ts';
-import type { QueueRecord } from './queue-record.ts';
-import { Receiver } from './receiver.ts';
+import { Handlers } from './handlers.ts';
+import { type HeldRecord, HeldRecords } from './held-records.ts';
+import { Intake, type IntakeOptions } from './intake.ts';
+import { type QueueRunOptions, queueRunReads, type ReceiveOptions, receiveReads } from './options.ts';
+import type { AnyQueueRecord, QueueRecord } from './queue-record.ts';
 
 const DEFAULT_CONCURRENCY = 16;
 const DEFAULT_MAX_RECORDS = 10;
@@ -24,10 +23,8 @@ const FINAL_MS = 2_000;
 /** `receive` waits this much longer than `waitMs` for the brokers' first answers. */
 const ANSWER_MS = 10_000;
 
-type AnyRecord = QueueRecord<unknown, unknown>;
-
 /**
- * A worker that shares a topic's records with the other workers of its group. Use one of {@link run}, a `for await` loop or
+ * A worker that shares its topics' records with the other workers of its group. Use one of {@link run}, a `for await` loop or
  * {@link receive} at a time. It renews the locks of its records, and survives broker failures. A record is delivered at least once.
  *
  * These three can throw FlotillaError UNKNOWN_TOPIC_OR_PARTITION, GROUP_ID_NOT_FOUND (a consumer group has that name),
@@ -35,52 +32,48 @@ type AnyRecord = QueueRecord<unknown, unknown>;
  * queue is closed then.
  */
 export class Queue<Received extends QueueRecord<unknown, unknown> = QueueRecord> implements AsyncIterable<Received>, AsyncDisposable {
+  /** The first of its topics. */
   readonly topic: string;
+  readonly topics: readonly string[];
   readonly group: string;
   readonly #cluster: Cluster;
-  readonly #receiver: Receiver;
-  readonly #membership: QueueMembership;
+  readonly #maxWorkMs: number;
   readonly #held: HeldRecords;
-  readonly #inbox: Inbox;
+  readonly #intake: Intake;
   readonly #closing = new AbortController();
   readonly #onClosed: (() => void)[];
   /** The conditions that calls are waiting for. */
   readonly #waits = new Set<() => void>();
   /** The number of records that the application could begin, including those in the inbox. Undefined while nothing reads. */
   #room: number | undefined;
-  #working = 0;
-  #isStarted = false;
+  #handlers: Handlers | undefined;
+  #isInLoop = false;
   #failure: { readonly error: unknown } | undefined;
   #closed: Promise<void> | undefined;
 
-  /** @internal Use `client.queue`. With `isMember` false, operators do not see the worker. */
-  constructor(cluster: Cluster, topic: string | Topic, options: QueueOptions & { readonly isMember?: boolean }, onClosed: () => void) {
-    const { group, from, maxWorkMs = DEFAULT_MAX_WORK_MS, signal, isMember = true } = options;
-    const { environment, observer } = cluster;
-    const typed = typeof topic === 'string' ? defineTopic(topic) : topic;
-    const memberId = randomUuid(() => environment.uint32());
-    const fail = (error: unknown) => this.#fail(error);
-    this.topic = typed.name;
+  /** @internal Use `client.queue`. */
+  constructor(cluster: Cluster, topics: readonly Topic[], options: IntakeOptions, onClosed: () => void) {
+    const { group, maxWorkMs = DEFAULT_MAX_WORK_MS, signal } = options;
+    this.topics = topics.map(({ name }) => name);
+    this.topic = must(this.topics[0], 'a queue has a topic');
     this.group = group;
     this.#cluster = cluster;
-    this.#membership = new QueueMembership(cluster, { groupId: group, topic: typed.name, memberId: isMember ? memberId : '' });
-    this.#receiver = new Receiver(
-      cluster,
-      { topic: typed.name, group, memberId, fromEnd: from === 'end' },
-      {
-        wanted: () => (this.#membership.hasJoined && !this.#closing.signal.aborted ? (this.#room ?? 0) - this.#inbox.size : 0),
-        delivered: (...delivered) => this.#delivered(...delivered),
-        progressed: () => this.#notify(),
-        fail,
-      },
-    );
-    const acknowledge = this.#receiver.acknowledge.bind(this.#receiver);
-    this.#held = new HeldRecords({ environment, maxWorkMs, acknowledge, lost: (lock, why) => this.#lost(lock, why) });
-    this.#inbox = new Inbox(
-      cluster,
-      { typed, held: this.#held, observer },
-      { closing: this.#closing.signal, wake: () => this.#notify(), fail },
-    );
+    this.#maxWorkMs = maxWorkMs;
+    this.#held = new HeldRecords({
+      environment: cluster.environment,
+      maxWorkMs,
+      acknowledge: (lock, outcome, done) => this.#intake.receiverOf(lock.topic).acknowledge(lock, outcome, done),
+      lost: (lock, why) => this.#lost(lock, why),
+      checked: (lateShare) => this.#handlers?.checked(lateShare),
+    });
+    this.#intake = new Intake(cluster, topics, options, {
+      held: this.#held,
+      closing: this.#closing.signal,
+      room: () => (this.#closing.signal.aborted ? undefined : (this.#handlers?.room ?? this.#room)),
+      runsHandler: () => this.#handlers !== undefined,
+      progressed: () => this.#notify(),
+      fail: (error) => this.#fail(error),
+    });
     this.#onClosed = [onClosed];
     if (signal?.aborted) void this.close();
     else if (signal !== undefined) this.#onClosed.push(onAbort(signal, () => void this.close()));
@@ -88,19 +81,31 @@ export class Queue<Received extends QueueRecord<unknown, unknown> = QueueRecord>
 
   /**
    * Calls the handler for each record until the queue closes. If the handler returns, the record is acknowledged. If it throws, the record
-   * is released, and is delivered again after the group's back-off. A record that does not match its topic's type is rejected. The handler
-   * may instead call the record's `ack`, `release` or `reject` itself.
+   * is released, and is delivered again after the group's back-off. If the group has set none, that is 5 s at first, doubles each time,
+   * and has up to 50% of jitter on top. A record that does not match its topic's type is rejected. The handler may instead call the
+   * record's `ack`, `release`, `postpone` or `reject` itself. While handlers block the event loop, fewer of them run at a time.
    *
    * ```ts
    * await client.queue('jobs', { group: 'mailers' }).run((job) => sendMail(job.value), { concurrency: 32 });
    * ```
+   * @throws FlotillaError REQUEST_TIMED_OUT if more than 100 calls, and more than `concurrency`, hang beyond `maxWorkMs`
    */
   async run(handler: (record: Received, context: HandlerContext) => unknown, options?: QueueRunOptions): Promise<void> {
     const handle = callback<typeof handler>(handler, 'The handler of run');
-    const { concurrency = DEFAULT_CONCURRENCY } = readOptions(this.#cluster.observer, 'run', options, queueRunReads);
+    const { concurrency = DEFAULT_CONCURRENCY } = readOptions(this.#cluster.observer, 'queue.run', options, queueRunReads);
     if (!this.#begin(concurrency)) return this.#ended();
+    const handlers = new Handlers(this.#cluster, {
+      group: this.group,
+      concurrency,
+      maxWorkMs: this.#maxWorkMs,
+      held: this.#held,
+      handle: (record) => handle(record as Received, record),
+      freed: () => this.#intake.wake(),
+      fail: (error) => this.#fail(error),
+    });
+    this.#handlers = handlers;
     const next = () => {
-      for (const record of this.#inbox.take(concurrency - this.#working)) void this.#work(record as Received, handle, concurrency);
+      handlers.start(this.#intake.take(concurrency));
       return this.#closing.signal.aborted;
     };
     await this.#until(next, Number.POSITIVE_INFINITY);
@@ -117,22 +122,22 @@ export class Queue<Received extends QueueRecord<unknown, unknown> = QueueRecord>
     if (!this.#begin(maxRecords)) return this.#ended().then(() => []);
     const records = await this.#take(maxRecords, waitMs, signal);
     if (this.#closing.signal.aborted) return this.#ended().then(() => []);
-    if (records.length > 0 || signal?.aborted || this.#receiver.isDrained || (this.#membership.hasJoined && !this.#receiver.hasFailures))
+    if (records.length > 0 || signal?.aborted || this.#intake.isDrained || this.#intake.isConnected)
       return records;
-    throw new FlotillaError('REQUEST_TIMED_OUT', `No broker of topic ${this.topic} and group ${this.group} answered in time.`);
+    throw new FlotillaError('REQUEST_TIMED_OUT', `No broker of topic ${this.topics.join(', ')} and group ${this.group} answered in time.`);
   }
 
   /** Yields one record at a time until the queue closes. Call `ack`, `release` or `reject` on each. Leaving the loop closes the queue. */
   async *[Symbol.asyncIterator](): AsyncGenerator<Received, void> {
     if (!this.#begin(1)) return this.#ended();
-    this.#working++;
+    this.#isInLoop = true;
     try {
       do {
         const [record] = await this.#take(1, Number.POSITIVE_INFINITY, undefined);
         if (record !== undefined) yield record;
       } while (this.#begin(1));
     } finally {
-      this.#working--;
+      this.#isInLoop = false;
       this.#notify();
       await this.close();
     }
@@ -162,7 +167,7 @@ export class Queue<Received extends QueueRecord<unknown, unknown> = QueueRecord>
 
   /** @internal Acknowledges or renews a record that any worker has received. Resolves with whether the lock still held. */
   async acknowledge(lock: LockName, outcome: Outcome): Promise<boolean> {
-    const sentMs = await new Promise<number | undefined>((resolve) => this.#receiver.acknowledge(lock, outcome, resolve));
+    const sentMs = await new Promise<number | undefined>((resolve) => this.#intake.receiverOf(this.topic).acknowledge(lock, outcome, resolve));
     if (this.#failure !== undefined) throw this.#failure.error;
     return sentMs !== undefined;
   }
@@ -173,79 +178,41 @@ export class Queue<Received extends QueueRecord<unknown, unknown> = QueueRecord>
     if (this.#room !== undefined)
       throw new FlotillaError('INVALID_REQUEST', 'This queue is already being read. Call client.queue again for another worker.');
     this.#room = room;
-    if (!this.#isStarted) this.#membership.run(() => this.#receiver.wake()).catch((error: unknown) => this.#fail(error));
-    this.#isStarted = true;
-    this.#receiver.wake();
+    this.#intake.start();
     return true;
   }
 
   async #take(maxRecords: number, waitMs: number, signal: AbortSignal | undefined): Promise<Received[]> {
-    const receiver = this.#receiver;
-    const records: AnyRecord[] = [];
+    const intake = this.#intake;
+    const records: AnyQueueRecord[] = [];
     const isDone = (isLate: boolean) => () => {
       if (this.#closing.signal.aborted || signal?.aborted) return true;
-      records.push(...this.#inbox.take(maxRecords - records.length));
+      records.push(...intake.take(maxRecords - records.length));
       this.#room = maxRecords - records.length;
-      const isAnswered = receiver.isQuiet && this.#inbox.size === 0 && receiver.isDrained;
-      return this.#room === 0 || (records.length > 0 && receiver.isQuiet) || (isLate && isAnswered);
+      const isAnswered = intake.isQuiet && intake.isDrained;
+      return this.#room === 0 || (records.length > 0 && intake.isQuiet) || (isLate && isAnswered);
     };
     // A record that was sent just before this call must not be missed.
-    if (waitMs < Number.POSITIVE_INFINITY) receiver.askAgain();
+    if (waitMs < Number.POSITIVE_INFINITY) intake.askAgain();
     const release = signal && onAbort(signal, () => this.#notify());
     if (!(await this.#until(isDone(false), waitMs))) await this.#until(isDone(true), ANSWER_MS);
     release?.();
     this.#room = undefined;
-    this.#inbox.giveBack();
+    intake.giveBack();
     if (this.#closing.signal.aborted) return [];
     for (const record of records) this.#cluster.tracing?.receive(record, this.group);
     return records as Received[];
   }
 
-  async #work(record: Received, handler: (record: Received, context: HandlerContext) => unknown, concurrency: number): Promise<void> {
-    const { tracing } = this.#cluster;
-    this.#room = concurrency - ++this.#working;
-    try {
-      await (tracing === undefined ? handler(record, record) : tracing.process(record, this.group, () => handler(record, record)));
-      void record.ack();
-    } catch (error) {
-      if (record.lock.settled === undefined) this.#handlerFailed(record, error);
-    }
-    this.#room = concurrency - --this.#working;
-    this.#receiver.wake();
-  }
-
-  #handlerFailed(record: AnyRecord, error: unknown): void {
-    const { observer } = this.#cluster;
-    const { topic, partition, offset, attempt } = record;
-    const isHopeless = error instanceof RecordTypeError;
-    const fields = { group: this.group, topic, partition, offset, attempt, outcome: isHopeless ? 'dead-letter' : 'retry', error } as const;
-    observer.log.warn('queue.handler-failed', {
-      ...fields,
-      advice: `${topic}-${partition} at offset ${offset} failed in delivery ${attempt}: ${messageOf(error)}`,
-    });
-    observer.publish('flotilla:failure', fields);
-    void (isHopeless ? record.reject({ reason: messageOf(error) }) : record.release({ reason: messageOf(error) }));
-  }
-
-  #delivered(...delivered: Parameters<Inbox['add']>): void {
-    try {
-      this.#inbox.add(...delivered);
-    } catch (error) {
-      this.#fail(error);
-    }
-    if (this.#room === undefined || this.#closing.signal.aborted) this.#inbox.giveBack();
-    else this.#notify();
-  }
-
-  #lost({ partition, offset }: LockName, why: string): void {
-    const { topic, group } = this;
+  #lost({ topic, partition, offset }: HeldRecord, why: string): void {
+    const { group } = this;
     const advice = `${topic}-${partition} at offset ${offset} may be delivered again, because ${why}.`;
     this.#cluster.observer.log.warn('queue.lock-lost', { group, topic, partition, offset, advice });
   }
 
   #fail(error: unknown): void {
     if (!this.#closing.signal.aborted) this.#failure = { error };
-    else this.#receiver.close();
+    else this.#intake.close();
     this.#notify();
     void this.close();
   }
@@ -259,17 +226,19 @@ export class Queue<Received extends QueueRecord<unknown, unknown> = QueueRecord>
     const { environment } = this.#cluster;
     const endMs = environment.monotonicMs() + deadlineMs;
     const left = () => Math.max(0, endMs - environment.monotonicMs());
-    const receiver = this.#receiver;
+    const intake = this.#intake;
     this.#closing.abort();
-    this.#inbox.giveBack();
+    intake.giveBack();
     // `close` has returned before anything waits for its promise.
     await Promise.resolve();
     this.#notify();
-    await this.#until(() => this.#working === 0 || this.#held.size === 0, deadlineMs - Math.min(FINAL_MS, deadlineMs * FINAL_SHARE));
+    const isIdle = () => (!this.#isInLoop && !this.#handlers?.running) || this.#held.size === 0;
+    await this.#until(isIdle, deadlineMs - Math.min(FINAL_MS, deadlineMs * FINAL_SHARE));
+    this.#handlers?.close();
     this.#held.close(keepsLocks);
-    await this.#until(() => receiver.isClosed || (receiver.isQuiet && receiver.isAcknowledged), left());
-    receiver.close();
-    await this.#membership.leave(left());
+    await this.#until(() => intake.isSettled, left());
+    intake.close();
+    await intake.leave(left());
     for (const closed of this.#onClosed) closed();
   }
 

@@ -20,6 +20,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import { isHandshakeFailure } from '../cluster/refusals.ts';
 import { Acknowledgements, grouped, groupToWire, type LockName, type Outcome, type PendingAcknowledgement } from './acknowledgements.ts';
 import { MAX_RECEIVED } from './options.ts';
+import type { Source } from './priority.ts';
 import { type Route, Routes } from './routes.ts';
 
 /** More would only make the calls smaller. */
@@ -27,14 +28,19 @@ const CALLS_PER_BROKER = 2;
 const RECEIVE_TIMEOUT_MS = 5_000;
 /** A broker that has stopped answering is noticed after about twice this time. */
 const WAIT_MS = 2_000;
+/** No broker says that other workers have taken the records behind a limit. So a worker with other topics asks again after this time. */
+const LIMITED_WAIT_MS = 250;
 
 export interface ReceiverOwner {
-  /** The number of records that the worker could begin now. */
-  wanted(): number;
+  /** Asks for a call of {@link Receiver.request} in the next turn. */
+  wake(): void;
+  /** These two are fields of ReceiveRequest. */
+  isolationIndex(): bigint;
+  runsHandler(): boolean;
   /** `sentMs` is the monotonic time at which the request was sent. */
   delivered(delivery: QueueDelivery, holder: string, sentMs: number): void;
-  /** Called after each round of requests, and so after each response. */
-  progressed(): void;
+  /** Called after the deliveries of a response. */
+  answered(): void;
   fail(error: unknown): void;
 }
 
@@ -43,6 +49,8 @@ export interface ReceiverSettings {
   readonly group: string;
   readonly memberId: string;
   readonly fromEnd: boolean;
+  /** True if other topics wait for this one to be empty. */
+  readonly hasRivals: boolean;
 }
 
 /** One Receive call. */
@@ -55,41 +63,44 @@ interface Exchange {
   readonly sentMs: number;
 }
 
-export class Receiver {
+export class Receiver implements Source {
+  received = 0;
   readonly #cluster: Cluster;
   readonly #settings: ReceiverSettings;
   readonly #owner: ReceiverOwner;
   readonly #routes: Routes;
   readonly #acknowledgements = new Acknowledgements();
   readonly #closing = new AbortController();
-  /** The number of records that the calls in flight ask for. */
   #asked = 0;
   #calls = 0;
   #turn = 0;
-  #isScheduled = false;
   #isFindingTopic = false;
 
   constructor(cluster: Cluster, settings: ReceiverSettings, owner: ReceiverOwner) {
     this.#cluster = cluster;
     this.#settings = settings;
     this.#owner = owner;
-    this.#routes = new Routes(cluster, settings.topic, { changed: () => this.wake(), fail: (error) => owner.fail(error) });
+    this.#routes = new Routes(cluster, settings.topic, { changed: () => this.#owner.wake(), fail: (error) => owner.fail(error) });
     this.#turn = cluster.environment.uint32() >>> 16;
   }
 
-  /** True if no records are on their way. */
-  get isQuiet(): boolean {
-    return this.#asked === 0;
+  get asked(): number {
+    return this.#asked;
+  }
+
+  get isReady(): boolean {
+    const nowMs = this.#cluster.environment.monotonicMs();
+    return this.#routes.topic !== undefined && this.#routes.all.some((route) => isReady(route, nowMs));
+  }
+
+  get isEmpty(): boolean {
+    return this.#routes.topic !== undefined && this.#routes.all.every(({ isEmpty }) => isEmpty);
   }
 
   /** True if every broker that can be reached has said that it has no more records. */
   get isDrained(): boolean {
     const routes = this.#routes.topic === undefined ? [] : this.#routes.all;
     return routes.length > 0 && routes.every(({ isDrained }) => isDrained);
-  }
-
-  get isClosed(): boolean {
-    return this.#closing.signal.aborted;
   }
 
   get hasFailures(): boolean {
@@ -101,27 +112,17 @@ export class Receiver {
   }
 
   acknowledge(lock: LockName, outcome: Outcome, done?: PendingAcknowledgement['done']): void {
-    this.#acknowledgements.add({ lock, outcome, done, sinceMs: this.#cluster.environment.monotonicMs() });
+    this.#acknowledgements.add({ lock, outcome, done }, this.#cluster.environment.monotonicMs());
     if (this.#closing.signal.aborted) this.#acknowledgements.abandon();
-    this.wake();
+    this.#owner.wake();
   }
 
-  /** Asks every broker again, without waiting for its word that it has records. */
   askAgain(): void {
-    for (const route of this.#routes.all) route.isDrained = false;
-    this.wake();
-  }
-
-  /** Call it when the worker wants more. The acknowledgements and the free places of one turn share a request. */
-  wake(): void {
-    if (this.#isScheduled || this.#closing.signal.aborted) return;
-    this.#isScheduled = true;
-    this.#cluster.environment.nextTurn(() => {
-      this.#isScheduled = false;
-      if (this.#closing.signal.aborted) return;
-      this.#request();
-      this.#owner.progressed();
-    });
+    for (const route of this.#routes.all) {
+      route.isDrained = false;
+      route.isEmpty = false;
+    }
+    this.#owner.wake();
   }
 
   close(): void {
@@ -130,21 +131,20 @@ export class Receiver {
     this.#acknowledgements.abandon();
   }
 
-  #request(): void {
+  request(granted: number, wanted: number): number {
     const { environment, metadata } = this.#cluster;
     const { topic } = this.#routes;
     if (topic === undefined) {
       void this.#findTopic();
-      return;
+      return 0;
     }
     metadata.keepFresh();
     const nowMs = environment.monotonicMs();
     const isFree = (route: Route | undefined) => (route !== undefined && route.calls < CALLS_PER_BROKER ? route : undefined);
     const acknowledgements = this.#acknowledgements.take((partition) => isFree(this.#routes.of(partition)), nowMs);
     const routes = rotated(this.#routes.all, this.#turn);
-    const ready = routes.filter((route) => isFree(route) && !route.isDrained && route.throttledUntilMs <= nowMs);
-    const wanted = this.#owner.wanted();
-    let free = Math.max(0, wanted - this.#asked);
+    const ready = routes.filter((route) => isReady(route, nowMs));
+    let free = granted;
     if (free > 0 && ready.length > 0) this.#turn++;
     for (const route of routes) {
       const maxRecords = ready.includes(route) ? Math.min(Math.ceil(free / (ready.length - ready.indexOf(route))), MAX_RECEIVED) : 0;
@@ -153,6 +153,7 @@ export class Receiver {
       if (maxRecords > 0 || pending.length > 0) void this.#receive(topic.topicId, this.#exchangeOf(route, maxRecords, pending));
       if (route.isDrained && route.wait === undefined && wanted > 0) void this.#awaitRecords(topic.topicId, route, wanted);
     }
+    return granted - free;
   }
 
   #exchangeOf(route: Route, maxRecords: number, pending: readonly PendingAcknowledgement[]): Exchange {
@@ -172,6 +173,8 @@ export class Receiver {
       holder,
       maxRecords,
       fromEnd,
+      isolationIndex: this.#owner.isolationIndex(),
+      runsHandler: this.#owner.runsHandler(),
       partitions: [...partitions],
       acknowledgements: groups.map(groupToWire),
     };
@@ -191,7 +194,7 @@ export class Receiver {
     if (response instanceof Error) this.#unanswered(exchange, response);
     else this.#answered(exchange, response);
     if (this.#closing.signal.aborted) this.#acknowledgements.abandon();
-    this.wake();
+    this.#owner.wake();
   }
 
   #unanswered({ holder, partitions, groups }: Exchange, error: Error): void {
@@ -202,7 +205,7 @@ export class Receiver {
 
   #answered(
     { route, holder, partitions, maxRecords, groups, sentMs }: Exchange,
-    { results, deliveries, throttleMs }: ReceiveResponse,
+    { results, deliveries, throttleMs, isLimited }: ReceiveResponse,
   ): void {
     for (const [at, group] of groups.entries()) {
       const { error, refused = [] } = results[at] ?? {};
@@ -231,7 +234,13 @@ export class Receiver {
     }
     this.#routes.answered([...partitions, ...groups.map(partitionOf)]);
     if (throttleMs > 0 && maxRecords > 0) void this.#throttle(route, throttleMs);
-    else if (received < maxRecords) route.isDrained = true;
+    else if (maxRecords > 0) {
+      const hasMore = received >= maxRecords || (this.#settings.hasRivals && deliveries.some((delivery) => delivery.hasMore));
+      route.isDrained = !hasMore;
+      route.isEmpty = !hasMore && !isLimited;
+    }
+    this.received += received;
+    if (received > 0) this.#owner.answered();
   }
 
   async #throttle(route: Route, durationMs: number): Promise<void> {
@@ -240,19 +249,20 @@ export class Receiver {
     observer.throttled('fetch', route.address, durationMs, nowMs);
     route.throttledUntilMs = nowMs + durationMs;
     await pause(environment, durationMs + 1, this.#closing.signal);
-    this.wake();
+    this.#owner.wake();
   }
 
   async #awaitRecords(topicId: Uint8Array, route: Route, wanted: number): Promise<void> {
     const { group: groupId, fromEnd } = this.#settings;
     const { address, partitions } = route;
+    const holdsOthersUp = () => this.#settings.hasRivals && !route.isEmpty;
     const request = create(AwaitRecordsRequestSchema, {
       groupId,
       topicId,
       partitions,
       fromEnd,
       maxRecords: Math.min(wanted, MAX_RECEIVED),
-      maxWaitMs: WAIT_MS,
+      maxWaitMs: holdsOthersUp() ? LIMITED_WAIT_MS : WAIT_MS,
     });
     const wait = new AbortController();
     route.wait = wait;
@@ -262,8 +272,8 @@ export class Receiver {
     route.wait = undefined;
     if (answer instanceof Error) this.#failed(partitions, answer);
     // The next Receive gets the error too.
-    if (answer instanceof Error || answer.ready || answer.error !== undefined) route.isDrained = false;
-    this.wake();
+    if (answer instanceof Error || answer.ready || answer.error !== undefined || holdsOthersUp()) route.isDrained = false;
+    this.#owner.wake();
   }
 
   /** The worker never saw these records, so their locks need not wait to expire. */
@@ -297,8 +307,12 @@ export class Receiver {
       else if (!signal.aborted) return this.#owner.fail(error);
     }
     this.#isFindingTopic = false;
-    this.wake();
+    this.#owner.wake();
   }
+}
+
+function isReady({ calls, isDrained, throttledUntilMs }: Route, nowMs: number): boolean {
+  return calls < CALLS_PER_BROKER && !isDrained && throttledUntilMs <= nowMs;
 }
 
 function partitionOf(group: readonly PendingAcknowledgement[]): number {

@@ -17,8 +17,10 @@ const MAX_REST_MS = 200;
 export interface Route {
   readonly address: string;
   partitions: number[];
-  /** The broker had no more records at its last answer. */
+  /** The broker gave no more records at its last answer, and has not said since that it has some. */
   isDrained: boolean;
+  /** At its last answer it had none, not even behind a limit of the group. */
+  isEmpty: boolean;
   /** The number of Receive calls in flight. */
   calls: number;
   /** Cancels the AwaitRecords call in flight. */
@@ -120,7 +122,7 @@ export class Routes {
     const led = groupBy(awake, (partition) => metadata.leader(this.#name, partition)?.address);
     for (const address of led.keys()) {
       if (address === undefined || this.#byAddress.has(address)) continue;
-      this.#byAddress.set(address, { address, partitions: [], isDrained: false, calls: 0, wait: undefined, throttledUntilMs: 0 });
+      this.#byAddress.set(address, { address, partitions: [], isDrained: false, isEmpty: false, calls: 0, wait: undefined, throttledUntilMs: 0 });
     }
     this.#byPartition.clear();
     for (const route of this.#byAddress.values()) {
@@ -129,7 +131,7 @@ export class Routes {
       if (partitions.length === route.partitions.length && route.partitions.every((each) => this.#byPartition.get(each) === route))
         continue;
       route.wait?.abort();
-      Object.assign(route, { partitions, isDrained: false, wait: undefined });
+      Object.assign(route, { partitions, isDrained: false, isEmpty: false, wait: undefined });
     }
     const leaderless = led.get(undefined);
     if (leaderless !== undefined) this.failed(leaderless, undefined);

@@ -77,6 +77,8 @@ const MAX_WARNINGS = 1_000;
 export class Observer {
   readonly log: ClientLogger;
   readonly counts = new Counts();
+  /** The extra properties of sent records that need no further check or warning. */
+  readonly seenFields = new Set<string>();
   readonly #open: OpenChannel;
   readonly #channels = new Map<string, DiagnosticsChannel>();
   readonly #warnings = new Set<string>();

@@ -2,6 +2,8 @@
 import { FlotillaError } from '../../base/errors.ts';
 import { formatValue, quoted } from '../../base/format-value.ts';
 import { otherTimeUnit } from '../../base/time-units.ts';
+import { warnOfUnknownOptions } from '../options/names.ts';
+import type { Observer } from '../telemetry/observer.ts';
 
 type Field = 'key' | 'value' | 'headers' | 'timestamp' | 'partition' | 'delay' | 'deliverAt';
 const FIELDS: readonly Field[] = ['key', 'value', 'headers', 'timestamp', 'partition'];
@@ -18,15 +20,27 @@ const SYNONYMS = new Map<string, Field>([
 const harmless = new Set<string>();
 const MAX_HARMLESS = 1_000;
 
+const KNOWN = [...FIELDS, 'delay', 'deliverAt', 'expiresAt', 'jobId'];
+
+export type FieldWarnings = Pick<Observer, 'warnOnce' | 'seenFields'>;
+
 /**
- * Allows extra properties, but detects misspelled fields.
+ * Allows extra properties, but detects misspelled fields. The observer gets one warning for each other name that has no effect.
  * @throws FlotillaError INVALID_RECORD if a field is missing and another property is clearly a misspelling of it
  */
-export function checkNames(record: object): void {
+export function checkNames(record: object, observer?: FieldWarnings): void {
   for (const name in record) {
     if (name === 'value' || name === 'key' || name === 'headers' || name === 'timestamp' || name === 'partition') continue;
+    if (observer?.seenFields.has(name)) continue;
     if (!harmless.has(name)) checkName(record as Readonly<Record<string, unknown>>, name);
+    if (observer !== undefined && harmless.has(name)) warnOfField(record, name, observer);
   }
+}
+
+/** A record with a topic or an offset is passed on from somewhere else, and may carry anything. */
+function warnOfField(record: object, name: string, observer: FieldWarnings): void {
+  observer.seenFields.add(name);
+  if (!('topic' in record || 'offset' in record)) warnOfUnknownOptions(observer, 'A record', { [name]: true }, KNOWN);
 }
 
 function checkName(record: Readonly<Record<string, unknown>>, name: string): void {

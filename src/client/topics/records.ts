@@ -5,7 +5,7 @@ import { otherTimeUnit } from '../../base/time-units.ts';
 import { headersOfCopy, isValidJobId, JOB_ID_HEADER, MAX_JOB_ID_BYTES } from '../../record/job-id.ts';
 import type { RecordHeader } from '../../record/types.ts';
 import { writeUtf8 } from '../../record/utf8.ts';
-import { checkNames, noRecord, noValue, wrongData, wrongHeaders, wrongPartition, wrongTimestamp } from './record-mistakes.ts';
+import { checkNames, type FieldWarnings, noRecord, noValue, wrongData, wrongHeaders, wrongPartition, wrongTimestamp } from './record-mistakes.ts';
 import { type RecordSchedule, withSchedule } from './schedule.ts';
 
 /** A key, value or header value. Strings are sent as UTF-8. Do not modify a Uint8Array until its record is acknowledged. */
@@ -60,12 +60,12 @@ export interface EncodedRecord {
 }
 
 /** @throws FlotillaError INVALID_RECORD, INVALID_TIMESTAMP */
-export function encoded(given: RecordToSend, clock: Pick<Clock, 'wallMs'>): EncodedRecord {
+export function encoded(given: RecordToSend, clock: Pick<Clock, 'wallMs'>, observer?: FieldWarnings): EncodedRecord {
   const fields = fieldsOf(given);
   const { key, value, headers, timestamp, partition } = fields;
   if (value === undefined) throw noValue(given);
   // A misspelling is possible only if a field is missing. `partition` is not checked, because it is rarely set.
-  if (key === undefined || headers === undefined || timestamp === undefined) checkNames(given);
+  if (key === undefined || headers === undefined || timestamp === undefined) checkNames(given, observer);
   if (partition !== undefined && partition !== null && typeof partition !== 'number') throw wrongPartition(partition);
   if (timestamp !== undefined && isStoredOddly(fields)) {
     return { ...encoded({ ...fields, timestamp: undefined }, clock), timestamp: fields.timestamp, offset: fields.offset };

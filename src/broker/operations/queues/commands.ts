@@ -1,7 +1,7 @@
 /** An operator's commands on a queue. Each runs at the leaders of the topic's partitions. */
 import { FlotillaError } from '../../../base/errors.ts';
 import type { BrokerId } from '../../../base/ids.ts';
-import { utf8Length } from '../../../record/utf8.ts';
+import { utf8Size } from '../../../record/utf8.ts';
 import { type DeadRecords, deadRecords, describeQueue, type QueueDescription } from '../../queues/description.ts';
 import type { QueueHost } from '../../queues/host.ts';
 import type { LedQueues } from '../../queues/led-queues.ts';
@@ -102,7 +102,7 @@ function withinSize(results: CommandResult[]): CommandResult[] {
   let bytes = 0;
   return results.map((result) => {
     if (bytes > MAX_LISTED_BYTES) return { ...result, chunks: [], dead: result.dead?.map((each) => ({ ...each, reason: '' })) ?? [] };
-    for (const { reason } of result.dead ?? []) bytes += utf8Length(reason);
+    for (const { reason } of result.dead ?? []) bytes += utf8Size(reason);
     for (const { length } of result.chunks ?? []) bytes += length;
     return result;
   });

@@ -1,0 +1,153 @@
+/** Gets the records of a worker's topics from the brokers, and takes its acknowledgements to them. */
+import { must } from '../../base/assert.ts';
+import { randomUuid } from '../../base/ids.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import type { Topic } from '../topics/topic.ts';
+import type { HeldRecords } from './held-records.ts';
+import { Inbox } from './inbox.ts';
+import { QueueMembership } from './membership.ts';
+import type { QueueOptions } from './options.ts';
+import { type Priority, StrictPriority, WeightedPriority } from './priority.ts';
+import type { AnyQueueRecord } from './queue-record.ts';
+import { Receiver } from './receiver.ts';
+
+/** With `isMember` false, operators do not see the worker. */
+export type IntakeOptions = QueueOptions & { readonly isMember: boolean };
+
+export interface IntakeOwner {
+  readonly held: HeldRecords;
+  readonly closing: AbortSignal;
+  /** The number of records that the application could begin. Undefined while nothing reads. */
+  room(): number | undefined;
+  runsHandler(): boolean;
+  /** Called when records have arrived, and after each round of requests. */
+  progressed(): void;
+  fail(error: unknown): void;
+}
+
+interface Feed {
+  readonly topic: string;
+  readonly membership: QueueMembership;
+  readonly receiver: Receiver;
+  readonly inbox: Inbox;
+}
+
+export class Intake {
+  readonly #cluster: Cluster;
+  readonly #owner: IntakeOwner;
+  readonly #feeds: readonly Feed[];
+  readonly #priority: Priority;
+  #isStarted = false;
+  #isScheduled = false;
+  #isClosed = false;
+
+  constructor(cluster: Cluster, topics: readonly Topic[], options: IntakeOptions, owner: IntakeOwner) {
+    this.#cluster = cluster;
+    this.#owner = owner;
+    this.#feeds = topics.map((topic) => this.#feedOf(topic, options, topics.length > 1));
+    const receivers = this.#feeds.map(({ receiver }) => receiver);
+    const weights = options.weights && topics.map(({ name }) => must(options.weights?.[name], 'each topic has a weight', name));
+    this.#priority = weights === undefined ? new StrictPriority(receivers) : new WeightedPriority(receivers, weights);
+  }
+
+  /** True if no records are on their way. */
+  get isQuiet(): boolean {
+    return this.#feeds.every(({ receiver }) => receiver.asked === 0);
+  }
+
+  /** True if the brokers that can be reached have said that this worker gets no more records now. */
+  get isDrained(): boolean {
+    const isLimited = this.#feeds.some(({ receiver }) => receiver.isDrained && !receiver.isEmpty);
+    return this.#feeds.every(({ receiver, inbox }) => inbox.size === 0 && (isLimited || receiver.isDrained));
+  }
+
+  get isConnected(): boolean {
+    return this.#feeds.every(({ membership, receiver }) => membership.hasJoined && !receiver.hasFailures);
+  }
+
+  /** True if a close has nothing left to wait for. */
+  get isSettled(): boolean {
+    return this.#isClosed || (this.isQuiet && this.#feeds.every(({ receiver }) => receiver.isAcknowledged));
+  }
+
+  /** Joins the group, unless it has already, and asks for records. */
+  start(): void {
+    if (!this.#isStarted) for (const { membership } of this.#feeds) membership.run(() => this.wake()).catch(this.#owner.fail);
+    this.#isStarted = true;
+    this.wake();
+  }
+
+  /** Takes records that have arrived, in the order of their topics. */
+  take(count: number): AnyQueueRecord[] {
+    let records: AnyQueueRecord[] = [];
+    for (const { inbox } of this.#feeds) records = records.concat(inbox.take(count - records.length));
+    return records;
+  }
+
+  giveBack(): void {
+    for (const { inbox } of this.#feeds) inbox.giveBack();
+  }
+
+  receiverOf(topic: string): Receiver {
+    const feed = this.#feeds.find((each) => each.topic === topic);
+    return must(feed, "a record is from one of the worker's topics", topic).receiver;
+  }
+
+  /** Asks every broker again, without waiting for its word that it has records. */
+  askAgain(): void {
+    for (const { receiver } of this.#feeds) receiver.askAgain();
+  }
+
+  /** Call it when the worker wants more. The acknowledgements and the free places of one turn share a request. */
+  wake(): void {
+    if (this.#isScheduled || this.#isClosed) return;
+    this.#isScheduled = true;
+    this.#cluster.environment.nextTurn(() => {
+      this.#isScheduled = false;
+      if (this.#isClosed) return;
+      this.#request();
+      this.#owner.progressed();
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const { receiver } of this.#feeds) receiver.close();
+  }
+
+  async leave(timeoutMs: number): Promise<void> {
+    await Promise.all(this.#feeds.map(({ membership }) => membership.leave(timeoutMs)));
+  }
+
+  #request(): void {
+    // After a blocked event loop, the renewals must go first. Otherwise the worker would get its own running jobs again.
+    this.#owner.held.checkIfDue();
+    const room = this.#feeds.every(({ membership }) => membership.hasJoined) ? (this.#owner.room() ?? 0) : 0;
+    const wanted = this.#feeds.reduce((left, { inbox }) => Math.max(0, left - inbox.size), room);
+    const free = this.#feeds.reduce((left, { receiver }) => Math.max(0, left - receiver.asked), wanted);
+    this.#priority.request(free, wanted);
+  }
+
+  #feedOf(typed: Topic, { group, from, isolation, isMember }: IntakeOptions, hasRivals: boolean): Feed {
+    const cluster = this.#cluster;
+    const { held, closing, room, runsHandler, progressed, fail } = this.#owner;
+    const topic = typed.name;
+    const memberId = randomUuid(() => cluster.environment.uint32());
+    const membership = new QueueMembership(cluster, { groupId: group, topic, memberId: isMember ? memberId : '' }, isolation);
+    const inbox = new Inbox(cluster, { typed, held, observer: cluster.observer }, { closing, wake: progressed, fail });
+    const delivered: Inbox['add'] = (...delivery) => {
+      try {
+        inbox.add(...delivery);
+      } catch (error) {
+        fail(error);
+      }
+      if (room() === undefined) inbox.giveBack();
+    };
+    const receiver = new Receiver(
+      cluster,
+      { topic, group, memberId, fromEnd: from === 'end', hasRivals },
+      { wake: () => this.wake(), isolationIndex: () => membership.isolationIndex, runsHandler, delivered, answered: progressed, fail },
+    );
+    return { topic, membership, receiver, inbox };
+  }
+}
