@@ -54,6 +54,14 @@ const losses = {
   deleted: { count: 3, cleared: 0, offset: 13, atMs: NOW_MS + 4, cause: 0, message: '' },
 };
 
+const explaining: readonly QueueChange[] = [
+  { type: 'explained', groupId, offsets: [12, 13, 15], message: 'nö' },
+  { type: 'explained', groupId, offsets: [20], message: 'no' },
+  { type: 'refunded', groupId, offsets: [12] },
+];
+const explained = new PartitionQueues();
+for (const change of [...changes, ...explaining]) explained.apply(change);
+
 const queuesText = (all: PartitionQueues | undefined) => ({
   holds: all?.holds,
   groups: Array.from(all?.groups ?? [], ([id, { nextOffset, partitionCount, lost, open, dead, locks, uncopied, lines }]) => ({
@@ -105,6 +113,24 @@ export const queueFormats: readonly Format[] = [
       return [[...rest], queuesText(all), Array.from(all?.groups.values() ?? [], (state) => state.losses)];
     },
     says: [[...producers], queuesText(counted), [losses, undefined]],
+    uncovered: 'all',
+  },
+  {
+    name: 'queue-reason-changes-v0',
+    write: () => encodeRecords(changeCodec, explaining),
+    read: (bytes) => decodeRecords(changeCodec, bytes),
+    says: explaining,
+    uncovered: 'all',
+  },
+  {
+    name: 'partition-state-reasons-v5',
+    write: () => withQueues(producers, explained),
+    read(bytes) {
+      const { queues: all, producers: rest } = splitSnapshot(bytes);
+      const { openReasons, deadReasons } = all!.groups.get(groupId)!;
+      return [[...rest], queuesText(all), [12, 13, 20].map((offset) => openReasons.get(offset)), deadReasons.get(15)];
+    },
+    says: [[...producers], queuesText(explained), ['nö', 'nö', 'no'], 'nö'],
     uncovered: 'all',
   },
   {

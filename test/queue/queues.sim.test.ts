@@ -1,41 +1,8 @@
 /** Queues through the SDK, on three simulated brokers. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Client, defineTopic, json, string } from 'flotilla/client';
-import { simulate, type TestCluster, type TestClusterOptions } from 'flotilla/testing';
-import { describe, expect, test } from 'vitest';
-
-const jobs = defineTopic('jobs', { key: string(), value: string() });
-const name = { topic: 'jobs', group: 'workers' };
-const valuesOf = (records: readonly { readonly value: string }[]) => records.map(({ value }) => value);
-
-interface Setting {
-  readonly cluster: TestCluster;
-  readonly client: Client;
-  send(...values: string[]): Promise<unknown>;
-  configure(set: Record<string, string>): Promise<unknown>;
-  worker(group?: string): ReturnType<typeof workerOf>;
-}
-
-const workerOf = (client: Client, group = name.group) => client.queue(jobs, { group });
-
-function scenario(title: string, run: (setting: Setting) => Promise<void>, options: TestClusterOptions = {}): void {
-  test(title, async () => {
-    await simulate({ seeds: 1, faults: [], within: '3h', topics: [{ name: 'jobs', partitions: 1 }], ...options }, async (cluster) => {
-      const client = await cluster.client();
-      const send = (...values: string[]) =>
-        client.producer().sendBatch(
-          jobs,
-          values.map((value) => ({ key: value.slice(0, 1), value })),
-        );
-      const configure = (set: Record<string, string>) => client.admin.queues.configure(name.group, { set });
-      await run({ cluster, client, send, configure, worker: (group) => workerOf(client, group) });
-    });
-  });
-}
-
-async function leaderOf(client: Client): Promise<number> {
-  return (await client.admin.describeTopic('jobs')).partitions[0]!.leader!;
-}
+import { defineTopic, json } from 'flotilla/client';
+import { describe, expect } from 'vitest';
+import { jobs, leaderOf, name, scenario, valuesOf, workerOf } from './worker-scenario.ts';
 
 describe('workers', () => {
   scenario('share one partition, and each group gets all records', async ({ send, worker, client }) => {

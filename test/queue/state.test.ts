@@ -21,6 +21,9 @@ function nextChange({ nextOffset, open, dead, locks, lines, uncopied }: QueueSta
     if (first !== undefined && first !== due.offset) return { type: 'blocked', groupId, offsets };
     return { type: 'locked', groupId, offsets, holder: `w${random.below(3)}`, lockMs: 30_000 };
   }
+  const any = () => some([...open.rows(), ...dead.rows()].map((row) => row.offset));
+  if (random.chance(0.1)) return { type: 'explained', ...any(), message: `é${random.below(4)}` };
+  if (random.chance(0.05)) return { type: 'refunded', ...any() };
   if (draw === 5) return { type: 'finished', ...some(locks.keys()) };
   if (draw === 6) return { type: 'released', ...some(locks.keys()), dueMs: random.below(1_000), isCounted: random.chance(0.5) };
   if (draw === 7)

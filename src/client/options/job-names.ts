@@ -24,7 +24,7 @@ export const jobAdvice: ReadonlyMap<string, string> = new Map(
     expiresat: 'put expiresAt into the record',
     jobid: JOB_ID,
     lifo: PRIORITY,
-    limiter: "set the group's RATEKEY",
+    limiter: "set the group's share.max.records.per.second",
     lockduration: LOCK,
     lockrenewtime: LOCK,
     maxstalledcount: DELIVERY_LIMIT,

@@ -69,8 +69,8 @@ export class WeightedPriority implements Priority {
   }
 
   request(free: number, wanted: number): void {
-    this.#catchUp();
     const active = this.#shares.filter(({ source }) => source.isReady || !source.isEmpty);
+    this.#catchUp(active);
     for (let left = Math.min(free, MAX_RECEIVED); left > 0 && active.length > 0; left--)
       active.reduce((first, share) => (nextPassOf(share) < nextPassOf(first) ? share : first)).granted++;
     for (const share of this.#shares) {
@@ -81,9 +81,8 @@ export class WeightedPriority implements Priority {
     }
   }
 
-  #catchUp(): void {
-    const busy = this.#shares.filter(({ source }) => !source.isEmpty);
-    const pass = busy.length > 0 ? Math.min(...busy.map(passOf)) : Math.max(...this.#shares.map(passOf));
+  #catchUp(active: readonly Share[]): void {
+    const pass = active.length > 0 ? Math.min(...active.map(passOf)) : Math.max(...this.#shares.map(passOf));
     for (const share of this.#shares) share.forgone += Math.max(0, pass - passOf(share)) * share.weight;
   }
 }

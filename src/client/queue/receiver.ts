@@ -239,6 +239,11 @@ export class Receiver implements Source {
       route.isDrained = !hasMore;
       route.isEmpty = !hasMore && !isLimited;
     }
+    if (isLimited && this.#settings.hasRivals) {
+      // The wait may be a long one, from when the broker had nothing.
+      route.wait?.abort();
+      route.wait = undefined;
+    }
     this.received += received;
     if (received > 0) this.#owner.answered();
   }

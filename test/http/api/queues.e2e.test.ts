@@ -47,6 +47,16 @@ test('a program receives with one request, and acknowledges with another', async
   expect((await api.call('GET', path)).status).toBe(404);
 });
 
+test('a postponed record keeps its delivery, and a dead one has its reason', async () => {
+  const { path, receive, ack } = await queueWith('hooks', [{ value: 'a' }]);
+  const postponed = { receipt: (await receive())[0]!.receipt, outcome: 'postpone' };
+  expect(JSON.stringify((await api.call('POST', `${path}/ack`, { records: [postponed] })).body)).toContain('needs a delay');
+  await ack({ ...postponed, delay: 10 });
+  const [again] = await receive('?waitMs=10000');
+  await ack({ receipt: again!.receipt, outcome: 'reject', reason: 'Gone.' });
+  expect(await api.get(`${path}/dead-letters`)).toMatchObject({ deadLetters: [{ deliveries: 1, reason: 'Gone.' }] });
+});
+
 test('mistakes are named', async () => {
   const { path } = await queueWith('mistakes', [{ value: 'a' }]);
   const refused = async (method: string, to: string, body?: object) => JSON.stringify((await api.call(method, to, body)).body);
@@ -64,7 +74,7 @@ test('flotilla queue shows a queue, and sends its dead letters back', async () =
     expect(code, err).toBe(0);
     return out;
   };
-  await ack({ receipt: (await receive('?limit=1'))[0]!.receipt, outcome: 'reject' });
+  await ack({ receipt: (await receive('?limit=1'))[0]!.receipt, outcome: 'reject', reason: 'No\n\u001bpaper.' });
   const [list, described, dead, settings] = await Promise.all([
     queue('list'),
     queue('describe', 'prints', 'workers', '--json'),
@@ -73,7 +83,7 @@ test('flotilla queue shows a queue, and sends its dead letters back', async () =
   ]);
   expect(list).toMatch(/prints +workers +0 +1 +0 +0 +1 +\d/);
   expect(JSON.parse(described)).toMatchObject({ waiting: 1, dead: 1 });
-  expect(dead).toMatch(/0:0 +rejected +1 .* torn/);
+  expect(dead).toMatch(/0:0 +rejected +1 .* torn +No paper\./);
   expect(settings).toMatch(/share\.retry\.backoff\.ms +\S+ +group/);
   expect(await queue('retry', 'prints', 'workers', '0:0')).toBe('prints for workers: sent back 1 dead letter\n');
   expect(await queue('reset', 'prints', 'workers', '--to', '1')).toBe('prints for workers: reset, with 1 record to do\n');
