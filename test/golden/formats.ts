@@ -58,6 +58,7 @@ import {
 } from './examples.ts';
 import { NUMBERED_FRAMES } from './numbered-frames.ts';
 import { offsetsLogFormats } from './offsets-log.ts';
+import { fenceFormats } from './queue-fences.ts';
 import { queueFormats } from './queues.ts';
 import { SHARED_FILES } from './shared-files.ts';
 import { snapshotFormats } from './snapshots.ts';
@@ -179,6 +180,7 @@ export const formats: readonly Format[] = [
   ...workersFormats,
   ...teamsFormats,
   ...queueFormats,
+  ...fenceFormats,
   {
     name: 'record-batch-v2',
     write: batch,

@@ -60,6 +60,8 @@ export const restOfCommands: Readonly<Record<string, readonly string[] | string>
   'queue list': ['listQueues'],
   'queue describe': ['describeQueue'],
   'queue config': ['getQueueSettings', 'changeQueueSettings'],
+  'queue pause': ['pauseQueues'],
+  'queue resume': ['resumeQueues'],
   'queue dead': ['listDeadLetters'],
   'queue retry': ['retryDeadLetters'],
   'queue discard': ['discardDeadLetters'],

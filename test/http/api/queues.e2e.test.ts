@@ -67,6 +67,21 @@ test('mistakes are named', async () => {
   expect(await refused('POST', '/api/topics/mistakes/records', { records: [soon] })).toContain('is not a time');
 });
 
+test('a pause and a limit hold for programs that use REST', async () => {
+  await queueWith('calls', [{ value: 'a' }, { value: 'b' }]);
+  const [path, group] = ['/api/queues/calls/callers', '/api/groups/callers'];
+  const receive = async (query = '') => (await api.post<Received>(`${path}/receive${query}`)).records;
+  await api.patch(`${group}/queue-settings`, { set: { 'share.max.concurrency': '1' } });
+  const records = await receive('?waitMs=10000');
+  expect([records.length, await receive()]).toEqual([1, []]);
+  await api.post(`${group}/queue-pause`);
+  await api.post(`${path}/ack`, { records });
+  expect(await receive()).toEqual([]);
+  expect(await api.get(path)).toMatchObject({ waiting: 1, inWork: 0, limits: { isPaused: true, concurrency: 1 } });
+  await api.post(`${group}/queue-resume`);
+  expect(await receive('?waitMs=10000')).toMatchObject([{ value: 'b' }]);
+});
+
 test('flotilla queue shows a queue, and sends its dead letters back', async () => {
   const { receive, ack } = await queueWith('prints', [{ value: 'torn' }, { value: 'fine' }]);
   const queue = async (...args: string[]) => {
