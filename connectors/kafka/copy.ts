@@ -98,7 +98,7 @@ export class Copy {
         records = [];
       }
       for (const { key, value, headers: given, timestamp, offset } of batch.records) {
-        const headers = given.length === 0 ? NO_HEADERS : given.map((header) => ({ key: header.key, schema: BYTES, value: header.value }));
+        const headers = given.length === 0 ? NO_HEADERS : given.map((header) => ({ key: copiedName(header.key), schema: BYTES, value: header.value }));
         if (records.length === 0) from = offset;
         records.push({
           topic,
@@ -157,4 +157,9 @@ export class Copy {
   #id(): { topicId?: string } {
     return this.topicId === undefined ? {} : { topicId: this.topicId };
   }
+}
+
+/** A copy of a backlog brings jobs together that were sent days apart. With their ids, a queue would take them for duplicates. */
+function copiedName(header: string): string {
+  return header === 'flotilla-job-id' ? 'flotilla-original-job-id' : header;
 }

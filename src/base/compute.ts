@@ -36,6 +36,10 @@ export interface Inspection {
   readonly keyless: readonly number[];
   /** The headers (record/schedule.ts) of the first record in which one is not a time, or else of the record that is due last. */
   readonly schedule?: { readonly deliverAtMs: number; readonly invalid: string | undefined } | undefined;
+  /** The number of records with a job id (record/job-id.ts). Undefined if there are none. */
+  readonly jobIds?: number | undefined;
+  /** Set if one of those ids is empty or too long. */
+  readonly hasInvalidJobId?: true | undefined;
   /** The batch to store instead, if the records were numbered wrongly or compressed in a form that some client cannot read. */
   readonly rewritten?: Uint8Array;
 }

@@ -48,7 +48,7 @@ export type {
 } from './admin/groups.ts';
 export type { ChangeOptions, TopicChangeOptions } from './admin/operations.ts';
 export type { PartitionRecovery, RecoveryCandidate, RecoveryPlan } from './admin/partition-recovery.ts';
-export type { DelayedJob, DelayedJobsOptions, JobDescription, JobOptions, JobProgress, JobState, JobTime } from './admin/jobs.ts';
+export type { DelayedJob, DelayedJobsOptions, JobDescription, JobIdCounts, JobOptions, JobProgress, JobState, JobTime } from './admin/jobs.ts';
 export type { QueueLimits } from './admin/queue-limits.ts';
 export type {
   DeadLetter,

@@ -45,6 +45,15 @@ export class KeyLines {
     return next;
   }
 
+  /** Removes the record if it waits behind another. */
+  dropBlocked(key: number, offset: number): void {
+    const line = this.#lines.get(key);
+    const at = line?.offsets.indexOf(offset, line.first + 1) ?? -1;
+    if (line === undefined || at < 0) return;
+    line.offsets.splice(at, 1);
+    this.#blocked--;
+  }
+
   /** Removes the records that are gone. Returns the records that are first because of that. */
   remove(isGone: (offset: number) => boolean): number[] {
     const before = [...this.entries()];

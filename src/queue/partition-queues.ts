@@ -1,7 +1,12 @@
 /** The replicated state of all queues on one partition, and of the holds that keep its delayed records from retention. */
 import { decodeRecords } from '../rsm/codec.ts';
 import { changeCodec, type QueueChange } from './changes.ts';
+import { isIdChange } from './ids/changes.ts';
+import { JobIds } from './ids/job-ids.ts';
 import { QueueState } from './queue-state.ts';
+
+/** Workers have at least this long to take a record that has become due. */
+export const HOLD_GRACE_MS = 600_000;
 
 /** Retention keeps the records from `offset` on until `untilMs`, in milliseconds since the epoch. */
 export interface Hold {
@@ -14,6 +19,8 @@ export class PartitionQueues {
   readonly groups = new Map<string, QueueState>();
   /** In the order of their offsets. */
   holds: readonly Hold[] = [];
+  /** Undefined until a record has a job id. */
+  ids: JobIds | undefined;
   /** The highest fence of any group, also of one without a position. A group begins with it. */
   fence = 0;
 
@@ -23,7 +30,8 @@ export class PartitionQueues {
 
   /** The first offset that retention must keep, or Infinity. */
   heldFrom(nowMs: number): number {
-    return this.holds.find(({ untilMs }) => untilMs > nowMs)?.offset ?? Number.POSITIVE_INFINITY;
+    const delayed = this.holds.find(({ untilMs }) => untilMs > nowMs)?.offset ?? Number.POSITIVE_INFINITY;
+    return Math.min(delayed, this.ids?.firstDueAfter(nowMs - HOLD_GRACE_MS) ?? delayed);
   }
 
   /** Applies the payload of an entry. It keeps none of the bytes. */
@@ -32,14 +40,17 @@ export class PartitionQueues {
   }
 
   apply(change: QueueChange): void {
-    if (change.type === 'started') {
+    if (isIdChange(change)) {
+      this.ids ??= new JobIds();
+      this.ids.apply(change, this.groups);
+    } else if (change.type === 'started') {
       const state = new QueueState(change.offset, change.partitionCount);
       state.losses = this.groups.get(change.groupId)?.lossesAfterReset();
       state.fence = this.fence;
       this.groups.set(change.groupId, state);
     } else if (change.type === 'removed') this.groups.delete(change.groupId);
     else if (change.type === 'trimmed') for (const state of this.groups.values()) state.trim(change.offset);
-    else if (change.type === 'trimmedAt') for (const state of this.groups.values()) state.trim(change.offset, change.atMs);
+    else if (change.type === 'trimmedAt') for (const state of this.groups.values()) state.trim(change.offset, change.atMs, this.ids?.skipped);
     else if (change.type === 'counted') this.groups.get(change.groupId)?.countLosses(change.sinceMs);
     else if (change.type === 'fenced') {
       const state = this.groups.get(change.groupId);

@@ -7,6 +7,7 @@
  */
 import { assert, must, unreachable } from '../base/assert.ts';
 import type { Cause, RecordsChange } from './changes.ts';
+import type { OffsetSet } from './ids/offset-set.ts';
 import { KeyLines } from './key-lines.ts';
 import { knownLosses, type Losses, tallyOf } from './losses.ts';
 import { Reasons } from './reasons.ts';
@@ -105,6 +106,25 @@ export class QueueState {
     this.#checkCounts();
   }
 
+  /** Forgets an open or dead record. */
+  cancel(offset: number): void {
+    assert(!this.locks.has(offset), 'a cancelled record is not locked', offset);
+    const row = this.#close(offset);
+    if (row === undefined) this.#clear(offset);
+    else this.lines.dropBlocked(row.key, offset);
+    this.#checkCounts();
+  }
+
+  /** Gives an open record another time. Like a delayed record, it holds back no other with its key, unless it waits for a retry. */
+  reschedule(offset: number, dueMs: number): void {
+    const row = this.open.get(offset);
+    if (row === undefined) return;
+    this.#update(row, dueMs);
+    this.lines.dropBlocked(row.key, offset);
+    const next = row.deliveries === 0 ? this.lines.leave(row.key, offset) : undefined;
+    if (next !== undefined) this.#unblock(next);
+  }
+
   countLosses(sinceMs: number): void {
     this.losses ??= knownLosses(this, sinceMs);
   }
@@ -124,13 +144,13 @@ export class QueueState {
   }
 
   /** Forgets the records that have left the log. A locked one stays, so that its worker can finish it. */
-  trim(logStartOffset: number, atMs = 0): void {
+  trim(logStartOffset: number, atMs = 0, skipped?: OffsetSet): void {
     const gone = [...this.#unlockedBelow(logStartOffset)];
     for (const offset of gone) {
       this.open.delete(offset);
       this.openReasons.delete(offset);
     }
-    const unread = Math.max(0, logStartOffset - this.nextOffset);
+    const unread = Math.max(0, logStartOffset - this.nextOffset) - (skipped?.count(this.nextOffset, logStartOffset) ?? 0);
     const last = unread > 0 ? logStartOffset - 1 : gone.at(-1);
     const tally = this.losses?.deleted;
     this.lost += gone.length + unread;

@@ -18,6 +18,7 @@
  */
 import { ByteReader, ByteWriter, UnknownRecordError } from '../rsm/codec.ts';
 import type { Cause } from './changes.ts';
+import { idsSection } from './ids/section.ts';
 import type { Losses, Tally } from './losses.ts';
 import { PartitionQueues } from './partition-queues.ts';
 import { NEVER, QueueState } from './queue-state.ts';
@@ -31,7 +32,7 @@ const WITH_LOSSES = 4;
 const WITH_SECTIONS = 5;
 
 /** In the order of their numbers. */
-const SECTIONS: readonly SnapshotSection[] = [reasonsSection, ...fenceSections];
+const SECTIONS: readonly SnapshotSection[] = [reasonsSection, idsSection, ...fenceSections];
 
 /** Puts the queues in front of the producer state. */
 export function withQueues(producers: Uint8Array, queues: PartitionQueues | undefined): Uint8Array {

@@ -8,6 +8,7 @@ import { invalidBatch, NO_TIMESTAMP, payloadOf, stampCrc } from './batch.ts';
 import { compressedBatch, recordsOf } from './builder.ts';
 import type { CompressionTable } from './compression.ts';
 import { isSingleFrame } from './framing.ts';
+import { MAX_JOB_ID_BYTES } from './job-id.ts';
 import { readSchedule, type Schedule } from './schedule.ts';
 import type { BatchHeader, CompressionName, Crc32c } from './types.ts';
 import { VarintReader, varintSize, writeVarint } from './varint.ts';
@@ -59,6 +60,8 @@ function walk(payload: Uint8Array, { recordCount, baseTimestamp }: BatchHeader, 
   let largestRecordBytes = 0;
   let isNumbered = true;
   let schedule: Schedule | undefined;
+  let jobIds: number | undefined;
+  let hasInvalidJobId: true | undefined;
   for (let at = 0; at < recordCount; at++) {
     const length = reader.varint();
     const end = reader.position + length;
@@ -76,6 +79,10 @@ function walk(payload: Uint8Array, { recordCount, baseTimestamp }: BatchHeader, 
       (own.invalid !== undefined || own.deliverAtMs > (schedule?.deliverAtMs ?? 0))
     )
       schedule = own;
+    if (own !== undefined && own.idLength >= 0) {
+      jobIds = (jobIds ?? 0) + 1;
+      if (own.idLength === 0 || own.idLength > MAX_JOB_ID_BYTES) hasInvalidJobId = true;
+    }
     if (reader.position !== end) throw invalidBatch(`a record states ${length} bytes but has ${reader.position - end + length}`);
     if (length > largestRecordBytes) largestRecordBytes = length;
     if (timestamp < 0) hasUntimed = true;
@@ -83,7 +90,7 @@ function walk(payload: Uint8Array, { recordCount, baseTimestamp }: BatchHeader, 
     if (timestamp < oldestTimestamp && timestamp !== NO_TIMESTAMP) oldestTimestamp = timestamp;
   }
   if (reader.position !== reader.end) throw invalidBatch(`${reader.end - reader.position} bytes follow the last record`);
-  return { found: { oldestTimestamp, newestTimestamp, hasUntimed, largestRecordBytes, keyless, schedule }, isNumbered };
+  return { found: { oldestTimestamp, newestTimestamp, hasUntimed, largestRecordBytes, keyless, schedule, jobIds, hasInvalidJobId }, isNumbered };
 }
 
 /** Skips a key or a value. Returns false if it is null. */

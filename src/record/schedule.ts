@@ -4,6 +4,7 @@
  */
 import { readInt64 } from '../base/big-endian.ts';
 import { readTime } from '../base/parse-time.ts';
+import { JOB_ID_HEADER } from './job-id.ts';
 import type { VarintReader } from './varint.ts';
 
 /** No queue delivers the record before this time. */
@@ -26,6 +27,9 @@ export interface Schedule {
   expiresAtMs: number;
   /** The name of a header whose value is not a time. That header has no effect. */
   invalid: string | undefined;
+  /** Where the job's id (job-id.ts) is in the reader's bytes. The length is -1 if it has none, or if the header is null. */
+  idStart: number;
+  idLength: number;
 }
 
 /** Returns the value of a header for a time from 0 to {@link MAX_SCHEDULED_MS}. */
@@ -33,7 +37,7 @@ export function scheduleValue(timeMs: number): string {
   return String(Math.ceil(timeMs)).padStart(DIGITS, '0');
 }
 
-/** Skips a record's headers. If it has one of the two, returns its schedule. The last header of a name counts. */
+/** Skips a record's headers. If it has one of the two, or a job's id, returns its schedule. The last header of a name counts. */
 export function readSchedule(reader: VarintReader, headers: number): Schedule | undefined {
   let schedule: Schedule | undefined;
   for (let left = headers; left > 0; left--) {
@@ -43,8 +47,14 @@ export function readSchedule(reader: VarintReader, headers: number): Schedule | 
       if (length !== -1) reader.advance(length);
       continue;
     }
+    schedule ??= { deliverAtMs: 0, expiresAtMs: Number.POSITIVE_INFINITY, invalid: undefined, idStart: 0, idLength: -1 };
+    if (name === JOB_ID_HEADER) {
+      schedule.idStart = reader.position;
+      schedule.idLength = length;
+      if (length !== -1) reader.advance(length);
+      continue;
+    }
     const timeMs = length === -1 ? undefined : timeOf(reader.take(length));
-    schedule ??= { deliverAtMs: 0, expiresAtMs: Number.POSITIVE_INFINITY, invalid: undefined };
     if (timeMs === undefined) schedule.invalid = name;
     else if (name === DELIVER_AT_HEADER) schedule.deliverAtMs = timeMs;
     else schedule.expiresAtMs = timeMs;
@@ -52,12 +62,12 @@ export function readSchedule(reader: VarintReader, headers: number): Schedule | 
   return schedule;
 }
 
-/** Skips a header's name, and returns it if it is one of the two. Both have the same length. */
+/** Skips a header's name, and returns it if queues know it. Those of the times have the same length. */
 function scheduleHeader(reader: VarintReader, length: number): string | undefined {
   if (length === DELIVER_AT_HEADER.length) {
     if (reader.skip(DELIVER_AT_HEADER, length)) return DELIVER_AT_HEADER;
     if (reader.skip(EXPIRES_AT_HEADER, length)) return EXPIRES_AT_HEADER;
-  }
+  } else if (reader.skip(JOB_ID_HEADER, length)) return JOB_ID_HEADER;
   reader.advance(length);
   return undefined;
 }

@@ -17,6 +17,7 @@ import type { AssignedReplicas } from '../../src/broker/partition/assigned-repli
 import { HotKeys } from '../../src/broker/partition/hot-keys.ts';
 import type { Partition } from '../../src/broker/partition/partition.ts';
 import type { Partitions } from '../../src/broker/partition/partitions.ts';
+import { SteadyClock } from '../../src/broker/time/steady-clock.ts';
 import { MetadataStore } from '../../src/metadata/view.ts';
 import { nodeCryptography } from '../../src/platform/cryptography.ts';
 import { inlineCompute } from '../../src/record/cleaning.ts';
@@ -59,6 +60,7 @@ export function contextOf(
     environment,
     quotas: new Quotas(metadata, environment),
     transactions: { enlist: () => Promise.reject(new FlotillaError('COORDINATOR_NOT_AVAILABLE', 'There is no coordinator here.')) },
+    steadyClock: new SteadyClock(environment),
     validator: new BatchValidator({ environment, ...codecs, compute: inlineCompute(codecs) }),
     admission: new Admission({ environment, limits: () => config.connections, isDiskBehind: () => false }),
     produceLoad: new ProduceLoad(),

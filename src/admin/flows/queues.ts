@@ -6,6 +6,7 @@ import type { DeadLetterCause, QueueDescription, QueuePartition } from '../../cl
 import type { Access } from '../compacted-log.ts';
 import { describeQueues } from '../queues.ts';
 import type { Collector } from './collector.ts';
+import { misplacedIds, movedIds } from './job-ids.ts';
 import { sum } from './readers.ts';
 import { isHeldBack, limitFinding } from './queue-limits.ts';
 
@@ -76,6 +77,8 @@ function componentOf(group: string, queues: readonly QueueDescription[], nowMs: 
     dead(group, parts, 'died'),
     dead(group, parts, 'expired'),
     lost(parts),
+    misplacedIds(parts),
+    movedIds(parts),
   ];
   return {
     type: 'queue',

@@ -16,6 +16,7 @@ import { HotKeys } from '../partition/hot-keys.ts';
 import { Partitions } from '../partition/partitions.ts';
 import type { QueueHost } from '../queues/host.ts';
 import { BrokerChannels } from '../rpc/other-brokers.ts';
+import { SteadyClock } from '../time/steady-clock.ts';
 import { TrustedClock } from '../time/trusted-clock.ts';
 import { DiskMonitor } from '../upkeep/disk-monitor.ts';
 import type { AssemblyContext } from './context.ts';
@@ -64,6 +65,7 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
     partitions,
     assignedReplicas,
     transactions: transactions.router,
+    steadyClock: new SteadyClock(environment),
     validator: new BatchValidator(options),
     metadata,
     authorizer: new BrokerAuthorizer({ security: config.security, metadata, environment, audit }),

@@ -5,7 +5,6 @@ import { type DeadLetterContext, writeDeadLetters } from '../operations/queues/d
 import { BatchCache } from '../queues/batch-cache.ts';
 import { type BrokerQueueContext, QueueCounts } from '../queues/context.ts';
 import { QueueHost } from '../queues/host.ts';
-import { SteadyClock } from '../time/steady-clock.ts';
 import type { AssemblyContext } from './context.ts';
 import { metadataVersionOf } from '../../queue/fence.ts';
 import { failureOf } from '../operations/failures.ts';
@@ -20,7 +19,7 @@ export function assembleQueues(
 ): QueueHost {
   const { environment, crc32c, log, compute } = options;
   const context: BrokerQueueContext = {
-    ...{ environment, crc32c, log, settingsOf, clock: new SteadyClock(environment), counts: new QueueCounts() },
+    ...{ environment, crc32c, log, settingsOf, clock: cluster.broker.steadyClock, counts: new QueueCounts() },
     permitClients: new PermitClients({
       environment,
       brokerId: options.config.nodeId,

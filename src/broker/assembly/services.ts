@@ -16,6 +16,7 @@ import { GroupOperations } from '../operations/groups.ts';
 import { HeartbeatMembers } from '../operations/heartbeat-members.ts';
 import { ProducerIds } from '../operations/producer-ids.ts';
 import { Deliveries } from '../operations/queues/deliveries.ts';
+import { JobOperations } from '../operations/queues/jobs.ts';
 import { ShareGroupOperations } from '../operations/queues/share-groups.ts';
 import { SchemaOperations } from '../operations/schemas.ts';
 import { DelegationTokens } from '../operations/security/delegation-tokens.ts';
@@ -27,6 +28,7 @@ import { fetchHandler } from '../rpc/fetch-stream.ts';
 import { flowHandlers } from '../rpc/flows.ts';
 import { groupHandlers } from '../rpc/groups.ts';
 import { healthHandler } from '../rpc/health.ts';
+import { jobHandlers } from '../rpc/jobs.ts';
 import { listOffsetsHandler } from '../rpc/list-offsets.ts';
 import { produceHandler } from '../rpc/produce-stream.ts';
 import { queueAdminHandlers } from '../rpc/queue-admin.ts';
@@ -109,6 +111,7 @@ export function serveClients(all: BrokerComponents, logins: Logins, stopping: Ab
     groups,
     shareGroups: new ShareGroupOperations({ ...queues, controller }, coordinators),
     deliveries: new Deliveries(queues),
+    jobs: new JobOperations(queues),
     classicGroups: new ClassicGroupOperations(groupOptions),
     heartbeatMembers: new HeartbeatMembers(groupOptions),
     disk: hosted.diskMonitor,
@@ -165,6 +168,7 @@ function addHandlers(all: BrokerComponents, operations: BrokerOperations): void 
     ...ofGroups.unary,
     ...workerHandlers(context, deliveries, shareGroups),
     ...queueAdminHandlers(operations),
+    ...jobHandlers(operations),
     ...limitHandlers(context, hosted.queueLimits),
     ...transactionHandlers(context, transactions),
     ...schemaHandlers(context, schemas, all.schemas.leader),

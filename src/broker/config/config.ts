@@ -67,6 +67,9 @@ export interface TopicConfig {
   readonly schemaValidation: 'off' | 'id' | 'payload';
   /** Whether queues may write dead letters to the topic. */
   readonly takesDeadLetters: boolean;
+  /** 0 means that job ids are ignored. */
+  readonly jobIdWindowMs: number;
+  readonly maxJobIds: number;
   /** Whether retention by age keeps all records that a queue has not finished. */
   readonly keepsUnfinished: boolean;
 }
@@ -217,6 +220,8 @@ export function validateTopicConfig(configs: ReadonlyMap<string, string>, defaul
     timestampAfterMaxMs: (value('message.timestamp.after.max.ms') as number | undefined) ?? defaults.timestampAfterMaxMs,
     schemaValidation: (value('flotilla.schema.validation') as TopicConfig['schemaValidation'] | undefined) ?? defaults.schemaValidation,
     keepsUnfinished: (value('retention.keep.unfinished') ?? String(defaults.keepsUnfinished)) === 'true',
+    jobIdWindowMs: (value('flotilla.job.id.window.ms') as number | undefined) ?? defaults.jobIdWindowMs,
+    maxJobIds: (value('flotilla.job.id.max.count') as number | undefined) ?? defaults.maxJobIds,
     takesDeadLetters: (value('errors.deadletterqueue.group.enable') ?? String(defaults.takesDeadLetters)) === 'true',
   });
 }
@@ -452,6 +457,8 @@ function topicDefaults(values: Values): TopicConfig {
     timestampAfterMaxMs: number('log.message.timestamp.after.max.ms'),
     schemaValidation: text('flotilla.log.schema.validation') as TopicConfig['schemaValidation'],
     keepsUnfinished: text('flotilla.log.retention.keep.unfinished') === 'true',
+    jobIdWindowMs: number('flotilla.log.job.id.window.ms'),
+    maxJobIds: number('flotilla.log.job.id.max.count'),
     takesDeadLetters: text('flotilla.log.deadletterqueue.group.enable') === 'true',
   });
 }

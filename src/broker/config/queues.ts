@@ -72,6 +72,23 @@ export const queueKeys = [
     doc: "The name of a queue's dead letter topic must begin with this.",
   },
   {
+    key: 'flotilla.log.job.id.window.ms',
+    type: 'duration',
+    default: '600000',
+    min: 0,
+    dynamic: true,
+    doc: 'For how long after a job queues skip another record with its id. A delayed job keeps its id at least until it is due. With 0, a topic ignores ids.',
+  },
+  {
+    key: 'flotilla.log.job.id.max.count',
+    type: 'int',
+    default: '2000000',
+    min: 1,
+    max: 10_000_000,
+    dynamic: true,
+    doc: 'Maximum number of job ids in a partition: those within their window, and those of jobs that are not done. Beyond it, records with ids are refused. An id takes about 30 bytes of memory on each replica.',
+  },
+  {
     key: 'flotilla.log.deadletterqueue.group.enable',
     type: 'enum',
     default: 'false',

@@ -22,6 +22,8 @@ export const topicKeys = [
   { broker: 'log.message.timestamp.type', key: 'message.timestamp.type', type: 'enum', values: ['CreateTime', 'LogAppendTime'] },
   { broker: 'log.message.timestamp.before.max.ms', key: 'message.timestamp.before.max.ms', type: 'duration', min: 0 },
   { broker: 'log.message.timestamp.after.max.ms', key: 'message.timestamp.after.max.ms', type: 'duration', min: 0 },
+  { broker: 'flotilla.log.job.id.window.ms', key: 'flotilla.job.id.window.ms', type: 'duration', min: 0 },
+  { broker: 'flotilla.log.job.id.max.count', key: 'flotilla.job.id.max.count', type: 'int', min: 1, max: 10_000_000 },
   { broker: 'flotilla.log.schema.validation', key: 'flotilla.schema.validation', type: 'enum', values: schemaValidations },
   {
     broker: 'flotilla.log.deadletterqueue.group.enable',

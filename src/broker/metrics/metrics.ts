@@ -471,7 +471,7 @@ export const metrics: readonly Metric[] = [
   {
     name: 'flotilla_queue_events_total',
     type: 'counter',
-    help: 'What happened to records in the queues that this broker leads: `delivered`, `accepted`, `released` (for a retry), `timed_out` (a lock expired) or `died`.',
+    help: 'What happened to records in the queues that this broker leads: `delivered`, `accepted`, `released` (for a retry), `timed_out` (a lock expired), `died`, `duplicate` (of a job with its id) or `cancelled`.',
     labels: ['event'],
     read: ({ components }) =>
       Object.entries(components?.queues.context.counts ?? {}).map(([event, value]) => ({ labels: { event }, value })),

@@ -18,6 +18,7 @@ export function recordsOfQueues(queues: Iterable<Queue>): QueueRecords[] {
     for (const { state, context } of partitions) {
       const delayed = state.open.after(context.clock.earliestMs()).count;
       counts.waiting += state.open.size - state.locks.size - delayed + Math.max(0, context.partition.highWatermark - state.nextOffset);
+      counts.waiting -= context.ids.state?.skipped.count(state.nextOffset, context.partition.highWatermark) ?? 0;
       counts.delayed += delayed;
       counts.in_work += state.locks.size;
       counts.dead += state.dead.size;

@@ -4,7 +4,7 @@ import { release, retain } from '../../base/counted-buffers.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { partitionKey } from '../../coordinator/group/state/partition-key.ts';
-import { QUEUES_LEVEL } from '../../metadata/feature-levels.ts';
+import { JOBS_LEVEL, QUEUES_LEVEL } from '../../metadata/feature-levels.ts';
 import { topicTarget } from '../access/authorization/broker-authorizer.ts';
 import type { Caller } from '../access/caller.ts';
 import { Throttle } from '../access/quotas/throttle.ts';
@@ -166,7 +166,8 @@ export class Appends {
       this.throttle.take(this.caller, 'producer_byte_rate', batch.length);
       const enlist = request.transactionalId === '' ? undefined : this.#enlistOf(request, topicId);
       const hasQueues = metadata.image.featureLevel >= QUEUES_LEVEL;
-      produced = validator.produce(partition, batch, { acks, leaderEpoch, deadlineMs, enlist, mayContinue, hasQueues });
+      const idClock = metadata.image.featureLevel >= JOBS_LEVEL ? this.#context.steadyClock : undefined;
+      produced = validator.produce(partition, batch, { acks, leaderEpoch, deadlineMs, enlist, mayContinue, hasQueues, idClock });
     } catch (error) {
       return this.#refused(bytes, size, error);
     }

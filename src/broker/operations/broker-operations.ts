@@ -11,6 +11,7 @@ import type { LogDirsContext } from './log-dirs.ts';
 import type { ClusterContext } from './other-brokers.ts';
 import type { ProducerIds } from './producer-ids.ts';
 import type { Deliveries } from './queues/deliveries.ts';
+import type { JobOperations } from './queues/jobs.ts';
 import type { ShareGroupOperations } from './queues/share-groups.ts';
 import type { SchemaOperations } from './schemas.ts';
 import type { SecurityContext } from './security/change.ts';
@@ -24,6 +25,7 @@ export interface BrokerOperations extends ClusterContext, SecurityContext {
   readonly groups: GroupOperations;
   readonly shareGroups: ShareGroupOperations;
   readonly deliveries: Deliveries;
+  readonly jobs: JobOperations;
   readonly transactions: TransactionOperations;
   readonly schemas: SchemaOperations;
   /** Lets a protocol edge call other brokers on behalf of its caller. */

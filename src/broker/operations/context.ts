@@ -13,6 +13,7 @@ import type { AssignedReplicas } from '../partition/assigned-replicas.ts';
 import type { HotKeys } from '../partition/hot-keys.ts';
 import type { Partitions } from '../partition/partitions.ts';
 import type { SchemaIds } from '../schemas/ids.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
 import type { TransactionRouter } from '../transactions/router.ts';
 import type { BeforeDeletion } from '../upkeep/retention.ts';
 import type { Admission } from './admission.ts';
@@ -40,6 +41,8 @@ export interface BrokerContext {
   readonly audit: Audit;
   readonly quotas: Quotas;
   readonly environment: Environment;
+  /** The clock of queues and job ids. */
+  readonly steadyClock: SteadyClock;
   readonly admission: Admission;
   readonly produceLoad: ProduceLoad;
   readonly fetchLoad: FetchLoad;

@@ -3,13 +3,12 @@ import type { Inspection } from '../../base/compute.ts';
 import { crc32 } from '../../base/crc32.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { changeCodec, type QueueChange } from '../../queue/changes.ts';
+import { HOLD_GRACE_MS } from '../../queue/partition-queues.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
 import type { Replica } from '../../raft/types.ts';
 import { DELIVER_AT_HEADER } from '../../record/schedule.ts';
 import { encodeRecords } from '../../rsm/codec.ts';
 
-/** Workers have at least this long to take a record that has become due. */
-export const HOLD_GRACE_MS = 600_000;
 /** A hold lasts longer than needed, by this time or by this share of the delay, so that it covers the next batches too. */
 const SPARE_MS = 60_000;
 const SPARE_SHARE = 0.1;
@@ -21,7 +20,7 @@ export function proposeChanges(replica: Replica, changes: readonly QueueChange[]
 }
 
 /** A hold keeps all later records too, so one record must not outlast the topic's retention. Errors: INVALID_RECORD. */
-export function checkSchedule({ schedule }: Inspection, nowMs: number, retentionMs: number, topic: string): void {
+export function checkSchedule({ schedule }: Pick<Inspection, 'schedule'>, nowMs: number, retentionMs: number, topic: string): void {
   if (schedule?.invalid !== undefined) {
     throw new FlotillaError(
       'INVALID_RECORD',

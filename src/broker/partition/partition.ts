@@ -26,6 +26,7 @@ import { CleanedPoints } from './cleaned-points.ts';
 import { checkSchedule, RetentionHolds } from './delayed-records.ts';
 import { duplicateResult } from './duplicates.ts';
 import type { HotKeys } from './hot-keys.ts';
+import { IdArrivals, type IdClock, type IdSettings } from './id-arrivals.ts';
 import { PartitionLoad } from './partition-load.ts';
 import { PartitionState, type PartitionSubscriber, type ProduceResult } from './partition-state.ts';
 import { type Enlist, PendingBatches } from './pending-batches.ts';
@@ -59,6 +60,8 @@ export interface ProduceOptions {
   readonly mayContinue?: boolean | undefined;
   /** Whether the cluster has queues, so that a record's due time counts. Default: false. */
   readonly hasQueues?: boolean | undefined;
+  /** Set if the cluster has job ids. */
+  readonly idClock?: IdClock | undefined;
   /** The result of inspecting the batch. If not set, the partition inspects it on the event loop. */
   readonly inspection?: Inspection | undefined;
   /** The error from schema validation. A duplicate of a batch that is already in the log still gets its original result. */
@@ -121,6 +124,7 @@ export class Partition implements Participant {
   #markerBuilder: MarkerBuilder | undefined;
   /** Created for the first delayed record. */
   #holds: RetentionHolds | undefined;
+  #idArrivals: IdArrivals | undefined;
 
   /** Called by the Raft host when it opens the replica. {@link state} is the replica's owner. */
   constructor(replica: Replica, options: PartitionOptions) {
@@ -167,6 +171,15 @@ export class Partition implements Participant {
   /** The topic's retention.keep.unfinished. */
   get keepsUnfinished(): boolean {
     return this.#config.keepsUnfinished;
+  }
+
+  get idSettings(): IdSettings {
+    return this.#config;
+  }
+
+  get idArrivals(): IdArrivals {
+    this.#idArrivals ??= new IdArrivals(this);
+    return this.#idArrivals;
   }
 
   /** The compaction settings. */
@@ -324,12 +337,13 @@ export class Partition implements Participant {
     this.#checkRoom?.();
   }
 
-  #appendChecked(batch: Uint8Array, header: BatchHeader, options: ProduceOptions, { schedule }: Inspection): Promise<ProduceResult> {
+  #appendChecked(batch: Uint8Array, header: BatchHeader, options: ProduceOptions, inspection: Inspection): Promise<ProduceResult> {
     const { acks, deadlineMs, hasQueues } = options;
     const { leaderEpoch } = this;
-    if (hasQueues && schedule !== undefined) {
+    if (inspection.jobIds !== undefined) this.idArrivals.admit(inspection, header.recordCount, options.idClock);
+    if (hasQueues && inspection.schedule !== undefined) {
       this.#holds ??= new RetentionHolds(this.replica);
-      this.#holds.hold(schedule.deliverAtMs, this.#environment.wallMs());
+      this.#holds.hold(inspection.schedule.deliverAtMs, this.#environment.wallMs());
     }
     const appendTime = this.#config.timestampType === 'LogAppendTime';
     const logAppendTimeMs = appendTime ? this.#environment.wallMs() : -1;

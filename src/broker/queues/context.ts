@@ -6,6 +6,7 @@ import type { Partition } from '../partition/partition.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import type { PartitionBatches } from './batch-cache.ts';
 import type { ChangeWriter } from './change-writer.ts';
+import type { IdChecker } from './ids/checker.ts';
 import type { PermitClients } from './limits/permit-clients.ts';
 
 /** Records, over all queues that this broker has led since it started. The names are those of the metric's label. */
@@ -15,6 +16,8 @@ export class QueueCounts {
   released = 0;
   timed_out = 0;
   died = 0;
+  duplicate = 0;
+  cancelled = 0;
 }
 
 /** Where a batch of dead letters comes from, and where it goes. */
@@ -51,4 +54,5 @@ export interface QueueContext extends BrokerQueueContext {
   readonly partition: Partition;
   readonly writer: ChangeWriter;
   readonly batches: PartitionBatches;
+  readonly ids: IdChecker;
 }

@@ -7,6 +7,7 @@ import type { QueueState, UncopiedRecord } from '../../queue/queue-state.ts';
 import { decodeBatch } from '../../record/batch.ts';
 import { BatchBuilder } from '../../record/builder.ts';
 import { MAX_DECOMPRESSED_BYTES } from '../../record/compression.ts';
+import { headersOfCopy } from '../../record/job-id.ts';
 import { DELIVER_AT_HEADER, EXPIRES_AT_HEADER } from '../../record/schedule.ts';
 import type { Record } from '../../record/types.ts';
 import type { QueueContext } from './context.ts';
@@ -90,7 +91,7 @@ export class DeadLetterCopier {
     for (const [offset, details] of dead) {
       const record = copiesRecords ? await this.#recordAt(offset) : undefined;
       const own = record?.headers.filter(({ key }) => !key.startsWith(PREFIX) && key !== DELIVER_AT_HEADER && key !== EXPIRES_AT_HEADER);
-      builder.append(record?.key ?? null, record?.value ?? null, [...(own ?? []), ...this.#headers(offset, details)], environment.wallMs());
+      builder.append(record?.key ?? null, record?.value ?? null, [...headersOfCopy(own ?? []), ...this.#headers(offset, details)], environment.wallMs());
       if (builder.sizeBytes >= BATCH_BYTES) break;
     }
     const { count } = builder;

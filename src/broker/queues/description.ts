@@ -1,6 +1,7 @@
 /** What operators see of a queue on one partition. */
 
 import type { Cause } from '../../queue/changes.ts';
+import type { JobIds } from '../../queue/ids/job-ids.ts';
 import { knownLosses, type Losses } from '../../queue/losses.ts';
 import { NEVER } from '../../queue/queue-state.ts';
 import type { Row } from '../../queue/record-table.ts';
@@ -12,9 +13,9 @@ import { storedRecord } from './stored-record.ts';
 import { keptTo } from './kept-records.ts';
 
 /** Only this many of the unread records are looked at. The others count as waiting, even if they are delayed. */
-const MAX_INSPECTED = 20_000;
+export const MAX_INSPECTED = 20_000;
 const MAX_INSPECTED_BATCHES = 2_000;
-const MAX_LISTED_BYTES = 1 << 20;
+export const MAX_LISTED_BYTES = 1 << 20;
 
 /** Times are in milliseconds since the epoch. The counts are records. */
 export interface QueueDescription {
@@ -53,6 +54,7 @@ export interface QueueHealth extends Losses {
   readonly deadLetterTopic: string;
   readonly uncopied: number;
   readonly firstUncopied: number;
+  readonly jobIds?: JobIds['counts'] & { readonly known: number; readonly haveMoved: boolean };
 }
 
 export interface DeadRecord {
@@ -72,7 +74,8 @@ export interface DeadRecords {
 }
 
 export async function describeQueue(queue: Queue): Promise<QueueDescription> {
-  const { partition, clock, settingsOf } = queue.context;
+  const { partition, clock, settingsOf, ids } = queue.context;
+  if (ids.state !== undefined) await ids.catchUp();
   const { state } = queue;
   const nowMs = clock.earliestMs();
   const { startOffset, nextOffset, lost, open, dead, locks } = state;
@@ -82,13 +85,14 @@ export async function describeQueue(queue: Queue): Promise<QueueDescription> {
   const waiting = open.size - locks.size - later.count + endOffset - nextOffset;
   const waits = ({ offset, timeMs }: Row) => !locks.has(offset) && (timeMs <= nowMs || timeMs === NEVER);
   const [first] = waiting > endOffset - nextOffset ? open.list(0, 1, waits) : [];
+  const skipped = ids.state?.skipped.count(nextOffset, endOffset) ?? 0;
   const unread = await inspectUnread(queue, nextOffset, endOffset, nowMs);
   const stored = first && (await storedRecord(queue.context, first.offset));
-  const firstSinceMs = first && stored && Math.max(sinceOf(stored.record), first.timeMs <= nowMs ? first.timeMs : 0);
+  const firstSinceMs = first && stored && Math.max(sinceOf(queue.context, stored.record), first.timeMs <= nowMs ? first.timeMs : 0);
   const nextDueMs = Math.min(later.earliestMs, unread.nextDueMs);
   return {
     ...{ startOffset, endOffset, leaderEpoch: partition.leaderEpoch, ...counts },
-    ...{ waiting: waiting - unread.delayed - unread.skipped, delayed: later.count + unread.delayed },
+    ...{ waiting: waiting - unread.delayed - unread.skipped - skipped, delayed: later.count + unread.delayed },
     waitingSinceMs: firstSinceMs ?? unread.waitingSinceMs,
     nextDueMs: nextDueMs === Number.POSITIVE_INFINITY ? undefined : nextDueMs,
     problem: problemOf(queue),
@@ -111,12 +115,19 @@ function healthOf(queue: Queue, nowMs: number): QueueHealth {
     limitProblem: gate.problem,
     deadLetterTopic: settingsOf(groupId).deadLetterTopic,
     uncopied: copier.problem === undefined ? 0 : state.uncopied.size,
+    ...jobIdsOf(context, nowMs),
     firstUncopied: state.uncopied.keys().next().value ?? 0,
   };
 }
 
-function sinceOf({ timestamp, schedule }: BatchRecord['record']): number {
-  return Math.max(timestamp, schedule?.deliverAtMs ?? 0);
+function jobIdsOf({ ids, partition }: Queue['context'], nowMs: number): Pick<QueueHealth, 'jobIds'> {
+  if (ids.state === undefined) return {};
+  const { counts, table, grownAtMs } = ids.state;
+  return { jobIds: { ...counts, known: table.size, haveMoved: grownAtMs > 0 && nowMs - grownAtMs < partition.idSettings.jobIdWindowMs } };
+}
+
+function sinceOf({ ids }: Queue['context'], record: BatchRecord['record']): number {
+  return Math.max(record.timestamp, ids.dueOf(record));
 }
 
 /** A delayed record has a hold. Without one, the first batch of records is enough. */
@@ -132,8 +143,9 @@ async function inspectUnread({ context, groupId }: Queue, from: number, endOffse
     const records = batch?.records.slice(batch.search(offset)) ?? [];
     found.skipped += Math.min(nextOffset, endOffset) - offset - records.length;
     for (const record of records) {
-      const dueMs = record.schedule?.deliverAtMs ?? 0;
-      if (dueMs <= nowMs) found.waitingSinceMs ??= sinceOf(record);
+      if (context.ids.skips(record.offset)) continue;
+      const dueMs = context.ids.dueOf(record);
+      if (dueMs <= nowMs) found.waitingSinceMs ??= sinceOf(context, record);
       else [found.delayed, found.nextDueMs] = [found.delayed + 1, Math.min(found.nextDueMs, dueMs)];
     }
     offset = nextOffset;

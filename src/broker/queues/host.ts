@@ -66,7 +66,8 @@ export class QueueHost {
 
   #openAll(): void {
     for (const partition of this.#partitions.all()) {
-      if (!partition.state.queues?.groups.size || !partition.state.isCurrent) continue;
+      const { queues } = partition.state;
+      if (!(queues?.groups.size || queues?.ids) || !partition.state.isCurrent) continue;
       try {
         this.of(partition).advanced();
       } catch (error) {

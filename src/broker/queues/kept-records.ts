@@ -2,8 +2,8 @@
  * The records that retention by age keeps for a partition's queues. The limits on bytes do not keep them. It follows from the committed
  * state, but for a queue's idle time: that begins anew with each leader, which therefore never keeps less than the one before.
  */
+import { HOLD_GRACE_MS } from '../../queue/partition-queues.ts';
 import { NEVER } from '../../queue/queue-state.ts';
-import { HOLD_GRACE_MS } from '../partition/delayed-records.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { Queue } from './queue.ts';
 

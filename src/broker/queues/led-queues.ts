@@ -6,6 +6,8 @@ import { recordAt } from '../partition/record-times.ts';
 import { type BatchCache, PartitionBatches } from './batch-cache.ts';
 import { ChangeWriter } from './change-writer.ts';
 import type { BrokerQueueContext, QueueContext } from './context.ts';
+import { IdChecker } from './ids/checker.ts';
+import { IdSweeper } from './ids/sweeper.ts';
 import { Queue } from './queue.ts';
 import type { CountRequest, LockReport } from './limits/protocol.ts';
 
@@ -23,13 +25,16 @@ export class LedQueues {
   readonly #unsubscribe: () => void;
   readonly #onClosed: () => void;
   #trimmedTo = 0;
+  /** Created for the first job id. */
+  #sweeper: IdSweeper | undefined;
   #closed: FlotillaError | undefined;
 
   /** The partition's state must be current. */
   constructor(shared: BrokerQueueContext, partition: Partition, cache: BatchCache, onClosed: () => void) {
     const { leaderEpoch, state } = partition;
     const [writer, batches] = [new ChangeWriter(partition, shared.environment), new PartitionBatches(partition, cache)];
-    this.#context = { ...shared, partition, writer, batches };
+    const context = { ...shared, partition, writer, batches };
+    this.#context = { ...context, ids: new IdChecker(context, () => this.advanced()) };
     this.#onClosed = onClosed;
     this.#unsubscribe = partition.subscribe({
       advanced: () => {
@@ -40,6 +45,10 @@ export class LedQueues {
     });
     for (const groupId of state.queues?.groups.keys() ?? []) this.#open(groupId);
     this.advanced();
+  }
+
+  get context(): QueueContext {
+    return this.#context;
   }
 
   get queues(): Iterable<Queue> {
@@ -122,6 +131,8 @@ export class LedQueues {
 
   /** Call it after each commit of the partition, and when settings have changed. */
   advanced(): void {
+    if (this.#closed !== undefined) return;
+    if (this.#context.ids.state !== undefined) this.#sweeper ??= new IdSweeper(this.#context);
     this.#trim();
     for (const queue of this.#queues.values()) queue.advanced();
   }
@@ -131,6 +142,7 @@ export class LedQueues {
     this.#closed = error;
     this.#unsubscribe();
     this.#onClosed();
+    this.#sweeper?.close();
     this.#context.writer.close(error);
     for (const queue of this.#queues.values()) queue.close(error);
     this.#queues.clear();

@@ -79,6 +79,7 @@ export class Queue implements PassedQueue {
         selection.isComplete = stop === 'done';
         if (stop === 'done' || environment.monotonicMs() - sinceMs > (selection.count > 0 ? READ_MS : SEARCH_MS)) break;
         if (stop === 'commit') await writer.committed();
+        else if (stop === 'ids') await this.context.ids.step();
         else await this.#load(stop, stop < this.uncommitted.nextOffset ? 'read_uncommitted' : settings.isolation);
       }
     } catch (error) {
@@ -132,7 +133,7 @@ export class Queue implements PassedQueue {
     for (const { lock, dueMs } of this.expired.take(holder, offsets)) {
       const { offset, deliveries, lockMs } = lock;
       const row = this.state.open.get(offset);
-      if (row === undefined || uncommitted.has(offset) || offset < partition.logStartOffset) continue;
+      if (row === undefined || uncommitted.has(offset) || this.context.ids.isReserved(offset) || offset < partition.logStartOffset) continue;
       const current = this.locks.get(offset);
       const refund = { type: 'refunded', groupId, offsets: [offset] } as const;
       if (current === undefined && row.deliveries === deliveries && row.timeMs === dueMs) {
@@ -266,7 +267,8 @@ export class Queue implements PassedQueue {
     const { partition, clock, settingsOf } = this.context;
     const settings = settingsOf(this.groupId);
     const due = this.state.open.due(clock.earliestMs(), limit, (offset) => isTaken(this, offset)).length;
-    const unread = readsOn(this, settings) ? partition.readableTo(settings.isolation) - this.uncommitted.nextOffset : 0;
+    const end = Math.min(partition.readableTo(settings.isolation), this.context.ids.reachableTo(this.uncommitted.nextOffset));
+    const unread = readsOn(this, settings) ? end - this.uncommitted.nextOffset : 0;
     return Math.min(due + Math.max(0, unread), freeLocks(this, settings));
   }
 }

@@ -39,7 +39,7 @@ export function readsOn({ state }: PassedQueue, { maxWaiting }: QueueSettings): 
 
 /** Whether a record that is due by the replicated state cannot be taken. */
 export function isTaken({ context, locks, uncommitted }: PassedQueue, offset: number): boolean {
-  return locks.get(offset) !== undefined || uncommitted.has(offset) || offset < context.partition.logStartOffset;
+  return locks.get(offset) !== undefined || uncommitted.has(offset) || context.ids.isReserved(offset) || offset < context.partition.logStartOffset;
 }
 
 export class SelectionPass {
@@ -71,8 +71,8 @@ export class SelectionPass {
     this.#allowance = queue.gate.allowance;
   }
 
-  /** Returns the offset that must be loaded before the next pass, `commit` if that pass must wait for one, or else `done`. */
-  run(): number | 'commit' | 'done' {
+  /** Returns the offset that must be loaded before the next pass, `commit` or `ids` if it must wait for one or for their check, or `done`. */
+  run(): number | 'ids' | 'commit' | 'done' {
     const from = this.#queue.uncommitted.nextOffset;
     const stop = this.#passDue() ?? this.#passUnread();
     this.#write(from);
@@ -113,9 +113,9 @@ export class SelectionPass {
     }
   }
 
-  #passUnread(): number | 'commit' | 'done' {
+  #passUnread(): number | 'ids' | 'commit' | 'done' {
     const { uncommitted, context } = this.#queue;
-    const { partition, batches, log } = context;
+    const { partition, batches, log, ids } = context;
     const { isolation } = this.#settings;
     // The `trimmed` change counts the skipped records as lost.
     uncommitted.nextOffset = Math.max(uncommitted.nextOffset, partition.logStartOffset);
@@ -123,6 +123,8 @@ export class SelectionPass {
       const offset = uncommitted.nextOffset;
       const stop = this.#stop();
       if (stop !== undefined) return stop;
+      const end = ids.readableTo(offset);
+      if (offset >= end) return offset < ids.reachableTo(offset) ? 'ids' : 'done';
       const stretch = batches.cached(offset, isolation);
       if (stretch === undefined) return offset;
       if (stretch.problem !== undefined) {
@@ -137,21 +139,25 @@ export class SelectionPass {
         this.#read.push({ offset, dueMs: 0, key: 0 });
         this.#unreadable.push(offset);
       }
-      if (stretch.batch !== undefined && !this.#passBatch(stretch.batch)) return this.#stop() ?? 'done';
-      uncommitted.nextOffset = stretch.nextOffset;
+      if (stretch.batch !== undefined && !this.#passBatch(stretch.batch, end)) return this.#stop() ?? 'done';
+      uncommitted.nextOffset = Math.min(stretch.nextOffset, end);
     }
     return 'done';
   }
 
-  /** Returns false if it stopped before the end of the batch. */
-  #passBatch(batch: OpenedBatch): boolean {
+  /** Returns false if it stopped before both `end` and the end of the batch. */
+  #passBatch(batch: OpenedBatch, end: number): boolean {
     const { uncommitted } = this.#queue;
+    const { ids } = this.#queue.context;
     for (let at = batch.search(uncommitted.nextOffset); at < batch.records.length; at++) {
       const record = batch.records[at] as BatchRecord['record'];
-      const { offset, schedule } = record;
+      const { offset } = record;
+      if (offset >= end) break;
+      if (ids.skips(offset)) continue;
       if (this.#steps-- <= 0 || this.#isFull()) return false;
       const key = this.#settings.isOrdered ? batch.keyHash(record) : 0;
-      const dueMs = schedule !== undefined && schedule.deliverAtMs > this.#nowMs ? schedule.deliverAtMs : 0;
+      const deliverAtMs = ids.dueOf(record);
+      const dueMs = deliverAtMs > this.#nowMs ? deliverAtMs : 0;
       const row = { offset, key, deliveries: 0, cause: 0 };
       if (dueMs === 0 && !this.#blocks(row) && !this.#offer({ batch, record }, row, true)) return false;
       this.#read.push({ offset, dueMs, key });

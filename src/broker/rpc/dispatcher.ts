@@ -12,6 +12,7 @@ import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import { Controller } from '../../gen/flotilla/v1/controller_pb.ts';
 import { Data } from '../../gen/flotilla/v1/data_pb.ts';
 import { Groups } from '../../gen/flotilla/v1/group_pb.ts';
+import { Jobs } from '../../gen/flotilla/v1/jobs_pb.ts';
 import { QueuePeers, Queues } from '../../gen/flotilla/v1/queue_pb.ts';
 import { Raft } from '../../gen/flotilla/v1/raft_pb.ts';
 import { Schemas } from '../../gen/flotilla/v1/schema_pb.ts';
@@ -28,6 +29,7 @@ const services: readonly DescService[] = [
   Data,
   Groups,
   Queues,
+  Jobs,
   Transactions,
   Schemas,
   Admin,

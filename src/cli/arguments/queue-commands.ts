@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { RecordPlace } from '../../client/index.ts';
 import { type Choose, examples } from './choose.ts';
+import { defineJobs } from './job-commands.ts';
 import * as value from './options.ts';
 
 const load = () => import('../commands/queue.ts');
@@ -30,6 +31,7 @@ export function defineQueue(program: Command, choose: Choose): void {
     )
     .action((group, set, options) => choose(async (session) => (await load()).configureQueue(session, group, set, options)));
   definePause(queue, choose);
+  defineJobs(queue, choose);
   defineDeadLetters(named, choose);
   named('reset')
     .description('Lets a group without workers begin anew. It forgets its acknowledgements, retries and dead letters')

@@ -20,6 +20,9 @@ const SHOWN_REASON = 200;
 
 const titleOf = ({ topic, group }: QueueName) => `${topic} for ${group}`;
 const since = (timeMs: number) => Math.max(0, Date.now() - timeMs);
+export const textOf = (bytes: Uint8Array | null | undefined) => (bytes ? new TextDecoder().decode(bytes) : bytes);
+export const shown = (bytes: Uint8Array | null | undefined) =>
+  bytes ? escapeKey(bytes.subarray(0, SHOWN_BYTES)) + (bytes.length > SHOWN_BYTES ? '…' : '') : '-';
 
 function countsOf({ waiting, delayed, inWork, dead, waitingSince }: QueueCounts): string[] {
   return [...[waiting, delayed, inWork, dead].map(integerText), waitingSince === undefined ? '-' : shortDuration(since(waitingSince))];
@@ -57,6 +60,9 @@ export async function describeQueue(session: Session, name: QueueName): Promise<
   for (const { partition, problem, error } of partitions)
     if (error ?? problem) session.note(`${name.topic}/${partition}: ${error?.message ?? problem}`);
   for (const problem of new Set(partitions.flatMap(({ limitProblem }) => limitProblem ?? []))) session.note(problem);
+  const { duplicates = 0, cancelled = 0 } = queue;
+  if (duplicates + cancelled > 0)
+    await session.out.line(`\nSkipped so far: ${count(duplicates, 'duplicate')} and ${count(cancelled, 'cancelled job')}`);
   if (lost > 0)
     session.note(
       `Retention has removed ${count(lost, 'record')} before the group was done with them. Raise the topic's retention, or add workers.`,
@@ -90,14 +96,11 @@ export async function pauseOrResume(session: Session, action: 'pause' | 'resume'
 export async function listDeadLetters(session: Session, name: QueueName, options: Omit<DeadLettersOptions, 'signal'>): Promise<void> {
   await using client = await session.connect();
   const letters = await client.admin.queues.deadLetters(name, { ...options, ...session.call });
-  const textOf = (bytes: Uint8Array | null | undefined) => (bytes ? new TextDecoder().decode(bytes) : bytes);
   if (session.json)
     return void (await session.out.json(
       letters.map(({ record, ...letter }) => ({ ...letter, key: textOf(record?.key), value: textOf(record?.value) })),
     ));
   if (letters.length === 0) return session.note(`${titleOf(name)} has no dead letters.`);
-  const shown = (bytes: Uint8Array | null | undefined) =>
-    bytes ? escapeKey(bytes.subarray(0, SHOWN_BYTES)) + (bytes.length > SHOWN_BYTES ? '…' : '') : '-';
   const rows = letters.map(({ partition, offset, cause, deliveries, diedAt, record, reason }) => [
     ...[`${partition}:${offset}`, cause, deliveries, `${duration(since(diedAt))} ago`],
     ...[shown(record?.key), shown(record?.value)],

@@ -57,6 +57,19 @@ export interface DelayedJob {
   readonly record: Record | undefined;
 }
 
+/** The job ids of a partition, which are the same for all its groups. The first three counts only grow. */
+export interface JobIdCounts {
+  /** Records that were skipped, because an earlier job had their id. */
+  readonly duplicates: number;
+  readonly cancelled: number;
+  /** Jobs without a key whose ids pick another partition, so that their duplicates may be missed. */
+  readonly misplaced: number;
+  /** The ids that the partition remembers, of at most `flotilla.job.id.max.count`. */
+  readonly known: number;
+  /** Whether the topic has gained partitions within `flotilla.job.id.window.ms`, so that most ids pick another one. */
+  readonly haveMoved: boolean;
+}
+
 /** The options of a call on one job. */
 export interface JobOptions extends CallOptions {
   /** Asks only this partition, such as the one that `send` has returned. Default: all partitions. */

@@ -36,6 +36,7 @@ import {
   delayedJobs,
   describeJob,
   type JobDescription,
+  type JobIdCounts,
   type JobOptions,
   type JobTime,
   rescheduleJob,
@@ -97,6 +98,8 @@ export interface QueuePartition extends QueueCounts {
   /** The dead letters that cannot be written to that topic, and the offset of the first. `problem` says why. */
   readonly uncopied?: { readonly count: number; readonly offset: number } | undefined;
   readonly losses?: QueueLosses | undefined;
+  /** Undefined if the partition never had a job id. */
+  readonly jobIds?: JobIdCounts | undefined;
 }
 
 /** The records that a group did not finish. The counts outlast retention and a reset. Each is undefined while it is 0. */
@@ -126,6 +129,10 @@ export interface QueueLoss {
 export interface QueueDescription extends QueueName, QueueCounts {
   readonly workers: readonly { readonly memberId: string; readonly clientId: string; readonly host: string }[];
   readonly partitions: readonly QueuePartition[];
+  /** The topic's records that were skipped so far, because an earlier job had their id. Undefined if it never had a job id. */
+  readonly duplicates?: number | undefined;
+  /** The same for its cancelled jobs. */
+  readonly cancelled?: number | undefined;
   /** Undefined if the group is not paused and has no limit. */
   readonly limits?: QueueLimits | undefined;
 }
@@ -225,6 +232,7 @@ export class QueueAdmin {
       ...{ ...name, waiting: sum('waiting'), delayed: sum('delayed'), inWork: sum('inWork'), dead: sum('dead'), lost: sum('lost') },
       ...{ waitingSince: first('waitingSince'), nextDueAt: first('nextDueAt'), partitions },
       limits: limitsOf(response),
+      ...skippedIn(partitions),
       workers: response.workers.map(({ memberId, clientId, host }) => ({ memberId, clientId, host })),
     };
   }
@@ -424,6 +432,7 @@ function partitionOf({ partition, description, error }: QueuePartitionResult): Q
     ...{ partition, waiting, delayed, inWork, dead, lost, waitingSince: waitingSinceMs, nextDueAt: nextDueMs },
     ...{ startOffset, endOffset, problem: problem || undefined, error: error && fromWire(error) },
     ...(description?.health && healthOf(description.health)),
+    ...(description?.health?.jobIds && { jobIds: jobIdsOf(description.health.jobIds) }),
     outcomes: outcomes && { accepted: outcomes.accepted, failed: outcomes.failed },
   };
 }
@@ -441,6 +450,16 @@ function healthOf(health: QueueHealth) {
     uncopied: uncopied === 0 ? undefined : { count: uncopied, offset: firstUncopied },
     losses: { since: sinceMs || undefined, died: lossOf(died), expired: lossOf(expired), deleted: lossOf(deleted) },
   };
+}
+
+function jobIdsOf({ duplicates, cancelled, misplaced, known, haveMoved }: JobIdCounts): JobIdCounts {
+  return { duplicates, cancelled, misplaced, known, haveMoved };
+}
+
+function skippedIn(partitions: readonly QueuePartition[]): Pick<QueueDescription, 'duplicates' | 'cancelled'> {
+  const counts = partitions.flatMap(({ jobIds }) => jobIds ?? []);
+  const sum = (field: 'duplicates' | 'cancelled') => counts.reduce((total, each) => total + each[field], 0);
+  return counts.length === 0 ? {} : { duplicates: sum('duplicates'), cancelled: sum('cancelled') };
 }
 
 function lossOf(tally: QueueTally | undefined): QueueLoss | undefined {

@@ -81,6 +81,8 @@ export interface TopicState {
 }
 
 export class MetadataCache {
+  /** Whether a broker has said that the feature level has job ids. */
+  hasJobIds = false;
   readonly #environment: Environment;
   readonly #channels: Channels;
   readonly #bootstrap: readonly string[];
@@ -462,6 +464,7 @@ export class MetadataCache {
       if (address === '') this.#brokers.delete(brokerId);
       else this.#brokers.set(brokerId, address);
     }
+    this.hasJobIds ||= response.hasJobIds;
     const { metadataIndex } = response;
     const answered = new Set<string>();
     for (const topic of response.topics) {

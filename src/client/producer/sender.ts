@@ -15,6 +15,7 @@ import type { PendingRecord, ProducerBatch, RecordMetadata, Waiting } from './ba
 import { BatchResults } from './batch-results.ts';
 import { DueQueues } from './due-queues.ts';
 import { intercepted, type Send, traced } from './interceptors.ts';
+import { hasUnsupportedId, partitionOfJob } from './job-ids.ts';
 import type { ProducerSettings } from './options.ts';
 import type { PartitionQueue, QueueOwner, QueueSettings } from './partition-queue.ts';
 import type { DefaultPartitioner, Partitioner } from './partitioner.ts';
@@ -371,7 +372,7 @@ export abstract class Sender implements QueueOwner {
   #accept(name: string, record: EncodedRecord, size: number, waiting: Waiting | undefined, sinceMs?: number): void {
     this.#buffer.add(size);
     const topic = this.#topics.get(name) ?? this.#openAtOnce(name);
-    if (topic && !this.#awaitsMetadata(topic.state, record)) {
+    if (topic && !this.#awaitsMetadata(topic.state, record) && !hasUnsupportedId(record, this.metadata)) {
       this.#append(topic, record, size, waiting, sinceMs);
       return;
     }
@@ -420,8 +421,11 @@ export abstract class Sender implements QueueOwner {
 
   #openTopic(state: TopicState, identity: ProducerIdentity): TopicQueues {
     const { name } = state;
-    const choose: ChoosePartition = (key, size, count) =>
-      this.#partitioner?.(name, key, count) ?? this.#defaultPartitioner.partition(name, key, size, count, this.#buffer.bytes);
+    const choose: ChoosePartition = (record, size, count) =>
+      partitionOfJob(this.#cluster, name, record, count) ??
+      record.partition ??
+      this.#partitioner?.(name, record.key, count) ??
+      this.#defaultPartitioner.partition(name, record.key, size, count, this.#buffer.bytes);
     // The topic may have been replaced during the wait for a producer id.
     const topic = new TopicQueues(this, this.metadata.cached(name) ?? state, identity, choose);
     this.#topics.set(name, topic);
@@ -460,6 +464,8 @@ export abstract class Sender implements QueueOwner {
         const highest = held.reduce((most, { record }) => Math.max(most, record.partition ?? 0), 0);
         // If the partition does not exist, only its records fail, when they are appended.
         if (highest >= state.partitions.length) await this.metadata.topicWith(name, highest, signal).catch(() => {});
+        // The feature level may have been raised since the last refresh.
+        if (held.some(({ record }) => hasUnsupportedId(record, this.metadata))) await abortable(this.metadata.refresh(), signal);
         const topic = this.#topics.get(name) ?? this.#openTopic(state, await abortable(this.identify(), signal));
         // The space of a record that fails may admit later records, which must line up behind these.
         while (held.length > 0) this.#appendHeld(topic, held.splice(0));

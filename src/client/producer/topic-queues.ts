@@ -11,7 +11,7 @@ import { PartitionQueue, type QueueOwner } from './partition-queue.ts';
 const MAX_EAGER_QUEUES = 1_024;
 
 /** Chooses one of `count` partitions for a record of `size` bytes. It may call the application's partitioner. */
-export type ChoosePartition = (key: Uint8Array | null, size: number, count: number) => number;
+export type ChoosePartition = (record: EncodedRecord, size: number, count: number) => number;
 
 export class TopicQueues {
   /** The queues that are open. A transaction and a large topic have queues only for the partitions that got records. */
@@ -51,7 +51,7 @@ export class TopicQueues {
     const count = this.#state.partitions.length;
     let partition: number;
     try {
-      partition = record.partition ?? this.#choose(record.key, size, count);
+      partition = this.#choose(record, size, count);
       if (typeof partition !== 'number') throw new TypeError(`It must return a number, not ${formatValue(partition)}.`);
     } catch (error) {
       // A partitioner is application code, so its failure must affect only this record.

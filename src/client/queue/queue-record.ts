@@ -1,4 +1,5 @@
 /** A record from a queue. */
+import { jobIdText } from '../../record/job-id.ts';
 import type { Record } from '../../record/types.ts';
 import { readOptions } from '../options/values.ts';
 import type { Observer } from '../telemetry/observer.ts';
@@ -44,6 +45,11 @@ export class QueueRecord<Key = Uint8Array | null, Value = Uint8Array | null, Nam
     super(source.typed, lock.partition, record);
     this.#source = source;
     this.#lock = lock;
+  }
+
+  /** The `jobId` that the record was sent with. */
+  get jobId(): string | undefined {
+    return jobIdText(this.headers);
   }
 
   /** The number of this delivery, starting at 1. It counts the deliveries to all workers of the group. */

@@ -1,4 +1,5 @@
 /** The cases of authorization-cases.ts for queues. */
+import { Jobs } from '../../../src/gen/flotilla/v1/jobs_pb.ts';
 import { Queues } from '../../../src/gen/flotilla/v1/queue_pb.ts';
 import { type AuthorizationCase, grpc, kafka, type Subject } from './authorization-cases.ts';
 
@@ -7,6 +8,7 @@ const WORKS = 'read group, read topic';
 const queue = { isQueue: true };
 const byId = { ...queue, byId: true };
 const named = ({ groupId, name }: Subject) => ({ groupId, topic: name, limit: 10, partitions: [{ partition: 0, offsets: [0] }] });
+const job = ({ name }: Subject) => ({ topic: name, jobId: Uint8Array.of(1) });
 const asking = ({ groupId, bytes }: Subject) => ({ groupId, topicId: bytes, partitions: [0], maxRecords: 1 });
 
 export const queueCases: readonly AuthorizationCase[] = [
@@ -50,6 +52,10 @@ export const queueCases: readonly AuthorizationCase[] = [
   grpc(method.listQueues, 'describe group', () => ({}), { ...queue, lists: 'groupId' }),
   grpc(method.describeQueue, 'describe group, describe topic', named, queue),
   grpc(method.listDeadLetters, 'describe group, read topic', named, queue),
+  grpc(Jobs.method.listDelayedJobs, 'describe group, read topic', ({ groupId, name }) => ({ groupId, topic: name }), queue),
+  grpc(Jobs.method.describeJob, 'read topic', job, queue),
+  grpc(Jobs.method.cancelJob, 'write topic', job, queue),
+  grpc(Jobs.method.rescheduleJob, 'write topic', job, queue),
   grpc(method.resetQueue, WORKS, named, queue),
   grpc(method.retryDeadLetters, WORKS, named, queue),
   grpc(method.discardDeadLetters, WORKS, named, queue),

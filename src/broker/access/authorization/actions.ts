@@ -33,8 +33,9 @@ const table = {
   fetch: {
     ...topic('read'),
     kafka: ['Fetch', 'ShareFetch', 'ShareAcknowledge'],
-    grpc: ['Fetch', 'Receive', 'AwaitRecords', 'ListDeadLetters'],
+    grpc: ['Fetch', 'Receive', 'AwaitRecords', 'ListDeadLetters', 'DescribeJob', 'ListDelayedJobs'],
   },
+  'change-job': { ...topic('write'), isChange, grpc: ['CancelJob', 'RescheduleJob'] },
   'list-offsets': { ...topic('describe'), kafka: ['ListOffsets', 'OffsetForLeaderEpoch'], grpc: ['ListOffsets'] },
   'describe-topic': {
     ...topic('describe'),
@@ -108,7 +109,7 @@ const table = {
   'fetch-offsets': {
     ...group('describe'),
     kafka: ['OffsetFetch', 'DescribeShareGroupOffsets'],
-    grpc: ['FetchOffsets', 'ListGroups', 'DescribeQueue', 'ListDeadLetters'],
+    grpc: ['FetchOffsets', 'ListGroups', 'DescribeQueue', 'ListDeadLetters', 'DescribeJob', 'ListDelayedJobs'],
   },
   'reset-offsets': {
     ...group('read'),

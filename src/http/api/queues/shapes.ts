@@ -62,7 +62,19 @@ const limits = s.noted(
   'Not set if the group is not paused and has no limit.',
 );
 
-const queueSummary = v.object({ ...queueInput, workers: v.number(), ...counts, limits });
+const skipped = {
+  duplicates: s.noted(s.maybeNumber, "The topic's records that were skipped so far, because an earlier job had their id."),
+  cancelled: s.maybeNumber,
+};
+
+const jobIds = v.object({
+  ...skipped,
+  misplaced: s.noted(v.number(), 'Jobs without a key whose ids pick another partition.'),
+  known: s.noted(v.number(), 'The ids that the partition remembers.'),
+  haveMoved: s.noted(v.boolean(), 'Whether the topic has gained partitions within flotilla.job.id.window.ms.'),
+});
+
+const queueSummary = v.object({ ...queueInput, workers: v.number(), ...counts, ...skipped, limits });
 export const queueList = v.object({ queues: v.array(queueSummary), total: s.total });
 
 const loss = v.optional(
@@ -95,6 +107,7 @@ const partition = v.object({
   deadLetterTopic: s.maybeString,
   uncopied: s.noted(v.optional(v.object({ count: v.number(), offset: v.number() })), 'Dead letters that cannot be written to that topic.'),
   losses: v.optional(v.object({ since: s.maybeNumber, died: loss, expired: loss, deleted: loss })),
+  jobIds: v.optional(jobIds),
   error: v.optional(s.failure),
 });
 
@@ -103,6 +116,7 @@ export const queueDescription = v.object({
   ...counts,
   workers: v.array(v.object({ memberId: v.string(), clientId: v.string(), host: v.string() })),
   partitions: v.array(partition),
+  ...skipped,
   limits,
 });
 

@@ -1,0 +1,100 @@
+/** Admits batches whose records have job ids, and notes in the log when they came. queues/ids reads the ids once they are committed. */
+import type { Inspection } from '../../base/compute.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { JOBS_LEVEL } from '../../metadata/feature-levels.ts';
+import type { JobIds } from '../../queue/ids/job-ids.ts';
+import { BLOCK_OFFSETS } from '../../queue/ids/offset-set.ts';
+import { precisionOf } from '../../queue/ids/window.ts';
+import type { Replica } from '../../raft/types.ts';
+import { JOB_ID_HEADER, MAX_JOB_ID_BYTES } from '../../record/job-id.ts';
+import { MAX_SCHEDULED_MS } from '../../record/schedule.ts';
+import type { TopicConfig } from '../config/config.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
+import { proposeChanges } from './delayed-records.ts';
+import type { PartitionState } from './partition-state.ts';
+
+/** These take 32 MiB. */
+export const MAX_SKIPPED_BLOCKS = 32_768;
+export const MAX_ARRIVALS = 20_000;
+
+export type IdSettings = Pick<TopicConfig, 'jobIdWindowMs' | 'maxJobIds' | 'compacts'>;
+export type IdClock = Pick<SteadyClock, 'believedMs'>;
+
+interface Admitting {
+  readonly topic: string;
+  readonly partition: number;
+  readonly replica: Replica;
+  readonly state: Pick<PartitionState, 'queues'>;
+  readonly idSettings: IdSettings;
+}
+
+/** The time for a row, which has no room for an absurd one. */
+export function idTimeOf(clock: IdClock): number {
+  return Math.min(Math.max(0, clock.believedMs()), MAX_SCHEDULED_MS);
+}
+
+export class IdArrivals {
+  readonly #partition: Admitting;
+  /** Its entry precedes every later batch of its term, so it commits if the batch does. */
+  #newest: { readonly term: number; readonly atMs: number } | undefined;
+  /** The end of the last batch with ids that this replica has admitted. */
+  #endOffset = 0;
+
+  constructor(partition: Admitting) {
+    this.#partition = partition;
+  }
+
+  /**
+   * Call it just before the batch is proposed. There is no clock below the feature level of ids. Errors: UNSUPPORTED_VERSION,
+   * INVALID_RECORD, those of Replica.propose.
+   */
+  admit({ jobIds = 0, hasInvalidJobId }: Inspection, recordCount: number, clock: IdClock | undefined): void {
+    const { topic, replica, idSettings, state } = this.#partition;
+    if (idSettings.jobIdWindowMs === 0) return;
+    if (clock === undefined) {
+      const remedy = 'When all brokers are upgraded, raise it with flotilla feature upgrade.';
+      throw new FlotillaError('UNSUPPORTED_VERSION', `Job ids (${JOB_ID_HEADER}) need feature level ${JOBS_LEVEL}. ${remedy}`);
+    }
+    if (hasInvalidJobId) throw refusal(`The header ${JOB_ID_HEADER} must have 1 to ${MAX_JOB_ID_BYTES} bytes.`);
+    if (idSettings.compacts) {
+      const remedy = 'Alter cleanup.policy, or set flotilla.job.id.window.ms=0 to ignore ids.';
+      throw refusal(`Topic ${topic} takes no job ids, because compaction would remove a job in favour of its duplicate. ${remedy}`);
+    }
+    this.#checkRoom(state.queues?.ids, jobIds);
+    const { nextOffset: offset, leadership } = replica;
+    const atMs = idTimeOf(clock);
+    if (this.#newest?.term !== leadership.term || Math.abs(atMs - this.#newest.atMs) >= precisionOf(idSettings.jobIdWindowMs)) {
+      proposeChanges(replica, [{ type: 'idsArrived', offset, atMs }]);
+      this.#newest = { term: leadership.term, atMs };
+    }
+    this.#endOffset = offset + recordCount;
+  }
+
+  /** Returns false if it has admitted ids from the offset on. Otherwise the next batch gets an arrival of its own. */
+  endAt(offset: number): boolean {
+    if (offset < Math.min(this.#endOffset, this.#partition.replica.nextOffset)) return false;
+    this.#newest = undefined;
+    return true;
+  }
+
+  /** Every unchecked record before the last id counts as a new id. */
+  #checkRoom(ids: JobIds | undefined, more: number): void {
+    const { topic, partition, idSettings } = this.#partition;
+    const known = ids === undefined ? 0 : ids.table.size + Math.max(0, this.#endOffset - ids.uncheckedFrom);
+    if (known + more > idSettings.maxJobIds) {
+      const remedy = 'Raise that, shorten flotilla.job.id.window.ms, add workers, or delete a queue that has none.';
+      throw refusal(`${topic}-${partition} has ${known} job ids, and flotilla.job.id.max.count=${idSettings.maxJobIds}. ${remedy}`);
+    }
+    if (ids === undefined) return;
+    if (ids.skipped.blocks >= MAX_SKIPPED_BLOCKS) {
+      const full = `${topic}-${partition} has duplicates or cancelled jobs among ${MAX_SKIPPED_BLOCKS * BLOCK_OFFSETS} records, which is the limit.`;
+      throw refusal(`${full} Shorten its retention, or delete old records.`);
+    }
+    if (ids.arrivals.length >= MAX_ARRIVALS)
+      throw refusal(`The job ids of ${topic}-${partition} wait for a transaction at offset ${ids.uncheckedFrom}. Commit or abort it.`);
+  }
+}
+
+function refusal(message: string): FlotillaError {
+  return new FlotillaError('INVALID_RECORD', message);
+}

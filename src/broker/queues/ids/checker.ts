@@ -1,0 +1,210 @@
+/**
+ * Reads the ids of a partition's committed records, and decides which are duplicates. No group reads further than this check. Its changes
+ * go through the groups' writer, so a worker need not wait for them: a lock commits only if the decision before it does.
+ */
+import { must } from '../../../base/assert.ts';
+import { FlotillaError } from '../../../base/errors.ts';
+import { type IdHash, type IdRow, RowKind } from '../../../queue/ids/id-row.ts';
+import { IdTable } from '../../../queue/ids/id-table.ts';
+import type { JobIds } from '../../../queue/ids/job-ids.ts';
+import { isInWindow, rowOf } from '../../../queue/ids/window.ts';
+import { murmur3 } from '../../../record/murmur3.ts';
+import type { OpenedBatch, OpenedRecord } from '../../../record/opened-batch.ts';
+import { partitionForKey } from '../../../record/partitioner.ts';
+import { idTimeOf } from '../../partition/id-arrivals.ts';
+import type { QueueContext } from '../context.ts';
+
+/** One step takes a few milliseconds. */
+const STEP_RECORDS = 2_000;
+
+interface Step {
+  readonly type: 'idsChecked';
+  nextOffset: number;
+  readonly rows: IdRow[];
+  readonly duplicates: number[];
+  misplaced: number;
+}
+
+const words = new Uint32Array(4);
+
+export function hashOf(id: Uint8Array): IdHash {
+  murmur3(id, words);
+  return [words[0] as number, words[1] as number, words[2] as number];
+}
+
+export class IdChecker {
+  readonly #context: Omit<QueueContext, 'ids'>;
+  readonly #released: () => void;
+  /** The decisions that are not committed yet. */
+  readonly #rows = new IdTable();
+  readonly #duplicates = new Set<number>();
+  #checkedTo = 0;
+  #partitionCount = 0;
+  /** The number of calls that are about to change each job. */
+  readonly #reserved = new Map<number, number>();
+  #stepping: Promise<void> | undefined;
+
+  /** `released` is called when reserved jobs are available again. */
+  constructor(context: Omit<QueueContext, 'ids'>, released: () => void) {
+    this.#context = context;
+    this.#released = released;
+  }
+
+  /** Undefined if the partition never had an id. */
+  get state(): JobIds | undefined {
+    return this.#context.partition.state.queues?.ids;
+  }
+
+  /** The first offset that may have an unchecked id, or Infinity. */
+  get position(): number {
+    return Math.max(this.state?.uncheckedFrom ?? Number.POSITIVE_INFINITY, this.#checkedTo, this.#context.partition.logStartOffset);
+  }
+
+  /** Whether {@link step} would move on. */
+  get hasWork(): boolean {
+    return this.position < this.#checkableTo();
+  }
+
+  /** Where a group that reads from the offset must stop now. */
+  readableTo(from: number): number {
+    return Math.min(this.position, this.#firstReserved(from));
+  }
+
+  /** Where it must stop after all steps that are possible now. */
+  reachableTo(from: number): number {
+    return Math.min(Math.max(this.position, this.#checkableTo()), this.#firstReserved(from));
+  }
+
+  /** Whether the record is a duplicate or was cancelled. */
+  skips(offset: number): boolean {
+    return this.#duplicates.has(offset) || this.state?.skipped.has(offset) === true;
+  }
+
+  /** When a group may first deliver the record, or 0. */
+  dueOf({ offset, schedule }: OpenedRecord): number {
+    return schedule === undefined ? 0 : (this.state?.rescheduled.get(offset)?.timeMs ?? schedule.deliverAtMs);
+  }
+
+  isReserved(offset: number): boolean {
+    return this.#reserved.has(offset);
+  }
+
+  /** Runs the work once all decisions about these records are committed. Nothing checks, reads or locks them until it ends. */
+  async reserve<T>(offsets: readonly number[], work: () => Promise<T>): Promise<T> {
+    for (const offset of offsets) this.#reserved.set(offset, (this.#reserved.get(offset) ?? 0) + 1);
+    try {
+      await this.#context.writer.committed();
+      return await work();
+    } finally {
+      for (const offset of offsets) {
+        const left = must(this.#reserved.get(offset), 'a reservation is counted', offset) - 1;
+        if (left > 0) this.#reserved.set(offset, left);
+        else this.#reserved.delete(offset);
+      }
+      this.#released();
+    }
+  }
+
+  /** Returns the row for an unchecked record, or undefined if it is a duplicate of the id's previous job. */
+  decide(hash: IdHash, record: OpenedRecord, previous: IdRow | undefined): IdRow | undefined {
+    const { idSettings, logStartOffset } = this.#context.partition;
+    const { offset } = record;
+    const arrival = this.state?.arrivals.find((_, at, all) => (all[at + 1]?.offset ?? Number.POSITIVE_INFINITY) > offset);
+    const { atMs } = must(arrival, 'an unchecked record has an arrival', offset);
+    const exists = previous !== undefined && previous.kind !== RowKind.cancelled && previous.offset >= logStartOffset;
+    if (exists && isInWindow(previous, atMs, idSettings.jobIdWindowMs)) return undefined;
+    return rowOf({ hash, offset }, atMs, this.dueOf(record), idSettings.jobIdWindowMs);
+  }
+
+  /** Checks some more records. Callers share a step. Errors: NOT_LEADER_OR_FOLLOWER, those of Partition.read. */
+  step(): Promise<void> {
+    this.#stepping ??= this.#step().finally(() => {
+      this.#stepping = undefined;
+    });
+    return this.#stepping;
+  }
+
+  /** Checks and commits the records that can be checked now. Errors: those of {@link step}. */
+  async catchUp(): Promise<void> {
+    const { partition, writer } = this.#context;
+    const end = partition.highWatermark;
+    do {
+      await this.step();
+      await writer.committed();
+    } while (this.hasWork && this.position < end);
+  }
+
+  /** Notes it if the topic has grown, because most ids then pick another partition. Errors: UNKNOWN_TOPIC_OR_PARTITION. */
+  notePartitions(): void {
+    const { partition, partitionCountOf, writer, clock } = this.#context;
+    const partitionCount = partitionCountOf(partition.topic);
+    const known = Math.max(this.#partitionCount, this.state?.partitionCount ?? 0);
+    if (partitionCount > known) void writer.write({ type: 'idsPlaced', partitionCount, atMs: idTimeOf(clock) });
+    this.#partitionCount = Math.max(known, partitionCount);
+  }
+
+  /** A job of an open transaction may still take its id, or not. */
+  #checkableTo(): number {
+    return Math.min(this.#context.partition.readableTo('read_committed'), this.#firstReserved(this.position));
+  }
+
+  #firstReserved(from: number): number {
+    let first = Number.POSITIVE_INFINITY;
+    for (const offset of this.#reserved.keys()) if (offset >= from && offset < first) first = offset;
+    return first;
+  }
+
+  async #step(): Promise<void> {
+    const { writer, batches, partition } = this.#context;
+    if (this.hasWork && writer.room <= 0) await writer.committed();
+    const from = this.position;
+    try {
+      if (this.hasWork && batches.cached(from, 'read_committed') === undefined) await batches.load(from, 'read_committed');
+    } catch (error) {
+      // Retention has removed the record meanwhile.
+      if (!(error instanceof FlotillaError) || from >= partition.logStartOffset) throw error;
+    }
+    if (this.hasWork) this.#checkCached();
+  }
+
+  #checkCached(): void {
+    const { writer, batches, counts, partition } = this.#context;
+    this.notePartitions();
+    const from = this.position;
+    const end = Math.min(this.#checkableTo(), from + STEP_RECORDS);
+    const step: Step = { type: 'idsChecked', nextOffset: from, rows: [], duplicates: [], misplaced: 0 };
+    while (step.nextOffset < end) {
+      const stretch = batches.cached(step.nextOffset, 'read_committed');
+      if (stretch === undefined) break;
+      if (stretch.batch !== undefined && partition.idSettings.jobIdWindowMs > 0) this.#checkBatch(stretch.batch, step, end);
+      step.nextOffset = Math.min(stretch.nextOffset, end);
+    }
+    if (step.nextOffset === from) return;
+    this.#checkedTo = step.nextOffset;
+    const committed = () => {
+      for (const row of step.rows) this.#rows.delete(row);
+      for (const offset of step.duplicates) this.#duplicates.delete(offset);
+      counts.duplicate += step.duplicates.length;
+    };
+    writer.write(step).then(committed, () => undefined);
+  }
+
+  #checkBatch(batch: OpenedBatch, step: Step, end: number): void {
+    const { table, skipped } = must(this.state, 'ids have arrived');
+    for (const record of batch.records.slice(batch.search(step.nextOffset), batch.search(end))) {
+      const { offset, keyLength } = record;
+      const id = batch.jobId(record);
+      if (id === undefined || skipped.has(offset)) continue;
+      if (keyLength < 0 && partitionForKey(id, this.#partitionCount) !== this.#context.partition.partition) step.misplaced++;
+      const hash = hashOf(id);
+      const row = this.decide(hash, record, this.#rows.before(hash, offset) ?? table.before(hash, offset));
+      if (row === undefined) {
+        step.duplicates.push(offset);
+        this.#duplicates.add(offset);
+      } else {
+        step.rows.push(row);
+        this.#rows.set(row);
+      }
+    }
+  }
+}

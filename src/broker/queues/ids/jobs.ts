@@ -1,0 +1,114 @@
+/** Looks up, cancels and reschedules a job by its id, for all groups of a partition. Errors: those of {@link withJobs}. */
+import { FlotillaError } from '../../../base/errors.ts';
+import { RowKind } from '../../../queue/ids/id-row.ts';
+import { rowOf } from '../../../queue/ids/window.ts';
+import { NEVER, type QueueState } from '../../../queue/queue-state.ts';
+import { checkSchedule } from '../../partition/delayed-records.ts';
+import { idTimeOf } from '../../partition/id-arrivals.ts';
+import type { QueueContext } from '../context.ts';
+import { type BatchRecord, slicesOf } from '../selection.ts';
+import { storedRecord } from '../stored-record.ts';
+import { type FoundJob, withJobs } from './search.ts';
+
+/** A larger record is left out of a response. */
+export const MAX_SHOWN_BYTES = 2 << 20;
+
+/** The numbers of proto/flotilla/v1/jobs.proto. A job has the lowest state that it has in any group. */
+const State = { running: 1, waiting: 2, retrying: 3, delayed: 4, dead: 5, done: 6, cancelled: 7 } as const;
+
+interface Progress {
+  readonly state: (typeof State)[keyof typeof State];
+  readonly deliveries: number;
+  /** Milliseconds since the epoch, or 0 unless it is delayed or retrying. */
+  readonly dueMs: number;
+}
+
+export interface DescribedJob extends Omit<Progress, 'deliveries'> {
+  readonly offset: number;
+  readonly timestamp: number;
+  readonly groups: (Progress & { readonly groupId: string })[];
+  readonly chunks: Uint8Array[];
+}
+
+export interface ChangedJob {
+  /** Of the newest job's record. Not set if there is no job. */
+  readonly timestamp?: number;
+  readonly isChanged: boolean;
+}
+
+export function describeJob(context: QueueContext, id: Uint8Array, signal: AbortSignal): Promise<DescribedJob | undefined> {
+  return withJobs(context, { id, signal, isChange: false }, async (jobs) => {
+    const newest = await newestOf(context, jobs);
+    if (newest === undefined) return undefined;
+    const { offset, timestamp, start, end } = newest.record;
+    const chunks = end - start > MAX_SHOWN_BYTES ? [] : slicesOf([newest], context.crc32c);
+    return { offset, timestamp, chunks, ...progressOf(context, offset, context.ids.dueOf(newest.record)) };
+  });
+}
+
+/** It also cancels the id's earlier jobs that are not done, because nobody could name them afterwards. */
+export function cancelJob(context: QueueContext, id: Uint8Array, signal: AbortSignal): Promise<ChangedJob> {
+  const { writer, clock, counts, ids } = context;
+  const mayBeCancelled = ({ row }: FoundJob) => {
+    const { state } = progressOf(context, row.offset);
+    return state !== State.running && state < State.done;
+  };
+  return withJobs(context, { id, signal, isChange: true }, async (jobs) => {
+    const newest = await newestOf(context, jobs);
+    if (newest === undefined) return { isChanged: false };
+    const timeMs = idTimeOf(clock);
+    const rowsOf = ({ row, duplicates }: FoundJob) =>
+      [row.offset, ...duplicates].map((offset) => ({ hash: row.hash, offset, kind: RowKind.cancelled, timeMs }));
+    const rows = jobs.filter(mayBeCancelled).flatMap(rowsOf);
+    if (rows.length > 0) await writer.write({ type: 'jobsCancelled', rows });
+    counts.cancelled += rows.length;
+    return { timestamp: newest.record.timestamp, isChanged: ids.skips(newest.record.offset) };
+  });
+}
+
+/** Further errors: INVALID_RECORD. */
+export function rescheduleJob(context: QueueContext, id: Uint8Array, dueMs: number, signal: AbortSignal): Promise<ChangedJob> {
+  const { writer, clock, partition } = context;
+  return withJobs(context, { id, signal, isChange: true }, async (jobs) => {
+    const newest = await newestOf(context, jobs);
+    if (newest === undefined) return { isChanged: false };
+    const { offset, timestamp, schedule } = newest.record;
+    const { state } = progressOf(context, offset);
+    if (state === State.running || state >= State.dead) return { timestamp, isChanged: false };
+    const nowMs = idTimeOf(clock);
+    checkSchedule({ schedule: { deliverAtMs: dueMs, invalid: undefined } }, nowMs, partition.retention.retentionMs, partition.topic);
+    if (schedule !== undefined && schedule.expiresAtMs <= dueMs) {
+      const expiry = new Date(schedule.expiresAtMs).toISOString();
+      throw new FlotillaError('INVALID_RECORD', `The job expires at ${expiry}. Choose an earlier time, or cancel it and send it again.`);
+    }
+    await writer.write({ type: 'jobsRescheduled', rows: [rowOf(newest.row, nowMs, dueMs, partition.idSettings.jobIdWindowMs)], dueMs });
+    return { timestamp, isChanged: true };
+  });
+}
+
+async function newestOf(context: QueueContext, jobs: readonly FoundJob[]): Promise<(FoundJob & BatchRecord) | undefined> {
+  const job = jobs.at(-1);
+  const stored = job && (await storedRecord(context, job.row.offset));
+  // It rejects if the leadership has ended, and the reservation with it.
+  await context.writer.committed();
+  return job && stored && { ...job, ...stored };
+}
+
+/** `firstDueMs` is the job's time for a group that has not read it. */
+function progressOf({ partition, ids, clock }: QueueContext, offset: number, firstDueMs = 0): Pick<DescribedJob, 'state' | 'dueMs' | 'groups'> {
+  const nowMs = clock.earliestMs();
+  const waiting = (dueMs: number, deliveries: number): Progress =>
+    dueMs <= nowMs || dueMs === NEVER
+      ? { state: State.waiting, deliveries, dueMs: 0 }
+      : { state: deliveries > 0 ? State.retrying : State.delayed, deliveries, dueMs };
+  const inGroup = (group: QueueState | undefined): Progress => {
+    if (ids.skips(offset)) return { state: State.cancelled, deliveries: 0, dueMs: 0 };
+    if (group === undefined || offset >= group.nextOffset) return waiting(firstDueMs, 0);
+    const [open, dead] = [group.open.get(offset), group.dead.get(offset)];
+    if (open === undefined) return { state: dead ? State.dead : State.done, deliveries: dead?.deliveries ?? 0, dueMs: 0 };
+    return group.locks.has(offset) ? { state: State.running, deliveries: open.deliveries, dueMs: 0 } : waiting(open.timeMs, open.deliveries);
+  };
+  const groups = Array.from(partition.state.queues?.groups ?? [], ([groupId, group]) => ({ groupId, ...inGroup(group) }));
+  const { state, dueMs } = groups.toSorted((a, b) => a.state - b.state || a.dueMs - b.dueMs)[0] ?? inGroup(undefined);
+  return { state, dueMs, groups: groups.sort((a, b) => (a.groupId < b.groupId ? -1 : 1)) };
+}

@@ -1,0 +1,85 @@
+/** Checks the ids that no worker has asked for, and forgets those that nobody needs any more. */
+import { FlotillaError } from '../../../base/errors.ts';
+import { type IdRow, RowKind } from '../../../queue/ids/id-row.ts';
+import { FIRST_KEY } from '../../../queue/ids/id-table.ts';
+import type { JobIds } from '../../../queue/ids/job-ids.ts';
+import { isInWindow } from '../../../queue/ids/window.ts';
+import type { QueueState } from '../../../queue/queue-state.ts';
+import { idTimeOf } from '../../partition/id-arrivals.ts';
+import { PeriodicTask } from '../../time/periodic-task.ts';
+import type { QueueContext } from '../context.ts';
+
+/** A round looks at this many rows. If it forgets a tenth of them, the next one follows soon. */
+const ROUND_ROWS = 5_000;
+const [BUSY_MS, USUAL_MS, IDLE_MS] = [10, 1_000, 10_000];
+/** A topic without groups may be no queue at all. It keeps ids beyond their window only in this share of its table. */
+const SHARE_WITHOUT_GROUPS = 0.75;
+
+export class IdSweeper {
+  readonly #context: QueueContext;
+  readonly #task: PeriodicTask;
+  /** Earlier leaders may have admitted ids up to here. */
+  readonly #inheritedTo: number;
+  #from = FIRST_KEY;
+  #intervalMs = BUSY_MS;
+
+  constructor(context: QueueContext) {
+    this.#context = context;
+    this.#inheritedTo = context.partition.logEndOffset;
+    const round = () =>
+      this.#round().catch((error: unknown) => {
+        // The next round tries again, and workers get the same error.
+        if (!(error instanceof FlotillaError)) throw error;
+      });
+    this.#task = new PeriodicTask(context.environment, () => this.#intervalMs, round);
+    this.#task.start();
+  }
+
+  close(): void {
+    void this.#task.stop();
+  }
+
+  async #round(): Promise<void> {
+    const { ids, writer, partition } = this.#context;
+    this.#intervalMs = USUAL_MS;
+    await ids.catchUp();
+    const { state, position } = ids;
+    if (state === undefined) return;
+    if (state.arrivals.length === 0 && state.table.size < ROUND_ROWS) this.#intervalMs = IDLE_MS;
+    ids.notePartitions();
+    const hasPassed = state.arrivals.some(({ offset }) => offset < position) && position >= this.#inheritedTo;
+    if (hasPassed && partition.idArrivals.endAt(position)) void writer.write({ type: 'idsEnded', offset: position });
+    this.#forget(state);
+    await writer.committed();
+  }
+
+  #forget(state: JobIds): void {
+    const { partition, writer } = this.#context;
+    const groups = [...(partition.state.queues?.groups.values() ?? [])];
+    const listed = state.table.list(this.#from, ROUND_ROWS);
+    this.#from = listed[ROUND_ROWS - 1] ?? FIRST_KEY;
+    const isNeeded = this.#needs(state, groups);
+    const rows = listed.filter((row) => !isNeeded(row));
+    // A group that is behind the log's start has yet to count what it has lost, without the skipped records.
+    const startOffset = Math.min(partition.logStartOffset, ...groups.map(({ nextOffset }) => nextOffset));
+    if (rows.length > 0 || state.skipped.hasBlockBelow(startOffset)) void writer.write({ type: 'idsForgotten', rows, startOffset });
+    if (rows.length >= ROUND_ROWS / 10) this.#intervalMs = BUSY_MS;
+  }
+
+  #needs({ arrivals, table, rescheduled }: JobIds, groups: readonly QueueState[]): (row: IdRow) => boolean {
+    const { partition, clock, ids } = this.#context;
+    const { jobIdWindowMs: windowMs, maxJobIds } = partition.idSettings;
+    const { position } = ids;
+    const nowMs = idTimeOf(clock);
+    // An unchecked record may be the duplicate of a job whose window has ended since it came.
+    const uncheckedMs = position < partition.logEndOffset ? (arrivals[0]?.atMs ?? nowMs) : nowMs;
+    return (row) => {
+      const { offset } = row;
+      if (offset < partition.logStartOffset) return false;
+      if (offset >= position || isInWindow(row, nowMs, windowMs) || isInWindow(row, uncheckedMs, windowMs)) return true;
+      if (row.kind === RowKind.cancelled) return false;
+      if (groups.length === 0) return table.size <= maxJobIds * SHARE_WITHOUT_GROUPS || rescheduled.get(offset) !== undefined;
+      return groups.some(({ nextOffset, open, dead }) => offset >= nextOffset || (open.get(offset) ?? dead.get(offset)) !== undefined);
+    };
+  }
+}

@@ -1,0 +1,18 @@
+/** The Jobs service. */
+import { Jobs } from '../../gen/flotilla/v1/jobs_pb.ts';
+import type { UnaryHandler } from '../../rpc/types.ts';
+import type { BrokerOperations } from '../operations/broker-operations.ts';
+import { operationHandler } from './operation-handler.ts';
+
+export function jobHandlers({ broker, jobs }: BrokerOperations): [string, UnaryHandler][] {
+  const { method } = Jobs;
+  return [
+    operationHandler(broker, method.describeJob, async (request, call) => {
+      const job = await jobs.describe(request, call);
+      return job === undefined ? {} : { job };
+    }),
+    operationHandler(broker, method.cancelJob, (request, call) => jobs.cancel(request, call)),
+    operationHandler(broker, method.rescheduleJob, (request, call) => jobs.reschedule(request, request.dueMs, call)),
+    operationHandler(broker, method.listDelayedJobs, (request, call) => jobs.delayed(request, call)),
+  ];
+}

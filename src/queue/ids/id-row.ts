@@ -1,0 +1,78 @@
+/**
+ * What a partition remembers of a job with an id. A row has the same 24 bytes in memory, in changes and in snapshots. Big-endian:
+ *
+ *    0  u32 x 3  the first three words of the id's murmur3 (src/record/murmur3.ts)
+ *   12  u48      the job's offset
+ *   18  u48      timeMs * 4 + kind
+ */
+import { readUint32, writeInt32 } from '../../base/big-endian.ts';
+
+export const ROW_BYTES = 24;
+
+export const RowKind = {
+  /** The row's time is when the job was sent. */
+  sent: 0,
+  /** The row's time is when the job is due, which is after its window. */
+  delayed: 1,
+  /** The row's time is when the job was cancelled. */
+  cancelled: 2,
+} as const;
+export type RowKind = (typeof RowKind)[keyof typeof RowKind];
+
+export type IdHash = readonly [number, number, number];
+
+export interface RowKey {
+  readonly hash: IdHash;
+  readonly offset: number;
+}
+
+export interface IdRow extends RowKey {
+  readonly kind: RowKind;
+  /** Milliseconds since the epoch. */
+  readonly timeMs: number;
+}
+
+const [OFFSET, TIME] = [12, 18];
+const KINDS = 4;
+
+export function isSameHash(a: IdHash, b: IdHash): boolean {
+  return a[0] === b[0] && a[1] === b[1] && a[2] === b[2];
+}
+
+export function writeRow(bytes: Uint8Array, at: number, { hash, offset, kind, timeMs }: IdRow): void {
+  writeInt32(bytes, at, hash[0]);
+  writeInt32(bytes, at + 4, hash[1]);
+  writeInt32(bytes, at + 8, hash[2]);
+  writeUint48(bytes, at + OFFSET, offset);
+  writeUint48(bytes, at + TIME, timeMs * KINDS + kind);
+}
+
+export function readRow(bytes: Uint8Array, at: number): IdRow {
+  const time = readUint48(bytes, at + TIME);
+  return {
+    hash: [readUint32(bytes, at), readUint32(bytes, at + 4), readUint32(bytes, at + 8)],
+    offset: readUint48(bytes, at + OFFSET),
+    kind: (time & (KINDS - 1)) as RowKind,
+    timeMs: Math.floor(time / KINDS),
+  };
+}
+
+/** Negative if the stored row comes before the key. The order is by hash, and then by falling offset. */
+export function compareRow(bytes: Uint8Array, at: number, { hash, offset }: RowKey): number {
+  return (
+    readUint32(bytes, at) - hash[0] ||
+    readUint32(bytes, at + 4) - hash[1] ||
+    readUint32(bytes, at + 8) - hash[2] ||
+    offset - readUint48(bytes, at + OFFSET)
+  );
+}
+
+function writeUint48(bytes: Uint8Array, at: number, value: number): void {
+  writeInt32(bytes, at, Math.floor(value / 0x10000));
+  bytes[at + 4] = value >>> 8;
+  bytes[at + 5] = value;
+}
+
+function readUint48(bytes: Uint8Array, at: number): number {
+  return readUint32(bytes, at) * 0x10000 + (readUint32(bytes, at + 2) & 0xffff);
+}

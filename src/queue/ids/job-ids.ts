@@ -1,0 +1,113 @@
+/** The replicated state of a partition's job ids. It holds for all groups, also for one that is reset or begins later (docs/adr/0041). */
+import { assert, unreachable } from '../../base/assert.ts';
+import type { QueueState } from '../queue-state.ts';
+import { RecordTable } from '../record-table.ts';
+import type { IdChange } from './changes.ts';
+import type { IdRow } from './id-row.ts';
+import { IdTable } from './id-table.ts';
+import { OffsetSet } from './offset-set.ts';
+
+/** The records from the offset on, up to the next arrival, came at about this time in milliseconds since the epoch. */
+export interface Arrival {
+  readonly offset: number;
+  readonly atMs: number;
+}
+
+type Groups = ReadonlyMap<string, QueueState>;
+
+export class JobIds {
+  readonly table = new IdTable();
+  /** Duplicates and cancelled jobs. No group gets them. */
+  readonly skipped = new OffsetSet();
+  /** A row's time replaces the due time in its record. It lasts as long as the job's row in `table`. */
+  readonly rescheduled = new RecordTable();
+  /** In order. Empty if no record can have an unchecked id. */
+  arrivals: Arrival[] = [];
+  checkedTo = 0;
+  /** These only grow. A misplaced job has no key, and is not in the partition that its id picks. */
+  readonly counts = { duplicates: 0, cancelled: 0, misplaced: 0 };
+  /** The topic's size. 0 before the first check. */
+  partitionCount = 0;
+  /** When the topic last grew while this partition had ids, in milliseconds since the epoch. Otherwise 0. */
+  grownAtMs = 0;
+
+  /** The first offset that may have an unchecked id, or Infinity. */
+  get uncheckedFrom(): number {
+    return Math.max(this.checkedTo, this.arrivals[0]?.offset ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** The first job that was rescheduled to a later time than this, or Infinity. */
+  firstDueAfter(timeMs: number): number {
+    return this.rescheduled.list(0, 1, (row) => row.timeMs > timeMs)[0]?.offset ?? Number.POSITIVE_INFINITY;
+  }
+
+  setDue(offset: number, timeMs: number): void {
+    this.rescheduled.set({ offset, timeMs, deliveries: 0, key: 0, cause: 0 });
+  }
+
+  apply(change: IdChange, groups: Groups): void {
+    switch (change.type) {
+      case 'idsArrived':
+        assert(change.offset >= Math.max(this.checkedTo, this.arrivals.at(-1)?.offset ?? 0), 'ids arrive at the end of the log', change);
+        this.arrivals.push({ offset: change.offset, atMs: change.atMs });
+        break;
+      case 'idsChecked':
+        this.#checked(change);
+        break;
+      case 'idsEnded':
+        this.arrivals = this.arrivals.filter(({ offset }) => offset >= change.offset);
+        break;
+      case 'idsForgotten':
+        for (const row of change.rows) if (this.table.delete(row)) this.rescheduled.delete(row.offset);
+        this.skipped.trim(change.startOffset);
+        break;
+      case 'idsPlaced':
+        if (this.partitionCount > 0 && this.table.size > 0) this.grownAtMs = change.atMs;
+        this.partitionCount = change.partitionCount;
+        break;
+      case 'jobsCancelled':
+        for (const row of change.rows) this.#cancel(row, groups);
+        break;
+      case 'jobsRescheduled':
+        for (const row of change.rows) this.#reschedule(row, change.dueMs, groups);
+        break;
+      default:
+        unreachable(change);
+    }
+    assert(this.rescheduled.size <= this.table.size, 'a rescheduled job has an id', change.type);
+  }
+
+  #checked({ nextOffset, rows, duplicates, misplaced }: Extract<IdChange, { readonly type: 'idsChecked' }>): void {
+    assert(nextOffset > this.checkedTo, 'a check moves on', nextOffset);
+    const isNew = (offset: number) => offset >= this.checkedTo && offset < nextOffset && !this.skipped.has(offset);
+    for (const offset of duplicates) {
+      assert(isNew(offset), 'a duplicate is checked once, and was not cancelled', offset);
+      this.skipped.add(offset);
+    }
+    for (const row of rows) {
+      assert(isNew(row.offset), 'a job is checked once, and is neither cancelled nor a duplicate', row);
+      this.table.set(row);
+    }
+    this.counts.duplicates += duplicates.length;
+    this.counts.misplaced += misplaced;
+    this.checkedTo = nextOffset;
+    const current = this.arrivals.findLastIndex(({ offset }) => offset <= nextOffset);
+    if (current > 0) this.arrivals.splice(0, current);
+  }
+
+  #cancel(row: IdRow, groups: Groups): void {
+    if (!this.skipped.add(row.offset)) return;
+    this.counts.cancelled++;
+    this.table.set(row);
+    this.rescheduled.delete(row.offset);
+    for (const state of groups.values()) state.cancel(row.offset);
+  }
+
+  /** Another caller may have cancelled the job in the same moment. */
+  #reschedule(row: IdRow, dueMs: number, groups: Groups): void {
+    if (this.skipped.has(row.offset)) return;
+    this.table.set(row);
+    this.setDue(row.offset, dueMs);
+    for (const state of groups.values()) state.reschedule(row.offset, dueMs);
+  }
+}

@@ -1,0 +1,81 @@
+/** A set of offsets, with one bit for each offset of the blocks that have a member. */
+import { copyOf } from '../../base/bytes.ts';
+import type { ByteReader, ByteWriter } from '../../rsm/codec.ts';
+
+export const BLOCK_OFFSETS = 8_192;
+const BLOCK_BYTES = BLOCK_OFFSETS / 8;
+
+interface Block {
+  readonly bits: Uint8Array;
+  /** Undefined until somebody asks. */
+  count: number | undefined;
+}
+
+export class OffsetSet {
+  /** By their first offsets. */
+  readonly #blocks = new Map<number, Block>();
+
+  get blocks(): number {
+    return this.#blocks.size;
+  }
+
+  has(offset: number): boolean {
+    const at = offset % BLOCK_OFFSETS;
+    const block = this.#blocks.get(offset - at);
+    return block !== undefined && bitAt(block.bits, at) === 1;
+  }
+
+  /** Returns false if it was a member already. */
+  add(offset: number): boolean {
+    if (this.has(offset)) return false;
+    const at = offset % BLOCK_OFFSETS;
+    const bits = this.#blocks.get(offset - at)?.bits ?? new Uint8Array(BLOCK_BYTES);
+    (bits[at >>> 3] as number) |= 1 << (at & 7);
+    this.#blocks.set(offset - at, { bits, count: undefined });
+    return true;
+  }
+
+  /** Counts the members from `from` on and below `to`. */
+  count(from: number, to: number): number {
+    let count = 0;
+    for (const [first, block] of this.#blocks) {
+      if (from <= first && first + BLOCK_OFFSETS <= to) {
+        block.count ??= countBits(block.bits, 0, BLOCK_OFFSETS);
+        count += block.count;
+      } else count += countBits(block.bits, Math.max(0, from - first), Math.min(BLOCK_OFFSETS, to - first));
+    }
+    return count;
+  }
+
+  /** Whether {@link trim} would change something. */
+  hasBlockBelow(offset: number): boolean {
+    return this.#blocks.keys().some((first) => first + BLOCK_OFFSETS <= offset);
+  }
+
+  /** Removes the blocks that lie wholly below the offset. */
+  trim(offset: number): void {
+    for (const first of this.#blocks.keys()) if (first + BLOCK_OFFSETS <= offset) this.#blocks.delete(first);
+  }
+
+  /** Writes varint blocks, and for each in order: varint first offset, 1,024 bytes. A byte's lowest bit is its first offset. */
+  write(w: ByteWriter): void {
+    w.varint(this.#blocks.size);
+    for (const [first, { bits }] of [...this.#blocks].sort(([a], [b]) => a - b)) w.varint(first).borrow(bits);
+  }
+
+  read(r: ByteReader): void {
+    for (let left = r.count(BLOCK_BYTES); left > 0; left--)
+      this.#blocks.set(r.varint(), { bits: copyOf(r.bytes(BLOCK_BYTES)), count: undefined });
+  }
+}
+
+function bitAt(bits: Uint8Array, at: number): number {
+  return ((bits[at >>> 3] as number) >>> (at & 7)) & 1;
+}
+
+function countBits(bits: Uint8Array, from: number, to: number): number {
+  let count = 0;
+  // The rest of a byte is passed at once if it has no member.
+  for (let at = from; at < to; at = (bits[at >>> 3] as number) >>> (at & 7) <= 1 ? (at | 7) + 1 : at + 1) count += bitAt(bits, at);
+  return count;
+}
