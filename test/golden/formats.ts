@@ -56,6 +56,7 @@ import {
   snapshotMessages,
   transactionalProducers,
 } from './examples.ts';
+import { jobIdFormats } from './job-ids.ts';
 import { NUMBERED_FRAMES } from './numbered-frames.ts';
 import { offsetsLogFormats } from './offsets-log.ts';
 import { fenceFormats } from './queue-fences.ts';
@@ -180,6 +181,7 @@ export const formats: readonly Format[] = [
   ...workersFormats,
   ...teamsFormats,
   ...queueFormats,
+  ...jobIdFormats,
   ...fenceFormats,
   {
     name: 'record-batch-v2',

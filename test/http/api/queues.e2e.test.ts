@@ -57,6 +57,19 @@ test('a postponed record keeps its delivery, and a dead one has its reason', asy
   expect(await api.get(`${path}/dead-letters`)).toMatchObject({ deadLetters: [{ deliveries: 1, reason: 'Gone.' }] });
 });
 
+test('a job is sent once, found, rescheduled and cancelled by its id', async () => {
+  const jobId = 'invoice/7';
+  const { path, receive } = await queueWith('invoices', [...Array(2).fill({ value: 'a', jobId, delay: 60_000 }), { value: 'b', jobId: 'b' }]);
+  const job = (action: string, id = jobId) => `/api/topics/invoices/job${action}?id=${encodeURIComponent(id)}`;
+  expect(await api.get(job(''))).toMatchObject({ job: { state: 'delayed', record: { value: 'a' } } });
+  expect(await api.get(job('', 'unknown'))).toEqual({});
+  expect(await api.get(`${path}/delayed`)).toMatchObject({ jobs: [{ jobId, offset: 0, record: { value: 'a' } }] });
+  expect(await api.post(job('/cancel', 'b'))).toEqual({ cancelled: true });
+  expect(await api.post(job('/reschedule'), { delay: 0 })).toEqual({ rescheduled: true });
+  expect(await receive('?waitMs=10000')).toMatchObject([{ offset: 0 }]);
+  expect(await api.get(path)).toMatchObject({ waiting: 0, delayed: 0, duplicates: 1, cancelled: 1 });
+});
+
 test('mistakes are named', async () => {
   const { path } = await queueWith('mistakes', [{ value: 'a' }]);
   const refused = async (method: string, to: string, body?: object) => JSON.stringify((await api.call(method, to, body)).body);
