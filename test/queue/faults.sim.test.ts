@@ -6,6 +6,7 @@ import { type SeededRandom, simulate, type TestCluster } from 'flotilla/testing'
 import { expect, test } from 'vitest';
 import { seeds } from '../seeds.ts';
 import { further, variants } from '../variants.ts';
+import { jumpClocks } from './clock-jumps.ts';
 
 const jobs = defineTopic('jobs', { key: string(), value: json<{ id: number; dueMs: number }>() });
 const name = { topic: 'jobs', group: 'workers' };
@@ -81,17 +82,6 @@ async function work(cluster: TestCluster, history: History, random: SeededRandom
     await client.close({ deadlineMs: 0 }).catch(() => {});
     await running;
     rejoin?.();
-  }
-}
-
-async function jumpClocks({ world }: TestCluster, random: SeededRandom, isOver: () => boolean): Promise<void> {
-  while (!isOver()) {
-    const { environment, broker } = random.pick(world.machines);
-    if (environment !== undefined && broker?.readiness.ready)
-      environment.wallSkewMs = random.pick([-1, 1]) * random.between(1_000, 3_600_000);
-    await delay(random.between(500, 10_000));
-    if (environment !== undefined) environment.wallSkewMs = 0;
-    await delay(random.below(3_000));
   }
 }
 

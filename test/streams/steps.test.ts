@@ -11,6 +11,12 @@ const dead = defineTopic('dead', { key: string(), value: string() });
 const at = (timestamp: number, key: string, value: number | null = 1) => ({ key, value, timestamp });
 const pairs = (records: readonly { key: string; value: unknown }[]) => records.map(({ key, value }) => `${key}=${JSON.stringify(value)}`);
 
+test("a stream's outputs do not inherit a job's id, because a queue would run only one of them", () => {
+  const driver = defineStreams('app', (from) => from.stream(numbers).to(out)).test();
+  driver.send(numbers, { ...at(0, 'a'), headers: [{ key: 'flotilla-job-id', value: Uint8Array.of(7) }] });
+  expect(driver.read(out)).toMatchObject([{ headers: [{ key: 'flotilla-original-job-id' }] }]);
+});
+
 describe('a table', () => {
   test('deletes a row when its time to live has passed since its last update', async () => {
     const driver = defineStreams('app', (from) => {

@@ -117,3 +117,12 @@ test('flotilla queue shows a queue, and sends its dead letters back', async () =
   expect(await queue('reset', 'prints', 'workers', '--to', '1')).toBe('prints for workers: reset, with 1 record to do\n');
   expect(await queue('delete', 'prints', 'workers')).toBe('deleted prints for workers\n');
 });
+
+test('flotilla queue shows, reschedules and cancels a job', async () => {
+  await queueWith('notes', [{ value: 'text', jobId: 'note-1' }]);
+  const queue = (...args: string[]) => run(['queue', ...args], { bootstrap: new URL(cluster.url).host });
+  expect((await queue('reschedule', 'notes', 'note-1', '--to', '+15m')).out).toContain('is due at');
+  expect((await queue('job', 'notes', 'note-1')).out).toMatch(/is delayed until .* 0:0: text/);
+  expect((await queue('delayed', 'notes', 'workers')).out).toMatch(/0:0 +note-1 .* text/);
+  expect(await queue('cancel', 'notes', 'note-2')).toMatchObject({ code: 1, err: expect.stringContaining('knows no job') });
+});
