@@ -10,7 +10,7 @@ import type { Definition } from '../../streams/runtime/definition.ts';
 import { computedKeys, windowedKeys } from '../../streams/state/keys.ts';
 import { type Codec, structuredValues } from '../../streams/state/values.ts';
 import { type Policies, UnskippableError } from '../../streams/task/policy.ts';
-import { type Item, itemOf } from '../../streams/topology/item.ts';
+import { type Item, sourceItemOf } from '../../streams/topology/item.ts';
 import type { Source as NodeSource, Output, Step as TaskStep } from '../../streams/topology/node.ts';
 import { columnsIn, firstColumnOf, layoutOf } from '../catalog/source.ts';
 import { openWriter } from '../formats/index.ts';
@@ -128,7 +128,7 @@ async function buildSource(building: Building, step: SourceStep, { registry, sig
     try {
       const { key, row, timestamp, misfit } = decoder.decode(record, record.partition ?? partition);
       if (key === null && isTable) return undefined;
-      const item = itemOf(key, needsId && key !== null ? keys?.idOf(key) : undefined, row, timestamp, record.headers);
+      const item = sourceItemOf(key, needsId && key !== null ? keys?.idOf(key) : undefined, row, timestamp, record.headers);
       if (misfit !== undefined) misfits.set(item, misfit);
       return item;
     } catch (error) {

@@ -1,12 +1,11 @@
 /** The nodes that read and write topics. */
 import { formatValue } from '../../base/format-value.ts';
 import { RecordTypeError, type Serde, type Topic } from '../../client/index.ts';
-import { headersOfCopy } from '../../record/job-id.ts';
 import { binaryOf, bytesOf, dataOf, textOf } from '../state/binary.ts';
 import { TopicKeys } from '../state/json-keys.ts';
 import { computedKeys, idOfSpelling, type KeyFormat, spellingOf } from '../state/keys.ts';
 import { type Codec, structuredValues, valuesOf } from '../state/values.ts';
-import { type Item, itemOf } from '../topology/item.ts';
+import { type Item, itemOf, sourceItemOf } from '../topology/item.ts';
 import type { Node, Source, SourceRecord, Step } from '../topology/node.ts';
 import { invalid, timestampOf } from '../topology/quantities.ts';
 import type { Flow, GlobalFlow, Graph } from './graph.ts';
@@ -75,7 +74,7 @@ export function readTopic(graph: Graph, topic: Topic, timeOf: TimeOf | undefined
       const value = isDelete ? null : decode(topic, record, 'value');
       const id = needsId && keys !== undefined && record.key !== null ? idOfRead(keys, key, record.key) : undefined;
       const time = timeOf === undefined || isDelete ? record.timestamp : timeOf(value, key, record.timestamp);
-      return itemOf(key, id, value, timestampOf(time), headersOfCopy(record.headers));
+      return sourceItemOf(key, id, value, timestampOf(time), record.headers);
     },
   });
   return { graph, node, keys };

@@ -1,5 +1,6 @@
 /** What flows between the steps of a task. */
 import type { RecordHeader } from '../../client/index.ts';
+import { headersOfCopy } from '../../record/job-id.ts';
 import { binaryOf, bytesOf } from '../state/binary.ts';
 import { idOfSpelling, type KeyFormat, spellingOf } from '../state/keys.ts';
 import type { Codec } from '../state/values.ts';
@@ -38,6 +39,11 @@ export function itemOf(
   kind: ItemKind = 'update',
 ): Item {
   return { key: key ?? null, id, value: value ?? null, timestamp, headers, old, kind };
+}
+
+/** The item for a record of a user's topic. Its outputs do not inherit a job's id. */
+export function sourceItemOf(key: unknown, id: string | undefined, value: unknown, timestamp: number, headers: Item['headers']): Item {
+  return itemOf(key, id, value, timestamp, headersOfCopy(headers));
 }
 
 export function withValue({ key, id, timestamp, headers }: Item, value: unknown, at = timestamp): Item {
