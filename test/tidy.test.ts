@@ -135,6 +135,7 @@ const inBroker = [
   'access',
   'partition',
   'queues',
+  'schedules',
   'upkeep',
   'coordinators',
   'groups',

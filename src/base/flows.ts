@@ -1,10 +1,10 @@
 /** What moves records through a cluster, and what is wrong with it. Health, the metrics and the console's graph all show this. */
 
-export const COMPONENT_TYPES = ['connector', 'query', 'streams', 'queue', 'group'] as const;
-/** `streams` is a streams application, and `group` a consumer group. */
+export const COMPONENT_TYPES = ['connector', 'query', 'streams', 'queue', 'group', 'schedule'] as const;
+/** `streams` is a streams application, and `group` a consumer group. `schedule` stands for all schedules of the topic that it names. */
 export type ComponentType = (typeof COMPONENT_TYPES)[number];
 
-/** A connector, a persistent query, a streams application, a queue's group or a consumer group. */
+/** A connector, a persistent query, a streams application, a queue's group, a consumer group, or a topic's schedules. */
 export interface ComponentId {
   readonly type: ComponentType;
   readonly name: string;

@@ -13,6 +13,7 @@ import { kafkaHint } from './arguments/kafka-options.ts';
 import { defineDev, defineStart } from './arguments/machine-commands.ts';
 import * as value from './arguments/options.ts';
 import { defineQueue } from './arguments/queue-commands.ts';
+import { defineSchedule } from './arguments/schedule-commands.ts';
 import { defineSchema } from './arguments/schema-commands.ts';
 import { defineAcl, defineProfile, defineQuota, defineUser } from './arguments/security-commands.ts';
 import { defineSecuritySetup } from './arguments/setup-commands.ts';
@@ -91,6 +92,7 @@ export function defineProgram(streams: Pick<Streams, 'stdout' | 'stderr' | 'env'
   defineReassign(program, choose);
   defineGroup(program, choose);
   defineQueue(program, choose);
+  defineSchedule(program, choose);
   defineTransactions(program, choose);
   defineSchema(program, choose);
   defineConnect(program, choose);

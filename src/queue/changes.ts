@@ -22,12 +22,14 @@
  *   17 refunded  string groupId, offsets (since feature level 14)
  *   30 fenced    string groupId, varint metadataVersion (since feature level 14)
  *   20 to 26 are in ids/changes.ts
+ *   40 to 44 are in schedules/changes.ts.
  *
  * Offsets are ascending: varint runs, and for each: varint offsets skipped since the previous run (or since 0), varint length.
  * Times are milliseconds since the epoch.
  */
 import { type BodyCodecs, type ByteReader, type ByteWriter, recordCodec } from '../rsm/codec.ts';
 import { type IdChange, idBodies } from './ids/changes.ts';
+import { type ScheduleChange, scheduleBodies } from './schedules/changes.ts';
 
 /** Why a record is dead. */
 export const Cause = { rejected: 1, exhausted: 2, expired: 3, unreadable: 4 } as const;
@@ -76,6 +78,7 @@ export type RecordsChange =
 export type QueueChange =
   | RecordsChange
   | IdChange
+  | ScheduleChange
   /** The group begins at the offset, and forgets all earlier state but its losses. */
   | { readonly type: 'started'; readonly groupId: string; readonly offset: number; readonly partitionCount: number }
   | { readonly type: 'removed'; readonly groupId: string }
@@ -98,6 +101,7 @@ const plain = <T>(type: T, number: number) => ({ number, write: writeRecords, re
 
 const bodies: BodyCodecs<QueueChange> = {
   ...idBodies,
+  ...scheduleBodies,
   started: {
     number: 1,
     write: (w, c) => w.string(c.groupId).varint(c.offset).varint(c.partitionCount),

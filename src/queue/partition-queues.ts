@@ -4,6 +4,8 @@ import { changeCodec, type QueueChange } from './changes.ts';
 import { isIdChange } from './ids/changes.ts';
 import { JobIds } from './ids/job-ids.ts';
 import { QueueState } from './queue-state.ts';
+import { isScheduleChange } from './schedules/changes.ts';
+import { ScheduleTable } from './schedules/table.ts';
 
 /** Workers have at least this long to take a record that has become due. */
 export const HOLD_GRACE_MS = 600_000;
@@ -21,6 +23,8 @@ export class PartitionQueues {
   holds: readonly Hold[] = [];
   /** Undefined until a record has a job id. */
   ids: JobIds | undefined;
+  /** Only partition 0 of a topic that has had a schedule has it. */
+  schedules: ScheduleTable | undefined;
   /** The highest fence of any group, also of one without a position. A group begins with it. */
   fence = 0;
 
@@ -43,6 +47,9 @@ export class PartitionQueues {
     if (isIdChange(change)) {
       this.ids ??= new JobIds();
       this.ids.apply(change, this.groups);
+    } else if (isScheduleChange(change)) {
+      this.schedules ??= new ScheduleTable();
+      this.schedules.apply(change);
     } else if (change.type === 'started') {
       const state = new QueueState(change.offset, change.partitionCount);
       state.losses = this.groups.get(change.groupId)?.lossesAfterReset();

@@ -24,6 +24,7 @@ import { PartitionQueues } from './partition-queues.ts';
 import { NEVER, QueueState } from './queue-state.ts';
 import { reasonsSection } from './reasons.ts';
 import type { RecordTable } from './record-table.ts';
+import { schedulesSection } from './schedules/snapshot.ts';
 import { type SnapshotSection, sorted } from './snapshot-section.ts';
 import { fenceSections } from './fence.ts';
 
@@ -32,7 +33,7 @@ const WITH_LOSSES = 4;
 const WITH_SECTIONS = 5;
 
 /** In the order of their numbers. */
-const SECTIONS: readonly SnapshotSection[] = [reasonsSection, idsSection, ...fenceSections];
+const SECTIONS: readonly SnapshotSection[] = [reasonsSection, idsSection, ...fenceSections, schedulesSection];
 
 /** Puts the queues in front of the producer state. */
 export function withQueues(producers: Uint8Array, queues: PartitionQueues | undefined): Uint8Array {

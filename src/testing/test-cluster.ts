@@ -1,6 +1,7 @@
 import { openFlows } from '../admin/flows/open.ts';
 import type { Environment, Logger } from '../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../base/errors.ts';
+import { loadCron } from '../broker/schedules/calendar.ts';
 import type { TopicSpec } from '../client/admin/create-topic.ts';
 import { Client } from '../client/client.ts';
 import type { ClientOptions } from '../client/connect-options.ts';
@@ -358,7 +359,7 @@ export class TestCluster implements AsyncDisposable {
  * run.
  */
 async function loadLazyParts(): Promise<void> {
-  await Promise.all([import('../registry/registry.ts'), ...schemaTypes.map(loadFormat)]);
+  await Promise.all([import('../registry/registry.ts'), loadCron(), ...schemaTypes.map(loadFormat)]);
 }
 
 /** Why a wait continues, or undefined if it is over. */

@@ -61,6 +61,7 @@ import { NUMBERED_FRAMES } from './numbered-frames.ts';
 import { offsetsLogFormats } from './offsets-log.ts';
 import { fenceFormats } from './queue-fences.ts';
 import { queueFormats } from './queues.ts';
+import { scheduleFormats } from './schedules.ts';
 import { SHARED_FILES } from './shared-files.ts';
 import { snapshotFormats } from './snapshots.ts';
 import { teamsFormats } from './teams.ts';
@@ -183,6 +184,7 @@ export const formats: readonly Format[] = [
   ...queueFormats,
   ...jobIdFormats,
   ...fenceFormats,
+  ...scheduleFormats,
   {
     name: 'record-batch-v2',
     write: batch,

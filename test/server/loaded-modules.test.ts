@@ -51,7 +51,7 @@ test('a running broker can load only the listed folders and packages besides tho
     packages: ever.packages.filter((name) => !atStart.packages.includes(name)),
   }).toEqual({
     folders: ['admin', 'client', 'values'],
-    packages: words('@marcbachmann/cel-js @valibot/to-json-schema jose prom-client valibot ws'),
+    packages: words('@marcbachmann/cel-js @valibot/to-json-schema croner jose prom-client valibot ws'),
   });
 });
 

@@ -6,6 +6,7 @@ import type { Collector } from './collector.ts';
 import { ConnectorCollector } from './connectors.ts';
 import { QueryCollector } from './queries.ts';
 import { QueueCollector } from './queues.ts';
+import { ScheduleCollector } from './schedules.ts';
 import { StreamsCollector } from './streams.ts';
 import { FlowSurvey } from './survey.ts';
 
@@ -23,6 +24,7 @@ export async function openFlows(
     ['query', new QueryCollector(access)],
     ['streams', new StreamsCollector(access)],
     ['queue', new QueueCollector(access)],
+    ['schedule', new ScheduleCollector(access)],
   ]);
   return new FlowSurvey(access, collectors);
 }

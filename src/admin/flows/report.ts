@@ -15,6 +15,7 @@ const NOUNS: Readonly<Record<ComponentType, readonly [one: string, several: stri
   streams: ['streams application', 'streams applications'],
   queue: ['queue', 'queues'],
   group: ['consumer group', 'consumer groups'],
+  schedule: ['topic with schedules', 'topics with schedules'],
 };
 
 /** Programs match on the names that these kinds had first. */
@@ -43,6 +44,8 @@ const PREDICATES: Readonly<Record<string, readonly [one: string, several?: strin
   late: ['got records too late'],
   'connector-waiting': ['waits out an outage', 'wait out an outage'],
   'queue-no-worker': ['has jobs that no consumer takes', 'have jobs that no consumer takes'],
+  missed: ['skipped ticks'],
+  blocked: ['does not get its ticks', 'do not get their ticks'],
 };
 
 export interface ReportedFinding extends HealthFinding {

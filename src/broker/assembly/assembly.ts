@@ -63,6 +63,7 @@ function addParts({ assemblyContext, hosted, membership, upkeep, security, schem
   parts.add('groups', hosted.coordinators);
   parts.add("the groups' topic", membership.offsetsTopic);
   parts.add('queues', hosted.queues);
+  parts.add('schedules', hosted.schedules);
   parts.add("the queues' limits", hosted.queueLimits);
   parts.add('transaction coordinators', hosted.transactionCoordinators);
   parts.add("the transactions' topic", membership.transactionsTopic);

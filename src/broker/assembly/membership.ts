@@ -30,7 +30,7 @@ export interface Membership {
 
 export function assembleMembership(
   assemblyContext: AssemblyContext,
-  { broker, coordinators, transactionCoordinators }: HostedPartitions,
+  { broker, coordinators, transactionCoordinators, schedules }: HostedPartitions,
   { controller }: Quorum,
 ): Membership {
   const { options, storage, metadata, dynamic, moduleListeners } = assemblyContext;
@@ -52,6 +52,7 @@ export function assembleMembership(
   });
   moduleListeners.leadershipChanged = (partition) => {
     registration.leadershipChanged(partition);
+    schedules.leadershipChanged(partition);
     reassignments.changed();
   };
   moduleListeners.failedChanged = () => reassignments.changed();

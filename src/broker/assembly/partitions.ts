@@ -17,10 +17,12 @@ import { Partitions } from '../partition/partitions.ts';
 import type { QueueHost } from '../queues/host.ts';
 import { BrokerChannels } from '../rpc/other-brokers.ts';
 import { SteadyClock } from '../time/steady-clock.ts';
+import type { ScheduleHost } from '../schedules/host.ts';
 import { TrustedClock } from '../time/trusted-clock.ts';
 import { DiskMonitor } from '../upkeep/disk-monitor.ts';
 import type { AssemblyContext } from './context.ts';
 import { assembleQueues } from './queues.ts';
+import { assembleSchedules } from './schedules.ts';
 import { assembleTransactions, type TransactionComponents } from './transactions.ts';
 import { LimitOperations } from '../operations/queues/limits.ts';
 
@@ -33,6 +35,7 @@ export interface HostedPartitions extends ClusterContext, TransactionComponents 
   readonly coordinators: GroupCoordinators;
   readonly diskMonitor: DiskMonitor;
   readonly queues: QueueHost;
+  readonly schedules: ScheduleHost;
   readonly queueLimits: LimitOperations;
 }
 
@@ -90,7 +93,8 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
   moduleListeners.quarantined = (group, replicaId) => assignedReplicas.quarantined(group, replicaId);
   const queueLimits = new LimitOperations({ broker, coordinators, others, host: (): QueueHost => queues });
   const queues = assembleQueues(assemblyContext, { broker, others }, settingsOf, queueLimits);
-  return { broker, others, clock, coordinators, diskMonitor, queues, queueLimits, ...transactions };
+  const schedules = assembleSchedules({ broker, others });
+  return { broker, others, clock, coordinators, diskMonitor, queues, queueLimits, schedules, ...transactions };
 }
 
 function admissionOf({ options, dynamic, host, raft, parts }: AssemblyContext): Admission {

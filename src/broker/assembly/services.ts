@@ -33,6 +33,7 @@ import { listOffsetsHandler } from '../rpc/list-offsets.ts';
 import { produceHandler } from '../rpc/produce-stream.ts';
 import { queueAdminHandlers } from '../rpc/queue-admin.ts';
 import { workerHandlers } from '../rpc/queue-workers.ts';
+import { scheduleHandlers } from '../rpc/schedules.ts';
 import { schemaHandlers } from '../rpc/schemas.ts';
 import { scrubHandler } from '../rpc/scrub.ts';
 import { securityHandlers } from '../rpc/security.ts';
@@ -125,6 +126,7 @@ export function serveClients(all: BrokerComponents, logins: Logins, stopping: Ab
   };
   addHandlers(all, operations);
   serveFlows(all, operations);
+  hosted.schedules.serve();
   return operations;
 }
 
@@ -169,6 +171,7 @@ function addHandlers(all: BrokerComponents, operations: BrokerOperations): void 
     ...workerHandlers(context, deliveries, shareGroups),
     ...queueAdminHandlers(operations),
     ...jobHandlers(operations),
+    ...scheduleHandlers(context, hosted.schedules),
     ...limitHandlers(context, hosted.queueLimits),
     ...transactionHandlers(context, transactions),
     ...schemaHandlers(context, schemas, all.schemas.leader),
@@ -207,6 +210,7 @@ export function observeComponents({ assemblyContext, hosted, quorum, upkeep }: B
   const { retention, cleaner } = upkeep;
   return observe({
     ...{ context, others, host, transport, disk, retention, cleaner, coordinators, transactionCoordinators, orphans, queues },
+    ticks: hosted.schedules.context.counts,
     wal: storage.wal,
     controllerId: () => controllerIdOf(quorum),
     controllerIds: () => controllerIds(metadata.image, options.config),

@@ -476,6 +476,14 @@ export const metrics: readonly Metric[] = [
     read: ({ components }) =>
       Object.entries(components?.queues.context.counts ?? {}).map(([event, value]) => ({ labels: { event }, value })),
   },
+  {
+    name: 'flotilla_schedule_ticks_total',
+    type: 'counter',
+    help: 'Ticks of the schedules that this broker runs: `sent`, or `skipped` because they were missed.',
+    labels: ['outcome'],
+    read: ({ components }) =>
+      Object.entries(components?.ticks ?? {}).map(([outcome, value]) => ({ labels: { outcome }, value })),
+  },
 
   {
     name: 'flotilla_transactional_ids',
@@ -550,7 +558,7 @@ export const metrics: readonly Metric[] = [
   {
     name: 'flotilla_findings',
     type: 'gauge',
-    help: "Findings about the cluster's connectors, queries, streams applications, queues and groups. Only the controller reports them, as of its previous scrape.",
+    help: "Findings about the cluster's connectors, queries, streams applications, queues, schedules and groups. Only the controller reports them, as of its previous scrape.",
     labels: ['type', 'severity'],
     read: ({ components }) => (components?.findings === undefined ? [] : findingTotals(components.findings)),
   },

@@ -46,6 +46,7 @@ export interface MetricSources {
   readonly cleaner: Cleaner;
   readonly coordinators: GroupCoordinators;
   readonly queues: QueueHost;
+  readonly ticks: Readonly<Record<'sent' | 'skipped', number>>;
   readonly transactionCoordinators: TransactionCoordinators;
   readonly orphans: Pick<Orphans, 'aborted'>;
   readonly controllerIds: () => readonly number[];

@@ -21,7 +21,7 @@ import { encodeLogStart } from '../../storage/log/start.ts';
 import { encodeTombstoneFloor } from '../../storage/log/tombstone-floor.ts';
 import { logSettingsOf, type TopicConfig } from '../config/config.ts';
 import type { AbortedTransaction } from './aborted-index.ts';
-import { type Acks, checkKind, checkRecords, stampNewestTime } from './batch-checks.ts';
+import { type Acks, checkKind, checkRecords, refuseReservedId, stampNewestTime } from './batch-checks.ts';
 import { CleanedPoints } from './cleaned-points.ts';
 import { checkSchedule, RetentionHolds } from './delayed-records.ts';
 import { duplicateResult } from './duplicates.ts';
@@ -30,7 +30,7 @@ import { IdArrivals, type IdClock, type IdSettings } from './id-arrivals.ts';
 import { PartitionLoad } from './partition-load.ts';
 import { PartitionState, type PartitionSubscriber, type ProduceResult } from './partition-state.ts';
 import { type Enlist, PendingBatches } from './pending-batches.ts';
-import type { ProducerState } from './producer-state.ts';
+import { type ProducerState, TICKS_PRODUCER_ID } from './producer-state.ts';
 import { newestRecord, recordAt } from './record-times.ts';
 import type { TopicTotals } from './topic-totals.ts';
 import { checkNoTransaction, markersToBegin, markersToEnd, orphanMarker } from './transaction-rules.ts';
@@ -66,6 +66,8 @@ export interface ProduceOptions {
   readonly inspection?: Inspection | undefined;
   /** The error from schema validation. A duplicate of a batch that is already in the log still gets its original result. */
   readonly refusal?: FlotillaError | undefined;
+  /** Set for a batch of ticks, in place of the check of sequences. It throws to refuse the batch. */
+  readonly admitTicks?: (() => void) | undefined;
 }
 
 type Inspected = ProduceOptions & { readonly inspection: Inspection };
@@ -264,11 +266,12 @@ export class Partition implements Participant {
     const limits = { maxBytes: this.#config.maxMessageBytes, crc32c: this.#crc32c };
     const header = validateBatch(sent, limits);
     checkKind(header, acks, enlist !== undefined);
+    if (header.producerId === TICKS_PRODUCER_ID) (options.admitTicks ?? refuseReservedId)();
     const inspection = options.inspection ?? this.#inspect(sent, header);
     const batch = inspection.rewritten ?? sent;
     if (batch !== sent) validateBatch(batch, limits);
     if (enlist !== undefined) return this.#takeTransactional(batch, header, { ...options, inspection }, enlist);
-    if (header.producerId >= 0) {
+    if (header.producerId >= 0 && options.admitTicks === undefined) {
       const again = this.#resultIfDuplicate(header, options);
       if (again !== undefined) return again;
       checkNoTransaction(this.#producers, header.producerId);

@@ -32,6 +32,9 @@ export const BATCHES_PER_PRODUCER = 5;
 /** The number of producers that a partition remembers. At the limit, it refuses new ones until some expire. */
 export const MAX_PRODUCERS = 5_000_000;
 
+/** The ticks of schedules have this id, which is far beyond those that are allocated. It never expires (docs/adr/0042). */
+export const TICKS_PRODUCER_ID = 0x1f_0000_7469_636b;
+
 const PLAIN_VERSION = 1;
 const TRANSACTIONS_VERSION = 2;
 const SNAPSHOT_HEADER_BYTES = 5;
@@ -86,6 +89,10 @@ export class ProducerState {
   /** The last batch of each producer. The iteration may pause. */
   *lastBatches(): Generator<ProducerBatch, undefined> {
     for (const batches of this.#producers.values()) yield* batches.slice(-1);
+  }
+
+  lastBatchOf(producerId: number): ProducerBatch | undefined {
+    return this.#producers.get(producerId)?.at(-1);
   }
 
   /** The number of batches remembered for a producer: at most five, plus those that are not committed yet. */
@@ -254,6 +261,7 @@ export class ProducerState {
 
   /** A producer stays an object while truncation may have to undo one of its batches. One in a transaction stays, so it cannot expire. */
   #pack(producerId: number, batches: readonly ProducerBatch[]): Uint8Array | undefined {
+    if (producerId === TICKS_PRODUCER_ID) return undefined;
     const last = batches.at(-1);
     if (last === undefined || last.nextOffset > this.#committedOffset || this.#transactions?.isActive(producerId)) return undefined;
     this.#packedIndex = Math.max(this.#packedIndex, last.index);

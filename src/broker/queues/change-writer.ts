@@ -43,13 +43,12 @@ export class ChangeWriter {
 
   /**
    * Resolves once the change is applied here. It rejects only if the leadership ends, and the change may then still commit. The caller
-   * need not handle that.
+   * need not handle that. `records` is the change's weight in its entry.
    */
-  write(change: QueueChange): Promise<void> {
+  write(change: QueueChange, records = sizeOf(change)): Promise<void> {
     if (this.#closed !== undefined) return this.#last;
     const last = this.#drafts.at(-1);
     const draft = last !== undefined && last.records < ENTRY_RECORDS ? last : this.#newDraft();
-    const records = sizeOf(change);
     draft.changes.push(change);
     draft.records += records;
     this.#uncommitted += records;

@@ -15,6 +15,7 @@ import { Groups } from '../../gen/flotilla/v1/group_pb.ts';
 import { Jobs } from '../../gen/flotilla/v1/jobs_pb.ts';
 import { QueuePeers, Queues } from '../../gen/flotilla/v1/queue_pb.ts';
 import { Raft } from '../../gen/flotilla/v1/raft_pb.ts';
+import { SchedulePeers, Schedules } from '../../gen/flotilla/v1/schedule_pb.ts';
 import { Schemas } from '../../gen/flotilla/v1/schema_pb.ts';
 import { SchemaPeers } from '../../gen/flotilla/v1/schema_peers_pb.ts';
 import { Security } from '../../gen/flotilla/v1/security_pb.ts';
@@ -30,6 +31,7 @@ const services: readonly DescService[] = [
   Groups,
   Queues,
   Jobs,
+  Schedules,
   Transactions,
   Schemas,
   Admin,
@@ -39,11 +41,12 @@ const services: readonly DescService[] = [
   TransactionPeers,
   SchemaPeers,
   QueuePeers,
+  SchedulePeers,
 ];
 
 /** Whether the method belongs to a service that only brokers may call. */
 export const isBetweenBrokers = ({ parent }: DescMethod) =>
-  parent === Raft || parent === Controller || parent === TransactionPeers || parent === SchemaPeers || parent === QueuePeers;
+  parent === Raft || parent === Controller || parent === TransactionPeers || parent === SchemaPeers || parent === QueuePeers || parent === SchedulePeers;
 
 /** Identify is exempt, because brokers call it at any configured address before they know which listener is for brokers. */
 const isOfBrokers = (method: DescMethod) => isBetweenBrokers(method) && method !== Raft.method.identify;

@@ -23,11 +23,13 @@ import {
   Queues,
 } from '../../gen/flotilla/v1/queue_pb.ts';
 import { DescribeReplicasRequestSchema } from '../../gen/flotilla/v1/raft_groups_pb.ts';
+import { SchedulePeers, TicksRequestSchema } from '../../gen/flotilla/v1/schedule_pb.ts';
 import type { CallOptions, Connect, RpcChannel } from '../../rpc/types.ts';
 import type { CallLimits } from '../operations/call.ts';
 import type { OtherBrokers } from '../operations/other-brokers.ts';
 import type { CommandContext } from '../operations/queues/commands.ts';
 import type { DeadLetterContext } from '../operations/queues/dead-letter-topic.ts';
+import type { TicksContext } from '../operations/schedules/ticks.ts';
 import type { SchemasLeader } from '../schemas/leader.ts';
 import type { TransactionPeer } from '../transactions/peer.ts';
 import { FORWARDED_HEADER } from './call.ts';
@@ -148,6 +150,12 @@ export class BrokerChannels implements OtherBrokers {
   appendDeadLetters: DeadLetterContext['others']['appendDeadLetters'] = async (broker, { topicId, partition, batch }, limits) => {
     const request = create(AppendDeadLettersRequestSchema, { topicId: topicIdToBytes(topicId), partition, batch });
     await this.#forward(broker, limits, (channel, options) => channel.unary(QueuePeers.method.appendDeadLetters, request, options));
+  };
+
+  takeTicks: TicksContext['others']['takeTicks'] = async (broker, { topicId, append, ...fields }, limits) => {
+    const request = create(TicksRequestSchema, { ...fields, ...append, topicId: topicIdToBytes(topicId) });
+    const method = SchedulePeers.method[append === undefined ? 'fenceTicks' : 'appendTicks'];
+    return (await this.#forward(broker, limits, (channel, options) => channel.unary(method, request, options))).isAppended;
   };
 
   /** Forwards a request to another broker. */

@@ -9,6 +9,7 @@ export const NOUNS: Readonly<Record<ComponentType, string>> = {
   streams: 'Application',
   queue: 'Queue',
   group: 'Group',
+  schedule: 'Schedules',
 };
 
 export const PLURALS: typeof NOUNS = {
@@ -17,6 +18,7 @@ export const PLURALS: typeof NOUNS = {
   streams: 'Streams applications',
   queue: 'Queues',
   group: 'Groups',
+  schedule: 'Schedules',
 };
 
 /** A queue's group has a page for each of its topics. Without `topic`, the link lists them. */
@@ -32,6 +34,8 @@ export function componentHref({ type, name }: ComponentId, topic?: string): stri
       return topic === undefined ? href(['queues'], { q: name }) : href(['queues', topic, name]);
     case 'group':
       return href(['groups', name]);
+    case 'schedule':
+      return href(['schedules'], { q: name });
   }
 }
 

@@ -25,14 +25,14 @@ export function readInput(shapes: v.ObjectEntries, fromPath: ReadonlyMap<string,
 }
 
 /** Throws 415, INVALID_REQUEST, or the errors of `Exchange.text`. */
-export async function readJson<Shape extends v.GenericSchema>(exchange: Exchange, shape: Shape): Promise<v.InferOutput<Shape>> {
+export async function readJson<Shape extends v.GenericSchema>(exchange: Exchange, shape: Shape, parse = parseJson): Promise<v.InferOutput<Shape>> {
   const text = await exchange.text();
   const { mediaType } = exchange;
   if (text !== '' && !JSON_TYPES.test(mediaType))
     throw new HttpError(415, 'INVALID_REQUEST', `The body has the type ${mediaType}. Send application/json.`);
   if (hasTooManyValues(text))
     throw new FlotillaError('MESSAGE_TOO_LARGE', `The body has more than ${MAX_VALUES} commas and brackets. Send less at a time.`);
-  return checked(shape, text.trim() === '' ? {} : parseJson(text, 'The body'), 'The body');
+  return checked(shape, text.trim() === '' ? {} : parse(text, 'The body'), 'The body');
 }
 
 /** Parsing 16 MiB of brackets would block the event loop for seconds. */

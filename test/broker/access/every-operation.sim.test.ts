@@ -12,8 +12,9 @@ import { apis } from '../../../src/kafka/apis.ts';
 import { type AuthorizationCase, exceptions, cases as otherCases, type Subject } from './authorization-cases.ts';
 import { GuardedCluster, textOfResponse } from './guarded-cluster.ts';
 import { queueCases } from './queue-cases.ts';
+import { scheduleCases } from './schedule-cases.ts';
 
-const cases = [...otherCases, ...queueCases];
+const cases = [...otherCases, ...queueCases, ...scheduleCases];
 
 let cluster: GuardedCluster;
 beforeAll(async () => {

@@ -126,3 +126,19 @@ test('flotilla queue shows, reschedules and cancels a job', async () => {
   expect((await queue('delayed', 'notes', 'workers')).out).toMatch(/0:0 +note-1 .* text/);
   expect(await queue('cancel', 'notes', 'note-2')).toMatchObject({ code: 1, err: expect.stringContaining('knows no job') });
 });
+
+test('a schedule is set and changed over REST and on the command line, and its numbers keep their digits', async () => {
+  await api.post('/api/topics', { name: 'reports', partitions: 1 });
+  const path = '/api/schedules/reports/eu%2Fdaily';
+  await api.fetch(path, { method: 'PUT', body: '{"cron": "* * * * * *", "value": {"id": 12345678901234567891}}' });
+  await expect.poll(async () => (await api.fetch('/api/topics/reports/records')).text(), { timeout: 20_000 }).toContain('4567891}');
+  expect(await api.post(`${path}/pause`)).toMatchObject({ name: 'eu/daily', isPaused: true });
+  const schedule = async (...args: string[]) => (await run(['schedule', ...args], { bootstrap: new URL(cluster.url).host })).out;
+  const set = ['--every', '15m', '--time-zone', 'Asia/Tokyo', '--value', 'new'];
+  expect(await schedule('set', 'reports', 'eu/daily', ...set)).toBe('eu/daily of reports: paused\n');
+  expect(await schedule('list')).toMatch(/reports +eu\/daily +every 15m \(Asia\/Tokyo\) +paused/);
+  expect(await api.get(path)).toMatchObject({ everyMs: 900_000, record: { value: 'new' } });
+  expect(await api.get('/api/schedules')).toMatchObject({ total: 1 });
+  await api.delete(path);
+  expect((await api.call('GET', path)).status).toBe(404);
+});

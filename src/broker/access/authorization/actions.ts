@@ -145,6 +145,20 @@ const table = {
   },
   'delete-group': { ...group('delete'), isChange, kafka: ['DeleteGroups'], grpc: ['DeleteGroup'] },
 
+  'list-schedules': {
+    ...topic('describe'),
+    grpc: ['ListSchedules', 'ListScheduledTopics'],
+    note: "The schedules of other owners also need read or alter on the topic, and a schedule's record needs read.",
+  },
+  'change-schedule': { ...topic('write'), isChange, grpc: ['SetSchedule', 'ChangeSchedule'] },
+  'administer-schedules': {
+    ...topic('alter'),
+    isChange,
+    grpc: ['SetSchedule', 'ChangeSchedule'],
+    note: "Needed to change another owner's schedule, or its owner.",
+  },
+  'give-schedule': { ...cluster('alter'), isChange, grpc: ['ChangeSchedule'], note: 'Needed to make somebody else the owner.' },
+
   'see-connector-findings': {
     operation: 'describe',
     resourceType: 'connector',
@@ -158,7 +172,7 @@ const table = {
     note: "A finding's detail is omitted without this right, or without read on the connector's topics.",
   },
   'mark-connector-finding': { operation: 'alter', resourceType: 'connector', orOnCluster: 'alter', isChange, grpc: ['MarkFindingSeen'] },
-  'mark-query-finding': { ...topic('write'), orOnCluster: 'alter', isChange, grpc: ['MarkFindingSeen'] },
+  'mark-query-finding': { ...topic('write'), orOnCluster: 'alter', isChange, grpc: ['MarkFindingSeen'], note: 'Also for schedules.' },
   'mark-group-finding': {
     ...group('read'),
     orOnCluster: 'alter',

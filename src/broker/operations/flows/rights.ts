@@ -34,6 +34,7 @@ export class FlowRights {
   sees(component: Component): boolean {
     const { type, name } = component;
     if (type === 'connector') return this.#may('see-connector-findings', name) || this.#may('fetch', CONFIGS_TOPIC);
+    if (type === 'schedule') return this.#may('list-schedules', name);
     return type === 'query' ? this.#mayAll('describe-topic', topicsOf(component)) : this.#may('describe-group', name);
   }
 
@@ -101,7 +102,7 @@ function orAny(names: readonly string[]): readonly string[] {
 }
 
 function markOf({ type, name, writes }: Component): [Action, readonly string[]] {
-  if (type === 'query') return ['mark-query-finding', orAny(writes)];
+  if (type === 'query' || type === 'schedule') return ['mark-query-finding', orAny(writes)];
   return [type === 'connector' ? 'mark-connector-finding' : 'mark-group-finding', [name]];
 }
 

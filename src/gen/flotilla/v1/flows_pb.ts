@@ -85,7 +85,7 @@ export const DescribeFlowsResponseSchema: GenMessage<DescribeFlowsResponse> = /*
  */
 export type FlowComponent = Message<"flotilla.v1.FlowComponent"> & {
   /**
-   * `connector`, `query`, `streams`, `queue` or `group`.
+   * `connector`, `query`, `streams`, `queue`, `group` or `schedule`.
    *
    * @generated from field: string type = 1;
    */

@@ -3,8 +3,10 @@ import * as v from 'valibot';
 import { MISSED_TICKS } from '../../../base/schedules.ts';
 import * as s from '../admin/shapes.ts';
 import { type Endpoint, endpoint } from '../endpoint.ts';
+import { readJson } from '../input.ts';
 import { Decoder } from '../records/decoding.ts';
 import { encoders, schemaEncoder } from '../records/encoding.ts';
+import { parseBody } from '../records/json-body.ts';
 import { decodingInput, schemaToSend, sendFormats, shownRecord } from '../records/shapes.ts';
 
 const tag = 'Schedules';
@@ -83,9 +85,12 @@ export const scheduleEndpoints: readonly Endpoint[] = [
     description: 'The caller becomes its owner. With the same timing as before, no tick moves.',
     input: named,
     body: scheduleToSet,
+    consumes: ['application/json'],
     response: schedule,
     handle: async (request) => {
-      const { client, input, body, signal } = request;
+      const { client, input, exchange, signal } = request;
+      // The record's numbers must keep their digits.
+      const body = await readJson(exchange, scheduleToSet, parseBody);
       const bytesOf = async (part: 'key' | 'value') => {
         const [json, schema] = [body[part] ?? null, body[`${part}Schema`]];
         if (json === null) return null;

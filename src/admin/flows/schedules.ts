@@ -1,0 +1,74 @@
+/** What is wrong with schedules. Those of one topic are one component, which has the topic's name, because there may be thousands. */
+import type { Component, ComponentFinding } from '../../base/flows.ts';
+import { many } from '../../base/format-value.ts';
+import type { ScheduledTopic } from '../../client/index.ts';
+import type { Access } from '../compacted-log.ts';
+import type { Collector } from './collector.ts';
+
+export class ScheduleCollector implements Collector {
+  readonly #access: Access;
+
+  constructor(access: Access) {
+    this.#access = access;
+  }
+
+  async collect(signal: AbortSignal): Promise<Component[]> {
+    return (await this.#access.client.admin.schedules.topics({ signal })).map((each) => ({
+      type: 'schedule',
+      name: each.topic,
+      state: stateOf(each),
+      reads: [],
+      writes: [each.topic],
+      findings: [failed(each), skipped(each), waiting(each)].filter((finding) => finding !== undefined),
+    }));
+  }
+}
+
+function stateOf({ hasLeader, schedules, paused, failing }: ScheduledTopic): Component['state'] {
+  if (paused === schedules) return 'paused';
+  if (!hasLeader) return 'stopped';
+  return failing.count > 0 ? 'failed' : 'running';
+}
+
+function failed({ topic, failing: { count, name, problem } }: ScheduledTopic): ComponentFinding | undefined {
+  if (count === 0) return undefined;
+  return {
+    kind: 'schedule-blocked',
+    severity: 'degraded',
+    count,
+    summary: `has ${many(count, 'schedule')} that cannot send`,
+    cause: "An owner has lost the right to write, the topic refuses the ticks, or a broker's clock is wrong.",
+    detail: problem && `${name}: ${problem}`,
+    remedy: `\`flotilla schedule list ${topic}\` shows each problem. A schedule goes on by itself once its problem is mended.`,
+  };
+}
+
+function skipped({ topic, topicId, skipped: { count, name, at } }: ScheduledTopic): ComponentFinding | undefined {
+  if (count === 0) return undefined;
+  const cause = "Ticks could not be sent in time, or a broker's clock jumped ahead.";
+  return {
+    kind: 'schedule-missed',
+    severity: 'degraded',
+    count,
+    summary: `skipped ${many(count, 'missed tick')}`,
+    cause,
+    detail: name && `${cause} The last were those of ${name}.`,
+    atMs: at,
+    remedy: `\`flotilla schedule list ${topic}\` has the counts. Send what is still needed. With \`--missed all\`, a schedule catches up.`,
+    series: topicId,
+  };
+}
+
+/** It is a notice, because an election looks the same. A lasting outage of the partition has a finding of its own. */
+function waiting(each: ScheduledTopic): ComponentFinding | undefined {
+  if (stateOf(each) !== 'stopped') return undefined;
+  const count = each.schedules - each.paused;
+  return {
+    kind: 'schedule-waiting',
+    severity: 'notice',
+    count,
+    summary: `has ${many(count, 'schedule')} that no broker runs`,
+    cause: `No leader of ${each.topic}-0 answers.`,
+    remedy: "If this persists, mend the cluster's other findings first.",
+  };
+}

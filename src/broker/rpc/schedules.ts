@@ -1,0 +1,56 @@
+/** The services Schedules and SchedulePeers. */
+import { copyOf } from '../../base/bytes.ts';
+import { topicIdFromBytes } from '../../base/ids.ts';
+import { SchedulePeers, type ScheduleRecord, Schedules } from '../../gen/flotilla/v1/schedule_pb.ts';
+import type { TickRecord } from '../../queue/schedules/changes.ts';
+import { METADATA_INDEX_HEADER, type UnaryHandler } from '../../rpc/types.ts';
+import { withCallTimeout } from '../operations/call.ts';
+import type { BrokerContext } from '../operations/context.ts';
+import { awaitMetadata } from '../operations/decisions.ts';
+import { ScheduleOperations } from '../operations/schedules/schedules.ts';
+import { takeTicks } from '../operations/schedules/ticks.ts';
+import type { ScheduleHost } from '../schedules/host.ts';
+import { operationHandler } from './operation-handler.ts';
+
+export function scheduleHandlers(broker: BrokerContext, host: ScheduleHost): [string, UnaryHandler][] {
+  const operations = new ScheduleOperations(broker, host);
+  const { appendTicks, fenceTicks } = SchedulePeers.method;
+  const ofClients = [
+    operationHandler(broker, Schedules.method.setSchedule, async (request, call) => ({
+      schedule: await operations.set(request, recordFromWire(request.record), call),
+    })),
+    operationHandler(broker, Schedules.method.changeSchedule, async (request, call) => ({ schedule: await operations.change(request, call) })),
+    operationHandler(broker, Schedules.method.listSchedules, async (request, call) => {
+      const { schedules, record, hasMore } = await operations.list(request, call);
+      return { schedules: schedules.map((schedule) => ({ ...schedule, record: record && recordToWire(record) })), hasMore };
+    }),
+    operationHandler(broker, Schedules.method.listScheduledTopics, async (_request, call) => ({ topics: await operations.topics(call) })),
+  ];
+  const ofBrokers = [appendTicks, fenceTicks].map((method) =>
+    operationHandler(broker, method, async ({ topicId, partition, serial, senderEpoch, leaderEpoch, batch }, call) => {
+      const append = method === appendTicks ? { leaderEpoch, batch: copyOf(batch) } : undefined;
+      const ticks = { topicId: topicIdFromBytes(topicId), partition, serial, senderEpoch, append };
+      return { isAppended: await withCallTimeout(broker, call, 'taking ticks', ({ signal }) => takeTicks(broker, ticks, signal)) };
+    }),
+  );
+  return [...ofClients.map((handler) => afterOwnChanges(broker, handler)), ...ofBrokers];
+}
+
+/** The client may just have raised the feature level, granted a right or changed the topic. */
+function afterOwnChanges(broker: BrokerContext, [key, handler]: [string, UnaryHandler]): [string, UnaryHandler] {
+  const handle: UnaryHandler['handle'] = async (request, context) => {
+    await awaitMetadata(broker, Number(context.headers[METADATA_INDEX_HEADER] ?? 0), context.signal);
+    return handler.handle(request, context);
+  };
+  return [key, { ...handler, handle }];
+}
+
+function recordFromWire(record: ScheduleRecord | undefined): TickRecord {
+  const headers = record?.headers.map(({ key, value = null }) => ({ key, value })) ?? [];
+  return { key: record?.key ?? null, value: record?.value ?? null, headers };
+}
+
+function recordToWire(record: TickRecord) {
+  const headers = record.headers.map(({ key, value }) => ({ key, value: value ?? undefined }));
+  return { key: record.key ?? undefined, value: record.value ?? undefined, headers };
+}

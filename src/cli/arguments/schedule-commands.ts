@@ -1,0 +1,62 @@
+/** Defines the `schedule` commands for program.ts. */
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { durationUnits, numberOf } from '../../base/quantity.ts';
+import { MISSED_TICKS } from '../../base/schedules.ts';
+import { type Choose, examples } from './choose.ts';
+import * as value from './options.ts';
+
+const load = () => import('../commands/schedule.ts');
+
+export function defineSchedule(program: Command, choose: Choose): void {
+  const schedule = program.command('schedule').description('Manages schedules, which send a record to a topic at set times');
+  const named = (name: string) => schedule.command(name).argument('<topic>', 'Topic name').argument('<name>', 'Name of the schedule');
+  named('set')
+    .description('Creates or replaces a schedule, and makes you its owner')
+    .option('--cron <expression>', 'Five fields in quotes, six with the seconds first, or a name such as @daily')
+    .addOption(new Option('--every <time>', 'Interval, such as 30s, 15m or 1d').argParser(interval).conflicts('cron'))
+    .option('--time-zone <name>', 'IANA name, such as Europe/Berlin (default: UTC)')
+    .addOption(new Option('--missed <which>', 'Which ticks are sent if they are over a minute late').choices(MISSED_TICKS).default('latest'))
+    .option('--key <text>', "The record's key")
+    .requiredOption('--value <text>', "The record's value")
+    .option('--header <name=value>', 'Adds a header; can be repeated', value.header)
+    .addHelpText(
+      'after',
+      examples(
+        "flotilla schedule set jobs report --cron '30 2 * * *' --time-zone Europe/Berlin --value report",
+        'flotilla schedule set jobs sweep --every 15m --value sweep',
+      ),
+    )
+    .action((topic, name, options) => choose(async (session) => (await load()).setSchedule(session, topic, name, options)));
+  schedule
+    .command('list')
+    .argument('[topic]', 'Lists only the schedules of this topic')
+    .description('Lists schedules, with their next ticks and their problems')
+    .addHelpText('after', examples('flotilla schedule list', 'flotilla schedule list jobs'))
+    .action((topic) => choose(async (session) => (await load()).listSchedules(session, topic)));
+  named('describe')
+    .description('Shows a schedule and its record')
+    .addHelpText('after', examples('flotilla schedule describe jobs report'))
+    .action((topic, name) => choose(async (session) => (await load()).describeSchedule(session, topic, name)));
+  for (const [change, description] of [
+    ['pause', 'Pauses a schedule'],
+    ['resume', 'Lets a schedule go on with its next tick'],
+    ['delete', 'Deletes a schedule. The records that it has sent stay'],
+  ] as const) {
+    named(change)
+      .description(description)
+      .addHelpText('after', examples(`flotilla schedule ${change} jobs report`))
+      .action((topic, name) => choose(async (session) => (await load()).changeSchedule(session, change, topic, name)));
+  }
+  named('owner')
+    .argument('[user]', 'The new owner (default: you)')
+    .description('Gives a schedule a new owner, with whose rights it sends')
+    .addHelpText('after', examples('flotilla schedule owner jobs report billing'))
+    .action((topic, name, user) => choose(async (session) => (await load()).setOwner(session, topic, name, user)));
+}
+
+function interval(text: string): number {
+  // A bare number could mean seconds or milliseconds.
+  const ms = /[a-z]\s*$/i.test(text) ? numberOf(text, durationUnits) : Number.NaN;
+  if (ms > 0) return Math.round(ms);
+  throw new InvalidArgumentError('Give a number with a unit, such as 30s, 15m or 1d.');
+}

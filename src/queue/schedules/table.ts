@@ -1,0 +1,151 @@
+/** The replicated state of a topic's schedules. Times are in milliseconds since the epoch. */
+import { assert, must } from '../../base/assert.ts';
+import { forgetOldest } from '../../base/cache.ts';
+import type { Plan, ScheduleChange, ScheduleSettings, Step } from './changes.ts';
+
+/** Both numbers belong to the format: replicas with other values would hold other states. */
+const MAX_SPANS = 8;
+const MAX_DELETED = 1_000;
+const HEADER_BYTES = 32;
+
+/** It includes both ends. */
+export type Span = readonly [fromMs: number, throughMs: number];
+
+/** Each change replaces the object. */
+export interface Schedule {
+  readonly settings: ScheduleSettings;
+  /** It has no tick before this time, whatever a clock says. */
+  readonly sinceMs: number;
+  /** Its position: it is done with the ticks up to this time. */
+  readonly throughMs: number;
+  /** They cover every tick that was sent, so none is repeated after the position has moved back. Sorted, and apart from each other. */
+  readonly sentSpans: readonly Span[];
+  /** 0 if none was sent. */
+  readonly lastTickMs: number;
+  readonly sent: number;
+  readonly skipped: number;
+}
+
+export class ScheduleTable {
+  readonly byName = new Map<string, Schedule>();
+  /** The unsettled plan of each partition. */
+  readonly plans = new Map<number, Plan>();
+  /** The last tick of recently deleted schedules, oldest first. A leader with a slow clock may create one again. */
+  readonly deleted = new Map<string, number>();
+  /** That of the last plan. */
+  serial = 0;
+  /** The sum of {@link sizeOfSettings}. */
+  bytes = 0;
+  /** The count includes deleted schedules, so it never falls. */
+  skips = { count: 0, name: '', atMs: 0 };
+
+  apply(change: ScheduleChange): void {
+    if (change.type === 'scheduleSet') this.#set(change.settings, change.startMs, change.skipped);
+    else if (change.type === 'scheduleDeleted') this.#delete(change.name);
+    else if (change.type === 'ticksPlanned') this.#plan(change.plan);
+    else if (change.type === 'ticksSettled') this.#settle(change.partition, change.isAppended);
+    else {
+      const { name, throughMs, skipped } = change.step;
+      this.byName.set(name, { ...this.#before(change.step), throughMs });
+      this.#skip(name, skipped, change.atMs);
+    }
+  }
+
+  #set(settings: ScheduleSettings, startMs: number, skipped: number): void {
+    const { name } = settings;
+    const known = this.byName.get(name);
+    assert(known !== undefined || startMs > 0, 'a new schedule has a start', name);
+    const before = known ?? { settings, sinceMs: startMs, throughMs: startMs, sentSpans: [], lastTickMs: 0, sent: 0, skipped: 0 };
+    const position = startMs === 0 ? {} : { sinceMs: Math.min(before.sinceMs, startMs), throughMs: startMs };
+    this.byName.set(name, { ...before, ...position, settings });
+    this.bytes += sizeOfSettings(settings) - (known === undefined ? 0 : sizeOfSettings(known.settings));
+    this.#skip(name, skipped, startMs);
+  }
+
+  #delete(name: string): void {
+    const schedule = this.#get(name);
+    let { lastTickMs } = schedule;
+    for (const plan of this.plans.values()) {
+      const own = plan.steps.find((step) => step.name === name);
+      if (own === undefined) continue;
+      lastTickMs = own.throughMs;
+      this.plans.set(plan.partition, { ...plan, steps: plan.steps.filter((step) => step !== own) });
+    }
+    this.byName.delete(name);
+    this.bytes -= sizeOfSettings(schedule.settings);
+    if (lastTickMs === 0) return;
+    this.deleted.delete(name);
+    forgetOldest(this.deleted.set(name, lastTickMs), MAX_DELETED);
+  }
+
+  #plan(plan: Plan): void {
+    assert(plan.serial > this.serial, 'the serials of plans grow', plan.serial);
+    assert(!this.plans.has(plan.partition), 'a partition has one plan at a time', plan.partition);
+    for (const step of plan.steps) {
+      const { sentSpans, settings } = this.#before(step);
+      const isNew = sentSpans.every(([fromMs, throughMs]) => throughMs < step.firstMs || fromMs > step.throughMs);
+      assert(isNew && !settings.isPaused, 'a planned tick is not sent yet, and its schedule runs', step);
+    }
+    this.serial = plan.serial;
+    this.plans.set(plan.partition, plan);
+  }
+
+  #settle(partition: number, isAppended: boolean): void {
+    const { steps, atMs } = must(this.plans.get(partition), 'a plan is settled once', partition);
+    this.plans.delete(partition);
+    for (const { name, fromMs, firstMs, throughMs, sent, skipped } of steps) {
+      const schedule = this.#get(name);
+      // If it got a new start meanwhile, nobody plans these ticks again.
+      const hasMoved = schedule.throughMs !== fromMs;
+      if (isAppended) {
+        this.byName.set(name, {
+          ...schedule,
+          throughMs: hasMoved ? schedule.throughMs : throughMs,
+          sentSpans: withSpan(schedule.sentSpans, [skipped === 0 ? fromMs : firstMs, throughMs]),
+          lastTickMs: throughMs,
+          sent: schedule.sent + sent,
+        });
+        this.#skip(name, skipped, atMs);
+      } else if (hasMoved) this.#skip(name, skipped + sent, atMs);
+    }
+  }
+
+  #skip(name: string, count: number, atMs: number): void {
+    if (count === 0) return;
+    const schedule = this.#get(name);
+    this.byName.set(name, { ...schedule, skipped: schedule.skipped + count });
+    this.skips = { count: Math.min(this.skips.count + count, Number.MAX_SAFE_INTEGER), name, atMs };
+  }
+
+  #before(step: Step): Schedule {
+    const schedule = this.#get(step.name);
+    assert(schedule.throughMs === step.fromMs, "a step begins at its schedule's position", step);
+    return schedule;
+  }
+
+  #get(name: string): Schedule {
+    return must(this.byName.get(name), 'a changed schedule exists', name);
+  }
+}
+
+export function sizeOfRecord({ key, value, headers }: ScheduleSettings['record']): number {
+  const ofHeaders = headers.reduce((sum, header) => sum + HEADER_BYTES + header.key.length + (header.value?.length ?? 0), 0);
+  return (key?.length ?? 0) + (value?.length ?? 0) + ofHeaders;
+}
+
+/** What a schedule counts against its topic's limit. */
+export function sizeOfSettings({ name, timing, record, owner }: ScheduleSettings): number {
+  return name.length + timing.cron.length + sizeOfRecord(record) + owner.principal.length + owner.stamp.length;
+}
+
+/** If there are too many spans, the two closest merge. The gaps beside the new one stay, because a wrong clock may have made them. */
+function withSpan(spans: readonly Span[], [fromMs, throughMs]: Span): Span[] {
+  const touched = spans.filter((span) => span[1] >= fromMs && span[0] <= throughMs);
+  const added: Span = [Math.min(fromMs, touched[0]?.[0] ?? fromMs), Math.max(throughMs, touched.at(-1)?.[1] ?? 0)];
+  const all = [...spans.filter((span) => span[1] < fromMs), added, ...spans.filter((span) => span[0] > throughMs)];
+  if (all.length <= MAX_SPANS) return all;
+  const pairs = all.slice(1).map((right, at) => ({ at, left: all[at] as Span, right }));
+  const gapOf = ({ left, right }: (typeof pairs)[number]) => (left === added || right === added ? Number.MAX_VALUE : right[0] - left[1]);
+  const { at, left, right } = pairs.reduce((closest, pair) => (gapOf(pair) < gapOf(closest) ? pair : closest));
+  return all.toSpliced(at, 2, [left[0], right[1]]);
+}

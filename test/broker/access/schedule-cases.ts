@@ -1,0 +1,16 @@
+/** The cases of authorization-cases.ts for schedules. They run in this order, on one topic. */
+import { loadCron } from '../../../src/broker/schedules/calendar.ts';
+import { Schedules } from '../../../src/gen/flotilla/v1/schedule_pb.ts';
+import { type AuthorizationCase, grpc, type Subject } from './authorization-cases.ts';
+
+await loadCron();
+
+const { method } = Schedules;
+const named = ({ name }: Subject) => ({ topic: name, name: 'report' });
+
+export const scheduleCases: readonly AuthorizationCase[] = [
+  grpc(method.setSchedule, 'write topic', (subject) => ({ ...named(subject), cron: '@yearly' })),
+  grpc(method.changeSchedule, 'write topic', (subject) => ({ ...named(subject), change: 'pause' })),
+  grpc(method.listSchedules, 'describe topic', named),
+  grpc(method.listScheduledTopics, 'describe topic', () => ({}), { lists: 'name' }),
+];
