@@ -481,8 +481,7 @@ export const metrics: readonly Metric[] = [
     type: 'counter',
     help: 'Ticks of the schedules that this broker runs: `sent`, or `skipped` because they were missed.',
     labels: ['outcome'],
-    read: ({ components }) =>
-      Object.entries(components?.ticks ?? {}).map(([outcome, value]) => ({ labels: { outcome }, value })),
+    read: ({ components }) => Object.entries(components?.ticks ?? {}).map(([outcome, value]) => ({ labels: { outcome }, value })),
   },
 
   {

@@ -26,17 +26,18 @@ import { CleanedPoints } from './cleaned-points.ts';
 import { checkSchedule, RetentionHolds } from './delayed-records.ts';
 import { duplicateResult } from './duplicates.ts';
 import type { HotKeys } from './hot-keys.ts';
-import { IdArrivals, type IdClock, type IdSettings } from './id-arrivals.ts';
+import { IdArrivals, type IdSettings } from './id-arrivals.ts';
 import { PartitionLoad } from './partition-load.ts';
 import { PartitionState, type PartitionSubscriber, type ProduceResult } from './partition-state.ts';
 import { type Enlist, PendingBatches } from './pending-batches.ts';
+import type { ProduceOptions } from './produce-options.ts';
 import { type ProducerState, TICKS_PRODUCER_ID } from './producer-state.ts';
 import { newestRecord, recordAt } from './record-times.ts';
 import type { TopicTotals } from './topic-totals.ts';
 import { checkNoTransaction, markersToBegin, markersToEnd, orphanMarker } from './transaction-rules.ts';
 import { abortedIn, markersIn, type TransactionalRun } from './transactional-run.ts';
 
-export type { Acks };
+export type { Acks, ProduceOptions };
 
 export type Isolation = 'read_uncommitted' | 'read_committed';
 
@@ -47,28 +48,6 @@ export const EARLIEST_TIMESTAMP = -2;
 export const MAX_TIMESTAMP = -3;
 
 const FOR_EVER = { retentionMs: -1, retentionBytes: -1, retentionTopicBytes: -1 } as const;
-
-export interface ProduceOptions {
-  readonly acks: Acks;
-  /** The leader epoch that the producer knows. Not checked if 0 or less. */
-  readonly leaderEpoch: number;
-  /** Monotonic milliseconds. */
-  readonly deadlineMs: number;
-  /** Set if the request has a transactional id. */
-  readonly enlist?: Enlist | undefined;
-  /** Whether a producer that the partition does not know may continue its sequence (first-sequences.ts). Default: false. */
-  readonly mayContinue?: boolean | undefined;
-  /** Whether the cluster has queues, so that a record's due time counts. Default: false. */
-  readonly hasQueues?: boolean | undefined;
-  /** Set if the cluster has job ids. */
-  readonly idClock?: IdClock | undefined;
-  /** The result of inspecting the batch. If not set, the partition inspects it on the event loop. */
-  readonly inspection?: Inspection | undefined;
-  /** The error from schema validation. A duplicate of a batch that is already in the log still gets its original result. */
-  readonly refusal?: FlotillaError | undefined;
-  /** Set for a batch of ticks, in place of the check of sequences. It throws to refuse the batch. */
-  readonly admitTicks?: (() => void) | undefined;
-}
 
 type Inspected = ProduceOptions & { readonly inspection: Inspection };
 

@@ -1,0 +1,28 @@
+/** What a partition needs to know about a batch, besides its bytes. */
+import type { Inspection } from '../../base/compute.ts';
+import type { FlotillaError } from '../../base/errors.ts';
+import type { Acks } from './batch-checks.ts';
+import type { IdClock } from './id-arrivals.ts';
+import type { Enlist } from './pending-batches.ts';
+
+export interface ProduceOptions {
+  readonly acks: Acks;
+  /** The leader epoch that the producer knows. Not checked if 0 or less. */
+  readonly leaderEpoch: number;
+  /** Monotonic milliseconds. */
+  readonly deadlineMs: number;
+  /** Set if the request has a transactional id. */
+  readonly enlist?: Enlist | undefined;
+  /** Whether a producer that the partition does not know may continue its sequence (first-sequences.ts). Default: false. */
+  readonly mayContinue?: boolean | undefined;
+  /** Whether the cluster has queues, so that a record's due time counts. Default: false. */
+  readonly hasQueues?: boolean | undefined;
+  /** Set if the cluster has job ids. */
+  readonly idClock?: IdClock | undefined;
+  /** The result of inspecting the batch. If not set, the partition inspects it on the event loop. */
+  readonly inspection?: Inspection | undefined;
+  /** The error from schema validation. A duplicate of a batch that is already in the log still gets its original result. */
+  readonly refusal?: FlotillaError | undefined;
+  /** Set for a batch of ticks, in place of the check of sequences. It throws to refuse the batch. */
+  readonly admitTicks?: (() => void) | undefined;
+}
