@@ -8,6 +8,8 @@ const EVIDENCE = 5;
 /** One worker's work on one job. */
 export interface JobDelivery {
   readonly id: number;
+  /** Numbers the sends of a job that has a `jobId`. */
+  readonly copy?: number | undefined;
   /** Set if the group hands out one record of each key at a time. */
   readonly key: string | undefined;
   readonly attempt: number;
@@ -33,7 +35,7 @@ export function checkJobs({ sent, deliveries, dead }: JobHistory): Record<string
   const byId = Map.groupBy(deliveries, ({ id }) => id);
   const accepted = deliveries.filter(({ accepted }) => accepted !== undefined);
   const isDone = (id: number) => dead.has(id) || byId.get(id)?.some(({ isAccepting }) => isAccepting);
-  const found = {
+  return anomaliesOf({
     'lost-job': sent.filter((id) => !isDone(id)).map((id) => `job ${id} is neither accepted nor dead`),
     'early-job': deliveries
       .filter(({ earlyMs }) => earlyMs > CLOCK_ERROR_MS)
@@ -42,7 +44,11 @@ export function checkJobs({ sent, deliveries, dead }: JobHistory): Record<string
       .filter((first) => dead.has(first.id) || byId.get(first.id)?.some(({ begun }) => begun > (first.accepted as number)))
       .map(({ id, attempt }) => `job ${id} came again, or died, after attempt ${attempt} was accepted`),
     'two-holders': [...Map.groupBy(deliveries, ({ id, key }) => key ?? id).values()].flatMap(overlaps),
-  };
+  });
+}
+
+/** Counts the occurrences of each kind, and keeps the first few. */
+export function anomaliesOf(found: Readonly<Record<string, readonly string[]>>): Record<string, FoundAnomaly> {
   return Object.fromEntries(Object.entries(found).map(([name, all]) => [name, { count: all.length, evidence: all.slice(0, EVIDENCE) }]));
 }
 

@@ -4,6 +4,7 @@ import { javaProgram, sdkProgram } from '../workers/programs.ts';
 import { CompactionWorkload } from './compaction.ts';
 import { ConnectWorkload } from './connect.ts';
 import { GroupsWorkload } from './groups.ts';
+import { JobsWorkload } from './jobs.ts';
 import { kafkajsLog } from './kafkajs-log.ts';
 import { LogWorkload } from './log.ts';
 import { flotillaLog } from './log-client.ts';
@@ -28,6 +29,7 @@ const workloads: Readonly<Record<string, StartWorkload>> = {
   metadata: (setting) => MetadataWorkload.start(setting),
   groups: (setting) => GroupsWorkload.start(setting),
   queue: (setting) => QueueWorkload.start(setting),
+  jobs: (setting) => JobsWorkload.start(setting),
   idempotence: (setting) =>
     LogWorkload.start(setting, {
       open: (bootstrap, { login }) =>

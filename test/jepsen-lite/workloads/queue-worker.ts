@@ -1,4 +1,4 @@
-/** A worker of the `queue` workload: `node queue-worker.ts BOOTSTRAP GROUP TOPIC`. It reports each action as a line on stdout. */
+/** A worker of `queue` and `jobs`: `node queue-worker.ts BOOTSTRAP GROUP TOPIC`. It reports each action as a line on stdout. */
 import { writeSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { connect, type QueueRecord } from '../../../src/client/index.ts';
@@ -9,7 +9,9 @@ import { loggerExpecting } from './warnings.ts';
 /** `dueMs` is wall-clock time. */
 export interface Job {
   readonly id: number;
-  readonly key: string | undefined;
+  /** Numbers the sends of a job that has a `jobId`. */
+  readonly copy?: number;
+  readonly key?: string | undefined;
   readonly dueMs: number;
 }
 
