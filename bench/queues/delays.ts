@@ -1,4 +1,5 @@
 /** How late delayed records come, and what many waiting ones cost. */
+import { randomUUID } from 'node:crypto';
 import type { Client } from '../../src/client/index.ts';
 import type { DevCluster } from '../../test/dev-cluster.ts';
 import { type Figures, percentile } from '../figures.ts';
@@ -37,8 +38,8 @@ export async function measureLateness(client: Client, records: number, figures: 
   figures.note('lateness of a delayed record, most, ms', percentile(lateMs.slice(records), 1));
 }
 
-/** The memory is compared with that after as many jobs without a delay. The cluster loses a broker. */
-export async function measureWaiting(cluster: DevCluster, client: Client, records: number, figures: Figures): Promise<void> {
+/** The memory is compared with that after as many jobs without a delay or an id. The cluster loses a broker. */
+export async function measureWaiting(cluster: DevCluster, client: Client, records: number, hasIds: boolean, figures: Figures): Promise<void> {
   const [topic, value] = ['waiting', new Uint8Array(JOB_BYTES)];
   await makeTopic(client, topic, 1);
   await using producer = client.producer();
@@ -49,9 +50,9 @@ export async function measureWaiting(cluster: DevCluster, client: Client, record
     last = Promise.withResolvers();
     await Promise.all([producer.send(topic, { key: 'last', value }), last.promise]);
   };
-  const residentAfter = async (delay: () => object) => {
+  const residentAfter = async (options: (number: number) => object) => {
     for (let sent = 0; sent < records; sent++) {
-      producer.enqueue(topic, { value, ...delay() });
+      producer.enqueue(topic, { value, ...options(sent) });
       if (sent % 1_000 === 0) await producer.ready();
     }
     await untilRead();
@@ -59,12 +60,17 @@ export async function measureWaiting(cluster: DevCluster, client: Client, record
     return largestResident([1, 2, 3].map((broker) => cluster.pid(broker)));
   };
   const before = await residentAfter(() => ({}));
-  const after = await residentAfter(() => ({ delay: HOUR_MS + Math.floor(Math.random() * HOUR_MS) }));
-  figures.note('waiting records', (await client.admin.queues.describe({ topic, group: topic })).delayed);
-  figures.note('more memory of the largest broker, MB', after - before, { atMost: 50 });
+  const firstId = randomUUID();
+  const after = await residentAfter((number) => ({
+    delay: HOUR_MS + Math.floor(Math.random() * HOUR_MS),
+    ...(hasIds && { jobId: number === 0 ? firstId : randomUUID() }),
+  }));
+  figures.note(hasIds ? 'waiting records with ids' : 'waiting records', (await client.admin.queues.describe({ topic, group: topic })).delayed);
+  figures.note('more memory of the largest broker, MB', after - before, { atMost: hasIds ? 100 : 50 });
   const { partitions } = await client.admin.describeTopic(topic);
   const sinceMs = performance.now();
   cluster.signal(partitions[0]?.leader as number, 'SIGKILL');
   await untilRead();
   figures.note('from the kill of the leader to the next job, s', (performance.now() - sinceMs) / 1_000, { atMost: 2 });
+  if (hasIds && (await client.admin.queues.job(topic, firstId))?.state !== 'delayed') throw new Error('The new leader lacks the first id.');
 }

@@ -2,13 +2,18 @@
  * `node bench/queues/main.ts` measures queues. A rate counts jobs from their send to their confirmed acknowledgement.
  *
  *   --only A,B      the parts (default all):
- *                     java      64 share consumers of Kafka's Java client on one partition, beside Kafka
- *                     sdk       one worker of the SDK with a concurrency of 64, beside BullMQ; it needs `redis-server`
- *                     lateness  how late delayed records come
- *                     waiting   the memory and the failover with many delayed records
+ *                     java         64 share consumers of Kafka's Java client on one partition, beside Kafka
+ *                     sdk          one worker of the SDK with a concurrency of 64, beside BullMQ; it needs `redis-server`
+ *                     ids          the same, and each job has a UUID as its id in both systems
+ *                     lateness     how late delayed records come
+ *                     waiting      the memory and the failover with many delayed records
+ *                     waiting-ids  the same, and each has a UUID as its id
+ *                     schedules    how late the ticks of many schedules come, if all are due at once
  *   --systems A,B   for `java`: flotilla, kafka (default both)
  *   --jobs N        the jobs of a round (default 40,000); `lateness` measures a quarter as many
  *   --waiting N     the delayed records of `waiting` (default 1,000,000)
+ *   --schedules N   the number of schedules (default 10,000)
+ *   --every N       the seconds between their ticks, a divisor of 60 (default 10)
  *   --rounds N      number of rounds (default 5)
  *   --warm-up N     the longest warm-up of each system, in seconds (default 360)
  */
@@ -21,8 +26,9 @@ import { startKafka } from '../peers/kafka.ts';
 import { MAX_WARM_UP_SECONDS, warmUp } from '../warm-up.ts';
 import { measureLateness, measureWaiting } from './delays.ts';
 import { bullWorkers, javaWorkers, type RunJobs, sdkWorkers } from './rates.ts';
+import { measureSchedules } from './schedules.ts';
 
-const PARTS = ['java', 'sdk', 'lateness', 'waiting'] as const;
+const PARTS = ['java', 'sdk', 'ids', 'lateness', 'waiting', 'waiting-ids', 'schedules'] as const;
 /** Without a JVM, the warm-up needs no whole minutes. */
 const NODE_WINDOW_SECONDS = 10;
 
@@ -32,6 +38,8 @@ const { values } = parseArgs({
     systems: { type: 'string' },
     jobs: { type: 'string', default: '40000' },
     waiting: { type: 'string', default: '1000000' },
+    schedules: { type: 'string', default: '10000' },
+    every: { type: 'string', default: '10' },
     rounds: { type: 'string', default: '5' },
     'warm-up': { type: 'string', default: String(MAX_WARM_UP_SECONDS) },
   },
@@ -47,9 +55,16 @@ async function measure(part: (typeof PARTS)[number]): Promise<void> {
   const cluster = opened.use(await startFlotilla());
   const client = opened.use(await connect({ bootstrap: cluster.bootstrap }));
   if (part === 'lateness') return await measureLateness(client, Math.ceil(numberFlag('jobs', values.jobs, 1) / 4), figures);
-  if (part === 'waiting') return await measureWaiting(cluster, client, numberFlag('waiting', values.waiting, 1), figures);
-  if (part === 'sdk')
-    return await compare({ SDK: await sdkWorkers(client, opened), BullMQ: await bullWorkers(opened) }, 3, NODE_WINDOW_SECONDS);
+  if (part === 'waiting' || part === 'waiting-ids')
+    return await measureWaiting(cluster, client, numberFlag('waiting', values.waiting, 1), part === 'waiting-ids', figures);
+  if (part === 'schedules') {
+    const [schedules, everySeconds] = [numberFlag('schedules', values.schedules, 1), numberFlag('every', values.every, 1)];
+    return await measureSchedules(client, { schedules, everySeconds, rounds: numberFlag('rounds', values.rounds, 1) }, figures);
+  }
+  if (part === 'sdk' || part === 'ids') {
+    const [SDK, BullMQ] = [await sdkWorkers(client, opened, part === 'ids'), await bullWorkers(opened, part === 'ids')];
+    return await compare(part === 'ids' ? { 'SDK with ids': SDK, 'BullMQ with ids': BullMQ } : { SDK, BullMQ }, 3, NODE_WINDOW_SECONDS);
+  }
   const systems: Record<string, RunJobs> = {};
   for (const name of chosen(values.systems, ['flotilla', 'kafka'])) {
     const { bootstrap } = name === 'kafka' ? opened.use(await startKafka()) : cluster;

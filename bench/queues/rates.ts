@@ -1,4 +1,5 @@
 /** The systems whose rates of jobs are compared. Each keeps its workers, so that they stay warm. */
+import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { Queue, Worker } from 'bullmq';
 import type { Client } from '../../src/client/index.ts';
@@ -13,6 +14,8 @@ const WORKERS = 64;
 const RECORDS_PER_POLL = 10;
 /** The number of jobs that Node's producers send together. */
 const BULK = 1_000;
+/** At these rates, the default window would hold more ids than one partition takes. */
+const ID_WINDOW_MS = 60_000;
 
 /** Sends that many jobs, and resolves with the seconds until the acknowledgements of all are confirmed. */
 export type RunJobs = (jobs: number) => Promise<number>;
@@ -24,9 +27,10 @@ export async function javaWorkers(bootstrap: string, opened: AsyncDisposableStac
   return async (jobs) => (await program.request(jobs))[0] ?? Number.NaN;
 }
 
-export async function sdkWorkers(client: Client, opened: AsyncDisposableStack): Promise<RunJobs> {
+export async function sdkWorkers(client: Client, opened: AsyncDisposableStack, hasIds: boolean): Promise<RunJobs> {
   const [topic, value, timer] = ['sdk-jobs', JSON.stringify({ text: 'x'.repeat(JOB_BYTES) }), new JobTimer()];
   await makeTopic(client, topic, 1);
+  if (hasIds) await client.admin.alterTopicConfigs(topic, { set: { 'flotilla.job.id.window.ms': String(ID_WINDOW_MS) } });
   const producer = opened.use(client.producer());
   const queue = opened.use(client.queue(topic, { group: topic }));
   const decoder = new TextDecoder();
@@ -40,13 +44,13 @@ export async function sdkWorkers(client: Client, opened: AsyncDisposableStack): 
   );
   return (jobs) =>
     timer.time(jobs, (count) => {
-      for (let left = count; left > 0; left--) producer.enqueue(topic, { value });
+      for (let left = count; left > 0; left--) producer.enqueue(topic, hasIds ? { value, jobId: randomUUID() } : { value });
       return producer.flush();
     });
 }
 
-/** BullMQ, on one Redis that syncs every write. It removes finished jobs, which is its fastest setting. */
-export async function bullWorkers(opened: AsyncDisposableStack): Promise<RunJobs> {
+/** BullMQ, on one Redis that syncs every write. It removes finished jobs and so forgets their ids, which is its fastest setting. */
+export async function bullWorkers(opened: AsyncDisposableStack, hasIds: boolean): Promise<RunJobs> {
   const connection = { host: '127.0.0.1', port: await freePorts(1) };
   const synced = ['--save', '', '--appendonly', 'yes', '--appendfsync', 'always'];
   await opened
@@ -57,7 +61,8 @@ export async function bullWorkers(opened: AsyncDisposableStack): Promise<RunJobs
   const worker = opened.adopt(new Worker('jobs', async () => {}, { connection, concurrency: WORKERS }), (made) => made.close());
   worker.on('completed', () => timer.accepted());
   const job = { name: 'job', data: { text: 'x'.repeat(JOB_BYTES) }, opts: { removeOnComplete: true } };
-  return (jobs) => timer.time(jobs, (count) => queue.addBulk(new Array(count).fill(job)));
+  const next = () => (hasIds ? { ...job, opts: { ...job.opts, jobId: randomUUID() } } : job);
+  return (jobs) => timer.time(jobs, (count) => queue.addBulk(Array.from({ length: count }, next)));
 }
 
 class JobTimer {
