@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import type { Assignor, Client } from '../../src/client/index.ts';
 import { QUEUES_LEVEL, SHARED_FILES_LEVEL, TEAMS_LEVEL, WORKERS_LEVEL } from '../../src/metadata/feature-levels.ts';
 import { IDS, type MixedCluster } from './cluster.ts';
+import { checkJobFeatures } from './jobs.ts';
 
 const TOPIC = 'left-behind';
 const RULE = { principal: 'alice', operation: 'alter', resourceType: 'connector', resourceName: 'orders' } as const;
@@ -25,6 +26,7 @@ export async function checkFeatures(client: Client, level: number, phase: string
   await (level >= WORKERS_LEVEL ? checkGroupsWork(client) : checkGroupsRefuse(client, `refused-${phase}`));
   await (level >= QUEUES_LEVEL ? checkQueueWorks(client) : checkQueueRefuses(client));
   if (level >= QUEUES_LEVEL) await checkQueueLosses(client, level, `rejecting-${phase}`);
+  await checkJobFeatures(client, level);
   assert.equal((await client.admin.acls.checkOwner({ principal: 'alice' })).state, 'present');
 }
 
@@ -68,7 +70,6 @@ async function checkGroupsWork(client: Client): Promise<void> {
   assert.equal(await Promise.race([started.promise, group.ended]), 'only');
 }
 
-/** The topic always has one job that is not done. A queue that forgot an acknowledgement would deliver an earlier one. */
 /** An older broker could not apply the change that begins the counting. */
 async function checkQueueLosses(client: Client, level: number, group: string): Promise<void> {
   const queue = client.queue(TOPIC, { group });
@@ -81,6 +82,7 @@ async function checkQueueLosses(client: Client, level: number, group: string): P
   assert.equal(losses?.since !== undefined, level >= TEAMS_LEVEL);
 }
 
+/** The topic always has one job that is not done. A queue that forgot an acknowledgement would deliver an earlier one. */
 async function checkQueueWorks(client: Client): Promise<void> {
   const queue = client.queue(TOPIC, { group: 'workers' });
   const [job] = await queue.receive({ waitMs: 30_000 });

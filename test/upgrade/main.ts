@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { connect, FlotillaError } from '../../src/client/index.ts';
-import { FEATURE_LEVEL, SHARED_FILES_LEVEL } from '../../src/metadata/feature-levels.ts';
+import { FEATURE_LEVEL, QUEUES_LEVEL, SHARED_FILES_LEVEL } from '../../src/metadata/feature-levels.ts';
 import { frame } from '../../src/schema/framing.ts';
 import { Gaps } from '../jepsen-lite/gaps.ts';
 import { report } from '../jepsen-lite/report.ts';
@@ -20,6 +20,7 @@ import { RUNS_VARIANTS } from '../variants.ts';
 import { BASES, PREVIOUS_LEVEL } from './base.ts';
 import { IDS, MixedCluster } from './cluster.ts';
 import { checkFeatures, checkNewerBrokers, leaveBehind } from './features.ts';
+import { checkJobsKept, finishJobs, type LeftJobs, leaveJobs } from './jobs.ts';
 
 /** The metadata record types that every base can read. */
 const OLDER_RECORDS: readonly string[] = [
@@ -114,6 +115,7 @@ process.exitCode = valid ? 0 : 1;
 async function upgrade(): Promise<void> {
   assert.equal((await features()).finalized, baseLevel, `${base} is not at feature level ${baseLevel}. Give its level with --level.`);
   await leaveBehind(client);
+  const jobs = await leaveOlderJobs();
   await checkFeatures(client, baseLevel, 'older');
   const controller = await controllerId();
   const [first = 0, second = 0] = IDS.filter((id) => id !== controller);
@@ -121,6 +123,7 @@ async function upgrade(): Promise<void> {
   await phase(`broker ${first} runs the new release beside two older ones`, async () => {
     await cluster.roll('newer', [first]);
     await operate('one-newer');
+    if (jobs) await checkJobsKept(client, jobs, [first]);
     await refused(
       'a level that not all brokers support',
       client.admin.raiseFeatureLevel(FEATURE_LEVEL),
@@ -132,6 +135,7 @@ async function upgrade(): Promise<void> {
     mixedQuorum(second, controller),
   );
   await phase(`broker ${first} went back to the older release`, () => back(first));
+  if (jobs) await checkJobsKept(client, jobs, [first]);
   await phase('all brokers run the new release, at the older feature level', async () => {
     await cluster.roll('newer', [first, controller]);
     assert.deepEqual(await features(), { finalized: baseLevel, available: FEATURE_LEVEL });
@@ -142,6 +146,16 @@ async function upgrade(): Promise<void> {
   await phase(`feature level ${FEATURE_LEVEL} is finalized, and used`, () => finalize(first));
   await phase(`a broker of the older release refuses to start at level ${FEATURE_LEVEL}`, () => noWayBack(second));
   await cluster.whole();
+  if (jobs === undefined) return;
+  await checkJobsKept(client, jobs, IDS);
+  await finishJobs(client, jobs);
+  say("a queue's delayed, retrying and dead jobs have survived");
+}
+
+async function leaveOlderJobs(): Promise<LeftJobs | undefined> {
+  if (baseLevel < QUEUES_LEVEL) return undefined;
+  await using older = await olderConnect({ bootstrap: cluster.bootstrap });
+  return await leaveJobs(older);
 }
 
 async function mixedQuorum(second: number, controller: number): Promise<void> {
