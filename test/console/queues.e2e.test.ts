@@ -17,7 +17,7 @@ test('a person finds a dead letter, and sends it back', async () => {
   await api.post('/api/topics', { name: 'jobs', partitions: 1 });
   await api.post('/api/topics/jobs/records', { records: [{ value: '<b>bad</b>' }, { value: 'next' }] });
   const { records } = await api.post<{ records: { receipt: string }[] }>(`${path}/receive?limit=1`);
-  await api.post(`${path}/ack`, { records: [{ receipt: records[0]!.receipt, outcome: 'reject' }] });
+  await api.post(`${path}/ack`, { records: [{ receipt: records[0]!.receipt, outcome: 'reject', reason: '<i>why</i>' }] });
 
   await using tab = await visit(browser, cluster.url);
   const { page } = tab;
@@ -33,6 +33,7 @@ test('a person finds a dead letter, and sends it back', async () => {
   await page.getByRole('link', { name: 'mailers' }).click();
   await page.getByText('Dead letters', { exact: true }).click();
   await page.getByText('<b>bad</b>').waitFor();
+  await page.getByText('<i>why</i>').waitFor();
   await tab.check('queue');
   await page.getByRole('button', { name: 'Retry 0:0' }).click();
   await page.getByRole('dialog').getByRole('button', { name: 'Retry', exact: true }).click();

@@ -1,4 +1,4 @@
-/** Giving a connector or a query a new owner. */
+/** Giving a connector, a query or a schedule a new owner. */
 import { type ComponentChildren, h } from 'preact';
 import { useState } from 'preact/hooks';
 import { principalOf } from '../../base/principal-text.ts';
@@ -18,9 +18,11 @@ interface OwnerProps {
   /** The path of the PUT, and the words of the command that does the same. */
   readonly to: string;
   readonly words: string;
+  /** The command's arguments before the user. Default: the name. */
+  readonly args?: readonly string[];
 }
 
-export function ChangeOwner({ name, to, words }: OwnerProps) {
+export function ChangeOwner({ name, to, words, args = [name] }: OwnerProps) {
   const [typed, setTyped] = useState('');
   const user = typed.trim();
   const suggestions = useGet<UserList>('api/users').data?.users.map((each) => each.name) ?? [];
@@ -29,7 +31,7 @@ export function ChangeOwner({ name, to, words }: OwnerProps) {
     return `${name} now runs as ${user}.`;
   };
   const hint = "It goes on from where it is, with this user's rights.";
-  const command = { words, args: [name, user || 'USER'] };
+  const command = { words, args: [...args, user || 'USER'] };
   return h(
     ActionDialog,
     { title: `Change the owner of ${name}`, verb: 'Change owner', command, disabled: user === '', run },

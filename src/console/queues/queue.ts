@@ -1,64 +1,90 @@
-/** The page for one queue: its records by state, its dead letters, its workers and its settings. */
+/** The page for one queue: its rates, its jobs by state, its workers and its settings. */
 import { h } from 'preact';
-import type { DeadLetter, QueueDescription, SettingList } from '../../http/api/queues/shapes.ts';
+import type { QueueDescription, SettingList } from '../../http/api/queues/shapes.ts';
 import { href, navigate } from '../frame/address.ts';
 import { api, path } from '../frame/api.ts';
 import { usePolled } from '../frame/poll.ts';
-import { ifAllowed } from '../frame/rights.ts';
+import { ifAllowed, type Right } from '../frame/rights.ts';
 import { ActionDialog } from '../parts/action.ts';
+import { Chart, column } from '../parts/chart.ts';
 import { CommandLine } from '../parts/command.ts';
 import { openDialog } from '../parts/dialog.ts';
-import { ago, count, duration, plural } from '../parts/format.ts';
-import { Button, Page, Stats } from '../parts/layout.ts';
+import { compact, count, duration, plural, rate } from '../parts/format.ts';
+import { Button, Card, Page, Stats } from '../parts/layout.ts';
 import { Empty, loaded, Notice } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
 import { Tabs } from '../parts/tabs.ts';
+import { DeadLetters, deadLetterButtons } from './dead-letters.ts';
+import type { QueueName } from './job-rows.ts';
+import { DelayedJobs, FindJob } from './jobs.ts';
+import { limitBadges, limitButtons } from './limits.ts';
 import { ageOf, countColumns } from './queues.ts';
+import { type Reading, ratesBetween } from './rates.ts';
 
-type Name = Pick<QueueDescription, 'topic' | 'group'>;
 type Partition = QueueDescription['partitions'][number];
 type Worker = QueueDescription['workers'][number];
 type Setting = SettingList['settings'][number];
 
-const SHOWN_CHARACTERS = 80;
-const CAUSES = { rejected: 'Rejected', exhausted: 'Too many failures', expired: 'Expired', unreadable: 'Unreadable' } as const;
-
-const placeOf = ({ partition, offset }: DeadLetter) => `${partition}:${offset}`;
-
-export function QueuePage({ topic, group }: Name) {
-  const name = { topic, group };
-  const live = usePolled((signal) => api<QueueDescription>('GET', path`api/queues/${topic}/${group}`, { signal }));
-  const button = (action: 'retry' | 'discard', text: string) =>
-    h(Button, { onClick: () => openDialog(h(ClearDeadLetters, { ...name, action })) }, text);
-  const actions = live.data && [
-    live.data.dead > 0 &&
-      ifAllowed(['change-dead-letters', group], [button('retry', 'Retry dead letters'), button('discard', 'Discard dead letters')]),
-    ifAllowed(['delete-offsets', group], h(Button, { look: 'danger', onClick: () => openDialog(h(DeleteQueue, name)) }, 'Delete')),
-  ];
-  return h(Page, { title: `${topic} for ${group}`, parent: { label: 'Queues', href: href(['queues']) }, actions }, loaded(live, details));
+interface Sample extends QueueDescription, Reading {
+  /** Rows of a time, the three rates, and the waiting, delayed and running jobs, since the page was opened. */
+  readonly history: readonly (readonly (number | null)[])[];
 }
 
-function details(queue: QueueDescription) {
-  const { topic, group, waiting, delayed, inWork, dead, lost, workers, partitions } = queue;
+const MAX_HISTORY = 450;
+
+async function sample({ topic, group }: QueueName, signal: AbortSignal, last: Sample | undefined): Promise<Sample> {
+  const queue = { ...(await api<QueueDescription>('GET', path`api/queues/${topic}/${group}`, { signal })), at: Date.now() };
+  const counts = queue.partitions.some(({ error }) => error) ? [] : [queue.waiting, queue.delayed, queue.inWork];
+  const row = [queue.at, ...ratesBetween(last ?? queue, queue), ...counts];
+  return { ...queue, history: [...(last?.history ?? []).slice(-MAX_HISTORY), row] };
+}
+
+export function QueuePage({ topic, group }: QueueName) {
+  const name = { topic, group };
+  const live = usePolled<Sample>((signal, last) => sample(name, signal, last));
+  const actions = live.data && [
+    live.data.dead > 0 && deadLetterButtons(name),
+    limitButtons(live.data),
+    ifAllowed(['delete-offsets', group], h(Button, { look: 'danger', onClick: () => openDialog(h(DeleteQueue, name)) }, 'Delete')),
+  ];
+  const [parent, badges] = [{ label: 'Queues', href: href(['queues']) }, live.data && limitBadges(live.data)];
+  return h(Page, { title: `${topic} for ${group}`, parent, badges, actions }, loaded(live, details));
+}
+
+function details(queue: Sample) {
+  const { topic, group, waiting, delayed, inWork, dead, lost, duplicates, cancelled, workers, partitions, history } = queue;
   const stats = {
     Waiting: count(waiting),
     Oldest: duration(ageOf(queue)),
     Delayed: count(delayed),
     'In work': count(inWork),
     Dead: count(dead),
+    Duplicates: duplicates ? count(duplicates) : undefined,
+    Cancelled: cancelled ? count(cancelled) : undefined,
     Workers: count(workers.length),
   };
+  const rates = [column('Sent', history, 1), column('Accepted', history, 2), column('Failed', history, 3)];
+  const unfinished = [column('Waiting', history, 4), column('Delayed', history, 5), column('In work', history, 6)];
+  const needs: Right[] = [['fetch', topic]];
   const tabs = [
     { id: 'partitions', label: 'Partitions', draw: () => partitionTable(partitions) },
-    { id: 'dead', label: 'Dead letters', draw: () => h(DeadLetters, { topic, group }) },
+    { id: 'delayed', label: 'Delayed jobs', needs, draw: () => h(DelayedJobs, { topic, group, total: delayed }) },
+    { id: 'dead', label: 'Dead letters', needs, draw: () => h(DeadLetters, { topic, group, total: dead }) },
+    { id: 'job', label: 'Find a job', needs, draw: () => h(FindJob, { topic }) },
     { id: 'workers', label: 'Workers', draw: () => workerTable(workers) },
     { id: 'settings', label: 'Settings', draw: () => h(QueueSettings, { group }) },
   ];
-  const held = partitions.find(({ error, problem }) => error ?? problem);
+  const held = partitions.find(({ error, problem, limitProblem }) => error ?? problem ?? limitProblem);
   return [
-    held && h(Notice, { tone: 'warn' }, `Partition ${held.partition}: ${held.error?.message ?? held.problem}`),
+    held && h(Notice, { tone: 'warn' }, `Partition ${held.partition}: ${held.error?.message ?? held.problem ?? held.limitProblem}`),
     lost > 0 && h(Notice, { tone: 'warn' }, `Retention has removed ${plural(lost, 'record')} before the group was done with them.`),
     h(Stats, { stats }),
+    h(
+      'div',
+      { class: 'columns' },
+      h(Card, null, h(Chart, { label: 'Rates', series: rates, format: rate })),
+      h(Card, null, h(Chart, { label: 'Jobs', series: unfinished, format: compact })),
+    ),
     h(Tabs, { tabs }),
   ];
 }
@@ -78,32 +104,7 @@ function workerTable(rows: Worker[]) {
   return h(Table<Worker>, { label: 'workers', rows, columns, keyOf: ({ memberId }) => memberId, empty });
 }
 
-function DeadLetters({ topic, group }: Name) {
-  const live = usePolled((signal) =>
-    api<{ deadLetters: DeadLetter[] }>('GET', path`api/queues/${topic}/${group}/dead-letters`, { signal }),
-  );
-  const shownValue = ({ record }: DeadLetter) =>
-    (typeof record?.value === 'string' ? record.value : JSON.stringify(record?.value))?.slice(0, SHOWN_CHARACTERS);
-  const retry = (only: DeadLetter) => () => openDialog(h(ClearDeadLetters, { topic, group, action: 'retry', only }));
-  const columns: Column<DeadLetter>[] = [
-    { title: 'Record', value: placeOf, cell: (row) => h('a', { href: href(['topics', topic, row.partition, row.offset]) }, placeOf(row)) },
-    { title: 'Cause', value: ({ cause }) => CAUSES[cause] },
-    { title: 'Deliveries', value: ({ deliveries }) => deliveries, isNumber: true, isMinor: true },
-    { title: 'Died', value: ({ diedAt }) => diedAt, cell: ({ diedAt }) => ago(diedAt), isMinor: true },
-    { title: 'Value', value: shownValue, cell: (row) => h('span', { class: 'mono' }, shownValue(row)), isMinor: true },
-    {
-      title: 'Actions',
-      isUntitled: true,
-      cell: (row) => ifAllowed(['change-dead-letters', group], h(Button, { onClick: retry(row), label: `Retry ${placeOf(row)}` }, 'Retry')),
-    },
-  ];
-  const empty = h(Empty, { title: 'No dead letters.' }, 'A record is dead once a worker rejects it, it fails too often, or it expires.');
-  return loaded(live, ({ deadLetters }) =>
-    h(Table<DeadLetter>, { label: 'dead letters', rows: deadLetters, columns, keyOf: placeOf, sort: '-Died', empty }),
-  );
-}
-
-function QueueSettings({ group }: Pick<Name, 'group'>) {
+function QueueSettings({ group }: Pick<QueueName, 'group'>) {
   const live = usePolled((signal) => api<SettingList>('GET', path`api/groups/${group}/queue-settings`, { signal }));
   const columns: Column<Setting>[] = [
     {
@@ -120,29 +121,7 @@ function QueueSettings({ group }: Pick<Name, 'group'>) {
   ]);
 }
 
-function ClearDeadLetters({ topic, group, action, only }: Name & { readonly action: 'retry' | 'discard'; readonly only?: DeadLetter }) {
-  const records = only === undefined ? 'all' : [{ partition: only.partition, offset: only.offset }];
-  const run = async () => {
-    const done = await api<{ count: number }>('POST', path`api/queues/${topic}/${group}/dead-letters/${action}`, { body: { records } });
-    return `${action === 'retry' ? 'Sent back' : 'Discarded'} ${plural(done.count, 'dead letter')}.`;
-  };
-  const command = {
-    words: `queue ${action}`,
-    args: [topic, group, ...(only === undefined ? [] : [placeOf(only)])],
-    options: { all: only === undefined },
-  };
-  const what = only === undefined ? 'all dead letters' : placeOf(only);
-  if (action === 'retry')
-    return h(
-      ActionDialog,
-      { title: `Retry ${what}`, verb: 'Retry', command, run },
-      h('p', null, `Only the workers of ${group} get them again.`),
-    );
-  const destroys = { name: group, loses: 'They cannot be sent back afterwards. Their records stay in the topic.' };
-  return h(ActionDialog, { title: `Discard ${what}`, verb: 'Discard', command, destroys, run });
-}
-
-function DeleteQueue({ topic, group }: Name) {
+function DeleteQueue({ topic, group }: QueueName) {
   const run = async () => {
     await api('DELETE', path`api/queues/${topic}/${group}`);
     navigate(href(['queues']));

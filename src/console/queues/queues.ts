@@ -8,6 +8,7 @@ import { count, duration } from '../parts/format.ts';
 import { Badge, Page } from '../parts/layout.ts';
 import { Empty, loaded } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
+import { pausedBadge } from './limits.ts';
 
 type Counts = Pick<QueueSummary, 'waiting' | 'delayed' | 'inWork' | 'dead' | 'waitingSince'>;
 
@@ -28,7 +29,7 @@ export const countColumns: readonly Column<Counts>[] = [
 ];
 
 const columns: readonly Column<QueueSummary>[] = [
-  { title: 'Group', value: ({ group }) => group, cell: ({ topic, group }) => h('a', { href: href(['queues', topic, group]) }, group) },
+  { title: 'Group', value: ({ group }) => group, cell: (row) => [h('a', { href: href(['queues', row.topic, row.group]) }, row.group), ' ', pausedBadge(row)] },
   { title: 'Topic', value: ({ topic }) => topic },
   { title: 'Workers', value: ({ workers }) => workers, isNumber: true, isMinor: true },
   ...countColumns,

@@ -59,6 +59,14 @@ export function recordsOf(json: string): LoadedRecord[] {
   return partsOf(membersOf(json).get('records') ?? '[]').map(({ text }) => recordOf(text));
 }
 
+export type WithRecord<Shown> = Omit<Shown, 'record'> & { readonly record: LoadedRecord | undefined };
+
+/** `json` is an object of the API that may have the member `record`. */
+export function withRecord<Shown>(json: string): WithRecord<Shown> {
+  const record = membersOf(json).get('record');
+  return { ...JSON.parse(json), record: record === undefined ? undefined : recordOf(record) };
+}
+
 /** The first `most` bytes. */
 export function bytesOf(base64: string, most = base64.length): Uint8Array {
   return Uint8Array.from(atob(base64.slice(0, 4 * Math.ceil(most / 3))).slice(0, most), (character) => character.charCodeAt(0));

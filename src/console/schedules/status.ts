@@ -1,0 +1,19 @@
+/** How a schedule's timing and state are shown. */
+import { h } from 'preact';
+import type { ScheduleList } from '../../http/api/queues/schedules.ts';
+import { Badge } from '../parts/layout.ts';
+
+export type Schedule = ScheduleList['schedules'][number];
+
+export const MISSED_LABELS = { latest: 'Send the latest', all: 'Send all', skip: 'Skip them' } as const;
+const TONES = { failing: 'bad', paused: 'warn', active: 'good' } as const;
+const UNITS = Object.entries({ d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000 });
+
+export const stateOf = ({ isPaused, problem }: Schedule) => (isPaused ? 'paused' : problem === undefined ? 'active' : 'failing');
+export const stateBadge = (schedule: Schedule) => h(Badge, { tone: TONES[stateOf(schedule)] }, stateOf(schedule));
+
+/** An interval is shown exactly, which `duration` would not do. */
+export function timingOf({ cron, everyMs = 0 }: Schedule): string {
+  const [unit, ms] = UNITS.find(([, each]) => everyMs % each === 0) ?? ['ms', 1];
+  return cron ?? `every ${everyMs / ms} ${unit}`;
+}
