@@ -212,7 +212,7 @@ test('a reader sees the jobs, and only the buttons for its rights', async () => 
   const { acls } = cluster.client.admin;
   await acls.create({ principal: 'reader', operation: 'read', resourceType: 'topic', resourceName: topic });
   await acls.create({ principal: 'reader', operation: 'read', resourceType: 'group', resourceName: group });
-  await using tab = await visit(browser, `http://127.0.0.1:${cluster.ports[0]![1]}`);
+  await using tab = await visit(browser, cluster.secondUrls[0]!);
   const user = userAt(tab.page);
   const asked = tab.page.waitForResponse((response) => response.request().postData()?.includes('change-job') === true);
   await tab.open(`${hash}?tab=delayed`);

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import type { Assignor, Client } from '../../src/client/index.ts';
 import { QUEUES_LEVEL, SHARED_FILES_LEVEL, TEAMS_LEVEL, WORKERS_LEVEL } from '../../src/metadata/feature-levels.ts';
 import { IDS, type MixedCluster } from './cluster.ts';
-import { checkJobFeatures } from './jobs.ts';
 
 const TOPIC = 'left-behind';
 const RULE = { principal: 'alice', operation: 'alter', resourceType: 'connector', resourceName: 'orders' } as const;
@@ -26,7 +25,6 @@ export async function checkFeatures(client: Client, level: number, phase: string
   await (level >= WORKERS_LEVEL ? checkGroupsWork(client) : checkGroupsRefuse(client, `refused-${phase}`));
   await (level >= QUEUES_LEVEL ? checkQueueWorks(client) : checkQueueRefuses(client));
   if (level >= QUEUES_LEVEL) await checkQueueLosses(client, level, `rejecting-${phase}`);
-  await checkJobFeatures(client, level);
   assert.equal((await client.admin.acls.checkOwner({ principal: 'alice' })).state, 'present');
 }
 

@@ -1,6 +1,6 @@
 /** Checks that a queue's unfinished jobs survive the upgrade, and that ids, schedules and limits begin with their feature level. */
 import assert from 'node:assert/strict';
-import type { Client } from '../../src/client/index.ts';
+import type { Client, Producer } from '../../src/client/index.ts';
 import { JOBS_LEVEL } from '../../src/metadata/feature-levels.ts';
 
 const QUEUE = { topic: 'unfinished-jobs', group: 'survivors' };
@@ -71,13 +71,12 @@ export async function finishJobs(client: Client, { state, deliverAt }: LeftJobs)
   ]);
 }
 
-/** For brokers of any release. None may ignore an id, a schedule or a limit. */
-export async function checkJobFeatures(client: Client, level: number): Promise<void> {
+/** For brokers of any release. None may ignore an id, a schedule or a limit. The producer must outlast its refusals. */
+export async function checkJobFeatures(client: Client, producer: Producer, level: number): Promise<void> {
   const { queues, schedules } = client.admin;
   const name = { topic: 'jobs-with-ids', group: 'limited' };
   const { topic, group } = name;
   await client.admin.createTopic({ name: topic, partitions: 1, replicas: 3, ifNotExists: true });
-  await using producer = client.producer();
   const uses = {
     'an id': () => producer.send(topic, { value: 'first', jobId: 'once' }),
     'the same id': () => producer.send(topic, { value: 'second', jobId: 'once' }),
@@ -86,7 +85,7 @@ export async function checkJobFeatures(client: Client, level: number): Promise<v
   };
   for (const [what, use] of Object.entries(uses)) {
     if (level >= JOBS_LEVEL) await use();
-    else await assert.rejects(use, { code: /^(?:UNSUPPORTED_VERSION|INVALID_CONFIG)$/ }, `${what} is not refused at level ${level}`);
+    else await assert.rejects(use, { code: 'UNSUPPORTED_VERSION' }, `${what} is not refused at level ${level}`);
   }
   if (level < JOBS_LEVEL) return;
   await using queue = client.queue(topic, { group });

@@ -20,7 +20,7 @@ import { RUNS_VARIANTS } from '../variants.ts';
 import { BASES, PREVIOUS_LEVEL } from './base.ts';
 import { IDS, MixedCluster } from './cluster.ts';
 import { checkFeatures, checkNewerBrokers, leaveBehind } from './features.ts';
-import { checkJobsKept, finishJobs, type LeftJobs, leaveJobs } from './jobs.ts';
+import { checkJobFeatures, checkJobsKept, finishJobs, type LeftJobs, leaveJobs } from './jobs.ts';
 
 /** The metadata record types that every base can read. */
 const OLDER_RECORDS: readonly string[] = [
@@ -87,6 +87,7 @@ const loads = await Promise.all(
   }),
 );
 await using client = await connect({ bootstrap: cluster.bootstrap });
+const jobProducer = client.producer();
 const failures: string[] = [];
 try {
   await upgrade();
@@ -117,6 +118,7 @@ async function upgrade(): Promise<void> {
   await leaveBehind(client);
   const jobs = await leaveOlderJobs();
   await checkFeatures(client, baseLevel, 'older');
+  await checkJobFeatures(client, jobProducer, baseLevel);
   const controller = await controllerId();
   const [first = 0, second = 0] = IDS.filter((id) => id !== controller);
 
@@ -141,6 +143,7 @@ async function upgrade(): Promise<void> {
     assert.deepEqual(await features(), { finalized: baseLevel, available: FEATURE_LEVEL });
     await operate('all-newer');
     await checkFeatures(client, baseLevel, 'newer');
+  await checkJobFeatures(client, jobProducer, baseLevel);
     await checkNewerBrokers(client, cluster, baseLevel);
   });
   await phase(`feature level ${FEATURE_LEVEL} is finalized, and used`, () => finalize(first));
@@ -174,6 +177,7 @@ async function finalize(id: number): Promise<void> {
   await operate('finalized');
   await checkNewerBrokers(client, cluster, FEATURE_LEVEL);
   await checkFeatures(client, FEATURE_LEVEL, 'finalized');
+  await checkJobFeatures(client, jobProducer, FEATURE_LEVEL);
   await transact('gone-back');
   await checkRecords('gone-back');
   await cluster.whole();
@@ -247,6 +251,7 @@ async function back(id: number): Promise<void> {
   await cluster.whole();
   await operate('gone-back');
   await checkFeatures(client, baseLevel, 'gone-back');
+  await checkJobFeatures(client, jobProducer, baseLevel);
 }
 
 /** A broker of the older release exits with a clear error, and leaves its data intact. */
