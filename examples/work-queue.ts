@@ -1,6 +1,6 @@
 /**
- * A work queue. Each job is sent once and handled by one of the workers. A failed job is retried after a back-off. If all attempts fail, it
- * becomes a dead letter. Two workers share the group 'thumbnails', although the topic has one partition.
+ * A work queue. Each job is handled by one of the workers, even if it is sent twice. A failed job is retried after a back-off. If all
+ * attempts fail, it becomes a dead letter. Two workers share the group 'thumbnails', although the topic has one partition.
  *
  *   npx node examples/work-queue.ts
  *
@@ -22,23 +22,27 @@ const queue = { topic: jobs.name, group: 'thumbnails' };
 await using client = await connect({ bootstrap });
 const { queues } = client.admin;
 await client.admin.createTopic({ name: jobs.name, partitions: 1, ifNotExists: true });
-// Jobs for the same image have the same key, so they run in order. Jobs for different images run concurrently.
+// Jobs for the same image have the same key, so they run in order. Jobs for different images run concurrently, 20 at most.
 await queues.configure(queue.group, {
-  set: { 'share.ordering': 'key', 'share.delivery.count.limit': '3', 'share.retry.backoff.ms': '50' },
+  set: { 'share.ordering': 'key', 'share.delivery.count.limit': '3', 'share.retry.backoff.ms': '50', 'share.max.concurrency': '20' },
 });
 
-// The last job is due in a second.
+// The topic remembers an id for ten minutes, so each run of this program has its own.
+const upload = crypto.randomUUID();
+const jobIdOf = (id: number) => `${upload}/${id}`;
 const producer = client.producer();
-await Promise.all(
-  Array.from({ length: count }, (_, id) =>
-    producer.send(jobs, {
-      key: `image-${id % 50}`,
-      value: { id, image: `image-${id % 50}.png` },
-      delay: id === count - 1 ? 1_000 : undefined,
-    }),
-  ),
-);
+const send = (id: number, delayMs?: number) =>
+  producer.send(jobs, { jobId: jobIdOf(id), key: `image-${id % 50}`, value: { id, image: `image-${id % 50}.png` }, delay: delayMs });
+
+// The last job is due in a second.
+await Promise.all(Array.from({ length: count }, (_, id) => send(id, id === count - 1 ? 1_000 : undefined)));
 console.log(`${count} jobs sent`);
+
+// Neither of these runs: the first is a duplicate, and the second is cancelled.
+await send(0);
+await send(count, 3_600_000);
+await queues.cancel(jobs.name, jobIdOf(count));
+console.log(`a job for later is ${(await queues.job(jobs.name, jobIdOf(count)))?.state}`);
 
 let done = 0;
 let attempts = 0;
@@ -66,6 +70,6 @@ await Promise.all(workers.map((worker) => worker.close()));
 
 const dead = await queues.deadLetters(queue);
 console.log(`${done} done, ${dead.length} failed, ${attempts} attempts`);
-for (const { record, cause, deliveries } of dead)
-  console.log(`dead letter: ${string().decode(record?.key ?? null)}, ${cause} after ${deliveries} deliveries`);
+for (const { record, cause, deliveries, reason } of dead)
+  console.log(`dead letter: ${string().decode(record?.key ?? null)}, ${cause} after ${deliveries} deliveries: ${reason}`);
 await queues.discardDeadLetters(queue, 'all');

@@ -93,7 +93,7 @@ test('orders-by-key finds every order complete and in order', async () => {
 test('work-queue does every job once, retries failures, and dead-letters a job that keeps failing', async () => {
   // Six jobs fail once, and one fails three times.
   expect(await printed('work-queue.ts', { JOBS: '60' })).toBe(
-    '60 jobs sent\n59 done, 1 failed, 68 attempts\ndead letter: image-13, exhausted after 3 deliveries\n',
+    '60 jobs sent\na job for later is cancelled\n59 done, 1 failed, 68 attempts\ndead letter: image-13, exhausted after 3 deliveries: image-13.png is not an image\n',
   );
 });
 
