@@ -39,7 +39,13 @@ export async function measureLateness(client: Client, records: number, figures: 
 }
 
 /** The memory is compared with that after as many jobs without a delay or an id. The cluster loses a broker. */
-export async function measureWaiting(cluster: DevCluster, client: Client, records: number, hasIds: boolean, figures: Figures): Promise<void> {
+export async function measureWaiting(
+  cluster: DevCluster,
+  client: Client,
+  records: number,
+  hasIds: boolean,
+  figures: Figures,
+): Promise<void> {
   const [topic, value] = ['waiting', new Uint8Array(JOB_BYTES)];
   await makeTopic(client, topic, 1);
   await using producer = client.producer();
@@ -65,7 +71,10 @@ export async function measureWaiting(cluster: DevCluster, client: Client, record
     delay: HOUR_MS + Math.floor(Math.random() * HOUR_MS),
     ...(hasIds && { jobId: number === 0 ? firstId : randomUUID() }),
   }));
-  figures.note(hasIds ? 'waiting records with ids' : 'waiting records', (await client.admin.queues.describe({ topic, group: topic })).delayed);
+  figures.note(
+    hasIds ? 'waiting records with ids' : 'waiting records',
+    (await client.admin.queues.describe({ topic, group: topic })).delayed,
+  );
   figures.note('more memory of the largest broker, MB', after - before, { atMost: hasIds ? 100 : 50 });
   const { partitions } = await client.admin.describeTopic(topic);
   const sinceMs = performance.now();

@@ -98,7 +98,8 @@ export class Copy {
         records = [];
       }
       for (const { key, value, headers: given, timestamp, offset } of batch.records) {
-        const headers = given.length === 0 ? NO_HEADERS : given.map((header) => ({ key: copiedName(header.key), schema: BYTES, value: header.value }));
+        const headers =
+          given.length === 0 ? NO_HEADERS : given.map((header) => ({ key: copiedName(header.key), schema: BYTES, value: header.value }));
         if (records.length === 0) from = offset;
         records.push({
           topic,

@@ -1,8 +1,8 @@
 /** Describes many queues, for the lists of the command line and the console. */
 import { concurrently } from '../base/concurrently.ts';
 import { FlotillaError } from '../base/errors.ts';
-import type { Admin, CallOptions, QueueDescription, QueueLimits, QueueName } from '../client/index.ts';
 import { many } from '../base/format-value.ts';
+import type { Admin, CallOptions, QueueDescription, QueueLimits, QueueName } from '../client/index.ts';
 
 const AT_ONCE = 8;
 /** The queue was deleted after it was listed, or the caller may only list it. */

@@ -13,6 +13,7 @@ export type {
   RecordPlace as FindingPlace,
   SeenMark,
 } from '../base/flows.ts';
+export { type MissedTicks, SCHEDULE_HEADER, TICK_HEADER } from '../base/schedules.ts';
 export { partitionForKey } from '../record/partitioner.ts';
 export type { BatchHeader, Compression, CompressionName, Record, RecordHeader } from '../record/types.ts';
 export type { SchemaType } from '../schema/types.ts';
@@ -46,9 +47,18 @@ export type {
   GroupStateName,
   GroupSummary,
 } from './admin/groups.ts';
+export type {
+  DelayedJob,
+  DelayedJobsOptions,
+  JobDescription,
+  JobIdCounts,
+  JobOptions,
+  JobProgress,
+  JobState,
+  JobTime,
+} from './admin/jobs.ts';
 export type { ChangeOptions, TopicChangeOptions } from './admin/operations.ts';
 export type { PartitionRecovery, RecoveryCandidate, RecoveryPlan } from './admin/partition-recovery.ts';
-export type { DelayedJob, DelayedJobsOptions, JobDescription, JobIdCounts, JobOptions, JobProgress, JobState, JobTime } from './admin/jobs.ts';
 export type { QueueLimits } from './admin/queue-limits.ts';
 export type {
   DeadLetter,
@@ -65,12 +75,20 @@ export type {
   QueueSummary,
   RecordPlace,
 } from './admin/queues.ts';
-export { type MissedTicks, SCHEDULE_HEADER, TICK_HEADER } from '../base/schedules.ts';
-export type { ScheduledTopic } from './admin/scheduled-topics.ts';
-export type { ListSchedulesOptions, ScheduleAdmin, ScheduleDescription, ScheduleInfo, ScheduleOwnerOptions, ScheduleSpec, ScheduleTiming, TypedScheduleSpec } from './admin/schedules.ts';
 export type { QuotaAdmin, QuotaChange } from './admin/quotas.ts';
 export { normalizeQuotaEntity } from './admin/quotas.ts';
 export type { OngoingReassignment, PartitionReassignment } from './admin/reassignments.ts';
+export type { ScheduledTopic } from './admin/scheduled-topics.ts';
+export type {
+  ListSchedulesOptions,
+  ScheduleAdmin,
+  ScheduleDescription,
+  ScheduleInfo,
+  ScheduleOwnerOptions,
+  ScheduleSpec,
+  ScheduleTiming,
+  TypedScheduleSpec,
+} from './admin/schedules.ts';
 export type {
   CompatibilityLevel,
   RegisteredSchema,

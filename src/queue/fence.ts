@@ -9,7 +9,10 @@ import { groupSection, type SnapshotSection } from './snapshot-section.ts';
 const GENERATION_SCALE = 2 ** 40;
 
 /** Orders the images of the metadata. The index alone does not, because a recovery of the quorum may lose entries. */
-export function metadataVersionOf(image: { readonly index: number; readonly recovery: { readonly generation: number } | undefined }): number {
+export function metadataVersionOf(image: {
+  readonly index: number;
+  readonly recovery: { readonly generation: number } | undefined;
+}): number {
   return (image.recovery?.generation ?? 0) * GENERATION_SCALE + image.index;
 }
 

@@ -57,7 +57,8 @@ export class PartitionQueues {
       this.groups.set(change.groupId, state);
     } else if (change.type === 'removed') this.groups.delete(change.groupId);
     else if (change.type === 'trimmed') for (const state of this.groups.values()) state.trim(change.offset);
-    else if (change.type === 'trimmedAt') for (const state of this.groups.values()) state.trim(change.offset, change.atMs, this.ids?.skipped);
+    else if (change.type === 'trimmedAt')
+      for (const state of this.groups.values()) state.trim(change.offset, change.atMs, this.ids?.skipped);
     else if (change.type === 'counted') this.groups.get(change.groupId)?.countLosses(change.sinceMs);
     else if (change.type === 'fenced') {
       const state = this.groups.get(change.groupId);

@@ -18,6 +18,7 @@
  */
 import { ByteReader, ByteWriter, UnknownRecordError } from '../rsm/codec.ts';
 import type { Cause } from './changes.ts';
+import { fenceSections } from './fence.ts';
 import { idsSection } from './ids/section.ts';
 import type { Losses, Tally } from './losses.ts';
 import { PartitionQueues } from './partition-queues.ts';
@@ -26,7 +27,6 @@ import { reasonsSection } from './reasons.ts';
 import type { RecordTable } from './record-table.ts';
 import { schedulesSection } from './schedules/snapshot.ts';
 import { type SnapshotSection, sorted } from './snapshot-section.ts';
-import { fenceSections } from './fence.ts';
 
 const VERSION = 3;
 const WITH_LOSSES = 4;

@@ -90,7 +90,10 @@ function walk(payload: Uint8Array, { recordCount, baseTimestamp }: BatchHeader, 
     if (timestamp < oldestTimestamp && timestamp !== NO_TIMESTAMP) oldestTimestamp = timestamp;
   }
   if (reader.position !== reader.end) throw invalidBatch(`${reader.end - reader.position} bytes follow the last record`);
-  return { found: { oldestTimestamp, newestTimestamp, hasUntimed, largestRecordBytes, keyless, schedule, jobIds, hasInvalidJobId }, isNumbered };
+  return {
+    found: { oldestTimestamp, newestTimestamp, hasUntimed, largestRecordBytes, keyless, schedule, jobIds, hasInvalidJobId },
+    isNumbered,
+  };
 }
 
 /** Skips a key or a value. Returns false if it is null. */

@@ -1,5 +1,6 @@
 /** The header that gives a queue's job an id. The last header of this name counts. */
 import type { RecordHeader } from './types.ts';
+import { readUtf8 } from './utf8.ts';
 
 export const JOB_ID_HEADER = 'flotilla-job-id';
 /** What a copy of a job has instead. It has no effect. */
@@ -18,7 +19,7 @@ export function jobIdOf(headers: readonly RecordHeader[]): Uint8Array | undefine
 
 export function jobIdText(headers: readonly RecordHeader[]): string | undefined {
   const id = jobIdOf(headers);
-  return id && new TextDecoder('utf-8', { ignoreBOM: true }).decode(id);
+  return id && readUtf8(id);
 }
 
 /** The headers for a record that is made from a job. With the job's id, a queue would take several such records for duplicates. */

@@ -339,6 +339,7 @@ export class FakeCluster {
       keyof Admin,
       | 'groups'
       | 'queues'
+      | 'schedules'
       | 'flows'
       | 'metadata'
       | 'users'

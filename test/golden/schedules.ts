@@ -16,7 +16,14 @@ const report: ScheduleSettings = {
   isPaused: false,
 };
 const sweep: ScheduleSettings = { ...report, name: 'sweep', timing: { cron: '', everyMs: 1_000, timeZone: 'UTC' }, missed: 'skip' };
-const step = (name: string, from: number) => ({ name, fromMs: at(from), firstMs: at(from + 2), throughMs: at(from + 3), sent: 2, skipped: 1 });
+const step = (name: string, from: number) => ({
+  name,
+  fromMs: at(from),
+  firstMs: at(from + 2),
+  throughMs: at(from + 3),
+  sent: 2,
+  skipped: 1,
+});
 
 const changes: readonly ScheduleChange[] = [
   { type: 'scheduleSet', settings: report, startMs: at(0), skipped: 0 },

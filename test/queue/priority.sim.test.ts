@@ -8,7 +8,8 @@ import { jobs, name, scenario } from './worker-scenario.ts';
 const { group } = name;
 const TOPICS = ['a', 'b', 'c'];
 const weights = { a: 3, b: 1, c: 10 };
-const prioritized: typeof scenario = (title, run) => scenario(title, run, { topics: TOPICS.map((topic) => ({ name: topic, partitions: 3 })) });
+const prioritized: typeof scenario = (title, run) =>
+  scenario(title, run, { topics: TOPICS.map((topic) => ({ name: topic, partitions: 3 })) });
 const countOf = (order: string, topic: string) => order.split(topic).length - 1;
 
 /** Most records go to one broker, so that the others run out first. */
@@ -27,11 +28,14 @@ async function work(client: Client, count: number, { concurrency, during = () =>
   const queue = client.queue(TOPICS, { group, ...options });
   const times: number[] = [];
   let order = '';
-  await queue.run(({ topic }) => {
-    order += topic;
-    if (times.push(Date.now()) === count) void queue.close();
-    return during(order.length);
-  }, { concurrency });
+  await queue.run(
+    ({ topic }) => {
+      order += topic;
+      if (times.push(Date.now()) === count) void queue.close();
+      return during(order.length);
+    },
+    { concurrency },
+  );
   return { order, tookMs: times.at(-1)! - times[0]! };
 }
 
@@ -94,16 +98,20 @@ describe.each([{ 'share.max.records.per.second': '10' }, ...variants({ 'share.ma
   });
 });
 
-scenario('a list of topics is checked, and keeps their types', async ({ client, send }) => {
-  expect(() => client.queue([], { group })).toThrow('1 to 100 different topics');
-  expect(() => client.queue([jobs, 'jobs'], { group })).toThrow('1 to 100 different topics');
-  expect(() => client.queue(['a', 'b'], { group, weights })).toThrow('weights must name exactly the topics of the queue: a, b.');
-  expect(() => client.queue(['a'], { group, weights: { a: 0 } })).toThrow('weights.a must be a whole number');
-  const sums = defineTopic('sums', { value: json<number>() });
-  await client.admin.createTopic({ name: 'sums', partitions: 1 });
-  await Promise.all([send('text'), client.producer().send(sums, { value: 7 })]);
-  const queue = client.queue([sums, jobs], { group });
-  const values = [...(await queue.receive()), ...(await queue.receive()), ...(await queue.receive())].map(({ value }) => value);
-  expectTypeOf(values).toEqualTypeOf<(string | number)[]>();
-  expect(values).toEqual([7, 'text']);
-}, { brokers: 1 });
+scenario(
+  'a list of topics is checked, and keeps their types',
+  async ({ client, send }) => {
+    expect(() => client.queue([], { group })).toThrow('1 to 100 different topics');
+    expect(() => client.queue([jobs, 'jobs'], { group })).toThrow('1 to 100 different topics');
+    expect(() => client.queue(['a', 'b'], { group, weights })).toThrow('weights must name exactly the topics of the queue: a, b.');
+    expect(() => client.queue(['a'], { group, weights: { a: 0 } })).toThrow('weights.a must be a whole number');
+    const sums = defineTopic('sums', { value: json<number>() });
+    await client.admin.createTopic({ name: 'sums', partitions: 1 });
+    await Promise.all([send('text'), client.producer().send(sums, { value: 7 })]);
+    const queue = client.queue([sums, jobs], { group });
+    const values = [...(await queue.receive()), ...(await queue.receive()), ...(await queue.receive())].map(({ value }) => value);
+    expectTypeOf(values).toEqualTypeOf<(string | number)[]>();
+    expect(values).toEqual([7, 'text']);
+  },
+  { brokers: 1 },
+);

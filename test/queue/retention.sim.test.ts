@@ -48,16 +48,20 @@ scenario('the unread jobs behind a kept one are still reported as in danger', jo
   expect(await admin.queues.describe(name)).toMatchObject({ lost: 2 });
 });
 
-scenario('a topic can keep all unfinished jobs, within its limit on bytes', jobs({ 'retention.keep.unfinished': 'true' }), async (scene) => {
-  const { cluster, client, admin, worker, findings } = scene;
-  await client.producer().sendBatch('jobs', Array(3).fill({ value: 'old', timestamp: Date.now() - 7_200_000 }));
-  await delay(10_000);
-  await (await worker().receive({ maxRecords: 1 }))[0]!.ack();
-  await admin.queues.pause(name.group);
-  await delay(10_000);
-  expect(await cluster.records('jobs')).toHaveLength(2);
-  expect(await findings()).toEqual(['queue-holds-retention degraded', 'queue-paused notice']);
-  await admin.alterTopicConfigs('jobs', { set: { 'retention.bytes': '0' } });
-  await delay(10_000);
-  expect(await findings()).toEqual(['queue-lost degraded', 'queue-paused notice']);
-});
+scenario(
+  'a topic can keep all unfinished jobs, within its limit on bytes',
+  jobs({ 'retention.keep.unfinished': 'true' }),
+  async (scene) => {
+    const { cluster, client, admin, worker, findings } = scene;
+    await client.producer().sendBatch('jobs', Array(3).fill({ value: 'old', timestamp: Date.now() - 7_200_000 }));
+    await delay(10_000);
+    await (await worker().receive({ maxRecords: 1 }))[0]!.ack();
+    await admin.queues.pause(name.group);
+    await delay(10_000);
+    expect(await cluster.records('jobs')).toHaveLength(2);
+    expect(await findings()).toEqual(['queue-holds-retention degraded', 'queue-paused notice']);
+    await admin.alterTopicConfigs('jobs', { set: { 'retention.bytes': '0' } });
+    await delay(10_000);
+    expect(await findings()).toEqual(['queue-lost degraded', 'queue-paused notice']);
+  },
+);

@@ -25,17 +25,21 @@ describe('the back-off of run', () => {
     expect(waits(2 ** 32 - 1, 20_000)).toEqual([7_422, 14_844, 20_000, 20_000]);
   });
 
-  scenario('outlasts an outage of a minute, and spreads the retries', async ({ send, worker }) => {
-    await send(...numbers(20));
-    const [backMs, seconds] = [Date.now() + 70_000, [] as number[]];
-    void worker().run(() => {
-      if (Date.now() < backMs) throw new Error('The database is away.');
-      seconds.push(Math.floor(Date.now() / 1_000));
-    });
-    await delay(120_000);
-    expect(seconds).toHaveLength(20);
-    expect(new Set(seconds).size).toBeGreaterThan(5);
-  }, ONE_BROKER);
+  scenario(
+    'outlasts an outage of a minute, and spreads the retries',
+    async ({ send, worker }) => {
+      await send(...numbers(20));
+      const [backMs, seconds] = [Date.now() + 70_000, [] as number[]];
+      void worker().run(() => {
+        if (Date.now() < backMs) throw new Error('The database is away.');
+        seconds.push(Math.floor(Date.now() / 1_000));
+      });
+      await delay(120_000);
+      expect(seconds).toHaveLength(20);
+      expect(new Set(seconds).size).toBeGreaterThan(5);
+    },
+    ONE_BROKER,
+  );
 
   scenario("yields to a group's 0, and the last error outlasts the leader", async ({ cluster, client, send, worker, configure }) => {
     await configure({ 'share.retry.backoff.ms': '0' });
@@ -47,75 +51,107 @@ describe('the back-off of run', () => {
   });
 });
 
-scenario('a job that dies without a reason has its error from before', async ({ client, send, worker, configure }) => {
-  await configure({ 'share.delivery.count.limit': '2', 'share.record.lock.duration.ms': '1s', 'share.renew.acknowledge.enable': 'false' });
-  await send('a', 'b');
-  const queue = worker();
-  for (const job of await queue.receive()) await job.release({ reason: `No ${job.value}.` });
-  await (await queue.receive())[1]!.reject();
-  await delay(2_000);
-  const letters = await client.admin.queues.deadLetters(name);
-  expect(letters.map(({ reason }) => reason)).toEqual(['The lock expired. An earlier error: No a.', 'No b.']);
-}, ONE_BROKER);
+scenario(
+  'a job that dies without a reason has its error from before',
+  async ({ client, send, worker, configure }) => {
+    await configure({
+      'share.delivery.count.limit': '2',
+      'share.record.lock.duration.ms': '1s',
+      'share.renew.acknowledge.enable': 'false',
+    });
+    await send('a', 'b');
+    const queue = worker();
+    for (const job of await queue.receive()) await job.release({ reason: `No ${job.value}.` });
+    await (await queue.receive())[1]!.reject();
+    await delay(2_000);
+    const letters = await client.admin.queues.deadLetters(name);
+    expect(letters.map(({ reason }) => reason)).toEqual(['The lock expired. An earlier error: No a.', 'No b.']);
+  },
+  ONE_BROKER,
+);
 
-scenario('postponing uses no delivery, not even the last', async ({ client, send, worker, configure }) => {
-  await configure({ 'share.delivery.count.limit': '2', 'share.retry.backoff.ms': '0' });
-  await send('a');
-  const calls: [attempt: number, atMs: number][] = [];
-  void worker().run((job) => {
-    if (calls.push([job.attempt, Date.now()]) === 1) throw new Error('no');
-    if (calls.length < 4) void job.postpone({ delay: 2_000 });
-  });
-  await delay(8_000);
-  expect(calls.map(([attempt, atMs]) => `${attempt} at ${Math.floor((atMs - calls[0]![1]) / 1_000)}`)).toEqual(['1 at 0', '2 at 0', '2 at 2', '2 at 4']);
-  expect(await client.admin.queues.describe(name)).toMatchObject({ waiting: 0, delayed: 0, inWork: 0, dead: 0 });
-}, ONE_BROKER);
+scenario(
+  'postponing uses no delivery, not even the last',
+  async ({ client, send, worker, configure }) => {
+    await configure({ 'share.delivery.count.limit': '2', 'share.retry.backoff.ms': '0' });
+    await send('a');
+    const calls: [attempt: number, atMs: number][] = [];
+    void worker().run((job) => {
+      if (calls.push([job.attempt, Date.now()]) === 1) throw new Error('no');
+      if (calls.length < 4) void job.postpone({ delay: 2_000 });
+    });
+    await delay(8_000);
+    expect(calls.map(([attempt, atMs]) => `${attempt} at ${Math.floor((atMs - calls[0]![1]) / 1_000)}`)).toEqual([
+      '1 at 0',
+      '2 at 0',
+      '2 at 2',
+      '2 at 4',
+    ]);
+    expect(await client.admin.queues.describe(name)).toMatchObject({ waiting: 0, delayed: 0, inWork: 0, dead: 0 });
+  },
+  ONE_BROKER,
+);
 
 describe('a handler that hangs', () => {
-  scenario('frees its place, also after its acknowledgement, and does not hold up close', async ({ client, send }) => {
-    await send('hangs', 'acks', 'last');
-    const queue = client.queue(jobs, { group, maxWorkMs: 1_000 });
-    const signals: AbortSignal[] = [];
-    const hang = async (job: Awaited<ReturnType<typeof queue.receive>>[number]) => {
-      signals.push(job.signal);
-      if (job.value === 'acks') await job.ack();
-      if (job.value === 'last') void queue.close({ deadlineMs: 500 });
-      await new Promise(() => {});
-    };
-    await queue.run(hang, { concurrency: 1 });
-    expect(signals.map(({ aborted }) => aborted)).toEqual([true, true, true]);
-  }, ONE_BROKER);
+  scenario(
+    'frees its place, also after its acknowledgement, and does not hold up close',
+    async ({ client, send }) => {
+      await send('hangs', 'acks', 'last');
+      const queue = client.queue(jobs, { group, maxWorkMs: 1_000 });
+      const signals: AbortSignal[] = [];
+      const hang = async (job: Awaited<ReturnType<typeof queue.receive>>[number]) => {
+        signals.push(job.signal);
+        if (job.value === 'acks') await job.ack();
+        if (job.value === 'last') void queue.close({ deadlineMs: 500 });
+        await new Promise(() => {});
+      };
+      await queue.run(hang, { concurrency: 1 });
+      expect(signals.map(({ aborted }) => aborted)).toEqual([true, true, true]);
+    },
+    ONE_BROKER,
+  );
 
-  scenario('ends run once too many go on, but those that end late do not count', async ({ client, send, configure }) => {
-    await configure({ 'share.retry.backoff.ms': '1h' });
-    await send(...numbers(400));
-    let calls = 0;
-    const queue = client.queue(jobs, { group, maxWorkMs: 500 });
-    const running = queue.run(() => (++calls <= 150 ? delay(600) : new Promise(() => {})), { concurrency: 50 });
-    await expect(running).rejects.toThrow('150 calls of the handler have not ended within maxWorkMs');
-    expect(calls).toBe(300);
-  }, ONE_BROKER);
+  scenario(
+    'ends run once too many go on, but those that end late do not count',
+    async ({ client, send, configure }) => {
+      await configure({ 'share.retry.backoff.ms': '1h' });
+      await send(...numbers(400));
+      let calls = 0;
+      const queue = client.queue(jobs, { group, maxWorkMs: 500 });
+      const running = queue.run(() => (++calls <= 150 ? delay(600) : new Promise(() => {})), { concurrency: 50 });
+      await expect(running).rejects.toThrow('150 calls of the handler have not ended within maxWorkMs');
+      expect(calls).toBe(300);
+    },
+    ONE_BROKER,
+  );
 });
 
-scenario('a late acknowledgement counts, unless another worker has the job', async ({ cluster, send, worker, configure }) => {
-  await configure({ 'share.record.lock.duration.ms': '1s', 'share.retry.backoff.ms': '0' });
-  await send('taken', 'left');
-  const [started, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-  const stored: Record<string, boolean> = {};
-  const late = workerOf(await cluster.client());
-  void late.run(async (job) => {
-    started.resolve();
-    await resumed.promise;
-    stored[job.value] = await job.ack();
-  }, { concurrency: 2 });
-  await started.promise;
-  const rejoin = cluster.world.network.isolate('client-3');
-  const [taken] = await worker().receive({ maxRecords: 1, waitMs: 5_000 });
-  resumed.resolve();
-  rejoin();
-  await delay(10_000);
-  expect([stored, taken!.attempt, await taken!.ack()]).toEqual([{ taken: false, left: true }, 2, true]);
-}, ONE_BROKER);
+scenario(
+  'a late acknowledgement counts, unless another worker has the job',
+  async ({ cluster, send, worker, configure }) => {
+    await configure({ 'share.record.lock.duration.ms': '1s', 'share.retry.backoff.ms': '0' });
+    await send('taken', 'left');
+    const [started, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const stored: Record<string, boolean> = {};
+    const late = workerOf(await cluster.client());
+    void late.run(
+      async (job) => {
+        started.resolve();
+        await resumed.promise;
+        stored[job.value] = await job.ack();
+      },
+      { concurrency: 2 },
+    );
+    await started.promise;
+    const rejoin = cluster.world.network.isolate('client-3');
+    const [taken] = await worker().receive({ maxRecords: 1, waitMs: 5_000 });
+    resumed.resolve();
+    rejoin();
+    await delay(10_000);
+    expect([stored, taken!.attempt, await taken!.ack()]).toEqual([{ taken: false, left: true }, 2, true]);
+  },
+  ONE_BROKER,
+);
 
 scenario('a new group gets no aborted job, on later partitions either, and an existing group stays as it is', async ({ cluster }) => {
   const { client, warnings } = await watchedClient(cluster);
@@ -138,24 +174,28 @@ scenario('a new group gets no aborted job, on later partitions either, and an ex
   expect(warnings).toEqual([expect.stringContaining('flotilla queue config old share.isolation.level=read_committed')]);
 });
 
-scenario('an option without effect gets one warning that names ours', async ({ cluster }) => {
-  const { client, warnings } = await watchedClient(cluster);
-  const producer = client.producer();
-  const record = (extra: object) => ({ key: 'k', value: 'v', ...extra });
-  for (let round = 0; round < 2; round++) {
-    await producer.send(jobs, record({ attempts: 3, delay: 1 }));
-    await producer.sendBatch('jobs', [record({ repeat: {} }), record({ topic: 'other', offset: 1, leaderEpoch: 0 })]);
-    producer.enqueue('jobs', record({ colour: 'red' }));
-    await producer.send('jobs', record({}), { delay: 1 } as object);
-    const options = { group, lockDuration: 1, signal: AbortSignal.abort() };
-    await client.queue(jobs, options).run(() => {}, { limiter: {} } as object);
-  }
-  expect(warnings).toEqual([
-    "A record has no option 'attempts' (set the group's share.delivery.count.limit). It has no effect.",
-    "A record has no option 'repeat' (use client.admin.schedules). It has no effect.",
-    "A record has no option 'colour'. It has no effect.",
-    "send has no option 'delay' (put delay into the record). It has no effect.",
-    "queue has no option 'lockDuration' (set the group's share.record.lock.duration.ms). It has no effect.",
-    "queue.run has no option 'limiter' (set the group's share.max.records.per.second). It has no effect.",
-  ]);
-}, ONE_BROKER);
+scenario(
+  'an option without effect gets one warning that names ours',
+  async ({ cluster }) => {
+    const { client, warnings } = await watchedClient(cluster);
+    const producer = client.producer();
+    const record = (extra: object) => ({ key: 'k', value: 'v', ...extra });
+    for (let round = 0; round < 2; round++) {
+      await producer.send(jobs, record({ attempts: 3, delay: 1 }));
+      await producer.sendBatch('jobs', [record({ repeat: {} }), record({ topic: 'other', offset: 1, leaderEpoch: 0 })]);
+      producer.enqueue('jobs', record({ colour: 'red' }));
+      await producer.send('jobs', record({}), { delay: 1 } as object);
+      const options = { group, lockDuration: 1, signal: AbortSignal.abort() };
+      await client.queue(jobs, options).run(() => {}, { limiter: {} } as object);
+    }
+    expect(warnings).toEqual([
+      "A record has no option 'attempts' (set the group's share.delivery.count.limit). It has no effect.",
+      "A record has no option 'repeat' (use client.admin.schedules). It has no effect.",
+      "A record has no option 'colour'. It has no effect.",
+      "send has no option 'delay' (put delay into the record). It has no effect.",
+      "queue has no option 'lockDuration' (set the group's share.record.lock.duration.ms). It has no effect.",
+      "queue.run has no option 'limiter' (set the group's share.max.records.per.second). It has no effect.",
+    ]);
+  },
+  ONE_BROKER,
+);

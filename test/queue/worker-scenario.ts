@@ -35,4 +35,3 @@ export function scenario(title: string, run: (setting: Setting) => Promise<void>
 export async function leaderOf(client: Client): Promise<number> {
   return (await client.admin.describeTopic('jobs')).partitions[0]!.leader!;
 }
-

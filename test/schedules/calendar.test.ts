@@ -11,7 +11,9 @@ const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
 const NOW = Date.parse('2027-01-01T00:00Z');
 
 function calendar(when: string | number, timeZone = '') {
-  return calendarOf(readTiming(typeof when === 'string' ? { cron: when, everyMs: 0, timeZone } : { cron: '', everyMs: when, timeZone }, NOW));
+  return calendarOf(
+    readTiming(typeof when === 'string' ? { cron: when, everyMs: 0, timeZone } : { cron: '', everyMs: when, timeZone }, NOW),
+  );
 }
 
 function ticks(when: string | number, timeZone: string, afterMs: number, count: number): number[] {

@@ -124,14 +124,18 @@ scenario('a clock that is a year behind is a problem, and the schedule catches u
   expect(await times()).toEqual(series(nextTickAt, lastTickAt, 10_000));
 });
 
-for (const configs of [{ 'cleanup.policy': 'compact' }, { 'max.message.bytes': '1024' }, { 'flotilla.schema.validation': 'payload' }]) {
+for (const configs of [
+  { 'cleanup.policy': 'compact' },
+  { 'max.message.bytes': '1024' },
+  { 'flotilla.schema.validation': 'payload' },
+] as const) {
   scenario(`a record that ${Object.keys(configs)} refuses waits as a finding, and holds up no other`, async (scene) => {
     const { admin, set, schedules, expectWhole } = scene;
     const jobs = defineTopic('jobs', { key: string(), value: jsonSchema<number>({ type: 'number' }) });
     const bad = await set({ value: 'x'.repeat(2_000) }, 'bad');
     // With this key, both share a partition.
     const good = await schedules.set(jobs, 'beat', { everyMs: 1_000, key: 'bad', value: 1 });
-    await admin.alterTopicConfigs('jobs', { set: configs as Record<string, never> });
+    await admin.alterTopicConfigs('jobs', { set: configs });
     await expect(set({ value: 'x'.repeat(2_000) }, 'new')).rejects.toThrow(Object.keys(configs)[0]);
     await delay(4_000);
     const detail = expect.stringMatching(`^bad: .*${Object.keys(configs)}`);
@@ -189,17 +193,20 @@ for (const hasFailover of [false, true]) {
   );
 }
 
-scenario('a batch is not sent again if a mock kills the broker between its commit and the answer', async ({ cluster, set, expectWhole }) => {
-  vi.spyOn(BatchValidator.prototype, 'produce').mockImplementationOnce(async function (this: BatchValidator, ...call) {
-    await produce.apply(this, call);
-    cluster.kill(1);
-    return new Promise(() => {});
-  });
-  const { nextTickAt } = await set();
-  await delay(3_000);
-  await cluster.restart(1);
-  await expectWhole(nextTickAt);
-});
+scenario(
+  'a batch is not sent again if a mock kills the broker between its commit and the answer',
+  async ({ cluster, set, expectWhole }) => {
+    vi.spyOn(BatchValidator.prototype, 'produce').mockImplementationOnce(async function (this: BatchValidator, ...call) {
+      await produce.apply(this, call);
+      cluster.kill(1);
+      return new Promise(() => {});
+    });
+    const { nextTickAt } = await set();
+    await delay(3_000);
+    await cluster.restart(1);
+    await expectWhole(nextTickAt);
+  },
+);
 
 scenario('wrong input is refused', async ({ set, schedules, admin }) => {
   await expect(set({ tz: 'Europe/Berlin' } as object)).rejects.toThrow('timeZone');

@@ -13,7 +13,7 @@ const pairs = (records: readonly { key: string; value: unknown }[]) => records.m
 
 test("a stream's outputs do not inherit a job's id, because a queue would run only one of them", () => {
   const driver = defineStreams('app', (from) => from.stream(numbers).to(out)).test();
-  driver.send(numbers, { ...at(0, 'a'), headers: [{ key: 'flotilla-job-id', value: Uint8Array.of(7) }] });
+  driver.send(numbers, { ...at(0, 'a'), headers: { 'flotilla-job-id': '7' } });
   expect(driver.read(out)).toMatchObject([{ headers: [{ key: 'flotilla-original-job-id' }] }]);
 });
 

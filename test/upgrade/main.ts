@@ -143,7 +143,7 @@ async function upgrade(): Promise<void> {
     assert.deepEqual(await features(), { finalized: baseLevel, available: FEATURE_LEVEL });
     await operate('all-newer');
     await checkFeatures(client, baseLevel, 'newer');
-  await checkJobFeatures(client, jobProducer, baseLevel);
+    await checkJobFeatures(client, jobProducer, baseLevel);
     await checkNewerBrokers(client, cluster, baseLevel);
   });
   await phase(`feature level ${FEATURE_LEVEL} is finalized, and used`, () => finalize(first));

@@ -7,8 +7,8 @@ import type { Access } from '../compacted-log.ts';
 import { describeQueues } from '../queues.ts';
 import type { Collector } from './collector.ts';
 import { misplacedIds, movedIds } from './job-ids.ts';
-import { sum } from './readers.ts';
 import { isHeldBack, limitFinding } from './queue-limits.ts';
+import { sum } from './readers.ts';
 
 const AT_ONCE = 32;
 /** How long jobs may wait while no worker holds or takes one. */
@@ -83,7 +83,11 @@ function componentOf(group: string, queues: readonly QueueDescription[], nowMs: 
   return {
     type: 'queue',
     name: group,
-    state: queues[0]?.limits?.isPaused ? 'paused' : queues.some(({ workers, inWork }) => workers.length + inWork > 0) ? 'running' : 'stopped',
+    state: queues[0]?.limits?.isPaused
+      ? 'paused'
+      : queues.some(({ workers, inWork }) => workers.length + inWork > 0)
+        ? 'running'
+        : 'stopped',
     reads: queues.map(({ topic }) => topic),
     writes: [...new Set(parts.flatMap(({ deadLetterTopic }) => deadLetterTopic ?? []))],
     positions: parts.flatMap(positionsOf),

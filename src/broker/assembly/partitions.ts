@@ -11,20 +11,20 @@ import { ProduceLoad } from '../operations/catch-up-reads.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { FetchLoad } from '../operations/fetch-load.ts';
 import type { ClusterContext } from '../operations/other-brokers.ts';
+import { LimitOperations } from '../operations/queues/limits.ts';
 import { AssignedReplicas } from '../partition/assigned-replicas.ts';
 import { HotKeys } from '../partition/hot-keys.ts';
 import { Partitions } from '../partition/partitions.ts';
 import type { QueueHost } from '../queues/host.ts';
 import { BrokerChannels } from '../rpc/other-brokers.ts';
-import { SteadyClock } from '../time/steady-clock.ts';
 import type { ScheduleHost } from '../schedules/host.ts';
+import { SteadyClock } from '../time/steady-clock.ts';
 import { TrustedClock } from '../time/trusted-clock.ts';
 import { DiskMonitor } from '../upkeep/disk-monitor.ts';
 import type { AssemblyContext } from './context.ts';
 import { assembleQueues } from './queues.ts';
 import { assembleSchedules } from './schedules.ts';
 import { assembleTransactions, type TransactionComponents } from './transactions.ts';
-import { LimitOperations } from '../operations/queues/limits.ts';
 
 /** Producers pause before Raft refuses their batches. The rest is room for the batches that one turn starts. */
 const DISK_SHARE = 7 / 8;

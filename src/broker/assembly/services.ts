@@ -32,6 +32,7 @@ import { jobHandlers } from '../rpc/jobs.ts';
 import { listOffsetsHandler } from '../rpc/list-offsets.ts';
 import { produceHandler } from '../rpc/produce-stream.ts';
 import { queueAdminHandlers } from '../rpc/queue-admin.ts';
+import { limitHandlers } from '../rpc/queue-limits.ts';
 import { workerHandlers } from '../rpc/queue-workers.ts';
 import { scheduleHandlers } from '../rpc/schedules.ts';
 import { schemaHandlers } from '../rpc/schemas.ts';
@@ -47,7 +48,6 @@ import type { Quorum } from './quorum.ts';
 import type { SchemaComponents } from './schemas.ts';
 import type { SecurityComponents } from './security.ts';
 import type { Upkeep } from './upkeep.ts';
-import { limitHandlers } from '../rpc/queue-limits.ts';
 
 export interface BrokerComponents {
   readonly assemblyContext: AssemblyContext;

@@ -5,9 +5,9 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { GroupConfig } from './groups.ts';
 import type { BrokerKey } from './keys.ts';
 import { probableName } from './names.ts';
+import { limitKeys } from './queue-limits.ts';
 import { type BoundedName, boundedNames, type QueueConfig, queueKeys } from './queues.ts';
 import { type ConfigKey, type ConfigValue, parseConfigValue } from './value.ts';
-import { limitKeys } from './queue-limits.ts';
 
 const INT32_MAX = 2_147_483_647;
 /** Bounds the metadata. The longest value is the name of a topic. */

@@ -25,7 +25,10 @@ export function checkValuesLevel(featureLevel: number, settings: Iterable<readon
     const level = levelOf(key, value);
     if (featureLevel >= level) continue;
     const advice = 'When all brokers are upgraded, raise it with flotilla feature upgrade.';
-    throw new FlotillaError('INVALID_CONFIG', `${key}=${value} needs feature level ${level}, but the cluster is at ${featureLevel}. ${advice}`);
+    throw new FlotillaError(
+      'INVALID_CONFIG',
+      `${key}=${value} needs feature level ${level}, but the cluster is at ${featureLevel}. ${advice}`,
+    );
   }
 }
 

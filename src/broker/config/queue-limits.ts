@@ -10,7 +10,7 @@ export const limitKeys: readonly ConfigKey[] = [
     max: 1_000_000,
     isBound: false,
     dynamic: true,
-    doc: "How many records all workers of the group may hold together, over all its topics. If it is not set, there is no such limit.",
+    doc: 'How many records all workers of the group may hold together, over all its topics. If it is not set, there is no such limit.',
   },
   {
     key: 'share.max.records.per.second',

@@ -3,8 +3,8 @@ import { byIdentity } from '../../base/cache.ts';
 import type { Random } from '../../base/environment.ts';
 import { MAX_DELIVERIES } from '../../queue/record-table.ts';
 import { durationOfReset, groupValue } from './group-settings.ts';
-import type { BoundedName, QueueConfig } from './queues.ts';
 import { type QueueLimits, queueLimits } from './queue-limits.ts';
+import type { BoundedName, QueueConfig } from './queues.ts';
 
 const MAX_LOCKS = 100_000;
 /** With the default multiplier and delivery limit, the waits add up to 75 s. Jitter only lengthens them. */

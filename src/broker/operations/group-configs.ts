@@ -4,11 +4,11 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { SetGroupConfigs } from '../../controller/types.ts';
 import { groupConfigWith, validateGroupSettings } from '../config/group-settings.ts';
 import type { GroupConfig } from '../config/groups.ts';
+import { limitKeys } from '../config/queue-limits.ts';
 import type { BrokerContext } from './context.ts';
 import { checkGroupId } from './group-input.ts';
 import { DEAD_LETTER_TOPIC } from './queues/dead-letter-rights.ts';
 import { deadLetterTopic } from './queues/dead-letter-topic.ts';
-import { limitKeys } from '../config/queue-limits.ts';
 import { checkJobsLevel } from './queues/level.ts';
 
 /** The settings that apply to the group now. */

@@ -48,7 +48,11 @@ export class IdArrivals {
    * Call it just before the batch is proposed. There is no clock below the feature level of ids. Errors: UNSUPPORTED_VERSION,
    * INVALID_RECORD, those of Replica.propose.
    */
-  admit({ jobIds = 0, hasInvalidJobId }: Pick<Inspection, 'jobIds' | 'hasInvalidJobId'>, recordCount: number, clock: IdClock | undefined): void {
+  admit(
+    { jobIds = 0, hasInvalidJobId }: Pick<Inspection, 'jobIds' | 'hasInvalidJobId'>,
+    recordCount: number,
+    clock: IdClock | undefined,
+  ): void {
     const { topic, replica, idSettings, state } = this.#partition;
     if (idSettings.jobIdWindowMs === 0) return;
     if (clock === undefined) {

@@ -91,7 +91,12 @@ export class DeadLetterCopier {
     for (const [offset, details] of dead) {
       const record = copiesRecords ? await this.#recordAt(offset) : undefined;
       const own = record?.headers.filter(({ key }) => !key.startsWith(PREFIX) && key !== DELIVER_AT_HEADER && key !== EXPIRES_AT_HEADER);
-      builder.append(record?.key ?? null, record?.value ?? null, [...headersOfCopy(own ?? []), ...this.#headers(offset, details)], environment.wallMs());
+      builder.append(
+        record?.key ?? null,
+        record?.value ?? null,
+        [...headersOfCopy(own ?? []), ...this.#headers(offset, details)],
+        environment.wallMs(),
+      );
       if (builder.sizeBytes >= BATCH_BYTES) break;
     }
     const { count } = builder;

@@ -6,11 +6,11 @@ import { knownLosses, type Losses } from '../../queue/losses.ts';
 import { NEVER } from '../../queue/queue-state.ts';
 import type { Row } from '../../queue/record-table.ts';
 import { utf8Size } from '../../record/utf8.ts';
+import { keptTo } from './kept-records.ts';
 import type { Queue } from './queue.ts';
 import { type BatchRecord, slicesOf } from './selection.ts';
 import { freeLocks, MAX_BLOCKED } from './selection-pass.ts';
 import { storedRecord } from './stored-record.ts';
-import { keptTo } from './kept-records.ts';
 
 /** Only this many of the unread records are looked at. The others count as waiting, even if they are delayed. */
 export const MAX_INSPECTED = 20_000;

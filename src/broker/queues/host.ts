@@ -5,9 +5,9 @@ import type { Partition } from '../partition/partition.ts';
 import { PeriodicTask } from '../time/periodic-task.ts';
 import type { BatchCache } from './batch-cache.ts';
 import type { BrokerQueueContext } from './context.ts';
+import { keptFrom } from './kept-records.ts';
 import { LedQueues } from './led-queues.ts';
 import type { Queue } from './queue.ts';
-import { keptFrom } from './kept-records.ts';
 
 /** A request opens a new leader's queues at once. Without workers they are opened within this time, so that their locks expire. */
 const SWEEP_MS = 10_000;

@@ -8,8 +8,8 @@ import { ChangeWriter } from './change-writer.ts';
 import type { BrokerQueueContext, QueueContext } from './context.ts';
 import { IdChecker } from './ids/checker.ts';
 import { IdSweeper } from './ids/sweeper.ts';
-import { Queue } from './queue.ts';
 import type { CountRequest, LockReport } from './limits/protocol.ts';
+import { Queue } from './queue.ts';
 
 export const MAX_GROUPS_PER_PARTITION = 1_000;
 const CHANGED_TOGETHER = 10_000;

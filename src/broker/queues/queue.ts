@@ -10,12 +10,12 @@ import { backoffAfter, handlerBackoffAfter } from '../config/queue-settings.ts';
 import type { QueueContext } from './context.ts';
 import { DeadLetterCopier } from './dead-letter-copier.ts';
 import { ExpiredLocks } from './expired-locks.ts';
+import { Gate } from './limits/gate.ts';
 import { type HeldLock, Locks } from './locks.ts';
 import { type AcquireRequest, type Delivery, Selection } from './selection.ts';
 import { freeLocks, isTaken, type PassedQueue, readsOn, SelectionPass } from './selection-pass.ts';
 import { Uncommitted } from './uncommitted.ts';
 import { type Watcher, Watchers } from './watchers.ts';
-import { Gate } from './limits/gate.ts';
 
 /** A request that has records reads no more batches after this time. One that has none gives up after the longer time. */
 const READ_MS = 20;
@@ -133,7 +133,8 @@ export class Queue implements PassedQueue {
     for (const { lock, dueMs } of this.expired.take(holder, offsets)) {
       const { offset, deliveries, lockMs } = lock;
       const row = this.state.open.get(offset);
-      if (row === undefined || uncommitted.has(offset) || this.context.ids.isReserved(offset) || offset < partition.logStartOffset) continue;
+      if (row === undefined || uncommitted.has(offset) || this.context.ids.isReserved(offset) || offset < partition.logStartOffset)
+        continue;
       const current = this.locks.get(offset);
       const refund = { type: 'refunded', groupId, offsets: [offset] } as const;
       if (current === undefined && row.deliveries === deliveries && row.timeMs === dueMs) {

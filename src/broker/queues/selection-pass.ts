@@ -8,10 +8,10 @@ import type { Row } from '../../queue/record-table.ts';
 import type { OpenedBatch } from '../../record/opened-batch.ts';
 import type { QueueSettings } from '../config/queue-settings.ts';
 import type { QueueContext } from './context.ts';
+import type { Gate } from './limits/gate.ts';
 import type { Locks } from './locks.ts';
 import type { BatchRecord, Selection } from './selection.ts';
 import type { Uncommitted } from './uncommitted.ts';
-import type { Gate } from './limits/gate.ts';
 
 /** While this many records wait behind others with their key, the queue reads no further. */
 export const MAX_BLOCKED = 100_000;
@@ -39,7 +39,12 @@ export function readsOn({ state }: PassedQueue, { maxWaiting }: QueueSettings): 
 
 /** Whether a record that is due by the replicated state cannot be taken. */
 export function isTaken({ context, locks, uncommitted }: PassedQueue, offset: number): boolean {
-  return locks.get(offset) !== undefined || uncommitted.has(offset) || context.ids.isReserved(offset) || offset < context.partition.logStartOffset;
+  return (
+    locks.get(offset) !== undefined ||
+    uncommitted.has(offset) ||
+    context.ids.isReserved(offset) ||
+    offset < context.partition.logStartOffset
+  );
 }
 
 export class SelectionPass {

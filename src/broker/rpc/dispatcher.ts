@@ -46,7 +46,12 @@ const services: readonly DescService[] = [
 
 /** Whether the method belongs to a service that only brokers may call. */
 export const isBetweenBrokers = ({ parent }: DescMethod) =>
-  parent === Raft || parent === Controller || parent === TransactionPeers || parent === SchemaPeers || parent === QueuePeers || parent === SchedulePeers;
+  parent === Raft ||
+  parent === Controller ||
+  parent === TransactionPeers ||
+  parent === SchemaPeers ||
+  parent === QueuePeers ||
+  parent === SchedulePeers;
 
 /** Identify is exempt, because brokers call it at any configured address before they know which listener is for brokers. */
 const isOfBrokers = (method: DescMethod) => isBetweenBrokers(method) && method !== Raft.method.identify;

@@ -30,17 +30,17 @@ import type { OtherBrokers } from '../operations/other-brokers.ts';
 import type { CommandContext } from '../operations/queues/commands.ts';
 import type { DeadLetterContext } from '../operations/queues/dead-letter-topic.ts';
 import type { TicksContext } from '../operations/schedules/ticks.ts';
+import type { LimitPeer } from '../queues/limits/protocol.ts';
 import type { SchemasLeader } from '../schemas/leader.ts';
 import type { TransactionPeer } from '../transactions/peer.ts';
 import { FORWARDED_HEADER } from './call.ts';
 import { settingFromWire } from './describe-configs.ts';
 import { partitionsFromWire } from './describe-topic.ts';
+import { remoteLimitPeer } from './queue-limits.ts';
 import { commandMethods, commandToWire, resultFromWire } from './queue-wire.ts';
 import { remoteLeader } from './schemas.ts';
 import { TransactionLink } from './transaction-link.ts';
 import { fromWireError } from './wire.ts';
-import type { LimitPeer } from '../queues/limits/protocol.ts';
-import { remoteLimitPeer } from './queue-limits.ts';
 
 export interface BrokerChannelsOptions {
   /** This broker's id, which is sent with forwarded calls. */

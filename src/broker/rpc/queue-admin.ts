@@ -10,11 +10,11 @@ import { awaitMetadata } from '../operations/decisions.ts';
 import type { QueueCommand } from '../operations/queues/commands.ts';
 import { appendDeadLetters } from '../operations/queues/dead-letter-topic.ts';
 import type { ShareGroup } from '../operations/queues/share-groups.ts';
+import { within } from '../time/deadline.ts';
 import { settingToWire } from './describe-configs.ts';
 import { operationHandler } from './operation-handler.ts';
 import { commandMethods, resultToWire } from './queue-wire.ts';
 import { errorForClient } from './wire.ts';
-import { within } from '../time/deadline.ts';
 
 /** The settings of a group that concern queues. */
 const QUEUE_SETTING = /^(?:share|errors)\./;

@@ -94,7 +94,14 @@ async function receive(
   const maxRecords = throttleMs > 0 ? 0 : Math.min(request.maxRecords, MAX_RECORDS);
   const maxBytes = Math.max(1, readableBytes(context.quotas, caller, Math.min(request.maxBytes || MAX_BYTES, MAX_BYTES)));
   const queues = await deliveries.queuesOf(worker, partitions);
-  const acquired = await deliveries.acquire(queues, { holder, maxRecords, maxBytes, completesBatch: false, isolatesFailures: false, runsHandler });
+  const acquired = await deliveries.acquire(queues, {
+    holder,
+    maxRecords,
+    maxBytes,
+    completesBatch: false,
+    isolatesFailures: false,
+    runsHandler,
+  });
   const sent = partitions.flatMap(({ partition }, at) => {
     const delivery = acquired[at];
     if (delivery === undefined) return [];

@@ -19,7 +19,9 @@ export function scheduleHandlers(broker: BrokerContext, host: ScheduleHost): [st
     operationHandler(broker, Schedules.method.setSchedule, async (request, call) => ({
       schedule: await operations.set(request, recordFromWire(request.record), call),
     })),
-    operationHandler(broker, Schedules.method.changeSchedule, async (request, call) => ({ schedule: await operations.change(request, call) })),
+    operationHandler(broker, Schedules.method.changeSchedule, async (request, call) => ({
+      schedule: await operations.change(request, call),
+    })),
     operationHandler(broker, Schedules.method.listSchedules, async (request, call) => {
       const { schedules, record, hasMore } = await operations.list(request, call);
       return { schedules: schedules.map((schedule) => ({ ...schedule, record: record && recordToWire(record) })), hasMore };

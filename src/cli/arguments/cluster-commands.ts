@@ -55,7 +55,9 @@ export function defineFinding(program: Command, choose: Choose): void {
   const finding = program.command('finding').description('Lists what has failed, stalled or lost records');
   finding
     .command('list')
-    .description('Lists the problems of your connectors, queries, streams applications, queues, schedules and groups. Exits with 1 if one is degraded')
+    .description(
+      'Lists the problems of your connectors, queries, streams applications, queues, schedules and groups. Exits with 1 if one is degraded',
+    )
     .addHelpText('after', examples('flotilla finding list', "flotilla finding list --json | jq '.findings[].kind'"))
     .action(() => choose(async (session) => (await import('../commands/finding.ts')).listFindings(session)));
   finding

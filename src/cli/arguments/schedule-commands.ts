@@ -15,7 +15,9 @@ export function defineSchedule(program: Command, choose: Choose): void {
     .option('--cron <expression>', 'Five fields in quotes, six with the seconds first, or a name such as @daily')
     .addOption(new Option('--every <time>', 'Interval, such as 30s, 15m or 1d').argParser(interval).conflicts('cron'))
     .option('--time-zone <name>', 'IANA name, such as Europe/Berlin (default: UTC)')
-    .addOption(new Option('--missed <which>', 'Which ticks are sent if they are over a minute late').choices(MISSED_TICKS).default('latest'))
+    .addOption(
+      new Option('--missed <which>', 'Which ticks are sent if they are over a minute late').choices(MISSED_TICKS).default('latest'),
+    )
     .option('--key <text>', "The record's key")
     .requiredOption('--value <text>', "The record's value")
     .option('--header <name=value>', 'Adds a header; can be repeated', value.header)

@@ -1,7 +1,7 @@
 /** `flotilla queue job | cancel | reschedule | delayed`. */
 import { quoted } from '../../base/format-value.ts';
 import { localTime } from '../../base/parse-time.ts';
-import { type Client, type DelayedJob, type DelayedJobsOptions, type JobDescription, type QueueName } from '../../client/index.ts';
+import type { Client, DelayedJob, DelayedJobsOptions, JobDescription, QueueName } from '../../client/index.ts';
 import { jobIdOf } from '../../record/job-id.ts';
 import { Failure } from '../failures.ts';
 import { table } from '../output/table.ts';

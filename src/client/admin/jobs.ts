@@ -178,6 +178,8 @@ function stateOf({ state: number, dueMs }: { readonly state: number; readonly du
 
 function recordsOf({ codecs, observer }: Cluster, topic: string, partition: number, chunks: readonly Uint8Array[]): Map<number, Record> {
   const decoder = new BatchDecoder(codecs, {}, observer);
-  const records = chunks.flatMap(splitBatches).flatMap((batch) => decoder.recordsFrom(0, { topic, partition }, batch, readBatchHeader(batch)));
+  const records = chunks
+    .flatMap(splitBatches)
+    .flatMap((batch) => decoder.recordsFrom(0, { topic, partition }, batch, readBatchHeader(batch)));
   return new Map(records.map((record) => [record.offset, record]));
 }

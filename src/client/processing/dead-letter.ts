@@ -40,7 +40,10 @@ export function deadLetter(record: FailedRecord, group: string, attempts: number
   return {
     key: keyBytes,
     value: valueBytes,
-    headers: [...headersOfCopy(headers).filter(({ key }) => !key.startsWith('dead-letter.')), ...added.map(([key, value]) => ({ key, value }))],
+    headers: [
+      ...headersOfCopy(headers).filter(({ key }) => !key.startsWith('dead-letter.')),
+      ...added.map(([key, value]) => ({ key, value })),
+    ],
   };
 }
 

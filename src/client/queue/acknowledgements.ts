@@ -101,10 +101,10 @@ export function groupToWire(group: readonly PendingAcknowledgement[]): MessageIn
   const { lock, outcome } = group[0] as PendingAcknowledgement;
   const { type, delayMs, reason = '' } = outcome;
   return {
-      partition: lock.partition,
-      holder: lock.holder,
-      type: wireTypes[type],
-      message: reason.slice(0, MAX_REASON_LENGTH).toWellFormed(),
+    partition: lock.partition,
+    holder: lock.holder,
+    type: wireTypes[type],
+    message: reason.slice(0, MAX_REASON_LENGTH).toWellFormed(),
     isPostponed: type === 'postpone',
     offsets: lock.offset < 0 ? [] : group.map((pending) => pending.lock.offset),
     ...(delayMs !== undefined && { delayMs }),

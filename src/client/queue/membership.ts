@@ -24,7 +24,11 @@ export class QueueMembership {
   #isStarted = false;
 
   /** With an empty `memberId`, it only registers the queue. */
-  constructor(cluster: Cluster, fields: { readonly groupId: string; readonly topic: string; readonly memberId: string }, isolation: QueueOptions['isolation']) {
+  constructor(
+    cluster: Cluster,
+    fields: { readonly groupId: string; readonly topic: string; readonly memberId: string },
+    isolation: QueueOptions['isolation'],
+  ) {
     this.#cluster = cluster;
     this.#coordinator = new GroupCoordinator(cluster, fields.groupId);
     this.#fields = fields;

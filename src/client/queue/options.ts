@@ -3,7 +3,17 @@ import { FlotillaError } from '../../base/errors.ts';
 import { readTopic } from '../consumer/options.ts';
 import { readGroup } from '../group/subscribe-options.ts';
 import { readEnd } from '../options/place.ts';
-import { abortSignal, duration, integer, invalidOption, type OptionReader, type OptionReaders, objectLike, oneOf, text } from '../options/values.ts';
+import {
+  abortSignal,
+  duration,
+  integer,
+  invalidOption,
+  type OptionReader,
+  type OptionReaders,
+  objectLike,
+  oneOf,
+  text,
+} from '../options/values.ts';
 import { defineTopic, type Topic } from '../topics/topic.ts';
 
 export interface QueueOptions {
@@ -70,7 +80,14 @@ const weights: OptionReader<QueueOptions['weights']> = (value, name) => {
   return Object.fromEntries(given.map(([topic, weight]) => [topic, integer(1, MAX_WEIGHT)(weight, `${name}.${topic}`)]));
 };
 
-export const queueReads: OptionReaders<QueueOptions> = { group: readGroup, from: readEnd, isolation: oneOf('read_committed', 'read_uncommitted'), weights, maxWorkMs: duration, signal: abortSignal };
+export const queueReads: OptionReaders<QueueOptions> = {
+  group: readGroup,
+  from: readEnd,
+  isolation: oneOf('read_committed', 'read_uncommitted'),
+  weights,
+  maxWorkMs: duration,
+  signal: abortSignal,
+};
 export const queueRunReads: OptionReaders<QueueRunOptions> = { concurrency: integer(1) };
 export const receiveReads: OptionReaders<ReceiveOptions> = { maxRecords: integer(1, MAX_RECEIVED), waitMs: duration, signal: abortSignal };
 export const rejectReads: OptionReaders<RejectOptions> = { reason: text };

@@ -122,8 +122,7 @@ export class Queue<Received extends QueueRecord<unknown, unknown> = QueueRecord>
     if (!this.#begin(maxRecords)) return this.#ended().then(() => []);
     const records = await this.#take(maxRecords, waitMs, signal);
     if (this.#closing.signal.aborted) return this.#ended().then(() => []);
-    if (records.length > 0 || signal?.aborted || this.#intake.isDrained || this.#intake.isConnected)
-      return records;
+    if (records.length > 0 || signal?.aborted || this.#intake.isDrained || this.#intake.isConnected) return records;
     throw new FlotillaError('REQUEST_TIMED_OUT', `No broker of topic ${this.topics.join(', ')} and group ${this.group} answered in time.`);
   }
 
@@ -167,7 +166,9 @@ export class Queue<Received extends QueueRecord<unknown, unknown> = QueueRecord>
 
   /** @internal Acknowledges or renews a record that any worker has received. Resolves with whether the lock still held. */
   async acknowledge(lock: LockName, outcome: Outcome): Promise<boolean> {
-    const sentMs = await new Promise<number | undefined>((resolve) => this.#intake.receiverOf(this.topic).acknowledge(lock, outcome, resolve));
+    const sentMs = await new Promise<number | undefined>((resolve) =>
+      this.#intake.receiverOf(this.topic).acknowledge(lock, outcome, resolve),
+    );
     if (this.#failure !== undefined) throw this.#failure.error;
     return sentMs !== undefined;
   }

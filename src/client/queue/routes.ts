@@ -122,7 +122,15 @@ export class Routes {
     const led = groupBy(awake, (partition) => metadata.leader(this.#name, partition)?.address);
     for (const address of led.keys()) {
       if (address === undefined || this.#byAddress.has(address)) continue;
-      this.#byAddress.set(address, { address, partitions: [], isDrained: false, isEmpty: false, calls: 0, wait: undefined, throttledUntilMs: 0 });
+      this.#byAddress.set(address, {
+        address,
+        partitions: [],
+        isDrained: false,
+        isEmpty: false,
+        calls: 0,
+        wait: undefined,
+        throttledUntilMs: 0,
+      });
     }
     this.#byPartition.clear();
     for (const route of this.#byAddress.values()) {

@@ -5,7 +5,16 @@ import { otherTimeUnit } from '../../base/time-units.ts';
 import { headersOfCopy, isValidJobId, JOB_ID_HEADER, MAX_JOB_ID_BYTES } from '../../record/job-id.ts';
 import type { RecordHeader } from '../../record/types.ts';
 import { writeUtf8 } from '../../record/utf8.ts';
-import { checkNames, type FieldWarnings, noRecord, noValue, wrongData, wrongHeaders, wrongPartition, wrongTimestamp } from './record-mistakes.ts';
+import {
+  checkNames,
+  type FieldWarnings,
+  noRecord,
+  noValue,
+  wrongData,
+  wrongHeaders,
+  wrongPartition,
+  wrongTimestamp,
+} from './record-mistakes.ts';
 import { type RecordSchedule, withSchedule } from './schedule.ts';
 
 /** A key, value or header value. Strings are sent as UTF-8. Do not modify a Uint8Array until its record is acknowledged. */

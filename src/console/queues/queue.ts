@@ -25,7 +25,7 @@ type Partition = QueueDescription['partitions'][number];
 type Worker = QueueDescription['workers'][number];
 type Setting = SettingList['settings'][number];
 
-interface Sample extends QueueDescription, Reading {
+interface Sample extends QueueDescription, Pick<Reading, 'at'> {
   /** Rows of a time, the three rates, and the waiting, delayed and running jobs, since the page was opened. */
   readonly history: readonly (readonly (number | null)[])[];
 }

@@ -29,7 +29,11 @@ export const countColumns: readonly Column<Counts>[] = [
 ];
 
 const columns: readonly Column<QueueSummary>[] = [
-  { title: 'Group', value: ({ group }) => group, cell: (row) => [h('a', { href: href(['queues', row.topic, row.group]) }, row.group), ' ', pausedBadge(row)] },
+  {
+    title: 'Group',
+    value: ({ group }) => group,
+    cell: (row) => [h('a', { href: href(['queues', row.topic, row.group]) }, row.group), ' ', pausedBadge(row)],
+  },
   { title: 'Topic', value: ({ topic }) => topic },
   { title: 'Workers', value: ({ workers }) => workers, isNumber: true, isMinor: true },
   ...countColumns,

@@ -25,7 +25,11 @@ export function readInput(shapes: v.ObjectEntries, fromPath: ReadonlyMap<string,
 }
 
 /** Throws 415, INVALID_REQUEST, or the errors of `Exchange.text`. */
-export async function readJson<Shape extends v.GenericSchema>(exchange: Exchange, shape: Shape, parse = parseJson): Promise<v.InferOutput<Shape>> {
+export async function readJson<Shape extends v.GenericSchema>(
+  exchange: Exchange,
+  shape: Shape,
+  parse = parseJson,
+): Promise<v.InferOutput<Shape>> {
   const text = await exchange.text();
   const { mediaType } = exchange;
   if (text !== '' && !JSON_TYPES.test(mediaType))

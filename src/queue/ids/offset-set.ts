@@ -49,7 +49,8 @@ export class OffsetSet {
 
   /** Whether {@link trim} would change something. */
   hasBlockBelow(offset: number): boolean {
-    return this.#blocks.keys().some((first) => first + BLOCK_OFFSETS <= offset);
+    for (const first of this.#blocks.keys()) if (first + BLOCK_OFFSETS <= offset) return true;
+    return false;
   }
 
   /** Removes the blocks that lie wholly below the offset. */

@@ -15,7 +15,10 @@ export const idsSection: SnapshotSection = {
   number: 10,
   isEmpty: ({ ids }) => ids === undefined,
   write(w, { ids }) {
-    const { checkedTo, counts, partitionCount, grownAtMs, arrivals, rescheduled, skipped, table } = must(ids, 'a written section is filled');
+    const { checkedTo, counts, partitionCount, grownAtMs, arrivals, rescheduled, skipped, table } = must(
+      ids,
+      'a written section is filled',
+    );
     w.varint(checkedTo).varint(counts.duplicates).varint(counts.cancelled).varint(counts.misplaced);
     w.varint(partitionCount).varint(grownAtMs).varint(arrivals.length);
     for (const { offset, atMs } of arrivals) w.varint(offset).varint(atMs);

@@ -52,7 +52,9 @@ describe('on a SASL listener', () => {
     const methods = (await allServices()).flatMap((service) => service.methods);
     expect(methods.length).toBeGreaterThan(40);
     for (const method of methods) {
-      const isOfBrokers = [Raft, Controller, TransactionPeers, SchemaPeers, SchedulePeers, QueuePeers].some((service) => service === method.parent);
+      const isOfBrokers = [Raft, Controller, TransactionPeers, SchemaPeers, SchedulePeers, QueuePeers].some(
+        (service) => service === method.parent,
+      );
       const outcomes = [];
       for (const headers of [{}, { authorization: 'Cluster' }, { authorization: 'Cluster AAAA' }, ...(isOfBrokers ? [alice] : [])])
         outcomes.push(await world.ask(world.channel(1), method, create(method.input), headers));

@@ -59,7 +59,10 @@ test('a postponed record keeps its delivery, and a dead one has its reason', asy
 
 test('a job is sent once, found, rescheduled and cancelled by its id', async () => {
   const jobId = 'invoice/7';
-  const { path, receive } = await queueWith('invoices', [...Array(2).fill({ value: 'a', jobId, delay: 60_000 }), { value: 'b', jobId: 'b' }]);
+  const { path, receive } = await queueWith('invoices', [
+    ...Array(2).fill({ value: 'a', jobId, delay: 60_000 }),
+    { value: 'b', jobId: 'b' },
+  ]);
   const job = (action: string, id = jobId) => `/api/topics/invoices/job${action}?id=${encodeURIComponent(id)}`;
   expect(await api.get(job(''))).toMatchObject({ job: { state: 'delayed', record: { value: 'a' } } });
   expect(await api.get(job('', 'unknown'))).toEqual({});

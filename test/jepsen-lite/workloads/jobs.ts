@@ -133,7 +133,8 @@ export class JobsWorkload implements Workload {
       setTimeout(random.chance(0.5) ? 0 : random.below(MAX_DELAY_MS)).then(() => send(second, { id, copy: 2, dueMs })),
     ]);
     this.#sent.add(id);
-    if (random.chance(0.1)) {
+    const isCancelled = random.chance(0.1);
+    if (isCancelled) {
       if (await queues.cancel(this.topic, jobId, CALL)) this.#cancelled.set(id, monotonicMs());
     } else if (random.chance(0.1)) {
       const due = monotonicMs() + MAX_DELAY_MS;

@@ -23,7 +23,8 @@ async function useId(client: Client, jobId: string, random: SeededRandom) {
       job ??= { place: `${jobId}@${Math.min(...sent.map(({ offset }) => offset))}`, dueMs };
     } else if (draw === 1) {
       // An attempt whose answer was lost may have let the job run.
-      job.dueMs = (await queues.reschedule('jobs', jobId, { deliverAt: dueMs }, call)) ? dueMs : Math.min(dueMs, job.dueMs);
+      const isMoved = await queues.reschedule('jobs', jobId, { deliverAt: dueMs }, call);
+      job.dueMs = isMoved ? dueMs : Math.min(dueMs, job.dueMs);
     } else if (await queues.cancel('jobs', jobId, call)) {
       cancelledAtMs.set(job.place, Date.now());
       job = undefined;
@@ -47,27 +48,30 @@ function work(client: Client, group: string): () => Promise<Map<string, number>>
   };
 }
 
-test.each(seeds([1, ...variants(2)], further(2)))('seed %i: each job runs, and none that is a duplicate, cancelled or early', async (seed) => {
-  // Small segments make a restarted broker begin from a snapshot of the ids.
-  const topics = [{ name: 'jobs', partitions: 2, configs: { 'segment.ms': '5000' } }];
-  const { faults } = await simulate({ seeds: [seed], topics }, async (cluster, random) => {
-    const client = await cluster.client();
-    await client.admin.queues.reset({ topic: 'jobs', group: 'live' }, 'beginning', call);
-    let isOver = false;
-    const jumping = jumpClocks(cluster, random.fork(), () => isOver);
-    const finish = work(client, 'live');
-    const used = await Promise.all(Array.from({ length: IDS }, (_, id) => useId(client, `job-${id}`, random.fork())));
-    const live = await finish();
-    isOver = true;
-    await client.admin.queues.reset({ topic: 'jobs', group: 'late' }, 'beginning', call);
-    const [late] = await Promise.all([work(client, 'late')(), jumping]);
-    const jobs = used.flatMap(({ job }) => job ?? []);
-    const cancelled = new Map(used.flatMap(({ cancelledAtMs }) => [...cancelledAtMs]));
-    // A job whose lock expired can be cancelled after it has run.
-    const ran = [...live].filter(([place, atMs]) => atMs > (cancelled.get(place) ?? 0)).map(([place]) => place);
-    expect([ran.sort(), [...late.keys()].sort()]).toEqual(Array(2).fill(jobs.map(({ place }) => place).sort()));
-    expect(jobs.filter(({ place, dueMs }) => live.get(place)! < dueMs)).toEqual([]);
-    expect(Math.min(jobs.length, cancelled.size)).toBeGreaterThan(5);
-  });
-  expect(faults).toBeGreaterThan(2);
-});
+test.each(seeds([1, ...variants(2)], further(2)))(
+  'seed %i: each job runs, and none that is a duplicate, cancelled or early',
+  async (seed) => {
+    // Small segments make a restarted broker begin from a snapshot of the ids.
+    const topics = [{ name: 'jobs', partitions: 2, configs: { 'segment.ms': '5000' } }];
+    const { faults } = await simulate({ seeds: [seed], topics }, async (cluster, random) => {
+      const client = await cluster.client();
+      await client.admin.queues.reset({ topic: 'jobs', group: 'live' }, 'beginning', call);
+      let isOver = false;
+      const jumping = jumpClocks(cluster, random.fork(), () => isOver);
+      const finish = work(client, 'live');
+      const used = await Promise.all(Array.from({ length: IDS }, (_, id) => useId(client, `job-${id}`, random.fork())));
+      const live = await finish();
+      isOver = true;
+      await client.admin.queues.reset({ topic: 'jobs', group: 'late' }, 'beginning', call);
+      const [late] = await Promise.all([work(client, 'late')(), jumping]);
+      const jobs = used.flatMap(({ job }) => job ?? []);
+      const cancelled = new Map(used.flatMap(({ cancelledAtMs }) => [...cancelledAtMs]));
+      // A job whose lock expired can be cancelled after it has run.
+      const ran = [...live].filter(([place, atMs]) => atMs > (cancelled.get(place) ?? 0)).map(([place]) => place);
+      expect([ran.sort(), [...late.keys()].sort()]).toEqual(Array(2).fill(jobs.map(({ place }) => place).sort()));
+      expect(jobs.filter(({ place, dueMs }) => live.get(place)! < dueMs)).toEqual([]);
+      expect(Math.min(jobs.length, cancelled.size)).toBeGreaterThan(5);
+    });
+    expect(faults).toBeGreaterThan(2);
+  },
+);

@@ -220,7 +220,8 @@ describe('a job', () => {
 });
 
 scenario('a topic refuses ids that it cannot honour', { ...SHORT, 'flotilla.job.id.max.count': '2' }, async ({ client, send, drain }) => {
-  for (const jobId of ['', 'x'.repeat(1_025), '\ud800', 7 as never]) await expect(send('a', { jobId })).rejects.toThrow('jobId must be text');
+  for (const jobId of ['', 'x'.repeat(1_025), '\ud800', 7 as never])
+    await expect(send('a', { jobId })).rejects.toThrow('jobId must be text');
   await expect(send('', { headers: { 'flotilla-job-id': '' } })).rejects.toThrow('must have 1 to 1024 bytes');
   for (const id of 'ab') await send(id);
   await expect(send('c')).rejects.toThrow('flotilla.job.id.max.count=2');

@@ -30,11 +30,18 @@ async function underFaults(seed: number, limits: Record<string, string>, workMs:
   return scene!.starts;
 }
 
-test.each(seeds([1, ...variants(2)], further(2)))('seed %i: no more jobs are in work than the limit allows, and all get done', async (seed) => {
-  const limit = seed % 2 === 1 ? 1 : 3;
-  const starts = await underFaults(seed, { [CONCURRENCY]: `${limit}` }, (random) => limit * random.below(random.chance(0.2) ? 6_000 : 100));
-  expect(starts.most).toBe(limit);
-});
+test.each(seeds([1, ...variants(2)], further(2)))(
+  'seed %i: no more jobs are in work than the limit allows, and all get done',
+  async (seed) => {
+    const limit = seed % 2 === 1 ? 1 : 3;
+    const starts = await underFaults(
+      seed,
+      { [CONCURRENCY]: `${limit}` },
+      (random) => limit * random.below(random.chance(0.2) ? 6_000 : 100),
+    );
+    expect(starts.most).toBe(limit);
+  },
+);
 
 test.each(seeds([1], further(2)))('seed %i: jobs start no faster than the rate, and all get done', async (seed) => {
   const starts = await underFaults(seed, { [RATE]: '2' }, () => 0);

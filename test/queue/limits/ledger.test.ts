@@ -11,14 +11,14 @@ function start(counted = ['a', 'b']) {
   return { ledger, report, ask: (partition: string, more = {}, nowMs = 0) => ledger.grant([report(partition, more)], 5, [], nowMs)[0] };
 }
 
-test("grants nothing until every partition is counted, whatever its leader reports", () => {
+test('grants nothing until every partition is counted, whatever its leader reports', () => {
   const { ledger, report, ask } = start(['a']);
   expect([ask('b'), ask('a'), ask('unknown')]).toEqual([0, 0, 0]);
   ledger.counted(report('b'), 0);
   expect(ask('a')).toBe(1);
 });
 
-test("frees no place for a report that comes late, or from a deposed leader", () => {
+test('frees no place for a report that comes late, or from a deposed leader', () => {
   const { ask } = start();
   expect(ask('a', { leaderEpoch: 2, serial: 2 })).toBe(1);
   expect([ask('a', { leaderEpoch: 2, serial: 1 }), ask('a', { leaderEpoch: 1, serial: 99 }), ask('b')]).toEqual([0, 0, 0]);

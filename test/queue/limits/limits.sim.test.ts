@@ -36,20 +36,24 @@ describe('a limit on jobs at a time', () => {
     }
   });
 
-  scenario('gets its place back from a deleted topic, a reset and an expired lock', jobs(1, 1), async ({ client, admin, configure, send }) => {
-    const take = async (topic: string, waitMs = 0) => {
-      const queue = client.transientQueue(topic, { group: name.group });
-      return (await queue.receive({ waitMs }).finally(() => queue.detach())).length;
-    };
-    for (const topic of ['deleted', 'reset']) await admin.createTopic({ name: topic, partitions: 1 });
-    await configure({ [CONCURRENCY]: '1' });
-    for (const topic of ['deleted', 'reset', 'jobs']) await send(2, [0], topic);
-    expect([await take('deleted'), await take('reset')]).toEqual([1, 0]);
-    await admin.deleteTopic('deleted');
-    expect([await take('reset'), await take('jobs')]).toEqual([1, 0]);
-    await admin.queues.reset({ ...name, topic: 'reset' }, 'end');
-    expect([await take('jobs', 3_000), await take('jobs', 20_000), await take('jobs', 20_000)]).toEqual([1, 0, 1]);
-  });
+  scenario(
+    'gets its place back from a deleted topic, a reset and an expired lock',
+    jobs(1, 1),
+    async ({ client, admin, configure, send }) => {
+      const take = async (topic: string, waitMs = 0) => {
+        const queue = client.transientQueue(topic, { group: name.group });
+        return (await queue.receive({ waitMs }).finally(() => queue.detach())).length;
+      };
+      for (const topic of ['deleted', 'reset']) await admin.createTopic({ name: topic, partitions: 1 });
+      await configure({ [CONCURRENCY]: '1' });
+      for (const topic of ['deleted', 'reset', 'jobs']) await send(2, [0], topic);
+      expect([await take('deleted'), await take('reset')]).toEqual([1, 0]);
+      await admin.deleteTopic('deleted');
+      expect([await take('reset'), await take('jobs')]).toEqual([1, 0]);
+      await admin.queues.reset({ ...name, topic: 'reset' }, 'end');
+      expect([await take('jobs', 3_000), await take('jobs', 20_000), await take('jobs', 20_000)]).toEqual([1, 0, 1]);
+    },
+  );
 
   const unreplicated = { topics: [{ name: 'jobs', partitions: 3, replicationFactor: 1 }] };
   scenario('leaves a place with a partition that is down, and says so', unreplicated, async (scene) => {
@@ -74,19 +78,23 @@ describe('a limit on jobs at a time', () => {
     expect(await findings()).toEqual([]);
   });
 
-  scenario("binds Kafka's share consumer, which would take a whole batch", jobs(1, 1), async ({ cluster, admin, configure, send, worker }) => {
-    await configure({ [CONCURRENCY]: '3', 'share.auto.offset.reset': 'earliest' });
-    await send(10);
-    const member = { groupId: name.group, memberId: 'java' };
-    const { topicId } = await admin.describeTopic('jobs');
-    const topics = [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }];
-    const sizes = { maxWaitMs: 500, minBytes: 1, maxBytes: 10_000, maxRecords: 5, batchSize: 5 };
-    const link = new GroupLink(cluster.world, member);
-    const response = await link.ask(shareFetch, 1, { ...member, ...sizes, shareSessionEpoch: 0, topics, forgottenTopicsData: [] });
-    expect(response?.responses[0]?.partitions[0]?.acquiredRecords).toEqual([{ firstOffset: 0, lastOffset: 2, deliveryCount: 1 }]);
-    expect(await worker().receive()).toEqual([]);
-    link.kill();
-  });
+  scenario(
+    "binds Kafka's share consumer, which would take a whole batch",
+    jobs(1, 1),
+    async ({ cluster, admin, configure, send, worker }) => {
+      await configure({ [CONCURRENCY]: '3', 'share.auto.offset.reset': 'earliest' });
+      await send(10);
+      const member = { groupId: name.group, memberId: 'java' };
+      const { topicId } = await admin.describeTopic('jobs');
+      const topics = [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }];
+      const sizes = { maxWaitMs: 500, minBytes: 1, maxBytes: 10_000, maxRecords: 5, batchSize: 5 };
+      const link = new GroupLink(cluster.world, member);
+      const response = await link.ask(shareFetch, 1, { ...member, ...sizes, shareSessionEpoch: 0, topics, forgottenTopicsData: [] });
+      expect(response?.responses[0]?.partitions[0]?.acquiredRecords).toEqual([{ firstOffset: 0, lastOffset: 2, deliveryCount: 1 }]);
+      expect(await worker().receive()).toEqual([]);
+      link.kill();
+    },
+  );
 });
 
 describe('a rate', () => {
@@ -163,6 +171,8 @@ scenario('a wrong limit is refused, and so is any below its feature level', jobs
   const { broker } = await cluster.world.machine(1).operations!;
   Object.assign(broker.metadata.image, { featureLevel: JOBS_LEVEL - 1 });
   await expect(admin.queues.pause(name.group)).rejects.toThrow('flotilla feature upgrade');
-  await expect(admin.alterTopicConfigs('jobs', { set: { 'retention.keep.unfinished': 'true' } })).rejects.toThrow('flotilla feature upgrade');
+  await expect(admin.alterTopicConfigs('jobs', { set: { 'retention.keep.unfinished': 'true' } })).rejects.toThrow(
+    'flotilla feature upgrade',
+  );
   expect(broker.metadata.image.groupConfigs.size).toBe(0);
 });

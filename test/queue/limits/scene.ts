@@ -61,7 +61,9 @@ export type Scene = ReturnType<typeof sceneOf>;
 export function scenario(title: string, options: TestClusterOptions, run: (scene: Scene) => Promise<void>): void {
   test(title, async () => {
     const settings = { 'offsets.topic.num.partitions': 1, ...options.settings };
-    await simulate({ seeds: 1, faults: [], within: '3h', ...options, settings }, async (cluster) => run(sceneOf(cluster, await cluster.client())));
+    await simulate({ seeds: 1, faults: [], within: '3h', ...options, settings }, async (cluster) =>
+      run(sceneOf(cluster, await cluster.client())),
+    );
   });
 }
 

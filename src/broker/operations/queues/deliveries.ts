@@ -3,7 +3,9 @@ import { onAbort } from '../../../base/abort.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import type { TopicId } from '../../../base/ids.ts';
 import type { Caller } from '../../access/caller.ts';
+import type { QueueLimits } from '../../config/queue-limits.ts';
 import type { DefaultStart, LedQueues } from '../../queues/led-queues.ts';
+import { withPermits } from '../../queues/limits/permit-client.ts';
 import type { HeldLock } from '../../queues/locks.ts';
 import type { Outcome, Queue } from '../../queues/queue.ts';
 import type { AcquireRequest, Delivery } from '../../queues/selection.ts';
@@ -11,8 +13,6 @@ import { failureOf } from '../failures.ts';
 import { checkNamedGroup } from '../group-input.ts';
 import { type CommandContext, runAtLeaders } from './commands.ts';
 import { checkQueuesLevel } from './level.ts';
-import { withPermits } from '../../queues/limits/permit-client.ts';
-import type { QueueLimits } from '../../config/queue-limits.ts';
 
 export type { AcquireRequest, Delivery, Outcome, Queue };
 

@@ -2,6 +2,7 @@
 import { must } from '../../../base/assert.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import type { BrokerId } from '../../../base/ids.ts';
+import { isInternal } from '../../../base/internal-topics.ts';
 import type { ShareTerm } from '../../../coordinator/group/share/coordinator.ts';
 import { numberOf, type PartitionKey, partitionKey, topicOf } from '../../../coordinator/group/state/partition-key.ts';
 import type { TopicImage } from '../../../metadata/image.ts';
@@ -19,7 +20,6 @@ import { failureOf } from '../failures.ts';
 import { checkNamedGroup } from '../group-input.ts';
 import { findLeader } from '../leaders.ts';
 import { checkJobsLevel } from './level.ts';
-import { isInternal } from '../../../base/internal-topics.ts';
 
 /** A leader answers for its other partitions if one takes longer than the first time. The coordinator waits for the second. */
 const COUNT_MS = 1_500;
@@ -165,7 +165,9 @@ export class LimitOperations implements LimitPeer {
       const calls = Array.from(byLeader, async ([leader, partitions]) => {
         if (leader === undefined || signal.aborted) return;
         const request = { groupId, metadataVersion: metadataVersionOf(metadata.image), partitions, fences };
-        counted((await within(environment, COUNT_CALL_MS, signal, 'a count', (own) => this.#peer(leader).countLocks(request, own))).reports);
+        counted(
+          (await within(environment, COUNT_CALL_MS, signal, 'a count', (own) => this.#peer(leader).countLocks(request, own))).reports,
+        );
       });
       await Promise.all(calls.map((call) => call.catch(this.#failure)));
     };

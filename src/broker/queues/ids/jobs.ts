@@ -95,7 +95,11 @@ async function newestOf(context: QueueContext, jobs: readonly FoundJob[]): Promi
 }
 
 /** `firstDueMs` is the job's time for a group that has not read it. */
-function progressOf({ partition, ids, clock }: QueueContext, offset: number, firstDueMs = 0): Pick<DescribedJob, 'state' | 'dueMs' | 'groups'> {
+function progressOf(
+  { partition, ids, clock }: QueueContext,
+  offset: number,
+  firstDueMs = 0,
+): Pick<DescribedJob, 'state' | 'dueMs' | 'groups'> {
   const nowMs = clock.earliestMs();
   const waiting = (dueMs: number, deliveries: number): Progress =>
     dueMs <= nowMs || dueMs === NEVER
@@ -106,7 +110,9 @@ function progressOf({ partition, ids, clock }: QueueContext, offset: number, fir
     if (group === undefined || offset >= group.nextOffset) return waiting(firstDueMs, 0);
     const [open, dead] = [group.open.get(offset), group.dead.get(offset)];
     if (open === undefined) return { state: dead ? State.dead : State.done, deliveries: dead?.deliveries ?? 0, dueMs: 0 };
-    return group.locks.has(offset) ? { state: State.running, deliveries: open.deliveries, dueMs: 0 } : waiting(open.timeMs, open.deliveries);
+    return group.locks.has(offset)
+      ? { state: State.running, deliveries: open.deliveries, dueMs: 0 }
+      : waiting(open.timeMs, open.deliveries);
   };
   const groups = Array.from(partition.state.queues?.groups ?? [], ([groupId, group]) => ({ groupId, ...inGroup(group) }));
   const { state, dueMs } = groups.toSorted((a, b) => a.state - b.state || a.dueMs - b.dueMs)[0] ?? inGroup(undefined);

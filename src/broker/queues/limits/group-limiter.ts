@@ -3,7 +3,15 @@ import { onAbort } from '../../../base/abort.ts';
 import type { Environment, Timer } from '../../../base/environment.ts';
 import type { QueueLimits } from '../../config/queue-limits.ts';
 import { PermitLedger } from './ledger.ts';
-import { type LockReport, PERMIT_MS, type PermitRequest, type PermitResponse, TURN_WAIT_MS, type Turn, type TurnResponse } from './protocol.ts';
+import {
+  type LockReport,
+  PERMIT_MS,
+  type PermitRequest,
+  type PermitResponse,
+  TURN_WAIT_MS,
+  type Turn,
+  type TurnResponse,
+} from './protocol.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 /** At a high rate, the tokens of this time are handed out together. */
