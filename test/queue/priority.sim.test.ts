@@ -45,6 +45,24 @@ describe('strict order', () => {
     expect((await work(client, 90, { concurrency: 8 })).order).toMatch(/^a{30}b{30}c{30}$/);
   });
 
+  prioritized('begins at the end of each topic when the worker starts, and not when it gets there', async ({ client }) => {
+    await client.admin.queues.reset({ topic: 'a', group }, 'beginning');
+    await Promise.all([fill(client, 'a', 6), fill(client, 'c', 1)]);
+    let order = '';
+    const queue = client.queue(TOPICS, { group, from: 'end' });
+    void queue.run(
+      ({ topic }) => {
+        order += topic;
+        return delay(500);
+      },
+      { concurrency: 1 },
+    );
+    await delay(1_000);
+    await fill(client, 'c', 3);
+    await delay(5_000);
+    expect(order).toBe('aaaaaaccc');
+  });
+
   prioritized('puts a job first that is sent while another runs', async ({ client }) => {
     await fill(client, 'c', 5);
     const during = (started: number) => started === 2 && Promise.all([fill(client, 'b', 1), fill(client, 'a', 2)]);

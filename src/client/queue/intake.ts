@@ -146,7 +146,15 @@ export class Intake {
     const receiver = new Receiver(
       cluster,
       { topic, group, memberId, fromEnd: from === 'end', hasRivals },
-      { wake: () => this.wake(), isolationIndex: () => membership.isolationIndex, runsHandler, delivered, answered: progressed, fail },
+      {
+        wake: () => this.wake(),
+        hasJoined: () => membership.hasJoined,
+        isolationIndex: () => membership.isolationIndex,
+        runsHandler,
+        delivered,
+        answered: progressed,
+        fail,
+      },
     );
     return { topic, membership, receiver, inbox };
   }

@@ -34,6 +34,7 @@ const LIMITED_WAIT_MS = 250;
 export interface ReceiverOwner {
   /** Asks for a call of {@link Receiver.request} in the next turn. */
   wake(): void;
+  hasJoined(): boolean;
   /** These two are fields of ReceiveRequest. */
   isolationIndex(): bigint;
   runsHandler(): boolean;
@@ -150,16 +151,27 @@ export class Receiver implements Source {
       const maxRecords = ready.includes(route) ? Math.min(Math.ceil(free / (ready.length - ready.indexOf(route))), MAX_RECEIVED) : 0;
       free -= maxRecords;
       const pending = acknowledgements.get(route) ?? [];
-      if (maxRecords > 0 || pending.length > 0) void this.#receive(topic.topicId, this.#exchangeOf(route, maxRecords, pending));
+      const partitions = this.#partitionsToName(route, maxRecords);
+      if (partitions.length + pending.length > 0)
+        void this.#receive(topic.topicId, this.#exchangeOf(route, partitions, maxRecords, pending));
       if (route.isDrained && route.wait === undefined && wanted > 0) void this.#awaitRecords(topic.topicId, route, wanted);
     }
     return granted - free;
   }
 
-  #exchangeOf(route: Route, maxRecords: number, pending: readonly PendingAcknowledgement[]): Exchange {
-    const holder = `${this.#settings.memberId}.${(this.#calls++).toString(36)}`;
+  /**
+   * A topic may wait long for its turn, but needs its positions at once. Otherwise `from: 'end'` would skip the jobs that are sent meanwhile,
+   * and neither health nor retention would know of them.
+   */
+  #partitionsToName(route: Route, maxRecords: number): number[] {
+    if (maxRecords === 0 && (route.hasBegun || !this.#settings.hasRivals || !this.#owner.hasJoined())) return [];
+    route.hasBegun = true;
     // Each call begins with another partition, so that none starves.
-    const partitions = maxRecords === 0 ? [] : rotated(route.partitions, this.#cluster.environment.uint32());
+    return rotated(route.partitions, this.#cluster.environment.uint32());
+  }
+
+  #exchangeOf(route: Route, partitions: readonly number[], maxRecords: number, pending: readonly PendingAcknowledgement[]): Exchange {
+    const holder = `${this.#settings.memberId}.${(this.#calls++).toString(36)}`;
     return { route, holder, partitions, maxRecords, groups: grouped(pending), sentMs: this.#cluster.environment.monotonicMs() };
   }
 

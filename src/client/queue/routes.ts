@@ -21,6 +21,8 @@ export interface Route {
   isDrained: boolean;
   /** At its last answer it had none, not even behind a limit of the group. */
   isEmpty: boolean;
+  /** A Receive has named these partitions, which gives the group a position in them. */
+  hasBegun: boolean;
   /** The number of Receive calls in flight. */
   calls: number;
   /** Cancels the AwaitRecords call in flight. */
@@ -127,6 +129,7 @@ export class Routes {
         partitions: [],
         isDrained: false,
         isEmpty: false,
+        hasBegun: false,
         calls: 0,
         wait: undefined,
         throttledUntilMs: 0,
@@ -139,7 +142,7 @@ export class Routes {
       if (partitions.length === route.partitions.length && route.partitions.every((each) => this.#byPartition.get(each) === route))
         continue;
       route.wait?.abort();
-      Object.assign(route, { partitions, isDrained: false, isEmpty: false, wait: undefined });
+      Object.assign(route, { partitions, isDrained: false, isEmpty: false, hasBegun: false, wait: undefined });
     }
     const leaderless = led.get(undefined);
     if (leaderless !== undefined) this.failed(leaderless, undefined);
