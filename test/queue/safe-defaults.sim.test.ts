@@ -71,6 +71,20 @@ scenario(
 );
 
 scenario(
+  'a job has a reason even if what its handler throws is no error with a message',
+  async ({ client, send, worker, configure }) => {
+    await configure({ 'share.retry.backoff.ms': '0' });
+    const thrown = [new AggregateError([new Error('connect ECONNREFUSED')]), new RangeError(), { message: 'No such row.' }, 'text'];
+    await send(...numbers(thrown.length));
+    void worker().run(({ offset }) => Promise.reject(thrown[offset]));
+    await delay(1_000);
+    const letters = await client.admin.queues.deadLetters(name);
+    expect(letters.map(({ reason }) => reason)).toEqual(['connect ECONNREFUSED', 'RangeError', 'No such row.', 'text']);
+  },
+  ONE_BROKER,
+);
+
+scenario(
   'postponing uses no delivery, not even the last',
   async ({ client, send, worker, configure }) => {
     await configure({ 'share.delivery.count.limit': '2', 'share.retry.backoff.ms': '0' });
@@ -182,8 +196,9 @@ scenario(
     const record = (extra: object) => ({ key: 'k', value: 'v', ...extra });
     for (let round = 0; round < 2; round++) {
       await producer.send(jobs, record({ attempts: 3, delay: 1 }));
-      await producer.sendBatch('jobs', [record({ repeat: {} }), record({ topic: 'other', offset: 1, leaderEpoch: 0 })]);
+      await producer.sendBatch('jobs', [record({ repeat: {} }), record({ topic: 'other', offset: 1, leaderEpoch: 0, colour: 'red' })]);
       producer.enqueue('jobs', record({ colour: 'red' }));
+      await producer.send('jobs', record({ headers: {}, timestamp: Date.now(), backoff: 1 }));
       await producer.send('jobs', record({}), { delay: 1 } as object);
       const options = { group, lockDuration: 1, signal: AbortSignal.abort() };
       await client.queue(jobs, options).run(() => {}, { limiter: {} } as object);
@@ -192,6 +207,7 @@ scenario(
       "A record has no option 'attempts' (set the group's share.delivery.count.limit). It has no effect.",
       "A record has no option 'repeat' (use client.admin.schedules). It has no effect.",
       "A record has no option 'colour'. It has no effect.",
+      "A record has no option 'backoff' (set the group's share.retry.backoff.ms). It has no effect.",
       "send has no option 'delay' (put delay into the record). It has no effect.",
       "queue has no option 'lockDuration' (set the group's share.record.lock.duration.ms). It has no effect.",
       "queue.run has no option 'limiter' (set the group's share.max.records.per.second). It has no effect.",

@@ -1,6 +1,6 @@
 /** The calls of the handler of a queue's `run`. */
 import type { Timer } from '../../base/environment.ts';
-import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { FlotillaError } from '../../base/errors.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { RecordTypeError } from '../topics/topic.ts';
 import type { HeldRecords } from './held-records.ts';
@@ -62,7 +62,8 @@ export class Handlers {
     }
     for (const { lock } of records.slice(started)) void this.#options.held.settle(lock, { type: 'return' });
     if (started > 0) this.#pace.started(started, nowMs - sinceMs, this.running);
-    this.#timer ??= environment.after(this.#options.maxWorkMs, () => this.#abandonOverdue());
+    const { maxWorkMs } = this.#options;
+    if (Number.isFinite(maxWorkMs)) this.#timer ??= environment.after(maxWorkMs, () => this.#abandonOverdue());
   }
 
   /** See {@link Pace.checked}. */
@@ -94,7 +95,7 @@ export class Handlers {
     const { group } = this.#options;
     const { topic, partition, offset, attempt } = record;
     const isHopeless = error instanceof RecordTypeError;
-    const reason = messageOf(error);
+    const reason = reasonOf(error);
     const fields = { group, topic, partition, offset, attempt, outcome: isHopeless ? 'dead-letter' : 'retry', error } as const;
     observer.log.warn('queue.handler-failed', {
       ...fields,
@@ -123,4 +124,10 @@ export class Handlers {
     const hung = `${this.#abandoned} calls of the handler have not ended within maxWorkMs, ${maxWorkMs} ms.`;
     fail(new FlotillaError('REQUEST_TIMED_OUT', `${hung} Restart the process, and pass job.signal to the calls that hang.`));
   }
+}
+
+/** Node reports a refused connection to a name with several addresses without a message, and some libraries throw plain objects. */
+function reasonOf(thrown: unknown): string {
+  const error = thrown instanceof AggregateError && thrown.message === '' ? (thrown.errors[0] ?? thrown) : thrown;
+  return String((error as Partial<Error> | undefined)?.message || error);
 }

@@ -26,21 +26,20 @@ export type FieldWarnings = Pick<Observer, 'warnOnce' | 'seenFields'>;
 
 /**
  * Allows extra properties, but detects misspelled fields. The observer gets one warning for each other name that has no effect.
- * @throws FlotillaError INVALID_RECORD if a field is missing and another property is clearly a misspelling of it
+ * @throws FlotillaError INVALID_RECORD if it `lacksField`, and another property is clearly a misspelling of a missing one
  */
-export function checkNames(record: object, observer?: FieldWarnings): void {
+export function checkNames(record: object, lacksField: boolean, observer?: FieldWarnings): void {
+  // A record with a topic or an offset is passed on from somewhere else, and may carry anything.
+  const warns = observer !== undefined && !('topic' in record || 'offset' in record);
+  if (!lacksField && !warns) return;
   for (const name in record) {
     if (name === 'value' || name === 'key' || name === 'headers' || name === 'timestamp' || name === 'partition') continue;
-    if (observer?.seenFields.has(name)) continue;
-    if (!harmless.has(name)) checkName(record as Readonly<Record<string, unknown>>, name);
-    if (observer !== undefined && harmless.has(name)) warnOfField(record, name, observer);
+    if (lacksField && !harmless.has(name)) checkName(record as Readonly<Record<string, unknown>>, name);
+    if (warns && !observer.seenFields.has(name) && observer.seenFields.size < MAX_HARMLESS) {
+      observer.seenFields.add(name);
+      warnOfUnknownOptions(observer, 'A record', { [name]: true }, KNOWN);
+    }
   }
-}
-
-/** A record with a topic or an offset is passed on from somewhere else, and may carry anything. */
-function warnOfField(record: object, name: string, observer: FieldWarnings): void {
-  observer.seenFields.add(name);
-  if (!('topic' in record || 'offset' in record)) warnOfUnknownOptions(observer, 'A record', { [name]: true }, KNOWN);
 }
 
 function checkName(record: Readonly<Record<string, unknown>>, name: string): void {

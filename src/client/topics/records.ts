@@ -74,7 +74,7 @@ export function encoded(given: RecordToSend, clock: Pick<Clock, 'wallMs'>, obser
   const { key, value, headers, timestamp, partition } = fields;
   if (value === undefined) throw noValue(given);
   // A misspelling is possible only if a field is missing. `partition` is not checked, because it is rarely set.
-  if (key === undefined || headers === undefined || timestamp === undefined) checkNames(given, observer);
+  checkNames(given, key === undefined || headers === undefined || timestamp === undefined, observer);
   if (partition !== undefined && partition !== null && typeof partition !== 'number') throw wrongPartition(partition);
   if (timestamp !== undefined && isStoredOddly(fields)) {
     return { ...encoded({ ...fields, timestamp: undefined }, clock), timestamp: fields.timestamp, offset: fields.offset };
