@@ -55,6 +55,7 @@ scenario(
     const { cluster, client, admin, worker, findings } = scene;
     await client.producer().sendBatch('jobs', Array(3).fill({ value: 'old', timestamp: Date.now() - 7_200_000 }));
     await delay(10_000);
+    expect(await findings()).toEqual(['queue-missing notice']);
     await (await worker().receive({ maxRecords: 1 }))[0]!.ack();
     await admin.queues.pause(name.group);
     await delay(10_000);

@@ -51,7 +51,7 @@ export function withReading({ positions, stalledAfterMs, ...component }: Compone
       stalled.filter(({ topic }) => reads.has(topic)),
     ),
     ...nearRetention(type, partitions, stalledAfterMs ?? GRACE_MS),
-    ...holdsRetention(type, partitions),
+    ...holdsRetention(partitions),
     ...overtaken(type, ownLosses),
     ...outOfRange(type, positions === undefined ? partitions : [], ownLosses),
   ]
@@ -148,7 +148,7 @@ function nearRetention(type: ComponentType, partitions: readonly Progress[], sta
 }
 
 /** A log can only lose its beginning, so one kept record keeps all later ones. */
-function holdsRetention(type: ComponentType, partitions: readonly Progress[]): ComponentFinding[] {
+function holdsRetention(partitions: readonly Progress[]): ComponentFinding[] {
   const held = partitions.flatMap((progress) => {
     const { isKept, next, log } = progress;
     const { ms = -1, bytes = -1, topicBytes = -1 } = log.retention ?? {};
@@ -161,7 +161,7 @@ function holdsRetention(type: ComponentType, partitions: readonly Progress[]): C
   const { topic, partition } = worst.progress;
   return [
     {
-      kind: `${type}-holds-retention`,
+      kind: 'queue-holds-retention',
       severity: worst.fillsDisks ? 'degraded' : 'notice',
       count: held.length,
       summary: `keeps records past their retention in ${many(held.length, 'partition')}`,

@@ -6,8 +6,8 @@ import { unknownItem, withFindings } from '../../../src/admin/flows/report.ts';
 import type { ClusterHealth } from '../../../src/client/index.ts';
 
 it("the manual's table has exactly the kinds of findings that the code has", () => {
-  const folder = join(root, 'src/admin/flows');
-  const code = readdirSync(folder).map((name) => readFileSync(join(folder, name), 'utf8'));
+  const folders = ['src/admin/flows', 'src/broker/operations/flows'].map((folder) => join(root, folder));
+  const code = folders.flatMap((folder) => readdirSync(folder).map((name) => readFileSync(join(folder, name), 'utf8')));
   const values = code.join('').match(/\bkind: [^,\n]*/g) ?? [];
   const kinds = new Set(values.flatMap((value) => value.replace(/\$\{type\}/, 'TYPE').match(/(?<=['`])\w+(?:-\w+)+(?=['`])/g) ?? []));
   const own = [...kinds].filter((kind) => kind.startsWith('TYPE') || !kinds.has(kind.replace(/^\w+/, 'TYPE')));

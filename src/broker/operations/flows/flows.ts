@@ -10,6 +10,7 @@ import { quoted } from '../../../base/format-value.ts';
 import { OFFSETS_TOPIC } from '../../../base/internal-topics.ts';
 import { type Call, withCallTimeout } from '../call.ts';
 import type { BrokerContext } from '../context.ts';
+import { keptTopicsAdvice } from './kept-topics.ts';
 import { FlowRights } from './rights.ts';
 
 const IDLE_MS = 300_000;
@@ -89,6 +90,11 @@ export class FlowOperations {
   }
 
   async #survey(): Promise<Flows> {
+    const flows = await this.#collected();
+    return { ...flows, advice: [...flows.advice, ...keptTopicsAdvice(this.#context, flows)] };
+  }
+
+  async #collected(): Promise<Flows> {
     // Every component needs a group, so such a cluster need not even load the survey.
     if (!this.#context.metadata.image.topicIds.has(OFFSETS_TOPIC)) return { components: [], topics: [], unknown: [], advice: [] };
     return (await this.#opened()).describe();
