@@ -125,11 +125,12 @@ export class Queue implements PassedQueue {
 
   /**
    * Call it before {@link settle}. It gives the holder its expired locks back, if nothing else has happened to their records. A record that
-   * the holder returns gets its delivery back, even if another worker has it now.
+   * the holder returns or postpones gets its delivery back, even if another worker has it now.
    */
   reclaim(holder: string, offsets: readonly number[] | undefined, { type }: Outcome): void {
     const { environment, writer, settingsOf, partition } = this.context;
     const { groupId, uncommitted } = this;
+    const isUncounted = type === 'return' || type === 'postpone';
     for (const { lock, dueMs } of this.expired.take(holder, offsets)) {
       const { offset, deliveries, lockMs } = lock;
       const row = this.state.open.get(offset);
@@ -137,15 +138,20 @@ export class Queue implements PassedQueue {
         continue;
       const current = this.locks.get(offset);
       const refund = { type: 'refunded', groupId, offsets: [offset] } as const;
-      if (current === undefined && row.deliveries === deliveries && row.timeMs === dueMs) {
-        if (type === 'renew' && (this.gate.countsLocks || freeLocks(this, settingsOf(groupId)) <= 0)) continue;
+      const isUntouched = current === undefined && row.deliveries === deliveries && row.timeMs === dueMs;
+      // These two outcomes need no lock in the log. The others do, and have no permit for it.
+      if (isUntouched && (type === 'accept' || type === 'reject')) this.locks.add(lock);
+      else if (isUntouched && !this.gate.countsLocks && (type !== 'renew' || freeLocks(this, settingsOf(groupId)) > 0)) {
         void writer.write(refund);
         void writer.write({ type: 'locked', groupId, offsets: [offset], holder, lockMs });
         this.locks.add({ ...lock, deadlineMs: environment.monotonicMs() + lockMs });
-      } else if (type === 'return' && current === undefined) uncommitted.write(refund);
-      else if (type === 'return' && current !== undefined) {
+      } else if (isUncounted && current === undefined) uncommitted.write(refund);
+      else if (isUncounted && current !== undefined) {
         current.deliveries = Math.max(1, current.deliveries - 1);
         void writer.write(refund);
+      } else if (type === 'renew') {
+        // The worker may still finish the record.
+        this.expired.add({ lock, dueMs });
       }
     }
   }

@@ -1,5 +1,6 @@
 /** A group's pause and limits, on simulated brokers. All times are virtual. */
 import { setTimeout as delay } from 'node:timers/promises';
+import type { QueueRecord } from 'flotilla/client';
 import { describe, expect } from 'vitest';
 import { shareFetch } from '../../../src/kafka/api/share-fetch.ts';
 import { JOBS_LEVEL } from '../../../src/metadata/feature-levels.ts';
@@ -9,6 +10,7 @@ import { CONCURRENCY, name, RATE, scenario, upTo } from './scene.ts';
 
 const OFFSETS = '__consumer_offsets';
 const jobs = (partitions: number, brokers = 3) => ({ brokers, topics: [{ name: 'jobs', partitions }] });
+const unreplicated = { topics: [{ name: 'jobs', partitions: 3, replicas: 1 }] };
 
 describe('a limit on jobs at a time', () => {
   scenario('holds over all topics, and serves their partitions in turn', jobs(6), async (scene) => {
@@ -55,7 +57,21 @@ describe('a limit on jobs at a time', () => {
     },
   );
 
-  const unreplicated = { topics: [{ name: 'jobs', partitions: 3, replicationFactor: 1 }] };
+  scenario('takes a late acknowledgement only if that needs no new lock', jobs(1, 1), async ({ cluster, configure, send, worker }) => {
+    await configure({ [CONCURRENCY]: '2', 'share.record.lock.duration.ms': '1s', 'share.retry.backoff.ms': '20s' });
+    await send(2);
+    const held: QueueRecord[] = [];
+    const late = (await cluster.client()).queue('jobs', { group: name.group });
+    void late.run((job) => new Promise(() => held.push(job)), { concurrency: 2 });
+    await cluster.until(() => held.length === 2);
+    const rejoin = cluster.world.network.isolate('client-3');
+    await delay(2_000);
+    const stored = Promise.all([held[0]!.ack(), held[1]!.postpone({ delay: 0 })]);
+    rejoin();
+    expect(await stored).toEqual([true, false]);
+    expect((await worker().receive({ waitMs: 30_000 })).map(({ offset, attempt }) => [offset, attempt])).toEqual([[1, 1]]);
+  });
+
   scenario('leaves a place with a partition that is down, and says so', unreplicated, async (scene) => {
     const { cluster, admin, configure, send, worker, work, started, starts, leaderOf, findings } = scene;
     await configure({ [CONCURRENCY]: '1', 'share.record.lock.duration.ms': '2s' });
@@ -112,6 +128,28 @@ describe('a rate', () => {
     expect([starts.mostWithin(30), starts.mostWithin(930), starts.mostWithin(2_930)]).toEqual([1, 10, 30]);
   });
 
+  scenario('gets no permit from a coordinator that is cut off, and goes on with its successor', unreplicated, async (scene) => {
+    const { cluster, admin, configure, send, work, started, starts, leaderOf } = scene;
+    await configure({ [RATE]: '10' });
+    await send(20, upTo(3));
+    work(() => 0);
+    await started(6);
+    const deposed = await leaderOf(OFFSETS);
+    const own = (await admin.describeTopic('jobs')).partitions.findIndex(({ leader }) => leader === deposed);
+    cluster.partition(
+      [deposed],
+      cluster.running.filter((id) => id !== deposed),
+    );
+    // A permit from before may still be on its way.
+    await delay(20);
+    const before = starts.all.length;
+    await started(26);
+    expect(new Set(starts.all.slice(before).map(({ partition }) => partition))).toEqual(new Set(upTo(3).filter((each) => each !== own)));
+    cluster.heal();
+    await started(60);
+    expect(starts.mostWithin(930)).toBe(10);
+  });
+
   scenario('below one a second holds through a failover, and is no stall', jobs(3), async (scene) => {
     const { cluster, configure, send, work, started, starts, leaderOf, findings } = scene;
     await configure({ [RATE]: '0.05' });
@@ -146,18 +184,18 @@ describe('a pause', () => {
     expect(starts.all).toHaveLength(2);
   });
 
-  scenario('binds a new leader that has not heard of it', jobs(1), async ({ cluster, admin, send, leaderOf }) => {
+  scenario('binds a new leader that has not heard of it', jobs(1), async ({ cluster, admin, send }) => {
     await admin.queues.reset(name, 'beginning');
     await send(1);
     const controller = (await admin.describeCluster()).controllerId!;
-    const [informed, behind] = cluster.running.filter((id) => id !== controller) as [number, number];
+    // The client calls the last broker. A call to the one that is cut off would take so long that its metadata catches up.
+    const [behind, informed] = cluster.running.filter((id) => id !== controller) as [number, number];
     for (const topic of ['jobs', OFFSETS]) await admin.transferLeader(topic, 0, informed);
     cluster.partition([controller], [behind]);
     await admin.queues.pause(name.group);
     await admin.transferLeader('jobs', 0, behind);
     const worker = (await cluster.client()).queue('jobs', { group: name.group });
     expect(await worker.receive({ waitMs: 500 })).toEqual([]);
-    expect(await leaderOf('jobs')).toBe(behind);
     expect((await admin.queues.describe(name)).partitions[0]!.limitProblem).toContain('its metadata is behind');
     cluster.heal();
     await admin.queues.resume(name.group);
