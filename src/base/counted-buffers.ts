@@ -14,7 +14,7 @@ export const MIN_COUNTED_BYTES = 8192;
 
 const counts = new WeakMap<ArrayBufferLike, number>();
 
-/** Starts to count a buffer that holds one received message and nothing else. The first reference belongs to the message's handler. */
+/** Starts to count a buffer that holds one received message or one snapshot, and nothing else. The first reference is its handler's. */
 export function countReferences(bytes: Uint8Array): void {
   counts.set(bytes.buffer, 1);
 }

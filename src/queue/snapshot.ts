@@ -42,7 +42,7 @@ export function withQueues(producers: Uint8Array, queues: PartitionQueues | unde
   if (queues.isEmpty && sections.length === 0) return producers;
   const hasLosses = [...queues.groups.values()].some(({ losses }) => losses !== undefined);
   const version = sections.length > 0 ? WITH_SECTIONS : hasLosses ? WITH_LOSSES : VERSION;
-  const w = new ByteWriter().u8(version).varint(queues.holds.length);
+  const w = new ByteWriter(producers.length + capacityFor(queues)).u8(version).varint(queues.holds.length);
   for (const { offset, untilMs } of queues.holds) w.varint(offset).varint(untilMs);
   w.varint(queues.groups.size);
   for (const [groupId, state] of sorted(queues.groups)) {
@@ -51,7 +51,13 @@ export function withQueues(producers: Uint8Array, queues: PartitionQueues | unde
   }
   if (version === WITH_SECTIONS) w.varint(sections.length);
   for (const section of sections) section.write(w.u8(section.number), queues);
-  return w.bytes(producers).finish();
+  return w.bytes(producers).view();
+}
+
+/** It is generous. Unused pages of a large buffer take no memory, but a buffer that grows exists twice. */
+function capacityFor({ groups, ids }: PartitionQueues): number {
+  const rows = groups.values().reduce((sum, { open, dead }) => sum + open.size + dead.size, ids?.table.size ?? 0);
+  return 256 + 32 * rows;
 }
 
 /** Splits what {@link withQueues} has joined. */

@@ -10,7 +10,7 @@
  */
 
 import { assert, must } from '../base/assert.ts';
-import { concat, hex } from '../base/bytes.ts';
+import { hex } from '../base/bytes.ts';
 
 /** A record as it is stored in an entry. */
 export interface RawRecord {
@@ -72,10 +72,13 @@ export function decodeRecords<R>(codec: RecordCodec<R>, payload: Uint8Array): R[
 
 /** Appends to a growing buffer. */
 export class ByteWriter {
-  #buffer = new Uint8Array(256);
+  #buffer: Uint8Array;
   #length = 0;
-  /** Each belongs before the byte of the buffer at its position. */
-  #borrowed: { readonly at: number; readonly bytes: Uint8Array }[] | undefined;
+
+  /** It grows beyond `capacity` by copying. */
+  constructor(capacity = 256) {
+    this.#buffer = new Uint8Array(capacity);
+  }
 
   u8(value: number): this {
     this.#reserve(1);
@@ -126,17 +129,13 @@ export class ByteWriter {
     return this;
   }
 
-  /** Like {@link bytes}, but copies them only once, in {@link finish}. They must not change until then. */
-  borrow(bytes: Uint8Array): this {
-    this.#borrowed ??= [];
-    this.#borrowed.push({ at: this.#length, bytes });
-    return this;
+  finish(): Uint8Array {
+    return this.#buffer.slice(0, this.#length);
   }
 
-  finish(): Uint8Array {
-    if (this.#borrowed === undefined) return this.#buffer.slice(0, this.#length);
-    const parts = this.#borrowed.flatMap(({ at, bytes }, place, all) => [this.#buffer.subarray(all[place - 1]?.at ?? 0, at), bytes]);
-    return concat([...parts, this.#buffer.subarray(this.#borrowed.at(-1)?.at, this.#length)]);
+  /** Like {@link finish}, but without a copy. The result keeps the whole capacity. */
+  view(): Uint8Array {
+    return this.#buffer.subarray(0, this.#length);
   }
 
   #reserve(more: number): void {

@@ -39,7 +39,7 @@ import { closeSegments, type LoadedLog, loadLog } from './log/recovery.ts';
 import { CROWDED_LOGS, type HoldSettings, SegmentWriter } from './log/segment-writer.ts';
 import type { Checksums } from './payload.ts';
 import { SegmentsRepair } from './repair/log-repair.ts';
-import { readSnapshot } from './snapshot/record.ts';
+import { readSnapshot, releaseState } from './snapshot/record.ts';
 import { StagedSnapshot } from './snapshot/staged.ts';
 import { recoverRuns } from './tails/recovery.ts';
 import { SharedTails } from './tails/shared-tails.ts';
@@ -454,6 +454,7 @@ export class BrokerStorage implements Storage {
       log.error('snapshot.damaged-at-install', { group: formatGroupKey(group) });
       return this.#directories.discardInstalled(group);
     }
+    releaseState(snapshot);
     const state = this.#stateOf(group);
     // A group without records in the write-ahead log has forgotten its votes (hazard B03), so it is opened as incomplete.
     if (state !== undefined) await this.#wal.rebase(group, snapshot.lastIndex);

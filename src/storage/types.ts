@@ -120,7 +120,7 @@ export interface PartitionLog {
   readQueueEntries(fromIndex: number): Promise<QueueEntries>;
   /**
    * The state that recovery starts from (producer state, or a state machine's checkpoint), and its log position. It is written at each
-   * segment roll.
+   * segment roll. Its buffer is counted, so the owner may release it.
    */
   readonly snapshot: { readonly index: number; readonly nextOffset: number; readonly state: Uint8Array } | undefined;
   /**
@@ -130,7 +130,7 @@ export interface PartitionLog {
   readonly tombstoneFloor: number;
   /**
    * Called at a roll to get the owner's state as of the last entry that the owner has seen. If it returns undefined, no snapshot is
-   * written.
+   * written. The log releases a counted buffer once it is written.
    */
   snapshotSource: ((nextOffset: number, index: number) => Uint8Array | undefined) | undefined;
   /** The first entry that the log can still replicate. A follower that needs an earlier one gets a snapshot. */

@@ -89,9 +89,9 @@ export async function openPartition(
   return partitionHere;
 }
 
-/** If the log is damaged, waits for the repair and reads it again. */
+/** If the log is damaged, waits for the repair and reads it again. A snapshot from the leader may restore the state first. */
 async function restore({ state, replica }: Partition, host: RaftHost): Promise<void> {
-  for (let tries = 1; ; tries++) {
+  for (let tries = 1; state.producers === undefined; tries++) {
     try {
       return await state.restore();
     } catch (error) {

@@ -2,7 +2,7 @@
  * The state that a partition keeps in step with its replica's log: the high watermark, the last stable offset, producer state, queues,
  * and the requests that wait for a commit. All calls from the replica are synchronous and in log order.
  */
-import { pin } from '../../base/counted-buffers.ts';
+import { countReferences, pin, release } from '../../base/counted-buffers.ts';
 import type { Environment, Timer } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { PartitionQueues } from '../../queue/partition-queues.ts';
@@ -139,6 +139,7 @@ export class PartitionState implements ReplicaOwner {
   /**
    * Rebuilds producer state and queues from the log's snapshot, the batches after it, and the entries appended meanwhile. If several
    * restores overlap, the last one wins. A snapshot can replace the log during a read, and the earlier restore's outcome is then ignored.
+   * It frees a snapshot with queues, so it must not be repeated after it has succeeded.
    */
   async restore(): Promise<void> {
     const turn = ++this.#restores;
@@ -159,6 +160,7 @@ export class PartitionState implements ReplicaOwner {
       this.#queues = queues;
       producers.committed(this.#highWatermark);
       this.#producers = producers;
+      if (log.snapshot !== undefined && snapshot?.queues !== undefined) release(log.snapshot.state);
     } catch (error) {
       if (isOvertaken()) return;
       throw error;
@@ -208,8 +210,14 @@ export class PartitionState implements ReplicaOwner {
   }
 
   #setSnapshotSource(): void {
-    if (this.#holdsRecords)
-      this.#replica.log.snapshotSource = (nextOffset) => this.#producers && withQueues(this.#producers.encode(nextOffset), this.#queues);
+    if (this.#holdsRecords) this.#replica.log.snapshotSource = (nextOffset) => this.#encode(nextOffset);
+  }
+
+  #encode(nextOffset: number): Uint8Array | undefined {
+    if (this.#producers === undefined) return undefined;
+    const state = withQueues(this.#producers.encode(nextOffset), this.#queues);
+    if (this.#queues !== undefined) countReferences(state);
+    return state;
   }
 
   appended(entries: readonly Entry[]): void {

@@ -79,7 +79,7 @@ export function isIdChange(change: { readonly type: string }): change is IdChang
 function writeRows(w: ByteWriter, rows: readonly IdRow[]): ByteWriter {
   const bytes = new Uint8Array(rows.length * ROW_BYTES);
   for (let at = 0; at < rows.length; at++) writeRow(bytes, at * ROW_BYTES, rows[at] as IdRow);
-  return w.varint(rows.length).borrow(bytes);
+  return w.varint(rows.length).bytes(bytes);
 }
 
 function readRows(r: ByteReader): IdRow[] {

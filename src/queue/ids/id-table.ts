@@ -112,7 +112,7 @@ export class IdTable {
   /** Writes varint rows, and the rows in order. */
   write(w: ByteWriter): void {
     w.varint(this.#size);
-    for (const page of this.#pages) w.borrow(page.view(0, page.length));
+    for (const page of this.#pages) w.bytes(page.view(0, page.length));
   }
 
   read(r: ByteReader): void {

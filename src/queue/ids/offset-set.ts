@@ -61,7 +61,7 @@ export class OffsetSet {
   /** Writes varint blocks, and for each in order: varint first offset, 1,024 bytes. A byte's lowest bit is its first offset. */
   write(w: ByteWriter): void {
     w.varint(this.#blocks.size);
-    for (const [first, { bits }] of [...this.#blocks].sort(([a], [b]) => a - b)) w.varint(first).borrow(bits);
+    for (const [first, { bits }] of [...this.#blocks].sort(([a], [b]) => a - b)) w.varint(first).bytes(bits);
   }
 
   read(r: ByteReader): void {

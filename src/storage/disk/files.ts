@@ -39,13 +39,13 @@ export function readFile(disk: Disk, path: string): Promise<Uint8Array> {
   return withFile(disk, path, async (file) => file.read(0, await file.size()));
 }
 
-/** Atomically replaces a small file. After a crash it has either the old content or all of the new. */
-export async function publishFile(disk: Disk, directory: string, name: string, bytes: Uint8Array): Promise<void> {
+/** Atomically replaces a file. After a crash it has either the old content or all of the new. */
+export async function publishFile(disk: Disk, directory: string, name: string, ...parts: Uint8Array[]): Promise<void> {
   const aside = `${directory}/${name}.tmp`;
   const file = await disk.open(aside, { create: true });
   try {
     await file.truncate(0);
-    await file.write(0, [bytes]);
+    await file.write(0, parts);
     await file.sync();
   } finally {
     await file.close();

@@ -3,16 +3,17 @@
  * entry, and the hash chain runs through all entries, so the received entries are checked against what this replica had (docs/adr/0008).
  */
 import { assert, must } from '../../base/assert.ts';
+import { release } from '../../base/counted-buffers.ts';
 import type { Disk } from '../../base/environment.ts';
 import { LOG_ORIGIN } from '../../raft/core/chain.ts';
 import type { Entry } from '../../raft/core/entry.ts';
 import type { LogPosition } from '../../raft/core/types.ts';
-import { readFile, withFile } from '../disk/files.ts';
+import { withFile } from '../disk/files.ts';
 import { checkSegment, type Damage } from '../inspection/log.ts';
 import type { Checksums } from '../payload.ts';
 import { parseSegmentName, type SegmentBase, type SegmentName, segmentName } from '../segment/files.ts';
 import { INDEX_ROW_BYTES, type IndexRow, isHeadOf, PayloadFile, payloadFileOf, putIndexRow, readIndexRow } from '../segment/rows.ts';
-import { decodeSnapshot } from '../snapshot/record.ts';
+import { decodeSnapshot, readSnapshotFile } from '../snapshot/record.ts';
 import type { LogRepair } from '../types.ts';
 import { IntactRows, type PayloadPosition } from './intact-rows.ts';
 import { RepairedFiles } from './repaired-files.ts';
@@ -82,9 +83,13 @@ export class SegmentsRepair implements LogRepair {
       const base = parseSegmentName(name, 'snapshot');
       if (base === undefined) continue;
       const path = `${directory}/${name}`;
-      const bytes = await readFile(disk, path).catch(() => undefined);
-      await paced(bytes?.length ?? 0);
-      if (bytes === undefined || decodeSnapshot(bytes, crc32) !== undefined) continue;
+      const bytes = await readSnapshotFile(disk, path).catch(() => undefined);
+      if (bytes === undefined) continue;
+      const { length } = bytes;
+      const isIntact = decodeSnapshot(bytes, crc32) !== undefined;
+      release(bytes);
+      await paced(length);
+      if (isIntact) continue;
       damages.push({ file: path, position: 0, what: 'the snapshot does not match its checksum' });
       await log.renewSnapshot(base);
     }

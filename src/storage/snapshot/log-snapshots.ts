@@ -1,12 +1,14 @@
 /** The snapshots of one log. They are written when a segment rolls, updated when the log's start moves, and opened for followers. */
 import { assert, must } from '../../base/assert.ts';
+import { lengthOf } from '../../base/bytes.ts';
+import { release } from '../../base/counted-buffers.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { LogContext } from '../log/context.ts';
 import { parseSegmentName } from '../segment/files.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { LogSnapshot, SnapshotFile } from '../types.ts';
 import type { Crc32 } from '../wal/frame.ts';
-import { encodeSnapshot, oldSnapshots, readSnapshot, type SegmentSnapshot, snapshotName, writeSnapshot } from './record.ts';
+import { oldSnapshots, readSnapshot, releaseState, type SegmentSnapshot, snapshotName, snapshotParts, writeSnapshot } from './record.ts';
 
 /** An open snapshot that is not read for this long is released, so that its segments can be dropped. */
 export const SNAPSHOT_IDLE_MS = 60_000;
@@ -77,6 +79,7 @@ export class LogSnapshots {
     const old = oldSnapshots(all, synced);
     for (const name of old) await disk.remove(`${directory}/${name}`);
     this.#names = all.filter((name) => !old.includes(name));
+    releaseState(snapshot);
   }
 
   /**
@@ -87,7 +90,9 @@ export class LogSnapshots {
     const { disk, directory, checksums } = this.#options;
     for (const kept of this.#kept) {
       if (kept.lastIndex + 1 < start.firstReplicableIndex) continue;
-      await writeSnapshot(disk, directory, { ...(await completed(await this.#read(kept))), ...asOf(kept, start) }, checksums.crc32);
+      const snapshot = await completed(await this.#read(kept));
+      await writeSnapshot(disk, directory, { ...snapshot, ...asOf(kept, start) }, checksums.crc32);
+      releaseState(snapshot);
     }
   }
 
@@ -160,7 +165,7 @@ class OpenedSnapshot implements LogSnapshot {
   files: readonly SnapshotFile[] = [];
   usedMs: number;
   #released = false;
-  readonly #record: Uint8Array;
+  readonly #record: readonly Uint8Array[];
   readonly #recordName: string;
   readonly #segments: readonly Segment[];
   readonly #monotonicMs: () => number;
@@ -176,7 +181,7 @@ class OpenedSnapshot implements LogSnapshot {
     this.lastIndex = record.lastIndex;
     this.lastTerm = record.lastTerm;
     this.firstIndex = segments[0]?.base.index ?? record.lastIndex + 1;
-    this.#record = encodeSnapshot(record, context.checksums.crc32);
+    this.#record = snapshotParts(record, context.checksums.crc32);
     this.#crc32 = context.checksums.crc32;
     this.#recordName = snapshotName(record);
     this.#segments = segments;
@@ -186,7 +191,7 @@ class OpenedSnapshot implements LogSnapshot {
   }
 
   async measure(): Promise<void> {
-    const files: SnapshotFile[] = [{ name: this.#recordName, length: this.#record.length }];
+    const files: SnapshotFile[] = [{ name: this.#recordName, length: lengthOf(this.#record) }];
     for (const segment of this.#segments) files.push(...(await segment.files()));
     this.files = files.filter(({ length }) => length > 0);
   }
@@ -201,7 +206,7 @@ class OpenedSnapshot implements LogSnapshot {
     assert(position >= 0 && length >= 0 && position + length <= size, 'a read is within the file', { name, position, length, size });
     if (this.#released) throw new FlotillaError('OFFSET_OUT_OF_RANGE', 'The snapshot was released. Open another one.');
     this.usedMs = this.#monotonicMs();
-    if (name === this.#recordName) return this.#record.subarray(position, position + length);
+    if (name === this.#recordName) return copyRange(this.#record, position, length);
     const segment = must(
       this.#segments.find((candidate) => name.startsWith(candidate.name)),
       'a segment has the file',
@@ -213,6 +218,21 @@ class OpenedSnapshot implements LogSnapshot {
   release(): void {
     if (this.#released) return;
     this.#released = true;
+    for (const part of this.#record) release(part);
     this.#onRelease();
   }
+}
+
+/** Copies, because a chunk may still be on its way when the snapshot is released. */
+function copyRange(parts: readonly Uint8Array[], position: number, length: number): Uint8Array {
+  const bytes = new Uint8Array(length);
+  let from = position;
+  let filled = 0;
+  for (const part of parts) {
+    const piece = part.subarray(from, from + length - filled);
+    bytes.set(piece, filled);
+    filled += piece.length;
+    from = Math.max(0, from - part.length);
+  }
+  return bytes;
 }

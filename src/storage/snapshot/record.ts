@@ -23,7 +23,8 @@
  * tombstoneFloor, because nothing was cleaned. Version 1 also had no group, lastTerm, logStartOffset, firstReplicableIndex or chain, and
  * its log starts at index 1.
  */
-import { hex } from '../../base/bytes.ts';
+import { concat, hex } from '../../base/bytes.ts';
+import { countReferences, release } from '../../base/counted-buffers.ts';
 import type { Disk } from '../../base/environment.ts';
 import type { LogPosition } from '../../raft/core/types.ts';
 import { publishFile, readFile } from '../disk/files.ts';
@@ -73,22 +74,33 @@ export function chainOf({ chainHigh, chainLow }: Pick<LogPosition, 'chainHigh' |
 }
 
 export function encodeSnapshot(snapshot: SegmentSnapshot, crc32: Crc32): Uint8Array {
+  return concat(snapshotParts(snapshot, crc32));
+}
+
+/** Returns the file's bytes without a copy of the state, which has tens of megabytes for a long queue. */
+export function snapshotParts(snapshot: SegmentSnapshot, crc32: Crc32): Uint8Array[] {
   const { state, ...described } = snapshot;
   const json = new TextEncoder().encode(JSON.stringify(described));
-  const bytes = new Uint8Array(HEADER_BYTES + json.length + (state?.length ?? 0));
+  const bytes = new Uint8Array(HEADER_BYTES + json.length);
   const view = new DataView(bytes.buffer);
   view.setUint32(0, MAGIC);
   view.setUint16(4, VERSION);
   view.setUint16(6, state === undefined ? 0 : 1);
   view.setUint32(12, json.length);
   bytes.set(json, HEADER_BYTES);
-  if (state !== undefined) bytes.set(state, HEADER_BYTES + json.length);
-  view.setUint32(8, checksumOf(bytes, VERSION, crc32));
-  return bytes;
+  const rest = state?.length ? [state] : [];
+  const checksum = rest.reduce((before, part) => crc32(part, before), checksumOf(bytes, VERSION, crc32));
+  view.setUint32(8, checksum);
+  return [bytes, ...rest];
+}
+
+/** Frees the state at once if its buffer is counted, so that the next snapshot is not in memory beside it. */
+export function releaseState({ state }: Pick<SegmentSnapshot, 'state'>): void {
+  if (state !== undefined) release(state);
 }
 
 /**
- * Returns undefined if the snapshot is damaged. Recovery then reads more of the log instead.
+ * Returns undefined if the snapshot is damaged. Recovery then reads more of the log instead. The state is a view of the bytes.
  * @throws DATA_DIRECTORY if a newer release wrote it.
  */
 export function decodeSnapshot(bytes: Uint8Array, crc32: Crc32): SegmentSnapshot | undefined {
@@ -99,7 +111,7 @@ export function decodeSnapshot(bytes: Uint8Array, crc32: Crc32): SegmentSnapshot
   if (version > VERSION) throw newerFormat('A snapshot', version, VERSION);
   const jsonEnd = HEADER_BYTES + view.getUint32(12);
   const described = JSON.parse(new TextDecoder().decode(bytes.subarray(HEADER_BYTES, jsonEnd))) as Omit<SegmentSnapshot, 'state'>;
-  const state = view.getUint16(6) === 1 ? bytes.slice(jsonEnd) : undefined;
+  const state = view.getUint16(6) === 1 ? bytes.subarray(jsonEnd) : undefined;
   if (version >= 3) return { ...described, configuration: described.configuration, state };
   const uncleaned = { tombstoneFloor: 0, firstIndex: described.firstReplicableIndex ?? 1 };
   if (version === 2) return { ...described, ...uncleaned, configuration: described.configuration, state };
@@ -125,7 +137,7 @@ export function describeConfiguration(
 }
 
 export async function writeSnapshot(disk: Disk, directory: string, snapshot: SegmentSnapshot, crc32: Crc32): Promise<void> {
-  await publishFile(disk, directory, snapshotName(snapshot), encodeSnapshot(snapshot, crc32));
+  await publishFile(disk, directory, snapshotName(snapshot), ...snapshotParts(snapshot, crc32));
 }
 
 /**
@@ -147,8 +159,15 @@ export async function readSnapshot(
   for (const name of (names ?? (await disk.list(directory))).toReversed()) {
     const base = parseSegmentName(name, 'snapshot');
     if (base === undefined || base.index - 1 > lastIndex) continue;
-    const snapshot = decodeSnapshot(await readFile(disk, `${directory}/${name}`), crc32);
+    const snapshot = decodeSnapshot(await readSnapshotFile(disk, `${directory}/${name}`), crc32);
     if (snapshot !== undefined) return snapshot;
   }
   return undefined;
+}
+
+/** The buffer is counted, for {@link releaseState}. */
+export async function readSnapshotFile(disk: Disk, path: string): Promise<Uint8Array> {
+  const bytes = await readFile(disk, path);
+  countReferences(bytes);
+  return bytes;
 }

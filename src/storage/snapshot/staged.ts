@@ -9,14 +9,14 @@ import { FlotillaError } from '../../base/errors.ts';
 import { continuesChain } from '../../raft/core/append-check.ts';
 import { LOG_ORIGIN } from '../../raft/core/chain.ts';
 import type { LogPosition } from '../../raft/core/types.ts';
-import { closeAll, withFile } from '../disk/files.ts';
+import { closeAll } from '../disk/files.ts';
 import type { Checksums } from '../payload.ts';
 import { type FoundSegment, findSegments, rowsOf } from '../segment/directory.ts';
 import type { SegmentBase } from '../segment/files.ts';
 import { INDEX_ROW_BYTES } from '../segment/rows.ts';
 import { Segment } from '../segment/segment.ts';
 import type { SnapshotFile, Staging } from '../types.ts';
-import { decodeSnapshot, positionOf, type SegmentSnapshot } from './record.ts';
+import { decodeSnapshot, positionOf, readSnapshotFile, releaseState, type SegmentSnapshot } from './record.ts';
 
 /** The maximum number of files in a snapshot. An offer with more is refused. */
 const MAX_FILES = 1 << 20;
@@ -91,6 +91,7 @@ export class StagedSnapshot implements Staging {
     const snapshot = await this.#record();
     const last = await this.#lastOfSegments(snapshot);
     const { lastIndex, firstIndex, state } = snapshot;
+    releaseState(snapshot);
     if (last === undefined && firstIndex <= lastIndex && state === undefined) throw this.#damaged('it has neither segments nor state');
     if (last !== undefined && (last.index !== lastIndex || !samePosition(last, snapshot))) {
       throw this.#damaged(`the last entry of its segments (${last.index}) differs from that of its record (${lastIndex})`);
@@ -120,8 +121,8 @@ export class StagedSnapshot implements Staging {
   }
 
   async #record(): Promise<SegmentSnapshot> {
-    const { name, length } = must(this.files[0], 'a snapshot has a record');
-    const bytes = await withFile(this.#disk, `${this.directory}/${name}`, (file) => file.read(0, length));
+    const { name } = must(this.files[0], 'a snapshot has a record');
+    const bytes = await readSnapshotFile(this.#disk, `${this.directory}/${name}`);
     const snapshot = decodeSnapshot(bytes, this.#checksums.crc32);
     if (snapshot === undefined) throw this.#damaged('its record is damaged');
     if (snapshot.group !== this.#group) throw this.#damaged(`it belongs to ${snapshot.group}`);
