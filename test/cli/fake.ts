@@ -151,6 +151,7 @@ export class FakeCluster {
       admin: standIn<Admin>({
         ...this.#admin(),
         groups: standIn<GroupAdmin>(this.#groupAdmin()),
+        schedules: standIn<Admin['schedules']>({ topics: async () => [] }),
         flows: standIn<Admin['flows']>({ findings: async () => [] }),
       }),
       producer: (options?: ProducerOptions) => this.#producer(options),

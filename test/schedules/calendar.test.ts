@@ -56,6 +56,7 @@ test.each([
   ['', '', 'either'],
   [60, '', 'from 1 second'],
   [Number.NaN, '', 'from 1 second'],
+  ['@daily', '+01:00', 'no time zone'],
   ['@daily', 'Europe/Atlantis', 'no time zone'],
   ['@daily', 'BST', 'ambiguous'],
 ])('%j in %j is refused: %s', (when, zone, message) => {

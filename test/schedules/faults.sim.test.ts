@@ -2,6 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type SeededRandom, simulate, type TestCluster } from 'flotilla/testing';
 import { expect, test } from 'vitest';
+import { expectSameReplicas } from '../queue/same-replicas.ts';
 import { seeds } from '../seeds.ts';
 import { further, variants } from '../variants.ts';
 import { series, ticksIn } from './ticks.ts';
@@ -51,6 +52,7 @@ test.each(seeds([1, ...variants(2)], further(2)))('seed %i: no tick is lost, ear
       expect(times).toEqual(series(Math.min(times[0]!, created[at]!.nextTickAt!), times.at(-1)));
       expect([sent, skipped]).toEqual([times.indexOf(lastTickAt) + 1, 0]);
     }
+    await expectSameReplicas(cluster, 'jobs', 0);
   });
   expect(faults).toBeGreaterThan(3);
 });

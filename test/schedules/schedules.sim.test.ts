@@ -3,8 +3,13 @@ import { type Client, defineTopic, json, type ScheduleSpec, string } from 'floti
 import { jsonSchema } from 'flotilla/client/schemas';
 import { simulate, type TestCluster } from 'flotilla/testing';
 import { afterEach, expect, test, vi } from 'vitest';
+import { FlotillaError } from '../../src/base/errors.ts';
 import { BatchValidator } from '../../src/broker/operations/batch-validator.ts';
+import { TICKS_PRODUCER_ID } from '../../src/broker/partition/producer-state.ts';
+import { ChangeWriter } from '../../src/broker/queues/change-writer.ts';
 import { MAX_SCHEDULES } from '../../src/broker/schedules/edits.ts';
+import { JOBS_LEVEL } from '../../src/metadata/feature-levels.ts';
+import { BatchBuilder } from '../../src/record/builder.ts';
 import { RUNS_VARIANTS } from '../variants.ts';
 import { series, ticksIn } from './ticks.ts';
 
@@ -208,6 +213,62 @@ scenario(
   },
 );
 
+scenario("ticks wait for their owner's quota", async ({ admin, set, schedules, expectWhole }) => {
+  const entity = { user: 'ANONYMOUS' };
+  await admin.quotas.alter(entity, { set: { producer_byte_rate: 1_000 } });
+  const { nextTickAt } = await set({ value: 'x'.repeat(20_000) });
+  await delay(15_000);
+  expect(await schedules.describe('jobs', 'beat')).toMatchObject({ sent: 1, problem: expect.stringContaining('producer_byte_rate') });
+  await admin.quotas.alter(entity, { remove: ['producer_byte_rate'] });
+  await delay(2_000);
+  await expectWhole(nextTickAt);
+});
+
+scenario('a tick that a mock refuses counts as skipped if a pause comes while that is being committed', async ({ set, schedules }) => {
+  const { write } = ChangeWriter.prototype;
+  const pausing = Promise.withResolvers<unknown>();
+  vi.spyOn(BatchValidator.prototype, 'produce').mockRejectedValue(new FlotillaError('NOT_ENOUGH_REPLICAS', 'A mock.'));
+  vi.spyOn(ChangeWriter.prototype, 'write').mockImplementation(async function (this: ChangeWriter, change, weight) {
+    await write.call(this, change, weight);
+    if (change.type === 'ticksSettled') await schedules.pause('jobs', 'beat').then(pausing.resolve);
+  });
+  await set({ everyMs: 10_000 });
+  expect(await pausing.promise).toMatchObject({ sent: 0, skipped: 1 });
+});
+
+scenario('a batch in doubt is not sent again after compaction has removed it', async (scene) => {
+  const { cluster, client, admin, set, schedules, times } = scene;
+  await admin.alterBrokerConfigs(undefined, { set: { 'log.cleaner.backoff.ms': '500' } });
+  const appended = Promise.withResolvers<unknown>();
+  vi.spyOn(BatchValidator.prototype, 'produce').mockImplementationOnce(function (this: BatchValidator, ...call) {
+    appended.resolve(produce.apply(this, call));
+    return new Promise(() => {});
+  });
+  await set({ everyMs: 20_000, key: 'a' });
+  await appended.promise;
+  await admin.alterTopicConfigs('jobs', { set: { 'cleanup.policy': 'compact', 'segment.ms': '1s', 'min.cleanable.dirty.ratio': '0' } });
+  for (let round = 0; round < 8; round++) await Promise.all([client.producer().send('jobs', { key: 'a', value: 'newer' }), delay(500)]);
+  expect([await times(), (await schedules.describe('jobs', 'beat')).sent]).toEqual([[], 0]);
+  await admin.alterTopicConfigs('jobs', { set: { 'cleanup.policy': 'delete' } });
+  cluster.kill(1);
+  await cluster.restart(1);
+  await delay(2_000);
+  expect([await times(), (await schedules.describe('jobs', 'beat')).sent]).toEqual([[], 1]);
+});
+
+scenario('a producer cannot use the id of ticks, and schedules need their feature level', async ({ cluster, set, schedules }) => {
+  const { broker } = await cluster.world.machine(1).operations!;
+  const builder = new BatchBuilder({ crc32c: broker.crc32c });
+  builder.append(null, null, [], Date.now());
+  builder.setProducer(TICKS_PRODUCER_ID, 0, 0);
+  const partition = broker.partitions.find(broker.partitions.topicIdOf('jobs'), 0);
+  const options = { acks: 'quorum', leaderEpoch: 0, deadlineMs: Number.POSITIVE_INFINITY } as const;
+  await expect(partition.produce(builder.build(), options)).rejects.toThrow('the producer id of schedules');
+  Object.assign(broker.metadata.image, { featureLevel: JOBS_LEVEL - 1 });
+  await expect(set()).rejects.toThrow('flotilla feature upgrade');
+  expect([await schedules.list(), partition.state.queues]).toEqual([[], undefined]);
+});
+
 scenario('wrong input is refused', async ({ set, schedules, admin }) => {
   await expect(set({ tz: 'Europe/Berlin' } as object)).rejects.toThrow('timeZone');
   await expect(set({ cron: '@daily' })).rejects.toThrow('one of the two');
@@ -219,7 +280,7 @@ scenario('wrong input is refused', async ({ set, schedules, admin }) => {
   expect(await schedules.list()).toEqual([]);
 });
 
-for (const [bytes, limit] of [[65_000, 257], ...(RUNS_VARIANTS ? [[0, MAX_SCHEDULES] as const] : [])] as const) {
+for (const [bytes, limit] of [[65_000, 258], ...(RUNS_VARIANTS ? [[0, MAX_SCHEDULES] as const] : [])] as const) {
   scenario(`a topic takes ${limit} schedules of ${bytes} bytes, also from concurrent calls`, async ({ set, schedules }) => {
     const spec = { everyMs: YEAR_MS, value: new Uint8Array(bytes) };
     const refusals = new Set<string>();

@@ -37,7 +37,7 @@ function failed({ topic, failing: { count, name, problem } }: ScheduledTopic): C
     severity: 'degraded',
     count,
     summary: `has ${many(count, 'schedule')} that cannot send`,
-    cause: "An owner has lost the right to write, the topic refuses the ticks, or a broker's clock is wrong.",
+    cause: "An owner has lost the right to write or is over its quota, the topic refuses the ticks, or a broker's clock is wrong.",
     detail: problem && `${name}: ${problem}`,
     remedy: `\`flotilla schedule list ${topic}\` shows each problem. A schedule goes on by itself once its problem is mended.`,
   };

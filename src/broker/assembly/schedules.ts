@@ -3,14 +3,14 @@ import { failureOf } from '../operations/failures.ts';
 import { checkRecord, ownerProblem } from '../operations/schedules/checks.ts';
 import { callLeader, leaderEpochOf, type TicksContext } from '../operations/schedules/ticks.ts';
 import { ScheduleHost } from '../schedules/host.ts';
-import { SteadyClock } from '../time/steady-clock.ts';
 
 export function assembleSchedules(cluster: TicksContext): ScheduleHost {
   const { broker } = cluster;
   return new ScheduleHost({
     environment: broker.environment,
     crc32c: broker.crc32c,
-    clock: new SteadyClock(broker.environment),
+    clock: broker.steadyClock,
+    quotas: broker.quotas,
     counts: { sent: 0, skipped: 0 },
     partitionCountOf: (topicId) => broker.metadata.image.topics.get(topicId)?.partitions.length ?? 0,
     leaderEpochOf: (topicId, partition) => leaderEpochOf(broker, topicId, partition),

@@ -171,7 +171,7 @@ function addHandlers(all: BrokerComponents, operations: BrokerOperations): void 
     ...workerHandlers(context, deliveries, shareGroups),
     ...queueAdminHandlers(operations),
     ...jobHandlers(operations),
-    ...scheduleHandlers(context, hosted.schedules),
+    ...scheduleHandlers(context, hosted.schedules, all.membership.offsetsTopic),
     ...limitHandlers(context, hosted.queueLimits),
     ...transactionHandlers(context, transactions),
     ...schemaHandlers(context, schemas, all.schemas.leader),

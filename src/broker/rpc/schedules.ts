@@ -4,6 +4,7 @@ import { topicIdFromBytes } from '../../base/ids.ts';
 import { SchedulePeers, type ScheduleRecord, Schedules } from '../../gen/flotilla/v1/schedule_pb.ts';
 import type { TickRecord } from '../../queue/schedules/changes.ts';
 import { METADATA_INDEX_HEADER, type UnaryHandler } from '../../rpc/types.ts';
+import type { OffsetsTopic } from '../groups/offsets-topic.ts';
 import { withCallTimeout } from '../operations/call.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { awaitMetadata } from '../operations/decisions.ts';
@@ -12,8 +13,8 @@ import { takeTicks } from '../operations/schedules/ticks.ts';
 import type { ScheduleHost } from '../schedules/host.ts';
 import { operationHandler } from './operation-handler.ts';
 
-export function scheduleHandlers(broker: BrokerContext, host: ScheduleHost): [string, UnaryHandler][] {
-  const operations = new ScheduleOperations(broker, host);
+export function scheduleHandlers(broker: BrokerContext, host: ScheduleHost, offsetsTopic: OffsetsTopic): [string, UnaryHandler][] {
+  const operations = new ScheduleOperations(broker, host, offsetsTopic);
   const { appendTicks, fenceTicks } = SchedulePeers.method;
   const ofClients = [
     operationHandler(broker, Schedules.method.setSchedule, async (request, call) => ({

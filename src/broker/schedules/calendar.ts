@@ -7,8 +7,8 @@ import { must } from '../../base/assert.ts';
 import { cached } from '../../base/cache.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
+import { TimeZone } from '../../base/time-zone.ts';
 import type { Timing } from '../../queue/schedules/changes.ts';
-import { TimeZone } from './time-zone.ts';
 
 const HOUR_MS = 3_600_000;
 export const DAY_MS = 24 * HOUR_MS;
@@ -25,7 +25,9 @@ export async function loadCron(): Promise<void> {
   library ??= (await import('croner')).Cron;
 }
 
-const zoneOf = cached(1_000, (name: string) => new TimeZone(name));
+/** A zone is large, so all spellings of a name share one. */
+const zones = cached(1_000, (name: string) => new TimeZone(name));
+const zoneOf = (name: string) => zones(name.toUpperCase());
 const cronOf = cached(256, (text: string) => new (must(library, 'Croner is loaded'))(text, { utcOffset: 0, sloppyRanges: true }));
 const calendars = cached(20_000, (key: string) => {
   const [cron = '', everyMs, timeZone = ''] = key.split('\n');
@@ -101,15 +103,21 @@ export function readTiming(given: Timing, nowMs: number): Timing {
   if (cron !== '') checkExpression(cron, nowMs);
   else if (!Number.isInteger(everyMs) || everyMs < MIN_INTERVAL_MS || everyMs > MAX_INTERVAL_MS)
     throw invalid(`An interval must be a whole number of milliseconds from 1 second to 366 days, not ${everyMs} ms.`);
-  try {
-    zoneOf(timeZone);
-  } catch {
+  if (!/^[A-Za-z][\w/+-]*$/.test(timeZone) || !isZone(timeZone))
     throw invalid(`There is no time zone ${quoted(timeZone)}. Give an IANA name, such as Europe/Berlin.`);
-  }
   // Intl takes BST for Bangladesh, and EST for a zone without summer time.
   if (/^[a-z]{2}t$/i.test(timeZone) && timeZone.toUpperCase() !== 'GMT')
     throw invalid(`The time zone ${quoted(timeZone)} is ambiguous. Give an IANA name, such as America/New_York.`);
   return timing;
+}
+
+function isZone(name: string): boolean {
+  try {
+    zoneOf(name);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 function checkExpression(cron: string, nowMs: number): void {

@@ -4,6 +4,7 @@ import type { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import type { ScheduleSettings } from '../../queue/schedules/changes.ts';
 import type { Crc32c } from '../../record/types.ts';
+import type { Quotas } from '../access/quotas/quotas.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 
@@ -21,6 +22,7 @@ export interface ScheduleContext {
   readonly environment: Environment;
   readonly crc32c: Crc32c;
   readonly clock: SteadyClock;
+  readonly quotas: Quotas;
   /** Ticks since the process started. */
   readonly counts: { sent: number; skipped: number };
   /** 0 if the topic is deleted. */

@@ -10,8 +10,9 @@ import { ChangeWriter } from '../queues/change-writer.ts';
 import { type Calendar, calendarOf, keyOf } from './calendar.ts';
 import type { ScheduleContext } from './context.ts';
 import { countTicks, type DueTicks, dueTicks, MISSED_AFTER_MS, nextTick, pastSent } from './due-ticks.ts';
+import { OwnerQuotas } from './owner-quotas.ts';
 import { TickBatch } from './tick-batch.ts';
-import { TickSender, WEIGHT_BYTES } from './tick-sender.ts';
+import { REPORTED_AFTER_MS, TickSender, WEIGHT_BYTES } from './tick-sender.ts';
 
 /** Each round looks at all schedules, so rounds keep this distance. */
 const MIN_SLEEP_MS = 10;
@@ -20,6 +21,8 @@ const MAX_SLEEP_MS = 1_000;
 /** A round leaves the rest to the next one after this time, or once this many bytes are on their way. */
 const ROUND_MS = 50;
 const MAX_SENDING_BYTES = 8 << 20;
+/** A quota saves 250 ms for a burst, so a longer sleep would leave some of it unused. */
+const THROTTLED_MS = 200;
 const RECHECK_MS = 5_000;
 const NEVER = Number.POSITIVE_INFINITY;
 const NO_SCHEDULES = new ScheduleTable();
@@ -44,6 +47,7 @@ export class Scheduler {
   readonly #term: number;
   readonly #writer: ChangeWriter;
   readonly #sender: TickSender;
+  readonly #quotas: OwnerQuotas;
   readonly #closing = new AbortController();
   readonly #onClosed: () => void;
   /** The schedules with an uncommitted change. Nothing else is decided about them meanwhile. */
@@ -60,6 +64,7 @@ export class Scheduler {
     this.#onClosed = onClosed;
     this.#countedSkips = this.table.skips.count;
     this.#writer = new ChangeWriter(home, context.environment);
+    this.#quotas = new OwnerQuotas(context);
     this.#sender = new TickSender({
       context,
       home,
@@ -132,7 +137,11 @@ export class Scheduler {
     if (settings.isPaused) return undefined;
     const tickMs = this.nextTickOf(schedule);
     const own = this.context.ownerProblem(this.home.topic, settings) ?? this.#notesOf(settings).refusal?.problem;
-    return own ?? (tickMs <= nowMs ? this.#sender.problemOf(this.#partitionOf(settings)) : clockProblem(schedule, nowMs));
+    if (own !== undefined) return own;
+    if (tickMs > nowMs) return clockProblem(schedule, nowMs);
+    if (tickMs <= nowMs - REPORTED_AFTER_MS && this.#quotas.isExceeded(settings))
+      return `Its owner ${settings.owner.principal} is over its quota producer_byte_rate. Raise that, or send less.`;
+    return this.#sender.problemOf(this.#partitionOf(settings));
   }
 
   #partitionOf(settings: ScheduleSettings): number {
@@ -197,6 +206,10 @@ export class Scheduler {
       const partition = this.#partitionOf(settings);
       if (refusal !== undefined || this.#sender.isBusy(partition) || batches.get(partition)?.isFull) continue;
       if (this.context.ownerProblem(this.home.topic, settings) !== undefined) continue;
+      if (this.#quotas.isExceeded(settings)) {
+        this.#wakeIn(THROTTLED_MS);
+        continue;
+      }
       const throughMs = Math.min(nowMs, (sentSpans.find(([fromMs]) => fromMs > tickMs)?.[0] ?? NEVER) - 1);
       const key = `${keyOf(settings.timing)} ${settings.missed} ${nowMs - tickMs} ${nowMs - throughMs}`;
       const ticks = decided.get(key) ?? dueTicks(calendarOf(settings.timing), settings.missed, tickMs, throughMs, nowMs);
@@ -208,6 +221,7 @@ export class Scheduler {
         batch.add(settings, schedule.throughMs, ticks);
         batches.set(partition, batch);
         room -= batch.sizeBytes - before;
+        this.#quotas.take(settings, batch.sizeBytes - before);
       }
       if (room <= 0 || environment.monotonicMs() > endMs) break;
     }

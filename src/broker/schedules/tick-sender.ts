@@ -15,7 +15,7 @@ const MAX_BATCH_BYTES = 512 << 10;
 const FIRST_RETRY_MS = 50;
 const MAX_RETRY_MS = 3_000;
 /** A partition that fails for less is no problem, because an election takes a few seconds. */
-const REPORTED_AFTER_MS = 10_000;
+export const REPORTED_AFTER_MS = 10_000;
 /** A change's weight in its entry is counted in records of this size. */
 export const WEIGHT_BYTES = 20;
 
@@ -79,10 +79,14 @@ export class TickSender {
     this.#busy.add(partition);
     for (const step of steps) this.steps.set(step.name, step);
     await work().catch((error: unknown) => this.#failed(partition, error));
-    for (const { name } of steps) this.steps.delete(name);
+    this.#forget(steps);
     await this.#backOff(partition);
     this.#busy.delete(partition);
     this.#options.freed();
+  }
+
+  #forget(steps: readonly Step[]): void {
+    for (const step of steps) if (this.steps.get(step.name) === step) this.steps.delete(step.name);
   }
 
   async #send(plan: Plan, batch: Uint8Array): Promise<void> {
@@ -107,6 +111,8 @@ export class TickSender {
   async #settle(plan: Plan, isConfirmed: boolean): Promise<void> {
     const { context, writer } = this.#options;
     const isAppended = isConfirmed || (await this.#fence(plan));
+    // For every later change, these ticks are overdue again. A pause must count them as skipped.
+    if (!isAppended) this.#forget(plan.steps);
     await writer.write({ type: 'ticksSettled', partition: plan.partition, isAppended });
     if (!isAppended) return;
     this.#failures.delete(plan.partition);

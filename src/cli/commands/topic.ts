@@ -2,7 +2,7 @@
 
 import { offsetsAt } from '../../admin/offsets-at.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { percent, printable } from '../../base/format-value.ts';
+import { many, percent, printable } from '../../base/format-value.ts';
 import {
   type Admin,
   escapeKey,
@@ -248,7 +248,9 @@ export async function deleteRecords(session: Session, name: string, { before, pa
 export async function deleteTopic(session: Session, name: string): Promise<void> {
   await using client = await session.connect();
   const { partitions } = await client.admin.describeTopic(name, session.call);
+  const scheduled = (await client.admin.schedules.topics(session.call)).find(({ topic }) => topic === name);
   await client.admin.deleteTopic(name, session.call);
+  if (scheduled !== undefined) session.note(`This also deleted ${many(scheduled.schedules, 'schedule')} of ${name}.`);
   // Counts only partitions whose leader answered, and assumes that each replica is about as large as the leader's.
   const bytes = partitions.reduce((sum, { sizeBytes = 0, replicas }) => sum + sizeBytes * replicas.length, 0);
   if (session.json) return void (await session.out.json({ name, deleted: true, bytes }));

@@ -1,9 +1,9 @@
 /** Time zones, with the ids of Java's ZoneId. The rules of regions come from `Intl`. */
 
 import { cached } from '../../base/cache.ts';
-import { DAY_MS, MAX_TIME_MS } from '../calendar.ts';
-import { Cursor } from './cursor.ts';
-import { ID_STYLE, MAX_OFFSET, offsetText, takeOffset } from './offsets.ts';
+import { TimeZone, zoneNamer } from '../../base/time-zone.ts';
+import { DAY_MS } from '../calendar.ts';
+import { ID_STYLE, MAX_OFFSET, offsetText } from './offsets.ts';
 
 export interface Zone {
   readonly id: string;
@@ -15,7 +15,6 @@ export interface Zone {
 
 export const MAX_ID_CHARS = 40;
 const CACHED_ZONES = 1_000;
-const CACHED_DAYS = 1_000;
 const FIXED_ID = /^(UTC|GMT|UT|)(?:([+-])(?:(\d)|(\d\d)(?:(:?)([0-5]\d)(?:\5([0-5]\d))?)?))?$/i;
 /** `Intl` also knows abbreviations such as PST. ZoneId refuses those, because they are ambiguous. */
 const REGION_ID = /^(?:[a-z][\w/+-]{3,}|CET|EET|MET|WET|UCT|PRC|ROK|GB|NZ)$/i;
@@ -50,43 +49,20 @@ export function instantOf(zone: Zone, localMs: number): number {
 }
 
 function regionOf(id: string): Zone | null {
-  let offsetTextAt: (ms: number) => string;
+  let zone: TimeZone;
   try {
-    offsetTextAt = namer(id, 'longOffset');
+    zone = new TimeZone(id);
   } catch (error) {
     if (error instanceof RangeError) return null;
     throw error;
   }
-  const ask = (ms: number) => takeOffset(new Cursor(offsetTextAt(ms)), { ...ID_STYLE, prefix: 'GMT' }) as number;
-  const days = cached(CACHED_DAYS, (day: number) => offsetsOf(day, ask));
   let nameAt: Zone['nameAt'] | undefined;
   return {
     id,
-    offsetAt(ms) {
-      const { before, changeMs, after } = days(Math.floor(ms / DAY_MS));
-      return ms < changeMs ? before : after;
-    },
+    offsetAt: (ms) => zone.offsetAt(ms) / 1_000,
     nameAt(ms) {
-      nameAt ??= namer(id, 'long');
+      nameAt ??= zoneNamer(id, 'long');
       return nameAt(ms);
     },
   };
-}
-
-function namer(timeZone: string, timeZoneName: 'long' | 'longOffset'): (ms: number) => string {
-  const { format } = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName, day: 'numeric' });
-  // Cutting off the day is three times as fast as formatToParts.
-  return (ms) => format(Math.max(-MAX_TIME_MS, Math.min(MAX_TIME_MS, ms))).replace(/^\d+(?:,| at)? /, '');
-}
-
-/** `Intl` takes microseconds for each answer, so it is asked once for a day. No zone changes its offset twice in one. */
-function offsetsOf(day: number, ask: (ms: number) => number): { before: number; changeMs: number; after: number } {
-  let [earlier, changeMs] = [day * DAY_MS, (day + 1) * DAY_MS];
-  const [before, after] = [ask(earlier), ask(changeMs)];
-  while (before !== after && changeMs - earlier > 1) {
-    const middle = earlier + Math.floor((changeMs - earlier) / 2);
-    if (ask(middle) === before) earlier = middle;
-    else changeMs = middle;
-  }
-  return { before, changeMs, after };
 }

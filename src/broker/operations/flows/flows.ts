@@ -95,7 +95,7 @@ export class FlowOperations {
   }
 
   async #collected(): Promise<Flows> {
-    // Every component needs a group, so such a cluster need not even load the survey.
+    // The first group or schedule creates this topic, so such a cluster need not even load the survey.
     if (!this.#context.metadata.image.topicIds.has(OFFSETS_TOPIC)) return { components: [], topics: [], unknown: [], advice: [] };
     return (await this.#opened()).describe();
   }

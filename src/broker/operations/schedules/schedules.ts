@@ -7,6 +7,7 @@ import type { Schedule } from '../../../queue/schedules/table.ts';
 import { type Owner, stampOf } from '../../../security/owner.ts';
 import { ANONYMOUS } from '../../../security/principal.ts';
 import type { Caller } from '../../access/caller.ts';
+import type { OffsetsTopic } from '../../groups/offsets-topic.ts';
 import { readTiming } from '../../schedules/calendar.ts';
 import { type Edit, editSchedule } from '../../schedules/edits.ts';
 import type { ScheduleHost } from '../../schedules/host.ts';
@@ -27,10 +28,12 @@ interface Named {
 export class ScheduleOperations {
   readonly #broker: BrokerContext;
   readonly #host: ScheduleHost;
+  readonly #offsetsTopic: OffsetsTopic;
 
-  constructor(broker: BrokerContext, host: ScheduleHost) {
+  constructor(broker: BrokerContext, host: ScheduleHost, offsetsTopic: OffsetsTopic) {
     this.#broker = broker;
     this.#host = host;
+    this.#offsetsTopic = offsetsTopic;
   }
 
   async set(request: Named & Timing & { readonly missed: string }, record: TickRecord, call: Call) {
@@ -44,6 +47,8 @@ export class ScheduleOperations {
       const timing = readTiming(request, scheduler.context.clock.believedMs());
       const wanted = { name, timing, missed, record, owner: this.#ownerFor(caller, ''), isPaused: false };
       await checkRecord(this.#broker, scheduler.home, wanted);
+      // A cluster without this topic looks for no findings.
+      await this.#offsetsTopic.ready();
       const edit: Edit = (before) => {
         if (before === undefined) return wanted;
         this.#checkMayChange(caller, topic, before);

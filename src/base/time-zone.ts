@@ -1,18 +1,20 @@
 /** A time zone's offsets from UTC, and the moments at which they change. All values are milliseconds. */
-import { cached } from '../../base/cache.ts';
+import { cached } from './cache.ts';
 
 /** No zone changes its offset twice within this time. */
-const PERIOD_MS = 4 * 86_400_000;
-const KEPT_PERIODS = 256;
+const PERIOD_MS = 86_400_000;
+const KEPT_PERIODS = 1_000;
+/** The range of a Date. */
+const MAX_TIME_MS = 8.64e15;
 
 export class TimeZone {
-  readonly #format: Intl.DateTimeFormat | undefined;
+  readonly #textAt: (timeMs: number) => string;
   /** Asking Intl takes microseconds, so the answers for a period are kept. */
   readonly #period = cached(KEPT_PERIODS, (number: number) => {
     let [earlyMs, changeMs] = [number * PERIOD_MS - 1, (number + 1) * PERIOD_MS - 1];
     const [before, after] = [this.#ask(earlyMs), this.#ask(changeMs)];
     while (before !== after && changeMs - earlyMs > 1) {
-      const middleMs = Math.floor((earlyMs + changeMs) / 2);
+      const middleMs = earlyMs + Math.floor((changeMs - earlyMs) / 2);
       if (this.#ask(middleMs) === before) earlyMs = middleMs;
       else changeMs = middleMs;
     }
@@ -22,7 +24,7 @@ export class TimeZone {
   /** @throws RangeError if there is no such zone */
   constructor(timeZone: string) {
     // The first use of Intl loads several megabytes.
-    this.#format = timeZone === 'UTC' ? undefined : new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
+    this.#textAt = timeZone === 'UTC' ? () => 'GMT' : zoneNamer(timeZone, 'longOffset');
   }
 
   offsetAt(timeMs: number): number {
@@ -40,7 +42,15 @@ export class TimeZone {
   }
 
   #ask(timeMs: number): number {
-    const [, sign, hours = 0, minutes = 0] = /GMT([+-])(\d+):(\d+)/.exec(this.#format?.format(timeMs) ?? '') ?? [];
-    return (sign === '-' ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000;
+    const [, sign, hours = 0, minutes = 0, seconds = 0] = /([+-])(\d+):(\d+)(?::(\d+))?/.exec(this.#textAt(timeMs)) ?? [];
+    const sizeMs = (Number(hours) * 3_600 + Number(minutes) * 60 + Number(seconds)) * 1_000;
+    return sign === '-' ? 0 - sizeMs : sizeMs;
   }
+}
+
+/** Returns a function that gives the zone's name or offset at a time, as text. @throws RangeError if there is no such zone */
+export function zoneNamer(timeZone: string, timeZoneName: 'long' | 'longOffset'): (ms: number) => string {
+  const { format } = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName, day: 'numeric' });
+  // Cutting off the day is three times as fast as formatToParts.
+  return (ms) => format(Math.max(-MAX_TIME_MS, Math.min(MAX_TIME_MS, ms))).replace(/^\d+(?:,| at)? /, '');
 }
